@@ -85,7 +85,7 @@ class FiveHosts(unittest.TestCase):
         first = hosts[0]
         for host in hosts[1:]:
             host.run(join_command(first, "--agent --group web"))
-        first.run("echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl restart decreed")
+        first.run("echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl restart decreed-agent")
         until(LIMIT_S, "all hosts report", lambda: first.run(
             "decree get --prefix _decree/hosts/", check=False).stdout.count('"takes_site"') == len(hosts), 0.1)
         first.run("cd /root; decree group add web web1; decree site init site;"

@@ -168,7 +168,7 @@ class Page(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             done = pool.submit(apply, "listen", 83, "-m", "a new port", "--gate", f"until [ -e {gate} ]; do sleep 0.1; done")
             try:
-                browser.sees("Version 4 under test It is written only if its hosts pass. lb1 passed")
+                browser.sees("Version 4 under test It is written only if its hosts pass. lb2 passed")
                 self.fits("site")
             finally:
                 gate.touch()
