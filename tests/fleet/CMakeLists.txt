@@ -16,7 +16,9 @@ endif()
 # A further argument is the first seed.
 function(planted_bug name promise file edit)
     set(source ${CMAKE_SOURCE_DIR}/${file})
-    add_custom_command(OUTPUT ${name}.c COMMAND sed -e "${edit}" ${source} > ${name}.c DEPENDS ${source} VERBATIM)
+    add_custom_command(OUTPUT ${name}.c COMMAND sed -e "${edit}" ${source} > ${name}.c
+        COMMAND sh -c "! cmp -s ${source} ${name}.c || { echo the edit of ${name} matches nothing; rm ${name}.c; exit 1; }"
+        DEPENDS ${source} VERBATIM)
     add_executable(fleet_${name} EXCLUDE_FROM_ALL ${name}.c $<TARGET_OBJECTS:decree_fleet_model>)
     target_link_libraries(fleet_${name} decree_agent m)
     decree_test(fleet/${name} LONG NEEDS fleet_${name} COMMAND fleet_${name} 5000 ${ARGN})
@@ -41,7 +43,7 @@ planted_bug(refusal_is_not_told harm agent/cycle/turn.c "s/v.outcome = ROLLOUT_R
 planted_bug(live_keys_wait_in_a_hold progress agent/cycle/cycle_values.c "s/? kinds & ~v->tried : 0/? kinds \\& ~v->tried \\& INPUT_SHARED : 0/")
 planted_bug(recheck_runs_once truth agent/cycle/recheck.c "s/r->is_running = r->is_void = false/r->is_void = false/")
 
-planted_bug(proof_covers_later_puts harm agent/cycle/cycle_values.c "s/INPUT_SHARED && input_differs(p.before, p.after)/INPUT_SHARED \\&\\& false/")
+planted_bug(proof_covers_later_puts harm agent/cycle/cycle_values.c "s/kind == INPUT_SHARED &&$/kind == INPUT_SHARED \\&\\& false \\&\\&/")
 
 planted_bug(canary_accepts_at_once whole agent/cycle/attempt.c "s/FILES_NEW && is_tentative(s)/FILES_NEW \\&\\& false/")
 planted_bug(withdrawn_canary_keeps_files whole agent/cycle/attempt.c "s/FILES_NEW || s->a->state == ATTEMPT_SWAPPING/FILES_NEW/")

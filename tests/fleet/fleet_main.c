@@ -1,5 +1,6 @@
-/* fleet_sim SEEDS [FIRST]: runs so many seeds. Each seed makes a fleet that gets puts (fleet.h),
- * and a fleet that gets an apply (apply_sim.h). A single seed prints each event. */
+/* fleet_sim SEEDS [FIRST]: runs so many seeds, up to the first failure. Each seed makes a fleet
+ * that gets puts (fleet.h), and a fleet that gets an apply (apply_sim.h). A single seed prints each
+ * event. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -7,7 +8,7 @@
 #include "fleet.h"
 #include "log.h"
 
-enum { FAILURES_MAX = 3, SEEDS_FOR_ALL_EVENTS = 1000 };
+enum { SEEDS_FOR_ALL_EVENTS = 1000 };
 
 static void print_totals(const struct apply_totals *t)
 {
@@ -49,7 +50,7 @@ int main(int argc, char **argv)
         return 2;
     }
     log_set_level(LOG_LEVEL_ERROR);
-    for (; n < count && n_failed < FAILURES_MAX; n++) {
+    for (; n < count && n_failed == 0; n++) {
         n_failed += !world_run(first + n, count == 1);
         n_failed += !apply_sim_run(first + n, count == 1, &applies);
     }
