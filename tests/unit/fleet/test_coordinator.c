@@ -71,12 +71,10 @@ static void answer(struct scenario *s, struct apply_host *h)
     if (*habit == IS_MUTE) {
         return;
     }
-    if (call->is_called_off) {
+    if (call->is_called_off || *habit == STOPS) {
         say(s, h, CALL_BACK);
     } else if (*habit == REFUSES || (*habit == REFUSES_AT_LAST && call->round > 0)) {
         say(s, h, CALL_REFUSED);
-    } else if (*habit == STOPS) {
-        say(s, h, CALL_BACK);
     } else if (*habit == MEETS_PUT) {
         *habit = PASSES;
         say(s, h, CALL_OUTDATED);
