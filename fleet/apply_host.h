@@ -70,6 +70,16 @@ struct host_list {
     size_t n;
 };
 
+static inline bool host_list_has(struct host_list list, const struct apply_host *h)
+{
+    for (size_t i = 0; i < list.n; i++) {
+        if (list.hosts[i] == h) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* All hosts of an apply. */
 struct host_table {
     struct apply_host *hosts;

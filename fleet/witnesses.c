@@ -1,16 +1,6 @@
 /* Old agents cannot be asked a second time, so they count for nothing here. */
 #include "witnesses.h"
 
-static bool is_listed(const struct host_list *list, const struct apply_host *h)
-{
-    for (size_t i = 0; i < list->n; i++) {
-        if (list->hosts[i] == h) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_free(const struct apply_host *h)
 {
     return !apply_host_changes(h) && h->turn.state == TURN_WAITING && !h->is_old;
@@ -21,7 +11,7 @@ static bool will_verify(const struct apply_host *h, const struct host_list *chos
     if (apply_host_changes(h)) {
         return !h->is_old && !apply_host_is_broken(h);
     }
-    return apply_host_is_active(h) || is_listed(chosen, h);
+    return apply_host_is_active(h) || host_list_has(*chosen, h);
 }
 
 static bool is_better(const struct apply_host *a, const struct apply_host *best)

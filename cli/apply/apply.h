@@ -92,6 +92,15 @@ static inline bool apply_changes_group(const struct apply *a, const struct site_
     return !json_equal(json_object_get(a->current, g->name), g->current);
 }
 
+/* NULL stands for an absent key. */
+static inline bool same_value(const struct tree_entry *a, const struct tree_entry *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return bytes_eq(a->value, b->value);
+}
+
 static inline int64_t apply_number(const struct apply *a)
 {
     return a->head->number + 1;

@@ -22,16 +22,6 @@ static bool has_old_agents(const struct apply *a)
     return false;
 }
 
-static bool is_listed(struct host_list list, const struct apply_host *h)
-{
-    for (size_t i = 0; i < list.n; i++) {
-        if (list.hosts[i] == h) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct old_call old_call_of(const struct apply_host *h)
 {
     return (struct old_call){h->candidate.host, h->groups.items[0], h->turn.call.turn};
@@ -62,7 +52,7 @@ static void add_question(struct apply_calls *c, struct calls_txn *txn, struct ho
     host_table_for_each (h, c->a->turns.all) {
         const bool is_called = apply_host_is_active(h) && !h->turn.call.is_called_off;
 
-        if (h->is_old && is_called && !is_listed(withdrawn, h)) {
+        if (h->is_old && is_called && !host_list_has(withdrawn, h)) {
             LIST_ADD(calls, question.running.n_old_calls) = old_call_of(h);
         }
     }

@@ -110,14 +110,6 @@ struct undone {
     size_t n, n_repeated;
 };
 
-static bool is_same(const struct tree_entry *a, const struct tree_entry *b)
-{
-    if (a == NULL || b == NULL) {
-        return a == b;
-    }
-    return bytes_eq(a->value, b->value);
-}
-
 /* Each of the three trees has the files of a site, or each has the values. */
 struct three_trees {
     const struct tree *left, *current, *wanted;
@@ -134,9 +126,9 @@ static void count_undone(struct three_trees t, const struct tree *keys, struct u
         if (is_file && (site_is_own_file(path) || site_is_values_file(path))) {
             continue;
         }
-        if (!is_same(left, tree_find(t.current, key))) {
+        if (!same_value(left, tree_find(t.current, key))) {
             undone->n++;
-            undone->n_repeated += is_same(left, tree_find(t.wanted, key));
+            undone->n_repeated += same_value(left, tree_find(t.wanted, key));
         }
     }
 }

@@ -22,11 +22,6 @@ struct states {
     bool has_new_value;
 };
 
-static bool is_same(const struct tree_entry *a, const struct tree_entry *b)
-{
-    return a == NULL || b == NULL ? a == b : bytes_eq(a->value, b->value);
-}
-
 static void add_keys(struct tree *keys, const struct tree *t)
 {
     for (size_t i = 0; i < t->n; i++) {
@@ -60,7 +55,7 @@ static void decide(struct apply *a, struct states s, struct list_diff *rows)
     struct bytes list = site_list_around(s.k.after != NULL ? &a->site : &a->last, s.k.key);
     const char *action = NULL;
 
-    if (is_same(s.k.before, s.k.after)) {
+    if (same_value(s.k.before, s.k.after)) {
         return;
     }
     if ((s.is_untouched || a->options.overwrites) &&
@@ -87,7 +82,7 @@ static void compare_derived(struct apply *a, struct bytes key, struct strbuf *sh
     const struct layered_key k = layered_key_parse(key);
     const struct bytes name = k.host.len > 0 ? k.host : k.group;
 
-    if (is_same(now, wanted)) {
+    if (same_value(now, wanted)) {
         return;
     }
     tree_add(
@@ -161,7 +156,7 @@ static int compare_key(
     }
     if (secret != NULL) {
         note_secret(
-            a, (struct version_secret){key, is_same(now, secret) ? now->revision : 0, false});
+            a, (struct version_secret){key, same_value(now, secret) ? now->revision : 0, false});
         wanted = secret;
     }
     if (wanted == NULL && now != NULL && tree_find(&a->revert.unwanted_secrets, key) == NULL &&
@@ -174,8 +169,8 @@ static int compare_key(
         (struct states){.k = {.key = key, .before = now, .after = wanted},
             .is_untouched = last_secret != NULL
                 ? now == NULL || now->revision == last_secret->revision
-                : is_same(now, last) && !is_foreign,
-            .has_new_value = wanted != NULL && (secret != NULL || !is_same(last, wanted))},
+                : same_value(now, last) && !is_foreign,
+            .has_new_value = wanted != NULL && (secret != NULL || !same_value(last, wanted))},
         rows);
     return 0;
 }
