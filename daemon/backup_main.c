@@ -2,6 +2,7 @@
  * options of the new member and makes its data directory (store/replica/snapshot/backup.h). */
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 #include "backup.h"
 #include "json_proto.h"
@@ -91,6 +92,7 @@ static int run_restore(const char *file, int argc, char **argv)
 
 int backup_main(int argc, char **argv)
 {
+    (void)prctl(PR_SET_DUMPABLE, 0); /* memory contains keys: no core dumps */
     if (argc == 3 && strcmp(argv[1], "status") == 0) {
         return run_status(argv[2]);
     }

@@ -3,6 +3,7 @@
  *     stage: create, set owner and mode, write, fsync --> commit: rename, fsync the directory */
 #include "file.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -220,6 +221,28 @@ int dir_make(const char *path, struct err *reterr)
         }
     }
     return 0;
+}
+
+int dir_remove_at(int dir_fd, const char *name)
+{
+    const int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *dir;
+
+    if (fd < 0) {
+        return unlinkat(dir_fd, name, 0) < 0 ? -errno : 0;
+    }
+    dir = fdopendir(fd);
+    if (dir == NULL) {
+        (void)close(fd);
+        return -ENOMEM;
+    }
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
+            (void)dir_remove_at(fd, e->d_name);
+        }
+    }
+    (void)closedir(dir);
+    return unlinkat(dir_fd, name, AT_REMOVEDIR) < 0 ? -errno : 0;
 }
 
 char *program_path(const char *name)

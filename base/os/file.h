@@ -51,6 +51,8 @@ int dir_sync_parent(const char *path);
 /* Creates path, with mode 0700, and its missing parents, with the usual 0755: the process may give
  * path to another user. Existing directories keep their mode. */
 int dir_make(const char *path, struct err *reterr);
+/* Removes dir_fd/name with all below it, and follows no link. Returns 0 or -errno. */
+int dir_remove_at(int dir_fd, const char *name);
 
 /* Where another program of Decree is, for execvp: in the directory of the running program, or else
  * its bare name, which execvp looks up in PATH. The caller's. */

@@ -60,6 +60,10 @@ bool join_name_is_valid(const char *name);
 /* ---- files ---- */
 
 #define DATA_DIR_DEFAULT "/var/lib/decree"
+/* In a data directory, the new data during `decree backup restore`. Whoever takes the directory's
+ * lock removes it. */
+#define DATA_DIR_NEXT "next-decree"
+#define RESTORING_SUFFIX ".restoring" /* of a data directory that is not complete yet */
 /* In the data directory of a member, the state directory of an agent, or ~/.config/decree. */
 #define CREDENTIALS_DIR "credentials"
 #define CREDENTIALS_KEY "own.key"         /* made once; never leaves the host */

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
+#include <sys/prctl.h>
 #include <time.h>
 
 #include "cert.h"
@@ -12,6 +13,7 @@
 #include "clock.h"
 #include "cmd_snapshot.h"
 #include "file.h"
+#include "new_file.h"
 #include "table.h"
 
 #define MAGIC "decree backup "
@@ -70,34 +72,36 @@ const char *backup_scratch_dir(void)
     return dir != NULL && dir[0] == '/' ? dir : "/var/tmp";
 }
 
+static int open_scratch(struct err *reterr)
+{
+    const int fd = new_file_scratch(backup_scratch_dir());
+
+    if (fd < 0) {
+        return err_set(reterr, -EIO, "cannot create a file in %s: %s; TMPDIR names another place",
+            backup_scratch_dir(), strerror(-fd));
+    }
+    (void)prctl(PR_SET_DUMPABLE, 0); /* a core dump would have the key of the CA */
+    return fd;
+}
+
 int backup_begin(struct backup *b, struct err *reterr)
 {
-    _cleanup_free_ char *path = xasprintf("%s/decree-snapshot-XXXXXX", backup_scratch_dir());
-
-    b->fd = mkostemp(path, O_CLOEXEC);
-    if (b->fd < 0) {
-        return err_set(reterr, -EIO, "cannot create a file in %s: %s; TMPDIR names another place",
-            backup_scratch_dir(), strerror(errno));
-    }
-    b->path = TAKE_PTR(path);
-    return 0;
+    b->fd = open_scratch(reterr);
+    return MIN(b->fd, 0);
 }
 
 void backup_deinit(struct backup *b)
 {
-    if (b->path != NULL) {
-        (void)unlink(b->path);
-        (void)close(b->fd);
-    }
-    free(b->path);
+    cleanup_close_(&b->fd);
     json_decref(b->head);
-    *b = (struct backup){0};
+    *b = BACKUP_INIT;
 }
 
 int backup_examine(struct backup *b, struct err *reterr)
 {
     int code;
-    json_auto_t *facts = snapshot_examine(b->path, &code);
+    struct fd_path input = fd_path(STDIN_FILENO);
+    json_auto_t *facts = snapshot_examine(input.text, b->fd, &code);
 
     if (code != EXIT_DONE || !json_is_object(facts)) {
         return err_set(reterr, code == EXIT_SAID_NO ? CMD_SAID_NO : -EIO,
@@ -113,7 +117,7 @@ int backup_examine(struct backup *b, struct err *reterr)
 
 static int copy_snapshot(const struct backup *b, int fd, struct hex *ret_digest)
 {
-    FILE *in = fopen(b->path, "re");
+    FILE *in = fopen(fd_path(b->fd).text, "re");
     int r = in != NULL ? copy(in, fd, ret_digest) : -errno;
 
     if (in != NULL) {

@@ -14,15 +14,14 @@
 
 #include "commands.h"
 
-/* The snapshot lies in a private temporary file. Begin with {0}. */
+/* The snapshot lies in a temporary file without a name. Begin with BACKUP_INIT. */
 struct backup {
     json_t *head; /* owned */
-    char *path;   /* owned; of the snapshot, or NULL */
-    int fd;       /* owned while there is a path */
+    int fd;       /* owned; of the snapshot, or -1 */
     bool is_encrypted;
 };
+#define BACKUP_INIT ((struct backup){.fd = -1})
 
-/* Removes the temporary file. */
 void backup_deinit(struct backup *b);
 #define _cleanup_backup_ _cleanup_(backup_deinit)
 

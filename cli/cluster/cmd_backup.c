@@ -1,7 +1,7 @@
 /* backup save, status and accept.
  *
  *     ask the member --> check the room --> snapshot --> read the CA's key --> check by decreed
- *       --> FILE.part --> FILE --> remove old files --> the hook --> record the outcome
+ *       --> write FILE --> remove old files --> the hook --> record the outcome
  *
  * The key is read after the snapshot, since a newer CA fits an older snapshot. */
 #include <errno.h>
@@ -19,6 +19,7 @@
 #include "file.h"
 #include "groups.h"
 #include "member.h"
+#include "new_file.h"
 #include "site_keys.h"
 #include "table.h"
 #include "this_host.h"
@@ -139,7 +140,7 @@ static int collect(struct saving *s, struct err *reterr)
     }
     b->head = json_pack("{s:I, s:s, s:o, s:o}", "saved_ms", (json_int_t)clock_wall_ms(), "member",
         v3_text(s->self, "name"), "endpoints", endpoints_of(s->members), "options", options);
-    r = r != 0 ? r : snapshot_receive(s->cli, b->fd, b->path, reterr);
+    r = r != 0 ? r : snapshot_receive(s->cli, b->fd, backup_scratch_dir(), reterr);
     r = r != 0 ? r : read_authority(s, &authority, reterr);
     (void)json_object_set_new(b->head, "authority", authority);
     return r != 0 ? r : backup_examine(b, reterr);
@@ -153,22 +154,15 @@ static int write_file(struct saving *s, struct err *reterr)
     _cleanup_free_ char *part = s->dir != NULL
         ? xasprintf("%s/.part-%" PRIx64, s->dir, v3_uint(s->self, "ID"))
         : xasprintf("%s.part", s->path);
-    _cleanup_close_ int fd = -1;
+    _cleanup_new_file_ struct new_file file = {.fd = -1};
     int r;
 
     if (s->dir != NULL) {
         (void)unlink(part); /* of a backup that was killed */
     }
-    fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return err_set(reterr, -EINVAL, "cannot create %s: %s", part, strerror(errno));
-    }
-    r = backup_write(&s->backup, setting(s, HOST_BACKUP_RECIPIENT), fd, reterr);
-    r = r != 0 ? r : snapshot_publish(fd, part, s->path, reterr);
-    if (r != 0) {
-        (void)unlink(part);
-    }
-    return r;
+    r = new_file_open(&file, s->path, part, reterr);
+    r = r != 0 ? r : backup_write(&s->backup, setting(s, HOST_BACKUP_RECIPIENT), file.fd, reterr);
+    return r != 0 ? r : new_file_publish(&file, reterr);
 }
 
 static int save(struct saving *s, struct err *reterr)
@@ -263,7 +257,8 @@ static int read_settings(struct saving *s, const struct args *args, struct err *
 
 static int run_save(struct cli *cli, const struct args *args)
 {
-    _cleanup_(saving_deinit) struct saving s = {.cli = cli, .keep = KEEP_DEFAULT};
+    _cleanup_(saving_deinit) struct saving s = {
+        .cli = cli, .keep = KEEP_DEFAULT, .backup = BACKUP_INIT};
     _cleanup_err_ struct err e = {0};
     json_t *facts;
     int r = read_settings(&s, args, &e);
@@ -301,12 +296,10 @@ static int run_save(struct cli *cli, const struct args *args)
 
 static int run_status(struct cli *cli, const struct args *args)
 {
-    _cleanup_backup_ struct backup b = {0};
+    _cleanup_backup_ struct backup b = BACKUP_INIT;
     _cleanup_err_ struct err e = {0};
-    int r;
+    const int r = backup_read(args->words[0], args->values[FLAG_IDENTITY], &b, &e);
 
-    rpc_catch_interrupts(cli->rpc); /* for the temporary file */
-    r = backup_read(args->words[0], args->values[FLAG_IDENTITY], &b, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -1,6 +1,6 @@
 /* backup restore: makes this host the only member of a new cluster.
  *
- *     read and check the file --> stop the units --> make the data in DIR/next-XXXXXX
+ *     read and check the file --> stop the units --> make the data in DIR/next-decree
  *       --> move the old data to DIR/replaced-XXXXXX, and the new data up --> start the units
  *
  * Nothing is deleted, and DIR may be a mount point. The store's user controls DIR, so root takes
@@ -14,7 +14,9 @@
 #include "file.h"
 #include "fleet_keys.h"
 #include "ini_file.h"
+#include "joining.h"
 #include "member.h"
+#include "new_file.h"
 #include "shell_word.h"
 #include "table.h"
 #include "this_host.h"
@@ -130,10 +132,20 @@ static int take_dir(const char *dir, struct err *reterr)
     return fd;
 }
 
-static int make_subdir(const char *dir, const char *kind, char **ret, struct err *reterr)
+static int make_aside(struct restoring *x, struct err *reterr)
 {
-    *ret = xasprintf("%s/%s-XXXXXX", dir, kind);
-    return mkdtemp(*ret) != NULL ? 0 : err_because(reterr, -errno, "cannot create %s", *ret);
+    x->aside = xasprintf("%s/replaced-XXXXXX", x->dir);
+    return mkdtemp(x->aside) != NULL ? 0
+                                     : err_because(reterr, -errno, "cannot create %s", x->aside);
+}
+
+/* Also after a restore that was killed. */
+static void remove_next(const char *dir)
+{
+    _cleanup_close_ int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    (void)dir_remove_at(fd, DATA_DIR_NEXT RESTORING_SUFFIX);
+    (void)dir_remove_at(fd, DATA_DIR_NEXT);
 }
 
 /* "wal" sorts last. After a crash, no store finds a log without the other files. */
@@ -160,13 +172,17 @@ static int make_data(const struct restoring *x, const char *dir, struct err *ret
     _cleanup_free_ char *credentials = xasprintf("%s/" CREDENTIALS_DIR, dir);
     struct bytes authority = v3_bytes(x->backup.head, "authority", &memory);
     const char *name = this_host_setting(x->cli->host, HOST_NAME);
+    const struct fd_path input = fd_path(STDIN_FILENO);
+    pid_t pid;
     int r;
 
     name = name != NULL                     ? name
         : authority.len > 0 || x->has_units ? address_host_name()
                                             : "default";
-    r = CHILD_RUN(reterr, decreed, "snapshot", "restore", x->backup.path, "--data-dir", dir,
-        "--name", name, "--log-level", "warn");
+    pid = child_start((const char *const[]){decreed, "snapshot", "restore", input.text,
+                          "--data-dir", dir, "--name", name, "--log-level", "warn", NULL},
+        x->backup.fd, STDERR_FILENO, reterr);
+    r = pid < 0 ? pid : child_wait(pid, decreed, reterr);
     r = r == 0 && authority.len > 0 ? dir_make(credentials, reterr) : r;
     return r == 0 && authority.len > 0
         ? file_save(credentials, CREDENTIALS_AUTHORITY, authority, reterr)
@@ -176,21 +192,18 @@ static int make_data(const struct restoring *x, const char *dir, struct err *ret
 static int replace_data(struct restoring *x, struct err *reterr)
 {
     _cleanup_close_ int lock = take_dir(x->dir, reterr);
-    _cleanup_free_ char *next = NULL, *data = NULL, *own_lock = NULL;
-    int r = lock < 0 ? lock : make_subdir(x->dir, "next", &next, reterr);
+    _cleanup_free_ char *next = xasprintf("%s/" DATA_DIR_NEXT, x->dir);
+    int r;
 
-    if (r != 0) {
-        return r;
+    if (lock < 0) {
+        return lock;
     }
-    data = xasprintf("%s/data", next);
-    own_lock = xasprintf("%s/LOCK", data);
-    r = make_data(x, data, reterr);
-    r = r != 0 ? r : make_subdir(x->dir, "replaced", &x->aside, reterr);
+    remove_next(x->dir);
+    r = make_data(x, next, reterr);
+    r = r != 0 ? r : make_aside(x, reterr);
     r = r != 0 ? r : move_store(x->dir, x->aside, reterr);
-    r = r != 0 ? r : move_store(data, x->dir, reterr);
-    (void)unlink(own_lock);
-    (void)rmdir(data);
-    (void)rmdir(next);
+    r = r != 0 ? r : move_store(next, x->dir, reterr);
+    remove_next(x->dir);
     if (x->aside != NULL && rmdir(x->aside) == 0) {
         free(TAKE_PTR(x->aside));
     }
@@ -299,14 +312,15 @@ static int restore(struct restoring *x, struct err *reterr)
 static int run_restore(struct cli *cli, const struct args *args)
 {
     const char *usual = this_host_setting(cli->host, HOST_DATA_DIR);
-    struct restoring x = {
-        .cli = cli, .dir = args_has(args, FLAG_DATA_DIR) ? args->values[FLAG_DATA_DIR] : usual};
+    struct restoring x = {.cli = cli,
+        .backup = BACKUP_INIT,
+        .dir = args_has(args, FLAG_DATA_DIR) ? args->values[FLAG_DATA_DIR] : usual};
     _cleanup_err_ struct err e = {0};
     int r;
 
     x.has_units = strcmp(x.dir, usual) == 0 && program_is_installed("bin/decree");
-    rpc_catch_interrupts(cli->rpc); /* for the temporary file */
     r = backup_read(args->words[0], args->values[FLAG_IDENTITY], &x.backup, &e);
+    rpc_catch_interrupts(cli->rpc); /* no signal may stop the move of the data */
     if (r == 0 && cli->format != OUTPUT_JSON) {
         backup_describe(&x.backup);
         (void)fflush(stdout);

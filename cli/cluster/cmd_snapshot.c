@@ -1,6 +1,6 @@
 /* snapshot save, status and restore.
  *
- * save streams from one member to FILE.part and hashes each blob. The last blob is the SHA-256 of
+ * save streams from one member to a new file and hashes each blob. The last blob is the SHA-256 of
  * all blobs before it, and must be equal to the computed hash. Only then is the file synced and
  * given its name. After any failure, Ctrl-C included, nothing is left behind.
  *
@@ -20,6 +20,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
+#include "new_file.h"
 #include "table.h"
 
 enum {
@@ -49,7 +50,7 @@ static void progress_draw(uint64_t *next_ms, uint64_t done, uint64_t left)
 
 struct save {
     struct rpc_stream *stream; /* owned */
-    const char *part;          /* the file written */
+    const char *name;          /* the file written */
     int fd;                    /* of it */
     EVP_MD_CTX *sha;           /* owned; of everything but `held` */
     struct strbuf held;        /* the newest blob; the last blob of a snapshot is its digest */
@@ -68,7 +69,7 @@ static int take_blob(struct save *s, const json_t *response, struct err *reterr)
         r = file_write_all(s->fd, blob);
     }
     if (r < 0) {
-        return err_set(reterr, -EIO, "%s: %s", s->part, strerror(-r));
+        return err_set(reterr, -EIO, "%s: %s", s->name, strerror(-r));
     }
     strbuf_clear(&s->held);
     strbuf_append_bytes(&s->held, blob);
@@ -115,36 +116,6 @@ static int receive(struct save *s, struct err *reterr)
     return r == V3_ENDED ? check_whole(s, why, reterr) : r;
 }
 
-/* As rename(), but replaces no file. NFS does not know the flag for this. */
-static int rename_to_new(const char *from, const char *to)
-{
-    int r = renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
-
-    if (r == 0 || errno != EINVAL) {
-        return r;
-    }
-    if (access(to, F_OK) == 0) {
-        errno = EEXIST;
-        return -1;
-    }
-    return rename(from, to);
-}
-
-int snapshot_publish(int fd, const char *part, const char *path, struct err *reterr)
-{
-    int r;
-
-    if (fsync(fd) < 0 || rename_to_new(part, path) < 0) {
-        return err_set(reterr, -EIO, "%s: %s", path, strerror(errno));
-    }
-    r = dir_sync_parent(path);
-    if (r < 0) {
-        (void)unlink(path);
-        return err_set(reterr, -EIO, "cannot sync the directory of %s: %s", path, strerror(-r));
-    }
-    return 0;
-}
-
 static int save_to(struct cli *cli, struct save *s, struct err *reterr)
 {
     int r = rpc_stream_open(cli->rpc, "/maintenance/snapshot", json_object(), &s->stream, reterr);
@@ -172,7 +143,7 @@ static void save_deinit(struct save *s)
 
 int snapshot_receive(struct cli *cli, int fd, const char *name, struct err *reterr)
 {
-    _cleanup_(save_deinit) struct save s = {.part = name, .fd = fd};
+    _cleanup_(save_deinit) struct save s = {.name = name, .fd = fd};
 
     return save_to(cli, &s, reterr);
 }
@@ -186,55 +157,41 @@ static void save_say(const struct cli *cli, const struct save *s, const char *pa
     (void)cmd_say(cli, facts, "%s saved from %s: %s\n", path, endpoint, text_size(s->bytes).text);
 }
 
-static int open_part(const char *path, const char *part, int *ret, struct err *reterr)
-{
-    if (access(path, F_OK) == 0) {
-        return err_set(reterr, -EINVAL,
-            "%s exists already: a backup never overwrites a file, choose another name", path);
-    }
-    *ret = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (*ret < 0) {
-        return err_set(reterr, -EINVAL, "cannot create %s: %s%s", part, strerror(errno),
-            errno == EEXIST ? " (another save is running; if it was killed, remove this file)"
-                            : "");
-    }
-    return 0;
-}
-
 static int run_save(struct cli *cli, const struct args *args)
 {
     const char *path = args->words[0];
     _cleanup_free_ char *part = xasprintf("%s.part", path);
     _cleanup_err_ struct err e = {0};
-    struct save s = {.part = part};
+    _cleanup_new_file_ struct new_file file = {.fd = -1};
+    struct save s = {.name = path};
     int r;
 
     rpc_catch_interrupts(cli->rpc);
-    r = open_part(path, part, &s.fd, &e);
-
+    r = access(path, F_OK) < 0
+        ? new_file_open(&file, path, part, &e)
+        : err_set(&e, -EINVAL,
+              "%s exists already: a backup never overwrites a file, choose another name", path);
     if (r < 0) {
         return cmd_fail(r, &e);
     }
+    s.fd = file.fd;
     r = save_to(cli, &s, &e);
     if (r == 0) {
-        r = snapshot_publish(s.fd, part, path, &e);
+        r = new_file_publish(&file, &e);
     }
     if (r == 0) {
         save_say(cli, &s, path);
-    } else {
-        (void)unlink(part);
     }
     if (r == RPC_INTERRUPTED) {
         err_set(&e, r, "interrupted, nothing was saved");
     }
-    (void)close(s.fd);
     save_deinit(&s);
     return r == 0 ? EXIT_DONE : cmd_fail(r, &e);
 }
 
 /* ---- what decreed does ---- */
 
-json_t *snapshot_examine(char *path, int *ret_code)
+json_t *snapshot_examine(char *path, int in, int *ret_code)
 {
     int pipe_fds[2], status;
     json_t *reply;
@@ -245,6 +202,7 @@ json_t *snapshot_examine(char *path, int *ret_code)
     }
     pid = fork();
     if (pid == 0) {
+        (void)dup2(in, STDIN_FILENO);
         (void)dup2(pipe_fds[1], STDOUT_FILENO);
         cmd_become("decreed", "snapshot", "status", &path, 1);
     }
@@ -289,7 +247,7 @@ static void print_status(const struct cli *cli, const json_t *info)
 static int run_status(struct cli *cli, const struct args *args)
 {
     int code;
-    json_auto_t *info = snapshot_examine(args->words[0], &code);
+    json_auto_t *info = snapshot_examine(args->words[0], STDIN_FILENO, &code);
 
     if (code == EXIT_DONE && json_is_object(info)) {
         if (cli->format == OUTPUT_JSON) {

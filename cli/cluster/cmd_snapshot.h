@@ -7,9 +7,7 @@
 /* Writes a snapshot to fd, and checks its digest. name: for messages. Outcomes as rpc_call. */
 int snapshot_receive(struct cli *cli, int fd, const char *name, struct err *reterr);
 /* Lets decreed check the whole file. Returns its facts, the caller's; or NULL after decreed has
- * printed an error. *ret_code is its exit code. */
-json_t *snapshot_examine(char *path, int *ret_code);
-/* Gives the file its name, durably. Never overwrites a file. */
-int snapshot_publish(int fd, const char *part, const char *path, struct err *reterr);
+ * printed an error. `in` becomes its standard input. *ret_code is its exit code. */
+json_t *snapshot_examine(char *path, int in, int *ret_code);
 
 #endif

@@ -6,7 +6,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <libgen.h>
 
 #include "commands.h"
@@ -168,12 +167,6 @@ static int write_entry(int dir_fd, const struct tree_entry *e)
     return fd < 0 ? -errno : file_write_all(fd, e->value);
 }
 
-static int remove_entry(
-    const char *path, const struct stat *st _unused_, int type _unused_, struct FTW *at _unused_)
-{
-    return remove(path);
-}
-
 static int write_directory(const struct tree *t, const char *path, struct err *reterr)
 {
     _cleanup_free_ char *copy = xstrdup(path);
@@ -198,7 +191,7 @@ static int write_directory(const struct tree *t, const char *path, struct err *r
         return 0;
     }
     r = r < 0 ? r : -errno;
-    (void)nftw(stage, remove_entry, TREE_DEPTH_MAX, FTW_DEPTH | FTW_PHYS);
+    (void)dir_remove_at(AT_FDCWD, stage);
     return r == -ENOTEMPTY || r == -EEXIST || r == -ENOTDIR || r == -EBUSY
         ? err_set(reterr, -EINVAL, "%s exists: remove it, or name a new directory", path)
         : err_because(reterr, r, "cannot write %s", path);

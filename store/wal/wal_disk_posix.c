@@ -194,6 +194,14 @@ static int check_access(int dir_fd, const char *dir, struct err *reterr)
     return 0;
 }
 
+static bool is_store_subdir(const char *name)
+{
+    static const char *const names[] = {
+        "wal", "snap", "journal", CREDENTIALS_DIR, DATA_DIR_NEXT, DATA_DIR_NEXT RESTORING_SUFFIX};
+
+    return names_find(names, ARRAY_SIZE(names), name) >= 0;
+}
+
 /* Gives away a directory that only root can change, with its files. Leaves out the agent's state:
  * the agent stays root and must find there what root wrote. A killed store leaves agent.sock, and
  * the new user must connect to the socket to see that it is stale. */
@@ -208,8 +216,7 @@ static int give_files(int dir_fd, uid_t uid, gid_t gid)
         return -errno;
     }
     while (rc == 0 && (e = readdir(dir)) != NULL) {
-        if (strcmp(e->d_name, "wal") == 0 || strcmp(e->d_name, "snap") == 0 ||
-            strcmp(e->d_name, "journal") == 0 || strcmp(e->d_name, CREDENTIALS_DIR) == 0) {
+        if (is_store_subdir(e->d_name)) {
             _cleanup_close_ int fd =
                 openat(dir_fd, e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
@@ -376,6 +383,10 @@ static int attach_steps(struct posix_disk *d, const char *dir, struct err *reter
     }
     if (rc == 0) {
         rc = take_lock(d, dir, reterr);
+    }
+    if (rc == 0) { /* a killed restore leaves a copy of its backup */
+        (void)dir_remove_at(d->data_fd, DATA_DIR_NEXT RESTORING_SUFFIX);
+        (void)dir_remove_at(d->data_fd, DATA_DIR_NEXT);
     }
     for (int i = 0; i < WAL_DIR_END_ && rc == 0; i++) {
         rc = open_subdir(d, dir, (enum wal_dir)i, reterr);

@@ -8,7 +8,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     _cleanup_free_ char *copy = memcpy(xmalloc(size + 1), size > 0 ? (const void *)data : "", size);
-    _cleanup_backup_ struct backup backup = {0};
+    _cleanup_backup_ struct backup backup = BACKUP_INIT;
     _cleanup_err_ struct err e = {0};
     FILE *in = fmemopen(copy, size, "r");
     struct stat st;

@@ -4,21 +4,22 @@
  *     backup_restore: the same -> new members and ids -> raise the revision
  *         -> write DIR.restoring: identity, snapshot, term -> rename it to DIR, sync its parent
  *
- * A crash leaves only DIR.restoring, and no member starts from that. */
+ * A crash leaves only DIR.restoring, and no member starts from that. The next restore removes it. */
 #include "backup.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <openssl/evp.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 
 #include "file.h"
+#include "joining.h"
 #include "snap_file.h"
 #include "snapshot_header.h"
 
-enum { READ_CHUNK = 256 << 10, OPEN_FILES_MAX = 16 };
+enum { READ_CHUNK = 256 << 10 };
 
 void backup_info_deinit(struct backup_info *i)
 {
@@ -302,31 +303,38 @@ static int fill_dir(const char *dir, const struct snap_header *h, uint64_t membe
     return err;
 }
 
-static int remove_one(
-    const char *path, const struct stat *st _unused_, int type _unused_, struct FTW *ftw _unused_)
+/* Returns a descriptor with the lock of a running restore, the caller's; or -1. */
+static int lock_stage(const char *stage)
 {
-    decree_assert(strstr(path, ".restoring") != NULL); /* never the data directory itself */
-    return remove(path);
+    _cleanup_close_ int fd = open(stage, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 ? TAKE_FD(fd) : -1;
 }
 
 /* Makes the complete data directory, or none. */
 static int make_dir(const char *data_dir, const struct snap_header *h, uint64_t member,
     struct mvcc *m, struct err *reterr)
 {
-    _cleanup_free_ char *stage = xasprintf("%s.restoring", data_dir);
+    _cleanup_free_ char *stage = xasprintf("%s" RESTORING_SUFFIX, data_dir);
+    _cleanup_close_ int lock = lock_stage(stage);
     int err;
 
     decree_assert(members_find(&h->members, member) != NULL);
+    if (lock >= 0) { /* its restore was killed */
+        (void)dir_remove_at(AT_FDCWD, stage);
+        (void)close(TAKE_FD(lock));
+    }
     if (mkdir(stage, 0700) < 0) {
         return err_set(reterr, -errno, "%s: %s%s", stage, err_text(-errno),
-            errno == EEXIST ? " (left by a restore that was interrupted: remove it)" : "");
+            errno == EEXIST ? " (another restore is running; if it was killed, remove this)" : "");
     }
+    lock = lock_stage(stage);
     err = fill_dir(stage, h, member, m, reterr);
     if (err == 0 && renameat2(AT_FDCWD, stage, AT_FDCWD, data_dir, RENAME_NOREPLACE) < 0) {
         err = err_set(reterr, -errno, "%s: %s", data_dir, err_text(-errno));
     }
     if (err < 0) {
-        (void)nftw(stage, remove_one, OPEN_FILES_MAX, FTW_DEPTH | FTW_PHYS);
+        (void)dir_remove_at(AT_FDCWD, stage);
         return err;
     }
     err = dir_sync_parent(data_dir);

@@ -3,7 +3,9 @@
 import json
 import os
 import pathlib
+import re
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -40,7 +42,7 @@ def restore(member, file, *words):
     return said
 
 
-class Backups(unittest.TestCase):
+class BackupCase(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(Lab())
         self.m1, = self.lab.found()
@@ -57,6 +59,14 @@ class Backups(unittest.TestCase):
         subprocess.run(["age-keygen", "-o", key], check=True, capture_output=True)
         return str(key), key.read_text().split("public key: ")[1].split()[0]
 
+    def strace(self, *words):
+        """A prefix for `run`."""
+        if shutil.which("strace") is None or subprocess.run(["strace", "-o", os.devnull, "true"], check=False).returncode:
+            self.skipTest("needs strace")
+        return ["strace", "-o", self.folder / "strace", "-E", "ASAN_OPTIONS=detect_leaks=0", *words]
+
+
+class Backups(BackupCase):
     def test_one_file_brings_back_keys_and_hosts_after_a_new_ca(self):
         web1 = Agent(self.lab, "web1").start("--join", self.m1.token("--agent", "--read", "/web/"))
         web1.follows(self.m1, "saved")
@@ -119,16 +129,16 @@ class Backups(unittest.TestCase):
             self.assertIn("but no store", run(self.m1, "backup", "restore", file, "--data-dir", home, *consent, code=2))
         self.assertEqual((os.listdir(home), home.stat().st_mode & 0o777), (["notes"], 0o755))
 
-    def test_members_share_a_directory_that_renames_as_nfs_does(self):
-        if shutil.which("strace") is None or subprocess.run(["strace", "-o", os.devnull, "true"], check=False).returncode:
-            self.skipTest("needs strace")
-        m2, log = self.lab.newcomer("m2"), self.folder / "strace"
+    def test_members_share_a_directory_that_creates_and_renames_as_nfs_does(self):
+        m2, backups = self.lab.newcomer("m2"), self.folder / "backups"
         m2.up("--join", self.m1.token())
+        ids = [int(member["ID"]) for member in json.loads(self.m1.root("member", "list", "-o", "json"))["members"]]
+        paths = [f"--trace-path={path}" for path in (backups, *(f"{backups}/.part-{id:x}" for id in ids))]
         parts = set()
         for member in self.m1, m2:
-            save(member, prefix=["strace", "-o", log, "-E", "ASAN_OPTIONS=detect_leaks=0", "-e", "trace=renameat2",
-                                 "-e", "inject=renameat2:error=EINVAL:when=1"])
-            parts.add(log.read_text().split('"')[1])
+            save(member, prefix=self.strace(*paths, "--inject=openat:error=EOPNOTSUPP:when=2",
+                                            "--inject=renameat2:error=EINVAL:when=1"))
+            parts.update(re.findall(r'renameat2\(\w+, "(.*?)".*INJECTED', read(self.folder, "strace")))
         self.assertEqual((len(parts), len(self.files())), (2, 2))
 
     def test_only_the_recipients_can_read_an_encrypted_backup(self):
@@ -211,6 +221,59 @@ class Backups(unittest.TestCase):
             self.m1.up("--secure")
             self.assertEqual("does not fit" not in read(self.m1.log_path), fits)
             self.assertEqual(len(self.m1.root("token", "list").splitlines()), 1)
+
+
+class Kills(BackupCase):
+    SECRET = "the password of the database"
+
+    def setUp(self):
+        super().setUp()
+        self.m1.root("put", "/db/password", self.SECRET)
+        self.file = save(self.m1)
+
+    def kill_at(self, calls, *words):
+        run(self.m1, *words, prefix=self.strace(f"--inject={calls}:signal=KILL"), code=-signal.SIGKILL)
+
+    def copies(self):
+        """The names below the test's folder that have the secret, apart from the store and its backup."""
+        files = [path for path in self.folder.rglob("*") if path.is_file() and path.name != "strace"]
+        return [str(path.relative_to(self.folder)) for path in files if path != self.file and
+                not path.is_relative_to(self.m1.data_dir) and self.SECRET.encode() in path.read_bytes()]
+
+    def test_a_killed_save_or_check_leaves_no_copy(self):
+        for calls, *words in (("fsync", "backup", "save"), ("fsync", "backup", "save", self.folder / "named"),
+                              ("fsync", "snapshot", "save", self.folder / "named"),
+                              ("wait4", "backup", "status", self.file),
+                              ("wait4", "backup", "restore", self.file, "--data-dir", self.folder / "new")):
+            self.kill_at(calls, *words)
+            self.assertEqual(self.copies(), [], words)
+
+    def test_a_check_works_where_each_file_needs_a_name(self):
+        said = run(self.m1, "backup", "status", self.file,
+                   prefix=self.strace(f"--trace-path={self.folder}", "--inject=openat:error=EOPNOTSUPP:when=1"))
+        self.assertRegex(read(self.folder, "strace"), "O_TMPFILE.*INJECTED")
+        self.assertEqual(("is intact" in said, self.copies()), (True, []))
+
+    def test_the_next_start_or_restore_removes_the_data_of_a_killed_restore(self):
+        data, words = pathlib.Path(self.m1.data_dir), ("backup", "restore", self.file, "--yes")
+        self.m1.stop()
+        (data / "next-steps").mkdir()
+        for go_on in lambda: (self.m1.up(), self.m1.stop()), lambda: run(self.m1, *words):
+            self.kill_at("?rename,?renameat", *words)
+            self.assertEqual(len(list(data.glob("next-*"))), 2)
+            go_on()
+            self.assertEqual(list(data.glob("next-*")), [data / "next-steps"])
+        self.m1.up("--secure")
+        self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
+
+    def test_a_snapshot_restore_removes_the_data_of_a_killed_one_but_not_of_a_running_one(self):
+        snapshot, stage = self.folder / "snapshot", self.folder / "new.restoring"
+        words = "snapshot", "restore", snapshot, "--data-dir", self.folder / "new"
+        self.m1.root("snapshot", "save", str(snapshot))
+        self.kill_at("renameat2", *words)
+        self.assertIn("another restore is running", run(self.m1, *words, prefix=["flock", stage], code=2))
+        run(self.m1, *words)
+        self.assertEqual(list(self.folder.glob("new*")), [self.folder / "new"])
 
 
 class WithoutCa(unittest.TestCase):

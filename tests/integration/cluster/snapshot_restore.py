@@ -3,6 +3,7 @@ Incomplete or damaged backups are refused, and nothing is overwritten. And --for
 member which has lost all other members continues alone."""
 
 import hashlib
+import glob
 import json
 import os
 import signal
@@ -279,7 +280,6 @@ class SnapshotRestore(unittest.TestCase):
 
     def test_a_running_save_can_be_interrupted(self):
         path = os.path.join(self.cluster.folder, "endless.db")
-        part = path + ".part"
         for sig in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             server = Endless()
             server.start()
@@ -289,7 +289,8 @@ class SnapshotRestore(unittest.TestCase):
                                   stderr=subprocess.STDOUT, text=True) as save:
                 try:
                     until(20, "a megabyte has arrived",
-                          lambda p=part: os.path.exists(p) and os.path.getsize(p) > 1 << 20)
+                          lambda: any(os.path.getsize(fd) > 1 << 20 for fd in
+                                      glob.glob(f"/proc/{save.pid}/fd/*") if os.path.isfile(fd)))
                     save.send_signal(sig)
                     said = save.communicate(timeout=20)[0]
                 except BaseException:
