@@ -25,7 +25,7 @@ decree_library(cli
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
-        cluster/cmd_backup_restore.c cluster/child.c cluster/new_file.c
+        cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/child.c cluster/new_file.c
         command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format

@@ -6,15 +6,11 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <sys/file.h>
-#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "clock.h"
 #include "file.h"
-#include "table.h"
-
-enum { STORE_ROOM_MIN = 256 << 20 /* some segments of the log */ };
 
 int backup_dir_lock(const char *dir, struct err *reterr)
 {
@@ -62,32 +58,4 @@ void backup_dir_prune(const char *dir, const char *cluster, const char *newest, 
             (void)unlink(path);
         }
     }
-}
-
-static bool share_disk(const char *a, const char *b)
-{
-    struct stat x, y;
-
-    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev;
-}
-
-int backup_dir_check_room(const char *dir, const char *scratch_dir, const char *data_dir,
-    uint64_t bytes, struct err *reterr)
-{
-    const char *const dirs[] = {dir, scratch_dir};
-
-    for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
-        uint64_t needed = share_disk(dir, scratch_dir) ? 2 * bytes : bytes;
-        uint64_t kept = share_disk(dirs[i], data_dir) ? 2 * bytes + STORE_ROOM_MIN : 0;
-        struct statvfs disk;
-
-        if (statvfs(dirs[i], &disk) == 0 && disk.f_bavail * disk.f_frsize < needed + kept) {
-            return err_set(reterr, -ENOSPC,
-                "the backup is skipped: %s has %s free, and needs %s for the backup and %s for the "
-                "store. Free space, or set %s",
-                dirs[i], text_size(disk.f_bavail * disk.f_frsize).text, text_size(needed).text,
-                text_size(kept).text, i == 0 ? "backup-dir" : "TMPDIR");
-        }
-    }
-    return 0;
 }

@@ -16,9 +16,5 @@ char *backup_dir_next(const char *dir, const char *cluster, bool is_encrypted);
 /* Removes the oldest backups of this cluster, but never `newest`, until n are left. The backups of
  * other clusters stay: an empty cluster on a repaired host must not push them out. */
 void backup_dir_prune(const char *dir, const char *cluster, const char *newest, int64_t n);
-/* Returns -ENOSPC unless a copy of so many bytes fits into both dir and scratch_dir, and leaves the
- * store in data_dir room for its snapshots and its log. */
-int backup_dir_check_room(const char *dir, const char *scratch_dir, const char *data_dir,
-    uint64_t bytes, struct err *reterr);
 
 #endif

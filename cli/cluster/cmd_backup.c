@@ -10,6 +10,7 @@
 #include <libgen.h>
 
 #include "backup_dir.h"
+#include "backup_disk.h"
 #include "backup_file.h"
 #include "backup_report.h"
 #include "cert.h"
@@ -169,7 +170,7 @@ static int save(struct saving *s, struct err *reterr)
 {
     _cleanup_free_ char *place = xstrdup(s->dir != NULL ? s->dir : s->path);
     _cleanup_free_ char *cluster = NULL;
-    int r = backup_dir_check_room(s->dir != NULL ? place : dirname(place), backup_scratch_dir(),
+    int r = backup_disk_check_room(s->dir != NULL ? place : dirname(place), backup_scratch_dir(),
         setting(s, HOST_DATA_DIR), s->bytes, reterr);
 
     backup_deinit(&s->backup);

@@ -65,6 +65,12 @@ class BackupCase(unittest.TestCase):
             self.skipTest("needs strace")
         return ["strace", "-o", self.folder / "strace", "-E", "ASAN_OPTIONS=detect_leaks=0", *words]
 
+    def after_mounts(self, script):
+        """A prefix for `run`: the command has its own mounts."""
+        if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        return ["unshare", "-m", "sh", "-ec", script, "sh"]
+
 
 class Backups(BackupCase):
     def test_one_file_brings_back_keys_and_hosts_after_a_new_ca(self):
@@ -134,9 +140,11 @@ class Backups(BackupCase):
         m2.up("--join", self.m1.token())
         ids = [int(member["ID"]) for member in json.loads(self.m1.root("member", "list", "-o", "json"))["members"]]
         paths = [f"--trace-path={path}" for path in (backups, *(f"{backups}/.part-{id:x}" for id in ids))]
+        save(self.m1, prefix=self.strace(*paths, "--trace=openat")).unlink()
+        nameless = read(self.folder, "strace").split("O_TMPFILE")[0].count("openat(")
         parts = set()
         for member in self.m1, m2:
-            save(member, prefix=self.strace(*paths, "--inject=openat:error=EOPNOTSUPP:when=2",
+            save(member, prefix=self.strace(*paths, f"--inject=openat:error=EOPNOTSUPP:when={nameless}",
                                             "--inject=renameat2:error=EINVAL:when=1"))
             parts.update(re.findall(r'renameat2\(\w+, "(.*?)".*INJECTED', read(self.folder, "strace")))
         self.assertEqual((len(parts), len(self.files())), (2, 2))
@@ -187,19 +195,30 @@ class Backups(BackupCase):
         self.assertFalse((self.folder / "new").exists())
 
     def test_a_backup_without_room_is_skipped_and_costs_no_older_backup(self):
-        if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
-            self.skipTest("needs a mount namespace")
         old, small = save(self.m1), self.folder / "small"
         small.mkdir()
         # The disk has room for the file, but it is the disk of the store too.
         script = (f"mount -t tmpfs -o size=100M none {small}; cp -a {self.m1.data_dir}/credentials {old} {small}; "
                   f'"$@" || ls {small}')
-        said = run(self.m1, "backup", "save", prefix=["unshare", "-m", "sh", "-ec", script, "sh"], data_dir=small,
+        said = run(self.m1, "backup", "save", prefix=self.after_mounts(script), data_dir=small,
                    agent_socket=f"{self.m1.data_dir}/agent.sock", backup_dir=small, backup_keep=1)
         self.assertIn("the backup is skipped", said)
         self.assertEqual([word for word in said.split() if word.endswith(".backup")], [old.name])
         self.assertRegex(self.m1.root("status"), "is skipped.*\nLast backup")
         self.assertEqual(metrics(self.m1)["decree_backups_failed"], 1)
+
+    def test_subvolumes_of_btrfs_are_one_disk_and_two_file_systems_are_not(self):
+        if shutil.which("mkfs.btrfs") is None or "btrfs" not in read("/proc/filesystems"):
+            self.skipTest("needs btrfs")
+        one, two = self.folder / "one", self.folder / "two"
+        script = (f"for disk in {one} {two}; do mkdir -p $disk; rm -f $disk.img; truncate -s 200M $disk.img; "
+                  "mkfs.btrfs -q $disk.img; mount -o loop $disk.img $disk; "
+                  "btrfs subvolume create $disk/data; btrfs subvolume create $disk/backups; done; "
+                  f'cp -a {self.m1.data_dir}/credentials {one}/data; "$@"')
+        for disk, code, outcome in (one, 5, "the backup is skipped"), (two, 0, "is saved"):
+            self.assertIn(outcome, run(self.m1, "backup", "save", prefix=self.after_mounts(script), code=code,
+                                       data_dir=one / "data", backup_dir=disk / "backups",
+                                       agent_socket=f"{self.m1.data_dir}/agent.sock"))
 
     def test_a_relay_has_no_key_and_makes_no_backup(self):
         relay = add_relay(self.lab, "r1")

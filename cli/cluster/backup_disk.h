@@ -1,0 +1,14 @@
+/* Whether a disk can take a backup, and keep it. */
+#ifndef DECREE_CLI_BACKUP_DISK_H
+#define DECREE_CLI_BACKUP_DISK_H
+
+#include <stdint.h>
+
+#include "err.h"
+
+/* Returns -ENOSPC unless a copy of so many bytes fits into both dir and scratch_dir, and leaves the
+ * store in data_dir room for its snapshots and its log. */
+int backup_disk_check_room(const char *dir, const char *scratch_dir, const char *data_dir,
+    uint64_t bytes, struct err *reterr);
+
+#endif
