@@ -223,17 +223,35 @@ static bool has_newer_ca(const struct saving *s)
 }
 
 /* systemd misses a new CA while the unit runs. */
+static int save_rounds(struct saving *s, struct err *reterr)
+{
+    int r, n = 0;
+
+    do {
+        r = save(s, reterr);
+        r = r != 0 ? r : run_hook(s, reterr);
+    } while (++n < ROUNDS_MAX && s->saved_ms != 0 && has_newer_ca(s));
+    return r;
+}
+
 static int save_in_dir(struct saving *s, struct err *reterr)
 {
     _cleanup_close_ int lock = backup_dir_lock(s->dir, reterr);
-    int r = MIN(lock, 0);
+    int r;
 
-    for (int n = 0; n < ROUNDS_MAX && (n == 0 ? r == 0 : s->saved_ms != 0 && has_newer_ca(s));
-         n++) {
-        r = save(s, reterr);
-        r = r != 0 ? r : run_hook(s, reterr);
+    if (lock < 0) {
+        return lock;
     }
-    return r;
+    /* A hook takes the file away in time, so it must go on getting backups. */
+    if (setting(s, HOST_BACKUP_HOOK) != NULL) {
+        return save_rounds(s, reterr);
+    }
+    r = backup_disk_check_lasting(s->dir, setting(s, HOST_DATA_DIR), reterr);
+    if (r < 0) {
+        err_prefix(reterr, "%s", this_host_file());
+        return r;
+    }
+    return save_rounds(s, reterr);
 }
 
 static int read_settings(struct saving *s, const struct args *args, struct err *reterr)

@@ -207,6 +207,33 @@ class Backups(BackupCase):
         self.assertRegex(self.m1.root("status"), "is skipped.*\nLast backup")
         self.assertEqual(metrics(self.m1)["decree_backups_failed"], 1)
 
+    def check_is_refused(self, cause, **options):
+        self.assertRegex(run(self.m1, "backup", "save", code=2, **options), f"decree.conf: .*{cause}.*/var/backups/decree")
+        self.assertRegex(self.m1.root("status"), f"has failed .*{cause}.*\nNo backup yet")
+        self.assertEqual(metrics(self.m1)["decree_backups_failed"], 1)
+
+    def test_a_directory_below_private_tmp_is_refused_unless_a_hook_copies_the_file(self):
+        private, tmp, hook = self.folder / "systemd-private-1-decree-backup.service-x/tmp", self.folder / "tmp", self.folder / "hook"
+        private.mkdir(parents=True)
+        tmp.mkdir()
+        (self.folder / "link").symlink_to(tmp)
+        unit = self.after_mounts(f'mount --bind {private} {tmp}; "$@"')
+        for path in tmp / "a/b", self.folder / "link":
+            self.check_is_refused("PrivateTmp", prefix=unit, backup_dir=path)
+        self.assertEqual(list(private.rglob("*.backup")), [])
+        self.assertTrue(save(self.m1, prefix=unit, backup_dir=f"{tmp}-lasting").exists())
+        self.assertTrue(save(self.m1, backup_dir=tmp).exists())
+        hook.write_text(f'#!/bin/sh\ncp "$1" {self.folder}/copy\n')
+        hook.chmod(0o755)
+        save(self.m1, prefix=unit, backup_dir=tmp, backup_hook=hook, backup_unencrypted="yes")
+        self.assertIn("is intact", run(self.m1, "backup", "status", self.folder / "copy"))
+
+    def test_a_directory_in_memory_is_refused(self):
+        if subprocess.check_output(["stat", "-fc", "%T", self.folder], text=True).strip() == "tmpfs":
+            self.skipTest("needs a TMPDIR on a disk")
+        (self.folder / "backups").mkdir()
+        self.check_is_refused("a reboot", prefix=self.after_mounts(f'mount -t tmpfs none {self.folder}/backups; "$@"'))
+
     def test_subvolumes_of_btrfs_are_one_disk_and_two_file_systems_are_not(self):
         if shutil.which("mkfs.btrfs") is None or "btrfs" not in read("/proc/filesystems"):
             self.skipTest("needs btrfs")
