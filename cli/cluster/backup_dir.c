@@ -1,4 +1,7 @@
-/* Names sort by time. Old backups go only after a new backup is complete. */
+/* Names sort by time. Old backups go only after a new backup is complete.
+ *
+ * Each new CA makes a backup, so a count alone would let one busy hour push out a week. Hence the
+ * first backup of a day stays too. It is from before that day's mistakes. */
 #include "backup_dir.h"
 
 #include <dirent.h>
@@ -11,6 +14,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "str_list.h"
 
 int backup_dir_lock(const char *dir, struct err *reterr)
 {
@@ -44,17 +48,42 @@ char *backup_dir_next(const char *dir, const char *cluster, bool is_encrypted)
     }
 }
 
+static bool is_same_day(const char *path, const char *other)
+{
+    return strncmp(strrchr(path, '/'), strrchr(other, '/'), strlen("/decree-YYYYMMDD")) == 0;
+}
+
+/* Returns the sorted paths of the files with such a name. */
+static struct str_list list_files(const char *dir, const char *pattern)
+{
+    _cleanup_free_ struct dirent **entries = NULL;
+    const int n = scandir(dir, &entries, NULL, alphasort);
+    struct str_list paths = {0};
+
+    for (int i = 0; i < n; i++) {
+        if (fnmatch(pattern, entries[i]->d_name, FNM_EXTMATCH) == 0) {
+            LIST_ADD(paths.items, paths.n) = xasprintf("%s/%s", dir, entries[i]->d_name);
+        }
+        free(entries[i]);
+    }
+    return paths;
+}
+
 void backup_dir_prune(const char *dir, const char *cluster, const char *newest, int64_t n)
 {
     _cleanup_free_ char *pattern = xasprintf("decree-????????T??????Z-%s.backup?(.age)", cluster);
-    _cleanup_free_ struct dirent **entries = NULL;
+    _cleanup_str_list_ struct str_list paths = list_files(dir, pattern);
+    int64_t n_files = 1, n_days = 0; /* `newest` counts, wherever a wrong clock has sorted it */
 
-    for (int i = scandir(dir, &entries, NULL, alphasort); i-- > 0;) {
-        _cleanup_free_ struct dirent *entry = entries[i];
-        _cleanup_free_ char *path = xasprintf("%s/%s", dir, entry->d_name);
+    for (size_t i = paths.n; i-- > 0;) {
+        const char *path = paths.items[i];
+        const bool is_first_of_day = i == 0 || !is_same_day(path, paths.items[i - 1]);
+        const bool stays_for_its_day = is_first_of_day && ++n_days <= n;
 
-        if (fnmatch(pattern, entry->d_name, FNM_EXTMATCH) == 0 && strcmp(path, newest) != 0 &&
-            --n < 1) {
+        if (strcmp(path, newest) == 0) {
+            continue;
+        }
+        if (++n_files > n && !stays_for_its_day) {
             (void)unlink(path);
         }
     }

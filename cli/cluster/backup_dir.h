@@ -13,8 +13,9 @@
 int backup_dir_lock(const char *dir, struct err *reterr);
 /* Returns a free path for the present time, the caller's. */
 char *backup_dir_next(const char *dir, const char *cluster, bool is_encrypted);
-/* Removes the oldest backups of this cluster, but never `newest`, until n are left. The backups of
- * other clusters stay: an empty cluster on a repaired host must not push them out. */
+/* Of this cluster's backups, keeps the newest n, which include `newest`, and the first backup of
+ * each of the last n days that have any. The backups of other clusters stay: an empty cluster on a
+ * repaired host must not push them out. */
 void backup_dir_prune(const char *dir, const char *cluster, const char *newest, int64_t n);
 
 #endif

@@ -377,8 +377,9 @@ const struct command cmd_backup_save = {
     .summary = "save all that a new cluster needs into one file, and check it",
     .details = "Run it as root on a member. The file has all keys and users, and the key of the\n"
                "CA. With backup-recipient in decree.conf, age encrypts it.\n"
-               "Without a FILE it goes into /var/backups/decree, the last seven stay, and\n"
-               "backup-hook runs. The packages do this daily, and after each new CA.\n",
+               "Without a FILE it goes into /var/backups/decree, and backup-hook runs. The last\n"
+               "seven stay, and the first of each of the last seven days. The packages do this\n"
+               "daily, and after each new CA.\n",
     .run = run_save,
 };
 

@@ -160,7 +160,7 @@ enum option_program {
     X(BACKUP_DIR, "backup-dir", FOR_STORE, STRING, "/var/backups/decree", "DIR", 0, 0,             \
         "where decree backup save writes; it reads the backup options from the file only")         \
     X(BACKUP_KEEP, "backup-keep", FOR_STORE, NUMBER, "7", "N", 0, 100000,                          \
-        "how many backups stay there; 0 for no daily backups")                                     \
+        "so many backups stay there, and the first of so many days; 0 for no daily backups")       \
     X(BACKUP_RECIPIENT, "backup-recipient", FOR_STORE, STRING, "", "KEYS", 0, 0,                   \
         "public keys for which age encrypts each backup: age1…, or ssh-ed25519 …")                 \
     X(BACKUP_HOOK, "backup-hook", FOR_STORE, STRING, "", "PROGRAM", 0, 0,                          \

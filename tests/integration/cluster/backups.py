@@ -33,6 +33,17 @@ def save(member, **options):
     return pathlib.Path(json.loads(run(member, "backup", "save", "-o", "json", **options))["file"])
 
 
+def staying(files, n):
+    """The last n, and the first of each day: a test may run at midnight."""
+    firsts = {file.name.split("T")[0]: file for file in reversed(files)}
+    return {*files[-n:], *sorted(firsts.values())[-n:]}
+
+
+def dated(file, time):
+    """The name that this backup would have at another time."""
+    return file.with_name(re.sub(r"\d{8}T\d{6}", time, file.name))
+
+
 def restore(member, file, *words):
     """The member loses its disk, and comes back from the file."""
     member.kill9()
@@ -108,13 +119,26 @@ class Backups(BackupCase):
         restore(self.m1, earlier)
         foreign = self.folder / "backups/decree-notes.backup"
         foreign.write_text("mine")
-        made = [save(self.m1, backup_keep=2) for _ in range(2)]
-        self.assertEqual(self.files(), sorted([earlier, foreign, *made]))
-        made.append(save(self.m1, backup_keep=2))
-        self.assertEqual(self.files(), sorted([earlier, foreign, *made[1:]]))
+        made = [save(self.m1, backup_keep=2) for _ in range(4)]
+        self.assertEqual(self.files(), sorted([earlier, foreign, *staying(made, 2)]))
         self.assertIn("No backup is made", run(self.m1, "backup", "save", backup_keep=0))
         self.assertIn("exists already", run(self.m1, "backup", "save", str(foreign), code=2))
         self.assertEqual(foreign.read_text(), "mine")
+
+    def test_many_backups_in_a_row_leave_the_first_backups_of_the_last_days(self):
+        file = save(self.m1)
+        old = [dated(file, time) for time in
+               ("20200101T030000", "20200102T030000", "20200102T090000", "20200309T030000", "20200309T040000")]
+        for path in old:
+            shutil.copy(file, path)
+        file.unlink()
+        for time in range(3):
+            shutil.copy(old[0], dated(file, f"20200310T12000{time}"))
+        file = save(self.m1, backup_keep=4)
+        self.assertEqual(self.files(), [old[1], old[3], *(dated(file, f"20200310T12000{time}") for time in range(3)), file])
+        file.unlink()
+        file = save(self.m1, backup_keep=2)
+        self.assertEqual(self.files(), [dated(file, "20200310T120000"), dated(file, "20200310T120002"), file])
 
     def test_an_empty_cluster_with_the_same_id_pushes_out_no_backup(self):
         good = save(self.m1)
@@ -124,7 +148,7 @@ class Backups(BackupCase):
         made = [save(self.m1, backup_keep=1) for _ in range(2)]
         ids = {json.loads(run(self.m1, "backup", "status", str(file), "-o", "json"))["cluster"]
                for file in self.files()}
-        self.assertEqual((self.files(), len(ids)), (sorted([good, made[1]]), 1))
+        self.assertEqual((self.files(), len(ids)), (sorted([good, *staying(made, 1)]), 1))
 
     def test_a_restore_leaves_a_directory_with_other_files_alone(self):
         file, home = str(save(self.m1)), self.folder / "home"
