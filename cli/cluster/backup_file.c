@@ -14,10 +14,12 @@
 #include "cmd_snapshot.h"
 #include "file.h"
 #include "new_file.h"
+#include "replace.h"
 #include "table.h"
 
 #define MAGIC "decree backup "
 #define VERSION "1 "
+#define STDIN_NAME "standard input"
 #define AGE_MAGIC "age-encryption.org/"
 #define AGE_ARMOR "-----BEGIN AGE"
 
@@ -141,9 +143,47 @@ static int write_plain(struct backup *b, int fd, struct err *reterr)
     return r < 0 ? err_set(reterr, -EIO, "cannot write the backup: %s", strerror(-r)) : 0;
 }
 
+/* In base64, each SSH key begins with the high bytes of the length of its type. */
+static bool is_ssh_key_data(const char *word)
+{
+    return bytes_starts_with(bytes_str(word), BYTES_LITERAL("AAAA"));
+}
+
+/* item: between two commas. The comment of an SSH key ends where another key begins. */
+static void add_recipients(struct bytes item, struct str_list *keys)
+{
+    _cleanup_free_ char *text = xstrndup((const char *)item.data, item.len);
+    _cleanup_free_ char *with_blanks = text_replace(text, "\t", " ");
+    _cleanup_str_list_ struct str_list words = str_list_split(with_blanks);
+    bool is_comment = false;
+
+    for (size_t i = 0; i < words.n; i++) {
+        const char *word = words.items[i];
+
+        if (i + 1 < words.n && is_ssh_key_data(words.items[i + 1])) {
+            LIST_ADD(keys->items, keys->n) = xasprintf("%s %s", word, words.items[++i]);
+            is_comment = true;
+        } else if (!is_comment || bytes_starts_with(bytes_str(word), BYTES_LITERAL("age1"))) {
+            LIST_ADD(keys->items, keys->n) = xstrdup(word);
+            is_comment = false;
+        }
+    }
+}
+
+static struct str_list split_recipients(const char *recipients)
+{
+    struct str_list keys = {0};
+
+    for (struct bytes rest = bytes_str(recipients); rest.len > 0;) {
+        add_recipients(bytes_cut(&rest, ','), &keys);
+    }
+    return keys;
+}
+
 int backup_write(struct backup *b, const char *recipients, int fd, struct err *reterr)
 {
-    _cleanup_str_list_ struct str_list keys = str_list_split(recipients != NULL ? recipients : "");
+    _cleanup_str_list_ struct str_list keys =
+        split_recipients(recipients != NULL ? recipients : "");
     _cleanup_free_ const char **argv = xcalloc(2 * keys.n + 3, sizeof(*argv));
     int ends[2], r;
     pid_t age;
@@ -179,6 +219,12 @@ int backup_write(struct backup *b, const char *recipients, int fd, struct err *r
 
 /* ---- reading ---- */
 
+static int fail_copy(const char *name, int error, struct err *reterr)
+{
+    return err_set(reterr, -EIO, "cannot copy %s to %s: %s; TMPDIR names another place", name,
+        backup_scratch_dir(), strerror(-error));
+}
+
 int backup_parse(FILE *in, const char *name, struct backup *ret, struct err *reterr)
 {
     char first[sizeof(MAGIC VERSION) + sizeof(struct hex)] = "";
@@ -203,8 +249,7 @@ int backup_parse(FILE *in, const char *name, struct backup *ret, struct err *ret
     }
     r = backup_begin(ret, reterr);
     if (r == 0 && (r = copy(in, ret->fd, &digest)) < 0) {
-        return err_set(reterr, -EIO, "cannot copy %s to %s: %s; TMPDIR names another place", name,
-            backup_scratch_dir(), strerror(-r));
+        return fail_copy(name, r, reterr);
     }
     if (r == 0 && strcmp(digest.text, v3_text(ret->head, "snapshot_sha256")) != 0) {
         return err_set(reterr, CMD_SAID_NO, "%s is damaged or cut short: take another copy", name);
@@ -228,6 +273,7 @@ static int parse_fd(int fd_consume, const char *name, struct backup *ret, struct
 static int decrypt(
     int fd, const char *path, const char *identity, struct backup *ret, struct err *reterr)
 {
+    _cleanup_close_ int inherited = -1;
     int ends[2], r;
     pid_t age;
 
@@ -238,8 +284,11 @@ static int decrypt(
     if (pipe2(ends, O_CLOEXEC) < 0) {
         return err_because(reterr, -errno, "cannot run age");
     }
-    age = child_start((const char *const[]){"age", "--decrypt", "--identity", identity, NULL}, fd,
-        ends[1], reterr);
+    /* Standard input may have the identity, so age gets the file by a path. */
+    inherited = dup(fd);
+    age = child_start((const char *const[]){"age", "--decrypt", "--identity", identity,
+                          fd_path(inherited).text, NULL},
+        STDIN_FILENO, ends[1], reterr);
     (void)close(ends[1]);
     if (age < 0) {
         (void)close(ends[0]);
@@ -253,19 +302,74 @@ static int decrypt(
     return r;
 }
 
+/* A pipe cannot be read twice, and only its first bytes tell whether age must read it. Returns a
+ * descriptor at the start of the copy, the caller's. */
+static int spool(FILE *in, const char *name, struct err *reterr)
+{
+    _cleanup_close_ int fd = open_scratch(reterr);
+    struct hex unused;
+    int r;
+
+    if (fd < 0) {
+        return fd;
+    }
+    r = copy(in, fd, &unused);
+    if (r < 0) {
+        return fail_copy(name, r, reterr);
+    }
+    (void)lseek(fd, 0, SEEK_SET);
+    return TAKE_FD(fd);
+}
+
+static int spool_stdin(const char *identity, struct err *reterr)
+{
+    if (identity != NULL && strcmp(identity, "-") == 0) {
+        return err_set(reterr, -EINVAL,
+            "standard input cannot have both the backup and --identity: name a file for one");
+    }
+    if (isatty(STDIN_FILENO) == 1) {
+        return err_set(
+            reterr, -EINVAL, "standard input is a terminal: name the file of the backup");
+    }
+    return spool(stdin, STDIN_NAME, reterr);
+}
+
+/* Returns the descriptor of a file that can be read at any position, the caller's. */
+static int open_seekable(const char *path, struct err *reterr)
+{
+    FILE *in = fopen(path, "re");
+    int fd;
+
+    if (in == NULL) {
+        return err_set(reterr, -EINVAL, "cannot read %s: %s", path, strerror(errno));
+    }
+    if (lseek(fileno(in), 0, SEEK_CUR) < 0) {
+        fd = spool(in, path, reterr);
+    } else if ((fd = fcntl(fileno(in), F_DUPFD_CLOEXEC, 0)) < 0) {
+        fd = err_because(reterr, -errno, "cannot read %s", path);
+    }
+    (void)fclose(in);
+    return fd;
+}
+
 int backup_read(const char *path, const char *identity, struct backup *ret, struct err *reterr)
 {
-    _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const bool is_stdin = strcmp(path, "-") == 0;
+    const char *name = is_stdin ? STDIN_NAME : path;
+    _cleanup_close_ int fd = is_stdin ? spool_stdin(identity, reterr) : open_seekable(path, reterr);
     char start[sizeof(AGE_MAGIC)] = "";
     int r;
 
-    if (fd < 0 || pread(fd, start, sizeof(start) - 1, 0) < 0) {
-        return err_set(reterr, -EINVAL, "cannot read %s: %s", path, strerror(errno));
+    if (fd < 0) {
+        return fd;
+    }
+    if (pread(fd, start, sizeof(start) - 1, 0) < 0) {
+        return err_set(reterr, -EINVAL, "cannot read %s: %s", name, strerror(errno));
     }
     ret->is_encrypted =
         strcmp(start, AGE_MAGIC) == 0 || strncmp(start, AGE_ARMOR, strlen(AGE_ARMOR)) == 0;
-    r = ret->is_encrypted ? decrypt(fd, path, identity, ret, reterr)
-                          : parse_fd(fcntl(fd, F_DUPFD_CLOEXEC, 0), path, ret, reterr);
+    r = ret->is_encrypted ? decrypt(fd, name, identity, ret, reterr)
+                          : parse_fd(fcntl(fd, F_DUPFD_CLOEXEC, 0), name, ret, reterr);
     return r != 0 ? r : backup_examine(ret, reterr);
 }
 

@@ -31,10 +31,11 @@ const char *backup_scratch_dir(void);
 int backup_begin(struct backup *b, struct err *reterr);
 /* Lets decreed check the snapshot, and adds its facts to the head. */
 int backup_examine(struct backup *b, struct err *reterr);
-/* recipients: public keys for age, with commas between; or NULL. */
+/* recipients: public keys of age or SSH, with commas or blanks between; or NULL. */
 int backup_write(struct backup *b, const char *recipients, int fd, struct err *reterr);
-/* Reads and checks a file. identity: the private key for age, or NULL. Returns CMD_SAID_NO if the
- * file is damaged, and -EINVAL if it is no backup or cannot be decrypted. */
+/* Reads and checks a file or a pipe. identity: the private key for age, or NULL. For one of them,
+ * "-" is standard input. Returns CMD_SAID_NO if the file is damaged, and -EINVAL if it is no backup
+ * or cannot be decrypted. */
 int backup_read(const char *path, const char *identity, struct backup *ret, struct err *reterr);
 /* The same for a stream without encryption, and without the check by decreed. */
 int backup_parse(FILE *in, const char *name, struct backup *ret, struct err *reterr);

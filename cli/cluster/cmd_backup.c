@@ -387,7 +387,8 @@ const struct command cmd_backup_status = {
     .name = "backup status",
     .usage = "FILE",
     .summary = "check a backup, and show its date and its addresses",
-    .details = "Exits with 1 if the file is damaged, or if the identity is not its key.\n",
+    .details = "Exits with 1 if the file is damaged, or if the identity is not its key.\n"
+               "As FILE or as the identity, - is standard input.\n",
     .flags = {FLAG(IDENTITY)},
     .run = run_status,
 };

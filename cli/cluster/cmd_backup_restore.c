@@ -346,7 +346,8 @@ const struct command cmd_backup_restore = {
     .summary = "make this host the first member of a new cluster, from a backup",
     .details = "Checks the file first. With the packages it stops and starts the store. Former\n"
                "data is set aside, never deleted. Prints the date of the backup, and the\n"
-               "addresses at which hosts will look. Other members then join with a token.\n",
+               "addresses at which hosts will look. Other members then join with a token.\n"
+               "As FILE or as the identity, - is standard input.\n",
     .flags = {FLAG(IDENTITY), FLAG(DATA_DIR), FLAG(REPLACE_STORE)},
     .run = run_restore,
 };

@@ -15,14 +15,14 @@ from relays import add_relay, ca_key, rotate
 from secure import LIMIT_S, Agent, Lab, read
 
 
-def run(member, *words, code=0, prefix=(), **options):
+def run(member, *words, code=0, prefix=(), stdin=subprocess.DEVNULL, **options):
     """Runs decree on the member's host, with these lines in its decree.conf."""
     folder = member.cluster.folder
     conf = pathlib.Path(folder, "decree.conf")
     lines = {"name": member.name, "data_dir": member.data_dir, "backup_dir": f"{folder}/backups", **options}
     conf.write_text("".join(f"{key.replace('_', '-')} = {value}\n" for key, value in lines.items()))
     env = environment(DECREE_CONFIG_FILE=str(conf), TMPDIR=folder)
-    done = subprocess.run([*prefix, program("decree"), *words], env=env, stdin=subprocess.DEVNULL,
+    done = subprocess.run([*prefix, program("decree"), *words], env=env, stdin=stdin,
                           capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
     assert not list(pathlib.Path(folder).glob("decree-snapshot-*")), "a temporary file is left"
@@ -188,6 +188,39 @@ class Backups(BackupCase):
         self.assertNotIn(private, run(self.m1, "backup", "save", backup_recipient=private, code=2))
         self.assertEqual(self.files(), [file])
         self.assertIn(f"decreed --config-file {self.folder}/decree.conf --secure", restore(self.m1, file, "-i", bob))
+        self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
+
+    def ssh_keygen(self, name, kind, comment):
+        if shutil.which("ssh-keygen") is None:
+            self.skipTest("needs ssh-keygen")
+        subprocess.run(["ssh-keygen", "-q", "-t", kind, "-N", "", "-C", comment, "-f", self.folder / name], check=True)
+        return str(self.folder / name), read(self.folder, f"{name}.pub").strip()
+
+    def test_recipients_are_keys_of_age_or_ssh_with_blanks_or_commas_between(self):
+        keys = [self.keygen("a"), self.keygen("b"), self.ssh_keygen("c", "ed25519", "ann@example.org at home"),
+                self.ssh_keygen("d", "rsa", "ssh-key-2026"), self.keygen("e"), self.ssh_keygen("f", "ed25519", "")]
+        for between in " ", ", ":
+            file = save(self.m1, backup_recipient=between.join(public for _, public in keys))
+            for private, _ in keys:
+                self.assertIn("is intact", run(self.m1, "backup", "status", file, "-i", private))
+        for mistake in f"{keys[2][1]}, typo", "ssh-ed25519", keys[2][1][:40]:
+            self.assertIn("cannot encrypt", run(self.m1, "backup", "save", backup_recipient=mistake, code=5))
+
+    def pipe(self, path):
+        return self.enterContext(subprocess.Popen(["cat", path], stdout=subprocess.PIPE)).stdout
+
+    def test_a_backup_or_its_identity_comes_from_a_pipe(self):
+        key, public = self.keygen("key")
+        plain, encrypted = save(self.m1), save(self.m1, backup_recipient=public)
+        for name in "-", "/dev/stdin":
+            for source, *words in (plain, name), (encrypted, name, "-i", key), (key, encrypted, "-i", name):
+                self.assertIn("is intact", run(self.m1, "backup", "status", *words, stdin=self.pipe(source)))
+        self.assertIn("both", run(self.m1, "backup", "status", "-", "-i", "-", code=2))
+        self.assertIn("standard input is no file of", run(self.m1, "backup", "status", "-", code=2))
+        self.m1.root("put", "/web/a", "later")
+        self.m1.stop()
+        run(self.m1, "backup", "restore", "-", "-i", key, "--yes", stdin=self.pipe(encrypted))
+        self.m1.up("--secure")
         self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
 
     def test_the_hook_needs_a_recipient_or_a_waiver_and_its_failure_is_shown(self):
