@@ -4,7 +4,7 @@
 enum {
     RECORD_BYTES_MAX = 4096,
     ERROR_BYTES_MAX = 600,
-    FAILURE_COUNTS_MS = 2 * 24 * 60 * 60 * 1000, /* two periods of the timer */
+    RECENT_MS = 2 * 24 * 60 * 60 * 1000, /* two periods of the timer */
 };
 
 struct backup_record backup_record_parse(struct arena *a, struct bytes text)
@@ -14,7 +14,8 @@ struct backup_record backup_record_parse(struct arena *a, struct bytes text)
 
     return (struct backup_record){.saved_ms = field_count(json, "saved_ms"),
         .tried_ms = field_count(json, "tried_ms"),
-        .error = field_text(a, json, "error")};
+        .error = field_text(a, json, "error"),
+        .n_plain = field_count(json, "plain_files")};
 }
 
 json_t *backup_record_json(const struct backup_record *r)
@@ -24,10 +25,18 @@ json_t *backup_record_json(const struct backup_record *r)
         "{s:I, s:I}", "saved_ms", (json_int_t)r->saved_ms, "tried_ms", (json_int_t)r->tried_ms);
 
     field_set_text(json, "error", error);
+    if (r->n_plain > 0) {
+        (void)json_object_set_new(json, "plain_files", json_integer(r->n_plain));
+    }
     return json;
 }
 
 bool backup_record_has_failed(const struct backup_record *r, int64_t now_ms)
 {
-    return r->error[0] != '\0' && now_ms - r->tried_ms < FAILURE_COUNTS_MS;
+    return r->error[0] != '\0' && now_ms - r->tried_ms < RECENT_MS;
+}
+
+bool backup_record_has_plain_files(const struct backup_record *r, int64_t now_ms)
+{
+    return r->n_plain > 0 && now_ms - r->tried_ms < RECENT_MS;
 }

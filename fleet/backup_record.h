@@ -13,6 +13,7 @@ struct backup_record {
     int64_t saved_ms;  /* the last success; 0: none */
     int64_t tried_ms;  /* the last attempt */
     const char *error; /* of this attempt, or "" */
+    int64_t n_plain;   /* files without encryption in backup-dir, although a recipient is set */
 };
 
 /* Any text gives a record, with its texts in the arena. */
@@ -20,5 +21,7 @@ struct backup_record backup_record_parse(struct arena *a, struct bytes text);
 json_t *backup_record_json(const struct backup_record *r);
 /* An old failure does not count: its member may be gone, or may make no backups any more. */
 bool backup_record_has_failed(const struct backup_record *r, int64_t now_ms);
+/* Likewise only for a recent attempt. */
+bool backup_record_has_plain_files(const struct backup_record *r, int64_t now_ms);
 
 #endif

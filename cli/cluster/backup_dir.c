@@ -88,3 +88,10 @@ void backup_dir_prune(const char *dir, const char *cluster, const char *newest, 
         }
     }
 }
+
+size_t backup_dir_count_plain(const char *dir)
+{
+    _cleanup_str_list_ struct str_list paths = list_files(dir, "decree-????????T??????Z-*.backup");
+
+    return paths.n;
+}

@@ -17,5 +17,7 @@ char *backup_dir_next(const char *dir, const char *cluster, bool is_encrypted);
  * each of the last n days that have any. The backups of other clusters stay: an empty cluster on a
  * repaired host must not push them out. */
 void backup_dir_prune(const char *dir, const char *cluster, const char *newest, int64_t n);
+/* Counts the backups without encryption, of all clusters. */
+size_t backup_dir_count_plain(const char *dir);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "backup_record.h"
 #include "clock.h"
 #include "command_line.h"
 #include "fleet_keys.h"
@@ -33,17 +32,16 @@ json_t *backup_report_read(struct rpc *rpc)
     return records;
 }
 
-void backup_report_write(struct rpc *rpc, const char *member, int64_t saved_ms, const char *error)
+void backup_report_write(struct rpc *rpc, const char *member, struct backup_record attempt)
 {
-    json_auto_t *before = saved_ms == 0 ? backup_report_read(rpc) : NULL;
-    const struct backup_record record = {
-        .saved_ms = MAX(saved_ms, field_count(json_object_get(before, member), "saved_ms")),
-        .tried_ms = (int64_t)clock_wall_ms(),
-        .error = error != NULL ? error : ""};
-    _cleanup_free_ char *key = xasprintf(FLEET_BACKUPS "%s", member);
-    _cleanup_free_ char *value = json_take_text(backup_record_json(&record));
+    json_auto_t *before = attempt.saved_ms == 0 ? backup_report_read(rpc) : NULL;
+    _cleanup_free_ char *key = xasprintf(FLEET_BACKUPS "%s", member), *value = NULL;
     _cleanup_err_ struct err e = {0};
 
+    attempt.saved_ms =
+        MAX(attempt.saved_ms, field_count(json_object_get(before, member), "saved_ms"));
+    attempt.tried_ms = (int64_t)clock_wall_ms();
+    value = json_take_text(backup_record_json(&attempt));
     if (rpc_call(rpc, V3_WRITE, "/kv/put",
             json_pack("{s:o, s:o}", "key", v3_from_bytes(bytes_str(key)), "value",
                 v3_from_bytes(bytes_str(value))),
@@ -87,8 +85,8 @@ void backup_report_print(json_t *records)
 
     json_object_foreach(records, member, json)
     {
-        const struct backup_record r = {
-            v3_int(json, "saved_ms"), v3_int(json, "tried_ms"), v3_text(json, "error")};
+        const struct backup_record r = {v3_int(json, "saved_ms"), v3_int(json, "tried_ms"),
+            v3_text(json, "error"), v3_int(json, "plain_files")};
 
         if (r.saved_ms > newest_ms) {
             newest_ms = r.saved_ms;
@@ -97,6 +95,12 @@ void backup_report_print(json_t *records)
         if (backup_record_has_failed(&r, now_ms)) {
             text_printf(stdout, "The backup on %s has failed %s ago: %s\n", member,
                 text_age(now_ms - r.tried_ms).text, r.error);
+        }
+        if (backup_record_has_plain_files(&r, now_ms)) {
+            text_printf(stdout,
+                "At its last backup, %s still had %" PRId64
+                " backup%s without encryption. Delete the files *.backup in its backup-dir.\n",
+                member, r.n_plain, r.n_plain == 1 ? "" : "s");
         }
     }
     if (newest != NULL) {

@@ -254,9 +254,16 @@ static int save_in_dir(struct saving *s, struct err *reterr)
     return save_rounds(s, reterr);
 }
 
+static const char *backup_dir_of(const struct saving *s)
+{
+    const char *dir = setting(s, HOST_BACKUP_DIR);
+
+    return dir != NULL ? dir : "/var/backups/decree";
+}
+
 static int read_settings(struct saving *s, const struct args *args, struct err *reterr)
 {
-    const char *keep = setting(s, HOST_BACKUP_KEEP), *dir = setting(s, HOST_BACKUP_DIR);
+    const char *keep = setting(s, HOST_BACKUP_KEEP);
 
     if (args->n_words > 0) {
         s->path = xstrdup(args->words[0]);
@@ -266,12 +273,28 @@ static int read_settings(struct saving *s, const struct args *args, struct err *
                                                "FILE, each backup gets a new name in backup-dir",
                                                s->path);
     }
-    s->dir = dir != NULL ? dir : "/var/backups/decree";
+    s->dir = backup_dir_of(s);
     if (keep != NULL && (number_parse(keep, 10, &s->keep) < 0 || s->keep < 0)) {
         return err_set(
             reterr, -EINVAL, "%s: backup-keep takes a number of files", this_host_file());
     }
     return 0;
+}
+
+/* Decree does not delete them: nobody may have tried the recipient's key yet. */
+static size_t warn_of_plain_files(const struct saving *s)
+{
+    const char *dir = backup_dir_of(s);
+    const size_t n = setting(s, HOST_BACKUP_RECIPIENT) != NULL ? backup_dir_count_plain(dir) : 0;
+
+    if (n > 0) {
+        text_printf(stderr,
+            "decree: %s still has %zu backup%s without encryption. Test your key with decree "
+            "backup "
+            "status --identity, and then delete the files *.backup there\n",
+            dir, n, n == 1 ? "" : "s");
+    }
+    return n;
 }
 
 static int run_save(struct cli *cli, const struct args *args)
@@ -300,7 +323,11 @@ static int run_save(struct cli *cli, const struct args *args)
         err_set(&e, r, "interrupted");
     }
     if (r == 0 || s.dir != NULL) {
-        backup_report_write(cli->rpc, v3_text(s.self, "name"), s.saved_ms, r != 0 ? e.text : NULL);
+        const struct backup_record attempt = {.saved_ms = s.saved_ms,
+            .error = r != 0 ? e.text : "",
+            .n_plain = (int64_t)warn_of_plain_files(&s)};
+
+        backup_report_write(cli->rpc, v3_text(s.self, "name"), attempt);
     }
     if (r != 0) {
         return cmd_fail(r, &e);

@@ -26,7 +26,7 @@ def run(member, *words, code=0, prefix=(), stdin=subprocess.DEVNULL, **options):
                           capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
     assert not list(pathlib.Path(folder).glob("decree-snapshot-*")), "a temporary file is left"
-    return done.stdout + done.stderr
+    return done.stdout + ("" if "json" in words else done.stderr)
 
 
 def save(member, **options):
@@ -189,6 +189,17 @@ class Backups(BackupCase):
         self.assertEqual(self.files(), [file])
         self.assertIn(f"decreed --config-file {self.folder}/decree.conf --secure", restore(self.m1, file, "-i", bob))
         self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "saved")
+
+    def test_plain_backups_beside_encrypted_ones_are_named_until_they_are_gone(self):
+        public, plain = self.keygen("key")[1], [save(self.m1), save(self.m1)]
+        self.assertNotIn("without encryption", self.m1.root("status"))
+        self.assertIn(f"{self.folder}/backups still has 2 backups without encryption",
+                      run(self.m1, "backup", "save", backup_recipient=public))
+        self.assertIn("m1 still had 2 backups without encryption", self.m1.root("status"))
+        self.assertEqual(metrics(self.m1)["decree_backups_failed"], 0)
+        for file in plain:
+            file.unlink()
+        self.assertNotIn("without encryption", run(self.m1, "backup", "save", backup_recipient=public) + self.m1.root("status"))
 
     def ssh_keygen(self, name, kind, comment):
         if shutil.which("ssh-keygen") is None:

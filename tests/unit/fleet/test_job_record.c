@@ -63,10 +63,11 @@ TEST(backup_record, a_long_error_is_cut_and_an_old_failure_ends)
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ char *error = xasprintf("\xff%9000s", "x");
     _cleanup_free_ char *text =
-        json_take_text(backup_record_json(&(struct backup_record){5, 9, error}));
+        json_take_text(backup_record_json(&(struct backup_record){5, 9, error, 3}));
     struct backup_record read = backup_record_parse(&memory, bytes_str(text));
 
     assert_int_equal(read.saved_ms, 5);
+    assert_int_equal(read.n_plain, 3);
     assert_true(backup_record_has_failed(&read, 86400000));
     assert_false(backup_record_has_failed(&read, INT64_C(3) * 86400000));
     assert_int_equal(backup_record_parse(&memory, BYTES_LITERAL("[")).saved_ms, 0);
