@@ -167,7 +167,7 @@ static bool is_leftover(const FTSENT *e)
         ? xstrndup(e->fts_path, (size_t)(strrchr(e->fts_path, '.') - e->fts_path))
         : NULL;
 
-    return fnmatch(".git*", e->fts_name, 0) == 0 || leftover_by_name(e->fts_name) ||
+    return strcmp(e->fts_name, ".git") == 0 || leftover_by_name(e->fts_name) ||
         (original != NULL && access(original, F_OK) == 0);
 }
 

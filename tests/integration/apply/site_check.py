@@ -113,6 +113,15 @@ class Render(unittest.TestCase):
         self.assertEqual(site.text("--address", "10.0.0.1", "--labels", "zone=a", **more), "h1 10.0.0.1 a .")
         self.assertEqual((site.out / "etc/app").stat().st_mode & 0o777, 0o640)
 
+    def test_a_tree_has_all_files_but_a_repository_and_leftovers(self):
+        kept = [".gitconfig", ".github/workflows/ci.yml", ".gitignore", ".profile", "db.bak", "sub/.gitkeep"]
+        skipped = [".git/config", "sub/.git", ".profile~", ".profile.orig", ".DS_Store"]
+        site = SiteFolder(self).write({"web/conf.d/app.conf": "[tree t]\nsrc = skel\ndest = /skel\n",
+                                       **{f"web/files/skel/{name}": "x" for name in kept + skipped}})
+        site.render()
+        top = site.out / "skel"
+        self.assertCountEqual([str(path.relative_to(top)) for path in top.rglob("*") if path.is_file()], kept)
+
     def test_it_names_what_only_a_cluster_knows(self):
         site = SiteFolder(self, '{{value "/db/pw"}} {{len (service "a")}}{{range groupHosts "web"}} {{.Name}}{{end}}')
         site.write({"site.conf": "secret = /db/\n"})
