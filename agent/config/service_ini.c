@@ -103,6 +103,28 @@ static int begin_template(struct parser *p, const char *header)
     return 0;
 }
 
+struct section_name {
+    struct hmap_node node;
+    const char *name; /* the file's */
+};
+
+static int add_section_file(struct parser *p, const char *name)
+{
+    const uint64_t hash = bytes_hash(bytes_str(name));
+    struct section_name *taken;
+
+    for (struct hmap_node *n = hmap_first(&p->section_names, hash); n; n = hmap_next_same(n)) {
+        if (strcmp(container_of(n, struct section_name, node)->name, name) == 0) {
+            return fail(p, "two sections have the name '%s'; choose another for one of them", name);
+        }
+    }
+    p->file = service_add_file(&p->s, name);
+    taken = xmalloc(sizeof(*taken));
+    taken->name = p->file->name;
+    hmap_insert(&p->section_names, &taken->node, hash);
+    return 0;
+}
+
 static int begin_section(struct parser *p, const char *header)
 {
     const char *name = header + strcspn(header, " \t");
@@ -135,13 +157,7 @@ static int begin_section(struct parser *p, const char *header)
     if (p->s.n_files == SERVICE_FILES_MAX) {
         return fail(p, "more than %d files of one service", SERVICE_FILES_MAX);
     }
-    for (size_t i = 0; i < p->s.n_files; i++) {
-        if (strcmp(p->s.files[i].name, name) == 0) {
-            return fail(p, "two sections have the name '%s'; choose another for one of them", name);
-        }
-    }
-    p->file = service_add_file(&p->s, name);
-    return 0;
+    return add_section_file(p, name);
 }
 
 static int read_lines(struct parser *p, struct bytes text)
@@ -363,6 +379,10 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     for (size_t i = 0; i < p.n_own_reloads; i++) {
         free(p.own_reloads[i].text);
     }
+    for (struct hmap_node *n; (n = hmap_pop(&p.section_names)) != NULL;) {
+        free(container_of(n, struct section_name, node));
+    }
+    hmap_deinit(&p.section_names);
     free(p.own_reloads);
     free(p.marks);
     free(p.check.text);

@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_SERVICE_INI_H
 #define DECREE_AGENT_SERVICE_INI_H
 
+#include "hmap.h"
 #include "ini_file.h"
 #include "service_impl.h"
 
@@ -51,6 +52,7 @@ struct parser {
     size_t n_own_reloads;
     struct mark *marks; /* owned */
     size_t n_marks;
+    struct hmap section_names; /* owns its nodes */
 
     struct service_file *file; /* of the section */
     char **keys;               /* owned, without prefix */
