@@ -14,6 +14,7 @@ struct loader {
     char *template_dir;                 /* owned */
     struct config_trust trust;
     struct hmap templates;
+    struct hmap copies;
     struct template *blank; /* owned; of the plain files */
     struct services_config *c;
     struct service **confd; /* owned: services of a single file each, before they are merged */
@@ -36,6 +37,7 @@ void loader_free_templates(struct loader *l);
 int loader_expand_trees(struct loader *l, const char *path, struct service *s, struct err *reterr);
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr);
+void loader_free_copies(struct loader *l);
 
 /* config_conflicts.c */
 void config_add_fault(

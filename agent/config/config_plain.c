@@ -156,18 +156,77 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
               DIRECTORIES_MAX);
 }
 
+/* Read once for all files that copy it: a short service can name a large file thousands of times.
+ */
+struct loaded_copy {
+    struct hmap_node node;
+    char *path;        /* owned */
+    struct buf *bytes; /* owned, as by the files */
+    uint32_t digest;
+};
+
+/* Returns NULL with a text. The copy belongs to the loader. */
+static const struct loaded_copy *load_copy(struct loader *l, const char *path, struct err *reterr)
+{
+    const uint64_t hash = bytes_hash(bytes_str(path));
+    struct strbuf text;
+    struct loaded_copy *c;
+    struct buf *bytes;
+    int rc;
+
+    for (struct hmap_node *n = hmap_first(&l->copies, hash); n != NULL; n = hmap_next_same(n)) {
+        c = container_of(n, struct loaded_copy, node);
+        if (strcmp(c->path, path) == 0) {
+            return c;
+        }
+    }
+    text = strbuf_begin_buf(0);
+    rc = loader_read(l, path, CONFIG_COPY_MAX, &text, reterr);
+    bytes = strbuf_take_buf(&text);
+    if (rc < 0) {
+        buf_unref(bytes);
+        return NULL;
+    }
+    c = xmalloc(sizeof(*c));
+    *c = (struct loaded_copy){
+        .path = xstrdup(path), .bytes = bytes, .digest = crc32c(0, bytes->data, bytes->len)};
+    hmap_insert(&l->copies, &c->node, hash);
+    return c;
+}
+
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
 {
-    struct strbuf bytes = strbuf_begin_buf(0);
-    int rc = f->kind == FILE_COPY ? loader_read(l, f->src, CONFIG_COPY_MAX, &bytes, reterr) : 0;
+    if (f->kind == FILE_COPY) {
+        const struct loaded_copy *c = load_copy(l, f->src, reterr);
 
-    f->copy = strbuf_take_buf(&bytes);
-    *ret_digest = crc32c(0, f->copy->data, f->copy->len);
+        if (c == NULL) {
+            return -EINVAL;
+        }
+        f->copy = buf_ref(c->bytes);
+        *ret_digest = c->digest;
+    } else {
+        struct strbuf empty = strbuf_begin_buf(0);
+
+        f->copy = strbuf_take_buf(&empty);
+        *ret_digest = 0;
+    }
     if (l->blank == NULL) {
         (void)template_parse("", BYTES_LITERAL(""), &l->blank, NULL);
     }
     f->template = template_ref(l->blank);
     f->reads_shapes = f->each != NULL;
-    return rc;
+    return 0;
+}
+
+void loader_free_copies(struct loader *l)
+{
+    for (struct hmap_node *n; (n = hmap_pop(&l->copies)) != NULL;) {
+        struct loaded_copy *c = container_of(n, struct loaded_copy, node);
+
+        buf_unref(c->bytes);
+        free(c->path);
+        free(c);
+    }
+    hmap_deinit(&l->copies);
 }

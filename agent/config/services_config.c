@@ -143,6 +143,7 @@ static void loader_deinit(struct loader *l)
     free(l->conf_dir);
     free(l->template_dir);
     loader_free_templates(l);
+    loader_free_copies(l);
     config_trust_deinit(&l->trust);
 }
 

@@ -298,3 +298,31 @@ int site_parse(struct site *s, struct err *reterr)
     }
     return rc != 0 ? rc : site_values_parse(s, reterr);
 }
+
+static int check_copies(const struct service *s, struct err *reterr)
+{
+    size_t bytes = 0;
+
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        bytes += f->kind == FILE_COPY ? f->copy->len + strlen(f->dest) : 0;
+        if (bytes > SITE_COPIES_BYTES_MAX) {
+            return err_set(reterr, -EINVAL,
+                "%s/conf.d/%s.conf:%d: the copies and trees of a service have at most %d MiB, and "
+                "each dest counts; use link for further names of a file, or split the service",
+                s->group, s->name, f->line, SITE_COPIES_BYTES_MAX >> 20);
+        }
+    }
+    return 0;
+}
+
+int site_check_copies(const struct site *s, struct err *reterr)
+{
+    for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
+        for (size_t i = 0; i < g->config->n; i++) {
+            if (check_copies(g->config->services[i], reterr) < 0) {
+                return -EINVAL;
+            }
+        }
+    }
+    return 0;
+}

@@ -23,8 +23,9 @@ enum {
     SITE_BYTES_MAX = 32 << 20,      /* the members keep 20 versions in memory */
     SITE_TEXT_BYTES_MAX = 8 << 20,  /* of all files of values */
     SITE_GROUP_BYTES_MAX = 8 << 20, /* of its templates and copies; each of its hosts keeps them */
-    SITE_VALUES_MAX = 50000,        /* each apply reads them all */
-    SITE_GROUPS_MAX = 100,          /* a version has some writes for each group in its txn */
+    SITE_COPIES_BYTES_MAX = 60 << 20, /* of a service, with their paths; a trial takes 64 MiB */
+    SITE_VALUES_MAX = 50000,          /* each apply reads them all */
+    SITE_GROUPS_MAX = 100,            /* a version has some writes for each group in its txn */
 };
 
 struct site_group {
@@ -64,6 +65,9 @@ void site_deinit(struct site *s);
 
 /* Makes the rest anew from `files`. Faults are no error, so that an old version stays readable. */
 int site_parse(struct site *s, struct err *reterr);
+/* Refuses a service whose copies and trees are too large together. Only for a new version: a stored
+ * version may be from a release without this limit. */
+int site_check_copies(const struct site *s, struct err *reterr);
 /* A file that `decree apply` adds to the operator's files. */
 bool site_is_own_file(const char *path);
 /* The meaning of the site stays as it is, until the next site_parse. */

@@ -127,6 +127,15 @@ class Plain(unittest.TestCase):
         self.lab.apply("--strict")
         self.assertEqual(len(contents(top)), 150)
 
+    def test_copies_up_to_their_limit_are_checked_and_more_are_refused(self):
+        top, = self.join("a")
+        sections = [f"[file f{i}]\ncopy = big\ndest = TOP/f{i}\n" for i in range(16)]
+        self.service("".join(sections), {"big": "x" * 4_190_000})
+        self.assertRegex(self.lab.apply(code=2), r"web/conf.d/app.conf:50: .* 60 MiB")
+        self.assertEqual((self.lab.versions(), contents(top)), ([], {}))
+        self.service("".join(sections[:15]), {"big": "bad\n" + "x" * 4_190_000})
+        self.lab.apply("--dry-run", code=REFUSED)
+
     def test_a_large_group_arrives_and_comes_back(self):
         top, = self.join("a")
         versions = [{f"big/{i}": random.Random(i + seed).randbytes(1 << 20) for i in range(7)} for seed in (0, 100)]

@@ -97,6 +97,12 @@ class Mistakes(unittest.TestCase):
             f"a{i + 1}: &a{i + 1} [{', '.join([f'*a{i}'] * 8)}]\n" for i in range(12))
         self.assertIn("values.yaml", SiteFolder(self, "", values).run("check", code=MISTAKE))
 
+    def test_copies_that_multiply_are_refused_at_the_limit(self):
+        site = SiteFolder(self).write({"web/files/t/big": bytes(4_000_000)})
+        for section in "[file f{0}]\ncopy = t/big\ndest = /f{0}\n", "[tree f{0}]\nsrc = t\ndest = /f{0}\n":
+            site.write({"web/conf.d/app.conf": "".join(map(section.format, range(400)))})
+            self.assertRegex(site.run("check", code=MISTAKE), "web/conf.d/app.conf:46: .* 60 MiB.* split the service")
+
     def test_an_empty_secret_is_refused(self):
         site = SiteFolder(self).write({"site.conf": "secret = /db/\n"})
         self.assertIn("/db/pw", site.run("check", "--secrets", "-", input="db:\n  pw:\n", code=MISTAKE))

@@ -220,7 +220,33 @@ TEST(bundles, sieve_leaves_out_exactly_the_bad_members)
     }
 }
 
-TEST_MAIN(UNIT(bundles, first_layer_with_a_key_wins_for_any_keys),
+/* An earlier release may have stored such a service, so the agent takes it. */
+TEST(bundles, copies_of_any_sum_load_and_share_their_bytes)
+{
+    enum { COPIES = 100, BYTES = 1 << 20 };
+    _cleanup_free_ char *large = xcalloc(1, BYTES);
+    _cleanup_strbuf_ struct strbuf conf = {0};
+    _cleanup_config_ struct services_config c = {0};
+    struct config_text files[] = {{"conf.d/s.conf", {0}}, {"files/large", bytes_make(large, BYTES)},
+        {"files/small", BYTES_LITERAL("small")}};
+    const struct config_bundle bundle = {"web", files, ARRAY_SIZE(files)};
+    const struct config_sources from = {
+        .host = h1, .bundles = &bundle, .n_bundles = 1, .is_elsewhere = true};
+
+    for (int i = 0; i <= COPIES; i++) {
+        strbuf_printf(&conf, "[file f%d]\ncopy = %s\ndest = /nowhere/%d\n", i,
+            i < COPIES ? "large" : "small", i);
+    }
+    files[0].text = strbuf_bytes(&conf);
+    assert_int_equal(services_config_load(&from, &c, NULL), 0);
+    assert_int_equal(c.n, 1);
+    assert_int_equal(c.services[0]->files[0].copy->len, BYTES);
+    assert_ptr_equal(c.services[0]->files[0].copy, c.services[0]->files[COPIES - 1].copy);
+    assert_true(bytes_is(buf_bytes(c.services[0]->files[COPIES].copy), "small"));
+}
+
+TEST_MAIN(UNIT(bundles, copies_of_any_sum_load_and_share_their_bytes),
+    UNIT(bundles, first_layer_with_a_key_wins_for_any_keys),
     UNIT(bundles, sets_and_minimums_count_a_setting_once), UNIT(bundles, templates_know_their_host),
     UNIT(bundles, mistakes_have_their_place),
     UNIT(bundles, rollout_is_of_the_definition_as_written),
