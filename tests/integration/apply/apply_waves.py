@@ -93,6 +93,23 @@ class Failures(WaveCase):
         self.assertEqual(lab.value("_decree/hosts/y"), record)
         self.assertFalse(lab.report("--strict")["changed"])
 
+    def test_an_apply_waits_for_no_frozen_agent_of_an_unchanged_group(self):
+        lab = self.lab
+        lab.join("a")
+        x, _, z = lab.join("x", "y", "z", groups="lb")
+        lab.write({"values.yaml": "{web/a: one, lb/a: one}", "lb/templates/proxy": "proxy\n",
+                   "lb/conf.d/proxy.conf": lab.service("proxy", "/lb", "verify = true\nsettle = 0")})
+        lab.apply()
+        for agent in x, z:
+            self.addCleanup(agent.process.send_signal, signal.SIGCONT)
+            agent.process.send_signal(signal.SIGSTOP)
+        lab.write({"web/templates/app": "v2\n"})
+        report = lab.report()
+        self.assertEqual([(w["host"], w["result"]) for w in report["witnesses"]], [("x", "skipped"), ("y", "passed")])
+        self.assertEqual((report["arrival"]["outcome"], lab.files()[0]), ("arrived", "v2"))
+        # The command has not waited until the store gave these hosts up.
+        self.assertEqual([host["state"] for host in json.loads(lab.root("hosts", "-o", "json"))["hosts"]], ["ok"] * 4)
+
     def test_a_witness_in_a_change_of_its_own_still_verifies(self):
         lab = self.lab
         lab.join("a")
