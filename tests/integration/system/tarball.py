@@ -47,6 +47,29 @@ def bare_root(suite):
     return archive
 
 
+class FullDisk(unittest.TestCase):
+    """The installer alone: scripts stand in for the programs."""
+
+    def test_a_failed_upgrade_leaves_nothing_after_the_removal(self):
+        install = "unshare -m sh -ec 'mount -t tmpfs none /run; %s'"  # without systemd, it starts nothing
+        with Host() as host:
+            host.copy(f"{TOP}/packaging/tarball/install", "/tmp/new/")
+            for unit in pathlib.Path(TOP, "packaging/systemd").glob("decree*.*"):
+                host.copy(unit, "/tmp/new/lib/systemd/system/")
+            host.write("/tmp/new/share/decree/decree.conf", "")
+            host.run("cd /tmp/new; for f in bin/decree sbin/decreed; do install -D /bin/true $f; done;"
+                     "mount -t tmpfs -o size=1M none /usr/local")
+            for free_kib in 0, 4, 20:
+                host.run(install % "/tmp/new/install")
+                host.run(f"! cat /dev/zero >/usr/local/full; truncate -s -{free_kib}K /usr/local/full")
+                done = host.run(install % "/tmp/new/install", check=False)
+                self.assertEqual((done.returncode, host.run("find /usr/local -name '*.new'").stdout), (1, ""))
+                self.assertIn("try again", done.stderr)
+                host.run("rm /usr/local/full; touch /usr/local/bin/decree.new")  # as after kill -9
+                host.run(install % REMOVE)
+                self.assertEqual(host.run("find /usr/local -type f").stdout, "")
+
+
 class Tarball(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
