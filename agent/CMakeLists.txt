@@ -3,7 +3,7 @@ set(layers files config rollout cycle render site source change report plan .)
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
     SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c files/trial_mounts.c
-        files/place_make.c
+        files/file_copy.c files/file_meta.c files/place_make.c
     LIBS decree_base)
 # Reads services and templates. Also for the `decree` command.
 decree_library(services
@@ -23,7 +23,8 @@ decree_library(render
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
-        files/drift.c files/state_dir.c
+        files/drift.c files/file_put.c files/old_stages.c files/relabel.c files/rollback.c
+        files/state_dir.c files/undo_log.c
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c
@@ -34,7 +35,8 @@ decree_library(agent
         site/host_site.c site/site_read.c
         source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
-        change/change.c change/change_tests.c change/check_run.c change/file_job.c change/file_origin.c
+        change/change.c change/change_end.c change/change_swap.c
+        change/change_tests.c change/check_run.c change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
         change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
         change/instance_sieve.c change/reloads.c change/sieve.c
@@ -49,6 +51,7 @@ decree_library(agent
 decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(bundles LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)
+decree_unit_test(change_faults LIBS decree_agent)
 decree_unit_test(mask LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <malloc.h>
 
+#include "change_end.h"
 #include "host_status.h"
 #include "log.h"
 #include "notify.h"
@@ -374,6 +375,9 @@ static int start(struct agent *a, struct err *reterr)
     }
     rc = a->o->takes_site ? 0 : source_load_config(a->source, NULL, &c, reterr);
     rc = rc == 0 && a->o->preview == PREVIEW_NONE ? state_dir_open(&a->dir, reterr) : rc;
+    if (rc == 0 && a->o->preview == PREVIEW_NONE) {
+        change_recover_all(&a->dir);
+    }
     rc = rc == 0 ? source_connect(a->source, reterr) : rc;
     rc = rc == 0 && a->o->takes_site ? source_load_config(a->source, NULL, &c, reterr) : rc;
     if (rc == 0 && a->program != NULL && c.n_faults > 0 && c.faults[0].group == NULL) {

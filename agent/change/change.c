@@ -1,117 +1,13 @@
-/* A change in the record (service_record.h) consists of moves: the inode numbers of the new and the
- * previous file of each destination. They are written before the first file moves. After a crash
- * the inode number of a live file says whether it has moved, and each move is taken back. The
- * service is then told of its files again, since it may have read the new ones.
- *
- * Only changes of several files sync the record first. After a power cut a single file is either
- * old or new, and a difference from the record says that a reload is owed. */
+/* Compares the wanted files with the live files and with the service's record, and finds out what a
+ * change must do. change_swap.c and change_end.c do it. */
 #include "change.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <sys/resource.h>
 
+#include "change_end.h"
+#include "change_swap.h"
 #include "file_origin.h"
 #include "given_up.h"
-
-/* ---- directories ---- */
-
-/* A set may have a directory for each user. Commands inherit the limit, and some of them are slow
- * with a high one, so it rises only on need. */
-static void make_room_for_directories(size_t n)
-{
-    struct rlimit limit;
-
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < 4 * n) {
-        limit.rlim_cur = MIN(limit.rlim_max, (rlim_t)(8 * n));
-        (void)setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
-
-/* Returns the number of the opened directory of dest, or -errno. Files are sorted, so the last
- * directory is tried first. */
-static int dir_of(struct change *c, const char *dest, bool may_lack, struct err *reterr)
-{
-    _cleanup_err_ struct err e = {0};
-    size_t len = (size_t)(strrchr(dest, '/') + 1 - dest);
-    struct place_dir d;
-    int rc;
-
-    for (size_t i = c->n_dirs; i > 0; i--) {
-        if (strlen(c->dirs[i - 1].path) == len && memcmp(c->dirs[i - 1].path, dest, len) == 0 &&
-            (may_lack || c->dirs[i - 1].fd >= 0)) {
-            return (int)(i - 1);
-        }
-    }
-    make_room_for_directories(c->n_dirs);
-    rc = place_dir_open(dest, &d, &e);
-    if (rc == -ENOENT && may_lack) {
-        d = (struct place_dir){.path = xstrndup(dest, len), .fd = -1};
-    } else if (rc < 0) {
-        return err_set(reterr, rc, "%s", e.text);
-    }
-    LIST_ADD(c->dirs, c->n_dirs) = d;
-    return (int)(c->n_dirs - 1);
-}
-
-static int sync_dirs(const struct change *c, struct err *reterr)
-{
-    int rc = 0;
-
-    for (size_t i = 0; i < c->n_dirs && rc == 0; i++) {
-        rc = c->dirs[i].fd >= 0 ? dir_sync_fd(c->dirs[i].fd) : 0;
-    }
-    return rc == 0 ? 0 : err_because(reterr, rc, "cannot sync a directory of %s", c->s->name);
-}
-
-/* ---- after a crash ---- */
-
-/* Takes the move back, unless its end is sure, and removes the hidden file. */
-static int end_move(struct change *c, const struct record_move *m, struct err *reterr)
-{
-    int i = dir_of(c, m->dest, false, reterr);
-    const struct place_dir *d = &c->dirs[MAX(i, 0)];
-    bool has_moved, is_previous;
-    int rc = 0;
-
-    if (i < 0) {
-        return i == -ENOENT ? 0 : i; /* the directory is gone, and the file with it */
-    }
-    has_moved = m->new_ino != 0 ? place_inode(d, m->dest, false) == m->new_ino
-                                : place_inode(d, m->dest, true) == m->old_ino;
-    /* Without hard links, the hidden file is a copy of the previous file. */
-    is_previous = place_inode(d, m->dest, true) == m->old_ino ||
-        (place_inode(d, m->dest, true) != 0 && !d->is_shared && d->uid == geteuid());
-    if (!c->record.is_decided && has_moved && (m->old_ino == 0 || is_previous)) {
-        rc = place_exchange(d, m->dest, m->old_ino != 0, reterr);
-    }
-    if (rc == 0) {
-        place_clear(d, m->dest);
-    }
-    return rc;
-}
-
-/* Ends a change that a crash has interrupted. */
-static int recover(struct change *c, struct err *reterr)
-{
-    struct service_record *r = &c->record;
-    int rc = 0;
-
-    for (size_t i = r->n_moves; i > 0 && rc == 0; i--) {
-        rc = end_move(c, &r->moves[i - 1], reterr);
-    }
-    service_record_clear_moves(r);
-    if (rc == 0 && !r->is_decided) {
-        r->is_owed = r->is_owed || service_has_hooks(c->s);
-        rc = sync_dirs(c, reterr);
-        rc = rc == 0 ? service_record_save(c->services_fd, c->s->name, r, false, reterr) : rc;
-    }
-    r->is_decided = false;
-    if (rc < 0) {
-        err_prefix(reterr, "cannot end the change that was under way when the agent ended");
-    }
-    return rc;
-}
 
 /* ---- what differs ---- */
 
@@ -132,6 +28,26 @@ static bool is_in_tree(const struct service_file *tree, const char *dest)
     return strncmp(tree->dest, dest, tree->dirs.from + 1) == 0;
 }
 
+/* An original that a tree has removed once stays removed until the whole tree is given up. */
+static bool may_give_up(const struct record_file *f, const struct service_file *set)
+{
+    return set == NULL || (set->kind != FILE_TEMPLATE && !f->past.was_removed);
+}
+
+/* The directories between a tree and its file. Those of an original were there before the tree. */
+static unsigned count_own_directories(const struct record_file *f, const struct service_file *set)
+{
+    unsigned n = 0;
+
+    if (set == NULL || set->tree == NULL || f->past.origin >= FILE_ADOPTED) {
+        return 0;
+    }
+    for (const char *at = f->dest + set->dirs.from + 1; *at != '\0'; at++) {
+        n += *at == '/';
+    }
+    return n;
+}
+
 /* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
 static void add_removed(struct change *c)
 {
@@ -150,8 +66,11 @@ static void add_removed(struct change *c)
         }
         set = find_set(c, f->set);
         set = set != NULL && set->tree != NULL && !is_in_tree(set, f->dest) ? NULL : set;
-        is_given_up = (set == NULL || set->kind != FILE_TEMPLATE) &&
-            given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
+        if (set != NULL && f->past.was_removed && f->digest == DIGEST_OF_NO_FILE) {
+            LIST_ADD(c->removed, c->n_removed) = f;
+            continue;
+        }
+        is_given_up = may_give_up(f, set) && given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
         if (is_given_up || (set != NULL && set->kind != FILE_ABSENT)) {
             c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
             c->files[c->n++] = (struct change_file){.dest = f->dest,
@@ -159,31 +78,43 @@ static void add_removed(struct change *c)
                 .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
                 .is_plain = set != NULL && set->tree != NULL,
                 .may_skip = set != NULL && set->each != NULL && set_names_directory(set->dest),
+                .n_emptied = count_own_directories(f, set),
                 .is_lost = true,
                 .is_given_up = is_given_up};
         }
     }
 }
 
-/* Compares a file with its new contents. */
-static int look(struct change *c, struct change_file *f, struct err *reterr)
+void change_file_protect_secret(struct change_file *f)
 {
-    const struct record_file *left = service_record_find(&c->record, f->dest);
-    _cleanup_strbuf_ struct strbuf bytes = {0};
-    int dir = dir_of(c, f->dest, f->makes_dir || f->is_absent, reterr);
-    int rc;
-
-    if (dir == -ENOENT && f->is_lost) {
-        return 0;
-    }
-    f->dir = (size_t)MAX(dir, 0);
-    if (!f->is_lost) {
-        file_origin_restore_attrs(c, f);
-    }
-    rc = dir >= 0 ? place_look(&c->dirs[dir], f->dest, f->attrs.uid, &f->now, &bytes, reterr) : dir;
     if (f->is_secret && f->attrs.mode == (mode_t)-1 && !(f->now.is_file && f->now.is_trusted)) {
         f->attrs.mode = file_attrs_private.mode;
     }
+}
+
+bool change_knows_file(const struct change *c, const struct change_file *f)
+{
+    const struct record_file *left = service_record_find(&c->record, f->dest);
+
+    return left != NULL && left->digest == f->now.digest;
+}
+
+/* Compares a file with its new contents. */
+static int look(struct change *c, struct place_dir *d, struct change_file *f, struct err *reterr)
+{
+    const struct record_file *left = service_record_find(&c->record, f->dest);
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+    int rc = f->makes_dir || f->is_absent ? place_dir_visit_any(d, f->dest, reterr)
+                                          : place_dir_visit(d, f->dest, reterr);
+
+    if (rc == -ENOENT && f->is_lost) {
+        return 0;
+    }
+    if (!f->is_lost) {
+        file_origin_restore_attrs(c, f);
+    }
+    rc = rc == 0 ? place_look(d, f->dest, f->attrs.uid, &f->now, &bytes, reterr) : rc;
+    change_file_protect_secret(f);
     if (rc < 0) {
         return rc;
     }
@@ -193,7 +124,7 @@ static int look(struct change *c, struct change_file *f, struct err *reterr)
     f->is_edited = left != NULL && f->now.digest != left->digest;
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
     if (f->is_given_up) {
-        file_origin_give_up(c, f, strbuf_bytes(&bytes));
+        file_origin_give_up(c, d, f);
         return 0;
     }
     if (f->is_lost) {
@@ -272,17 +203,16 @@ static void sum_up(struct change *c)
 }
 
 /* A user who puts a link in the place of a directory must not stop the files of other users. */
-static int look_or_skip(struct change *c, struct change_file *f, struct err *reterr)
+static int look_or_skip(
+    struct change *c, struct place_dir *d, struct change_file *f, struct err *reterr)
 {
     _cleanup_err_ struct err e = {0};
-    int rc = look(c, f, &e);
+    int rc = look(c, d, f, &e);
 
     rc = rc == 0 && f->may_skip && f->kind != CHANGE_NONE
-        ? place_check_hidden(&c->dirs[f->dir], f->dest, &e)
+        ? place_check_hidden(d, f->dest, &e)
         : rc;
-    if (rc < 0 && (f->may_skip || f->is_left_out) &&
-        (rc == -ELOOP || rc == -ENOTDIR || rc == -ENOENT || rc == -EPERM || rc == -EINVAL ||
-            rc == -ENXIO)) {
+    if (rc < 0 && (f->may_skip || f->is_left_out) && place_is_users_fault(rc)) {
         f->now = (struct place_look){0};
         f->kind = CHANGE_NONE;
         f->why_left_out = f->is_left_out ? NULL : TAKE_PTR(e.text);
@@ -320,13 +250,15 @@ static void add_wrong_attrs(struct change *c)
 
 static int compare(struct change *c, struct err *reterr)
 {
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
+
     c->is_look = c->is_look ||
         (c->timeless != 0 && c->timeless == c->record.timeless && !c->renews_time &&
             !c->is_proposed);
     c->repairs_drift = c->repairs_drift || c->repair_revision > c->record.revision;
     add_removed(c);
     for (size_t i = 0; i < c->n; i++) {
-        int rc = look_or_skip(c, &c->files[i], reterr);
+        int rc = look_or_skip(c, &d, &c->files[i], reterr);
 
         if (rc < 0) {
             return rc;
@@ -341,70 +273,29 @@ static int compare(struct change *c, struct err *reterr)
 
 int change_compare(struct change *c, struct err *reterr)
 {
-    int rc = service_record_load(c->services_fd, c->s->name, &c->record, reterr);
+    int rc = service_record_load(c->dir->services_fd, c->s->name, &c->record, reterr);
 
     return rc == 0 ? compare(c, reterr) : rc;
 }
 
 int change_check_places(const struct change *c, struct err *reterr)
 {
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
     int rc = 0;
 
     for (const struct change_file *f = c->files; f < c->files + c->n && rc == 0; f++) {
+        /* An original gets as many of its attributes as the agent may set. */
+        const struct file_attrs *attrs = f->first != NULL ? &file_attrs_private : &f->attrs;
+
         if (f->kind != CHANGE_NONE) {
-            rc = place_check_writable(&c->dirs[f->dir], f->dest, &f->attrs, reterr);
+            rc = place_dir_visit_any(&d, f->dest, reterr);
+            rc = rc == 0 ? place_check_writable(&d, f->dest, attrs, reterr) : rc;
         }
     }
     return rc;
 }
 
 /* ---- staging ---- */
-
-/* Lists the changing files, with the hidden files beside them. */
-static void add_moves(const struct change *c, struct service_record *r)
-{
-    for (size_t i = 0; i < c->n; i++) {
-        const struct change_file *f = &c->files[i];
-
-        if (f->kind != CHANGE_NONE) {
-            service_record_add_move(
-                r, f->dest, f->stage_path != NULL ? f->staged.st_ino : 0, f->now.ino);
-        }
-    }
-}
-
-/* Writes the present files into the record. c->record stays, since lost files borrow from it. */
-static int remember(struct change *c, bool is_owed, struct err *reterr)
-{
-    struct service_record *r = &c->record;
-    struct service_record next = {.revision = c->revision,
-        .taken_ms = r->taken_ms,
-        .is_owed = is_owed,
-        .stamp = c->stamp,
-        .timeless = c->is_look ? r->timeless : c->timeless,
-        .refusal = xstrdup("")};
-    int rc;
-
-    for (size_t i = 0; i < c->n; i++) {
-        const struct change_file *f = &c->files[i];
-        const struct record_file *old = f->is_left_out ? service_record_find(r, f->dest) : NULL;
-        const struct file_past past = file_origin_note(c, f);
-
-        if (old != NULL) {
-            service_record_add_file(&next, f->dest, f->set, old->digest, old->lines);
-        } else if (!f->is_lost && !f->is_left_out) {
-            service_record_add_file(&next, f->dest, f->set, f->digest, f->lines);
-        } else {
-            continue;
-        }
-        next.files[next.n_files - 1].past = past;
-    }
-    add_moves(c, &next);
-    next.is_decided = true;
-    rc = service_record_save(c->services_fd, c->s->name, &next, false, reterr);
-    service_record_deinit(&next);
-    return rc;
-}
 
 /* Whether the record has the file, in its present set: a section may have a new name. */
 static bool is_remembered(const struct change *c, const struct change_file *f)
@@ -414,81 +305,32 @@ static bool is_remembered(const struct change *c, const struct change_file *f)
     return left != NULL && strcmp(left->set, f->set != NULL ? f->set : "") == 0;
 }
 
+/* A correction of owner or mode writes a new file, since the present file may be a link to a file
+ * of root by now. It needs a swap, as does the copy of an original. */
 static int finish_same(struct change *c, struct err *reterr)
 {
-    bool is_known = c->record.n_files == c->n && c->record.revision != 0 &&
+    bool is_known = c->record.n_files == c->n + c->n_removed && c->record.revision != 0 &&
         c->record.revision >= c->repair_revision &&
         strcmp(c->record.stamp.text, c->stamp.text) == 0;
+    bool needs_swap = false;
     int rc = 0;
 
-    for (size_t i = 0; i < c->n && rc == 0; i++) {
-        struct change_file *f = &c->files[i];
-
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
         is_known = is_known && !f->is_edited && !f->is_given_up && is_remembered(c, f) &&
             file_origin_is_noted(c, f);
-        if (has_wrong_attrs(f)) {
-            rc = place_rewrite(&c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, reterr);
-            is_known = is_known && f->digest == digest_of(f->contents);
+        f->needs_attrs = has_wrong_attrs(f);
+        if (f->needs_attrs) {
             f->digest = digest_of(f->contents);
         }
+        needs_swap = needs_swap || f->needs_attrs || file_origin_adopts(c, f);
     }
-    if (rc == 0 && !is_known) {
-        rc = remember(c, c->is_owed, reterr);
+    if (needs_swap) {
+        rc = change_swap(c, reterr);
+    }
+    if (rc == 0 && (needs_swap || !is_known)) {
+        rc = change_settle(c, c->is_owed, reterr);
     }
     return rc < 0 ? rc : CHANGE_SAME;
-}
-
-/* Files with attributes come first, and among them a parent before its children. */
-static int by_directory(const void *a, const void *b)
-{
-    const struct change_file *x = a, *y = b;
-    const int order =
-        (file_attrs_fields(&y->dirs.attrs) != 0) - (file_attrs_fields(&x->dirs.attrs) != 0);
-
-    return order != 0
-        ? order
-        : (int)((strrchr(x->dest, '/') - x->dest) - (strrchr(y->dest, '/') - y->dest));
-}
-
-static int make_directories(struct change *c, struct err *reterr)
-{
-    _cleanup_free_ struct change_file *files = NULL;
-    size_t n = 0;
-    int rc = 0;
-
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->files[i].kind == CHANGE_CREATE && c->dirs[c->files[i].dir].fd < 0) {
-            LIST_ADD(files, n) = c->files[i];
-        }
-    }
-    if (n > 0) {
-        qsort(files, n, sizeof(*files), by_directory);
-    }
-    for (size_t i = 0; i < n && rc == 0; i++) {
-        struct place_dir *d = &c->dirs[files[i].dir];
-
-        rc = d->fd < 0 ? place_dir_make(d, &files[i].dirs, reterr) : 0;
-    }
-    return rc;
-}
-
-static int stage_files(struct change *c, struct err *reterr)
-{
-    int rc = make_directories(c, reterr);
-
-    for (size_t i = 0; i < c->n && rc == 0; i++) {
-        struct change_file *f = &c->files[i];
-
-        if (f->kind == CHANGE_REPLACE || f->kind == CHANGE_CREATE) {
-            rc = place_stage(
-                &c->dirs[f->dir], f->dest, f->contents, &f->attrs, &f->now, &f->staged, reterr);
-            f->stage_path = place_stage_path(f->dest);
-        }
-    }
-    if (rc < 0) {
-        change_drop(c);
-    }
-    return rc;
 }
 
 /* Whether the change does more than bring back what the agent has written before. */
@@ -507,11 +349,8 @@ static bool has_new_contents(const struct change *c)
 
 int change_stage(struct change *c, struct err *reterr)
 {
-    int rc = service_record_load(c->services_fd, c->s->name, &c->record, reterr);
+    int rc = change_recover(c->dir, c->s->name, &c->record, reterr);
 
-    if (rc == 0 && c->record.n_moves > 0) {
-        rc = recover(c, reterr);
-    }
     rc = rc == 0 ? compare(c, reterr) : rc;
     if (rc < 0) {
         return rc;
@@ -530,27 +369,14 @@ int change_stage(struct change *c, struct err *reterr)
         return CHANGE_WAITS;
     }
     if (!c->is_refused && (!c->only_drift || c->repairs_drift)) {
-        rc = stage_files(c, reterr);
+        rc = change_check_places(c, reterr);
     }
     return rc < 0 ? rc : CHANGE_DIFFERS;
-}
-
-void change_drop(struct change *c)
-{
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->files[i].stage_path != NULL) {
-            place_clear(&c->dirs[c->files[i].dir], c->files[i].dest);
-        }
-    }
 }
 
 void change_drop_left_out(struct change *c)
 {
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
-        if (f->is_left_out && f->stage_path != NULL) {
-            place_clear(&c->dirs[f->dir], f->dest);
-            free(TAKE_PTR(f->stage_path));
-        }
         if (f->is_left_out && f->kind != CHANGE_NONE) {
             f->kind = CHANGE_NONE;
             c->n_changed--;
@@ -558,188 +384,22 @@ void change_drop_left_out(struct change *c)
     }
 }
 
-/* ---- moving ---- */
-
-static int exchange(
-    const struct change *c, const struct change_file *f, bool is_restore, struct err *reterr)
-{
-    bool leaves_file = f->kind != (is_restore ? CHANGE_CREATE : CHANGE_REMOVE);
-
-    return place_exchange(&c->dirs[f->dir], f->dest, leaves_file, reterr);
-}
-
-/* Exchanges the new and the previous files. After a failure, all files go back. */
-static int exchange_all(struct change *c, bool is_restore, struct err *reterr)
-{
-    int rc = 0;
-    size_t i = 0;
-
-    for (; i < c->n && rc == 0; i++) {
-        if (c->files[i].kind != CHANGE_NONE) {
-            rc = exchange(c, &c->files[i], is_restore, reterr);
-        }
-    }
-    if (rc < 0) {
-        for (i--; i > 0; i--) {
-            if (c->files[i - 1].kind != CHANGE_NONE) {
-                (void)exchange(c, &c->files[i - 1], !is_restore, NULL);
-            }
-        }
-        return rc;
-    }
-    return sync_dirs(c, reterr);
-}
-
-int change_swap(struct change *c, struct err *reterr)
-{
-    struct service_record *r = &c->record;
-    int rc = 0;
-
-    decree_assert(c->n_changed > 0 && r->n_moves == 0);
-    for (size_t i = 0; i < c->n && rc == 0; i++) {
-        const struct change_file *f = &c->files[i];
-
-        if (f->stage_path != NULL) {
-            rc = place_check_stage(&c->dirs[f->dir], f->dest, &f->staged, reterr);
-        }
-        if (rc == 0 && f->keeps_backup && f->kind == CHANGE_REPLACE && f->now.is_file) {
-            rc = place_back_up(&c->dirs[f->dir], f->dest, &f->now, reterr);
-        }
-    }
-    add_moves(c, r);
-    if (rc == 0) {
-        rc = service_record_save(
-            c->services_fd, c->s->name, r, c->n_changed > 1 || c->is_tentative, reterr);
-    }
-    rc = rc == 0 ? exchange_all(c, false, reterr) : rc;
-    service_record_clear_moves(r);
-    if (rc < 0) {
-        change_drop(c);
-        (void)service_record_save(c->services_fd, c->s->name, r, false, NULL);
-    }
-    return rc;
-}
-
-int change_restore(struct change *c, struct err *reterr)
-{
-    return exchange_all(c, true, reterr);
-}
-
-/* ---- the end ---- */
-
-/* The previous file waits under the hidden name. Keeps a copy. */
-static void keep_replaced(const struct change *c, struct change_file *f)
-{
-    _cleanup_strbuf_ struct strbuf bytes = {0};
-    char *name = file_copy_name(f->dest);
-
-    if (place_read_hidden(&c->dirs[f->dir], f->dest, &bytes) == 0 &&
-        file_replace_at(c->replaced_fd, name, strbuf_bytes(&bytes), &file_attrs_private, NULL) ==
-            0) {
-        f->kept_as = TAKE_PTR(name);
-    }
-    free(name);
-}
-
-/* Removes the hidden files, as the record allows already. */
-static void clear_hidden(const struct change *c)
-{
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->files[i].kind != CHANGE_NONE) {
-            place_clear(&c->dirs[c->files[i].dir], c->files[i].dest);
-        }
-    }
-}
-
-/* change_deinit then removes the tree's empty directories. */
-static void mark_tree_directories(struct change *c, const struct change_file *f)
-{
-    const struct service_file *tree =
-        f->kind == CHANGE_REMOVE && f->is_plain && f->is_lost ? find_set(c, f->set) : NULL;
-    unsigned depth = 0;
-
-    if (tree != NULL && is_in_tree(tree, f->dest)) {
-        for (const char *at = f->dest + tree->dirs.from + 1; *at != '\0'; at++) {
-            depth += *at == '/';
-        }
-        c->dirs[f->dir].n_made = depth;
-    }
-}
-
-/* The new files stay. */
-static int settle(struct change *c, bool is_owed, struct err *reterr)
-{
-    int rc;
-
-    for (size_t i = 0; i < c->n; i++) {
-        struct change_file *f = &c->files[i];
-        bool is_ours = !f->is_edited && service_record_find(&c->record, f->dest) != NULL;
-
-        if (!is_ours && f->now.exists && f->kind != CHANGE_NONE) {
-            keep_replaced(c, f);
-        }
-        mark_tree_directories(c, f);
-    }
-    rc = remember(c, is_owed, reterr);
-    clear_hidden(c);
-    return rc;
-}
-
-int change_accept(struct change *c, struct err *reterr)
-{
-    c->record.taken_ms = c->taken_ms;
-    return settle(c, false, reterr);
-}
-
-int change_keep(struct change *c, struct err *reterr)
-{
-    return settle(c, service_has_hooks(c->s), reterr);
-}
-
-int change_reapply(struct change *c, struct err *reterr)
-{
-    int rc = exchange_all(c, false, reterr);
-
-    return rc == 0 ? change_keep(c, reterr) : rc;
-}
-
-int change_refuse(struct change *c, struct err *reterr)
-{
-    struct service_record *r = &c->record;
-    int rc;
-
-    r->refused = c->why != NULL ? c->digest : 0;
-    free(r->refusal);
-    r->refusal = xstrdup(c->why != NULL ? c->why : "");
-    r->taken_ms = MAX(r->taken_ms, c->taken_ms);
-    r->is_owed = c->stays_down;
-    add_moves(c, r);
-    r->is_decided = true;
-    rc = service_record_save(c->services_fd, c->s->name, r, false, reterr);
-    clear_hidden(c);
-    return rc;
-}
-
 void change_deinit(struct change *c)
 {
-    for (size_t i = 0; i < c->n; i++) {
-        free(c->files[i].stage_path);
-        free(c->files[i].kept_as);
-        free(c->files[i].why_left_out);
-        strbuf_deinit(&c->files[i].first);
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        free(f->stage_path);
+        free(f->kept_as);
+        free(f->why_left_out);
+        free(f->first);
+        free(f->huge_path);
+        strbuf_deinit(&f->first_bytes);
+        file_meta_deinit(&f->earlier);
+        file_meta_deinit(&f->meta);
     }
     buf_unref(c->given_up);
     free(c->files);
-    for (bool goes_on = true; goes_on;) { /* a directory may wait for its children */
-        goes_on = false;
-        for (size_t i = c->n_dirs; i > 0; i--) {
-            goes_on = place_dir_unmake(&c->dirs[i - 1]) || goes_on;
-        }
-    }
-    for (size_t i = 0; i < c->n_dirs; i++) {
-        place_dir_close(&c->dirs[i]);
-    }
-    free(c->dirs);
+    free(c->removed);
+    undo_log_close(&c->log);
     service_record_deinit(&c->record);
     *c = (struct change){0};
 }

@@ -2,16 +2,16 @@
  * worker thread makes them, one at a time for each service.
  *
  *   change_stage ──> change_swap ──> change_accept
- *        │                │
- *        └> change_drop   ├> change_keep
- *                         └> change_restore ──> change_refuse      the replaced files work
- *                                           └─> change_reapply     they fail as well
+ *                         ├> change_keep
+ *                         └> change_restore ──> change_refuse       the previous files work
+ *                                           └─> change_swap_again   they fail as well
  *
- * The replaced files are kept as they are, with owner, mode, access list and extended attributes,
- * until the change is accepted or refused. So edits by hand come back with a restore.
+ * The new files stay in memory until the swap (change_swap.h), and the previous files wait in the
+ * state directory until the end (change_end.h). So the service's directories never have a working
+ * copy while a command runs. Edits by hand come back with a restore.
  *
- * A crash at any moment leaves, after the next change_stage: all new files, and a reload is owed;
- * or all previous files. STATEDIR/services/NAME is the record of the service (service_record.h).
+ * A crash at any moment leaves, after the next start: all new files, or all previous files and an
+ * owed reload. STATEDIR/services/NAME is the record of the service (service_record.h).
  *
  * Directories on the way to a destination are opened step by step. A symbolic link counts only if
  * root alone could have made it. A file that belongs to a stranger gives the new file neither its
@@ -22,6 +22,8 @@
 #include "place.h"
 #include "service.h"
 #include "service_record.h"
+#include "state_dir.h"
+#include "undo_log.h"
 
 enum change_kind { CHANGE_NONE, CHANGE_REPLACE, CHANGE_CREATE, CHANGE_REMOVE };
 
@@ -39,6 +41,7 @@ struct change_file {
     bool may_skip;    /* its directory may belong to a user, and a trouble there leaves it out */
     bool is_left_out; /* the file stays as it is, or absent */
     bool keeps_backup;
+    bool has_source_check; /* its check names {{.src}} */
 
     /* Found by change_stage. */
     enum change_kind kind;
@@ -46,7 +49,8 @@ struct change_file {
     struct place_look now; /* the present file */
     size_t lines;          /* of contents */
     size_t lines_before;   /* as the agent left the file, else of the present file */
-    char *stage_path; /* owned; where the new file waits; NULL for CHANGE_NONE, CHANGE_REMOVE */
+    char *stage_path; /* owned; by change_show_sources, or NULL */
+    char *huge_path;  /* owned; the file with the contents, if they are too large for `contents` */
     char *why_left_out; /* owned; with may_skip, or NULL */
     char *kept_as; /* owned; by change_accept: a file of somebody else was replaced, and is kept in
                       STATEDIR/replaced under this name */
@@ -58,15 +62,20 @@ struct change_file {
     /* Private. */
     bool is_rewritten;   /* only because of is_proposed */
     unsigned set_attrs;  /* by the service */
-    struct strbuf first; /* the contents of a restored file */
-    size_t dir;
-    uint64_t digest; /* of contents */
-    struct stat staged;
+    bool needs_attrs;    /* CHANGE_NONE, but the file gets another owner or mode */
+    bool is_adopted;     /* the undo log has its original */
+    unsigned n_emptied;  /* as in struct undo_entry */
+    uint64_t digest;     /* of contents */
+    char *first;         /* owned; the original in STATEDIR/replaced that comes back, or NULL */
+    struct strbuf first_bytes;
+    struct file_meta earlier; /* of that original, or of a removed file that comes back; or {0} */
+    struct file_meta meta;    /* of the new file */
+    const char *copy;         /* of the present file, in the undo log; or NULL */
 };
 
 struct change {
     /* Given. */
-    int services_fd, replaced_fd; /* STATEDIR/services, STATEDIR/replaced; borrowed */
+    const struct state_dir *dir;  /* borrowed */
     const struct service *s;      /* borrowed: its name, its sets and whether it has commands */
     struct change_file *files;    /* owned, sorted by dest; change_stage appends files to remove */
     size_t n;
@@ -79,7 +88,7 @@ struct change {
     bool is_stale;        /* rendered from what is remembered of the store */
     bool retries_refused; /* an operator asks: is_refused stays false */
     bool repairs_drift;   /* edits by hand are replaced, although no value has changed */
-    bool needs_turn;      /* new contents are only compared, not staged */
+    bool needs_turn;      /* new contents are only compared */
     bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does */
@@ -100,50 +109,36 @@ struct change {
 
     /* Private, but for `taken_ms`, `refusal` and `stamp`. */
     struct service_record record;
-    struct place_dir *dirs; /* owned */
-    size_t n_dirs;
+    struct undo_log log;
+    const struct record_file **removed; /* owned; entries that only remember an original */
+    size_t n_removed;
     uint64_t digest; /* of all files, and of the commands that judge them */
 };
 
 enum {
     CHANGE_SAME = 0, /* the files are as they shall be; owner and mode were corrected if needed */
-    CHANGE_DIFFERS = 1, /* the new files are staged, unless is_refused, or only_drift without
+    CHANGE_DIFFERS = 1, /* a swap may follow, unless is_refused, or only_drift without
                            repairs_drift */
-    CHANGE_KEPT = 2,    /* a file is newer than the remembered values: nothing was staged */
+    CHANGE_KEPT = 2,    /* a file is newer than the remembered values */
     CHANGE_WAITS = 3,   /* needs_turn, and there are new contents */
 };
 
-/* Finishes or undoes a change after a crash, compares each file, and writes new contents beside
- * their destinations, synced. A file of a set that is not listed any more is appended as
- * CHANGE_REMOVE, if the agent has written it and its set is still configured; given-up files are
- * appended too. Returns an enum
- * above, or -errno with a text that says what to do; nothing is staged then. */
+/* Rolls an unfinished change back, and compares each file. A file of a set that is not listed any
+ * more is appended as CHANGE_REMOVE, if the agent has written it and its set is still configured;
+ * given-up files are appended too. Returns an enum above, or -errno with a text that says what to
+ * do. */
 int change_stage(struct change *c, struct err *reterr);
 /* Finds the same as change_stage, but writes nothing. So it may run beside a real change. */
 int change_compare(struct change *c, struct err *reterr);
 /* After change_compare: fails with a text if a changed file could not be written. */
 int change_check_places(const struct change *c, struct err *reterr);
-/* Gives the staged files up. Quick enough for the loop. */
-void change_drop(struct change *c);
-/* The same for the files that have become is_left_out since they were compared. */
+/* Takes the files out of the change that have become is_left_out since they were compared. */
 void change_drop_left_out(struct change *c);
-/* Puts all new files in place, or none. -ESTALE when a staged file is no longer what change_stage
- * wrote. From now on a reload is owed, if the service has hooks. */
-int change_swap(struct change *c, struct err *reterr);
-/* The service has taken the files: forgets the replaced files. */
-int change_accept(struct change *c, struct err *reterr);
-/* Puts the replaced files back, and keeps the new files at hand. */
-int change_restore(struct change *c, struct err *reterr);
-/* After a restore: the previous files stay. Removes the new files, and remembers
- * why they were refused. */
-int change_refuse(struct change *c, struct err *reterr);
-/* The service could not tell, and there are no previous files to try: the new files stay, and a
- * reload is owed. */
-int change_keep(struct change *c, struct err *reterr);
-/* After a restore: the previous files fail as well. The new files go live again; a reload is owed.
- */
-int change_reapply(struct change *c, struct err *reterr);
-/* Frees the strings and the list of files, and closes directories. */
+/* Whether the present file, or its absence, is as the agent has left it. */
+bool change_knows_file(const struct change *c, const struct change_file *f);
+/* After a look: makes a secret private, unless it has a mode or keeps the mode of a trusted file. */
+void change_file_protect_secret(struct change_file *f);
+/* An undecided change stays for the next change_stage. */
 void change_deinit(struct change *c);
 
 #endif

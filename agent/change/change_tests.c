@@ -102,14 +102,15 @@ struct trial_file *change_trial_files(const struct change *c)
 
     for (size_t i = 0, n = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-        bool is_in_memory =
-            f->kind != CHANGE_REMOVE && (f->stage_path == NULL || S_ISLNK(f->attrs.mode));
 
         if (f->kind != CHANGE_NONE && !f->is_left_out) {
             LIST_ADD(files, n) = (struct trial_file){.dest = f->dest,
-                .staged = is_in_memory ? TRIAL_IN_MEMORY : f->stage_path,
-                .contents = f->contents,
-                .attrs = place_wanted_attrs(&f->now, &f->attrs)};
+                .is_gone = f->kind == CHANGE_REMOVE,
+                .contents = f->huge_path == NULL ? f->contents : (struct bytes){0},
+                .source = f->huge_path,
+                .attrs = place_wanted_attrs(&f->now, &f->attrs),
+                .dirs = f->dirs,
+                .inherits = f->now.is_file && f->now.is_trusted};
         }
     }
     return files;
@@ -127,6 +128,7 @@ static struct change_file change_file_of(const struct rendered_file *f)
         .is_plain = f->file->kind != FILE_TEMPLATE,
         .may_skip = f->file->skips_failed && set_names_directory(f->file->dest),
         .keeps_backup = f->file->keeps_backup,
+        .has_source_check = f->file->check.argv != NULL && command_names_src(&f->file->check),
         .makes_dir = f->file->makes_dir,
         .is_left_out = f->is_left_out};
 }
@@ -134,8 +136,7 @@ static struct change_file change_file_of(const struct rendered_file *f)
 struct change change_of(
     const struct service *s, const struct rendered *r, const struct state_dir *dir)
 {
-    struct change c = {.services_fd = dir->services_fd,
-        .replaced_fd = dir->replaced_fd,
+    struct change c = {.dir = dir,
         .s = s,
         .files = xcalloc(r->n + 1, sizeof(*c.files)),
         .given_up = s->given_up != NULL ? buf_ref(s->given_up) : NULL,

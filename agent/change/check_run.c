@@ -14,7 +14,7 @@ bool service_has_check(const struct service *s)
 
 static void on_check(struct service_command *command);
 
-/* A plan stages no file, so {{.src}} is the destination within its trial. */
+/* Within a trial, {{.src}} is the destination. */
 static bool start_next(struct check_run *run)
 {
     while (run->next <= run->rendered->n) {

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "change_end.h"
+#include "change_swap.h"
 #include "check_run.h"
 
 static enum staged_as leave(struct file_job *job, enum service_state why)
@@ -79,9 +81,7 @@ static int stage(struct file_job *job)
         return rc;
     }
     job->staged.as = judge(job, rc);
-    if (job->staged.as != STAGED_READY) {
-        change_drop(c);
-    } else if (!service_has_check(c->s) && !c->stays_staged) {
+    if (job->staged.as == STAGED_READY && !service_has_check(c->s) && !c->stays_staged) {
         rc = change_swap(c, &job->error);
         job->staged.as = service_has_hooks(c->s) ? STAGED_SWAPPED : STAGED_ACCEPTED;
         if (rc == 0 && job->staged.as == STAGED_ACCEPTED) {
@@ -89,6 +89,13 @@ static int stage(struct file_job *job)
         }
     }
     return rc;
+}
+
+static int reapply(struct change *c, struct err *reterr)
+{
+    const int rc = change_swap_again(c, reterr);
+
+    return rc == 0 ? change_keep(c, reterr) : rc;
 }
 
 static void run(uv_work_t *request)
@@ -99,7 +106,7 @@ static void run(uv_work_t *request)
         [WORK_KEEP] = change_keep,
         [WORK_RESTORE] = change_restore,
         [WORK_REFUSE] = change_refuse,
-        [WORK_REAPPLY] = change_reapply};
+        [WORK_REAPPLY] = reapply};
     struct file_job *job = container_of(request, struct file_job, request);
 
     job->rc = job->work == WORK_STAGE ? stage(job) : calls[job->work](&job->change, &job->error);

@@ -1,28 +1,26 @@
-/* An adopted file is kept as STATEDIR/replaced/NAME.first, apart from later edits by hand. The
- * record has its owner and mode. A file from an earlier release has no known origin, and stays.
+/* STATEDIR/replaced has up to five files for a dest (file_copy_name):
  *
- * A file may pass to another service, which has another record. So NAME.past repeats the record's
- * entry. It counts only while the file is as the agent has left it, and its loss does no harm. */
+ *     NAME             the last replaced file that the agent had not written, for the operator
+ *     NAME.first       the original: the file that the site has taken over
+ *     NAME.first-meta  its digest and metadata. Release 0.2.0 noted only owner and mode, in the
+ * record NAME.last-meta   the same for the last file that the site has removed NAME.past        the
+ * record's entry, since the file may pass to another service. It counts only while the file is as
+ * the agent has left it
+ *
+ * A file that the site took over before release 0.2.0 has no known origin, and stays in a revert.
+ */
 #include "file_origin.h"
 
-#include "crc32c.h"
+#include <errno.h>
+#include <fcntl.h>
+
 #include "fleet_json.h"
 #include "given_up.h"
 
-enum { MODE_DEFAULT = 0644, PAST_BYTES_MAX = 200 };
+enum { MODE_DEFAULT = 0644, PAST_BYTES_MAX = 200, META_BYTES_MAX = 16 * 1024 * 1024 };
 
-/* Leaves room for the name of its stage. */
-char *file_copy_name(const char *dest)
-{
-    return xasprintf("%08x-%.200s", crc32c(0, dest, strlen(dest)), strrchr(dest, '/') + 1);
-}
-
-static char *first_name(const char *dest)
-{
-    _cleanup_free_ char *name = file_copy_name(dest);
-
-    return xasprintf("%s.first", name);
-}
+static const char first_suffix[] = ".first", past_suffix[] = ".past";
+static const char first_meta_suffix[] = ".first-meta", last_meta_suffix[] = ".last-meta";
 
 static struct file_past past_of(const struct change *c, const struct change_file *f)
 {
@@ -34,138 +32,335 @@ static struct file_past past_of(const struct change *c, const struct change_file
 /* Takes these fields of `from`. */
 static void take_attrs(struct file_attrs *to, const struct file_attrs *from, unsigned fields)
 {
-    to->mode = (fields & ATTR_MODE) != 0 ? from->mode : to->mode;
+    to->mode = (fields & ATTR_MODE) != 0 ? from->mode & ACCESSPERMS : to->mode;
     to->uid = (fields & ATTR_UID) != 0 ? from->uid : to->uid;
     to->gid = (fields & ATTR_GID) != 0 ? from->gid : to->gid;
 }
 
-void file_origin_restore_attrs(const struct change *c, struct change_file *f)
-{
-    const struct file_past past = past_of(c, f);
+/* ---- the files in replaced/ ---- */
 
-    /* A link and an absent file replace all attributes of the file that was there. */
-    f->set_attrs = f->is_absent || S_ISLNK(f->attrs.mode) ? ATTR_ALL : file_attrs_fields(&f->attrs);
-    if ((past.set_attrs & ~f->set_attrs) != 0 &&
-        given_up_has(c->given_up, GIVEN_UP_ATTRS, f->dest)) {
-        take_attrs(&f->attrs, &past.attrs, past.set_attrs & ~f->set_attrs);
+static void remove_kept(const struct change *c, const struct change_file *f, const char *suffix)
+{
+    _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
+
+    (void)unlinkat(c->dir->replaced_fd, name, 0);
+}
+
+/* Sets f->earlier, and returns the digest of that file; or DIGEST_OF_NO_FILE. */
+static uint64_t load_meta(const struct change *c, struct change_file *f, const char *suffix)
+{
+    _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    uint64_t digest;
+    struct dec d;
+
+    (void)file_read_at(c->dir->replaced_fd, name, META_BYTES_MAX, &saved, NULL);
+    d = dec_make(strbuf_bytes(&saved));
+    digest = dec_u64(&d);
+    f->earlier = file_meta_decode(&d);
+    if (d.bad) {
+        file_meta_deinit(&f->earlier);
+        return DIGEST_OF_NO_FILE;
     }
+    return digest;
 }
 
-void file_origin_give_up(const struct change *c, struct change_file *f, struct bytes present)
+static void save_past(const struct change *c, const struct record_file *left)
 {
-    const struct file_past past = past_of(c, f);
-    _cleanup_free_ char *name = first_name(f->dest);
+    const struct file_past *p = &left->past;
+    _cleanup_free_ char *name = file_copy_name(left->dest, past_suffix);
+    _cleanup_free_ char *text = json_take_text(
+        json_pack("[I, i, i, I, I, I]", (json_int_t)left->digest, p->origin, p->set_attrs,
+            (json_int_t)p->attrs.mode, (json_int_t)p->attrs.uid, (json_int_t)p->attrs.gid));
 
-    if (!f->is_edited && past.origin == FILE_CREATED) {
-        f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
-    } else if (!f->is_edited && past.origin >= FILE_ADOPTED &&
-        file_read_at(c->replaced_fd, name, PLACE_FILE_MAX, &f->first, NULL) == 0) {
-        const bool is_link = past.origin == FILE_ADOPTED_LINK;
-
-        f->contents = strbuf_bytes(&f->first);
-        f->digest = is_link ? digest_of_link(f->contents) : digest_of(f->contents);
-        f->lines = count_lines(f->contents);
-        take_attrs(&f->attrs, &past.attrs, past.set_attrs);
-        f->attrs.mode = is_link ? PLACE_LINK_MODE : f->attrs.mode;
-        f->kind = !f->now.exists ? CHANGE_CREATE
-            : f->now.digest == f->digest && bytes_eq(present, f->contents) &&
-                place_attrs_match(&f->now, &f->attrs)
-            ? CHANGE_NONE
-            : CHANGE_REPLACE;
-    } else {
-        f->is_kept = f->now.exists;
-    }
-}
-
-static char *past_name(const char *dest)
-{
-    _cleanup_free_ char *name = file_copy_name(dest);
-
-    return xasprintf("%s.past", name);
-}
-
-static void save_past(const struct change *c, const struct change_file *f, struct file_past p)
-{
-    _cleanup_free_ char *name = past_name(f->dest);
-    _cleanup_free_ char *text =
-        json_take_text(json_pack("[I, i, i, I, I, I]", (json_int_t)f->digest, p.origin, p.set_attrs,
-            (json_int_t)p.attrs.mode, (json_int_t)p.attrs.uid, (json_int_t)p.attrs.gid));
-
-    (void)file_write_at(c->replaced_fd, name, bytes_str(text));
+    (void)file_write_at(c->dir->replaced_fd, name, bytes_str(text));
 }
 
 /* Returns whether the agent has left these contents. */
 static bool load_past(const struct change *c, const struct change_file *f, struct file_past *ret)
 {
-    _cleanup_free_ char *name = past_name(f->dest);
+    _cleanup_free_ char *name = file_copy_name(f->dest, past_suffix);
     _cleanup_strbuf_ struct strbuf text = {0};
     json_auto_t *list = NULL;
     json_int_t digest, mode, uid, gid;
     int origin, set_attrs;
 
-    (void)file_read_at(c->replaced_fd, name, PAST_BYTES_MAX, &text, NULL);
+    (void)file_read_at(c->dir->replaced_fd, name, PAST_BYTES_MAX, &text, NULL);
     list = json_loads(strbuf_cstr(&text), 0, NULL);
     if (json_unpack(list, "[IiiIII]", &digest, &origin, &set_attrs, &mode, &uid, &gid) < 0 ||
         (uint64_t)digest != f->now.digest) {
         return false;
     }
-    *ret = (struct file_past){(enum file_origin)origin, (unsigned)set_attrs,
-        {.mode = (mode_t)mode, .uid = (uid_t)uid, .gid = (gid_t)gid}};
+    *ret = (struct file_past){.origin = (enum file_origin)origin,
+        .set_attrs = (unsigned)set_attrs,
+        .attrs = {.mode = (mode_t)mode, .uid = (uid_t)uid, .gid = (gid_t)gid}};
     return true;
 }
 
-/* A replaced file waits under the hidden name. */
-static struct file_past adopt(const struct change *c, const struct change_file *f)
-{
-    _cleanup_free_ char *name = first_name(f->dest);
-    _cleanup_strbuf_ struct strbuf hidden = {0};
-    struct file_past ret = {.origin = f->now.exists ? FILE_UNKNOWN : FILE_CREATED};
-    struct bytes found;
+/* ---- comparing ---- */
 
-    if (((f->now.exists || f->is_absent) && load_past(c, f, &ret)) || !f->now.exists ||
-        (f->kind != CHANGE_NONE && place_read_hidden(&c->dirs[f->dir], f->dest, &hidden) < 0)) {
-        return ret;
+void file_origin_restore_attrs(const struct change *c, struct change_file *f)
+{
+    const struct record_file *left = service_record_find(&c->record, f->dest);
+    const struct file_past past = past_of(c, f);
+    const bool is_file = !f->is_absent && !S_ISLNK(f->attrs.mode);
+    bool is_reverted, is_back;
+
+    /* A link and an absent file replace all attributes of the file that was there. */
+    f->set_attrs = is_file ? file_attrs_fields(&f->attrs) : ATTR_ALL;
+    is_reverted =
+        (past.set_attrs & ~f->set_attrs) != 0 && given_up_has(c->given_up, GIVEN_UP_ATTRS, f->dest);
+    if (is_reverted) {
+        take_attrs(&f->attrs, &past.attrs, past.set_attrs & ~f->set_attrs);
     }
-    found = f->kind != CHANGE_NONE ? strbuf_bytes(&hidden) : f->contents;
-    if (file_replace_at(c->replaced_fd, name, found, &file_attrs_private, NULL) == 0) {
-        ret.origin = f->now.is_file ? FILE_ADOPTED : FILE_ADOPTED_LINK;
+    if (left == NULL || !is_file || digest_is_of_regular_file(left->digest)) {
+        return;
     }
-    return ret;
+    /* A secret must not get the readers of an earlier file, unless a revert asks for that. */
+    is_back = is_reverted || (past.was_removed && !f->is_secret);
+    if (is_back && load_meta(c, f, last_meta_suffix) != DIGEST_OF_NO_FILE) {
+        take_attrs(&f->attrs, &f->earlier.attrs, ~file_attrs_fields(&f->attrs));
+    }
 }
 
-struct file_past file_origin_note(const struct change *c, const struct change_file *f)
+static bool is_original_live(
+    const struct change *c, const struct place_dir *d, const struct change_file *f)
 {
-    struct file_past past = past_of(c, f);
-    const struct file_attrs found = f->now.is_file
-        ? (struct file_attrs){.mode = f->now.st.st_mode & 0777,
-              .uid = f->now.st.st_uid,
-              .gid = f->now.st.st_gid}
-        : (struct file_attrs){.mode = f->is_secret ? file_attrs_private.mode : MODE_DEFAULT,
-              .uid = geteuid(),
-              .gid = getegid()};
-    const bool is_new = service_record_find(&c->record, f->dest) == NULL;
+    _cleanup_(live_file_close) struct live_file live = {.fd = -1};
 
-    if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE && f->is_lost) {
-        _cleanup_free_ char *first = first_name(f->dest), *name = past_name(f->dest);
+    if (f->now.digest != f->digest || live_file_open(d->fd, place_name(f->dest), &live) < 0) {
+        return false;
+    }
+    if (!file_copy_matches(&live, c->dir->replaced_fd, f->first)) {
+        return false;
+    }
+    return f->earlier.is_complete ? file_meta_equal(&live.meta, &f->earlier)
+                                  : place_attrs_match(&f->now, &f->attrs);
+}
 
-        (void)unlinkat(c->replaced_fd, name, 0);
-        if (f->is_given_up) {
-            (void)unlinkat(c->replaced_fd, first, 0);
-        }
+/* Of a huge original, f->contents gets only the beginning. */
+static bool load_original(const struct change *c, struct change_file *f, struct file_past past)
+{
+    _cleanup_free_ char *name = file_copy_name(f->dest, first_suffix);
+    const int rc = file_read_at(c->dir->replaced_fd, name, PLACE_FILE_MAX, &f->first_bytes, NULL);
+    const bool is_link = past.origin == FILE_ADOPTED_LINK;
+
+    if (rc < 0 && rc != -EFBIG) {
+        return false;
     }
-    if (c->s->group == NULL || f->is_lost || f->is_left_out) {
-        return past;
+    if (rc == -EFBIG) {
+        _cleanup_free_ char *path = xasprintf("%s/replaced/%s", c->dir->path, name);
+
+        f->huge_path = realpath(path, NULL);
+        f->first_bytes.len = PLACE_DIGESTED_MAX;
     }
-    past = is_new ? adopt(c, f) : past;
-    take_attrs(&past.attrs, &found, ~past.set_attrs);
-    past.set_attrs = f->set_attrs;
-    if (is_new || f->kind != CHANGE_NONE) {
-        save_past(c, f, past);
+    f->first = TAKE_PTR(name);
+    f->contents = strbuf_bytes(&f->first_bytes);
+    f->digest = is_link ? digest_of_link(f->contents) : digest_of(f->contents);
+    f->lines = count_lines(f->contents);
+    /* An agent of 0.2.0 may have saved another original since the metadata were saved. */
+    if (load_meta(c, f, first_meta_suffix) == f->digest) {
+        take_attrs(&f->attrs, &f->earlier.attrs, ATTR_ALL);
+    } else {
+        file_meta_deinit(&f->earlier);
+        take_attrs(&f->attrs, &past.attrs, past.set_attrs);
     }
-    return past;
+    f->attrs.mode = is_link ? PLACE_LINK_MODE : f->attrs.mode;
+    return true;
+}
+
+void file_origin_give_up(const struct change *c, const struct place_dir *d, struct change_file *f)
+{
+    const struct file_past past = past_of(c, f);
+
+    if (!f->is_edited && past.origin == FILE_CREATED) {
+        f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
+    } else if (f->is_edited || past.origin == FILE_UNKNOWN || !load_original(c, f, past)) {
+        f->is_kept = f->now.exists;
+    } else if (!f->now.exists) {
+        f->kind = CHANGE_CREATE;
+    } else {
+        f->kind = is_original_live(c, d, f) ? CHANGE_NONE : CHANGE_REPLACE;
+    }
 }
 
 bool file_origin_is_noted(const struct change *c, const struct change_file *f)
 {
     return c->s->group == NULL || f->is_left_out || past_of(c, f).set_attrs == f->set_attrs;
+}
+
+/* Whether the file is a wanted file of a site. */
+static bool has_past(const struct change *c, const struct change_file *f)
+{
+    return c->s->group != NULL && !f->is_lost && !f->is_left_out;
+}
+
+static bool is_new(const struct change *c, const struct change_file *f)
+{
+    return service_record_find(&c->record, f->dest) == NULL;
+}
+
+bool file_origin_adopts(const struct change *c, const struct change_file *f)
+{
+    struct file_past unused;
+
+    return has_past(c, f) && f->now.exists && is_new(c, f) && !load_past(c, f, &unused);
+}
+
+bool file_origin_outlives(const struct change *c, const struct change_file *f)
+{
+    return f->is_lost && !f->is_given_up && past_of(c, f).origin >= FILE_ADOPTED;
+}
+
+/* ---- saving ---- */
+
+static char *meta_in_log(const struct change_file *f)
+{
+    return xasprintf("%s.meta", f->copy);
+}
+
+/* Whether a regular file goes, and the record remembers its dest. */
+static bool may_come_back(const struct change *c, const struct change_file *f)
+{
+    if (!f->now.is_file || !f->now.is_trusted) {
+        return false;
+    }
+    if (has_past(c, f)) {
+        return f->is_absent || S_ISLNK(f->attrs.mode);
+    }
+    return f->kind == CHANGE_REMOVE && file_origin_outlives(c, f);
+}
+
+int file_origin_save(const struct change *c, struct change_file *f, const struct file_meta *present)
+{
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    _cleanup_free_ char *name = meta_in_log(f);
+
+    f->is_adopted = file_origin_adopts(c, f);
+    if (!f->is_adopted && !may_come_back(c, f)) {
+        return 0;
+    }
+    enc_u64(&saved, f->now.digest);
+    file_meta_encode(present, &saved);
+    return file_write_at(c->log.fd, name, strbuf_bytes(&saved));
+}
+
+/* A link needs no room, but some file systems have none. Returns 0 or -errno. */
+static int keep(
+    const struct change *c, const struct change_file *f, const char *in_log, const char *suffix)
+{
+    _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
+    _cleanup_(live_file_close) struct live_file saved = {.fd = -1};
+    int rc;
+
+    remove_kept(c, f, suffix);
+    if (linkat(c->log.fd, in_log, c->dir->replaced_fd, name, 0) == 0) {
+        return 0;
+    }
+    rc = live_file_open(c->log.fd, in_log, &saved);
+    return rc == 0 ? file_copy_keep(&saved, c->dir->replaced_fd, name) : rc;
+}
+
+/* Returns the number of files that it has linked, or -errno. */
+static int keep_copies(const struct change *c, struct change_file *f)
+{
+    _cleanup_free_ char *meta = meta_in_log(f);
+    const bool is_foreign = f->kind != CHANGE_NONE && f->now.exists && !change_knows_file(c, f);
+    const struct {
+        bool is_needed;
+        const char *in_log, *suffix;
+    } copies[] = {
+        {is_foreign, f->copy, ""},
+        {f->is_adopted, f->copy, first_suffix},
+        {f->is_adopted, meta, first_meta_suffix},
+        {may_come_back(c, f), meta, last_meta_suffix},
+    };
+    int n = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(copies); i++) {
+        const int rc = copies[i].is_needed ? keep(c, f, copies[i].in_log, copies[i].suffix) : 0;
+
+        if (rc < 0) {
+            return rc;
+        }
+        n += copies[i].is_needed;
+    }
+    if (is_foreign && f->kept_as == NULL) {
+        f->kept_as = file_copy_name(f->dest, "");
+    }
+    return n;
+}
+
+int file_origin_keep_all(struct change *c, struct err *reterr)
+{
+    bool has_kept = false;
+    int rc = 0;
+
+    if (c->log.service == NULL) {
+        return 0;
+    }
+    for (struct change_file *f = c->files; f < c->files + c->n && rc >= 0; f++) {
+        rc = f->copy != NULL ? keep_copies(c, f) : 0;
+        has_kept = has_kept || rc > 0;
+    }
+    if (rc >= 0) {
+        rc = has_kept ? dir_sync_fd(c->dir->replaced_fd) : 0;
+    }
+    return rc == 0 ? 0 : err_because(reterr, rc, "cannot keep a file in %s/replaced", c->dir->path);
+}
+
+/* ---- the past ---- */
+
+static struct file_past first_past(const struct change *c, const struct change_file *f)
+{
+    struct file_past ret = {.origin = f->now.exists ? FILE_UNKNOWN : FILE_CREATED};
+
+    if (f->is_adopted) {
+        ret.origin = f->now.is_file ? FILE_ADOPTED : FILE_ADOPTED_LINK;
+    } else if (f->now.exists || f->is_absent) {
+        (void)load_past(c, f, &ret);
+    }
+    return ret;
+}
+
+static struct file_attrs found_attrs(const struct change_file *f)
+{
+    if (f->now.is_file) {
+        return (struct file_attrs){f->now.st.st_mode, f->now.st.st_uid, f->now.st.st_gid};
+    }
+    return (struct file_attrs){
+        f->is_secret ? file_attrs_private.mode : MODE_DEFAULT, geteuid(), getegid()};
+}
+
+struct file_past file_origin_past(const struct change *c, const struct change_file *f)
+{
+    const struct file_attrs found = found_attrs(f);
+    struct file_past past = past_of(c, f);
+
+    if (!has_past(c, f)) {
+        past.was_removed = past.was_removed || (f->is_lost && !f->is_left_out);
+        return past;
+    }
+    past = is_new(c, f) ? first_past(c, f) : past;
+    take_attrs(&past.attrs, &found, ~past.set_attrs);
+    past.set_attrs = f->set_attrs;
+    return past;
+}
+
+void file_origin_note(
+    const struct change *c, const struct change_file *f, const struct record_file *left)
+{
+    if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE && f->is_lost) {
+        remove_kept(c, f, past_suffix);
+    }
+    if (f->first != NULL) {
+        remove_kept(c, f, first_suffix);
+        remove_kept(c, f, first_meta_suffix);
+    }
+    if (left == NULL && f->is_given_up) {
+        remove_kept(c, f, last_meta_suffix);
+    }
+    if (has_past(c, f) && (is_new(c, f) || f->kind != CHANGE_NONE)) {
+        save_past(c, left);
+    }
 }

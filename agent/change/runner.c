@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 
+#include "change_swap.h"
 #include "check_run.h"
 #include "clock.h"
 #include "file_job.h"
@@ -52,7 +53,7 @@ struct runner {
     struct instance_sieve sieve;
     struct service_command command, recheck;
     struct reloads reloads;
-    struct cycle_action deferred; /* a verify that waits for the end of the recheck */
+    struct cycle_action deferred; /* a verify or a swap that waits for the end of the recheck */
     struct instance_check instance;
     struct shrink_guard shrink;
     char *refusal;          /* owned; for the job */
@@ -427,7 +428,8 @@ static void stage(struct runner *r, const struct cycle_action *a)
         change_retire(c, r->given_up);
     }
     c->needs_turn = a->needs_turn;
-    c->stays_staged = r->rollout != NULL || facts.has_instance || is_tentative(r) || r->is_retired;
+    c->stays_staged = r->rollout != NULL || facts.has_instance || is_tentative(r) ||
+        r->is_retired || service_command_is_running(&r->recheck);
     c->is_look = a->is_look;
     c->renews_time = r->s->is_confd || facts.is_once || (a->retries_refused && !is_tentative(r));
     c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift || r->terms.repairs;
@@ -556,7 +558,8 @@ static struct cycle_event checks_event(struct runner *r, bool has_passed)
     return (struct cycle_event){.kind = EVENT_DONE,
         .ok = has_passed,
         .reason = run->failure.reason,
-        .check = {run->place == CHECK_STAGED, r->job.change.n_changed == 0},
+        .check = {.has_late_checks = run->place == CHECK_STAGED,
+            .is_empty = r->job.change.n_changed == 0},
         .command.timed_out = !has_passed && run->command.timed_out};
 }
 
@@ -591,6 +594,25 @@ static bool starts_sieve(struct runner *r)
         !run->is_canceled && !is_tentative(r) && instance_sieve_start(&r->sieve, &r->job.change);
 }
 
+static void check_without_trial(struct runner *r)
+{
+    struct file_job *job = &r->job;
+
+    note_no_trial(r);
+    finding_clear(&r->checks.failure);
+    job->rc = change_show_sources(&job->change, &job->error);
+    if (job->rc < 0) {
+        struct cycle_event e = file_job_event(job, NULL);
+
+        change_hide_sources(&job->change);
+        e.check.is_unwritten = true;
+        step(r, e);
+    } else if (!check_run_start(&r->checks, CHECK_STAGED)) {
+        change_hide_sources(&job->change);
+        step(r, checks_event(r, true));
+    }
+}
+
 static void on_checks(struct check_run *run)
 {
     struct runner *r = container_of(run, struct runner, checks);
@@ -598,14 +620,12 @@ static void on_checks(struct check_run *run)
     if (r->cycle.attempt.state == ATTEMPT_CONTROLLING) {
         step(r, event_of(&run->command, EVENT_DONE));
     } else if (run->result == CHECK_IMPOSSIBLE && !run->is_canceled) {
-        note_no_trial(r);
-        finding_clear(&run->failure);
-        if (!check_run_start(run, CHECK_STAGED)) {
-            step(r, checks_event(r, true));
-        }
+        check_without_trial(r);
     } else {
         if (run->place == CHECK_IN_TRIAL) {
             finding_clear(&r->no_trial);
+        } else if (run->place == CHECK_STAGED) {
+            change_hide_sources(&r->job.change);
         }
         if (!starts_sieve(r)) {
             step(r, checks_event(r, run->result == CHECK_PASSED));
@@ -673,14 +693,23 @@ static bool start_command(struct runner *r, const struct cycle_action *a)
     return r->reloads.n > 0;
 }
 
-/* Many a verify cannot run twice at once. */
-static void start_verify(struct runner *r, const struct cycle_action *a)
+static void start_alone(struct runner *r, const struct cycle_action *a)
+{
+    if (a->work == WORK_SWAP) {
+        start_job(r, a);
+    } else {
+        (void)start_command(r, a);
+    }
+}
+
+/* Many a verify cannot run twice at once, and no command shall see a swap half done. */
+static void start_after_recheck(struct runner *r, const struct cycle_action *a)
 {
     if (service_command_is_running(&r->recheck)) {
         r->deferred = *a;
         service_command_cancel(&r->recheck);
     } else {
-        (void)start_command(r, a);
+        start_alone(r, a);
     }
 }
 
@@ -698,7 +727,7 @@ static void on_recheck(struct service_command *c)
     }
     r->deferred.work = WORK_NONE;
     if (deferred.work != WORK_NONE) {
-        (void)start_command(r, &deferred);
+        start_alone(r, &deferred);
     }
     step(r, e);
 }
@@ -799,9 +828,6 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     if ((notices & NOTICE_ABANDON) != 0) {
         service_command_abandon(&r->command);
     }
-    if ((notices & NOTICE_DROP) != 0) {
-        change_drop(&r->job.change);
-    }
     if ((notices & NOTICE_NO_FORMER) != 0) {
         r->former = service_free(r->former);
     }
@@ -865,13 +891,13 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
         return !instance_check_start(&r->instance,
             &(a->is_former && is_tentative(r) ? r->former : r->s)->announce, a->timeout_ms);
     case WORK_VERIFY:
-        start_verify(r, a);
+    case WORK_SWAP:
+        start_after_recheck(r, a);
         break;
     case WORK_YIELD:
         return r->env->others_write == NULL || !r->env->others_write(r->data);
     case WORK_RELOAD:
         return ret->ok = !start_command(r, a);
-    case WORK_SWAP:
     case WORK_ACCEPT:
     case WORK_KEEP:
     case WORK_RESTORE:

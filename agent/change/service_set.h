@@ -52,7 +52,8 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
 /* The host runs these proposed services, so it announces them in place of its own services of the
  * same names. The list is borrowed until the next call. */
 void service_set_hold(struct service_set *set, const struct service *const *held, size_t n);
-/* The agent has crashed while it held this new service: undoes what is left of its change. */
+/* A crash or a full disk has cut the change of this new service short: undoes what is left of its
+ * change. */
 void service_set_take_back(struct service_set *set, const struct service *s);
 /* The entries end one by one. */
 void service_set_stop(struct service_set *set);

@@ -92,13 +92,6 @@ static void fail(const struct attempt_step *s, enum service_state state, const c
     end(s, END_FAILED);
 }
 
-/* Before the swap. */
-static void give_up(const struct attempt_step *s, enum attempt_end how)
-{
-    s->action->notices |= s->a->files == FILES_PRESENT ? NOTICE_DROP : 0;
-    end(s, how);
-}
-
 static bool is_tentative(const struct attempt_step *s)
 {
     return s->facts->policy.is_tentative;
@@ -507,7 +500,7 @@ static void swap_by_policy(const struct attempt_step *s, bool is_up)
         swap(s);
     } else {
         finding_setf(&a->failure, SERVICE_BROKEN, NULL, "the service fails already");
-        give_up(s, END_REFUSED);
+        end(s, END_REFUSED);
     }
 }
 
@@ -522,7 +515,7 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     }
     s->action->notices |= NOTICE_HEALTH;
     if (is_up ? a->role == ROLE_UNJUDGED : a->role == ROLE_CANARY && !a->is_unstarted) {
-        give_up(s, END_AGAIN); /* the turn was given to a host with the other health */
+        end(s, END_AGAIN); /* the turn was given to a host with the other health */
         return;
     }
     /* Without a test, "up" is a guess. It counts only if other hosts wait, or just after another
@@ -645,11 +638,10 @@ static void before_swap(const struct attempt_step *s)
     const struct attempt *a = s->a;
 
     if (a->stop != STOP_NONE || a->turn == TURN_LOST) {
-        give_up(s, a->stop != STOP_NONE ? END_STOPPED : END_AGAIN);
+        end(s, a->stop != STOP_NONE ? END_STOPPED : END_AGAIN);
     } else if (a->turn == TURN_CLAIMED) {
         move(s, ATTEMPT_CLAIMING, WORK_NONE);
     } else if (a->check.has_failed) {
-        s->action->notices |= NOTICE_DROP;
         control_check(s);
     } else if (a->check.is_empty && a->staged.is_owed) {
         tell(s);
@@ -738,12 +730,14 @@ static void after_work(const struct attempt_step *s)
     bool is_test = a->state <= ATTEMPT_PROBING || a->state == ATTEMPT_DIAGNOSING;
 
     if (is_test && a->stop != STOP_NONE) {
-        give_up(s, END_STOPPED);
+        end(s, END_STOPPED);
         return;
     }
     switch (a->state) {
     case ATTEMPT_CHECKING:
-        after_check(s);
+        if (!e->check.is_unwritten || !fails_to_write(s, "cannot write the files for the check")) {
+            after_check(s);
+        }
         break;
     case ATTEMPT_CONTROLLING:
         if (!e->ok) {
@@ -858,7 +852,7 @@ static void go_back(const struct attempt_step *s)
     if (s->a->files == FILES_NEW || s->a->state == ATTEMPT_SWAPPING) {
         move(s, ATTEMPT_RESTORING, WORK_RESTORE);
     } else {
-        give_up(s, END_REFUSED);
+        end(s, END_REFUSED);
     }
 }
 

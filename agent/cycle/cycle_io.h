@@ -94,7 +94,7 @@ enum staged_as {
     STAGED_SAME,     /* nothing to write */
     STAGED_LEFT,     /* the files stay as they are; the event has the reason */
     STAGED_REFUSED,  /* likewise: the service has refused exactly these files before */
-    STAGED_COMPARED, /* the change needs a turn, so nothing is staged */
+    STAGED_COMPARED, /* the change needs a turn first */
     STAGED_READY,
     STAGED_SWAPPED,  /* no step precedes the swap, so the files are live already */
     STAGED_ACCEPTED, /* no step follows it either */
@@ -138,6 +138,7 @@ struct cycle_event {
     struct staged staged;
     struct {
         bool has_late_checks; /* no trial was possible, so some checks must follow the swap */
+        bool is_unwritten;    /* likewise, and the files for {{.src}} could not be written */
         bool is_empty;        /* each changed file of a set is left out */
     } check;
     struct {
@@ -159,21 +160,20 @@ struct cycle_event {
 enum cycle_notice {
     NOTICE_CANCEL = 1 << 0,    /* end the running command; EVENT_DONE follows */
     NOTICE_ABANDON = 1 << 1,   /* leave the running reload to itself; no event follows */
-    NOTICE_DROP = 1 << 2,      /* remove the staged files */
-    NOTICE_HEALTH = 1 << 3,    /* rollout_set_broken */
-    NOTICE_NO_FORMER = 1 << 4, /* forget the previous definition */
-    NOTICE_SAVE = 1 << 5,      /* the kept values have changed */
-    NOTICE_KEEP = 1 << 6,      /* the templates in use are now those of the kept values */
-    NOTICE_CURRENT = 1 << 7,   /* the files have all newest values */
-    NOTICE_TELL = 1 << 8,      /* rollout_tell */
-    NOTICE_REST = 1 << 9,      /* rollout_rest */
-    NOTICE_RELEASE = 1 << 10,  /* free the rendered files */
-    NOTICE_BEGIN = 1 << 11,    /* take the newest definition; rollout_begin */
-    NOTICE_ASK = 1 << 12,      /* rollout_ask */
-    NOTICE_NUDGE = 1 << 13,    /* rollout_wake */
-    NOTICE_STATUS = 1 << 14,   /* cycle_status has changed */
-    NOTICE_RECHECK = 1 << 15,  /* run verify, beside any work */
-    NOTICE_REVIEW = 1 << 16, /* would the newest values give other files than the checked files? */
+    NOTICE_HEALTH = 1 << 2,    /* rollout_set_broken */
+    NOTICE_NO_FORMER = 1 << 3, /* forget the previous definition */
+    NOTICE_SAVE = 1 << 4,      /* the kept values have changed */
+    NOTICE_KEEP = 1 << 5,      /* the templates in use are now those of the kept values */
+    NOTICE_CURRENT = 1 << 6,   /* the files have all newest values */
+    NOTICE_TELL = 1 << 7,      /* rollout_tell */
+    NOTICE_REST = 1 << 8,      /* rollout_rest */
+    NOTICE_RELEASE = 1 << 9,   /* free the rendered files */
+    NOTICE_BEGIN = 1 << 10,    /* take the newest definition; rollout_begin */
+    NOTICE_ASK = 1 << 11,      /* rollout_ask */
+    NOTICE_NUDGE = 1 << 12,    /* rollout_wake */
+    NOTICE_STATUS = 1 << 13,   /* cycle_status has changed */
+    NOTICE_RECHECK = 1 << 14,  /* run verify, beside any work */
+    NOTICE_REVIEW = 1 << 15, /* would the newest values give other files than the checked files? */
 };
 
 /* Each work but the last ends with EVENT_DONE, at once or later. */

@@ -49,9 +49,23 @@ static int make_parents(int directory, const char *path, size_t at, const struct
     return fd >= 0 ? TAKE_FD(fd) : -errno;
 }
 
-int place_make_parents(int directory, const char *path)
+int place_make_parents(int directory, const char *path, const struct dir_attrs *want)
 {
-    return make_parents(directory, path, 0, NULL);
+    return make_parents(directory, path, 0, want);
+}
+
+unsigned place_count_missing(const char *dest)
+{
+    _cleanup_(place_dir_close) struct place_dir top = {.fd = -1};
+    unsigned n = 0;
+
+    if (place_dir_open_nearest(dest, &top, NULL) < 0) {
+        return 0;
+    }
+    for (const char *c = dest + strlen(top.path); *c != '\0'; c++) {
+        n += *c == '/';
+    }
+    return n;
 }
 
 int place_check_writable(
@@ -88,33 +102,26 @@ int place_dir_make(struct place_dir *d, const struct dir_attrs *want, struct err
     if (rc < 0) {
         return rc;
     }
-    for (const char *c = d->path + strlen(top.path); *c != '\0'; c++) {
-        d->n_made += *c == '/';
-    }
     fd = make_parents(top.fd, d->path, strlen(top.path), want);
     rc = fd >= 0 ? place_dir_open(d->path, &made, reterr)
                  : err_because(reterr, fd, "cannot make the directory %s", d->path);
     if (fd >= 0 && rc == 0) {
-        made.n_made = d->n_made;
         place_dir_close(d);
         *d = made;
     }
     return rc;
 }
 
-bool place_dir_unmake(const struct place_dir *d)
+void place_prune(const char *dest, unsigned n)
 {
-    _cleanup_free_ char *path = xstrdup(d->path);
-    bool ret = false;
+    _cleanup_free_ char *path = xstrdup(dest);
 
-    for (unsigned i = 0; i < d->n_made; i++) {
-        struct place_dir parent;
+    for (unsigned i = 0; i < n && strrchr(path, '/') != path; i++) {
+        _cleanup_(place_dir_close) struct place_dir parent = {.fd = -1};
 
         *strrchr(path, '/') = '\0';
         if (place_dir_open(path, &parent, NULL) == 0) {
-            ret = unlinkat(parent.fd, strrchr(path, '/') + 1, AT_REMOVEDIR) == 0 || ret;
-            place_dir_close(&parent);
+            (void)unlinkat(parent.fd, place_name(path), AT_REMOVEDIR);
         }
     }
-    return ret;
 }

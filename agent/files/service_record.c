@@ -4,7 +4,7 @@
  *
  * A small record is written in place: the kernel writes a page as a whole, also if the agent is
  * killed. After a power cut the record may be corrupt, and the files themselves are the truth. A
- * change of several files must survive that, so its record is replaced and synced. */
+ * change of several files must survive that, so its record is replaced and synced (change_end.c). */
 #include "service_record.h"
 
 #include <ctype.h>
@@ -22,7 +22,7 @@ enum { HEADER = sizeof(magic) + 8, RECORD_BYTES_MAX = 64 * 1024 * 1024, PAGE_BYT
 
 uint64_t digest_of(struct bytes b)
 {
-    return (uint64_t)b.len << 32 | crc32c(0, b.data, b.len);
+    return digest_make(b.len, crc32c(0, b.data, b.len));
 }
 
 /* Returns a string in scratch. A text with a NUL in it makes d bad. */
@@ -59,6 +59,14 @@ static void decode_trailer(struct bytes rest, uint32_t crc, struct service_recor
         f->past = d.bad || past.origin > FILE_ADOPTED_LINK ? f->past : past;
     }
     r->timeless = dec_left(&d) > 0 ? dec_u64(&d) : 0;
+    if (dec_left(&d) > 0) {
+        struct bytes removed = dec_bytes(&d);
+
+        r->is_of_old_agent = false;
+        for (size_t i = 0; i < MIN(removed.len, r->n_files); i++) {
+            r->files[i].past.was_removed = removed.data[i] != 0;
+        }
+    }
 }
 
 static void encode_trailer(const struct service_record *r, struct strbuf *b)
@@ -75,6 +83,10 @@ static void encode_trailer(const struct service_record *r, struct strbuf *b)
         enc_varint(&trailer, f->past.attrs.gid);
     }
     enc_u64(&trailer, r->timeless);
+    enc_varint(&trailer, r->n_files);
+    for (const struct record_file *f = r->files; f < r->files + r->n_files; f++) {
+        enc_u8(&trailer, f->past.was_removed);
+    }
     enc_bytes(b, strbuf_bytes(&trailer));
     enc_u32(b, crc32c(crc, trailer.data, trailer.len));
 }
@@ -117,6 +129,7 @@ static int decode(struct bytes b, struct service_record *r)
             service_record_add_move(r, strbuf_cstr(&dest), new_ino, dec_u64(&d));
         }
     }
+    r->is_of_old_agent = true;
     decode_trailer(bytes_skip(b, HEADER + len), crc, r);
     return dec_done(&d) && r->n_files == n_files ? 0 : -EBADMSG;
 }
@@ -156,49 +169,86 @@ int service_record_load(
     return 0;
 }
 
-static int write_record(int services_fd, const char *service, struct bytes b, bool is_synced)
+static void encode(const struct service_record *r, struct strbuf *b)
 {
-    _cleanup_close_ int fd = -1;
-
-    if (is_synced || b.len > PAGE_BYTES) {
-        return file_replace_at(services_fd, service, b, &file_attrs_private, NULL);
+    strbuf_append(b, magic, sizeof(magic));
+    enc_u64(b, 0);
+    enc_u64(b, (uint64_t)r->revision);
+    enc_u64(b, r->taken_ms);
+    enc_u8(b, r->is_owed);
+    enc_u8(b, r->is_decided);
+    enc_u64(b, r->refused);
+    enc_bytes(b, bytes_str(r->refusal));
+    enc_varint(b, r->n_files);
+    for (size_t i = 0; i < r->n_files; i++) {
+        enc_bytes(b, bytes_str(r->files[i].dest));
+        enc_bytes(b, bytes_str(r->files[i].set));
+        enc_u64(b, r->files[i].digest);
+        enc_varint(b, r->files[i].lines);
     }
-    fd = openat(services_fd, service, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    return fd >= 0 ? file_write_all(fd, b) : -errno;
+    for (size_t i = 0; i < r->n_moves; i++) {
+        enc_bytes(b, bytes_str(r->moves[i].dest));
+        enc_u64(b, r->moves[i].new_ino);
+        enc_u64(b, r->moves[i].old_ino);
+    }
+    put_u32(b->data + sizeof(magic), crc32c(0, b->data + HEADER, b->len - HEADER));
+    put_u32(b->data + sizeof(magic) + 4, (uint32_t)(b->len - HEADER));
+    encode_trailer(r, b);
 }
 
-int service_record_save(int services_fd, const char *service, const struct service_record *r,
-    bool is_synced, struct err *reterr)
+static int overwrite(int dir_fd, const char *name, struct bytes b, bool is_synced)
+{
+    _cleanup_close_ int fd = openat(dir_fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int rc = fd >= 0 ? file_write_all(fd, b) : -errno;
+
+    return rc == 0 && is_synced && fdatasync(fd) < 0 ? -errno : rc;
+}
+
+int service_record_overwrite(
+    int dir_fd, const char *name, const struct service_record *r, bool is_synced)
+{
+    _cleanup_strbuf_ struct strbuf b = {0};
+
+    encode(r, &b);
+    return overwrite(dir_fd, name, strbuf_bytes(&b), is_synced);
+}
+
+int service_record_save(
+    int services_fd, const char *service, const struct service_record *r, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf b = {0};
     int rc;
 
-    strbuf_append(&b, magic, sizeof(magic));
-    enc_u64(&b, 0);
-    enc_u64(&b, (uint64_t)r->revision);
-    enc_u64(&b, r->taken_ms);
-    enc_u8(&b, r->is_owed);
-    enc_u8(&b, r->is_decided);
-    enc_u64(&b, r->refused);
-    enc_bytes(&b, bytes_str(r->refusal));
-    enc_varint(&b, r->n_files);
-    for (size_t i = 0; i < r->n_files; i++) {
-        enc_bytes(&b, bytes_str(r->files[i].dest));
-        enc_bytes(&b, bytes_str(r->files[i].set));
-        enc_u64(&b, r->files[i].digest);
-        enc_varint(&b, r->files[i].lines);
-    }
-    for (size_t i = 0; i < r->n_moves; i++) {
-        enc_bytes(&b, bytes_str(r->moves[i].dest));
-        enc_u64(&b, r->moves[i].new_ino);
-        enc_u64(&b, r->moves[i].old_ino);
-    }
-    put_u32(b.data + sizeof(magic), crc32c(0, b.data + HEADER, b.len - HEADER));
-    put_u32(b.data + sizeof(magic) + 4, (uint32_t)(b.len - HEADER));
-    encode_trailer(r, &b);
-    rc = write_record(services_fd, service, strbuf_bytes(&b), is_synced);
+    encode(r, &b);
+    rc = b.len > PAGE_BYTES
+        ? file_replace_at(services_fd, service, strbuf_bytes(&b), &file_attrs_private, NULL)
+        : overwrite(services_fd, service, strbuf_bytes(&b), false);
     return rc == 0 ? 0
                    : err_because(reterr, rc, "cannot write the record of the service %s", service);
+}
+
+uint64_t service_record_fingerprint(const struct service_record *r)
+{
+    _cleanup_strbuf_ struct strbuf b = {0};
+
+    for (const struct record_file *f = r->files; f < r->files + r->n_files; f++) {
+        enc_bytes(&b, bytes_str(f->dest));
+        enc_u64(&b, f->digest);
+        enc_u8(&b, (uint8_t)f->past.set_attrs);
+    }
+    return (uint64_t)r->revision << 32 | crc32c(0, b.data, b.len);
+}
+
+static int by_dests(const void *a, const void *b)
+{
+    return strcmp(((const struct record_file *)a)->dest, ((const struct record_file *)b)->dest);
+}
+
+void service_record_sort(struct service_record *r)
+{
+    if (r->n_files > 0) {
+        qsort(r->files, r->n_files, sizeof(*r->files), by_dests);
+    }
 }
 
 void service_record_add_file(

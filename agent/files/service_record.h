@@ -1,5 +1,5 @@
 /* The memory of a service over a restart of the agent: STATEDIR/services/NAME. It says which bytes
- * the agent left in each file, which files the service has refused, and which change was under way.
+ * the agent left in each file, and which files the service has refused.
  *
  * Digests are a length and a CRC-32C. They tell edits and values apart, and nobody gains anything
  * by a collision: who can choose the bytes of a file can choose the file. */
@@ -26,6 +26,7 @@ struct file_past {
     enum file_origin origin;
     unsigned set_attrs;      /* those that the service sets ... */
     struct file_attrs attrs; /* ... as they were before */
+    bool was_removed;        /* its set has lost it at some time */
 };
 
 struct record_file {
@@ -36,7 +37,7 @@ struct record_file {
     struct file_past past;
 };
 
-/* A file of a change under way. 0 stands for no file. */
+/* A file of a change that an old agent had begun (old_stages.h). 0 stands for no file. */
 struct record_move {
     char *dest; /* owned */
     uint64_t new_ino, old_ino;
@@ -52,28 +53,44 @@ struct service_record {
     char *refusal;             /* owned; why; "" if `refused` is 0 */
     struct record_file *files; /* owned; sorted by dest */
     size_t n_files;
-    /* Owned. The change under way; with is_decided its end is sure, and its hidden files can go. */
+    bool is_of_old_agent; /* release 0.2.0 or an earlier release has written the record */
+    /* Owned. Its change under way; with is_decided its end is sure, and its hidden files can go. */
     struct record_move *moves;
     size_t n_moves;
     bool is_decided;
 };
 
+static inline uint64_t digest_make(size_t len, uint32_t crc)
+{
+    return (uint64_t)len << 32 | crc;
+}
 uint64_t digest_of(struct bytes b);
 /* No file is long enough for these digests. */
 #define DIGEST_OF_NO_FILE UINT64_MAX
+#define DIGEST_LINK (UINT64_C(1) << 62)
 static inline uint64_t digest_of_link(struct bytes target)
 {
-    return digest_of(target) | UINT64_C(1) << 62;
+    return digest_of(target) | DIGEST_LINK;
+}
+static inline bool digest_is_of_regular_file(uint64_t digest)
+{
+    return (digest & DIGEST_LINK) == 0;
 }
 
 /* Reads the record. A missing or corrupt one gives an empty record, since the files themselves are
  * the truth. Returns -errno when the directory cannot be read, -ENOTSUP for a newer format. */
 int service_record_load(
     int services_fd, const char *service, struct service_record *ret, struct err *reterr);
-/* Replaces the record atomically. With is_synced it survives a power cut. */
-int service_record_save(int services_fd, const char *service, const struct service_record *r,
-    bool is_synced, struct err *reterr);
-/* Adds a file at the end; the order is that of dest. Copies the strings. set may be NULL. */
+/* Replaces the record atomically. A power cut may leave it corrupt. */
+int service_record_save(
+    int services_fd, const char *service, const struct service_record *r, struct err *reterr);
+/* Writes the record into dir_fd/name, in the room that this file has. Returns 0 or -errno. */
+int service_record_overwrite(
+    int dir_fd, const char *name, const struct service_record *r, bool is_synced);
+/* Changes when a change of the files is accepted. */
+uint64_t service_record_fingerprint(const struct service_record *r);
+void service_record_sort(struct service_record *r);
+/* Adds a file at the end. Copies the strings. set may be NULL. */
 void service_record_add_file(
     struct service_record *r, const char *dest, const char *set, uint64_t digest, size_t lines);
 void service_record_add_move(

@@ -12,6 +12,7 @@ struct state_dir {
     int fd, lock_fd;
     int services_fd; /* service_record.h */
     int replaced_fd; /* copies of files that the agent had not written */
+    int undo_fd;     /* undo_log.h */
     int output_fd;   /* of failed commands */
     int groups_fd;   /* NAME has the last cohort of a service, .NAME its kept values */
     /* Keys the stamps of this host, so that a visitor cannot test guesses of a secret against a

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 
@@ -14,10 +15,9 @@
 #include "place.h"
 #include "trial_mounts.h"
 
-enum { LIST_BYTES_MAX = 64 * 1024 * 1024 }; /* 10,000 files with the longest paths */
-
 struct plan {
-    struct strbuf list;         /* has all strings */
+    void *list; /* mapped; has all strings and contents */
+    size_t list_len;
     struct trial_place *places; /* owned; sorted by directory, so parents come first */
     size_t n;
     bool in_user_namespace;
@@ -37,21 +37,31 @@ _printf_(2, 3) static int fail(int rc, const char *fmt, ...)
 
 /* ---- the agent's side ---- */
 
+static void enc_attrs(struct strbuf *list, const struct file_attrs *a)
+{
+    enc_u32(list, a->mode);
+    enc_u32(list, a->uid);
+    enc_u32(list, a->gid);
+}
+
+static void enc_text(struct strbuf *list, const char *text)
+{
+    enc_bytes(list, bytes_make(text, strlen(text) + 1));
+}
+
 int trial_list(const struct trial *t)
 {
     _cleanup_strbuf_ struct strbuf list = {0};
 
-    for (size_t i = 0; i < t->n; i++) {
-        const char *staged = t->files[i].staged != NULL ? t->files[i].staged : "";
-
-        strbuf_append(&list, t->files[i].dest, strlen(t->files[i].dest) + 1);
-        strbuf_append(&list, staged, strlen(staged) + 1);
-        if (strcmp(staged, TRIAL_IN_MEMORY) == 0) {
-            enc_u32(&list, t->files[i].attrs.mode);
-            enc_u32(&list, t->files[i].attrs.uid);
-            enc_u32(&list, t->files[i].attrs.gid);
-            enc_bytes(&list, t->files[i].contents);
-        }
+    for (const struct trial_file *f = t->files; f < t->files + t->n; f++) {
+        enc_text(&list, f->dest);
+        enc_text(&list, f->source != NULL ? f->source : "");
+        enc_u8(&list, f->is_gone);
+        enc_u8(&list, f->inherits);
+        enc_attrs(&list, &f->attrs);
+        enc_attrs(&list, &f->dirs.attrs);
+        enc_varint(&list, f->dirs.from);
+        enc_bytes(&list, f->contents);
     }
     return file_in_memory(strbuf_bytes(&list));
 }
@@ -84,51 +94,68 @@ static char *find_directory(const char *dest, const char **ret_rest)
     return xstrndup(path, (size_t)MAX(len, 0));
 }
 
-static int read_contents(struct trial_place *f, const char **at, const char *end)
+static struct file_attrs dec_attrs(struct dec *d)
 {
-    struct dec d = dec_make(bytes_make(*at, (size_t)MAX(end - *at, 0)));
+    struct file_attrs a;
 
-    f->attrs.mode = dec_u32(&d);
-    f->attrs.uid = dec_u32(&d);
-    f->attrs.gid = dec_u32(&d);
-    f->contents = dec_bytes(&d);
-    *at = (const char *)d.p;
-    return d.bad ? -EINVAL : 0;
+    a.mode = dec_u32(d);
+    a.uid = dec_u32(d);
+    a.gid = dec_u32(d);
+    return a;
+}
+
+static const char *dec_text(struct dec *d)
+{
+    struct bytes b = dec_bytes(d);
+
+    d->bad = d->bad || b.len == 0 || b.data[b.len - 1] != '\0';
+    return d->bad ? "" : (const char *)b.data;
+}
+
+static struct trial_file dec_file(struct dec *d)
+{
+    struct trial_file f = {.dest = dec_text(d)};
+
+    f.source = dec_text(d);
+    f.source = f.source[0] != '\0' ? f.source : NULL;
+    f.is_gone = dec_u8(d) != 0;
+    f.inherits = dec_u8(d) != 0;
+    f.attrs = dec_attrs(d);
+    f.dirs.attrs = dec_attrs(d);
+    f.dirs.from = (size_t)dec_varint(d);
+    f.contents = dec_bytes(d);
+    d->bad = d->bad || f.dest[0] != '/';
+    return f;
 }
 
 static int read_list(struct plan *p)
 {
-    int rc = file_read_fd(STDIN_FILENO, LIST_BYTES_MAX, &p->list);
-    const char *at = strbuf_cstr(&p->list), *end = at + p->list.len;
     struct stat st;
+    struct dec d;
 
     /* Without a list the command would judge the old files. */
-    if (fstat(STDIN_FILENO, &st) < 0 || S_ISCHR(st.st_mode)) {
+    if (fstat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode)) {
         return fail(-EBADF, "the list of files needs memfd_create or /dev/shm");
     }
-    while (rc == 0 && at < end) {
-        const char *staged = at + strlen(at) + 1;
-        const char *name;
-        char *directory;
-
-        if (staged >= end || at[0] != '/') {
-            rc = -EINVAL;
-            break;
+    if (st.st_size > 0) {
+        p->list = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, STDIN_FILENO, 0);
+        if (p->list == MAP_FAILED) {
+            return fail(-errno, "the list of files on standard input");
         }
-        directory = find_directory(at, &name);
-        if (directory == NULL) {
+        p->list_len = (size_t)st.st_size;
+    }
+    d = dec_make(bytes_make(p->list, p->list_len));
+    while (dec_left(&d) > 0) {
+        struct trial_place place = {.file = dec_file(&d)};
+
+        if (d.bad) {
+            return fail(-EINVAL, "the list of files on standard input");
+        }
+        place.directory = find_directory(place.file.dest, &place.name);
+        if (place.directory == NULL) {
             return -EPERM;
         }
-        LIST_ADD(p->places, p->n) = (struct trial_place){.name = name,
-            .staged = staged[0] != '\0' ? strrchr(staged, '/') + 1 : NULL,
-            .directory = directory};
-        at = staged + strlen(staged) + 1;
-        if (strcmp(staged, TRIAL_IN_MEMORY) == 0) {
-            rc = read_contents(&p->places[p->n - 1], &at, end);
-        }
-    }
-    if (rc < 0) {
-        return fail(rc, "the list of files on standard input");
+        LIST_ADD(p->places, p->n) = place;
     }
     if (p->n > 0) {
         qsort(p->places, p->n, sizeof(*p->places), by_directory);
@@ -194,7 +221,9 @@ static int prepare(void)
         free(p.places[i].directory);
     }
     free(p.places);
-    strbuf_deinit(&p.list);
+    if (p.list_len > 0) {
+        (void)munmap(p.list, p.list_len);
+    }
     if (rc == 0 && chdir(directory) < 0) {
         rc = fail(-errno, "%s", directory);
     }

@@ -1,5 +1,5 @@
-/* A trial: a command in a mount namespace of its own, in which staged files stand at their
- * destinations. A regular file is covered by a bind mount of its staged file. For a new or removed
+/* A trial: a command in a mount namespace of its own, in which the new files stand at their
+ * destinations. A regular file is covered by a bind mount of a file in memory. For a new or removed
  * file, and in place of a symbolic link, a mount covers the directory. The live directories see
  * nothing of it, and the kernel removes all mounts with the last process of the trial, also after
  * kill -9.
@@ -12,18 +12,17 @@
 
 #include <stddef.h>
 
-#include "file.h"
+#include "place.h"
 
 struct trial_file {
-    const char *dest;   /* absolute */
-    const char *staged; /* path of the new file, in the same directory; NULL: the file is gone in
-                           the trial */
-    /* With TRIAL_IN_MEMORY for `staged`, the new file exists only within the trial. */
-    struct bytes contents;
+    const char *dest;      /* absolute */
+    bool is_gone;          /* the trial has no file there */
+    struct bytes contents; /* of the file, or the target of the link */
+    const char *source;    /* unless NULL: the absolute path of a file that stands there instead */
     struct file_attrs attrs;
+    struct dir_attrs dirs; /* for missing directories */
+    bool inherits;         /* the access list and the extended attributes of the live file */
 };
-
-#define TRIAL_IN_MEMORY "/"
 
 struct trial {
     const struct trial_file *files;

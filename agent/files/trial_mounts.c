@@ -4,7 +4,7 @@
  *      of a file. The cover is an overlay with a tmpfs on top. An overlay hides mounts and
  *      disconnects sockets and FIFOs, and Linux stacks only two overlays. So these entries and all
  *      subdirectories are bound into the cover. Without overlays, all entries are;
- *   2. a bind mount of each staged file over its destination.
+ *   2. a bind mount of each new file over its destination.
  *
  * The directory may belong to a user, who could exchange a file and a link to a program of root at
  * any moment. So everything is opened without following links, and mounted by its descriptor: the
@@ -20,7 +20,7 @@
 #include <sys/mount.h>
 #include <sys/statvfs.h>
 
-#include "place.h"
+#include "file_copy.h"
 
 /* Covers are made here, while a tmpfs hides it. /proc exists wherever commands run. */
 #define SCRATCH "/proc"
@@ -181,17 +181,18 @@ static int show_mounted_files(const struct directory *d)
 /* A user namespace knows only the agent's user, and cannot name another owner. */
 static int copy_attributes(const struct mounter *m, int from, int to)
 {
-    struct stat st;
-    int rc;
+    _cleanup_(file_meta_deinit) struct file_meta meta = {0};
+    int rc = file_meta_read(from, &meta);
 
-    if (fstat(from, &st) < 0) {
-        return -errno;
+    if (rc < 0) {
+        return rc;
     }
-    rc = fchown(to, st.st_uid, st.st_gid) == 0 ? place_copy_xattrs(from, to) : -errno;
+    meta.needs_owner = true;
+    rc = file_meta_set_access(to, &meta);
     if (rc < 0 && !m->in_user_namespace) {
         return rc;
     }
-    return fchmod(to, st.st_mode & ALLPERMS) == 0 ? 0 : -errno;
+    return fchmod(to, meta.attrs.mode & ALLPERMS) == 0 ? 0 : -errno;
 }
 
 /* Mounts the cover in the tmpfs. The root of an overlay has the attributes of its upper layer
@@ -229,13 +230,27 @@ static const char *last_name(const struct trial_place *f)
 
 static bool is_link(const struct trial_place *f)
 {
-    return f->staged != NULL && f->staged[0] == '\0' && S_ISLNK(f->attrs.mode);
+    return !f->file.is_gone && S_ISLNK(f->file.attrs.mode);
 }
 
-/* In a plan the name may begin with directories that are missing. Only the cover gets them. */
-static int cover_file(const struct directory *d, const struct trial_place *f)
+/* The name may begin with directories that are missing. Only the cover gets them. */
+static int make_parents(const struct mounter *m, int cover, const struct trial_place *f)
 {
-    _cleanup_close_ int parent = place_make_parents(d->cover, f->name);
+    const size_t skipped = (size_t)(f->name - f->file.dest);
+    struct dir_attrs dirs = f->file.dirs;
+
+    dirs.from -= MIN(dirs.from, skipped);
+    if (m->in_user_namespace) {
+        dirs.attrs.uid = (uid_t)-1;
+        dirs.attrs.gid = (gid_t)-1;
+    }
+    return place_make_parents(cover, f->name, &dirs);
+}
+
+static int cover_file(
+    const struct mounter *m, const struct directory *d, const struct trial_place *f)
+{
+    _cleanup_close_ int parent = make_parents(m, d->cover, f);
 
     if (parent < 0) {
         return parent;
@@ -244,11 +259,12 @@ static int cover_file(const struct directory *d, const struct trial_place *f)
         return -errno;
     }
     if (is_link(f)) {
-        _cleanup_free_ char *target = xstrndup((const char *)f->contents.data, f->contents.len);
+        _cleanup_free_ char *target =
+            xstrndup((const char *)f->file.contents.data, f->file.contents.len);
 
         return symlinkat(target, parent, last_name(f)) == 0 ? 0 : -errno;
     }
-    return f->staged != NULL ? make_empty_file(parent, last_name(f)) : 0;
+    return f->file.is_gone ? 0 : make_empty_file(parent, last_name(f));
 }
 
 /* In the cover, each changed file is an empty file or the new link, or is missing. */
@@ -258,7 +274,7 @@ static int cover_directory(struct mounter *m, struct directory *d)
     int rc = strcmp(d->places->directory, "/") == 0 ? -EOPNOTSUPP : open_cover(m, d);
 
     for (size_t i = 0; i < d->n && rc == 0; i++) {
-        rc = cover_file(d, &d->places[i]);
+        rc = cover_file(m, d, &d->places[i]);
     }
     rc = rc == 0 && d->is_overlay ? show_mounted_files(d) : rc;
     rc = rc == 0 ? show_entries(d) : rc;
@@ -270,7 +286,7 @@ static bool needs_cover(const struct directory *d)
     struct stat st;
 
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        if (f->staged == NULL || is_link(f) || last_name(f) != f->name ||
+        if (f->file.is_gone || is_link(f) || last_name(f) != f->name ||
             fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode)) {
             return true;
         }
@@ -280,16 +296,36 @@ static bool needs_cover(const struct directory *d)
 
 /* ---- files ---- */
 
-/* Returns the descriptor of the file in the tmpfs, or -1 with errno. */
-static int stage_from_memory(struct mounter *m, const struct trial_place *f)
+/* The tmpfs or a user namespace may not allow each attribute, and the check then runs without. */
+static void inherit_attributes(int fd, const struct directory *d, const struct trial_place *f)
 {
-    _cleanup_close_ int top = make_scratch(m);
-    _cleanup_close_ int fd =
-        top >= 0 ? openat(top, "staged", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+    _cleanup_(live_file_close) struct live_file live = {.fd = -1};
+    _cleanup_(file_meta_deinit) struct file_meta meta = {0};
 
-    if (fd < 0 || file_write_all(fd, f->contents) < 0 ||
-        (geteuid() == 0 && fchown(fd, f->attrs.uid, f->attrs.gid) < 0) ||
-        fchmod(fd, f->attrs.mode) < 0) {
+    if (f->file.inherits && live_file_open(d->fd, f->name, &live) == 0 && live.fd >= 0) {
+        meta = file_meta_derive(&live.meta, &f->file.attrs);
+        (void)file_meta_set_access(fd, &meta);
+    }
+}
+
+/* Returns the descriptor of the file in the tmpfs, or -1 with errno. The file's directory there
+ * passes on its group and its default access list, as the real directory would. */
+static int write_to_memory(
+    struct mounter *m, const struct directory *d, int parent, const struct trial_place *f)
+{
+    _cleanup_close_ int top = make_scratch(m), fd = -1;
+    const struct file_attrs *attrs = &f->file.attrs;
+
+    if (top < 0) {
+        return -1;
+    }
+    (void)copy_attributes(m, parent, top);
+    fd = openat(top, "new", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0 || file_write_all(fd, f->file.contents) < 0) {
+        return -1;
+    }
+    inherit_attributes(fd, d, f);
+    if ((geteuid() == 0 && fchown(fd, attrs->uid, attrs->gid) < 0) || fchmod(fd, attrs->mode) < 0) {
         return -1;
     }
     return TAKE_FD(fd);
@@ -297,17 +333,18 @@ static int stage_from_memory(struct mounter *m, const struct trial_place *f)
 
 static int place_file(struct mounter *m, const struct directory *d, const struct trial_place *f)
 {
-    _cleanup_close_ int staged =
-        f->staged[0] == '\0' ? stage_from_memory(m, f) : open_entry(d->fd, f->staged);
-    _cleanup_close_ int parent = -1;
+    _cleanup_close_ int parent =
+        place_make_parents(d->cover >= 0 ? d->cover : d->fd, f->name, NULL);
+    _cleanup_close_ int staged = -1;
     struct stat st;
 
-    if (staged < 0 || fstat(staged, &st) < 0) {
-        return -errno;
-    }
-    parent = place_make_parents(d->cover >= 0 ? d->cover : d->fd, f->name);
     if (parent < 0) {
         return parent;
+    }
+    staged = f->file.source != NULL ? open_entry(AT_FDCWD, f->file.source)
+                                    : write_to_memory(m, d, parent, f);
+    if (staged < 0 || fstat(staged, &st) < 0) {
+        return -errno;
     }
     return S_ISREG(st.st_mode) ? bind_entry(staged, parent, last_name(f)) : -EINVAL;
 }
@@ -326,7 +363,7 @@ static int place_files(struct mounter *m, struct directory *d, struct err *reter
         return err_because(reterr, rc, "cannot mount over the directory %s", path);
     }
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        rc = f->staged != NULL && !is_link(f) ? place_file(m, d, f) : 0;
+        rc = !f->file.is_gone && !is_link(f) ? place_file(m, d, f) : 0;
         if (rc < 0) {
             return err_because(reterr, rc, "cannot mount the new file over %s/%s", path, f->name);
         }

@@ -2,14 +2,12 @@
 #ifndef DECREE_AGENT_TRIAL_MOUNTS_H
 #define DECREE_AGENT_TRIAL_MOUNTS_H
 
-#include "file.h"
+#include "trial.h"
 
 struct trial_place {
-    const char *name;      /* of the file, in its directory */
-    const char *staged;    /* name of the new file, in the same directory; NULL: the file is gone */
-    char *directory;       /* owned; the path has no symbolic links */
-    struct bytes contents; /* if `staged` is "": the file comes from memory */
-    struct file_attrs attrs;
+    struct trial_file file;
+    char *directory;  /* owned; the nearest directory that exists, without symbolic links */
+    const char *name; /* the rest of file.dest */
 };
 
 /* Needs a private mount namespace. The places are sorted by directory. Changes the working

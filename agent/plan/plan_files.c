@@ -135,6 +135,7 @@ int plan_files_describe(const struct change *c, struct plan_line *line, struct a
     struct strbuf *diff, enum plan_sight sight, struct err *reterr)
 {
     char **names = arena_calloc(a, FILES_NAMED_MAX, sizeof(*names));
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
     size_t n_names = 0, added = 0, removed = 0;
 
     for (size_t i = 0; i < c->n; i++) {
@@ -148,7 +149,8 @@ int plan_files_describe(const struct change *c, struct plan_line *line, struct a
         if (f->kind == CHANGE_NONE) {
             continue;
         }
-        rc = place_look(&c->dirs[f->dir], f->dest, f->attrs.uid, &look, &present, reterr);
+        rc = place_dir_visit_any(&d, f->dest, reterr);
+        rc = rc == 0 ? place_look(&d, f->dest, f->attrs.uid, &look, &present, reterr) : rc;
         if (rc < 0) {
             return rc;
         }
@@ -181,7 +183,7 @@ bool plan_files_have_moved(const struct change *c)
         const struct change_file *f = &c->files[i];
         struct stat st;
 
-        /* A file that was swapped and restored has its inode, but a new time. */
+        /* A file that was swapped and restored may have its inode number again, but a new time. */
         if (f->kind != CHANGE_NONE && f->now.is_file &&
             (lstat(f->dest, &st) < 0 || st.st_ino != f->now.ino ||
                 st.st_ctim.tv_sec != f->now.st.st_ctim.tv_sec ||

@@ -6,6 +6,7 @@
 #include "saver.h"
 #include "service_inputs.h"
 #include "service_record.h"
+#include "undo_log.h"
 
 /* The proposed site, while a service that the saved site lacks has files. Its name is a part of the
  * state directory's format. */
@@ -301,6 +302,8 @@ void proposed_runners_end(struct proposed_runners *r, bool is_written)
         decree_assert(x->runner == NULL);
         if (e != NULL && is_written) {
             runner_note_taken(e->runner);
+        } else if (e == NULL && is_decided && undo_log_exists(r->env.dir->undo_fd, x->s->name)) {
+            service_set_take_back(r->set, x->s); /* the rollback has failed, and is repeated */
         } else if (e == NULL && is_decided) {
             service_record_remove(r->env.dir->services_fd, x->s->name);
         }

@@ -139,7 +139,7 @@ static int make_aside(struct restoring *x, struct err *reterr)
                                      : err_because(reterr, -errno, "cannot create %s", x->aside);
 }
 
-/* Also after a restore that was killed. */
+/* Also after a killed restore. */
 static void remove_next(const char *dir)
 {
     _cleanup_close_ int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -16,7 +16,7 @@ struct new_file {
 int new_file_open(struct new_file *f, const char *path, const char *part, struct err *reterr);
 /* Gives the file its name, durably. Never overwrites a file. */
 int new_file_publish(struct new_file *f, struct err *reterr);
-/* Removes a file that is not published. */
+/* Removes an unpublished file. */
 void new_file_deinit(struct new_file *f);
 #define _cleanup_new_file_ _cleanup_(new_file_deinit)
 

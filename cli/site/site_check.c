@@ -214,7 +214,7 @@ static int open_out(const char *path, struct err *reterr)
 int site_write_file(int directory, const char *path, struct bytes contents, mode_t mode)
 {
     const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
-    _cleanup_close_ int parent = place_make_parents(directory, path), fd = -1;
+    _cleanup_close_ int parent = place_make_parents(directory, path, NULL), fd = -1;
 
     if (parent < 0) {
         return parent;

@@ -14,6 +14,7 @@
 #include "mirror.h"
 #include "recall.h"
 #include "service_record.h"
+#include "undo_log.h"
 
 enum { MAGIC = 8, HEADER = MAGIC + 4 };
 
@@ -44,13 +45,31 @@ static void try_record(struct bytes b)
         return;
     }
     decree_assert(rc == 0 && r.refusal != NULL);
-    rc = service_record_save(folder, "r", &r, false, NULL);
+    rc = service_record_save(folder, "r", &r, NULL);
     decree_assert(rc == 0 && service_record_load(folder, "r", &again, NULL) == 0);
     decree_assert(again.revision == r.revision && again.is_owed == r.is_owed &&
         again.taken_ms == r.taken_ms && again.refused == r.refused && again.n_files == r.n_files &&
         again.n_moves == r.n_moves);
     service_record_deinit(&r);
     service_record_deinit(&again);
+}
+
+/* The list gets a right header, so that the code behind the checksum sees the bytes. */
+static void try_undo_list(struct bytes b)
+{
+    _cleanup_(undo_log_close) struct undo_log log = {0};
+    _cleanup_strbuf_ struct strbuf list = {0};
+
+    strbuf_append_str(&list, "DECUND01");
+    enc_u32(&list, crc32c(0, b.data, b.len));
+    strbuf_append_bytes(&list, b);
+    decree_assert(undo_log_decode(&log, strbuf_bytes(&list)) || log.n == 0);
+    for (size_t i = 0; i < log.n; i++) {
+        const struct undo_entry *e = &log.entries[i];
+        _cleanup_(file_meta_deinit) struct file_meta m = file_meta_derive(&e->meta, &e->meta.attrs);
+
+        decree_assert(e->dest[0] == '/' && m.xattrs.len <= e->meta.xattrs.len);
+    }
 }
 
 static void on_changed(void *data _unused_, size_t group _unused_, struct bytes key)
@@ -121,6 +140,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     try_recall(bytes_make(data, size));
+    try_undo_list(bytes_make(data, size));
     if (size > 0 && (data[0] & 1) != 0) {
         try_mirror(bytes_make(data + 1, size - 1));
     } else if (size > 0) {

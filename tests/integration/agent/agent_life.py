@@ -379,10 +379,10 @@ class Life(unittest.TestCase):
             h.agent.send_signal(signal.SIGINT)  # a terminal and a script may both stop the agent
             self.assertEqual(h.stop(), 0)
             self.assertEqual(h.read("ended"), "e\n")
-            h.service(check="sleep 600", check_timeout="10m")
+            h.service(check=h.script("check", f"echo c >{h.path('checks')}\nexec sleep 600\n"), check_timeout="10m")
             h.put("/app/v", "two")
             h.start()
-            until(10, "the check runs", lambda: len(os.listdir(h.out)) == 2)
+            until(10, "the check runs", lambda: h.read("checks"))
             self.assertEqual(h.stop(), 0)
             self.assertEqual((h.read("out/app"), os.listdir(h.out)), ("one\n", ["app"]))
 

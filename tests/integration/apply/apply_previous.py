@@ -1,5 +1,6 @@
 """Agents and commands of the previous release, beside the present programs."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -62,6 +63,46 @@ class Previous(unittest.TestCase):
         with released("secure"):
             self.restart(a)
         self.refuse_and_correct("back")
+
+    def test_the_agent_ends_a_change_that_a_released_agent_has_begun(self):
+        lab = self.lab
+        with released("secure"):
+            agent, = lab.join("a")
+        top = pathlib.Path(agent.dir, "etc")
+        top.mkdir()
+        (top / "c").write_text("by hand")
+
+        def names():
+            with contextlib.suppress(FileNotFoundError):
+                return {p.name: p.read_text() for p in top.iterdir()}
+
+        def service(step):
+            """The step hangs with the second version."""
+            return (f"[service]\nshell = yes\n{step} = ! grep -qs two {top}/a || {{ touch {top}.hangs; sleep 5; }}\n"
+                    f"[tree t]\nsrc = t\ndest = {top}\n")
+
+        for step in "check", "reload":
+            with released("secure"):
+                lab.write({"web/conf.d/app.conf": service(step), "web/files/t/a": "one", "web/files/t/b": "one"})
+                lab.apply("--strict")
+                before = names()
+                lab.write({"web/files/t/a": "two", "web/files/t/b": None, "web/files/t/c": "two", "web/files/t/d": "two"})
+                process = lab.start_apply("--yes", "--no-plan")
+                until(LIMIT_S, f"{step} runs", pathlib.Path(f"{top}.hangs").exists)
+                agent.process.kill()
+                agent.process.wait()
+                process.terminate()
+                process.wait()
+            self.assertIn(".a.decree-stage", names())
+            os.unlink(f"{top}.hangs")
+            agent.start("--services-from-store")
+            until(LIMIT_S, "only the previous files are there", lambda: names() == before)
+            until(LIMIT_S, "the host is ok", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
+            lab.write({"web/files/t/c": None, "web/files/t/d": None})
+            agent.stop()
+            with released("secure"):
+                agent.start("--services-from-store")
+            until(LIMIT_S, "the host is back", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
 
     def test_a_released_command_sees_an_unhealthy_service_as_down(self):
         lab = self.lab

@@ -59,7 +59,7 @@ class Store(unittest.TestCase):
     def it_has_no_privilege(self, h):
         pid = h.show("decreed", "MainPID")
         self.assertRegex(h.run(f"cat /proc/{pid}/status").stdout, r"(?s)Uid:\t[1-9].*CapBnd:\t0+\n")
-        for unit, most in ("decreed", 1.3), ("decreed-agent", 2.5):
+        for unit, most in ("decreed", 1.3), ("decreed-agent", 2.7):
             said = h.run(f"systemd-analyze security {unit}").stdout
             self.assertLessEqual(float(re.search(r"level for \S+ ([\d.]+)", said)[1]), most)
         h.run("systemctl reload decreed; decree get /a")

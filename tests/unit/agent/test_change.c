@@ -4,22 +4,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ptrace.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "change.h"
+#include "change_end.h"
+#include "change_swap.h"
 #include "file.h"
 
 /* A host: a directory with files, and the agent's state. */
 struct host {
     char top[64];
-    int services_fd, replaced_fd;
+    struct state_dir dir;
 };
 
 /* What a test wants in the files a, b, c ... of the directory; NULL: the file is not configured. */
@@ -43,8 +41,8 @@ static void set_up(struct host *h)
 {
     (void)snprintf(h->top, sizeof(h->top), "/tmp/decree-test-change-XXXXXX");
     assert_non_null(mkdtemp(h->top));
-    h->services_fd = make_dir(h, "services");
-    h->replaced_fd = make_dir(h, "replaced");
+    state_dir_init(&h->dir, h->top);
+    assert_int_equal(state_dir_open(&h->dir, NULL), 0);
     assert_int_equal(close(make_dir(h, "etc")), 0);
 }
 
@@ -58,8 +56,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 
 static void tear_down(struct host *h)
 {
-    (void)close(h->services_fd);
-    (void)close(h->replaced_fd);
+    state_dir_close(&h->dir);
     (void)nftw(h->top, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 }
 #define _cleanup_host_ _cleanup_(tear_down)
@@ -98,8 +95,7 @@ static struct change make_change(const struct host *h, wanted texts)
     static struct service_file set = {.name = set_name, .each = set_name, .dest = set_name};
     static const struct service web = {
         .name = web_name, .files = &set, .n_files = 1, .reload.argv = reload};
-    struct change c = {.services_fd = h->services_fd,
-        .replaced_fd = h->replaced_fd,
+    struct change c = {.dir = &h->dir,
         .s = &web,
         .files = xcalloc(FILES, sizeof(*c.files)),
         .revision = 7,
@@ -232,11 +228,9 @@ TEST(change, restored_files_are_those_before_edits_by_hand_included)
     assert_nothing_hidden(&h);
 }
 
-/* Tools that manage a directory remove files that they do not know. */
 TEST(change, without_its_previous_file_a_new_file_stays)
 {
     _cleanup_host_ struct host h = {0};
-    _cleanup_free_ char *hidden = NULL;
     _cleanup_err_ struct err e = {0};
     struct change c;
 
@@ -245,10 +239,9 @@ TEST(change, without_its_previous_file_a_new_file_stays)
     c = make_change(&h, (wanted){"2\n", "2\n", "2\n"});
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_int_equal(change_swap(&c, NULL), 0);
-    hidden = path_of(&h, ".b.decree-stage");
-    assert_int_equal(unlink(hidden), 0);
-    assert_int_equal(change_restore(&c, &e), -ENOENT);
-    assert_non_null(strstr(e.text, "somebody has removed "));
+    assert_int_equal(unlinkat(h.dir.undo_fd, "web/1", 0), 0);
+    assert_int_equal(change_restore(&c, &e), -EBADMSG);
+    assert_non_null(strstr(e.text, "is missing or corrupt"));
     end_change(&c);
     assert_live(&h, "a", "2\n");
     assert_live(&h, "b", "2\n");
@@ -278,12 +271,10 @@ TEST(change, refused_files_are_known_until_one_differs_or_an_operator_asks)
     c.retries_refused = true;
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_false(c.is_refused);
-    change_drop(&c);
     end_change(&c);
     c = make_change(&h, (wanted){"bad\n", "2\n", NULL});
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_false(c.is_refused);
-    change_drop(&c);
     end_change(&c);
     assert_nothing_hidden(&h);
 }
@@ -300,7 +291,8 @@ TEST(change, reapplied_files_stay_and_a_reload_is_owed)
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_int_equal(change_swap(&c, NULL), 0);
     assert_int_equal(change_restore(&c, NULL), 0);
-    assert_int_equal(change_reapply(&c, NULL), 0);
+    assert_int_equal(change_swap_again(&c, NULL), 0);
+    assert_int_equal(change_keep(&c, NULL), 0);
     end_change(&c);
     assert_live(&h, "a", "2\n");
     c = make_change(&h, texts);
@@ -322,14 +314,13 @@ TEST(change, edit_by_hand_is_drift_and_is_kept_when_a_new_value_replaces_it)
     c = make_change(&h, (wanted){"1\n", NULL, NULL});
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_true(c.only_drift);
-    assert_null(c.files[0].stage_path);
     end_change(&c);
     c = make_change(&h, (wanted){"2\n", NULL, NULL});
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_int_equal(change_swap(&c, NULL), 0);
     assert_int_equal(change_accept(&c, NULL), 0);
     assert_non_null(c.files[0].kept_as);
-    assert_int_equal(file_read_at(h.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
     assert_string_equal(strbuf_cstr(&kept), "by hand\n");
     end_change(&c);
 }
@@ -348,38 +339,39 @@ TEST(change, file_from_before_the_agent_is_kept)
     assert_int_equal(change_accept(&c, NULL), 0);
     assert_non_null(c.files[0].kept_as);
     assert_null(c.files[1].kept_as);
-    assert_int_equal(file_read_at(h.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
     assert_string_equal(strbuf_cstr(&kept), "of the distribution\n");
     end_change(&c);
 }
 
-/* The owner of the directory can exchange the previous file while the service reloads. To read a
+/* The owner of the directory can exchange the previous file during the check. To read a
  * FIFO would take for ever, and a link may lead to a file of root. */
 TEST(change, only_a_regular_file_is_kept)
 {
     _cleanup_host_ struct host h = {0};
     _cleanup_strbuf_ struct strbuf kept = {0};
-    _cleanup_free_ char *hidden = NULL;
+    _cleanup_free_ char *path = NULL;
     struct change c;
 
     set_up(&h);
     write_live(&h, "a", "by hand\n");
-    hidden = path_of(&h, ".a.decree-stage");
-    for (int i = 0; i < 2; i++) {
-        c = make_change(&h, (wanted){i == 0 ? "1\n" : "2\n", NULL, NULL});
-        assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
-        assert_int_equal(change_swap(&c, NULL), 0);
-        assert_int_equal(unlink(hidden), 0);
-        assert_int_equal(i == 0 ? mkfifo(hidden, 0600) : symlink("/etc/passwd", hidden), 0);
-        assert_int_equal(change_accept(&c, NULL), 0);
-        assert_true(i == 0
-                ? c.files[0].kept_as == NULL
-                : file_read_at(h.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL) == 0);
-        assert_string_equal(strbuf_cstr(&kept), i == 0 ? "" : "/etc/passwd"); /* the link itself */
-        end_change(&c);
-        assert_nothing_hidden(&h);
-        write_live(&h, "a", "by hand\n");
-    }
+    path = path_of(&h, "a");
+    c = make_change(&h, (wanted){"1\n", NULL, NULL});
+    assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(mkfifo(path, 0600), 0);
+    assert_int_equal(change_swap(&c, NULL), -EINVAL);
+    end_change(&c);
+    assert_int_equal(unlink(path), 0);
+    c = make_change(&h, (wanted){"1\n", NULL, NULL});
+    assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
+    assert_int_equal(symlink("/etc/passwd", path), 0);
+    assert_int_equal(change_swap(&c, NULL), 0);
+    assert_int_equal(change_accept(&c, NULL), 0);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
+    assert_string_equal(strbuf_cstr(&kept), "/etc/passwd"); /* the link itself */
+    end_change(&c);
+    assert_nothing_hidden(&h);
 }
 
 TEST(change, file_of_a_set_goes_with_its_key_and_foreign_files_stay)
@@ -410,20 +402,25 @@ TEST(change, remembered_values_do_not_replace_a_newer_file)
     assert_nothing_hidden(&h);
 }
 
-TEST(change, stage_that_somebody_changed_does_not_go_live)
+TEST(change, rollback_keeps_a_copy_of_a_file_that_was_edited_meanwhile)
 {
     _cleanup_host_ struct host h = {0};
+    _cleanup_strbuf_ struct strbuf kept = {0};
+    _cleanup_free_ char *name = NULL;
     struct change c;
 
     set_up(&h);
     accept_texts(&h, (wanted){"1\n", NULL, NULL});
     c = make_change(&h, (wanted){"2\n", NULL, NULL});
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
-    write_live(&h, strrchr(c.files[0].stage_path, '/') + 1, "changed\n");
-    assert_int_equal(change_swap(&c, NULL), -ESTALE);
+    assert_int_equal(change_swap(&c, NULL), 0);
+    write_live(&h, "a", "by hand\n");
+    assert_int_equal(change_restore(&c, NULL), 0);
+    name = file_copy_name(c.files[0].dest, ".edit");
     end_change(&c);
     assert_live(&h, "a", "1\n");
-    assert_nothing_hidden(&h);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, name, 4096, &kept, NULL), 0);
+    assert_string_equal(strbuf_cstr(&kept), "by hand\n");
 }
 
 TEST(change, another_link_to_a_file_keeps_its_mode)
@@ -521,111 +518,6 @@ TEST(change, secret_of_a_stranger_does_not_become_readable)
     assert_int_equal(st.st_mode & 07777, 0600);
 }
 
-/* ---- crashes ---- */
-
-static const char *const before[FILES] = {"1\n", "1\n", NULL},
-                         *const after[FILES] = {"2\n", NULL, "2\n"};
-
-/* In the child: a whole change, which the service accepts or refuses. */
-static void run_change(const struct host *h, bool is_accepted)
-{
-    struct change c = make_change(h, (const char **)(uintptr_t)after);
-
-    (void)ptrace(PTRACE_TRACEME, 0, NULL, NULL);
-    (void)raise(SIGSTOP);
-    if (change_stage(&c, NULL) == CHANGE_DIFFERS && change_swap(&c, NULL) == 0) {
-        if (is_accepted) {
-            (void)change_accept(&c, NULL);
-        } else if (change_restore(&c, NULL) == 0) {
-            (void)change_refuse(&c, NULL);
-        }
-    }
-    _exit(0);
-}
-
-/* Kills the child when it enters or leaves its n-th system call. Returns false if it ended before.
- */
-static bool crash_at(const struct host *h, bool is_accepted, unsigned n)
-{
-    int status;
-    pid_t pid = fork();
-
-    assert_true(pid >= 0);
-    if (pid == 0) {
-        run_change(h, is_accepted);
-    }
-    assert_int_equal(waitpid(pid, &status, 0), pid);
-    for (unsigned i = 0; i < 2 * n + 1 && WIFSTOPPED(status); i++) {
-        assert_int_equal(ptrace(PTRACE_SYSCALL, pid, NULL, NULL), 0);
-        assert_int_equal(waitpid(pid, &status, 0), pid);
-    }
-    if (!WIFSTOPPED(status)) {
-        return false;
-    }
-    (void)kill(pid, SIGKILL);
-    while (waitpid(pid, &status, 0) == pid && WIFSTOPPED(status)) {}
-    return true;
-}
-
-static bool files_are(const struct host *h, const char *const *texts)
-{
-    bool ret = true;
-
-    for (size_t i = 0; i < FILES; i++) {
-        _cleanup_free_ char *found = live(h, names[i]);
-
-        ret = ret && strcmp(found, texts[i] != NULL ? texts[i] : "") == 0;
-    }
-    return ret;
-}
-
-/* The next start finds all previous files, or all new ones. If the service may know others than
- * those that are live, a reload is owed. */
-static void assert_recovers(const struct host *h, unsigned n)
-{
-    struct change c = make_change(h, (const char **)(uintptr_t)after);
-    int rc = change_stage(&c, NULL);
-
-    if (rc == CHANGE_SAME ? !files_are(h, after) : !files_are(h, before)) {
-        fail_msg("after a crash at system call %u the files are a mixture", n);
-    }
-    if (rc == CHANGE_DIFFERS && !c.is_refused) {
-        assert_int_equal(change_swap(&c, NULL), 0);
-        assert_int_equal(change_accept(&c, NULL), 0);
-        assert_true(files_are(h, after));
-    }
-    end_change(&c);
-    assert_nothing_hidden(h);
-}
-
-static void crash_everywhere(bool is_accepted)
-{
-    bool has_crashed = true;
-    unsigned n = 0;
-
-    for (; has_crashed; n++) {
-        _cleanup_host_ struct host h = {0};
-
-        set_up(&h);
-        accept_texts(&h, (const char **)(uintptr_t)before);
-        has_crashed = crash_at(&h, is_accepted, n);
-        assert_recovers(&h, n);
-    }
-    assert_true(n > 50); /* a change makes more system calls than that */
-}
-
-TEST(change, crash_at_any_system_call_of_an_accepted_change_leaves_no_mixture)
-{
-    SKIP_IF_EMULATED("qemu has no ptrace");
-    crash_everywhere(true);
-}
-
-TEST(change, crash_at_any_system_call_of_a_refused_change_leaves_no_mixture)
-{
-    SKIP_IF_EMULATED("qemu has no ptrace");
-    crash_everywhere(false);
-}
-
 TEST_MAIN(UNIT(change, accepted_files_are_the_new_ones_and_need_no_reload),
     UNIT(change, new_mode_comes_and_goes_with_the_other_files_of_its_change),
     UNIT(change, files_that_are_right_at_the_first_look_need_no_reload),
@@ -637,10 +529,8 @@ TEST_MAIN(UNIT(change, accepted_files_are_the_new_ones_and_need_no_reload),
     UNIT(change, file_from_before_the_agent_is_kept), UNIT(change, only_a_regular_file_is_kept),
     UNIT(change, file_of_a_set_goes_with_its_key_and_foreign_files_stay),
     UNIT(change, remembered_values_do_not_replace_a_newer_file),
-    UNIT(change, stage_that_somebody_changed_does_not_go_live),
+    UNIT(change, rollback_keeps_a_copy_of_a_file_that_was_edited_meanwhile),
     UNIT(change, another_link_to_a_file_keeps_its_mode),
     UNIT(change, file_system_that_ignores_modes_is_not_written_for_ever),
     UNIT(change, mode_and_attributes_of_a_file_survive_a_change),
-    UNIT(change, secret_of_a_stranger_does_not_become_readable),
-    UNIT(change, crash_at_any_system_call_of_an_accepted_change_leaves_no_mixture),
-    UNIT(change, crash_at_any_system_call_of_a_refused_change_leaves_no_mixture))
+    UNIT(change, secret_of_a_stranger_does_not_become_readable))

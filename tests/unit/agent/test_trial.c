@@ -38,7 +38,6 @@ static void set_up(struct host *h)
     assert_int_equal(chmod(h->dir, 0755), 0);
     write_in(h, "old", "old\n");
     write_in(h, "gone", "gone\n");
-    write_in(h, ".staged", "staged\n");
     link_path = xasprintf("%s/link", h->dir);
     assert_int_equal(symlink("old", link_path), 0);
 }
@@ -58,11 +57,10 @@ static void tear_down(struct host *h)
 }
 #define _cleanup_host_ _cleanup_(tear_down)
 
-/* Runs a script in the directory, with .staged in the place of `covered`, if not NULL, and without
+/* Runs a script in the directory, with a new file in the place of `covered`, if not NULL, and without
  * the file `removed`, if not NULL. Returns its exit status. */
 static int run_trial(struct host *h, const char *covered, const char *removed, const char *script)
 {
-    _cleanup_free_ char *staged = xasprintf("%s/.staged", h->dir);
     _cleanup_free_ char *dest = xasprintf("%s/%s", h->dir, covered != NULL ? covered : "");
     _cleanup_free_ char *gone = xasprintf("%s/%s", h->dir, removed != NULL ? removed : "");
     struct trial_file files[2];
@@ -71,10 +69,13 @@ static int run_trial(struct host *h, const char *covered, const char *removed, c
     pid_t pid;
 
     if (covered != NULL) {
-        files[t.n++] = (struct trial_file){.dest = dest, .staged = staged};
+        files[t.n++] = (struct trial_file){.dest = dest,
+            .contents = BYTES_LITERAL("staged\n"),
+            .attrs = {0644, (uid_t)-1, (gid_t)-1},
+            .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1}};
     }
     if (removed != NULL) {
-        files[t.n++] = (struct trial_file){.dest = gone};
+        files[t.n++] = (struct trial_file){.dest = gone, .is_gone = true};
     }
     list = trial_list(&t);
     assert_true(list >= 0);
@@ -228,19 +229,6 @@ TEST(trial, owner_of_a_directory_cannot_lead_a_staged_file_elsewhere)
     assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
-TEST(trial, link_in_the_place_of_a_staged_file_is_not_followed)
-{
-    _cleanup_host_ struct host h = {0};
-    _cleanup_free_ char *path = NULL;
-
-    skip_without_mounts();
-    set_up(&h);
-    path = xasprintf("%s/.staged", h.dir);
-    assert_int_equal(unlink(path), 0);
-    assert_int_equal(symlink("gone", path), 0);
-    assert_int_equal(run_trial(&h, "old", NULL, "cat old 2>&1"), TRIAL_IMPOSSIBLE);
-}
-
 TEST(trial, exit_status_is_that_of_the_command)
 {
     _cleanup_host_ struct host h = {0};
@@ -256,5 +244,4 @@ TEST_MAIN(UNIT(trial, command_sees_new_bytes_in_an_existing_file_and_nobody_else
     UNIT(trial, files_written_beside_new_files_stay_in_the_trial),
     UNIT(trial, mounts_below_a_covered_directory_stay_visible),
     UNIT(trial, owner_of_a_directory_cannot_lead_a_staged_file_elsewhere),
-    UNIT(trial, link_in_the_place_of_a_staged_file_is_not_followed),
     UNIT(trial, exit_status_is_that_of_the_command))

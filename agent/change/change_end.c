@@ -1,0 +1,257 @@
+/* The write of the record decides a change: an undo log counts only while the record has the
+ * fingerprint that the log has noted. So the new files stay in three steps, and a crash between
+ * them loses nothing:
+ *
+ *   1. link the copies of originals from the log into STATEDIR/replaced;
+ *   2. write the record;
+ *   3. remove the log, and the originals that a revert has put back.
+ *
+ * The disk may have filled up since the swap. So the swap has reserved the room for the record. */
+#include "change_end.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "file_origin.h"
+#include "log.h"
+#include "old_stages.h"
+#include "rollback.h"
+
+static const char reserved_name[] = "record";
+
+/* ---- the record ---- */
+
+static void add_file(const struct change *c, const struct change_file *f, struct service_record *r)
+{
+    const struct record_file *old =
+        f->is_left_out ? service_record_find(&c->record, f->dest) : NULL;
+
+    if (old != NULL) {
+        service_record_add_file(r, f->dest, f->set, old->digest, old->lines);
+    } else if (file_origin_outlives(c, f)) {
+        service_record_add_file(r, f->dest, f->set, DIGEST_OF_NO_FILE, 0);
+    } else if (!f->is_lost && !f->is_left_out) {
+        service_record_add_file(r, f->dest, f->set, f->digest, f->lines);
+    } else {
+        return;
+    }
+    r->files[r->n_files - 1].past = file_origin_past(c, f);
+}
+
+/* c->record stays as it is, since lost files borrow from it. */
+static struct service_record next_record(const struct change *c, bool is_owed)
+{
+    struct service_record next = {.revision = c->revision,
+        .taken_ms = c->record.taken_ms,
+        .is_owed = is_owed,
+        .stamp = c->stamp,
+        .timeless = c->is_look ? c->record.timeless : c->timeless,
+        .refusal = xstrdup("")};
+
+    for (size_t i = 0; i < c->n; i++) {
+        add_file(c, &c->files[i], &next);
+    }
+    for (size_t i = 0; i < c->n_removed; i++) {
+        const struct record_file *f = c->removed[i];
+
+        service_record_add_file(&next, f->dest, f->set, f->digest, f->lines);
+        next.files[next.n_files - 1].past = f->past;
+    }
+    service_record_sort(&next);
+    return next;
+}
+
+int change_reserve_record(const struct change *c)
+{
+    _cleanup_(service_record_deinit) struct service_record next = next_record(c, false);
+
+    return service_record_overwrite(c->log.fd, reserved_name, &next, false);
+}
+
+static int save_record(const struct change *c, const struct service_record *r, struct err *reterr)
+{
+    const int services_fd = c->dir->services_fd;
+    int rc;
+
+    if (!c->log.is_synced) {
+        return service_record_save(services_fd, c->s->name, r, reterr);
+    }
+    rc = service_record_overwrite(c->log.fd, reserved_name, r, true);
+    if (rc == 0 && renameat(c->log.fd, reserved_name, services_fd, c->s->name) < 0) {
+        rc = -errno;
+    }
+    rc = rc == 0 ? dir_sync_fd(services_fd) : rc;
+    return rc == 0 ? 0 : err_because(reterr, rc, "cannot write the record of %s", c->s->name);
+}
+
+/* ---- the ends ---- */
+
+static void finish_log(struct undo_log *log)
+{
+    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
+        place_prune(e->dest, e->n_emptied);
+    }
+    undo_log_remove(log);
+}
+
+int change_settle(struct change *c, bool is_owed, struct err *reterr)
+{
+    _cleanup_(service_record_deinit) struct service_record next = next_record(c, is_owed);
+    int rc = file_origin_keep_all(c, reterr);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = save_record(c, &next, reterr);
+    /* Without a synced log, a single file has changed, and its difference from the record only
+     * causes another reload. */
+    if (rc < 0 && c->log.is_synced) {
+        return rc;
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        file_origin_note(c, &c->files[i], service_record_find(&next, c->files[i].dest));
+    }
+    finish_log(&c->log);
+    return rc;
+}
+
+int change_accept(struct change *c, struct err *reterr)
+{
+    c->record.taken_ms = c->taken_ms;
+    return change_settle(c, false, reterr);
+}
+
+int change_keep(struct change *c, struct err *reterr)
+{
+    return change_settle(c, service_has_hooks(c->s), reterr);
+}
+
+int change_refuse(struct change *c, struct err *reterr)
+{
+    struct service_record *r = &c->record;
+    int rc;
+
+    r->refused = c->why != NULL ? c->digest : 0;
+    free(r->refusal);
+    r->refusal = xstrdup(c->why != NULL ? c->why : "");
+    r->taken_ms = MAX(r->taken_ms, c->taken_ms);
+    r->is_owed = c->stays_down;
+    rc = service_record_save(c->dir->services_fd, c->s->name, r, reterr);
+    if (rc == 0 || !c->stays_down) { /* else only the log says that a reload is owed */
+        undo_log_remove(&c->log);
+    }
+    return rc;
+}
+
+/* ---- after a crash ---- */
+
+static bool changes_live_files(const struct undo_log *log)
+{
+    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
+        if (e->kind != UNDO_NOTHING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_decided(const struct undo_log *log, const struct service_record *r)
+{
+    return r->revision != 0 && service_record_fingerprint(r) != log->base;
+}
+
+static int end_log(
+    const struct state_dir *dir, struct undo_log *log, struct service_record *r, struct err *reterr)
+{
+    _cleanup_err_ struct err e = {0};
+    int rc;
+
+    if (is_decided(log, r)) {
+        finish_log(log);
+        return 0;
+    }
+    rc = rollback_run(log, dir->replaced_fd, &e);
+    if (rc < 0 && rc != -EBADMSG) {
+        return err_set(reterr, rc, "%s", e.text);
+    }
+    if (rc == -EBADMSG) {
+        log_warn("cannot roll back an unfinished change: %s service=%s", e.text, log->service);
+    } else if (changes_live_files(log)) {
+        log_info("rolled back an unfinished change service=%s", log->service);
+    }
+    r->is_owed = r->is_owed || changes_live_files(log);
+    /* On a full disk the log stays, so that the reload is still owed after a restart. */
+    if (!r->is_owed || service_record_save(dir->services_fd, log->service, r, NULL) == 0) {
+        undo_log_remove(log);
+    }
+    return 0;
+}
+
+static int recover_log(
+    const struct state_dir *dir, const char *service, struct service_record *r, struct err *reterr)
+{
+    _cleanup_(undo_log_close) struct undo_log log = {0};
+    const int rc = undo_log_load(&log, dir->undo_fd, service);
+
+    if (rc == -ENOENT) {
+        return 0;
+    }
+    if (rc < 0) {
+        return err_because(reterr, rc, "cannot read %s/undo/%s", dir->path, service);
+    }
+    return end_log(dir, &log, r, reterr);
+}
+
+static int recover_old_stages(
+    const struct state_dir *dir, const char *service, struct service_record *r, struct err *reterr)
+{
+    const int rc = old_stages_finish(r, dir->replaced_fd, reterr);
+
+    if (rc == 0) { /* after a failure, the next call finds nothing to move */
+        (void)service_record_save(dir->services_fd, service, r, NULL);
+    }
+    return rc;
+}
+
+int change_recover(const struct state_dir *dir, const char *service, struct service_record *ret,
+    struct err *reterr)
+{
+    int rc = service_record_load(dir->services_fd, service, ret, reterr);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = ret->is_of_old_agent ? recover_old_stages(dir, service, ret, reterr) : 0;
+    rc = rc == 0 ? recover_log(dir, service, ret, reterr) : rc;
+    if (rc < 0) {
+        err_prefix(reterr, "cannot roll back an unfinished change");
+    }
+    return rc;
+}
+
+static void recover_each(const struct state_dir *dir, int names_fd)
+{
+    struct dirent **entries = NULL;
+    const int n = scandirat(names_fd, ".", &entries, NULL, NULL);
+
+    for (int i = 0; i < n; i++) {
+        _cleanup_(service_record_deinit) struct service_record record = {0};
+        _cleanup_err_ struct err e = {0};
+        const char *service = entries[i]->d_name;
+
+        if (service[0] != '.' && change_recover(dir, service, &record, &e) < 0) {
+            log_warn("%s service=%s", e.text, service);
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+}
+
+/* A new service has a log, but no record yet. */
+void change_recover_all(const struct state_dir *dir)
+{
+    recover_each(dir, dir->undo_fd);
+    recover_each(dir, dir->services_fd);
+}

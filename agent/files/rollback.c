@@ -1,0 +1,187 @@
+/* A rollback compares each live file with its entry, and so needs no record of its progress.
+ *
+ * It first removes the files that the change has created, which frees room. If a file still fails,
+ * the remaining files are tried one by one, in place if the disk is full, for as long as any of
+ * them succeeds: each may free the room for the next. */
+#include "rollback.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "file_put.h"
+#include "log.h"
+
+struct rollback {
+    const struct undo_log *log;
+    int replaced_fd;
+    struct place_dir dir; /* of the last file */
+    struct err error;     /* of the last file that has failed */
+    int rc;
+};
+
+static int check_copies(const struct undo_log *log, struct err *reterr)
+{
+    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
+        if (e->kind == UNDO_RESTORE && !file_copy_is_intact(log->fd, e->copy, e->old_digest)) {
+            return err_set(reterr, -EBADMSG,
+                "the copy of the previous %s is missing or corrupt in the state directory, so the "
+                "files stay as they are",
+                e->dest);
+        }
+    }
+    return 0;
+}
+
+static struct file_wish wish_of(const struct undo_log *log, const struct undo_entry *e)
+{
+    return (struct file_wish){.dest = e->dest,
+        .meta = e->kind == UNDO_RESTORE ? &e->meta : NULL,
+        .copy = e->copy,
+        .copy_dir = log->fd,
+        .is_exact = true};
+}
+
+static int keep_edit(struct rollback *r, const struct undo_entry *e, const struct live_file *live,
+    struct err *reterr)
+{
+    _cleanup_free_ char *name = file_copy_name(e->dest, ".edit");
+    int rc;
+
+    if (file_copy_digest(live) == e->new_digest) {
+        return 0;
+    }
+    rc = file_copy_keep(live, r->replaced_fd, name);
+    if (rc < 0) {
+        return err_because(reterr, rc,
+            "%s was edited during the change, and the state directory cannot take a copy", e->dest);
+    }
+    log_warn("a file was edited during its change, and is rolled back; the state directory has the "
+             "edited file file=%s copy=replaced/%s",
+        e->dest, name);
+    return 0;
+}
+
+/* Returns 1 if the file must change, 0 if not, or -errno. */
+static int prepare(struct rollback *r, const struct undo_entry *e, struct err *reterr)
+{
+    _cleanup_(live_file_close) struct live_file live = {.fd = -1};
+    int rc = place_dir_visit(&r->dir, e->dest, reterr);
+
+    if (rc < 0) {
+        return rc == -ENOENT ? 0 : rc; /* the directory is gone, and the file with it */
+    }
+    place_clear(&r->dir, e->dest);
+    if (e->kind == UNDO_NOTHING) {
+        return 0;
+    }
+    rc = live_file_open(r->dir.fd, place_name(e->dest), &live);
+    if (rc == -EINVAL) {
+        return err_set(reterr, rc, "%s is no longer a regular file: move it away", e->dest);
+    }
+    if (rc < 0) {
+        return err_because(reterr, rc, "cannot read %s", e->dest);
+    }
+    if (live.fd < 0) {
+        return e->kind == UNDO_RESTORE;
+    }
+    if (e->kind == UNDO_RESTORE && file_copy_matches(&live, r->log->fd, e->copy)) {
+        return !file_meta_equal(&live.meta, &e->meta);
+    }
+    rc = keep_edit(r, e, &live, reterr);
+    return rc < 0 ? rc : 1;
+}
+
+static void note_failure(struct rollback *r, const struct undo_entry *e, int rc, const char *why)
+{
+    if (e->may_skip && place_is_users_fault(rc)) {
+        log_warn("cannot roll a file back: %s", why);
+        return;
+    }
+    r->rc = err_set(&r->error, rc, "%s", why);
+}
+
+/* Returns the entries of the files that must change, the removals first. The caller's. */
+static const struct undo_entry **find_work(struct rollback *r, size_t *ret_n)
+{
+    static const enum undo_kind order[] = {UNDO_NOTHING, UNDO_REMOVE, UNDO_RESTORE};
+    const struct undo_entry **work = NULL;
+
+    *ret_n = 0;
+    for (size_t k = 0; k < ARRAY_SIZE(order); k++) {
+        for (size_t i = 0; i < r->log->n; i++) {
+            const struct undo_entry *e = &r->log->entries[i];
+            _cleanup_err_ struct err why = {0};
+            const int rc = e->kind == order[k] ? prepare(r, e, &why) : 0;
+
+            if (rc < 0) {
+                note_failure(r, e, rc, why.text);
+            } else if (rc > 0) {
+                LIST_ADD(work, *ret_n) = e;
+            }
+        }
+    }
+    return work;
+}
+
+static bool put_together(const struct rollback *r, const struct undo_entry **work, size_t n)
+{
+    _cleanup_free_ struct file_wish *wishes = xcalloc(n + 1, sizeof(*wishes));
+
+    for (size_t i = 0; i < n; i++) {
+        wishes[i] = wish_of(r->log, work[i]);
+    }
+    return file_put(wishes, n, OVERWRITE_MOUNTS, NULL) == 0;
+}
+
+/* Returns whether another round may bring more files back. */
+static bool put_singly(struct rollback *r)
+{
+    size_t n, n_done = 0;
+    _cleanup_free_ const struct undo_entry **work = find_work(r, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        const struct file_wish wish = wish_of(r->log, work[i]);
+        _cleanup_err_ struct err why = {0};
+        const int rc = file_put(&wish, 1, OVERWRITE_IF_FULL, &why);
+
+        if (rc < 0) {
+            note_failure(r, work[i], rc, why.text);
+        }
+        n_done += rc == 0;
+    }
+    return n_done > 0 && r->rc < 0;
+}
+
+static void remove_new_directories(const struct undo_log *log)
+{
+    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
+        place_prune(e->dest, e->n_made);
+    }
+}
+
+int rollback_run(const struct undo_log *log, int replaced_fd, struct err *reterr)
+{
+    enum { ROUNDS_MAX = 8 }; /* a file that cannot get its former owner is written in each round */
+    struct rollback r = {.log = log, .replaced_fd = replaced_fd, .dir.fd = -1};
+    _cleanup_free_ const struct undo_entry **work = NULL;
+    const int rc = check_copies(log, reterr);
+    bool is_done;
+    size_t n;
+
+    if (rc < 0) {
+        return rc;
+    }
+    work = find_work(&r, &n);
+    is_done = put_together(&r, work, n) && r.rc == 0;
+    for (int round = 0; !is_done && round < ROUNDS_MAX; round++) {
+        r.rc = 0;
+        is_done = !put_singly(&r);
+    }
+    remove_new_directories(log);
+    if (r.rc < 0) {
+        (void)err_set(reterr, r.rc, "%s", r.error.text);
+    }
+    err_clear(&r.error);
+    place_dir_close(&r.dir);
+    return r.rc;
+}
