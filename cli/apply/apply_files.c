@@ -2,7 +2,7 @@
  * host may be away for long. It is a file of the site, so it reaches the hosts with the bundle. */
 #include "apply.h"
 
-enum { LINES_MAX = 1000 }; /* the oldest lines give way */
+enum { LINES_MAX = 1000 }; /* the oldest lines give way, but no line of the new version */
 
 struct listing {
     struct apply *a;
@@ -24,17 +24,57 @@ static void add_line(struct listing *l, const char *word, const char *dest)
     (void)json_object_set_new(l->lines, line, json_true());
 }
 
-/* A line ends when a section claims the dest again, or sets further attributes. */
+static bool is_tree(const char *dest)
+{
+    return dest[0] != '\0' && dest[strlen(dest) - 1] == '/';
+}
+
+/* Whether the tree stays, and the new version lacks any of its files. */
+static bool loses_files(const struct listing *l, const char *tree)
+{
+    const json_t *unused;
+    const char *dest;
+
+    if (attrs_of(l->wanted, tree) == NULL) {
+        return false;
+    }
+    json_object_foreach(l->last->dests, dest, unused)
+    {
+        if (strncmp(dest, tree, strlen(tree)) == 0 && attrs_of(l->wanted, dest) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The line of a file ends when a section claims the dest again. The line of a tree also serves a
+ * remaining tree (revert_trees). It ends when an apply removes a file of the tree, since such a
+ * file must go even if it has replaced an original. */
+static bool is_still_given_up(const struct listing *l, const char *dest)
+{
+    const bool is_claimed = attrs_of(l->wanted, dest) != NULL;
+
+    if (is_tree(dest) && attrs_of(l->last, dest) != NULL) {
+        return is_claimed && !loses_files(l, dest);
+    }
+    return !is_claimed;
+}
+
+static bool sets_no_further_attrs(const struct listing *l, const char *dest)
+{
+    const json_t *now = attrs_of(l->wanted, dest), *before = attrs_of(l->last, dest);
+
+    return now != NULL && (json_integer_value(now) & ~json_integer_value(before)) == 0;
+}
+
 static void carry_over(struct listing *l, struct bytes text)
 {
     while (text.len > 0) {
         struct bytes rest = bytes_cut(&text, '\n');
         bool is_file = bytes_is(bytes_cut(&rest, ' '), GIVEN_UP_FILE);
         _cleanup_free_ char *dest = xstrndup((const char *)rest.data, rest.len);
-        const json_t *now = attrs_of(l->wanted, dest), *before = attrs_of(l->last, dest);
 
-        if (is_file ? now == NULL
-                    : now != NULL && (json_integer_value(now) & ~json_integer_value(before)) == 0) {
+        if (is_file ? is_still_given_up(l, dest) : sets_no_further_attrs(l, dest)) {
             add_line(l, is_file ? GIVEN_UP_FILE : GIVEN_UP_ATTRS, dest);
         }
     }
@@ -85,13 +125,8 @@ static void revert_trees(struct listing *l)
 
     json_object_foreach(l->last->dests, dest, unused)
     {
-        _cleanup_free_ char *tree = attrs_of(l->wanted, dest) == NULL ? xstrdup(dest) : NULL;
-
-        for (char *slash; tree != NULL && (slash = strrchr(tree, '/')) != NULL; *slash = '\0') {
-            slash[1] = '\0';
-            if (attrs_of(l->wanted, tree) != NULL && attrs_of(l->last, tree) != NULL) {
-                add_line(l, GIVEN_UP_FILE, dest);
-            }
+        if (is_tree(dest) && loses_files(l, dest)) {
+            add_line(l, GIVEN_UP_FILE, dest);
         }
     }
 }
@@ -105,17 +140,19 @@ static void add_list(struct apply *a, const struct site_group *last, struct strb
     _cleanup_strbuf_ struct strbuf file = {0};
     const json_t *unused;
     const char *line;
-    size_t n_left;
+    size_t n_carried, n_new, n_left;
 
     carry_over(&l, earlier != NULL ? earlier->value : BYTES_LITERAL(""));
+    n_carried = json_object_size(lines);
     if (a->options.is_revert) {
         revert_trees(&l);
     }
     compare_sections(&l);
     n_left = json_object_size(lines);
+    n_new = n_left - n_carried;
     json_object_foreach(lines, line, unused)
     {
-        if (n_left-- <= LINES_MAX) {
+        if (n_left-- <= MAX(n_new, (size_t)LINES_MAX)) {
             strbuf_printf(&file, "%s\n", line);
         }
     }
