@@ -209,6 +209,17 @@ static void take_refusal(
     }
 }
 
+/* A host that cannot write its files is excused only if another host can. A broken host is a canary
+ * only if no other host is left. */
+static bool can_nobody_write(
+    const struct coordinator *c, const struct apply_host *h, const struct call_answer *answer)
+{
+    if (answer->state != SERVICE_WRITE_FAILED || c->rules.is_revert) {
+        return false;
+    }
+    return is_awaited_canary(c, h) && apply_host_is_broken(h);
+}
+
 /* If a canary finds itself broken, it still takes the version later, since it may be the fix. */
 static void take_unfit(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
@@ -216,6 +227,10 @@ static void take_unfit(
     const bool has_failing_service = answer->state != SERVICE_UNKNOWN;
     struct texts failing = {0};
 
+    if (can_nobody_write(c, h, answer)) {
+        fail(c, h, RESULT_REFUSED, *answer);
+        return;
+    }
     if (!is_awaited_canary(c, h) || !has_failing_service || apply_host_is_broken(h)) {
         const bool is_broken = has_failing_service && h->turn.call.role == CALL_FOLLOWER;
 
