@@ -36,7 +36,7 @@ find_program(PROTOC_C protoc-c REQUIRED)
 
 set(proto_dir ${CMAKE_CURRENT_BINARY_DIR}/proto)
 set(proto_sources)
-foreach(name auth kv rpc health trust journal lock election)
+foreach(name auth kv rpc health trust journal lock election site)
     add_custom_command(
         OUTPUT ${proto_dir}/${name}.pb-c.c ${proto_dir}/${name}.pb-c.h
         COMMAND ${CMAKE_COMMAND} -E make_directory ${proto_dir}

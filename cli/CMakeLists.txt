@@ -4,7 +4,7 @@ set(layers common wait keys trees locks catalog fleet site apply cluster .)
 # library of their own so that unit tests can reach the parsers.
 decree_library(cli
     SOURCES
-        common/command_line.c common/commands.c common/login.c common/rpc.c common/selection.c
+        common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         wait/arrival.c wait/awaited_write.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c

@@ -50,6 +50,10 @@ static const struct grpc_method known[] = {
     {METHOD("/auth/role/delete", "Auth/RoleDelete", auth_role_delete)},
     {METHOD("/auth/role/grant", "Auth/RoleGrantPermission", auth_role_grant_permission)},
     {METHOD("/auth/role/revoke", "Auth/RoleRevokePermission", auth_role_revoke_permission)},
+    {.json_path = "/site/txn",
+        .path = "/decreepb.Site/Txn",
+        .request = &etcdserverpb__txn_request__descriptor,
+        .response = &etcdserverpb__txn_response__descriptor},
 };
 
 const struct grpc_method *grpc_method_find(const char *json_path)

@@ -25,6 +25,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .outcome = version_outcome_find(field_text(a, json, "outcome")),
         .number = field_count(json, "version"),
         .digest = field_text(a, json, "digest"),
+        .has_pieces = field_flag(json, "pieces"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors")},
         .left = field_count(json, "left"),
         .after = field_count(json, "after"),
@@ -75,6 +76,7 @@ char *version_record_format(const struct version_record *v)
 
     if (v->number != 0) {
         (void)json_object_set_new(json, "secrets", secrets_json(v));
+        field_set_flag(json, "pieces", v->has_pieces);
         field_set_text(json, "ancestors", v->checkout.ancestors);
     }
     return json_take_text(json);

@@ -31,6 +31,7 @@ struct version_record {
     int64_t number;
     int64_t revision; /* found by the reader */
     const char *digest;
+    bool has_pieces; /* it has large_files */
     struct version_secret *secrets;
     size_t n_secrets;
     struct checkout checkout;

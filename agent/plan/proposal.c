@@ -1,7 +1,7 @@
 /*   read_site ──> read_values ──> fetch_proposed ──> finish
  *
- * A proposal has a mirror of its own, read anew: the agent's mirror may lag behind the plan, and
- * must never hold a proposed value. */
+ * A proposal has a mirror of its own: the agent's mirror may lag behind the plan, and must never
+ * hold a proposed value. It begins as a copy, and the store sends only the newer keys. */
 #include "proposal.h"
 
 #include <inttypes.h>
@@ -35,6 +35,11 @@ static void go_on(struct proposal *p, void (*next)(struct proposal *p), uint64_t
 static const struct host_site *present_site(const struct proposal *p)
 {
     return site_follower_site(p->env.set->runners.feeds->site);
+}
+
+static struct host_site *spare_site(const struct proposal *p)
+{
+    return site_follower_spare(p->env.set->runners.feeds->site);
 }
 
 /* ---- values ---- */
@@ -169,12 +174,44 @@ static void ignore_contact(
 {
 }
 
-static void read_values(struct proposal *p)
+static void read_all_values(struct proposal *p)
 {
     static const struct sync_handler handler = {.on_settled = on_read,
         .on_loaded = ignore,
         .on_contact = ignore_contact,
         .on_denied = ignore};
+
+    p->sync = sync_new(p->timer.loop, source_client(p->env.set->source), p->values, &handler, p);
+    sync_start(p->sync, false);
+}
+
+static void on_newer_values(void *data, const struct v3_reply *reply)
+{
+    struct proposal *p = data;
+    const bool is_loaded =
+        reply->outcome == V3_OK && mirror_update_end(&p->update, p->values, reply->body);
+
+    p->request = NULL;
+    mirror_update_deinit(&p->update);
+    go_on(p, is_loaded ? fetch_proposed : read_all_values, 0);
+}
+
+static void read_newer_values(struct proposal *p)
+{
+    const struct feeds *feeds = source_feeds(p->env.set->source);
+    const bool follows_store = feeds->sync != NULL && sync_is_following(feeds->sync);
+    json_t *txn = follows_store ? mirror_update_begin(&p->update, p->values, feeds->mirror) : NULL;
+
+    if (txn == NULL) {
+        read_all_values(p);
+        return;
+    }
+    p->request =
+        v3_post(source_client(p->env.set->source), V3_READ, "/kv/txn", txn, on_newer_values, p);
+}
+
+static void read_values(struct proposal *p)
+{
     _cleanup_free_ char **scopes = NULL;
     size_t n = 0;
 
@@ -192,8 +229,7 @@ static void read_values(struct proposal *p)
     mirror_set_reach(p->values, reach);
     (void)mirror_add_service(p->values, n, scopes);
     mirror_build(p->values);
-    p->sync = sync_new(p->timer.loop, source_client(p->env.set->source), p->values, &handler, p);
-    sync_start(p->sync, false);
+    read_newer_values(p);
 }
 
 /* ---- services ---- */
@@ -302,6 +338,8 @@ static void on_site(void *data, struct site_result *result)
     p->site = result->site;
     result->site = (struct host_site){0};
     p->reader = TAKE_PTR(result->reader);
+    host_site_deinit(spare_site(p));
+    host_site_share(spare_site(p), &p->site);
     load_site(p);
 }
 
@@ -314,6 +352,7 @@ static void read_site(struct proposal *p)
     p->read = site_read_start(&(struct site_read_env){.client = source_client(set->source),
         .host = set->o->name,
         .present = present_site(p),
+        .spare = spare_site(p),
         .trusts_groups = !p->has_failed && site_follower_is_sure(set->runners.feeds->site),
         .plan_lease = p->env.lease,
         .takes_trial = p->env.joins,
@@ -361,6 +400,7 @@ static void on_closed(uv_handle_t *timer)
     free(p->services);
     free(p->leaving);
     (void)mirror_free(p->values);
+    mirror_update_deinit(&p->update);
     tree_deinit(&p->changed);
     tree_deinit(&p->proposed);
     host_site_deinit(&p->site);

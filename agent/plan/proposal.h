@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_PROPOSAL_H
 #define DECREE_AGENT_PROPOSAL_H
 
+#include "mirror_update.h"
 #include "plan_answer.h"
 #include "service_set.h"
 
@@ -51,6 +52,7 @@ struct proposal {
     void (*next)(struct proposal *p);
     uv_timer_t timer;
     struct v3_request *request;
+    struct mirror_update update;
     struct sync *sync;
     struct site_read *read;
     bool has_failed;      /* a read of the site */

@@ -24,6 +24,7 @@ void host_site_share(struct host_site *to, const struct host_site *from)
 {
     decree_assert(to->n == 0);
     for (; to->n < from->n; to->n++) {
+        to->ids[to->n] = from->ids[to->n];
         to->groups[to->n] = xstrdup(from->groups[to->n]);
         to->bundles[to->n] = from->bundles[to->n] != NULL ? buf_ref(from->bundles[to->n]) : NULL;
     }

@@ -3,15 +3,17 @@
 #ifndef DECREE_AGENT_HOST_SITE_H
 #define DECREE_AGENT_HOST_SITE_H
 
+#include "digest.h"
 #include "services_config.h"
 #include "site_keys.h"
 #include "version_proof.h"
 
 struct host_site {
     size_t n;
-    char *groups[SITE_HOST_GROUPS_MAX];        /* owned */
-    struct buf *bundles[SITE_HOST_GROUPS_MAX]; /* references; NULL: the group has no services */
-    int64_t read_revision;                     /* at which the store had this site; 0: never read */
+    char *groups[SITE_HOST_GROUPS_MAX];         /* owned */
+    struct buf *bundles[SITE_HOST_GROUPS_MAX];  /* references; NULL: the group has no services */
+    struct digest_id ids[SITE_HOST_GROUPS_MAX]; /* of the bundles in the store; not saved */
+    int64_t read_revision;    /* at which the store had this site; 0: never read */
     int64_t written_revision; /* of the newest version: older values do not fit it */
     /* Of the host's key below SITE_HOSTS, if the store guards all groups in it; else 0. Not saved.
      */

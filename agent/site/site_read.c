@@ -1,4 +1,4 @@
-/*   GROUPS ──> AUTH ──> ROLE … ──> CURRENT ──> BUNDLE … ──> done
+/*   GROUPS ──> AUTH ──> ROLE … ──> CURRENT ──> BUNDLE ──> PIECES … ──> done
  *      ^                             │ the groups have changed
  *      └─────────────────────────────┘
  *
@@ -12,10 +12,11 @@
 #include <inttypes.h>
 
 #include "cert.h"
+#include "piece_keys.h"
 #include "plan_keys.h"
 #include "sync.h"
 
-enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE };
+enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE, READ_PIECES };
 
 /* The reply in CURRENT has the host's key, and then these keys of each group. */
 enum group_key { KEY_CURRENT, KEY_PROOF, KEY_RESTORED, KEY_PROPOSED, KEY_READER, GROUP_KEYS };
@@ -28,8 +29,9 @@ struct site_read {
     struct site_result result;
     json_t *membership; /* owned */
     int64_t membership_revision;
-    json_t *current; /* owned; the reply in CURRENT */
-    size_t index;    /* of the next role or bundle */
+    json_t *current;      /* owned; the reply in CURRENT */
+    size_t index;         /* of the next role or bundle */
+    struct pieces pieces; /* of the bundle before it, in PIECES */
 };
 
 json_t *site_get_operation(const char *format, ...)
@@ -153,17 +155,38 @@ static void ask_next_role(struct site_read *r)
     }
 }
 
-/* site may be NULL. */
-static struct buf *known_bundle(const struct host_site *site, const char *group, const char *id)
+static struct digest_id id_of(const struct buf *stored)
+{
+    const struct digest digest = cert_digest(buf_bytes(stored));
+
+    return digest_id(&digest);
+}
+
+/* Returns -1 unless the site, which may be NULL, has a bundle for the group. */
+static int index_of_bundle(const struct host_site *site, const char *group)
 {
     const int i = site != NULL ? names_find((const char *const *)site->groups, site->n, group) : -1;
-    struct digest digest;
 
-    if (i < 0 || site->bundles[i] == NULL) {
-        return NULL;
+    return i >= 0 && site->bundles[i] != NULL ? i : -1;
+}
+
+/* Gives the i-th group the site's bundle, if it has this id. */
+static bool take_known(struct site_read *r, size_t i, const struct host_site *site, const char *id)
+{
+    struct host_site *s = &r->result.site;
+    const int at = index_of_bundle(site, s->groups[i]);
+    struct digest_id known;
+
+    if (at < 0) {
+        return false;
     }
-    digest = cert_digest(buf_bytes(site->bundles[i]));
-    return strcmp(digest_id(&digest).text, id) == 0 ? buf_ref(site->bundles[i]) : NULL;
+    known = site->ids[at].text[0] != '\0' ? site->ids[at] : id_of(site->bundles[at]);
+    if (strcmp(known.text, id) != 0) {
+        return false;
+    }
+    s->bundles[i] = buf_ref(site->bundles[at]);
+    s->ids[i] = known;
+    return true;
 }
 
 static size_t position_of(const struct site_read *r, size_t i, enum group_key key)
@@ -177,20 +200,69 @@ static const json_t *group_key(const struct site_read *r, size_t i, enum group_k
     return site_get_result(r->current, position_of(r, i, key));
 }
 
-/* The bundle of a group, if it needs no further request; else NULL. */
-static struct buf *find_bundle(struct site_read *r, size_t i, const char *id)
-{
-    const char *group = r->result.site.groups[i];
-    struct buf *bundle = NULL;
+/* ---- pieces ---- */
 
-    if (r->env.plan_lease != 0) {
-        bundle = site_bundle_result(r->current, position_of(r, i, KEY_PROPOSED));
-        if (r->result.reader == NULL) {
-            r->result.reader = parse_value(group_key(r, i, KEY_READER));
-        }
+static void copy_known_pieces(struct site_read *r, const struct host_site *site, const char *group)
+{
+    const int at = index_of_bundle(site, group);
+    _cleanup_pieces_ struct pieces known = {0};
+
+    if (at >= 0 && !pieces_are_complete(&r->pieces)) {
+        pieces_cut(&known, buf_bytes(site->bundles[at]));
+        pieces_copy(&r->pieces, &known);
     }
-    bundle = bundle != NULL ? bundle : known_bundle(r->env.present, group, id);
-    return bundle != NULL ? bundle : known_bundle(r->env.offered, group, id);
+}
+
+/* Returns true if the bundle of the last group is complete. Else it has sent a request. */
+static bool join_pieces(struct site_read *r)
+{
+    struct host_site *s = &r->result.site;
+    const size_t i = r->index - 1;
+    struct strbuf whole;
+
+    if (!pieces_are_complete(&r->pieces)) {
+        ask(r, READ_PIECES, "/kv/txn", pieces_request(&r->pieces, s->groups[i], r->env.plan_lease));
+        return false;
+    }
+    whole = strbuf_begin_buf(0);
+    pieces_join(&r->pieces, &whole);
+    pieces_deinit(&r->pieces);
+    s->bundles[i] = strbuf_take_buf(&whole);
+    return true;
+}
+
+/* Takes the bundle of the last group, as the store has it. Returns as join_pieces. A corrupt list
+ * stays, and is then reported like any unknown format. */
+static bool take_stored(struct site_read *r, struct buf *stored_consume)
+{
+    struct host_site *s = &r->result.site;
+    const size_t i = r->index - 1;
+
+    s->ids[i] = id_of(stored_consume);
+    if (!pieces_is_list(buf_bytes(stored_consume)) ||
+        !pieces_decode(&r->pieces, buf_bytes(stored_consume))) {
+        pieces_deinit(&r->pieces);
+        s->bundles[i] = stored_consume;
+        return true;
+    }
+    (void)buf_unref(stored_consume);
+    copy_known_pieces(r, r->env.present, s->groups[i]);
+    copy_known_pieces(r, r->env.spare, s->groups[i]);
+    return join_pieces(r);
+}
+
+/* ---- bundles ---- */
+
+/* NULL if the plan proposes none for the group. */
+static struct buf *proposed_bundle(struct site_read *r, size_t i)
+{
+    if (r->env.plan_lease == 0) {
+        return NULL;
+    }
+    if (r->result.reader == NULL) {
+        r->result.reader = parse_value(group_key(r, i, KEY_READER));
+    }
+    return site_bundle_result(r->current, position_of(r, i, KEY_PROPOSED));
 }
 
 /* Earlier commands and the page write versions without a proof. Nor has a canary seen the groups
@@ -212,29 +284,43 @@ static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
         MAX(r->result.restored_revision, v3_int(group_key(r, i, KEY_RESTORED), "mod_revision"));
 }
 
+/* Returns true if the group needs no request. */
+static bool take_group(struct site_read *r, size_t i)
+{
+    struct host_site *s = &r->result.site;
+    const json_t *kv = group_key(r, i, KEY_CURRENT);
+    json_auto_t *current = parse_value(kv);
+    const char *id = v3_text(current, "bundle");
+    const bool had_bundle = s->bundles[i] != NULL;
+    struct buf *proposed = proposed_bundle(r, i);
+
+    take_proof(r, i, v3_int(kv, "mod_revision"));
+    s->bundles[i] = buf_unref(s->bundles[i]);
+    if (proposed != NULL) {
+        return take_stored(r, proposed);
+    }
+    if (take_known(r, i, r->env.present, id) || take_known(r, i, r->env.offered, id)) {
+        return true;
+    }
+    if (!r->has_auth && (kv != NULL || had_bundle)) {
+        ask_auth(r);
+        return false;
+    }
+    if (kv != NULL) {
+        ask(r, READ_BUNDLE, "/kv/txn",
+            json_pack("{s:[o]}", "success",
+                site_bundle_operation(
+                    xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", s->groups[i], id))));
+    }
+    return kv == NULL;
+}
+
 static void ask_next_bundle(struct site_read *r)
 {
     struct host_site *s = &r->result.site;
 
     while (r->index < s->n) {
-        size_t i = r->index++;
-        const json_t *kv = group_key(r, i, KEY_CURRENT);
-        json_auto_t *current = parse_value(kv);
-        const char *id = v3_text(current, "bundle");
-        const bool had_bundle = s->bundles[i] != NULL;
-
-        take_proof(r, i, v3_int(kv, "mod_revision"));
-        (void)buf_unref(s->bundles[i]);
-        s->bundles[i] = find_bundle(r, i, id);
-        if (s->bundles[i] == NULL && !r->has_auth && (kv != NULL || had_bundle)) {
-            ask_auth(r);
-            return;
-        }
-        if (kv != NULL && s->bundles[i] == NULL) {
-            ask(r, READ_BUNDLE, "/kv/txn",
-                json_pack("{s:[o]}", "success",
-                    site_bundle_operation(
-                        xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", s->groups[i], id))));
+        if (!take_group(r, r->index++)) {
             return;
         }
     }
@@ -277,6 +363,19 @@ static void take_groups(struct site_read *r, const json_t *body)
     }
 }
 
+static void take_bundle_reply(struct site_read *r, const json_t *body)
+{
+    const bool is_found = r->state == READ_BUNDLE ? site_get_result(body, 0) != NULL
+                                                  : pieces_take_reply(&r->pieces, body);
+
+    if (!is_found) {
+        finish(r, "the bundle of a group is missing; if this lasts, run decree apply again");
+    } else if (r->state == READ_BUNDLE ? take_stored(r, site_bundle_result(body, 0))
+                                       : join_pieces(r)) {
+        ask_next_bundle(r);
+    }
+}
+
 static void on_reply(void *data, const struct v3_reply *reply)
 {
     struct site_read *r = data;
@@ -311,11 +410,8 @@ static void on_reply(void *data, const struct v3_reply *reply)
         r->current = json_incref(reply->body);
         s->read_revision = v3_revision(reply->body);
         ask_next_bundle(r);
-    } else if (kv == NULL) {
-        finish(r, "the bundle of a group is missing; if this lasts, run decree apply again");
     } else {
-        s->bundles[r->index - 1] = site_bundle_result(reply->body, 0);
-        ask_next_bundle(r);
+        take_bundle_reply(r, reply->body);
     }
 }
 
@@ -349,6 +445,7 @@ struct site_read *site_read_cancel(struct site_read *r)
         json_decref(r->result.reader);
         json_decref(r->membership);
         json_decref(r->current);
+        pieces_deinit(&r->pieces);
         free(r);
     }
     return NULL;

@@ -21,6 +21,7 @@ struct site_read_env {
     const char *host;
     const struct host_site *present; /* its bundles are not fetched again */
     const struct host_site *offered; /* nor are these; may be NULL */
+    const struct host_site *spare;   /* nor the pieces of these; may be NULL */
     bool trusts_groups;              /* of `present`, unless the host's key has changed */
     /* Not 0: the bundles that this plan proposes take the place of the current bundles. Any writer
      * of keys may open a plan, so they lie among the guarded keys of their groups. */

@@ -22,7 +22,7 @@ static const char file_name[] = "site";
 struct site_follower {
     struct site_follower_env env;
     struct host_site site;
-    struct host_site offered;
+    struct host_site offered, spare;
     char *layers[1 + SITE_HOST_GROUPS_MAX]; /* owned; the scopes of the notices */
     size_t n_layers;
     struct site_read *read;
@@ -125,6 +125,7 @@ static void keep_bundles(const struct host_site *own, struct host_site *read)
         if (at >= 0 && own->bundles[at] != NULL) {
             (void)buf_unref(read->bundles[i]);
             read->bundles[i] = buf_ref(own->bundles[at]);
+            read->ids[i] = own->ids[at];
         }
     }
     read->written_revision = own->written_revision;
@@ -212,6 +213,7 @@ void site_follower_read(struct site_follower *s)
             .host = s->env.host,
             .present = &s->site,
             .offered = &s->offered,
+            .spare = &s->spare,
             .trusts_groups = site_follower_is_sure(s),
             .done = on_read,
             .data = s});
@@ -222,6 +224,11 @@ void site_follower_offer(struct site_follower *s, const struct host_site *propos
 {
     host_site_deinit(&s->offered);
     host_site_share(&s->offered, proposed);
+}
+
+struct host_site *site_follower_spare(struct site_follower *s)
+{
+    return &s->spare;
 }
 
 void site_follower_doubt(struct site_follower *s)
@@ -300,6 +307,7 @@ struct site_follower *site_follower_free(struct site_follower *s)
         (void)saver_free(s->saver);
         host_site_deinit(&s->site);
         host_site_deinit(&s->offered);
+        host_site_deinit(&s->spare);
         set_layers(s, NULL);
         uv_close((uv_handle_t *)&s->timer, on_closed);
     }

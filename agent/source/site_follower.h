@@ -57,6 +57,9 @@ size_t site_follower_notices(const struct site_follower *s, char *const **ret);
 void site_follower_read(struct site_follower *s);
 /* The next version may have these bundles, so they need not be fetched again. s is not NULL. */
 void site_follower_offer(struct site_follower *s, const struct host_site *proposed);
+/* The bundles of the last plan, which the caller keeps up to date. Only their pieces are used, so
+ * that a dry run or a failed apply causes no second fetch. s is not NULL. */
+struct host_site *site_follower_spare(struct site_follower *s);
 /* The mirror was read anew, perhaps from another store. */
 void site_follower_doubt(struct site_follower *s);
 /* The mirror may have news. Returns true once each time that site and mirror have come in step. */

@@ -13,8 +13,9 @@
  *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
  *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven
- *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and an operator's consent deletes
- * it SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
+ *     SITE_GROUPS GROUP SITE_PIECES DIGEST    with large_files, a bundle only lists such pieces
+ *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and an operator deletes it
+ *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
  *
  * A transaction that changes SITE_CURRENT, or the groups of a host, also puts SITE_NOTICE among the
@@ -37,8 +38,10 @@
 #define SITE_HOSTS SITE_KEYS "hosts/"
 #define SITE_GROUPS SITE_KEYS "groups/"
 #define SITE_VERSIONS SITE_KEYS "versions/"
+#define SITE_VERSIONS_PIECES SITE_VERSIONS "pieces/" /* of the files outside the bundles */
 #define SITE_CURRENT "/current"
 #define SITE_BUNDLES "/bundles/"
+#define SITE_PIECES "/pieces/"
 #define SITE_PROOF "/proof"
 #define SITE_RESTORED "/restored"
 #define SITE_PROPOSED "/proposed/"

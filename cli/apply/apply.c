@@ -64,7 +64,8 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
 void apply_deinit(struct apply *a)
 {
     json_t *all[] = {a->groups, a->hosts, a->current, a->reach.changed_at, a->reach.touched,
-        a->rights.grants, a->rights.revocations, a->new_marks, a->positions, a->unproven};
+        a->rights.grants, a->rights.revocations, a->new_marks, a->positions, a->unproven,
+        a->stored_parts, a->rights.roles};
     struct tree *trees[] = {
         &a->secrets, &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
 
@@ -151,7 +152,7 @@ int apply_read_store(struct apply *a)
     a->head = head != NULL ? head : &no_version;
     a->progress = progress_of(a->cli, apply_number(a));
     r = r != 0 ? r : outcomes_read(rpc, &a->versions, &a->error);
-    r = r != 0 ? r : versions_load(rpc, head, &a->last, &a->error);
+    r = r != 0 ? r : versions_load(rpc, head, &a->site, &a->last, &a->error);
     r = r != 0 ? r : groups_read_names(rpc, &a->groups, &a->error);
     r = r != 0 ? r : groups_read_hosts(rpc, &a->hosts, &a->error);
     r = r != 0 ? r : groups_read_current(rpc, &a->current, &a->error);

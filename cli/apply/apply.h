@@ -12,14 +12,11 @@
 #include "progress.h"
 #include "versions.h"
 
-/* The changed values of a version fit into one request, and so does their plan. Each value costs
- * its bytes, those of its key, and its frame. In a plan it has five of the 16,384 fields of a
- * request. */
-enum { APPLY_VALUES_MAX = 3100, APPLY_BYTES_MAX = 1280 * 1024, APPLY_FRAME_BYTES = 48 };
-
 /* The changes to the roles of groups. apply_rights.c finds them and makes them. */
 struct apply_rights {
     json_t *grants, *revocations; /* {GROUP: {KEY: true}}; a prefix ends with a slash */
+    json_t *roles;                /* {GROUP: its permissions}, as the store had them ... */
+    uint64_t auth_revision;       /* ... at this revision; 0: unknown */
     bool needs_root;
     bool has_granted; /* before the version is written */
 };
@@ -63,6 +60,7 @@ struct apply {
     struct fleet fleet;
     struct tree now; /* the keys of both sites, and the secrets */
     struct apply_groups reach;
+    json_t *stored_parts; /* {KEY: true}; NULL until apply_list_parts */
 
     /* to do */
     struct version_record record; /* of this apply; its time names it until it is written */
@@ -152,6 +150,20 @@ int apply_mark_secrets(struct apply *a);
 int apply_grant(struct apply *a);
 /* The unused rights; or the rights of apply_grant_early, if nothing is written. */
 int apply_revoke(struct apply *a, bool is_written);
+
+/* ---- apply_large.c ---- */
+
+/* Fails while a running agent is too old for large_files. Names the option if the site needs it. */
+int apply_check_large_files(struct apply *a);
+
+/* ---- apply_parts.c ---- */
+
+int apply_list_parts(struct apply *a);
+/* After apply_list_parts: adds the pieces that the store lacks to the proposals. */
+void apply_propose_pieces(struct apply *a, const struct site_group *g);
+/* Writes the parts that the store lacks. Appends the keys of the parts that no kept version needs.
+ */
+int apply_write_parts(struct apply *a, json_t *ret_unused);
 
 /* ---- apply_compare.c ---- */
 

@@ -6,17 +6,16 @@
  *           of the version before; deletes unused parts
  *
  * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
-#include <fnmatch.h>
 #include <inttypes.h>
 
 #include "apply.h"
 #include "outcomes.h"
 #include "request_limits.h"
-#include "selection.h"
+#include "values_txn.h"
 
 enum {
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
-    GARBAGE_MAX = 300,     /* the next version deletes the rest */
+    GARBAGE_MIN = 300,     /* so many deletions fit beside the most values */
     TRIES_MAX = 20,        /* a guard of a range also fails for other keys in the range */
     ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
 };
@@ -135,85 +134,6 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
         "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
 }
 
-/* ---- parts ---- */
-
-static int list_keys(struct apply *a, const char *prefix, json_t *ret)
-{
-    json_t *request = selection_keys((struct selection){prefix, true});
-    json_auto_t *reply = NULL;
-    int r;
-
-    json_object_set_new(request, "keys_only", json_true());
-    r = rpc_call(a->cli->rpc, V3_READ, "/kv/range", request, &reply, &a->error);
-    v3_for_each (kv, json_object_get(reply, "kvs")) {
-        _cleanup_free_ char *key = NULL;
-
-        if (v3_bytes(kv, "key", &key).len > 0 &&
-            (strcmp(prefix, SITE_GROUPS) != 0 ||
-                fnmatch(SITE_GROUPS "*" SITE_BUNDLES "*", key, FNM_PATHNAME) == 0)) {
-            json_object_set_new(ret, key, json_true());
-        }
-    }
-    return r;
-}
-
-/* Takes the key off the list of unused parts, or writes it. */
-static int use_part(struct apply *a, json_t *unused, char *key_consume, struct bytes value)
-{
-    _cleanup_free_ char *key = key_consume;
-    int r = json_object_del(unused, key) == 0 ? 0 : part_put(a->cli->rpc, key, value, &a->error);
-
-    return r != 0 ? r : open_plan_renew(&a->plan, &a->error);
-}
-
-/* The bundles of the last version stay for the undo, and for hosts that are reading them. */
-static bool is_kept(const struct apply *a, const char *key)
-{
-    bool ret = false;
-
-    for (size_t i = 0; i < MIN(a->versions.n, (size_t)VERSIONS_KEPT - 1); i++) {
-        ret = ret || strstr(key, a->versions.all[i].digest) != NULL;
-    }
-    for (size_t i = 0; i < a->last.n_groups; i++) {
-        ret = ret || strstr(key, v3_text(a->last.groups[i].current, "bundle")) != NULL;
-    }
-    return ret;
-}
-
-static int write_parts(struct apply *a, const char *digest, json_t *ret_deletions)
-{
-    json_auto_t *unused = json_object();
-    const json_t *value;
-    const char *key;
-    int r = list_keys(a, SITE_GROUPS, unused);
-
-    r = r != 0 ? r : list_keys(a, VERSIONS_PARTS, unused);
-    for (size_t at = 0; at < a->packed.len && r == 0; at += SITE_PART_BYTES_MAX) {
-        r = use_part(a, unused,
-            xasprintf(VERSIONS_PARTS "%s/%03zu", digest, at / SITE_PART_BYTES_MAX),
-            bytes_make(a->packed.data + at, MIN(a->packed.len - at, (size_t)SITE_PART_BYTES_MAX)));
-    }
-    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
-        const struct site_group *g = &a->site.groups[i];
-        _cleanup_free_ char *head =
-            xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", g->name, v3_text(g->current, "bundle"));
-        _cleanup_tree_ struct tree parts = {0};
-
-        bundle_split(head, strbuf_bytes(&g->bundle), &parts);
-        for (size_t k = 0; k < parts.n && r == 0; k++) {
-            r = use_part(a, unused, xstrdup((const char *)parts.entries[k].key.data),
-                parts.entries[k].value);
-        }
-    }
-    json_object_foreach(unused, key, value)
-    {
-        if (json_array_size(ret_deletions) < GARBAGE_MAX && !is_kept(a, key)) {
-            add_text(ret_deletions, xstrdup(key), NULL);
-        }
-    }
-    return r;
-}
-
 /* ---- the commit ---- */
 
 static int64_t revision_in(const struct tree *t, struct bytes key)
@@ -306,6 +226,11 @@ static bool has_new_files(const struct apply *a)
     return false;
 }
 
+static bool can_page_undo(const struct apply *a)
+{
+    return a->head->number != 0 && a->writes.n <= VALUES_TXN_USUAL_MAX && !has_new_files(a);
+}
+
 /* Without this key the page names the command, so a failure needs no message. No secret enters it.
  */
 static void write_undo(struct apply *a)
@@ -319,6 +244,7 @@ static void write_undo(struct apply *a)
         .release = a->record.release,
         .number = number + 1,
         .digest = a->head->digest,
+        .has_pieces = a->head->has_pieces,
         .secrets = a->record.secrets,
         .n_secrets = a->record.n_secrets,
         .left = number};
@@ -375,6 +301,21 @@ static json_t *plan_guards(const struct apply *a)
     return guards;
 }
 
+/* Deletions take the room that the values leave in a usual request. The next version deletes the
+ * rest. */
+static int write_parts(struct apply *a, json_t *ret_deletions)
+{
+    const size_t n_values = MIN(a->writes.n, (size_t)VALUES_TXN_USUAL_MAX);
+    const size_t n_max = GARBAGE_MIN + (VALUES_TXN_USUAL_MAX - n_values) / 2;
+    json_auto_t *unused = json_array();
+    const int r = apply_write_parts(a, unused);
+
+    for (size_t i = 0; i < MIN(json_array_size(unused), n_max); i++) {
+        add_text(ret_deletions, xstrdup(json_string_value(json_array_get(unused, i))), NULL);
+    }
+    return r;
+}
+
 int apply_commit(struct apply *a)
 {
     const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
@@ -392,23 +333,25 @@ int apply_commit(struct apply *a)
     }
     record.number = apply_number(a);
     record.digest = digest.text;
+    record.has_pieces = a->site.has_large_files;
     add_findings(a, further);
     r = a->is_write_unsure ? apply_check_unchanged(a) : 0;
     if (r != 0 || a->result.is_written) {
         return r;
     }
     r = apply_grant(a);
-    r = r != 0 ? r : write_parts(a, digest.text, further);
+    r = r != 0 ? r : write_parts(a, further);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     if (r == 0 && !a->result.is_written) {
         a->n_write_tries++;
-        r = rpc_write_large(a->cli->rpc, transaction(&v, json_copy(further)), &reply, &a->error);
+        r = values_txn_send(
+            a->cli->rpc, &a->writes, transaction(&v, json_copy(further)), &reply, &a->error);
         a->is_write_unsure = a->is_write_unsure || r == V3_UNREACHABLE;
     }
     if (v3_bool(reply, "succeeded")) {
         set_written(a, v3_revision(reply));
     }
-    if (a->result.is_written && a->head->number != 0 && !has_new_files(a)) {
+    if (a->result.is_written && can_page_undo(a)) {
         write_undo(a);
     }
     return r;

@@ -7,7 +7,7 @@
 #include "secret_marks.h"
 #include "site_derived.h"
 #include "site_diff.h"
-#include "tree_pack.h"
+#include "site_pack.h"
 
 static void add_marks(struct apply *a)
 {
@@ -172,10 +172,14 @@ int apply_compare(struct apply *a)
     }
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     name_parts_without_hosts(a);
-    tree_pack(&a->site.files, &a->packed);
+    site_pack(&a->site, &a->packed);
     a->result.is_changed = has_changes(a, current);
     list_changes(a);
-    r = a->result.is_changed ? check_checkout(a) : 0;
+    if (a->result.is_changed) {
+        r = check_checkout(a);
+        r = r != 0 ? r : apply_check_large_files(a);
+        r = r != 0 ? r : apply_list_parts(a);
+    }
     if (r != 0) {
         return r;
     }

@@ -41,7 +41,8 @@ static struct texts propose_groups(struct apply *a)
 
     for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
         if (is_proposed(a, g) && !apply_awaits_grant(a, g->name)) {
-            propose_group(a, g->name, strbuf_bytes(&g->bundle), &names);
+            propose_group(a, g->name, packed_stored(&g->bundle), &names);
+            apply_propose_pieces(a, g);
         }
     }
     tree_pack(&(struct tree){0}, &empty);

@@ -92,7 +92,7 @@ int apply_load_target(struct apply *a)
     _cleanup_free_ char *message = NULL;
     int r = find_target(a, &a->revert.target);
 
-    r = r != 0 ? r : versions_load(a->cli->rpc, a->revert.target, &a->site, &a->error);
+    r = r != 0 ? r : versions_load(a->cli->rpc, a->revert.target, &a->last, &a->site, &a->error);
     if (r != 0) {
         return r;
     }
@@ -141,7 +141,7 @@ static bool repeats_all_changes(struct apply *a, const struct version_record *re
     const struct three_trees values = {&left.values, &a->last.values, &a->site.values};
     struct undone undone = {0};
 
-    if (versions_load(a->cli->rpc, reverted, &left, NULL) != 0) {
+    if (versions_load(a->cli->rpc, reverted, &a->site, &left, NULL) != 0) {
         return false;
     }
     count_undone(files, files.left, &undone);

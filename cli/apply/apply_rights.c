@@ -84,51 +84,75 @@ static void add_rights(
     }
 }
 
-/* Takes the rights of the role off `missing`. */
-static int read_role(struct apply *a, const char *group, json_t *missing, json_t *surplus)
+/* Members of 0.2.0 lack the call for all roles, and a very long reply is refused. */
+static int read_each_role(struct apply *a, const json_t *groups)
 {
-    json_auto_t *role = NULL, *needed_last = needed_by(site_find_group(&a->last, group));
-
-    if (groups_index(a->groups, group) >= 0) {
-        int r = rpc_call(a->cli->rpc, V3_READ, "/auth/role/get",
-            json_pack("{s:s+}", "role", SITE_GROUP_ROLE, group), &role, &a->error);
+    v3_for_each (group, groups) {
+        json_auto_t *role = NULL;
+        const int r = rpc_call(a->cli->rpc, V3_READ, "/auth/role/get",
+            json_pack("{s:s+}", "role", SITE_GROUP_ROLE, json_string_value(group)), &role,
+            &a->error);
 
         if (r != 0) {
             return r;
         }
+        json_object_set(a->rights.roles, json_string_value(group), role);
     }
+    return 0;
+}
+
+static int read_roles(struct apply *a)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(
+        a->cli->rpc, V3_READ, "/site/roles", json_pack("{s:O}", "groups", a->groups), &reply, NULL);
+
+    json_decref(a->rights.roles);
+    a->rights.roles = json_object();
+    a->rights.auth_revision = v3_uint(reply, "auth_revision");
+    v3_for_each (role, json_object_get(reply, "roles")) {
+        json_object_set(a->rights.roles, v3_text(role, "group"), role);
+    }
+    return r == 0 ? 0 : read_each_role(a, a->groups);
+}
+
+/* Takes the rights of the role off `missing`. */
+static void compare_role(struct apply *a, const char *group, json_t *missing, json_t *surplus)
+{
+    json_auto_t *needed_last = needed_by(site_find_group(&a->last, group));
+    const json_t *role = json_object_get(a->rights.roles, group);
+
     v3_for_each (permission, json_object_get(role, "perm")) {
         take_permission(permission, needed_last, missing, surplus);
     }
     a->rights.needs_root = a->rights.needs_root || role == NULL || json_object_size(missing) > 0;
-    return 0;
 }
 
-static int compare_group(struct apply *a, const char *group)
+static void compare_group(struct apply *a, const char *group)
 {
     json_auto_t *missing = needed_by(site_find_group(&a->site, group)), *surplus = json_object();
-    int r = read_role(a, group, missing, surplus);
 
-    if (r == 0) {
-        add_rights(a, a->rights.grants, "grant", group, missing);
-        add_rights(a, a->rights.revocations, "revoke", group, surplus);
-    }
-    return r;
+    compare_role(a, group, missing, surplus);
+    add_rights(a, a->rights.grants, "grant", group, missing);
+    add_rights(a, a->rights.revocations, "revoke", group, surplus);
 }
 
 int apply_compare_rights(struct apply *a)
 {
-    int r = 0;
+    const int r = read_roles(a);
 
-    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
-        r = compare_group(a, a->site.groups[i].name);
+    if (r != 0) {
+        return r;
+    }
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        compare_group(a, a->site.groups[i].name);
     }
     v3_for_each (group, a->groups) {
-        if (r == 0 && site_find_group(&a->site, json_string_value(group)) == NULL) {
-            r = compare_group(a, json_string_value(group));
+        if (site_find_group(&a->site, json_string_value(group)) == NULL) {
+            compare_group(a, json_string_value(group));
         }
     }
-    return r;
+    return 0;
 }
 
 /* Only root may look at another user. */
@@ -200,24 +224,49 @@ int apply_mark_secrets(struct apply *a)
     return r != 0 ? r : json_array_clear(a->new_marks);
 }
 
+/* A group with missing rights may also be the half-made group of an interrupted apply. */
+static int ensure_groups(struct apply *a)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
+        const char *group = a->site.groups[i].name;
+        const bool is_new = json_object_get(a->rights.roles, group) == NULL;
+
+        if (is_new || json_object_get(a->rights.grants, group) != NULL) {
+            r = groups_ensure(a->cli->rpc, group, &a->error);
+            r = r != 0 ? r : open_plan_renew(&a->plan, &a->error);
+        }
+    }
+    return r;
+}
+
+/* Another apply may have lent a right for its plan, and taken it back since. */
+static int renew_roles(struct apply *a)
+{
+    json_auto_t *status = NULL;
+    const int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &status, &a->error);
+
+    return r != 0 || v3_uint(status, "authRevision") == a->rights.auth_revision ? r : read_roles(a);
+}
+
 int apply_grant(struct apply *a)
 {
     json_auto_t *grants = json_object();
-    int r = 0;
+    int r = renew_roles(a);
 
-    for (size_t i = 0; i < a->site.n_groups && a->rights.needs_root && r == 0; i++) {
-        r = groups_ensure(a->cli->rpc, a->site.groups[i].name, &a->error);
-        r = r != 0 ? r : open_plan_renew(&a->plan, &a->error);
+    r = r != 0 ? r : ensure_groups(a);
+    if (r != 0) {
+        return r;
     }
-    /* Another apply may have lent a right for its plan, and taken it back since. */
-    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
+    for (size_t i = 0; i < a->site.n_groups; i++) {
         json_auto_t *surplus = json_object();
         json_t *missing = needed_by(&a->site.groups[i]);
 
         json_object_set_new(grants, a->site.groups[i].name, missing);
-        r = read_role(a, a->site.groups[i].name, missing, surplus);
+        compare_role(a, a->site.groups[i].name, missing, surplus);
     }
-    r = r != 0 ? r : apply_mark_secrets(a);
+    r = apply_mark_secrets(a);
     return r != 0 ? r : change_rights(a, grants, true, false);
 }
 

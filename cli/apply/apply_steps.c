@@ -343,7 +343,7 @@ static int read_directory(struct apply *a)
     int r = site_read_directory(&a->site, a->options.directory, &a->error);
 
     r = r != 0 ? r : site_parse(&a->site, &a->error);
-    r = r != 0 ? r : site_check_copies(&a->site, &a->error);
+    r = r != 0 ? r : site_check_sizes(&a->site, &a->error);
     if (r == 0) {
         site_lint(&a->site);
         a->record.checkout = checkout_read(&a->memory, a->options.directory);

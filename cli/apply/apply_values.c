@@ -15,6 +15,7 @@
 #include "site_derived.h"
 #include "site_diff.h"
 #include "table.h"
+#include "values_txn.h"
 
 struct states {
     struct key_change k; /* from the store to the new version */
@@ -175,6 +176,19 @@ static int compare_key(
     return 0;
 }
 
+static int check_size(struct apply *a)
+{
+    const size_t bytes = values_txn_bytes(&a->writes);
+
+    if (bytes <= VALUES_TXN_BYTES_MAX) {
+        return 0;
+    }
+    return err_set(&a->error, -EINVAL,
+        "%zu values with %s would change, and a version changes at most %s. Nothing is written: "
+        "apply the change in several steps, or move bulk data into files",
+        a->writes.n, text_size(bytes).text, text_size(VALUES_TXN_BYTES_MAX).text);
+}
+
 int apply_compare_values(struct apply *a)
 {
     _cleanup_tree_ struct tree keys = {0}, last_secrets = {0};
@@ -183,7 +197,6 @@ int apply_compare_values(struct apply *a)
         .after = &a->site.values,
         .marks = strbuf_bytes(&a->marks),
         .out = &a->result.text};
-    size_t bytes = 0;
     int r;
 
     list_last_secrets(a, &last_secrets);
@@ -206,14 +219,5 @@ int apply_compare_values(struct apply *a)
     }
     list_diff_end(&rows);
     strbuf_append(&a->result.text, shape_rows.data, a->result.text.len == 0 ? shape_rows.len : 0);
-    for (size_t i = 0; i < a->writes.n; i++) {
-        bytes += a->writes.entries[i].key.len + a->writes.entries[i].value.len + APPLY_FRAME_BYTES;
-    }
-    return r != 0 || (a->writes.n <= APPLY_VALUES_MAX && bytes <= APPLY_BYTES_MAX)
-        ? r
-        : err_set(&a->error, -EINVAL,
-              "%zu values with %s would change, and a version takes %d with %s; apply the "
-              "change in smaller steps",
-              a->writes.n, text_size(bytes).text, APPLY_VALUES_MAX,
-              text_size(APPLY_BYTES_MAX).text);
+    return r != 0 ? r : check_size(a);
 }

@@ -14,6 +14,7 @@
 #include "grant.h"
 #include "key_pages.h"
 #include "lock.h"
+#include "request_limits.h"
 #include "secret_keys.h"
 #include "site_keys.h"
 
@@ -195,28 +196,46 @@ int groups_read_hosts(struct rpc *rpc, json_t **ret, struct err *reterr)
     return r;
 }
 
+static void read_currents(struct grant *g, json_t *reads, json_t *ret)
+{
+    json_auto_t *reply = NULL;
+
+    if (json_array_size(reads) > 0) {
+        (void)grant_call(g, "/kv/txn", json_pack("{s:O}", "success", reads), 0, &reply);
+    }
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
+            _cleanup_free_ char *name = key_behind(kv, SITE_GROUPS);
+
+            *strchrnul(name, '/') = '\0';
+            (void)json_object_set_new(ret, name, value_of(kv));
+        }
+    }
+    (void)json_array_clear(reads);
+}
+
 /* Lists the keys first, since large bundles lie between them. */
 int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
     _cleanup_grant_ struct grant g = {.rpc = rpc};
     json_t *request = grant_keys(GRANT_PREFIX, SITE_GROUPS, "");
-    json_auto_t *keys = NULL;
+    json_auto_t *keys = NULL, *reads = json_array();
 
     *ret = json_object();
     (void)json_object_set_new(request, "keys_only", json_true());
     (void)grant_call(&g, "/kv/range", request, 0, &keys);
     v3_for_each (kv, json_object_get(keys, "kvs")) {
         _cleanup_free_ char *name = key_behind(kv, SITE_GROUPS);
-        char *slash = strchrnul(name, '/');
-        json_auto_t *reply = NULL;
 
-        if (strcmp(slash, SITE_CURRENT) == 0 &&
-            grant_call(&g, "/kv/range", grant_keys(GRANT_KEY, SITE_GROUPS, name), 0, &reply)) {
-            *slash = '\0';
-            (void)json_object_set_new(
-                *ret, name, value_of(json_array_get(json_object_get(reply, "kvs"), 0)));
+        if (strcmp(strchrnul(name, '/'), SITE_CURRENT) == 0) {
+            (void)json_array_append_new(reads,
+                json_pack("{s:o}", "request_range", grant_keys(GRANT_KEY, SITE_GROUPS, name)));
+        }
+        if (json_array_size(reads) == TXN_OPS_MAX) {
+            read_currents(&g, reads, *ret);
         }
     }
+    read_currents(&g, reads, *ret);
     return grant_outcome(&g, reterr);
 }
 

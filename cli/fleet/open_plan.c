@@ -8,8 +8,10 @@
 #include "commands.h"
 #include "key_pages.h"
 #include "plan_keys.h"
+#include "put_batch.h"
 #include "site_keys.h"
 #include "table.h"
+#include "values_txn.h"
 
 enum {
     RENEW_MS = PLAN_TTL_S * 1000 / 4,
@@ -151,21 +153,6 @@ char *open_plan_host_of(const json_t *kv)
 
 /* ---- the proposal ---- */
 
-json_t *txn_nest(json_t *list_consume)
-{
-    json_t *ret = json_array(), *inner = NULL;
-
-    v3_for_each (operation, list_consume) {
-        if (json_array_size(inner) % NESTED_MAX == 0) {
-            inner = json_array();
-            json_array_append_new(ret, json_pack("{s:{s:o}}", "request_txn", "success", inner));
-        }
-        json_array_append(inner, operation);
-    }
-    json_decref(list_consume);
-    return ret;
-}
-
 void bundle_split(const char *key, struct bytes bundle, struct tree *ret)
 {
     const bool is_large = bundle.len > SITE_PART_BYTES_MAX;
@@ -214,6 +201,7 @@ static json_t *opening(const struct open_plan *p, struct plan_contents contents)
 
 static int put_parts(struct open_plan *p, const struct tree *parts, struct err *reterr)
 {
+    _cleanup_(put_batch_deinit) struct put_batch batch = {.rpc = p->rpc, .lease = p->lease};
     _cleanup_tree_ struct tree all = {0};
     int r = 0;
 
@@ -223,13 +211,12 @@ static int put_parts(struct open_plan *p, const struct tree *parts, struct err *
 
         bundle_split(key, parts->entries[i].value, &all);
     }
+    (void)tree_sort(&all); /* equal files share a piece */
     for (size_t i = 0; i < all.n && r == 0; i++) {
-        r = rpc_call(p->rpc, V3_READ, "/kv/txn",
-            json_pack("{s:[o]}", "success",
-                v3_put_operation(all.entries[i].key, all.entries[i].value, p->lease)),
-            NULL, reterr);
+        r = put_batch_add(&batch, all.entries[i].key, all.entries[i].value, reterr);
         r = r != 0 ? r : open_plan_renew(p, reterr);
     }
+    r = r != 0 ? r : put_batch_flush(&batch, reterr);
     if (r != 0) {
         err_prefix(
             reterr, "cannot propose services (it needs the role root or " SITE_DEPLOY_ROLE ")");
@@ -346,7 +333,7 @@ static int take_turn(
     while (r == 0) {
         json_auto_t *reply = NULL;
 
-        r = rpc_write_large(p->rpc, opening(p, contents), &reply, reterr);
+        r = values_txn_send(p->rpc, contents.proposal, opening(p, contents), &reply, reterr);
         if (r != 0) {
             err_prefix(reterr,
                 "cannot propose the change (it needs permission to write its keys and " PLAN_OPEN

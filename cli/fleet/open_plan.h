@@ -56,9 +56,6 @@ json_t *open_plan_guard(const struct open_plan *p);
 json_t *open_plan_guard_answers(const struct open_plan *p);
 /* Returns CMD_SAID_NO, with the text for a plan that another command has ended. */
 int open_plan_say_ended(struct err *reterr);
-/* Puts the operations of a txn into nested txns, each with up to NESTED_MAX of them. */
-enum { NESTED_MAX = 14 }; /* nested lists share TXN_OPS_MAX */
-json_t *txn_nest(json_t *list_consume);
 /* Adds the keys for a bundle: a single key, or its parts and then its own key (site_keys.h). */
 void bundle_split(const char *key, struct bytes bundle, struct tree *ret);
 /* Withdraws the plan, also after Ctrl-C. */

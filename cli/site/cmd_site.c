@@ -78,7 +78,7 @@ static int read_side(struct cli *cli, const struct versions *records, const char
     }
     r = word == NULL && back == records->n ? 0
                                            : versions_find(records, word, back, &record, reterr);
-    return r != 0 ? r : versions_load(cli->rpc, record, ret, reterr);
+    return r != 0 ? r : versions_load(cli->rpc, record, NULL, ret, reterr);
 }
 
 static int run_diff(struct cli *cli, const struct args *args)
@@ -150,7 +150,7 @@ static int run_export(struct cli *cli, const struct args *args)
     int r = versions_read(cli->rpc, &records, &e);
 
     r = r != 0 ? r : versions_find(&records, word_or_null(args, 1), 0, &record, &e);
-    r = r != 0 ? r : versions_load(cli->rpc, record, &s, &e);
+    r = r != 0 ? r : versions_load(cli->rpc, record, NULL, &s, &e);
     r = r != 0 ? r : edit_secrets(cli, &s, record, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
     if (r == 0) {
         site_values_edit(&s, &edits);

@@ -14,6 +14,10 @@
 static const struct {
     const char *path, *text;
 } files[] = {
+    {SITE_CONF_FILE,
+        "# Store each file once, and send a host only the files that it lacks.\n"
+        "# Release 0.2.0 cannot read a site with this option.\n"
+        "large_files = yes\n"},
     {SITE_VALUES_FILE,
         "# Values for all hosts. Those in web/values.yaml and hosts/NAME.yaml would win.\n"
         "web:\n"

@@ -79,7 +79,7 @@ int offline_read(
     o->has_secrets = input->secrets != NULL;
     o->has_roster = input->hosts != NULL;
     r = r != 0 ? r : site_parse(s, reterr);
-    r = r != 0 ? r : site_check_copies(s, reterr);
+    r = r != 0 ? r : site_check_sizes(s, reterr);
     if (r == 0 && o->has_secrets) {
         r = site_secrets_read(&o->keys, input->secrets, strbuf_bytes(&s->marks), reterr);
     }

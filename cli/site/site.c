@@ -14,11 +14,27 @@
 #include "survey.h"
 #include "tree_pack.h"
 
+static void packed_deinit(struct packed *p)
+{
+    strbuf_deinit(&p->whole);
+    pieces_deinit(&p->pieces);
+    strbuf_deinit(&p->list);
+}
+
+static void pack(const struct site *s, struct tree_entry *files, size_t n, struct packed *ret)
+{
+    tree_pack(&(struct tree){.entries = files, .n = n}, &ret->whole);
+    if (s->has_large_files) {
+        pieces_cut(&ret->pieces, strbuf_bytes(&ret->whole));
+        pieces_encode(&ret->pieces, &ret->list);
+    }
+}
+
 static void forget_meaning(struct site *s)
 {
     for (size_t i = 0; i < s->n_groups; i++) {
         free(s->groups[i].name);
-        strbuf_deinit(&s->groups[i].bundle);
+        packed_deinit(&s->groups[i].bundle);
         json_decref(s->groups[i].current);
         json_decref(s->groups[i].keys);
         json_decref(s->groups[i].digests);
@@ -30,6 +46,7 @@ static void forget_meaning(struct site *s)
         services_config_deinit(s->groups[i].config);
         free(s->groups[i].config);
     }
+    packed_deinit(&s->rest);
     free(s->first);
     free(s->groups);
     tree_deinit(&s->values);
@@ -242,8 +259,27 @@ static size_t collect_files(const struct site *s, struct site_group *g)
                 : e.value.len;
         }
     }
-    tree_pack(&(struct tree){.entries = entries, .n = n}, &g->bundle);
+    pack(s, entries, n, &g->bundle);
     return bytes;
+}
+
+static int check_group_size(
+    const struct site *s, const char *name, size_t bytes, struct err *reterr)
+{
+    if (bytes > SITE_LARGE_GROUP_BYTES_MAX) {
+        return err_set(reterr, -EINVAL,
+            "%s/: the templates and files of a group have at most %d MiB, also with large_files; "
+            "move "
+            "some into a further group",
+            name, SITE_LARGE_GROUP_BYTES_MAX >> 20);
+    }
+    if (bytes > SITE_GROUP_BYTES_MAX && !s->has_large_files) {
+        return err_set(reterr, -EINVAL,
+            "%s/: the templates and files of a group have at most %d MiB; for %d MiB, set "
+            "large_files = yes in " SITE_CONF_FILE,
+            name, SITE_GROUP_BYTES_MAX >> 20, SITE_LARGE_GROUP_BYTES_MAX >> 20);
+    }
+    return 0;
 }
 
 static int add_group(struct site *s, const char *name, struct err *reterr)
@@ -267,34 +303,59 @@ static int add_group(struct site *s, const char *name, struct err *reterr)
         .shaped = json_object(),
         .listed = json_object()};
     g = &s->groups[s->n_groups - 1];
-    if (collect_files(s, g) > SITE_GROUP_BYTES_MAX) {
-        return err_set(reterr, -EINVAL,
-            "%s/: the templates and files of a group have at most %d MiB; move some into a further "
-            "group",
-            name, SITE_GROUP_BYTES_MAX >> 20);
+    if (check_group_size(s, name, collect_files(s, g), reterr) < 0) {
+        return -EINVAL;
     }
     g->current =
-        json_pack("{s:s, s:{}}", "bundle", site_digest(strbuf_bytes(&g->bundle)).text, "services");
+        json_pack("{s:s, s:{}}", "bundle", site_digest(packed_stored(&g->bundle)).text, "services");
     return load_services(s, g, reterr);
+}
+
+/* The group whose directory has the file, the caller's; or NULL. */
+static char *group_of(const char *path)
+{
+    _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/"));
+
+    if (strcmp(top, path) == 0 || strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
+        return NULL;
+    }
+    return strcmp(top, SITE_VALUES_DIRECTORY) == 0 && site_is_values_file(path) ? NULL
+                                                                                : TAKE_PTR(top);
+}
+
+static void pack_rest(struct site *s)
+{
+    _cleanup_free_ struct tree_entry *files = NULL;
+    size_t n = 0;
+
+    for (const struct tree_entry *e = s->files.entries; e < s->files.entries + s->files.n; e++) {
+        _cleanup_free_ char *group = group_of((const char *)e->key.data);
+
+        if (group == NULL || site_is_values_file((const char *)e->key.data)) {
+            LIST_ADD(files, n) = *e;
+        }
+    }
+    pack(s, files, n, &s->rest);
 }
 
 int site_parse(struct site *s, struct err *reterr)
 {
-    int rc = 0;
+    const struct tree_entry *conf;
+    int rc;
 
     forget_meaning(s);
     (void)tree_sort(&s->files);
+    conf = tree_find(&s->files, BYTES_LITERAL(SITE_CONF_FILE));
+    rc = conf != NULL ? site_conf_parse(s, conf->value, reterr) : 0;
     for (size_t i = 0; i < s->files.n && rc == 0; i++) {
-        const char *path = (const char *)s->files.entries[i].key.data;
-        _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/"));
+        _cleanup_free_ char *group = group_of((const char *)s->files.entries[i].key.data);
 
-        if (strcmp(path, SITE_CONF_FILE) == 0) {
-            rc = site_conf_parse(s, s->files.entries[i].value, reterr);
-        } else if (strcmp(top, path) != 0 && strcmp(top, SITE_HOSTS_DIRECTORY) != 0 &&
-            !(strcmp(top, SITE_VALUES_DIRECTORY) == 0 && site_is_values_file(path)) &&
-            site_find_group(s, top) == NULL) {
-            rc = add_group(s, top, reterr);
+        if (group != NULL && site_find_group(s, group) == NULL) {
+            rc = add_group(s, group, reterr);
         }
+    }
+    if (rc == 0 && s->has_large_files) {
+        pack_rest(s);
     }
     return rc != 0 ? rc : site_values_parse(s, reterr);
 }
@@ -315,8 +376,18 @@ static int check_copies(const struct service *s, struct err *reterr)
     return 0;
 }
 
-int site_check_copies(const struct site *s, struct err *reterr)
+int site_check_sizes(const struct site *s, struct err *reterr)
 {
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < s->files.n; i++) {
+        bytes += s->files.entries[i].key.len + s->files.entries[i].value.len;
+    }
+    if (bytes > SITE_BYTES_MAX && !s->has_large_files) {
+        return err_set(reterr, -EINVAL,
+            "a site has at most %d MiB; for %d MiB, set large_files = yes in " SITE_CONF_FILE,
+            SITE_BYTES_MAX >> 20, SITE_LARGE_BYTES_MAX >> 20);
+    }
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {
             if (check_copies(g->config->services[i], reterr) < 0) {

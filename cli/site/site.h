@@ -8,6 +8,7 @@
 #include "amount.h"
 #include "digest.h"
 #include "err.h"
+#include "pieces.h"
 #include "secret_keys.h"
 #include "tree.h"
 
@@ -23,14 +24,29 @@ enum {
     SITE_BYTES_MAX = 32 << 20,      /* the members keep 20 versions in memory */
     SITE_TEXT_BYTES_MAX = 8 << 20,  /* of all files of values */
     SITE_GROUP_BYTES_MAX = 8 << 20, /* of its templates and copies; each of its hosts keeps them */
+    SITE_LARGE_BYTES_MAX = 64 << 20,
+    SITE_LARGE_GROUP_BYTES_MAX = 32 << 20, /* both with large_files */
     SITE_COPIES_BYTES_MAX = 60 << 20, /* of a service, with their paths; a trial takes 64 MiB */
     SITE_VALUES_MAX = 50000,          /* each apply reads them all */
     SITE_GROUPS_MAX = 100,            /* a version has some writes for each group in its txn */
 };
 
+/* Files as a packed tree (tree_pack.h). */
+struct packed {
+    struct strbuf whole;
+    struct pieces pieces; /* these two only with large_files */
+    struct strbuf list;
+};
+
+/* The value that the store has under the digest. */
+static inline struct bytes packed_stored(const struct packed *p)
+{
+    return strbuf_bytes(p->list.len > 0 ? &p->list : &p->whole);
+}
+
 struct site_group {
     char *name;
-    struct strbuf bundle;      /* conf.d, templates and files, packed */
+    struct packed bundle;      /* conf.d, templates and files */
     struct config_text *texts; /* the same, borrowed from the site's files */
     size_t n_texts;
     struct services_config *config; /* for SITE_ANY_HOST */
@@ -54,6 +70,8 @@ struct site {
     bool refuses_stale; /* an old checkout */
     char *first;        /* the group of the first canaries, or NULL */
     struct amount max_failures;
+    bool has_large_files;
+    struct packed rest; /* with large_files: the files that are in no bundle */
     struct site_group *groups;
     size_t n_groups;
     struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
@@ -65,9 +83,9 @@ void site_deinit(struct site *s);
 
 /* Makes the rest anew from `files`. Faults are no error, so that an old version stays readable. */
 int site_parse(struct site *s, struct err *reterr);
-/* Refuses a service whose copies and trees are too large together. Only for a new version: a stored
- * version may be from a release without this limit. */
-int site_check_copies(const struct site *s, struct err *reterr);
+/* Refuses a site that is too large, or a service whose copies and trees are. Only for a new
+ * version: a stored version may be from a release with other limits. */
+int site_check_sizes(const struct site *s, struct err *reterr);
 /* A file that `decree apply` adds to the operator's files. */
 bool site_is_own_file(const char *path);
 /* The meaning of the site stays as it is, until the next site_parse. */

@@ -1,5 +1,5 @@
 /* site.conf has the settings of the whole site: marks of secrets, the first group, the failures
- * that a version may pass, and what happens to an old checkout. */
+ * that a version may pass, how files are stored, and what happens to an old checkout. */
 #include <errno.h>
 
 #include "groups.h"
@@ -51,13 +51,22 @@ static int set_max_failures(
         : err_set(reterr, -EINVAL, "max_failures is a number of hosts, or a share such as 5%%");
 }
 
+static int set_large_files(
+    struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    const int meaning = ini_boolean(v.text);
+
+    s->has_large_files = meaning == 1;
+    return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "large_files is yes or no");
+}
+
 static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)
 {
     static const struct {
         const char *name;
         int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
     } rows[] = {{"secret", add_mark}, {"first", set_first}, {"stale_checkout", set_stale},
-        {"max_failures", set_max_failures}};
+        {"max_failures", set_max_failures}, {"large_files", set_large_files}};
     struct ini_value v;
     size_t i = 0;
     int rc;
@@ -72,7 +81,7 @@ static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *
         ? rows[i].set(s, v, ini->line, reterr)
         : err_set(reterr, -EINVAL,
               "this file has only lines such as: secret = /lb/certs/, first = "
-              "staging, max_failures = 1, or stale_checkout = error");
+              "staging, max_failures = 1, large_files = yes, or stale_checkout = error");
     if (rc < 0) {
         err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
     }

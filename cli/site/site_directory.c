@@ -108,12 +108,13 @@ static int take_file(struct reading *r, const FTSENT *e, struct err *reterr)
             "%s: the values of a site have at most %d MiB; store large values with decree import",
             e->fts_path, SITE_TEXT_BYTES_MAX >> 20);
     }
-    if (r->bytes > SITE_BYTES_MAX) {
+    if (r->bytes > SITE_LARGE_BYTES_MAX || size > SITE_LARGE_GROUP_BYTES_MAX + strlen(path)) {
         return err_set(reterr, -EINVAL,
-            "%s: a site has at most %d MiB, and a group %d MiB; ship large files as packages",
-            e->fts_path, SITE_BYTES_MAX >> 20, SITE_GROUP_BYTES_MAX >> 20);
+            "%s: even with large_files, a site has at most %d MiB, and a group %d MiB; ship large "
+            "files as packages",
+            e->fts_path, SITE_LARGE_BYTES_MAX >> 20, SITE_LARGE_GROUP_BYTES_MAX >> 20);
     }
-    if (file_read(e->fts_path, SITE_BYTES_MAX, &text, reterr) < 0) {
+    if (file_read(e->fts_path, SITE_LARGE_GROUP_BYTES_MAX, &text, reterr) < 0) {
         return -EINVAL;
     }
     tree_add(

@@ -13,6 +13,8 @@
 #include "site.h"
 #include "suggest.h"
 #include "survey.h"
+#include "table.h"
+#include "values_txn.h"
 
 enum { ORDERED_ITEMS_MAX = 10, VALUE_WARNINGS_MAX = 20 };
 
@@ -436,6 +438,24 @@ static void lint_values(struct lint *l)
     }
 }
 
+/* A version that renames all values deletes each key, and puts another. */
+static void check_size_of_values(struct site *s)
+{
+    size_t bytes = values_txn_bytes(&s->values);
+
+    for (size_t i = 0; i < s->values.n; i++) {
+        bytes += s->values.entries[i].key.len + VALUES_TXN_FRAME_BYTES;
+    }
+    if (bytes > VALUES_TXN_BYTES_MAX) {
+        strbuf_printf(&s->warnings,
+            "%s: a change of all %zu values would take up to %s, and one apply or revert changes "
+            "at "
+            "most %s; move bulk data into files, or store it with decree import\n",
+            s->values.entries[s->values.n - 1].source, s->values.n, text_size(bytes).text,
+            text_size(VALUES_TXN_BYTES_MAX).text);
+    }
+}
+
 void site_lint(struct site *s)
 {
     json_auto_t *lines = json_object();
@@ -444,6 +464,7 @@ void site_lint(struct site *s)
     const char *line;
 
     strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->strays));
+    check_size_of_values(s);
     find_traps(&l);
     find_settings(&l, &s->values);
     find_settings(&l, &s->shapes);

@@ -5,9 +5,12 @@
 #include <inttypes.h>
 
 #include "commands.h"
+#include "piece_keys.h"
 #include "request_limits.h"
+#include "site_pack.h"
 #include "tree_pack.h"
 #include "tree_store.h"
+#include "values_txn.h"
 
 int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
 {
@@ -56,29 +59,112 @@ void version_list_secrets(const struct version_record *record, struct tree *ret)
     (void)tree_sort(ret);
 }
 
-int versions_load(
-    struct rpc *rpc, const struct version_record *record, struct site *ret, struct err *reterr)
+int versions_read_packed(
+    struct rpc *rpc, const struct version_record *record, struct strbuf *ret, struct err *reterr)
 {
-    _cleanup_free_ char *prefix = NULL;
+    _cleanup_free_ char *prefix = xasprintf(VERSIONS_PARTS "%s/", record->digest);
     _cleanup_tree_ struct tree parts = {0};
+    const int r = tree_store_read(&parts, rpc, (struct selection){prefix, true}, 0, reterr);
+
+    for (size_t i = 0; i < parts.n; i++) {
+        strbuf_append_bytes(ret, parts.entries[i].value);
+    }
+    return r;
+}
+
+static int say_unreadable(struct err *reterr)
+{
+    return err_set(reterr, CMD_SAID_NO,
+        "a part is missing, or a later release has written it. Upgrade decree, or forget all "
+        "versions: decree del --prefix " SITE_VERSIONS);
+}
+
+static int fetch_pieces(struct rpc *rpc, const char *group, struct pieces *p, struct err *reterr)
+{
+    while (!pieces_are_complete(p)) {
+        json_auto_t *reply = NULL;
+        const int r =
+            rpc_call(rpc, V3_READ, "/kv/txn", pieces_request(p, group, 0), &reply, reterr);
+
+        if (r != 0) {
+            return r;
+        }
+        if (!pieces_take_reply(p, reply)) {
+            return say_unreadable(reterr);
+        }
+    }
+    return 0;
+}
+
+static void add_files(const struct tree *files, const char *group, struct tree *ret)
+{
+    for (const struct tree_entry *e = files->entries; e < files->entries + files->n; e++) {
+        _cleanup_free_ char *path = group != NULL ? xasprintf("%s/%s", group, e->key.data)
+                                                  : xstrdup((const char *)e->key.data);
+
+        tree_add(ret, (struct tree_entry){.key = bytes_str(path), .value = e->value});
+    }
+}
+
+static int load_list(struct rpc *rpc, const struct tree_entry *list, const struct site *known,
+    struct tree *ret, struct err *reterr)
+{
+    const char *group = site_list_group(list);
+    const struct pieces *at_hand = known != NULL ? site_pieces_of(known, group) : NULL;
+    _cleanup_pieces_ struct pieces pieces = {0};
+    _cleanup_strbuf_ struct strbuf whole = {0};
+    _cleanup_tree_ struct tree files = {0};
+    int r;
+
+    if (!pieces_decode(&pieces, list->value)) {
+        return say_unreadable(reterr);
+    }
+    if (at_hand != NULL) {
+        pieces_copy(&pieces, at_hand);
+    }
+    r = fetch_pieces(rpc, group, &pieces, reterr);
+    if (r != 0) {
+        return r;
+    }
+    pieces_join(&pieces, &whole);
+    if (!tree_unpack(&files, strbuf_bytes(&whole))) {
+        return say_unreadable(reterr);
+    }
+    add_files(&files, group, ret);
+    return 0;
+}
+
+static int load_files(struct rpc *rpc, const struct version_record *record,
+    const struct site *known, struct tree *ret, struct err *reterr)
+{
     _cleanup_strbuf_ struct strbuf packed = {0};
+    _cleanup_tree_ struct tree lists = {0};
+    int r = versions_read_packed(rpc, record, &packed, reterr);
+
+    if (r != 0) {
+        return r;
+    }
+    if (strcmp(site_digest(strbuf_bytes(&packed)).text, record->digest) != 0) {
+        return say_unreadable(reterr);
+    }
+    if (!site_unpack_lists(&lists, strbuf_bytes(&packed))) {
+        return tree_unpack(ret, strbuf_bytes(&packed)) ? 0 : say_unreadable(reterr);
+    }
+    for (size_t i = 0; i < lists.n && r == 0; i++) {
+        r = load_list(rpc, &lists.entries[i], known, ret, reterr);
+    }
+    return r;
+}
+
+int versions_load(struct rpc *rpc, const struct version_record *record, const struct site *known,
+    struct site *ret, struct err *reterr)
+{
     int r;
 
     if (record == NULL) {
         return 0;
     }
-    prefix = xasprintf(VERSIONS_PARTS "%s/", record->digest);
-    r = tree_store_read(&parts, rpc, (struct selection){prefix, true}, 0, reterr);
-    for (size_t i = 0; i < parts.n; i++) {
-        strbuf_append_bytes(&packed, parts.entries[i].value);
-    }
-    if (r == 0 &&
-        (strcmp(site_digest(strbuf_bytes(&packed)).text, record->digest) != 0 ||
-            !tree_unpack(&ret->files, strbuf_bytes(&packed)))) {
-        r = err_set(reterr, CMD_SAID_NO,
-            "a part is missing, or a later release has written it. Upgrade decree, or forget all "
-            "versions: decree del --prefix " SITE_VERSIONS);
-    }
+    r = load_files(rpc, record, known, &ret->files, reterr);
     r = r != 0 ? r : site_parse(ret, reterr);
     if (r != 0) {
         err_prefix(reterr, "version %" PRId64, record->number);
@@ -114,20 +200,32 @@ static void name_denied_key(struct rpc *rpc, const json_t *reads, struct err *re
     }
 }
 
+/* Takes reads from keys[*at] on. Nested txns let a request have more than TXN_OPS_MAX. */
+static json_t *next_reads(const struct tree *keys, size_t *at)
+{
+    enum { READS_MAX = 1024, KEY_BYTES_SUM_MAX = 256 * 1024 };
+    json_t *reads = json_array();
+    size_t bytes = 0;
+
+    while (*at < keys->n && json_array_size(reads) < READS_MAX && bytes < KEY_BYTES_SUM_MAX) {
+        const struct bytes key = keys->entries[(*at)++].key;
+
+        json_array_append_new(
+            reads, json_pack("{s:{s:o}}", "request_range", "key", v3_from_bytes(key)));
+        bytes += key.len;
+    }
+    return reads;
+}
+
 /* Key by key: a range around them may hold millions of keys, and need further rights. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr)
 {
     for (size_t i = 0; i < keys->n;) {
         json_auto_t *reply = NULL;
-        json_auto_t *reads = json_array();
-        int r;
+        json_auto_t *reads = next_reads(keys, &i);
+        int r = rpc_call(rpc, V3_READ, "/kv/txn",
+            json_pack("{s:o}", "success", txn_nest(json_incref(reads))), &reply, reterr);
 
-        for (; i < keys->n && json_array_size(reads) < TXN_OPS_MAX; i++) {
-            json_array_append_new(reads,
-                json_pack(
-                    "{s:{s:o}}", "request_range", "key", v3_from_bytes(keys->entries[i].key)));
-        }
-        r = rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:O}", "success", reads), &reply, reterr);
         if (r == V3_REFUSED) {
             name_denied_key(rpc, reads, reterr);
         }
@@ -138,8 +236,11 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
             return r;
         }
         ret->revision = ret->revision != 0 ? ret->revision : v3_revision(reply);
-        v3_for_each (response, json_object_get(reply, "responses")) {
-            add_found(ret, response);
+        v3_for_each (nested, json_object_get(reply, "responses")) {
+            v3_for_each (
+                response, json_object_get(json_object_get(nested, "response_txn"), "responses")) {
+                add_found(ret, response);
+            }
         }
     }
     (void)tree_sort(ret);

@@ -2,7 +2,7 @@
  *
  *     VERSIONS_HEAD              the number of the present version. Each apply compares it
  *     VERSIONS_LOG NUMBER        the record of each kept version
- *     VERSIONS_PARTS DIGEST/N    its packed files (tree_pack.h), written before the version
+ *     VERSIONS_PARTS DIGEST/N    its packed files (site_pack.h), written before the version
  *     VERSIONS_UNDO              for the page: JSON with the "txn" that takes the head back
  *
  * fleet/version_record.h has the records, and outcomes.h what becomes known later. */
@@ -26,9 +26,13 @@ int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
  * Returns 0, -EINVAL or CMD_SAID_NO. */
 int versions_find(const struct versions *v, const char *word, size_t back,
     const struct version_record **ret, struct err *reterr);
-/* Reads and parses the files of a version. record NULL: leaves the site empty. */
-int versions_load(
-    struct rpc *rpc, const struct version_record *record, struct site *ret, struct err *reterr);
+/* Appends the version's packed files, as far as the store has them. */
+int versions_read_packed(
+    struct rpc *rpc, const struct version_record *record, struct strbuf *ret, struct err *reterr);
+/* Reads and parses the files of a version. record NULL: leaves the site empty. The pieces of
+ * `known` are not fetched; it may be NULL. */
+int versions_load(struct rpc *rpc, const struct version_record *record, const struct site *known,
+    struct site *ret, struct err *reterr);
 /* Adds the keys of its secrets to the tree, and sorts it. record may be NULL. */
 void version_list_secrets(const struct version_record *record, struct tree *ret);
 

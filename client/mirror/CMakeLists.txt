@@ -1,6 +1,7 @@
 # A copy of some key ranges at one revision, which follows the store.
 decree_library(mirror
-    SOURCES mirror.c mirror_entries.c mirror_plan.c mirror_saved.c saver.c sync.c sync_probe.c sync_read.c
+    SOURCES mirror.c mirror_entries.c mirror_plan.c mirror_saved.c mirror_update.c saver.c
+        sync.c sync_probe.c sync_read.c
     LIBS decree_client)
 # The same from a Consul.
 decree_library(consul_mirror

@@ -350,6 +350,11 @@ bool sync_is_reading(const struct sync *s)
     return s->page != NULL && (s->contact == SYNC_UNKNOWN || s->revision != 0);
 }
 
+bool sync_is_following(const struct sync *s)
+{
+    return s->state == SYNC_FOLLOWING;
+}
+
 bool sync_current(const struct sync *s)
 {
     return s->contact == SYNC_ONLINE && s->was_read;

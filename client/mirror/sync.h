@@ -81,6 +81,8 @@ void sync_start_at(struct sync *s, int64_t revision);
 struct sync *sync_free(struct sync *s);
 /* All regions were read from the store at least once, and the store answers. */
 bool sync_current(const struct sync *s);
+/* The watch is open, so the mirror is from the store that answers now. */
+bool sync_is_following(const struct sync *s);
 /* A read is under way, and the store has either not failed yet, or has sent a part of it. */
 bool sync_is_reading(const struct sync *s);
 

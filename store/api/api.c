@@ -147,10 +147,10 @@ struct api *api_new(uv_loop_t *loop, struct store *store, const struct api_optio
             .tls = o->tls,
             /* After --max-request-bytes: room for as many of the largest messages. */
             .waiting_bytes_max =
-                MAX(api_message_bytes_max(o) * (WAITING_BYTES_MAX / MESSAGE_BYTES_MAX),
+                MAX(api_message_bytes_max(o->request_bytes_max) * (WAITING_BYTES_MAX / MESSAGE_BYTES_MAX),
                     (size_t)WAITING_BYTES_MAX),
             .snapshots_max = STORE_SNAPSHOTS_MAX - 1,
-            .arena_bytes_max = api_message_bytes_max(o) + DECODE_BYTES_EXTRA +
+            .arena_bytes_max = api_message_bytes_max(o->request_bytes_max) + DECODE_BYTES_EXTRA +
                 DECODE_BYTES_PER_OP * o->txn_ops_max,
             .stream_stall_ms = o->stream_stall_ms,
         });

@@ -31,6 +31,9 @@ enum {
     DECODE_BYTES_EXTRA = 4 * 1024 * 1024, /* memory for decoding, besides the message */
     DECODE_BYTES_PER_OP = 2048,           /* more for a raised --max-txn-ops: three lists */
 
+    /* The same for a version with the most values: 100,000 puts and deletes. */
+    VERSION_DECODE_BYTES_MAX = 128 * 1024 * 1024,
+
     /* ---- snapshots; an open snapshot keeps memory from being freed ---- */
     SNAPSHOT_BLOB_BYTES = 32 * 1024,   /* as in etcd */
     SNAPSHOT_STALL_MS = 30 * 1000,     /* for the client to read what is on its way: 2 KiB/s */

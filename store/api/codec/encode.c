@@ -231,10 +231,10 @@ static void status_fields(struct pbw *w, const struct store_status_reply *s)
     pbw_bytes(w, 2, bytes_str(STORE_ETCD_VERSION));
 }
 
-static void permissions(struct pbw *w, const struct auth_reply *r)
+void encode_permissions(struct pbw *w, const struct auth_permission *list, size_t n)
 {
-    for (size_t i = r->n_permissions; i > 0; i--) {
-        const struct auth_permission *p = &r->permissions[i - 1];
+    for (size_t i = n; i > 0; i--) {
+        const struct auth_permission *p = &list[i - 1];
         size_t mark = pbw_size(w);
 
         pbw_bytes(w, 3, p->range_end);
@@ -248,7 +248,7 @@ static void permissions(struct pbw *w, const struct auth_reply *r)
 static void auth_list_fields(struct pbw *w, const struct auth_reply *r)
 {
     strings(w, ENCODE_AUTH_ITEMS, r->names, r->n_names);
-    permissions(w, r);
+    encode_permissions(w, r->permissions, r->n_permissions);
 }
 
 static size_t auth_list_estimate(const struct auth_reply *r)

@@ -57,4 +57,7 @@ struct watch_response {
 /* Writes everything except the events, which follow on the wire. */
 void encode_watch_response(struct pbw *w, const struct watch_response *r);
 
+/* The field `perm` of a role. */
+void encode_permissions(struct pbw *w, const struct auth_permission *list, size_t n);
+
 #endif

@@ -6,6 +6,7 @@
 #include "journal.pb-c.h"
 #include "lock.pb-c.h"
 #include "rpc.pb-c.h"
+#include "site.pb-c.h"
 #include "trust.pb-c.h"
 
 #define PATHS(svc, rpc) .service = svc, .name = rpc, .grpc_path = "/" svc "/" rpc
@@ -104,6 +105,10 @@ const struct method methods[METHOD_COUNT] = {
         LOCK(OBSERVE, v3electionpb__leader)},
     {PATHS("v3electionpb.Election", "Resign"), .json_path = "/election/resign",
         LOCK(RESIGN, v3electionpb__resign)},
+    {PATHS("decreepb.Site", "Txn"), .json_path = "/site/txn", TYPES(etcdserverpb__txn),
+        .call = STORE_TXN, .takes_values = true, .takes_version = true},
+    {PATHS("decreepb.Site", "Roles"), .json_path = "/site/roles", .kind = METHOD_ROLES,
+        TYPES(decreepb__roles)},
 };
 
 static bool is(struct bytes b, const char *s)

@@ -19,6 +19,7 @@
     X(HEALTH, NONE)   /* needs no call of the store */                                             \
     X(JOIN, NONE)     /* trust_calls.c asks for a token or a registered key */                     \
     X(TRUST, ROOT)    /* the other calls of trust_calls.c */                                       \
+    X(ROLES, USER)    /* of groups, for deployers (site_calls.c) */                                 \
     X(PASSWORD, RULE) /* as STORE, with a password to hash (password_calls.c) */
 
 enum method_kind {
@@ -46,10 +47,11 @@ struct method {
     enum store_kind call;  /* METHOD_STORE, METHOD_KEEPALIVE and METHOD_PASSWORD */
     enum trust_call trust; /* METHOD_JOIN and METHOD_TRUST */
     enum lock_verb lock;   /* METHOD_LOCK */
+    bool takes_version;    /* a deployer gets the ceilings of request.h as limits */
     bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 56 };
+enum { METHOD_COUNT = 58 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);

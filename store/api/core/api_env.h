@@ -31,9 +31,9 @@ static inline const struct api_options *api_options(const struct exchange *ex)
 }
 
 /* MESSAGE_BYTES_MAX under a raised --max-request-bytes. */
-static inline size_t api_message_bytes_max(const struct api_options *o)
+static inline size_t api_message_bytes_max(size_t request_bytes_max)
 {
-    return MAX(o->request_bytes_max, (size_t)REQUEST_BYTES_MAX) +
+    return MAX(request_bytes_max, (size_t)REQUEST_BYTES_MAX) +
         (MESSAGE_BYTES_MAX - REQUEST_BYTES_MAX);
 }
 

@@ -18,6 +18,7 @@
 #include "password_calls.h"
 #include "proto_guard.h"
 #include "rpc_impl.h"
+#include "site_calls.h"
 #include "snapshot_stream.h"
 #include "trust_calls.h"
 #include "watch_stream.h"
@@ -151,7 +152,7 @@ static bool decode_now(
     v3_of(ex)->counters.received_bytes += b.len;
     ret->method = rpc_of(ex)->method;
     ret->is_json = rpc_of(ex)->json;
-    ret->scale = (unsigned)((api_options(ex)->txn_ops_max + TXN_OPS_MAX - 1) / TXN_OPS_MAX);
+    ret->scale = (unsigned)((rpc_ops_max(ex) + TXN_OPS_MAX - 1) / TXN_OPS_MAX);
     ret->bytes = b;
     ret->message = NULL;
     ret->txn = NULL;
@@ -171,7 +172,7 @@ enum next { NEXT_MORE, NEXT_MESSAGE, NEXT_ENDED };
 
 static size_t message_max(const struct exchange *ex)
 {
-    size_t bytes = api_message_bytes_max(api_options(ex));
+    size_t bytes = api_message_bytes_max(rpc_bytes_max(ex));
 
     return !rpc_of(ex)->method->takes_values ? SMALL_MESSAGE_BYTES_MAX
         : rpc_of(ex)->json                   ? bytes / 3 * 4
@@ -302,6 +303,8 @@ static void run_decoded(struct exchange *ex, void *decoding)
     } else if (rpc_of(ex)->method->kind == METHOD_JOURNAL ||
         rpc_of(ex)->method->kind == METHOD_AUDIT) {
         journal_call(ex, m);
+    } else if (rpc_of(ex)->method->kind == METHOD_ROLES) {
+        site_roles_call(ex, m);
     } else if (rpc_of(ex)->method->kind == METHOD_LOCK) {
         lock_call_start(ex, m, bytes);
     } else if (rpc_of(ex)->method->kind == METHOD_SNAPSHOT) {
@@ -576,6 +579,10 @@ static void rpc_start(struct exchange *ex)
     }
     rpc_counters(ex)->started++;
     ex->login.action = rpc->method->name;
+    rpc->has_ceilings = rpc->method->takes_version && site_caller_deploys(ex);
+    if (rpc->has_ceilings) {
+        ex->arena.limit = MAX(ex->arena.limit, (size_t)VERSION_DECODE_BYTES_MAX);
+    }
     ex->needs_whole_body = !method_is_stream(rpc->method);
     ex->conn->login.has_password =
         ex->conn->login.has_password || rpc->method->kind == METHOD_PASSWORD;

@@ -192,12 +192,12 @@ void rpc_call_decoded(struct exchange *ex, const struct arena *arena, size_t byt
 
     rpc->call.cb = on_reply;
     rpc->call.part = on_part;
-    rpc->call.bytes_max = api_options(ex)->request_bytes_max;
+    rpc->call.bytes_max = rpc_bytes_max(ex);
     if (rpc->call.kind == STORE_TXN) {
         if (!rpc->call.txn_summary.is_known) {
             rpc->call.txn_summary = txn_request_summarize(&rpc->call.txn);
         }
-        if (rpc->call.txn_summary.ops > api_options(ex)->txn_ops_max) {
+        if (rpc->call.txn_summary.ops > rpc_ops_max(ex)) {
             rpc->call.txn_summary.status = DECREE_ETOO_MANY_OPS;
         }
         ex->memory.service = arena->used - MIN(arena->used, 8 * bytes + DECODE_BYTES_FREE);

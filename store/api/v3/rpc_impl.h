@@ -34,6 +34,7 @@ struct rpc {
     bool json;                   /* false: gRPC */
     bool needs_leader;           /* metadata `hasleader: true` */
     const struct method *method; /* NULL: unknown, the call is refused */
+    bool has_ceilings;           /* see method.takes_version */
     struct store_call call;
     /* The client's call while this member catches up with its token; in the exchange's arena. */
     struct store_call *put_aside;
@@ -107,6 +108,18 @@ void rpc_parts_send(struct exchange *ex, const struct store_reply *reply);
 static inline struct method_counters *rpc_counters(const struct exchange *ex)
 {
     return &v3_of(ex)->counters.methods[rpc_of(ex)->method - methods];
+}
+
+static inline size_t rpc_ops_max(const struct exchange *ex)
+{
+    return rpc_of(ex)->has_ceilings ? (size_t)TXN_OPS_CEILING : api_options(ex)->txn_ops_max;
+}
+
+/* Of the entry in the log; 0: REQUEST_BYTES_MAX. */
+static inline size_t rpc_bytes_max(const struct exchange *ex)
+{
+    return rpc_of(ex)->has_ceilings ? (size_t)REQUEST_BYTES_CEILING
+                                    : api_options(ex)->request_bytes_max;
 }
 
 #endif

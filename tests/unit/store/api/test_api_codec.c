@@ -451,7 +451,7 @@ TEST(method, every_row_is_complete_and_found_by_its_paths)
         const struct method *m = &methods[i];
 
         assert_true(m->request != NULL && m->response != NULL);
-        calls[m->call] += m->kind == METHOD_STORE || m->kind == METHOD_KEEPALIVE;
+        calls[m->call] += (m->kind == METHOD_STORE && !m->takes_version) || m->kind == METHOD_KEEPALIVE;
         assert_ptr_equal(method_by_grpc_path(bytes_str(m->grpc_path)), m);
         assert_true(method_service_exists(bytes_str(m->service)));
         if (m->json_path != NULL) {

@@ -1,0 +1,106 @@
+/* What an apply says about large_files. Release 0.2.0 cannot read a version with this option. Its
+ * command stops by itself, but its agent would only keep its files. */
+#include <errno.h>
+
+#include "apply.h"
+#include "table.h"
+
+enum { LARGE_BUNDLE_BYTES = 1024 * 1024 };
+
+static void suggest_option(struct apply *a)
+{
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        if (g->bundle.whole.len > LARGE_BUNDLE_BYTES) {
+            apply_say(a,
+                "The group %s has %s of files, which each version stores again. With large_files = "
+                "yes in " SITE_CONF_FILE ", only changed files are stored and sent.\n",
+                g->name, text_size(g->bundle.whole.len).text);
+            return;
+        }
+    }
+}
+
+static bool is_in_site(const struct apply *a, const json_t *groups)
+{
+    v3_for_each (group, groups) {
+        if (site_find_group(&a->site, json_string_value(group)) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns their names, the caller's. */
+static json_t *find_old_hosts(const struct apply *a, bool are_alive)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        const struct host_record *record = a->fleet.hosts[i];
+        const bool is_old = record->head.takes_site && host_head_is_old(&record->head);
+
+        if (is_old && record->is_alive == are_alive &&
+            is_in_site(a, json_object_get(a->hosts, record->head.name))) {
+            json_array_append_new(names, json_string(record->head.name));
+        }
+    }
+    return names;
+}
+
+static void warn_of_old_hosts(struct apply *a, const json_t *hosts)
+{
+    _cleanup_free_ char *names = NULL, *text = NULL;
+
+    if (json_array_size(hosts) > 0) {
+        names = names_brief(hosts);
+        text = xasprintf("the agent is too old for large_files on %s, and keeps its files until "
+                         "you upgrade it",
+            names);
+        apply_warn(a, bytes_str(text));
+    }
+}
+
+/* Neither a dead host nor an emergency waits for an upgrade. */
+static int check_agents(struct apply *a)
+{
+    json_auto_t *running = find_old_hosts(a, true), *silent = find_old_hosts(a, false);
+    _cleanup_free_ char *names = NULL;
+
+    warn_of_old_hosts(a, silent);
+    if (a->options.is_revert || json_array_size(running) == 0) {
+        warn_of_old_hosts(a, running);
+        return 0;
+    }
+    names = names_brief(running);
+    return err_set(&a->error, CMD_SAID_NO,
+        "the agent is too old for large_files on %s. Nothing is written: upgrade it to 0.3.0, or "
+        "remove the option from " SITE_CONF_FILE,
+        names);
+}
+
+static bool has_used_option(const struct apply *a)
+{
+    for (size_t i = 0; i < a->versions.n; i++) {
+        if (a->versions.all[i].has_pieces) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int apply_check_large_files(struct apply *a)
+{
+    int r;
+
+    if (!a->site.has_large_files) {
+        suggest_option(a);
+        return 0;
+    }
+    r = check_agents(a);
+    if (r == 0 && !has_used_option(a)) {
+        apply_say(a,
+            "This is the first version with large_files. While it is on, you cannot downgrade to "
+            "0.2.0.\n");
+    }
+    return r;
+}

@@ -1,0 +1,43 @@
+/* Members of release 0.2.0 lack decreepb.Site, so a txn takes the usual call whenever it fits. */
+#include "values_txn.h"
+
+enum { USUAL_BYTES_MAX = 1280 * 1024 };
+
+json_t *txn_nest(json_t *list_consume)
+{
+    json_t *ret = json_array(), *inner = NULL;
+
+    v3_for_each (operation, list_consume) {
+        if (json_array_size(inner) % NESTED_MAX == 0) {
+            inner = json_array();
+            json_array_append_new(ret, json_pack("{s:{s:o}}", "request_txn", "success", inner));
+        }
+        json_array_append(inner, operation);
+    }
+    json_decref(list_consume);
+    return ret;
+}
+
+size_t values_txn_bytes(const struct tree *writes)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < writes->n; i++) {
+        bytes += writes->entries[i].key.len + writes->entries[i].value.len + VALUES_TXN_FRAME_BYTES;
+    }
+    return bytes;
+}
+
+int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_consume, json_t **ret,
+    struct err *reterr)
+{
+    int r;
+
+    if (writes->n <= VALUES_TXN_USUAL_MAX && values_txn_bytes(writes) <= USUAL_BYTES_MAX) {
+        return rpc_write_large(rpc, txn_consume, ret, reterr);
+    }
+    rpc_prefer_grpc(rpc, true);
+    r = rpc_call(rpc, V3_WRITE, "/site/txn", txn_consume, ret, reterr);
+    rpc_prefer_grpc(rpc, false);
+    return r;
+}
