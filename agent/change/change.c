@@ -8,6 +8,7 @@
 #include "change_swap.h"
 #include "file_origin.h"
 #include "given_up.h"
+#include "tree.h"
 
 /* ---- what differs ---- */
 
@@ -34,25 +35,44 @@ static bool may_give_up(const struct record_file *f, const struct service_file *
     return set == NULL || (set->kind != FILE_TEMPLATE && !f->past.was_removed);
 }
 
-/* The directories between a tree and its file. Those of an original were there before the tree. */
-static unsigned count_own_directories(const struct record_file *f, const struct service_file *set)
+static bool has_key_below(const struct tree *t, struct bytes prefix)
+{
+    const size_t i = tree_seek(t, prefix);
+
+    return i < t->n && bytes_starts_with(t->entries[i].key, prefix);
+}
+
+/* The directories between a tree and its file, as far as no original has been below them. */
+static unsigned count_own_directories(
+    const struct record_file *f, const struct service_file *set, const struct tree *originals)
 {
     unsigned n = 0;
 
-    if (set == NULL || set->tree == NULL || f->past.origin >= FILE_ADOPTED) {
+    if (set == NULL || set->tree == NULL) {
         return 0;
     }
-    for (const char *at = f->dest + set->dirs.from + 1; *at != '\0'; at++) {
-        n += *at == '/';
+    for (size_t at = set->dirs.from + 1; f->dest[at] != '\0'; at++) {
+        n += f->dest[at] == '/' && !has_key_below(originals, bytes_make(f->dest, at + 1));
     }
     return n;
+}
+
+static void list_originals(const struct service_record *r, struct tree *ret)
+{
+    for (size_t i = 0; i < r->n_files; i++) {
+        if (r->files[i].past.origin >= FILE_ADOPTED) {
+            tree_add(ret, (struct tree_entry){.key = bytes_str(r->files[i].dest)});
+        }
+    }
 }
 
 /* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
 static void add_removed(struct change *c)
 {
+    _cleanup_tree_ struct tree originals = {0};
     size_t n = c->n, at = 0;
 
+    list_originals(&c->record, &originals);
     for (size_t i = 0; i < c->record.n_files; i++) {
         const struct record_file *f = &c->record.files[i];
         const struct service_file *set;
@@ -78,7 +98,9 @@ static void add_removed(struct change *c)
                 .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
                 .is_plain = set != NULL && set->tree != NULL,
                 .may_skip = set != NULL && set->each != NULL && set_names_directory(set->dest),
-                .n_emptied = count_own_directories(f, set),
+                .n_emptied = count_own_directories(f, set, &originals),
+                .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
+                .makes_dir = is_given_up && f->past.was_removed,
                 .is_lost = true,
                 .is_given_up = is_given_up};
         }
@@ -202,6 +224,17 @@ static void sum_up(struct change *c)
         (c->record.is_owed || (c->n_changed == 0 && differs_from_record));
 }
 
+static int check_users_file(const struct change *c, const struct place_dir *d,
+    const struct change_file *f, struct err *reterr)
+{
+    if (f->now.is_file && f->now.st.st_size > PLACE_USERS_FILE_MAX && !change_knows_file(c, f)) {
+        return err_set(reterr, -EFBIG,
+            "%s has more than %d MiB, and the agent has not written it; remove it", f->dest,
+            PLACE_USERS_FILE_MAX >> 20);
+    }
+    return place_check_hidden(d, f->dest, reterr);
+}
+
 /* A user who puts a link in the place of a directory must not stop the files of other users. */
 static int look_or_skip(
     struct change *c, struct place_dir *d, struct change_file *f, struct err *reterr)
@@ -210,7 +243,7 @@ static int look_or_skip(
     int rc = look(c, d, f, &e);
 
     rc = rc == 0 && f->may_skip && f->kind != CHANGE_NONE
-        ? place_check_hidden(d, f->dest, &e)
+        ? check_users_file(c, d, f, &e)
         : rc;
     if (rc < 0 && (f->may_skip || f->is_left_out) && place_is_users_fault(rc)) {
         f->now = (struct place_look){0};

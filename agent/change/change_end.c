@@ -231,27 +231,46 @@ int change_recover(const struct state_dir *dir, const char *service, struct serv
     return rc;
 }
 
-static void recover_each(const struct state_dir *dir, int names_fd)
+static void undo_old_moves(const struct state_dir *dir, const char *service)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+
+    if (service_record_load(dir->services_fd, service, &record, NULL) == 0) {
+        (void)old_stages_undo(&record, NULL);
+    }
+}
+
+static void recover(const struct state_dir *dir, const char *service)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_err_ struct err e = {0};
+
+    if (change_recover(dir, service, &record, &e) < 0) {
+        log_warn("%s service=%s", e.text, service);
+    }
+}
+
+static void for_each_service(const struct state_dir *dir, int names_fd,
+    void (*visit)(const struct state_dir *dir, const char *service))
 {
     struct dirent **entries = NULL;
     const int n = scandirat(names_fd, ".", &entries, NULL, NULL);
 
     for (int i = 0; i < n; i++) {
-        _cleanup_(service_record_deinit) struct service_record record = {0};
-        _cleanup_err_ struct err e = {0};
-        const char *service = entries[i]->d_name;
-
-        if (service[0] != '.' && change_recover(dir, service, &record, &e) < 0) {
-            log_warn("%s service=%s", e.text, service);
+        if (entries[i]->d_name[0] != '.') {
+            visit(dir, entries[i]->d_name);
         }
         free(entries[i]);
     }
     free((void *)entries);
 }
 
-/* A new service has a log, but no record yet. */
 void change_recover_all(const struct state_dir *dir)
 {
-    recover_each(dir, dir->undo_fd);
-    recover_each(dir, dir->services_fd);
+    /* The search for hidden files would also take those of another service in the same directory.
+     */
+    for_each_service(dir, dir->services_fd, undo_old_moves);
+    /* A new service has a log, but no record yet. */
+    for_each_service(dir, dir->undo_fd, recover);
+    for_each_service(dir, dir->services_fd, recover);
 }

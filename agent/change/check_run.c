@@ -14,7 +14,29 @@ bool service_has_check(const struct service *s)
 
 static void on_check(struct service_command *command);
 
-/* Within a trial, {{.src}} is the destination. */
+/* A plan writes nothing outside its trial, so there {{.src}} is the destination. */
+static const char *source_for(struct check_run *run, const struct change_file *f)
+{
+    if (f == NULL) {
+        return NULL;
+    }
+    if (run->place != CHECK_IN_TRIAL) {
+        return f->stage_path != NULL ? f->stage_path : f->dest;
+    }
+    if (f->has_source_check && !run->command.is_plan && !S_ISLNK(f->attrs.mode)) {
+        check_source_make(&run->source, f);
+    }
+    run->trial.alias = run->source.top;
+    run->trial.aliased = f->dest;
+    return run->source.path != NULL ? run->source.path : f->dest;
+}
+
+static void remove_source(struct check_run *run)
+{
+    run->trial.alias = NULL;
+    check_source_remove(&run->source);
+}
+
 static bool start_next(struct check_run *run)
 {
     while (run->next <= run->rendered->n) {
@@ -28,8 +50,7 @@ static bool start_next(struct check_run *run)
                 command_names_src(c) == (run->place == CHECK_STAGED))) {
             const char *dest = f != NULL ? f->dest : NULL;
 
-            service_command_start(&run->command, run->change->s, c,
-                f != NULL && f->stage_path != NULL ? f->stage_path : dest, dest,
+            service_command_start(&run->command, run->change->s, c, source_for(run, f), dest,
                 run->place == CHECK_IN_TRIAL ? &run->trial : NULL, on_check);
             return true;
         }
@@ -58,6 +79,7 @@ static void on_check(struct service_command *command)
     struct check_run *run = container_of(command, struct check_run, command);
     enum sieve_step step = sift(run);
 
+    remove_source(run);
     if (!command->ok) {
         struct reason reason = service_command_reason(command);
 
@@ -84,7 +106,7 @@ bool check_run_start(struct check_run *run, enum check_place place)
     run->command.stamp = run->rendered->stamp;
     if (place == CHECK_IN_TRIAL) {
         run->trial_files = change_trial_files(run->change);
-        run->trial = (struct trial){run->trial_files, run->change->n_changed};
+        run->trial = (struct trial){.files = run->trial_files, .n = run->change->n_changed};
     }
     return start_next(run);
 }
@@ -115,6 +137,7 @@ void check_run_cancel(struct check_run *run)
 
 void check_run_reset(struct check_run *run)
 {
+    remove_source(run);
     sieve_deinit(&run->sieve);
     free(TAKE_PTR(run->trial_files));
     finding_clear(&run->failure);

@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_CHECK_RUN_H
 #define DECREE_AGENT_CHECK_RUN_H
 
+#include "check_source.h"
 #include "finding.h"
 #include "service_command.h"
 #include "sieve.h"
@@ -39,6 +40,7 @@ struct check_run {
     struct trial_file *trial_files;
     struct trial trial;
     struct sieve sieve;
+    struct check_source source;
 };
 
 bool service_has_check(const struct service *s);

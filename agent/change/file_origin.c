@@ -245,20 +245,12 @@ int file_origin_save(const struct change *c, struct change_file *f, const struct
     return file_write_at(c->log.fd, name, strbuf_bytes(&saved));
 }
 
-/* A link needs no room, but some file systems have none. Returns 0 or -errno. */
 static int keep(
     const struct change *c, const struct change_file *f, const char *in_log, const char *suffix)
 {
     _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
-    _cleanup_(live_file_close) struct live_file saved = {.fd = -1};
-    int rc;
 
-    remove_kept(c, f, suffix);
-    if (linkat(c->log.fd, in_log, c->dir->replaced_fd, name, 0) == 0) {
-        return 0;
-    }
-    rc = live_file_open(c->log.fd, in_log, &saved);
-    return rc == 0 ? file_copy_keep(&saved, c->dir->replaced_fd, name) : rc;
+    return file_copy_link(c->log.fd, in_log, c->dir->replaced_fd, name);
 }
 
 /* Returns the number of files that it has linked, or -errno. */

@@ -71,7 +71,7 @@ static void make_trial(struct sieve *s, struct change *c, const struct rendered 
     }
     free(s->files);
     s->files = change_trial_files(c);
-    s->trial = (struct trial){s->files, n};
+    s->trial = (struct trial){.files = s->files, .n = n};
 }
 
 enum sieve_step sieve_step(

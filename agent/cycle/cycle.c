@@ -592,7 +592,7 @@ static void after_stage(struct step *s)
     c->attempt.staged = e->staged;
     if (!e->ok) {
         fail(s, &(struct finding){.state = SERVICE_WRITE_FAILED, .reason = e->reason},
-            "cannot write the new files, kept the previous ones");
+            "cannot write the files");
     } else if (as == STAGED_LEFT) {
         leave_files(s, e->failure);
     } else if (as == STAGED_REFUSED) { /* the record does not say which command has failed */

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 
 #include "crc32c.h"
 #include "service_record.h"
@@ -112,15 +113,32 @@ uint64_t file_copy_digest(const struct live_file *f)
     return copy_chunks(f, -1, &digest) == 0 ? digest : DIGEST_OF_NO_FILE;
 }
 
-static int create(int dir_fd, const char *name)
+/* The disk may be the store's too, which must not fill up even for a moment. */
+static bool has_room(const struct live_file *f, int dir_fd)
 {
+    struct statvfs disk;
+    struct stat st;
+
+    if (fstat(f->fd, &st) < 0 || st.st_size <= CHUNK_BYTES || fstatvfs(dir_fd, &disk) < 0) {
+        return true;
+    }
+    return disk.f_blocks == 0 || (uint64_t)st.st_size <= (uint64_t)disk.f_bfree * disk.f_frsize;
+}
+
+/* Returns the descriptor, or -1 with errno. */
+static int create(const struct live_file *f, int dir_fd, const char *name)
+{
+    if (!has_room(f, dir_fd)) {
+        errno = ENOSPC;
+        return -1;
+    }
     (void)unlinkat(dir_fd, name, 0); /* an earlier copy may have a second link */
     return openat(dir_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 }
 
 int file_copy_make(const struct live_file *f, int dir_fd, const char *name, uint64_t *ret_digest)
 {
-    _cleanup_close_ int fd = create(dir_fd, name);
+    _cleanup_close_ int fd = create(f, dir_fd, name);
 
     return fd >= 0 ? copy_chunks(f, fd, ret_digest) : -errno;
 }
@@ -128,7 +146,7 @@ int file_copy_make(const struct live_file *f, int dir_fd, const char *name, uint
 int file_copy_keep(const struct live_file *f, int dir_fd, const char *name)
 {
     _cleanup_free_ char *draft = xasprintf(".%s.new", name);
-    _cleanup_close_ int fd = create(dir_fd, draft);
+    _cleanup_close_ int fd = create(f, dir_fd, draft);
     int rc = fd >= 0 ? copy_chunks(f, fd, NULL) : -errno;
 
     if (rc == 0 && (fdatasync(fd) < 0 || renameat(dir_fd, draft, dir_fd, name) < 0)) {
@@ -156,12 +174,32 @@ bool file_copy_matches(const struct live_file *f, int dir_fd, const char *name)
     return true;
 }
 
-bool file_copy_is_intact(int dir_fd, const char *name, uint64_t digest)
+int file_copy_check(int dir_fd, const char *name, uint64_t digest)
 {
     _cleanup_close_ int fd = openat(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    uint64_t found;
+    uint64_t found = 0;
+    const int rc = fd >= 0 ? file_copy_bytes(fd, -1, &found) : -errno;
 
-    return fd >= 0 && file_copy_bytes(fd, -1, &found) == 0 && found == (digest & ~DIGEST_LINK);
+    if (rc < 0 && rc != -ENOENT) {
+        return rc;
+    }
+    return rc == 0 && found == (digest & ~DIGEST_LINK) ? 0 : -EBADMSG;
+}
+
+int file_copy_link(int from_dir, const char *from, int to_dir, const char *to)
+{
+    _cleanup_(live_file_close) struct live_file copy = {.fd = -1};
+    int rc;
+
+    if (faccessat(from_dir, from, F_OK, 0) < 0) {
+        return -errno;
+    }
+    (void)unlinkat(to_dir, to, 0);
+    if (linkat(from_dir, from, to_dir, to, 0) == 0) {
+        return 0;
+    }
+    rc = live_file_open(from_dir, from, &copy);
+    return rc == 0 ? file_copy_keep(&copy, to_dir, to) : rc;
 }
 
 /* The length leaves room for a suffix. */

@@ -24,10 +24,15 @@ int file_copy_make(const struct live_file *f, int dir_fd, const char *name, uint
 uint64_t file_copy_digest(const struct live_file *f);
 /* Whether the copy has the bytes of the file. False if either cannot be read. */
 bool file_copy_matches(const struct live_file *f, int dir_fd, const char *name);
-/* Whether the copy still has this digest. */
-bool file_copy_is_intact(int dir_fd, const char *name, uint64_t digest);
-/* The same as file_copy_make, but atomic and synced. */
+/* Returns 0 if the copy still has this digest, -EBADMSG if it is missing or differs, or -errno. */
+int file_copy_check(int dir_fd, const char *name, uint64_t digest);
+/* The same as file_copy_make, but atomic and synced. Both fail with -ENOSPC before they would fill
+ * the disk. */
 int file_copy_keep(const struct live_file *f, int dir_fd, const char *name);
+
+/* Gives the copy a name in another directory, and replaces a file with this name. It needs no room
+ * where the file system has hard links. Returns 0 or -errno. */
+int file_copy_link(int from_dir, const char *from, int to_dir, const char *to);
 
 /* Copies all bytes of `from`. With -1 for `to`, it only reads. ret_digest may be NULL. */
 int file_copy_bytes(int from, int to, uint64_t *ret_digest);

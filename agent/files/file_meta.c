@@ -196,6 +196,19 @@ static int set_id_bits(int fd, const struct file_meta *m)
     return is_forbidden(errno) ? FILE_META_PARTIAL : -errno;
 }
 
+bool file_meta_has_privileges(const struct file_meta *m)
+{
+    struct dec list = dec_make(strbuf_bytes(&m->xattrs));
+    struct xattr x;
+
+    while (next_xattr(&list, &x)) {
+        if (vouches_for_contents(x.name)) {
+            return true;
+        }
+    }
+    return (m->attrs.mode & SET_ID_BITS) != 0;
+}
+
 int file_meta_set_privileges(int fd, const struct file_meta *m)
 {
     struct dec list = dec_make(strbuf_bytes(&m->xattrs));

@@ -30,6 +30,7 @@ enum { FILE_META_PARTIAL = 1 };
 /* Sets who may read and write the file. Call it before you write the contents. Returns 0,
  * FILE_META_PARTIAL or -errno. */
 int file_meta_set_access(int fd, const struct file_meta *m);
+bool file_meta_has_privileges(const struct file_meta *m);
 /* Sets set-id bits, capabilities and signatures. Call it last, since a write removes them. Returns
  * the same values. */
 int file_meta_set_privileges(int fd, const struct file_meta *m);

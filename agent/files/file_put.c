@@ -83,14 +83,14 @@ static bool may_have_privileges(int fd)
     return fstat(fd, &st) == 0 && (st.st_nlink == 0 || st.st_uid == 0 || st.st_uid == geteuid());
 }
 
-static int fill(int fd, const struct place_dir *d, const struct file_wish *w)
+/* Follows the last write. `access` is the result of file_meta_set_access. */
+static int finish(int fd, const struct place_dir *d, const struct file_wish *w, int access)
 {
     const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, next_mtime(d, w->dest)};
-    const int access = file_meta_set_access(fd, w->meta);
-    int rc = access < 0 ? access : write_contents(fd, w);
+    int rc = 0;
 
-    if (rc == 0 && may_have_privileges(fd)) {
-        rc = file_meta_set_privileges(fd, w->meta);
+    if (file_meta_has_privileges(w->meta)) {
+        rc = may_have_privileges(fd) ? file_meta_set_privileges(fd, w->meta) : FILE_META_PARTIAL;
     }
     if (rc < 0) {
         return rc;
@@ -101,6 +101,14 @@ static int fill(int fd, const struct place_dir *d, const struct file_wish *w)
     }
     (void)futimens(fd, times);
     return 0;
+}
+
+static int fill(int fd, const struct place_dir *d, const struct file_wish *w)
+{
+    const int access = file_meta_set_access(fd, w->meta);
+    const int rc = access < 0 ? access : write_contents(fd, w);
+
+    return rc < 0 ? rc : finish(fd, d, w, access);
 }
 
 /* ---- drafts ---- */
@@ -257,6 +265,18 @@ static bool reuses_blocks(int fd)
         fs.f_type == TMPFS_MAGIC;
 }
 
+/* A second link may be the name of a file of root. And whoever has opened the present file will
+ * read the new contents through that descriptor. */
+static bool is_safe_to_reuse(const struct stat *present, const struct file_wish *w)
+{
+    const struct file_attrs *wanted = &w->meta->attrs;
+
+    if (present->st_nlink > 1 || present->st_uid != wanted->uid || present->st_gid != wanted->gid) {
+        return false;
+    }
+    return (present->st_mode & ~wanted->mode & (S_IRWXG | S_IRWXO)) == 0;
+}
+
 static off_t size_of(const struct file_wish *w)
 {
     struct stat st;
@@ -287,16 +307,14 @@ static int overwrite(const struct place_dir *d, const struct file_wish *w, int c
     _cleanup_close_ int fd =
         openat(d->fd, place_name(w->dest), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct file_meta private = *w->meta;
-    struct file_wish private_wish = *w;
     const off_t size = size_of(w);
     struct stat st;
-    int rc;
+    int access, rc;
 
     if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) {
         return fd < 0 && cause == -EBUSY ? -errno : cause;
     }
-    /* A second link may be the name of a file of root. */
-    if (is_full(cause) && (st.st_nlink > 1 || !reuses_blocks(fd))) {
+    if (is_full(cause) && !(is_safe_to_reuse(&st, w) && reuses_blocks(fd))) {
         return cause;
     }
     rc = reserve_room(fd, &st, size);
@@ -304,16 +322,17 @@ static int overwrite(const struct place_dir *d, const struct file_wish *w, int c
         return rc;
     }
     /* While the file has bytes of both versions, it has only the permissions of both. */
-    private.attrs.mode &= st.st_mode & ACCESSPERMS;
-    private_wish.meta = &private;
+    private.attrs.mode &= st.st_mode;
     (void)fremovexattr(fd, "security.ima");
-    rc = fill(fd, d, &private_wish);
-    if (rc == 0 && (ftruncate(fd, size) < 0 || fchmod(fd, w->meta->attrs.mode & ACCESSPERMS) < 0)) {
+    access = file_meta_set_access(fd, &private);
+    rc = access < 0 ? access : write_contents(fd, w);
+    if (rc < 0) {
+        return rc;
+    }
+    if (ftruncate(fd, size) < 0 || fchmod(fd, w->meta->attrs.mode & ACCESSPERMS) < 0) {
         return -errno;
     }
-    if (rc == 0 && may_have_privileges(fd)) {
-        rc = MIN(file_meta_set_privileges(fd, w->meta), 0);
-    }
+    rc = finish(fd, d, w, access);
     return rc == 0 && fdatasync(fd) < 0 ? -errno : rc;
 }
 

@@ -103,11 +103,11 @@ static void search_directory(struct place_dir *d, const char *dest, int replaced
     free((void *)entries);
 }
 
-static int undo_moves(const struct service_record *record, struct err *reterr)
+int old_stages_undo(const struct service_record *record, struct err *reterr)
 {
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
 
-    for (size_t i = record->n_moves; i > 0; i--) {
+    for (size_t i = record->is_decided ? 0 : record->n_moves; i > 0; i--) {
         const struct record_move *m = &record->moves[i - 1];
         int rc = place_dir_visit_any(&d, m->dest, reterr);
 
@@ -124,15 +124,12 @@ static int undo_moves(const struct service_record *record, struct err *reterr)
 int old_stages_finish(struct service_record *record, int replaced_fd, struct err *reterr)
 {
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
+    const int rc = old_stages_undo(record, reterr);
 
-    if (record->n_moves > 0 && !record->is_decided) {
-        const int rc = undo_moves(record, reterr);
-
-        if (rc < 0) {
-            return rc;
-        }
-        record->is_owed = true;
+    if (rc < 0) {
+        return rc;
     }
+    record->is_owed = record->is_owed || (record->n_moves > 0 && !record->is_decided);
     for (size_t i = 0; i < record->n_moves; i++) {
         search_directory(&d, record->moves[i].dest, replaced_fd);
     }

@@ -175,7 +175,7 @@ int place_dir_visit_any(struct place_dir *d, const char *dest, struct err *reter
 
 bool place_is_users_fault(int rc)
 {
-    static const int errors[] = {ELOOP, ENOTDIR, EISDIR, ENOENT, EPERM, EINVAL, ENXIO};
+    static const int errors[] = {ELOOP, ENOTDIR, EISDIR, ENOENT, EPERM, EINVAL, ENXIO, EFBIG};
 
     for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
         if (rc == -errors[i]) {

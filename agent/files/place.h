@@ -15,6 +15,8 @@
 
 enum {
     PLACE_FILE_MAX = 64 * 1024 * 1024,       /* the largest file that is read or rendered */
+    /* Of a file that a user has made in a set with on_error = skip: its copy takes root's disk. */
+    PLACE_USERS_FILE_MAX = 4 * 1024 * 1024,
     PLACE_DIGESTED_MAX = PLACE_FILE_MAX + 1, /* of a larger file, a digest covers so many bytes */
 };
 

@@ -19,14 +19,53 @@ struct rollback {
     int rc;
 };
 
-static int check_copies(const struct undo_log *log, struct err *reterr)
+/* The log will go, and its copy may be the only one. */
+static int keep_unrestored(const struct rollback *r, const struct undo_entry *e)
 {
+    _cleanup_free_ char *name = file_copy_name(e->dest, ".unrestored");
+    int rc;
+
+    if (e->kind != UNDO_RESTORE) {
+        return 0;
+    }
+    rc = file_copy_link(r->log->fd, e->copy, r->replaced_fd, name);
+    if (rc == 0) {
+        log_warn("cannot restore a previous file, and keeps it in the state directory file=%s "
+                 "copy=replaced/%s",
+            e->dest, name);
+        rc = dir_sync_fd(r->replaced_fd);
+    }
+    return rc == -ENOENT ? 0 : rc;
+}
+
+static int give_up(const struct rollback *r, const struct undo_entry *lost, struct err *reterr)
+{
+    for (size_t i = 0; i < r->log->n; i++) {
+        const int rc = keep_unrestored(r, &r->log->entries[i]);
+
+        if (rc < 0) {
+            return err_because(reterr, rc, "cannot keep the previous %s", r->log->entries[i].dest);
+        }
+    }
+    return err_set(reterr, -EBADMSG,
+        "the copy of the previous %s is missing or corrupt in the state directory, so the files "
+        "stay as they are",
+        lost->dest);
+}
+
+static int check_copies(const struct rollback *r, struct err *reterr)
+{
+    const struct undo_log *log = r->log;
+
     for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
-        if (e->kind == UNDO_RESTORE && !file_copy_is_intact(log->fd, e->copy, e->old_digest)) {
-            return err_set(reterr, -EBADMSG,
-                "the copy of the previous %s is missing or corrupt in the state directory, so the "
-                "files stay as they are",
-                e->dest);
+        const int rc =
+            e->kind == UNDO_RESTORE ? file_copy_check(log->fd, e->copy, e->old_digest) : 0;
+
+        if (rc == -EBADMSG) {
+            return give_up(r, e, reterr);
+        }
+        if (rc < 0) {
+            return err_because(reterr, rc, "cannot read the copy of the previous %s", e->dest);
         }
     }
     return 0;
@@ -45,10 +84,14 @@ static int keep_edit(struct rollback *r, const struct undo_entry *e, const struc
     struct err *reterr)
 {
     _cleanup_free_ char *name = file_copy_name(e->dest, ".edit");
+    struct stat st;
     int rc;
 
     if (file_copy_digest(live) == e->new_digest) {
         return 0;
+    }
+    if (e->may_skip && fstat(live->fd, &st) == 0 && st.st_size > PLACE_USERS_FILE_MAX) {
+        return err_set(reterr, -EFBIG, "%s was edited, and is too large for a copy", e->dest);
     }
     rc = file_copy_keep(live, r->replaced_fd, name);
     if (rc < 0) {
@@ -67,8 +110,11 @@ static int prepare(struct rollback *r, const struct undo_entry *e, struct err *r
     _cleanup_(live_file_close) struct live_file live = {.fd = -1};
     int rc = place_dir_visit(&r->dir, e->dest, reterr);
 
+    if (rc == -ENOENT) { /* the directory is gone, or its disk is not mounted */
+        return keep_unrestored(r, e);
+    }
     if (rc < 0) {
-        return rc == -ENOENT ? 0 : rc; /* the directory is gone, and the file with it */
+        return rc;
     }
     place_clear(&r->dir, e->dest);
     if (e->kind == UNDO_NOTHING) {
@@ -93,7 +139,7 @@ static int prepare(struct rollback *r, const struct undo_entry *e, struct err *r
 
 static void note_failure(struct rollback *r, const struct undo_entry *e, int rc, const char *why)
 {
-    if (e->may_skip && place_is_users_fault(rc)) {
+    if (e->may_skip && place_is_users_fault(rc) && keep_unrestored(r, e) == 0) {
         log_warn("cannot roll a file back: %s", why);
         return;
     }
@@ -164,7 +210,7 @@ int rollback_run(const struct undo_log *log, int replaced_fd, struct err *reterr
     enum { ROUNDS_MAX = 8 }; /* a file that cannot get its former owner is written in each round */
     struct rollback r = {.log = log, .replaced_fd = replaced_fd, .dir.fd = -1};
     _cleanup_free_ const struct undo_entry **work = NULL;
-    const int rc = check_copies(log, reterr);
+    const int rc = check_copies(&r, reterr);
     bool is_done;
     size_t n;
 

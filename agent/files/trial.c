@@ -18,6 +18,7 @@
 struct plan {
     void *list; /* mapped; has all strings and contents */
     size_t list_len;
+    const char *alias, *aliased; /* "": none */
     struct trial_place *places; /* owned; sorted by directory, so parents come first */
     size_t n;
     bool in_user_namespace;
@@ -53,6 +54,8 @@ int trial_list(const struct trial *t)
 {
     _cleanup_strbuf_ struct strbuf list = {0};
 
+    enc_text(&list, t->alias != NULL ? t->alias : "");
+    enc_text(&list, t->alias != NULL ? t->aliased : "");
     for (const struct trial_file *f = t->files; f < t->files + t->n; f++) {
         enc_text(&list, f->dest);
         enc_text(&list, f->source != NULL ? f->source : "");
@@ -145,7 +148,9 @@ static int read_list(struct plan *p)
         p->list_len = (size_t)st.st_size;
     }
     d = dec_make(bytes_make(p->list, p->list_len));
-    while (dec_left(&d) > 0) {
+    p->alias = dec_text(&d);
+    p->aliased = dec_text(&d);
+    while (d.bad || dec_left(&d) > 0) {
         struct trial_place place = {.file = dec_file(&d)};
 
         if (d.bad) {
@@ -201,6 +206,18 @@ static int enter_namespace(struct plan *p)
     return rc == 0 ? 0 : fail(rc, "a mount namespace is not allowed here");
 }
 
+static int make_alias(const struct plan *p)
+{
+    _cleanup_free_ char *link = xasprintf("%s/" TRIAL_ALIAS_NAME, p->alias);
+    _cleanup_free_ char *target =
+        xstrndup(p->aliased, (size_t)(place_name(p->aliased) - p->aliased));
+
+    if (mount("decree-trial", p->alias, "tmpfs", 0, "mode=0755") < 0 || symlink(target, link) < 0) {
+        return fail(-errno, "%s", link);
+    }
+    return 0;
+}
+
 /* ---- the whole ---- */
 
 static int prepare(void)
@@ -214,6 +231,7 @@ static int prepare(void)
 
     rc = rc == 0 ? enter_namespace(&p) : rc;
     rc = rc == 0 ? trial_mounts_make(p.places, p.n, p.in_user_namespace, &e) : rc;
+    rc = rc == 0 && p.alias[0] != '\0' ? make_alias(&p) : rc;
     if (e.text != NULL) {
         (void)fprintf(stderr, TRIAL_IMPOSSIBLE_TEXT "%s\n", e.text);
     }

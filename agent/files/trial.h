@@ -27,7 +27,12 @@ struct trial_file {
 struct trial {
     const struct trial_file *files;
     size_t n;
+    /* Unless `alias` is NULL: within the trial, this directory has only TRIAL_ALIAS_NAME, a link to
+     * the directory of the file `aliased`. */
+    const char *alias, *aliased;
 };
+
+#define TRIAL_ALIAS_NAME "new"
 
 /* How a trial ends when its mounts cannot be made. Commands may use the same status, as docker
  * does, so the output begins with the text. */

@@ -226,6 +226,51 @@ class Files(unittest.TestCase):
         self.lab.apply("--strict")
         self.assertEqual(list(state_of(self.top)), ["www/b"])
 
+    def test_an_absent_host_restores_its_original_after_later_applies(self):
+        self.original("www/a")
+        self.service("[tree t]\nsrc = www\ndest = TOP/www\n", {"www/x": "1", "www/y": "1"})
+        self.lab.apply("--strict")
+        wanted = {name: file for name, file in state_of(self.top).items() if name != "www/x"}
+        self.lab.write({"web/files/www/a": "1"})
+        self.lab.apply("--strict")
+        self.agent.stop()
+        self.lab.store.attempt("site", "revert", "--write-first", "--wait-timeout=1s")
+        self.lab.write({"web/files/www/a": None, "web/files/www/x": None})
+        self.lab.store.attempt("apply", str(self.lab.site), "--yes", "--write-first", "--no-plan", "--wait-timeout=1s")
+        self.restart()
+        self.expect("the original is back", wanted)
+
+    def test_the_directory_of_an_original_stays(self):
+        self.original("www/sub/a").parent.chmod(0o700)
+        before = state_of(self.top)
+        self.service("[tree t]\nsrc = www\ndest = TOP/www\n", {"www/x": "1", "www/sub/a": "1", "www/sub/new": "1"})
+        self.lab.apply("--strict")
+        self.lab.write({"web/files/www/sub/a": None, "web/files/www/sub/new": None})
+        self.lab.apply("--strict")
+        self.lab.run("site", "revert", "1", "--strict")
+        self.assertEqual((state_of(self.top), (self.top / "www/sub").stat().st_mode & 0o777), (before, 0o700))
+
+    def test_a_program_outside_the_trial_reads_the_new_file(self):
+        """As with `docker run -v {{.src}}:...`. The check itself finds the file's neighbours."""
+        (self.top / "neighbour").touch()
+        self.lab.write({"web/files/c": "good", "web/conf.d/files.conf":
+                        f"[service]\nshell = yes\ncheck = test -e $(dirname {{{{.src}}}})/neighbour && "
+                        f"! nsenter -t {os.getpid()} -m grep -s bad {{{{.src}}}}\n[file c]\ncopy = c\ndest = {self.top}/c\n"})
+        self.lab.apply("--strict")
+        self.lab.write({"web/files/c": "bad"})
+        self.lab.apply(code=REFUSED)
+        self.assertEqual((self.top / "c").read_text(), "good")
+
+    def test_a_huge_file_of_a_user_stops_no_other(self):
+        self.lab.write({"web/templates/key": "{{.value}}", "web/conf.d/files.conf": "[files keys]\neach = /web/users\nsrc = key\n"
+                        f"dest = {self.top}/{{{{.name}}}}/keys\nmkdir = yes\non_error = skip\n",
+                        "values.yaml": "web: {a: one, users: {u1: 1, u2: 1}}"})
+        self.lab.apply("--strict")
+        os.truncate(self.top / "u1/keys", 1 << 34)
+        self.lab.root("put", "/web/users/u2", "2")
+        until(LIMIT_S, "the other user has the new key", lambda: (self.top / "u2/keys").read_text() == "2")
+        self.assertEqual([p.name for p in (self.state / "replaced").glob("*-keys")], [])
+
     def test_a_new_file_is_labelled_and_a_replaced_file_loses_its_signature(self):
         tools = pathlib.Path("/usr/local/sbin")
         self.small_disk(tools, "1m")

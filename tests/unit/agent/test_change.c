@@ -423,6 +423,28 @@ TEST(change, rollback_keeps_a_copy_of_a_file_that_was_edited_meanwhile)
     assert_string_equal(strbuf_cstr(&kept), "by hand\n");
 }
 
+TEST(change, original_outlives_a_recovery_without_its_directory)
+{
+    _cleanup_host_ struct host h = {0};
+    _cleanup_strbuf_ struct strbuf kept = {0};
+    _cleanup_free_ char *name = NULL, *etc = NULL, *away = NULL;
+    struct change c;
+
+    set_up(&h);
+    write_live(&h, "a", "by hand\n");
+    c = make_change(&h, (wanted){"1\n", NULL, NULL});
+    assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
+    assert_int_equal(change_swap(&c, NULL), 0);
+    name = file_copy_name(c.files[0].dest, ".unrestored");
+    end_change(&c);
+    etc = path_of(&h, "");
+    away = xasprintf("%s/away", h.top);
+    assert_int_equal(rename(etc, away), 0);
+    change_recover_all(&h.dir);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, name, 4096, &kept, NULL), 0);
+    assert_string_equal(strbuf_cstr(&kept), "by hand\n");
+}
+
 TEST(change, another_link_to_a_file_keeps_its_mode)
 {
     _cleanup_host_ struct host h = {0};
@@ -530,6 +552,7 @@ TEST_MAIN(UNIT(change, accepted_files_are_the_new_ones_and_need_no_reload),
     UNIT(change, file_of_a_set_goes_with_its_key_and_foreign_files_stay),
     UNIT(change, remembered_values_do_not_replace_a_newer_file),
     UNIT(change, rollback_keeps_a_copy_of_a_file_that_was_edited_meanwhile),
+    UNIT(change, original_outlives_a_recovery_without_its_directory),
     UNIT(change, another_link_to_a_file_keeps_its_mode),
     UNIT(change, file_system_that_ignores_modes_is_not_written_for_ever),
     UNIT(change, mode_and_attributes_of_a_file_survive_a_change),
