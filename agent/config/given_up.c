@@ -3,8 +3,6 @@
 
 #include "replace.h"
 
-#define CLAIMED "claimed" /* a file of another service, within a given-up set or tree */
-
 static bool matches(const char *dest, const char *path)
 {
     _cleanup_free_ char *name = set_name_in(dest, path);
@@ -23,7 +21,7 @@ static void add_claimed(struct strbuf *out, const char *dest, const struct claim
         const char *path = container_of(n, struct claim, node)->path;
 
         if (matches(dest, path)) {
-            strbuf_printf(out, CLAIMED " %s\n", path);
+            strbuf_printf(out, GIVEN_UP_EXCEPT " %s\n", path);
         }
     }
 }
@@ -68,7 +66,8 @@ bool given_up_has(const struct buf *list, const char *word, const char *path)
     for (struct bytes rest = list != NULL ? buf_bytes(list) : BYTES_LITERAL(""); rest.len > 0;) {
         struct bytes line = bytes_cut(&rest, '\n'), first = bytes_cut(&line, ' ');
 
-        if (bytes_is(first, CLAIMED) && bytes_is(line, path) && strcmp(word, GIVEN_UP_FILE) == 0) {
+        if (bytes_is(first, GIVEN_UP_EXCEPT) && bytes_is(line, path) &&
+            strcmp(word, GIVEN_UP_FILE) == 0) {
             return false;
         }
         if (!ret && bytes_is(first, word)) {

@@ -3,7 +3,9 @@
  *
  *     file DEST     no section makes it any more. A host removes the file if it has created it, and
  *                   restores the file that it has found there
- *     attrs DEST    a revert has taken its mode, owner or group back */
+ *     attrs DEST    a revert has taken its mode, owner or group back
+ *     claimed DEST  an exception within a given-up set or tree: an apply has removed this file
+ * since. The host adds such a line for each file that a service has */
 #ifndef DECREE_AGENT_GIVEN_UP_H
 #define DECREE_AGENT_GIVEN_UP_H
 

@@ -48,6 +48,7 @@
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
 #define GIVEN_UP_FILE "file"
 #define GIVEN_UP_ATTRS "attrs"
+#define GIVEN_UP_EXCEPT "claimed"
 
 /* With the name of a group: the role of its hosts. A token lists these roles among its prefixes. */
 #define SITE_GROUP_ROLE "_group:"

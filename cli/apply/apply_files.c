@@ -29,6 +29,11 @@ static bool is_tree(const char *dest)
     return dest[0] != '\0' && dest[strlen(dest) - 1] == '/';
 }
 
+static bool is_below(const char *dest, const char *tree)
+{
+    return strncmp(dest, tree, strlen(tree)) == 0;
+}
+
 /* Whether the tree stays, and the new version lacks any of its files. */
 static bool loses_files(const struct listing *l, const char *tree)
 {
@@ -40,7 +45,24 @@ static bool loses_files(const struct listing *l, const char *tree)
     }
     json_object_foreach(l->last->dests, dest, unused)
     {
-        if (strncmp(dest, tree, strlen(tree)) == 0 && attrs_of(l->wanted, dest) == NULL) {
+        if (is_below(dest, tree) && attrs_of(l->wanted, dest) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether a section with a dest below the tree goes. */
+static bool loses_sections(const struct listing *l, const char *tree)
+{
+    const json_t *section;
+    const char *name;
+
+    json_object_foreach(l->last->sections, name, section)
+    {
+        const char *dest = v3_text(section, "dest");
+
+        if (is_below(dest, tree) && attrs_of(l->wanted, dest) == NULL) {
             return true;
         }
     }
@@ -48,16 +70,28 @@ static bool loses_files(const struct listing *l, const char *tree)
 }
 
 /* The line of a file ends when a section claims the dest again. The line of a tree also serves a
- * remaining tree (revert_trees). It ends when an apply removes a file of the tree, since such a
- * file must go even if it has replaced an original. */
+ * remaining tree (revert_trees). It then ends with the tree, or with a section within the tree,
+ * whose files may have to stay. */
 static bool is_still_given_up(const struct listing *l, const char *dest)
 {
-    const bool is_claimed = attrs_of(l->wanted, dest) != NULL;
-
     if (is_tree(dest) && attrs_of(l->last, dest) != NULL) {
-        return is_claimed && !loses_files(l, dest);
+        return !loses_sections(l, dest);
     }
-    return !is_claimed;
+    return attrs_of(l->wanted, dest) == NULL;
+}
+
+/* Whether the file lies in a tree that has a line, and that stays. */
+static bool is_in_reverted_tree(const struct listing *l, const char *dest)
+{
+    for (const char *slash = strchr(dest, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        _cleanup_free_ char *tree = xstrndup(dest, (size_t)(slash - dest) + 1);
+        _cleanup_free_ char *line = xasprintf(GIVEN_UP_FILE " %s", tree);
+
+        if (attrs_of(l->wanted, tree) != NULL && json_object_get(l->lines, line) != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool sets_no_further_attrs(const struct listing *l, const char *dest)
@@ -67,15 +101,42 @@ static bool sets_no_further_attrs(const struct listing *l, const char *dest)
     return now != NULL && (json_integer_value(now) & ~json_integer_value(before)) == 0;
 }
 
+static bool is_still_excepted(const struct listing *l, const char *dest)
+{
+    return attrs_of(l->wanted, dest) == NULL && is_in_reverted_tree(l, dest);
+}
+
 static void carry_over(struct listing *l, struct bytes text)
 {
+    static const struct {
+        const char *word;
+        bool (*holds)(const struct listing *l, const char *dest);
+    } kinds[] = {{GIVEN_UP_FILE, is_still_given_up}, {GIVEN_UP_ATTRS, sets_no_further_attrs},
+        {GIVEN_UP_EXCEPT, is_still_excepted}};
+
     while (text.len > 0) {
         struct bytes rest = bytes_cut(&text, '\n');
-        bool is_file = bytes_is(bytes_cut(&rest, ' '), GIVEN_UP_FILE);
+        const struct bytes word = bytes_cut(&rest, ' ');
         _cleanup_free_ char *dest = xstrndup((const char *)rest.data, rest.len);
 
-        if (is_file ? is_still_given_up(l, dest) : sets_no_further_attrs(l, dest)) {
-            add_line(l, is_file ? GIVEN_UP_FILE : GIVEN_UP_ATTRS, dest);
+        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+            if (bytes_is(word, kinds[i].word) && kinds[i].holds(l, dest)) {
+                add_line(l, kinds[i].word, dest);
+            }
+        }
+    }
+}
+
+/* An apply removes a file of a tree, even if the file has replaced an original. */
+static void except_removed_files(struct listing *l)
+{
+    const json_t *unused;
+    const char *dest;
+
+    json_object_foreach(json_object_size(l->lines) > 0 ? l->last->dests : NULL, dest, unused)
+    {
+        if (is_still_excepted(l, dest)) {
+            add_line(l, GIVEN_UP_EXCEPT, dest);
         }
     }
 }
@@ -143,6 +204,9 @@ static void add_list(struct apply *a, const struct site_group *last, struct strb
     size_t n_carried, n_new, n_left;
 
     carry_over(&l, earlier != NULL ? earlier->value : BYTES_LITERAL(""));
+    if (!a->options.is_revert) {
+        except_removed_files(&l);
+    }
     n_carried = json_object_size(lines);
     if (a->options.is_revert) {
         revert_trees(&l);
