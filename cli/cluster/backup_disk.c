@@ -66,9 +66,9 @@ int backup_disk_check_room(const char *dir, const char *scratch_dir, const char 
         if (statvfs(dirs[i], &disk) == 0 && disk.f_bavail * disk.f_frsize < needed + kept) {
             return err_set(reterr, -ENOSPC,
                 "the backup is skipped: %s has %s free, and needs %s for the backup and %s for the "
-                "store. Free space, or set %s",
+                "store. Free space, or %s",
                 dirs[i], text_size(disk.f_bavail * disk.f_frsize).text, text_size(needed).text,
-                text_size(kept).text, i == 0 ? "backup-dir" : "TMPDIR");
+                text_size(kept).text, i == 0 ? "choose another file or backup-dir" : "set TMPDIR");
         }
     }
     return 0;

@@ -102,8 +102,8 @@ void backup_deinit(struct backup *b)
 int backup_examine(struct backup *b, struct err *reterr)
 {
     int code;
-    struct fd_path input = fd_path(STDIN_FILENO);
-    json_auto_t *facts = snapshot_examine(input.text, b->fd, &code);
+    char input[] = "/dev/stdin";
+    json_auto_t *facts = snapshot_examine(input, b->fd, &code);
 
     if (code != EXIT_DONE || !json_is_object(facts)) {
         return err_set(reterr, code == EXIT_SAID_NO ? CMD_SAID_NO : -EIO,
@@ -119,7 +119,8 @@ int backup_examine(struct backup *b, struct err *reterr)
 
 static int copy_snapshot(const struct backup *b, int fd, struct hex *ret_digest)
 {
-    FILE *in = fopen(fd_path(b->fd).text, "re");
+    FILE *in =
+        lseek(b->fd, 0, SEEK_SET) == 0 ? fdopen(fcntl(b->fd, F_DUPFD_CLOEXEC, 0), "r") : NULL;
     int r = in != NULL ? copy(in, fd, ret_digest) : -errno;
 
     if (in != NULL) {
@@ -149,33 +150,32 @@ static bool is_ssh_key_data(const char *word)
     return bytes_starts_with(bytes_str(word), BYTES_LITERAL("AAAA"));
 }
 
-/* item: between two commas. The comment of an SSH key ends where another key begins. */
-static void add_recipients(struct bytes item, struct str_list *keys)
+/* age must see a broken key too, or the backup would silently lack a recipient. */
+static bool begins_like_key(const char *word)
 {
-    _cleanup_free_ char *text = xstrndup((const char *)item.data, item.len);
-    _cleanup_free_ char *with_blanks = text_replace(text, "\t", " ");
+    return bytes_starts_with(bytes_str(word), BYTES_LITERAL("age1")) || is_ssh_key_data(word) ||
+        strcmp(word, "ssh-ed25519") == 0 || strcmp(word, "ssh-rsa") == 0;
+}
+
+/* Blanks and commas separate keys. The comment of an SSH key ends where another key begins. */
+static struct str_list split_recipients(const char *recipients)
+{
+    _cleanup_free_ char *without_tabs = text_replace(recipients, "\t", " ");
+    _cleanup_free_ char *with_blanks = text_replace(without_tabs, ",", " ");
     _cleanup_str_list_ struct str_list words = str_list_split(with_blanks);
+    struct str_list keys = {0};
     bool is_comment = false;
 
     for (size_t i = 0; i < words.n; i++) {
         const char *word = words.items[i];
 
         if (i + 1 < words.n && is_ssh_key_data(words.items[i + 1])) {
-            LIST_ADD(keys->items, keys->n) = xasprintf("%s %s", word, words.items[++i]);
+            LIST_ADD(keys.items, keys.n) = xasprintf("%s %s", word, words.items[++i]);
             is_comment = true;
-        } else if (!is_comment || bytes_starts_with(bytes_str(word), BYTES_LITERAL("age1"))) {
-            LIST_ADD(keys->items, keys->n) = xstrdup(word);
+        } else if (!is_comment || begins_like_key(word)) {
+            LIST_ADD(keys.items, keys.n) = xstrdup(word);
             is_comment = false;
         }
-    }
-}
-
-static struct str_list split_recipients(const char *recipients)
-{
-    struct str_list keys = {0};
-
-    for (struct bytes rest = bytes_str(recipients); rest.len > 0;) {
-        add_recipients(bytes_cut(&rest, ','), &keys);
     }
     return keys;
 }
@@ -284,11 +284,16 @@ static int decrypt(
     if (pipe2(ends, O_CLOEXEC) < 0) {
         return err_because(reterr, -errno, "cannot run age");
     }
-    /* Standard input may have the identity, so age gets the file by a path. */
-    inherited = dup(fd);
-    age = child_start((const char *const[]){"age", "--decrypt", "--identity", identity,
-                          fd_path(inherited).text, NULL},
-        STDIN_FILENO, ends[1], reterr);
+    if (strcmp(identity, "-") == 0 || strcmp(identity, "/dev/stdin") == 0) {
+        inherited = dup(fd);
+        age = child_start((const char *const[]){"age", "--decrypt", "--identity", identity,
+                              fd_path(inherited).text, NULL},
+            STDIN_FILENO, ends[1], reterr);
+    } else {
+        (void)lseek(fd, 0, SEEK_SET);
+        age = child_start((const char *const[]){"age", "--decrypt", "--identity", identity, NULL},
+            fd, ends[1], reterr);
+    }
     (void)close(ends[1]);
     if (age < 0) {
         (void)close(ends[0]);
@@ -297,7 +302,9 @@ static int decrypt(
     r = parse_fd(ends[0], path, ret, reterr);
     if (child_wait(age, "age", NULL) < 0 && r != -EIO) {
         return err_set(reterr, CMD_SAID_NO,
-            "age cannot decrypt %s: it is damaged, or %s is not its key", path, identity);
+            "age cannot decrypt %s: it is damaged, or %s is not its key or needs a terminal for "
+            "its passphrase",
+            path, identity);
     }
     return r;
 }

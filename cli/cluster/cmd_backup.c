@@ -265,6 +265,9 @@ static int read_settings(struct saving *s, const struct args *args, struct err *
 {
     const char *keep = setting(s, HOST_BACKUP_KEEP);
 
+    if (args->n_words > 0 && strcmp(args->words[0], "-") == 0) {
+        return err_set(reterr, -EINVAL, "a backup does not go to standard output: name a file");
+    }
     if (args->n_words > 0) {
         s->path = xstrdup(args->words[0]);
         return access(s->path, F_OK) < 0 ? 0

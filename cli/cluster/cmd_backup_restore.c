@@ -172,14 +172,13 @@ static int make_data(const struct restoring *x, const char *dir, struct err *ret
     _cleanup_free_ char *credentials = xasprintf("%s/" CREDENTIALS_DIR, dir);
     struct bytes authority = v3_bytes(x->backup.head, "authority", &memory);
     const char *name = this_host_setting(x->cli->host, HOST_NAME);
-    const struct fd_path input = fd_path(STDIN_FILENO);
     pid_t pid;
     int r;
 
     name = name != NULL                     ? name
         : authority.len > 0 || x->has_units ? address_host_name()
                                             : "default";
-    pid = child_start((const char *const[]){decreed, "snapshot", "restore", input.text,
+    pid = child_start((const char *const[]){decreed, "snapshot", "restore", "/dev/stdin",
                           "--data-dir", dir, "--name", name, "--log-level", "warn", NULL},
         x->backup.fd, STDERR_FILENO, reterr);
     r = pid < 0 ? pid : child_wait(pid, decreed, reterr);

@@ -466,7 +466,11 @@ static int plain_open(struct wal_disk *base, enum wal_dir dir _unused_, const ch
     bool create, struct wal_file **ret)
 {
     decree_assert(!create);
-    return file_new(base, open(path, O_RDONLY | O_CLOEXEC), -1, ret);
+    /* A rescue system may have neither /dev nor /proc. */
+    int fd = strcmp(path, "/dev/stdin") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                             : open(path, O_RDONLY | O_CLOEXEC);
+
+    return file_new(base, fd, -1, ret);
 }
 
 static int posix_rename(struct wal_disk *base, enum wal_dir dir, const char *from, const char *to)

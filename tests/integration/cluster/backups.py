@@ -208,13 +208,13 @@ class Backups(BackupCase):
         return str(self.folder / name), read(self.folder, f"{name}.pub").strip()
 
     def test_recipients_are_keys_of_age_or_ssh_with_blanks_or_commas_between(self):
-        keys = [self.keygen("a"), self.keygen("b"), self.ssh_keygen("c", "ed25519", "ann@example.org at home"),
+        keys = [self.keygen("a"), self.keygen("b"), self.ssh_keygen("c", "ed25519", "ann@example.org, at home"),
                 self.ssh_keygen("d", "rsa", "ssh-key-2026"), self.keygen("e"), self.ssh_keygen("f", "ed25519", "")]
         for between in " ", ", ":
             file = save(self.m1, backup_recipient=between.join(public for _, public in keys))
             for private, _ in keys:
                 self.assertIn("is intact", run(self.m1, "backup", "status", file, "-i", private))
-        for mistake in f"{keys[2][1]}, typo", "ssh-ed25519", keys[2][1][:40]:
+        for mistake in f"{keys[2][1]}, age1typo", "ssh-ed25519", keys[2][1][:40]:
             self.assertIn("cannot encrypt", run(self.m1, "backup", "save", backup_recipient=mistake, code=5))
 
     def pipe(self, path):
