@@ -6,5 +6,6 @@ decree_library(client
     PRIVATE_LIBS decree_cert decree_proto PkgConfig::CURL PkgConfig::NGHTTP2 PkgConfig::SSL)
 decree_unit_test(client LIBS decree_client)
 decree_unit_test(endpoints LIBS decree_client)
+decree_unit_test(pieces LIBS decree_client decree_tree)
 decree_fuzzer(grpc_call LIBS decree_client)
 add_subdirectory(zookeeper)

@@ -11,7 +11,7 @@ enum {
     CONFIG_FILES_MAX = 20000,      /* in conf.d; the largest known hosts have 10,000 */
     CONFIG_SERVICE_NAME_MAX = 200, /* "NAME.decree-stage" must fit in a directory entry */
     CONFIG_TEMPLATE_MAX = 4 << 20,
-    CONFIG_COPY_MAX = 8 << 20,
+    CONFIG_COPY_MAX = 32 << 20, /* as much as a group has with large_files */
 };
 
 struct config_text {

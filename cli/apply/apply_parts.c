@@ -174,7 +174,9 @@ static void keep_listed_pieces(const struct tree *lists, json_t *unused)
         for (size_t i = 0; i < pieces.n; i++) {
             _cleanup_free_ char *key = piece_key(site_list_group(list), &pieces.all[i]);
 
-            (void)json_object_del(unused, key);
+            if (!pieces.all[i].is_in_list) {
+                (void)json_object_del(unused, key);
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ enum {
 enum { NESTED_MAX = 14 }; /* nested lists share TXN_OPS_MAX */
 json_t *txn_nest(json_t *list_consume);
 size_t values_txn_bytes(const struct tree *writes);
-/* Sends the txn that has these writes. Has the outcomes of rpc_call. */
+/* Sends the txn that has these writes. Has the outcomes of rpc_call, or CMD_SAID_NO. */
 int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_consume, json_t **ret,
     struct err *reterr);
 

@@ -334,6 +334,9 @@ static int take_turn(
         json_auto_t *reply = NULL;
 
         r = values_txn_send(p->rpc, contents.proposal, opening(p, contents), &reply, reterr);
+        if (r == CMD_SAID_NO) {
+            return r;
+        }
         if (r != 0) {
             err_prefix(reterr,
                 "cannot propose the change (it needs permission to write its keys and " PLAN_OPEN

@@ -23,6 +23,24 @@ static void check_round_trip(const struct tree *t)
     decree_assert(host_site_decode(strbuf_bytes(&saved), &read) && host_site_equal(&host, &read));
 }
 
+/* Any bytes must come back from their pieces, and any list must be read or refused. */
+static void check_pieces(struct bytes any)
+{
+    _cleanup_strbuf_ struct strbuf list = {0}, joined = {0};
+    _cleanup_pieces_ struct pieces cut = {0}, read = {0}, foreign = {0};
+
+    pieces_cut(&cut, any);
+    pieces_encode(&cut, &list);
+    decree_assert(pieces_decode(&read, strbuf_bytes(&list)));
+    pieces_copy(&read, &cut);
+    pieces_join(&read, &joined);
+    decree_assert(bytes_eq(strbuf_bytes(&joined), any));
+    strbuf_append_bytes(&list, any);
+    if (pieces_decode(&foreign, strbuf_bytes(&list))) {
+        decree_assert(foreign.n >= cut.n);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const paths[] = {
@@ -32,6 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     _cleanup_err_ struct err e = {0};
     struct bytes rest = bytes_make(data, size);
 
+    check_pieces(rest);
     (void)host_site_decode(rest, &host);
     (void)tree_unpack(&unpacked.files, rest);
     (void)site_parse(&unpacked, &e);

@@ -153,12 +153,10 @@ class Hosts(unittest.TestCase):
         lab.run("site", "export", f"{lab.folder}/all", "--with-secrets")
         self.assertEqual(pathlib.Path(lab.folder, "all/values.yaml").read_text().count("hunter2"), 2)
 
-    def test_the_largest_change_is_planned_and_written_at_once(self):
+    def test_the_largest_change_of_a_usual_request_is_planned_and_written_at_once(self):
         lab = self.lab
         lab.join("a")
         values = "".join(f"{'web' if n % 9 else f'top{n}'}/{n}: {'x' * 360}\n" for n in range(3100))
-        lab.write({"values.yaml": values + "one: more", "web/templates/app": '{{len (ls "/web")}}'})
-        self.assertIn("smaller steps", lab.apply(code=2))
-        lab.write({"values.yaml": values})
+        lab.write({"values.yaml": values, "web/templates/app": '{{len (ls "/web")}}'})
         lab.apply("--strict")
         self.assertEqual(lab.files("app.seen"), ["2755"])

@@ -104,6 +104,46 @@ class Previous(unittest.TestCase):
                 agent.start("--services-from-store")
             until(LIMIT_S, "the host is back", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
 
+    def test_large_files_stops_released_programs_until_it_is_off_again(self):
+        lab, option = self.lab, "large_files = yes\n"
+        with released("secure"):
+            old, = lab.join("old")
+        lab.write({"web/files/big": "1" * 100_000, "web/conf.d/big.conf": f"[file b]\ncopy = big\ndest = {old.dir}/big\n"})
+        with released("cluster"):
+            lab.apply()
+        lab.write({"site.conf": option, "web/files/big": "2" * 100_000})
+        self.assertIn("too old for large_files on old", lab.apply(code=1))
+        self.restart(old)
+        lab.apply("--strict")
+        lab.write({"site.conf": None})
+        with released("cluster"):
+            self.assertIn("Upgrade decree", lab.apply(code=1))
+        self.assertIn("web/files/big", lab.run("site", "diff", "1", "2", code=1))
+        lab.run("site", "revert", "1", "--strict")
+        with released("secure"):
+            self.restart(old)
+        with released("cluster"):
+            for word in "three", "four", "five":
+                lab.write({"web/templates/app": word})
+                lab.apply("--strict")
+        self.restart(old)
+        lab.write({"web/files/big": None})
+        lab.run("site", "revert", "2", "--strict")
+        self.assertEqual(lab.files("big"), ["2" * 100_000])
+
+    def test_a_released_member_takes_a_site_but_no_huge_change(self):
+        lab = self.lab
+        lab.join("a")
+        lab.store.stop()
+        with released("cluster"):
+            lab.store.up("--secure")
+        lab.write({"site.conf": "large_files = yes\n", "web/templates/app": "x" * 100_000})
+        until(LIMIT_S, "the host is back", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
+        lab.apply()
+        self.assertEqual(lab.files(), ["x" * 100_000])
+        lab.write({"web/values.yaml": "".join(f"web/k{i}: x\n" for i in range(4000))})
+        self.assertIn("needs members of release 0.3.0", lab.store.attempt("apply", str(lab.site), "--yes").stderr)
+
     def test_a_released_command_sees_an_unhealthy_service_as_down(self):
         lab = self.lab
         lab.join("a")

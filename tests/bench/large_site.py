@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+"""What a small change costs beside a large site, for one member and two real agents. Bytes are those of
+the member's metrics, so they hardly depend on the machine.
+
+Needs: packaging/install-dependencies test"""
+
+import argparse
+import contextlib
+import http.client
+import random
+import re
+import ssl
+import time
+
+import sides  # noqa: F401  first: finds the modules below
+from site_lab import SiteLab
+
+TREE_BYTES, VALUES, VERSIONS = 8_000_000, 10_000, 20
+SENT, LOGGED = "etcd_network_client_grpc_sent_bytes_total", "etcd_disk_wal_write_bytes_total"
+
+
+def metrics(lab):
+    member = lab.store
+    tls = ssl.create_default_context(cafile=member.file("ca.crt"))
+    tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
+    with contextlib.closing(http.client.HTTPSConnection(member.host, member.client_port, context=tls)) as connection:
+        connection.request("GET", "/metrics")
+        text = connection.getresponse().read().decode()
+    return {name: float(value) for name, value in re.findall(r"^([^#\s]\S*) (\S+)$", text, re.M)}
+
+
+def cost_of(lab, change):
+    lab.write(change)
+    before = metrics(lab)
+    lab.apply("--strict")
+    time.sleep(1)  # the last reports
+    after = metrics(lab)
+    return after[LOGGED] - before[LOGGED], after[SENT] - before[SENT]
+
+
+def measure(lab, change):
+    """Returns the bytes of the log with a single host, and the bytes that a second host adds to those sent."""
+    lab.join("a")
+    lab.apply()
+    logged, sent_to_one = cost_of(lab, change("alone"))
+    lab.join("b")
+    lab.apply()
+    return logged, cost_of(lab, change("together"))[1] - sent_to_one
+
+
+def stored_bytes(lab):
+    return len(lab.root("get", "--prefix", "_decree/site/", "-o", "json")) * 3 / 4
+
+
+def measure_tree(file_bytes, has_option):
+    def change(word):
+        return {"web/templates/app": f"{word}\n"}
+
+    with SiteLab() as lab:
+        lab.write({"site.conf": "large_files = yes\n" * has_option,
+                   "web/conf.d/www.conf": f"[tree t]\nsrc = www\ndest = {lab.folder}/{{{{.host}}}}/www\n",
+                   **{f"web/files/www/{i}": random.Random(i).randbytes(file_bytes) for i in range(TREE_BYTES // file_bytes)}})
+        logged, sent = measure(lab, change)
+        for i in range(VERSIONS):
+            lab.write(change(i))
+            lab.apply()
+        print(f"| one word beside 8 MB in files of {file_bytes // 1000} KB | {logged / 1e3:,.0f} KB | {sent / 1e3:,.0f} KB "
+              f"| {stored_bytes(lab) / 1e6:.1f} MB |", flush=True)
+
+
+def measure_values():
+    others = "".join(f"web/k{i}: value number {i}\n" for i in range(VALUES - 1))
+
+    with SiteLab() as lab:
+        lab.write({"values.yaml": "", "web/values.yaml": f"web/a: one\n{others}"})
+        _, sent = measure(lab, lambda word: {"web/values.yaml": f"web/a: {word}\n{others}"})
+        print(f"| one value among {VALUES:,} | | {sent / 1e3:,.0f} KB | |", flush=True)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--without-option", action="store_true", help="leave large_files off, as for release 0.2.0")
+    given = parser.parse_args()
+    print(f"| | log | to a host | {VERSIONS} such versions |\n|---|---|---|---|")
+    for file_bytes in 80_000, 2000:
+        measure_tree(file_bytes, not given.without_option)
+    measure_values()
+
+
+if __name__ == "__main__":
+    main()
