@@ -16,6 +16,7 @@ import sides  # noqa: F401  first: finds the modules below
 from site_lab import SiteLab
 
 TREE_BYTES, VALUES, VERSIONS = 8_000_000, 10_000, 20
+STEP = 3000  # release 0.2.0 changes no more values at once
 SENT, LOGGED = "etcd_network_client_grpc_sent_bytes_total", "etcd_disk_wal_write_bytes_total"
 
 
@@ -69,10 +70,13 @@ def measure_tree(file_bytes, has_option):
 
 
 def measure_values():
-    others = "".join(f"web/k{i}: value number {i}\n" for i in range(VALUES - 1))
+    lines = [f"web/k{i}: value number {i}\n" for i in range(VALUES - 1)]
+    others = "".join(lines)
 
     with SiteLab() as lab:
-        lab.write({"values.yaml": "", "web/values.yaml": f"web/a: one\n{others}"})
+        for n in range(STEP, VALUES + STEP, STEP):
+            lab.write({"values.yaml": "", "web/values.yaml": "web/a: one\n" + "".join(lines[:n])})
+            lab.apply()
         _, sent = measure(lab, lambda word: {"web/values.yaml": f"web/a: {word}\n{others}"})
         print(f"| one value among {VALUES:,} | | {sent / 1e3:,.0f} KB | |", flush=True)
 
@@ -82,9 +86,9 @@ def main():
     parser.add_argument("--without-option", action="store_true", help="leave large_files off, as for release 0.2.0")
     given = parser.parse_args()
     print(f"| | log | to a host | {VERSIONS} such versions |\n|---|---|---|---|")
+    measure_values()
     for file_bytes in 80_000, 2000:
         measure_tree(file_bytes, not given.without_option)
-    measure_values()
 
 
 if __name__ == "__main__":
