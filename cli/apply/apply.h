@@ -159,9 +159,9 @@ int apply_check_large_files(struct apply *a);
 /* ---- apply_parts.c ---- */
 
 int apply_list_parts(struct apply *a);
-/* After apply_list_parts: adds the pieces that the store lacks to the proposals. */
+/* After apply_list_parts: proposes the pieces missing in the store. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
-/* Writes the parts that the store lacks. Appends the keys of the parts that no kept version needs.
+/* Writes the parts missing in the store. Appends the keys of the unused parts.
  */
 int apply_write_parts(struct apply *a, json_t *ret_unused);
 

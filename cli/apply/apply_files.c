@@ -80,7 +80,7 @@ static bool is_still_given_up(const struct listing *l, const char *dest)
     return attrs_of(l->wanted, dest) == NULL;
 }
 
-/* Whether the file lies in a tree that has a line, and that stays. */
+/* Whether the file lies in a remaining tree with a line. */
 static bool is_in_reverted_tree(const struct listing *l, const char *dest)
 {
     for (const char *slash = strchr(dest, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {

@@ -1,5 +1,5 @@
-/* What an apply says about large_files. Release 0.2.0 cannot read a version with this option. Its
- * command stops by itself, but its agent would only keep its files. */
+/* The messages of an apply about large_files. Release 0.2.0 cannot read a version with this option.
+ * Its command stops by itself, but its agent would only keep its files. */
 #include <errno.h>
 
 #include "apply.h"

@@ -1,6 +1,6 @@
 /* The parts of a version are its packed files, its bundles, and with large_files their pieces. Each
  * lies under its digest, where no host looks before the version is current. So the command writes
- * only the parts that the store lacks, and the version's txn deletes the parts that nothing needs.
+ * only the missing parts, and the version's txn deletes the unused parts.
  *
  * The keys are listed once. Only the txn of a version deletes parts, and after a rival's txn the
  * command's own txn fails. */
@@ -151,12 +151,12 @@ static size_t count_kept(const struct apply *a)
     return MIN(a->versions.n, (size_t)VERSIONS_KEPT - 1);
 }
 
-static bool names_pieces(const json_t *keys)
+static bool names_pieces(json_t *keys)
 {
     const json_t *unused;
     const char *key;
 
-    json_object_foreach((json_t *)(uintptr_t)keys, key, unused)
+    json_object_foreach(keys, key, unused)
     {
         if (is_piece(key)) {
             return true;

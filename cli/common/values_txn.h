@@ -1,6 +1,6 @@
 /* The txn with the changed values of a version, or of its plan. It is a single revision, so that no
  * host renders half a version. Beyond the usual limits of a request it needs the call decreepb.Site
- * (site.proto), which has the highest limits that the log allows. */
+ * (site.proto), which has the highest limits of the log. */
 #ifndef DECREE_CLI_VALUES_TXN_H
 #define DECREE_CLI_VALUES_TXN_H
 
@@ -19,7 +19,7 @@ enum {
 enum { NESTED_MAX = 14 }; /* nested lists share TXN_OPS_MAX */
 json_t *txn_nest(json_t *list_consume);
 size_t values_txn_bytes(const struct tree *writes);
-/* Sends the txn that has these writes. Has the outcomes of rpc_call, or CMD_SAID_NO. */
+/* Sends the txn with these writes. Has the outcomes of rpc_call, or CMD_SAID_NO. */
 int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_consume, json_t **ret,
     struct err *reterr);
 

@@ -38,7 +38,7 @@ struct packed {
     struct strbuf list;
 };
 
-/* The value that the store has under the digest. */
+/* Its value in the store, under the digest. */
 static inline struct bytes packed_stored(const struct packed *p)
 {
     return strbuf_bytes(p->list.len > 0 ? &p->list : &p->whole);
@@ -71,7 +71,7 @@ struct site {
     char *first;        /* the group of the first canaries, or NULL */
     struct amount max_failures;
     bool has_large_files;
-    struct packed rest; /* with large_files: the files that are in no bundle */
+    struct packed rest; /* with large_files: the files outside the bundles */
     struct site_group *groups;
     size_t n_groups;
     struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */

@@ -12,7 +12,7 @@ void site_pack(const struct site *s, struct strbuf *out);
 bool site_unpack_lists(struct tree *ret, struct bytes packed);
 /* The group of an entry of these lists, for piece_key. */
 const char *site_list_group(const struct tree_entry *list);
-/* The pieces that the site has for this group, or for its other files; NULL if there are none. */
+/* The site's pieces for this group, or for its other files; NULL if there are none. */
 const struct pieces *site_pieces_of(const struct site *s, const char *group);
 
 #endif

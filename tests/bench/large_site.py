@@ -12,7 +12,7 @@ import re
 import ssl
 import time
 
-import sides  # noqa: F401  first: finds the modules below
+import sides  # finds the modules below
 from site_lab import SiteLab
 
 TREE_BYTES, VALUES, VERSIONS = 8_000_000, 10_000, 20
@@ -62,6 +62,7 @@ def measure_tree(file_bytes, has_option):
                    "web/conf.d/www.conf": f"[tree t]\nsrc = www\ndest = {lab.folder}/{{{{.host}}}}/www\n",
                    **{f"web/files/www/{i}": random.Random(i).randbytes(file_bytes) for i in range(TREE_BYTES // file_bytes)}})
         logged, sent = measure(lab, change)
+        sides.say(f"{VERSIONS} further versions")
         for i in range(VERSIONS):
             lab.write(change(i))
             lab.apply()
