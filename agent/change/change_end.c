@@ -139,7 +139,7 @@ int change_refuse(struct change *c, struct err *reterr)
     r->taken_ms = MAX(r->taken_ms, c->taken_ms);
     r->is_owed = c->stays_down;
     rc = service_record_save(c->dir->services_fd, c->s->name, r, reterr);
-    if (rc == 0 || !c->stays_down) { /* else only the log says that a reload is owed */
+    if (rc == 0 || !c->stays_down) { /* else the log must stay, to record the owed reload */
         undo_log_remove(&c->log);
     }
     return rc;

@@ -281,7 +281,7 @@ static int put_files(struct change *c, struct err *reterr)
             LIST_ADD(wishes, n) = wish_of(c, f);
         }
     }
-    /* A power cut can tear a file that is written in place, so that needs a synced log. */
+    /* A power cut can tear a write in place, so such a write needs a synced log. */
     rc = file_put(wishes, n, c->log.is_synced ? OVERWRITE_MOUNTS : OVERWRITE_NEVER, &e);
     if (rc == -EBUSY && !c->log.is_synced) {
         rc = sync_log(c, &e);

@@ -11,7 +11,7 @@
 struct file_meta {
     struct file_attrs attrs; /* the mode has the type and the set-id bits too */
     struct strbuf xattrs;    /* owned; pairs of name and value, sorted by name */
-    bool is_complete;        /* false: the file keeps the attributes that its directory gives it */
+    bool is_complete;        /* false: the file keeps its directory's default attributes */
     bool needs_owner;        /* it is an error if the agent may not give the file away */
 };
 

@@ -6,7 +6,7 @@
 #include "file_meta.h"
 #include "place.h"
 
-/* What shall be at a destination. All pointers are borrowed. */
+/* The wanted file at a destination. All pointers are borrowed. */
 struct file_wish {
     const char *dest;
     const struct file_meta *meta; /* NULL: no file */

@@ -24,7 +24,7 @@ struct undo_entry {
     uint64_t old_digest, new_digest;
     unsigned n_made;    /* the change makes so many directories above dest */
     unsigned n_emptied; /* so many go when the change stays, if they are empty */
-    bool may_skip;      /* the directory belongs to a user, who must not block the rollback */
+    bool may_skip;      /* a user owns the directory, and must not block the rollback */
 };
 
 struct undo_log {

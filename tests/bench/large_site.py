@@ -10,7 +10,6 @@ import http.client
 import random
 import re
 import ssl
-import time
 
 import sides  # finds the modules below
 from site_lab import SiteLab
@@ -34,7 +33,6 @@ def cost_of(lab, change):
     lab.write(change)
     before = metrics(lab)
     lab.apply("--strict")
-    time.sleep(1)  # the last reports
     after = metrics(lab)
     return after[LOGGED] - before[LOGGED], after[SENT] - before[SENT]
 

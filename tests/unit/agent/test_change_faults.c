@@ -459,7 +459,7 @@ static bool try_fault(
 /* NOLINTNEXTLINE(bugprone-reserved-identifier) */
 const char *__asan_default_options(void);
 
-/* Freed memory that the sanitizer holds back makes each fork slower. */
+/* A large quarantine of the sanitizer makes each fork slower. */
 /* NOLINTNEXTLINE(bugprone-reserved-identifier) */
 const char *__asan_default_options(void)
 {
