@@ -10,6 +10,7 @@
 
 #include "apply.h"
 #include "outcomes.h"
+#include "put_batch.h"
 #include "request_limits.h"
 #include "values_txn.h"
 
@@ -268,7 +269,10 @@ static void write_undo(struct apply *a)
         v3_from_int(revision), "txn", transaction(&v, json_array()));
     text = json_dumps(undo, JSON_COMPACT);
     if (strlen(text) <= JSON_TEXT_BYTES_MAX) {
-        (void)part_put(a->cli->rpc, VERSIONS_UNDO, bytes_str(text), NULL);
+        _cleanup_(put_batch_deinit) struct put_batch batch = {.rpc = a->cli->rpc};
+
+        (void)put_batch_add(&batch, BYTES_LITERAL(VERSIONS_UNDO), bytes_str(text), NULL);
+        (void)put_batch_flush(&batch, NULL);
     }
 }
 

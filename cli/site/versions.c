@@ -246,14 +246,3 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
     (void)tree_sort(ret);
     return 0;
 }
-
-int part_put(struct rpc *rpc, const char *key, struct bytes value, struct err *reterr)
-{
-    int r = rpc_call(rpc, V3_READ, "/kv/txn",
-        json_pack("{s:[o]}", "success", v3_put_operation(bytes_str(key), value, 0)), NULL, reterr);
-
-    if (r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_EPERMISSION_DENIED)) != NULL) {
-        err_prefix(reterr, "only the roles root and " SITE_DEPLOY_ROLE " may write services");
-    }
-    return r;
-}

@@ -38,7 +38,5 @@ void version_list_secrets(const struct version_record *record, struct tree *ret)
 
 /* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);
-/* A put that may be repeated. */
-int part_put(struct rpc *rpc, const char *key, struct bytes value, struct err *reterr);
 
 #endif
