@@ -35,7 +35,7 @@ decree_library(agent
         site/host_site.c site/site_read.c
         source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
-        change/change.c change/change_end.c change/change_swap.c
+        change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/check_run.c change/check_source.c
         change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c change/runner.c

@@ -107,20 +107,6 @@ static void add_removed(struct change *c)
     }
 }
 
-void change_file_protect_secret(struct change_file *f)
-{
-    if (f->is_secret && f->attrs.mode == (mode_t)-1 && !(f->now.is_file && f->now.is_trusted)) {
-        f->attrs.mode = file_attrs_private.mode;
-    }
-}
-
-bool change_knows_file(const struct change *c, const struct change_file *f)
-{
-    const struct record_file *left = service_record_find(&c->record, f->dest);
-
-    return left != NULL && left->digest == f->now.digest;
-}
-
 /* Compares a file with its new contents. */
 static int look(struct change *c, struct place_dir *d, struct change_file *f, struct err *reterr)
 {
