@@ -39,6 +39,21 @@ def ports(host):
     return sorted(line.split()[3] for line in host.run("ss -Hltn").stdout.splitlines())
 
 
+class Rollback(unittest.TestCase):
+    def test_the_agents_unit_lets_a_file_come_back_with_its_privileges(self):
+        with Host() as h:
+            install(h)
+            h.write("/etc/decree/conf.d/tool.conf", "[service]\nshell = yes\nreload = cat /etc/tool >>/run/seen; grep -q old /etc/tool\n"
+                                                    "[file tool]\nsrc = tool\ndest = /etc/tool\n")
+            h.write("/etc/decree/templates/tool", "new\n")
+            describe = "cat /etc/tool; stat -c '%a %u %g' /etc/tool; getcap /etc/tool"
+            before = h.run(f"echo old >/etc/tool; chown 7:8 /etc/tool; chmod 6750 /etc/tool; setcap cap_net_raw=ep /etc/tool; {describe}").stdout
+            self.assertRegex(before, r"(?s)6750 7 8.*cap_net_raw")
+            h.run("systemctl start decreed decreed-agent")
+            wait(h, "grep -q new /run/seen && decree agent status | grep -q reload-failed")
+            until(WAIT_S, "the file is as before", lambda: h.run(describe).stdout == before, 0.1)
+
+
 class Store(unittest.TestCase):
     def test_the_life_of_a_single_member(self):
         with Host() as h:
