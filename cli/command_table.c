@@ -33,7 +33,8 @@ const struct command_row commands[] = {
 
     {.heading = "See what the hosts do",
         .command = &cmd_hosts,
-        .examples = "decree hosts\ndecree hosts 'web*' --state refused,down\n"},
+        .examples = "decree hosts\ndecree hosts 'web*' --state refused,down\n"
+                    "decree hosts --limit 10\n"},
     {.command = &cmd_why, .examples = "decree why\ndecree why --plan web1 nginx\n"},
     {.command = &cmd_agent_status, .examples = "decree agent status 'web*'\n"},
     {.command = &cmd_agent_render, .examples = "decree agent render --diff\n"},

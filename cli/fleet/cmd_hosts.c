@@ -10,6 +10,8 @@
 #include "overview.h"
 #include "table.h"
 
+#define TITLES "HOST|STATE|SERVICES|REASON"
+
 enum {
     /* Of a long reason, the table has the beginning with the cause, and the end with the remedy. */
     REASON_HEAD_BYTES = 200,
@@ -46,42 +48,82 @@ static void add_reason(struct table *t, const struct host_row *row)
     table_add(t, strbuf_bytes(&cell), 0);
 }
 
-static void print_hosts(const struct host_row *rows, size_t n)
+static void add_host(struct table *t, const struct host_row *row)
 {
-    _cleanup_table_ struct table *t = table_new("HOST|STATE|SERVICES|REASON");
-    _cleanup_overview_ struct overview o = overview_make(stdout, n);
-    size_t counts[HOST_STATES] = {0};
+    table_add(t, bytes_str(row->name), 0);
+    table_add(t, bytes_str(host_state_names[row->state]), 0);
+    table_add(t, bytes_str(row->services), 0);
+    add_reason(t, row);
+}
 
-    for (const struct host_row *row = rows; row < rows + n; row++) {
-        counts[row->state]++;
-        if (!overview_add(&o, host_state_names[row->state], row->reason[0] != '\0')) {
-            continue;
-        }
-        table_add(t, bytes_str(row->name), 0);
-        table_add(t, bytes_str(host_state_names[row->state]), 0);
-        table_add(t, bytes_str(row->services), 0);
-        add_reason(t, row);
-    }
-    overview_print(&o, t);
-    if (o.is_brief) {
-        return;
-    }
-    (void)printf("\n%zu host%s", n, n == 1 ? "" : "s");
+static void print_sums(const struct host_rows *all)
+{
+    (void)printf("\n%zu host%s", all->n, all->n == 1 ? "" : "s");
     for (size_t i = 0; i < HOST_STATES; i++) {
-        if (counts[i] > 0) {
-            (void)printf(", %zu %s", counts[i], host_state_names[i]);
+        if (all->counts[i] > 0) {
+            (void)printf(", %zu %s", all->counts[i], host_state_names[i]);
         }
     }
     (void)printf("\n");
 }
 
-static void print_json(const struct host_rows *all)
+static void print_hosts(const struct host_rows *all)
 {
-    (void)printf("{\"majority\":%s,\"hosts\":[", all->has_majority ? "true" : "false");
-    for (size_t i = 0; i < all->n; i++) {
+    _cleanup_table_ struct table *t = table_new(TITLES);
+    _cleanup_overview_ struct overview o = overview_make(stdout, all->n);
+
+    for (const struct host_row *row = all->rows; row < all->rows + all->n; row++) {
+        if (overview_add(&o, host_state_names[row->state], row->reason[0] != '\0')) {
+            add_host(t, row);
+        }
+    }
+    overview_print(&o, t);
+    if (!o.is_brief) {
+        print_sums(all);
+    }
+}
+
+static void print_first_hosts(const struct host_rows *all, size_t n)
+{
+    _cleanup_table_ struct table *t = table_new(TITLES);
+
+    for (size_t i = 0; i < n; i++) {
+        add_host(t, &all->rows[i]);
+    }
+    table_print(t, stdout);
+    print_sums(all);
+}
+
+static void print_json_counts(const struct host_rows *all)
+{
+    (void)printf("\"counts\":{");
+    for (size_t i = 0; i < HOST_STATES; i++) {
+        (void)printf("%s\"%s\":%zu", i > 0 ? "," : "", host_state_names[i], all->counts[i]);
+    }
+    (void)printf("},");
+}
+
+static void print_json(const struct host_rows *all, size_t n, bool has_counts)
+{
+    (void)printf("{\"majority\":%s,", all->has_majority ? "true" : "false");
+    if (has_counts) {
+        print_json_counts(all);
+    }
+    (void)printf("\"hosts\":[");
+    for (size_t i = 0; i < n; i++) {
         (void)printf("%s%s", i > 0 ? "," : "", all->rows[i].json);
     }
     (void)printf("]}\n");
+}
+
+/* Leaves *ret alone without --limit. */
+static int read_limit(const struct args *args, int64_t *ret, struct err *reterr)
+{
+    if (args_int64(args, FLAG_LIMIT, ret, NULL) < 0 || *ret == 0) {
+        return err_set(reterr, -EINVAL, "--limit %s: give a number of hosts, from 1 on",
+            args->values[FLAG_LIMIT]);
+    }
+    return 0;
 }
 
 /* Reads --state into a set of states; all without it. */
@@ -108,25 +150,31 @@ static int run_hosts(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     _cleanup_(host_rows_deinit) struct host_rows all = {
         .pattern = args->n_words > 0 ? args->words[0] : NULL};
-    bool all_ok = true;
+    const bool has_limit = args_has(args, FLAG_LIMIT);
+    int64_t limit = INT64_MAX;
+    size_t n_shown;
     int r = read_states(args, &all.states, &e);
 
+    r = r == 0 ? read_limit(args, &limit, &e) : r;
     r = r == 0 ? host_rows_read(&all, cli, &e) : r;
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    if (has_limit) {
+        host_rows_sort_worst_first(&all);
+    }
+    n_shown = (size_t)MIN((int64_t)all.n, limit);
     if (cli->format == OUTPUT_JSON) {
-        print_json(&all);
+        print_json(&all, n_shown, has_limit);
     } else {
         fleet_warn(&(struct fleet){.n = all.n, .has_majority = all.has_majority});
-        if (all.n > 0) {
-            print_hosts(all.rows, all.n);
+        if (all.n > 0 && has_limit) {
+            print_first_hosts(&all, n_shown);
+        } else if (all.n > 0) {
+            print_hosts(&all);
         }
     }
-    for (size_t i = 0; i < all.n; i++) {
-        all_ok = all_ok && all.rows[i].state == HOST_OK;
-    }
-    return all_ok ? EXIT_DONE : EXIT_SAID_NO;
+    return all.counts[HOST_OK] == all.n ? EXIT_DONE : EXIT_SAID_NO;
 }
 
 const struct command cmd_hosts = {
@@ -136,6 +184,8 @@ const struct command cmd_hosts = {
     .details =
         "Exits with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
         "'web*'. Of more than 50 hosts, a terminal shows the sums and some troubled hosts.\n"
+        "--limit shows the worst hosts: refused, down, silent, held, edited, behind, ok.\n"
+        "The sums and the exit code still cover the whole list.\n"
         "\n"
         "  ok       all services use the files that the store wants\n"
         "  behind   a newer change is not applied yet\n"
@@ -149,6 +199,7 @@ const struct command cmd_hosts = {
         "\n"
         "decree agent status has the details, and decree why the output of failed commands.\n"
         "Works without a majority, and says so.\n",
-    .flags = {FLAG(STATE)},
+    .flags = {FLAG(STATE), FLAG(LIMIT)},
+    .flag_texts = FLAG_TEXTS({FLAG_LIMIT, "show only the N worst hosts, the worst first"}),
     .run = run_hosts,
 };

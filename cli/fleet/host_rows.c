@@ -157,6 +157,7 @@ static void add_row(struct reading *r, const struct host_record *host)
     if (json_array_size(row.notes) == 0) {
         json_decref(TAKE_PTR(row.notes));
     }
+    r->all->counts[row.state]++;
     LIST_ADD(r->all->rows, r->all->n) = row;
 }
 
@@ -227,6 +228,32 @@ int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
     lone_hosts_deinit(&r.lone);
     fleet_deinit(&r.waiting);
     return outcome;
+}
+
+static int by_trouble(const void *left, const void *right)
+{
+    /* Many silent hosts must not hide a host that refuses a change, or is down. */
+    static const int ranks[HOST_STATES] = {[HOST_REFUSED] = 0,
+        [HOST_DOWN] = 1,
+        [HOST_SILENT] = 2,
+        [HOST_HELD] = 3,
+        [HOST_EDITED] = 4,
+        [HOST_BEHIND] = 5,
+        [HOST_OK] = 6};
+    const struct host_row *a = left, *b = right;
+    const int by_reason = (a->reason[0] == '\0') - (b->reason[0] == '\0');
+
+    if (a->state != b->state) {
+        return ranks[a->state] - ranks[b->state];
+    }
+    return by_reason != 0 ? by_reason : by_name(a, b);
+}
+
+void host_rows_sort_worst_first(struct host_rows *all)
+{
+    if (all->n > 0) {
+        qsort(all->rows, all->n, sizeof(*all->rows), by_trouble);
+    }
 }
 
 void host_rows_deinit(struct host_rows *all)

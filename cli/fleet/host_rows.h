@@ -22,12 +22,14 @@ struct host_rows {
     unsigned states;     /* a bit for each wanted state */
 
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
-    size_t n;
+    size_t n, counts[HOST_STATES];
     bool has_majority;
 };
 
 /* Outcomes as rpc_call. */
 int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr);
+/* Within a state, hosts with a reason or a note come first, and then the names decide. */
+void host_rows_sort_worst_first(struct host_rows *all);
 void host_rows_deinit(struct host_rows *all);
 
 #endif

@@ -51,6 +51,27 @@ class OnDecree(unittest.TestCase):
         self.assertEqual((done.returncode, done.stdout.splitlines()[-1]),
                          (1, "1201 hosts, 1195 ok, 1 behind, 2 refused, 3 silent"))
 
+    def test_a_limit_shows_the_worst_hosts_and_counts_all(self):
+        decree("del", "_decree/alive/h0003", endpoints=self.member.url)
+        self.put({"/own/h0001/x": "new", "_decree/hosts/h0900": record("h0900", self.revision, state="down"),
+                  "_decree/hosts/h1100": record("h1100", self.revision, state="check-failed"),
+                  "_decree/hosts/h0700": record("h0700", self.revision, overrides="web/app")})
+        worst = ["h1100", "h0900", "h0003", "h0001", "h0700", "h0000"]
+        done = decree("hosts", "--limit", "6", endpoints=self.member.url)
+        *rows, _, sums = done.stdout.splitlines()[1:]
+        self.assertEqual((done.returncode, [row.split()[0] for row in rows], sums),
+                         (1, worst, "1200 hosts, 1196 ok, 1 behind, 1 down, 1 refused, 1 silent"))
+        report = json.loads(decree("hosts", "--limit=2", "-o", "json", endpoints=self.member.url).stdout)
+        self.assertEqual([h["host"] for h in report["hosts"]], worst[:2])
+        self.assertEqual(report["counts"], {"ok": 1196, "behind": 1, "edited": 0, "held": 0, "down": 1, "refused": 1, "silent": 1})
+        self.assertEqual([h["host"] for h in self.hosts("h000[0-3]", "--limit=9")], ["h0003", "h0001", "h0000", "h0002"])
+        self.assertEqual(decree("hosts", "h05*", "--limit=1", endpoints=self.member.url).returncode, 0)
+        self.assertEqual(list(json.loads(decree("hosts", "-o", "json", endpoints=self.member.url).stdout)), ["majority", "hosts"])
+        for bad in "0", "-1", "ten", "":
+            done = decree("hosts", f"--limit={bad}", endpoints=self.member.url)
+            self.assertEqual((done.returncode, done.stdout), (2, ""))
+            self.assertIn(f"--limit {bad}: give a number of hosts", done.stderr)
+
     def test_a_host_is_alone_only_if_no_page_has_its_cohort(self):
         self.put({f"_decree/hosts/{name}": record(name, self.revision, cohort)
                   for name, cohort in (("h0001", "/web@2"), ("h1100", "/web@2"), ("h0002", "/web@3"))})
