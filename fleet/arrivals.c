@@ -209,8 +209,10 @@ static void add_working(struct arrivals *a, const struct arrival_host *h, json_t
 {
     const struct verdict_host host = to_judge(a, h);
 
-    for (size_t i = 0; h->is_alive && h->record != NULL && i < h->record->n_services; i++) {
-        const struct service_line *line = &h->record->services[i];
+    if (!h->is_alive) {
+        return;
+    }
+    host_record_for_each (line, h->record) {
         struct service_verdict v = verdict_on_service(a->change, &host, line);
         _cleanup_free_ char *id = id_of(line);
 
@@ -228,8 +230,8 @@ static const struct service_line *find_lost(
     const struct verdict_host host = to_judge(a, h);
     bool is_repeated = a->change->changed.n == 0 && a->change->redefined.n == 0;
 
-    for (size_t i = 0; i < h->record->n_services; i++) {
-        const struct service_line *line = &h->record->services[i], *before;
+    host_record_for_each (line, h->record) {
+        const struct service_line *before;
         struct service_verdict v = verdict_on_service(a->change, &host, line);
         _cleanup_free_ char *id = id_of(line);
 
@@ -276,6 +278,7 @@ static void judge_news(struct arrivals *a, uint64_t now_ms)
     for (size_t i = 0; i < a->n_news; i++) {
         a->news[i]->has_news = false;
         judge(a, a->news[i], now_ms);
+        host_record_drop_lines(a->news[i]->record);
     }
     if (a->n_news > 0 && a->is_read && n[ARRIVAL_WAITING] + n[ARRIVAL_HELD] == 0 &&
         n[ARRIVAL_BROKEN] > 0) {

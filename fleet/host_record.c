@@ -112,16 +112,12 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
 struct host_record *host_record_parse(struct bytes text)
 {
     struct host_record *r = xcalloc(1, sizeof(*r));
-    struct service_line line;
 
     if (!host_head_parse(&r->memory, bytes_cut(&text, '\n'), &r->head) || r->head.name[0] == '\0') {
         return host_record_free(r);
     }
-    while (text.len > 0) {
-        if (service_line_parse(&r->memory, bytes_cut(&text, '\n'), &line) &&
-            line.state_name[0] != '\0') {
-            LIST_ADD(r->services, r->n_services) = line;
-        }
+    if (text.len > 0) {
+        r->text = bytes_make(xmemdup(text.data, text.len), text.len);
     }
     return r;
 }
@@ -129,23 +125,78 @@ struct host_record *host_record_parse(struct bytes text)
 struct host_record *host_record_free(struct host_record *r)
 {
     if (r != NULL) {
+        host_record_drop_lines(r);
         arena_deinit(&r->memory);
-        free(r->services);
+        free((void *)r->text.data);
         free(r);
     }
     return NULL;
+}
+
+/* ---- the lines of services ---- */
+
+struct parsed_lines {
+    struct service_lines lines; /* owned */
+    struct arena memory;
+};
+
+static struct parsed_lines *parse_lines(struct bytes text)
+{
+    struct parsed_lines *p = xcalloc(1, sizeof(*p));
+    struct service_line line;
+
+    while (text.len > 0) {
+        if (service_line_parse(&p->memory, bytes_cut(&text, '\n'), &line) &&
+            line.state_name[0] != '\0') {
+            LIST_ADD(p->lines.items, p->lines.n) = line;
+        }
+    }
+    return p;
+}
+
+struct service_lines host_record_lines(const struct host_record *r)
+{
+    if (r == NULL || r->text.len == 0) {
+        return (struct service_lines){0};
+    }
+    if (r->parsed == NULL) { /* a record with a text lies on the heap */
+        ((struct host_record *)r)->parsed = parse_lines(r->text);
+    }
+    return r->parsed->lines;
+}
+
+void host_record_drop_lines(struct host_record *r)
+{
+    if (r != NULL && r->parsed != NULL) {
+        arena_deinit(&r->parsed->memory);
+        free(r->parsed->lines.items);
+        free(TAKE_PTR(r->parsed));
+    }
 }
 
 /* ---- questions ---- */
 
 const struct service_line *host_record_service(const struct host_record *r, const char *name)
 {
-    for (size_t i = 0; r != NULL && i < r->n_services; i++) {
-        if (strcmp(r->services[i].name, name) == 0) {
-            return &r->services[i];
+    host_record_for_each (s, r) {
+        if (strcmp(s->name, name) == 0) {
+            return s;
         }
     }
     return NULL;
+}
+
+bool host_record_is_ok(const struct host_record *r)
+{
+    const uint64_t n_ok = r != NULL ? host_count_in(&r->head, SERVICE_OK) : 0;
+
+    return n_ok > 0 && n_ok == host_count_services(&r->head);
+}
+
+const struct service_line *host_record_service_if_troubled(
+    const struct host_record *r, const char *name)
+{
+    return host_record_is_ok(r) ? NULL : host_record_service(r, name);
 }
 
 const struct tally *tallies_find(struct tallies all, const char *name)

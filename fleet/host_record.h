@@ -67,18 +67,28 @@ struct host_head {
     int64_t site_revision; /* at which the agent has last read the site */
 };
 
+/* A record with thousands of services does not list them all. */
+struct service_lines {
+    struct service_line *items;
+    size_t n;
+};
+
+/* Most of a record are the lines of its services, and many readers need only the head. So the lines
+ * stay text until host_record_lines asks for them. */
 struct host_record {
     struct host_head head;
-    struct service_line *services;
-    size_t n_services; /* a record with thousands of services does not list them all */
-    bool is_alive;     /* found by commands: the key below FLEET_ALIVE exists */
-    struct arena memory;
+    bool is_alive;       /* found by commands: the key below FLEET_ALIVE exists */
+    struct arena memory; /* of the head */
+
+    /* Private. */
+    struct bytes text;           /* of the lines; owned */
+    struct parsed_lines *parsed; /* owned; NULL until the lines are needed */
 };
 
 #define host_record_for_each(line, record)                                                         \
-    for (struct service_line * (line) = (record)->services,                                        \
-                               *line##_end = (line) == NULL ? NULL                                 \
-                                                            : (line) + (record)->n_services;       \
+    for (struct service_line * (line) = host_record_lines(record).items,                           \
+                               *line##_end =                                                       \
+                                   (line) == NULL ? NULL : (line) + host_record_lines(record).n;   \
          (line) != line##_end; (line)++)
 
 /* ---- reading ---- */
@@ -87,12 +97,22 @@ struct host_record {
 struct host_record *host_record_parse(struct bytes text);
 /* NULL is accepted; returns NULL. */
 struct host_record *host_record_free(struct host_record *r);
+/* r may be NULL. The first call parses the lines. They live until they are dropped or freed. */
+struct service_lines host_record_lines(const struct host_record *r);
+/* Frees the parsed lines, with the marks of commands in them. They take more room than their text.
+ * NULL is accepted. */
+void host_record_drop_lines(struct host_record *r);
 /* Single lines, for a reader that limits its work. False unless the line is a JSON object. */
 bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret);
 bool service_line_parse(struct arena *a, struct bytes line, struct service_line *ret);
 
 /* r may be NULL. NULL if the record has no such line. */
 const struct service_line *host_record_service(const struct host_record *r, const char *name);
+/* By the head alone: all services are ok. False for NULL. */
+bool host_record_is_ok(const struct host_record *r);
+/* As host_record_service, but NULL if all services of the host are ok. That parses no line. */
+const struct service_line *host_record_service_if_troubled(
+    const struct host_record *r, const char *name);
 /* NULL if there is no such tally. */
 const struct tally *tallies_find(struct tallies all, const char *name);
 /* The agent is older than release 0.3.0: it can be a canary, but joins no wave of an apply. */

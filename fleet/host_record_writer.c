@@ -61,8 +61,8 @@ json_t *host_record_json(const struct host_record *r)
 {
     json_t *host = head_json(&r->head, tallies_json(r->head.states)), *services = json_array();
 
-    for (size_t i = 0; i < r->n_services; i++) {
-        (void)json_array_append_new(services, service_line_json(&r->services[i]));
+    host_record_for_each (s, r) {
+        (void)json_array_append_new(services, service_line_json(s));
     }
     (void)json_object_set_new(host, "services", services);
     (void)json_object_set_new(host, "alive", json_boolean(r->is_alive));

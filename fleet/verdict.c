@@ -372,6 +372,9 @@ struct bytes verdict_hiding_key(const struct written_change *c, const struct hos
     size_t n_keys = c->layers.n > 0 ? c->changed.n + c->unchanged.n : 0;
     struct bytes found = {0};
 
+    if (n_keys == 0) {
+        return found;
+    }
     host_record_for_each (s, record) {
         for (size_t i = 0; i < n_keys && found.len == 0; i++) {
             struct bytes key = i < c->changed.n ? c->changed.entries[i].key
@@ -409,10 +412,9 @@ struct verdict verdict_on_host(struct written_change *c, const struct verdict_ho
     struct verdict v =
         host->site_revision != 0 ? judge_site(r, host->site_revision) : (struct verdict){0};
     /* Until the host has read the site, its lines describe the previous definitions. */
-    size_t n = r != NULL && v.state != ARRIVAL_WAITING ? r->n_services : 0;
+    const struct host_record *current = v.state != ARRIVAL_WAITING ? r : NULL;
 
-    for (size_t i = 0; i < n; i++) {
-        const struct service_line *line = &r->services[i];
+    host_record_for_each (line, current) {
         struct service_verdict s = verdict_on_service(c, host, line);
         bool is_noted = s.concern == CONCERN_BYSTANDER && v.state == ARRIVAL_ARRIVED &&
             v.service == NULL && service_state_coarse(line->state) > HOST_BEHIND;

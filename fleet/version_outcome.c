@@ -42,13 +42,16 @@ void outcome_tally_add(
     if (record == NULL || record->head.site_revision < changed_at) {
         return;
     }
+    if (host_record_is_ok(record) && (t->is_used || !is_concerned)) { /* its lines add nothing */
+        return;
+    }
     host_record_for_each (s, record) {
         if (s->from[0] != '\0') {
             has_version = has_version && s->rendered_revision >= changed_at;
             refuses = refuses || is_refusing(s, changed_at);
         }
     }
-    t->n_with_version += is_concerned && has_version;
+    t->is_used = t->is_used || (is_concerned && has_version);
     t->n_refusing += refuses;
 }
 
@@ -73,5 +76,5 @@ enum version_outcome outcome_settle(
     if (t->n_refusing > 0) {
         return VERSION_REFUSED;
     }
-    return t->n_concerned == 0 || t->n_with_version > 0 ? VERSION_ARRIVED : VERSION_UNUSED;
+    return t->n_concerned == 0 || t->is_used ? VERSION_ARRIVED : VERSION_UNUSED;
 }

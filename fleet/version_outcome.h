@@ -27,7 +27,8 @@ bool version_outcome_has_worked(enum version_outcome outcome);
 /* The reports of the hosts on the current version. Begin with the first member. */
 struct outcome_tally {
     int64_t revision; /* of the version */
-    size_t n_concerned, n_with_version, n_refusing;
+    size_t n_concerned, n_refusing;
+    bool is_used; /* a concerned host has the version */
 };
 
 /* record may be NULL. changed_at: the revision of the last version for its groups. */

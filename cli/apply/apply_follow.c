@@ -54,9 +54,9 @@ static struct texts refused_services(struct apply *a, const struct host_record *
 {
     struct texts names = {0};
 
-    for (size_t i = 0; record != NULL && i < record->n_services; i++) {
-        if (service_state_has(record->services[i].state, TRAIT_REFUSAL)) {
-            texts_add(&a->memory, &names, record->services[i].name);
+    host_record_for_each (s, record) {
+        if (service_state_has(s->state, TRAIT_REFUSAL)) {
+            texts_add(&a->memory, &names, s->name);
         }
     }
     return names;
@@ -64,8 +64,9 @@ static struct texts refused_services(struct apply *a, const struct host_record *
 
 static struct site_host site_host_of(struct apply *a, const char *name, const json_t *groups)
 {
-    const struct turn_row *failure = turn_rows_failure(&a->result.turns, name);
     const struct apply_host *called = apply_host_named(a, name);
+    const bool has_failed = called != NULL && called->turn.state == TURN_FAILED;
+    const struct turn_row *failure = has_failed ? turn_rows_failure(&a->result.turns, name) : NULL;
     const bool is_concerned = is_touched(a, groups);
     const bool is_left_alone = a->result.is_written && !is_concerned;
     struct site_host host = {.name = name,
@@ -193,6 +194,7 @@ struct followed apply_follow(struct apply *a)
     apply_say(a, "Version %" PRId64 " is %s.\n", result->version,
         result->is_written ? "written" : "unchanged");
     hosts = list_hosts(a, &arrival.n_site_hosts);
+    fleet_deinit(&a->fleet); /* the wait reads the records anew */
     arrival.site_hosts = hosts;
     arrival.version = result->version;
     describe_change(a, &arrival);

@@ -47,7 +47,7 @@ static bool is_stuck(const struct service_line *s, const struct plan_line *line)
 static void add_health(struct apply *a, struct apply_host *h, const struct plan_line *line)
 {
     const struct host_record *record = fleet_find(&a->fleet, h->candidate.host);
-    const struct service_line *s = host_record_service(record, line->service);
+    const struct service_line *s = host_record_service_if_troubled(record, line->service);
     const bool has_refused = s != NULL && service_state_has(s->state, TRAIT_REFUSAL);
 
     if (is_failing(s, line) && !texts_have(h->health.failing, line->service)) {
@@ -62,6 +62,9 @@ static void add_health(struct apply *a, struct apply_host *h, const struct plan_
 
 static bool has_service_down(const struct host_record *record)
 {
+    if (host_record_is_ok(record)) {
+        return false;
+    }
     host_record_for_each (s, record) {
         if (service_state_coarse(s->state) == HOST_DOWN) {
             return true;

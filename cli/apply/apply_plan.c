@@ -224,7 +224,8 @@ static void correct_results(struct apply *a)
 
         for (size_t i = 0; i < h->answer.n_lines; i++) {
             struct plan_line *line = &h->answer.lines[i];
-            const struct service_line *before = host_record_service(record, line->service);
+            const struct service_line *before =
+                host_record_service_if_troubled(record, line->service);
             const bool is_excused = a->options.is_revert || field_flag(passed, line->service);
             const bool checks_names = !a->options.is_revert && !a->options.skips_checks;
 
@@ -268,9 +269,9 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
     _cleanup_strbuf_ struct strbuf warnings = {0};
 
     json_decref(a->result.plan);
-    a->result.plan =
-        json_pack("{s:b, s:o, s:o*}", "agreed", is_agreed, "hosts", plan_answers_json(&a->answers),
-            "diff", diffs->len > 0 ? v3_from_bytes(strbuf_bytes(diffs)) : NULL);
+    a->result.plan = json_pack("{s:b, s:o*, s:o*}", "agreed", is_agreed, "hosts",
+        a->result.is_json ? plan_answers_json(&a->answers) : NULL, "diff",
+        diffs->len > 0 ? v3_from_bytes(strbuf_bytes(diffs)) : NULL);
     if (!a->result.is_json && a->answers.n > 0) {
         text_print(strbuf_bytes(diffs), true);
         plan_answers_print(&a->answers, true, stdout);

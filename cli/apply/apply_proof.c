@@ -51,8 +51,8 @@ static bool has_passed_with_groups_of(const struct apply *a, const char *host, c
 static const char *why_untested(
     const struct apply *a, const char *host, const struct plan_line *line)
 {
-    const struct service_line *s = host_record_service(fleet_find(&a->fleet, host), line->service);
-    _cleanup_free_ char *name = xasprintf("%s/%s", s != NULL ? s->from : "", line->service);
+    const struct service_line *s;
+    _cleanup_free_ char *name = NULL;
 
     if (line->canary.group != NULL && line->canary.is_exempt) {
         return "rollout = all";
@@ -64,6 +64,8 @@ static const char *why_untested(
     if (line->service[0] == '\0' || (line->is_compared && line->n_files == 0)) {
         return NULL;
     }
+    s = host_record_service(fleet_find(&a->fleet, host), line->service);
+    name = xasprintf("%s/%s", s != NULL ? s->from : "", line->service);
     if (s != NULL && (s->from[0] == '\0' || has_passed_with_groups_of(a, host, name))) {
         return NULL;
     }

@@ -54,9 +54,10 @@ void lone_hosts_count(struct lone_hosts *l, const struct host_record *host)
     if (l->sizes == NULL) {
         *l = (struct lone_hosts){json_object(), json_object()};
     }
-    for (size_t i = 0; i < host->n_services && host->is_alive; i++) {
-        const struct service_line *s = &host->services[i];
-
+    if (!host->is_alive) {
+        return;
+    }
+    host_record_for_each (s, host) {
         (void)json_object_set_new(
             l->sizes, s->cohort, json_integer(field_count(l->sizes, s->cohort) + 1));
         add_namesake(l, host->head.name, s);

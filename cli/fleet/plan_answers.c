@@ -90,7 +90,7 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
     const struct tree *proposal, const char *advice)
 {
     const struct service_line *unable = NULL;
-    bool is_concerned = host_count_services(&host->head) > host->n_services;
+    bool is_concerned = host_count_services(&host->head) > host_record_lines(host).n;
 
     if (is_concerned) { /* the record does not list all services */
         json_decref(TAKE_PTR(a->scopes));
@@ -120,6 +120,7 @@ struct plan_answers plan_answers_expect(
 
     for (size_t i = 0; i < f->n && proposal->n > 0; i++) {
         expect_host(&a, f->hosts[i], proposal, advice);
+        host_record_drop_lines(f->hosts[i]);
     }
     return a;
 }

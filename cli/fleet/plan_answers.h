@@ -24,7 +24,8 @@ struct plan_answers {
     json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
 };
 
-/* Finds the hosts that read a proposed key. advice: for a host that does not answer; or NULL. */
+/* Finds the hosts that read a proposed key, and drops the parsed lines of the records. advice: for
+ * a host that does not answer; or NULL. */
 struct plan_answers plan_answers_expect(
     const struct fleet *f, const struct tree *proposal, const char *advice);
 /* Adds a host of a group with proposed services. record may be NULL. */

@@ -116,8 +116,8 @@ static void expect_round_trip(const struct service_line *s)
     host_record_add(&w, s, NULL);
     first = host_record_take(&w, &h1);
     r = host_record_parse(bytes_str(first));
-    assert_int_equal(r->n_services, 1);
-    host_record_add(&again, r->services, NULL);
+    assert_int_equal(host_record_lines(r).n, 1);
+    host_record_add(&again, host_record_lines(r).items, NULL);
     second = host_record_take(&again, &r->head);
     assert_string_equal(first, second);
     (void)host_record_free(r);
@@ -184,7 +184,7 @@ TEST(host_record, earlier_releases_see_an_unhealthy_service_as_down)
     json_decref(head);
     expect(next_line(&rest), "state", "down");
     r = host_record_parse(bytes_str(text));
-    assert_int_equal(r->services[0].state, SERVICE_UNHEALTHY);
+    assert_int_equal(host_record_lines(r).items[0].state, SERVICE_UNHEALTHY);
     assert_int_equal(host_count_in(&r->head, SERVICE_UNHEALTHY), 1);
     assert_int_equal(host_count_in(&r->head, SERVICE_DOWN), 1);
     (void)host_record_free(r);
@@ -195,7 +195,7 @@ TEST(host_record, the_sentence_of_a_released_agent_gives_fields)
     struct host_record *r = host_record_parse(BYTES_LITERAL(
         "{\"host\":\"h1\"}\n{\"state\":\"partial\",\"error\":\"left out a, b (a: exited with "
         "status 1; see /out/x on this host, or run decree why)\"}\n"));
-    const struct reason *reason = &r->services[0].reason;
+    const struct reason *reason = &host_record_lines(r).items[0].reason;
 
     assert_string_equal(reason->cause, "left out a, b (a: exited with status 1)");
     assert_string_equal(reason->output_path, "/out/x");
@@ -205,9 +205,26 @@ TEST(host_record, the_sentence_of_a_released_agent_gives_fields)
     (void)host_record_free(r);
 }
 
+TEST(host_record, a_healthy_host_needs_no_parsed_line_and_dropped_lines_come_back)
+{
+    struct host_record *r =
+        host_record_parse(BYTES_LITERAL("{\"host\":\"h1\",\"states\":{\"ok\":1}}\n"
+                                        "{\"service\":\"a\",\"state\":\"ok\",\"revision\":7}\n"));
+
+    assert_true(host_record_is_ok(r));
+    assert_null(host_record_service_if_troubled(r, "a"));
+    assert_null(r->parsed);
+    assert_int_equal(host_record_service(r, "a")->revision, 7);
+    host_record_drop_lines(r);
+    assert_null(r->parsed);
+    assert_int_equal(host_record_service(r, "a")->revision, 7);
+    (void)host_record_free(r);
+}
+
 TEST_MAIN(UNIT(host_record, the_memo_and_the_reader_follow_each_field),
     UNIT(host_record, earlier_releases_see_an_unhealthy_service_as_down),
     UNIT(host_record, the_sentence_of_a_released_agent_gives_fields),
+    UNIT(host_record, a_healthy_host_needs_no_parsed_line_and_dropped_lines_come_back),
     UNIT(host_record, services_with_trouble_come_first),
     UNIT(host_record, text_that_is_not_utf8_is_readable),
     UNIT(host_record, a_record_has_a_limit_and_whole_lines))
