@@ -408,7 +408,7 @@ bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint6
 
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
-    const struct call_answer late = because("timed out waiting for its result; a command may hang");
+    static const char late[] = "timed out waiting for its result; a command may hang";
     const bool is_awaited = h->turn.state == TURN_WORKING || h->turn.is_confirming;
 
     if (!is_overdue(h, now_ms)) {
@@ -417,8 +417,8 @@ void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t no
     if (h->turn.state == TURN_RETURNING) {
         turn_leave(c, h);
     } else if (is_awaited && h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h)) {
-        skip(c, h, RESULT_BROKEN, late);
+        skip(c, h, RESULT_BROKEN, because(late));
     } else if (is_awaited) {
-        fail(c, h, RESULT_REFUSED, late);
+        fail(c, h, RESULT_REFUSED, because(late));
     }
 }

@@ -50,6 +50,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .options = *options,
         .result = apply_result_make(cli->format == OUTPUT_JSON),
         .head = &no_version,
+        .used_groups = json_object(),
         .reach = {.changed_at = json_object(), .touched = json_object()},
         .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
         .new_marks = json_array(),
@@ -63,9 +64,9 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
 
 void apply_deinit(struct apply *a)
 {
-    json_t *all[] = {a->groups, a->hosts, a->current, a->reach.changed_at, a->reach.touched,
-        a->rights.grants, a->rights.revocations, a->new_marks, a->positions, a->unproven,
-        a->stored_parts, a->rights.roles};
+    json_t *all[] = {a->groups, a->hosts, a->current, a->used_groups, a->reach.changed_at,
+        a->reach.touched, a->rights.grants, a->rights.revocations, a->new_marks, a->positions,
+        a->unproven, a->stored_parts, a->rights.roles};
     struct tree *trees[] = {
         &a->secrets, &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
 
@@ -93,16 +94,20 @@ void apply_deinit(struct apply *a)
 
 bool apply_group_has_hosts(const struct apply *a, const char *group)
 {
+    return json_object_get(a->used_groups, group) != NULL;
+}
+
+static void find_used_groups(struct apply *a)
+{
     const json_t *groups;
     const char *host;
 
     json_object_foreach(a->hosts, host, groups)
     {
-        if (groups_index(groups, group) >= 0) {
-            return true;
+        v3_for_each (group, groups) {
+            (void)json_object_set_new(a->used_groups, json_string_value(group), json_true());
         }
     }
-    return false;
 }
 
 json_t *apply_redefined(const struct apply *a, const struct site_group *g)
@@ -155,6 +160,7 @@ int apply_read_store(struct apply *a)
     r = r != 0 ? r : versions_load(rpc, head, &a->site, &a->last, &a->error);
     r = r != 0 ? r : groups_read_names(rpc, &a->groups, &a->error);
     r = r != 0 ? r : groups_read_hosts(rpc, &a->hosts, &a->error);
+    find_used_groups(a);
     r = r != 0 ? r : groups_read_current(rpc, &a->current, &a->error);
     r = r != 0 ? r : secret_marks_read(rpc, &a->marks, &a->error);
     r = r != 0 ? r : arrival_try(a->cli, &a->error);

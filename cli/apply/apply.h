@@ -57,8 +57,9 @@ struct apply {
     const struct version_record *head; /* before the first version, it is all zero */
     struct site last;
     json_t *groups, *hosts, *current; /* see groups.h */
-    struct fleet fleet;
-    struct tree now; /* the keys of both sites, and the secrets */
+    json_t *used_groups;              /* {GROUP: true}: it has hosts */
+    struct fleet fleet;               /* until apply_follow */
+    struct tree now;                  /* the keys of both sites, and the secrets */
     struct apply_groups reach;
     json_t *stored_parts; /* {KEY: true}; NULL until apply_list_parts */
 

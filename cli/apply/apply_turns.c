@@ -11,6 +11,7 @@ enum {
     STORE_MS = 20 * 1000,      /* after this time without the store, the hosts have rolled back */
     TICK_MS = 250,
     GATE_TICK_MS = 20,
+    HOSTS_PER_COLLECT_MS = 500,
     SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
 };
 
@@ -183,20 +184,41 @@ static void look_at_gate(struct shell *s)
     coordinator_gate_ended(&a->turns, status == 0);
 }
 
+/* Waits for the next answers, until the deadline. */
+static int take_answers(struct shell *s, uint64_t deadline_ms)
+{
+    json_auto_t *events = NULL;
+    const int r = open_plan_answers(&s->a->plan, deadline_ms, &events, &s->a->error);
+
+    v3_for_each (event, events) {
+        take_event(s, event);
+    }
+    return r;
+}
+
+/* Each step of the coordinator visits all hosts. With a step for each answer, the work would grow
+ * with the square of the fleet. So a large fleet collects its answers for some milliseconds. */
+static int collect_answers(struct shell *s, uint64_t deadline_ms)
+{
+    int r = take_answers(s, deadline_ms);
+    const uint64_t until_ms = clock_boot_ms() + s->a->turns.all.n / HOSTS_PER_COLLECT_MS;
+
+    while (r == 0 && clock_boot_ms() < until_ms) {
+        r = take_answers(s, until_ms);
+    }
+    return r;
+}
+
 static int take_news(struct shell *s)
 {
     struct apply *a = s->a;
     const uint64_t deadline_ms = clock_boot_ms() + (s->gate != 0 ? GATE_TICK_MS : TICK_MS);
-    json_auto_t *events = NULL;
     int r;
 
     if (s->gate == 0) { /* the gate has the terminal */
         show_progress(a);
     }
-    r = open_plan_answers(&a->plan, deadline_ms, &events, &a->error);
-    v3_for_each (event, events) {
-        take_event(s, event);
-    }
+    r = collect_answers(s, deadline_ms);
     if (s->gate != 0) {
         look_at_gate(s);
     }
