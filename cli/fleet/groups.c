@@ -15,6 +15,7 @@
 #include "key_pages.h"
 #include "lock.h"
 #include "request_limits.h"
+#include "scope.h"
 #include "secret_keys.h"
 #include "site_keys.h"
 
@@ -157,26 +158,39 @@ static json_t *value_of(const json_t *kv)
     return json_loadb((const char *)value.data, value.len, 0, NULL);
 }
 
+static json_t *membership_of(const json_t *kv)
+{
+    json_auto_t *value = value_of(kv), *groups = json_array();
+    json_t *membership = json_is_object(value) ? json_incref(value) : json_object();
+
+    v3_for_each (group, json_object_get(value, "groups")) {
+        if (json_is_string(group)) {
+            (void)json_array_append(groups, group);
+        }
+    }
+    (void)json_object_set(membership, "groups", groups);
+    (void)json_object_set(membership, "revision", json_object_get(kv, "mod_revision"));
+    return membership;
+}
+
 int groups_read_memberships(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
-    json_auto_t *reply = NULL;
-    int r = rpc_call(
-        rpc, V3_READ, "/kv/range", grant_keys(GRANT_PREFIX, SITE_HOSTS, ""), &reply, reterr);
+    _cleanup_strbuf_ struct strbuf end = {0};
+    _cleanup_key_pages_ struct key_pages pages = {rpc, .start = SITE_HOSTS};
+    int r = 0;
 
+    scope_end(BYTES_LITERAL(SITE_HOSTS), &end);
+    pages.end = strbuf_cstr(&end);
     *ret = json_object();
-    v3_for_each (kv, json_object_get(reply, "kvs")) {
-        _cleanup_free_ char *host = key_behind(kv, SITE_HOSTS);
-        json_auto_t *value = value_of(kv), *groups = json_array();
-        json_t *membership = json_is_object(value) ? json_incref(value) : json_object();
+    while (r == 0 && !pages.is_done) {
+        json_auto_t *kvs = NULL;
 
-        v3_for_each (group, json_object_get(value, "groups")) {
-            if (json_is_string(group)) {
-                (void)json_array_append(groups, group);
-            }
+        r = key_pages_next(&pages, &kvs, reterr);
+        v3_for_each (kv, kvs) {
+            _cleanup_free_ char *host = key_behind(kv, SITE_HOSTS);
+
+            (void)json_object_set_new(*ret, host, membership_of(kv));
         }
-        (void)json_object_set(membership, "groups", groups);
-        (void)json_object_set(membership, "revision", json_object_get(kv, "mod_revision"));
-        (void)json_object_set_new(*ret, host, membership);
     }
     return r;
 }
