@@ -21,7 +21,7 @@ import time
 from simulated_agents import (ACK, DATA, END_HEADERS, END_STREAM, HEADERS, PLAN, PULSE_S, RANGES, SETTINGS,
                               WATCHES, WINDOW_UPDATE, field, put)
 
-RST_STREAM, CANCEL, TASKS_PER_POLL, MOVE_S, RENEWAL_S = 3, 8, 50, 3, 20
+RST_STREAM, CANCEL, TASKS_PER_POLL, STARTS_PER_POLL, MOVE_S, RENEWAL_S = 3, 8, 50, 4, 3, 20
 VARINT = rb"[\x80-\xff]*[\0-\x7f]"
 REVISION = re.compile(rb"\n.\x08%s\x10%s\x18(%s)" % (VARINT, VARINT, VARINT), re.DOTALL)
 READ_ALL = b"".join(field(2, field(1, keys)) for keys in RANGES)
@@ -221,6 +221,7 @@ class Swarm(threading.Thread):
         self.record, self.group, self.value, self.before = record, group, None, 0
         self.hosts, self.moves, self.connected, self.heard, self.reported = [], {}, {}, {}, {}
         self.poll, self.links, self.ready, self.sleepers = select.epoll(), {}, collections.deque(), []
+        self.starting = collections.deque()  # as `ready`, with tasks that have not begun
         self.failures, self.must_restart, self.must_end = collections.Counter(), False, False
 
     def resume(self, link, task, message):
@@ -244,6 +245,19 @@ class Swarm(threading.Thread):
             self.failures[str(error)] += 1
             link.host.connect(random.uniform(0, MOVE_S))
 
+    def step(self):
+        for fd, _ in self.poll.poll(0 if self.ready or self.starting else 0.005, len(self.hosts)):
+            self.attempt(Link.on_ready, self.links[fd])
+        # New work waits while replies wait. Else all hosts would go in step, and their leases would expire.
+        room = max(STARTS_PER_POLL, TASKS_PER_POLL - len(self.ready))
+        for _ in range(room):
+            if self.sleepers and self.sleepers[0][0] <= time.monotonic():
+                self.attempt(self.resume, *heapq.heappop(self.sleepers)[2:], None)
+        for _ in range(min(len(self.starting), room // 2)):
+            self.attempt(self.resume, *self.starting.popleft())
+        for _ in range(min(len(self.ready), TASKS_PER_POLL)):
+            self.attempt(self.resume, *self.ready.popleft())
+
     def run(self):
         while not self.must_end:
             if self.must_restart:
@@ -251,11 +265,6 @@ class Swarm(threading.Thread):
                 for host in self.hosts:
                     host.lease = 0
                     host.connect(0)
-            for fd, _ in self.poll.poll(0 if self.ready else 0.005, len(self.hosts)):
-                self.attempt(Link.on_ready, self.links[fd])
-            while self.sleepers and self.sleepers[0][0] <= time.monotonic():
-                self.ready.append((*heapq.heappop(self.sleepers)[2:], None))
-            for _ in range(min(len(self.ready), TASKS_PER_POLL)):
-                self.attempt(self.resume, *self.ready.popleft())
+            self.step()
         for link in self.links.values():
             link.close()

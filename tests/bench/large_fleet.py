@@ -26,9 +26,11 @@ from host_keys import join_hosts
 from host_swarm import Swarm
 from simulated_agents import SERVICES
 from site_lab import SiteLab
-from site_swarm import SiteHost, record_of
+from site_swarm import TURN_LEASE_S, SiteHost, record_of
 
 LIMIT_S, CANARIES, TXN_HOSTS = 600, 5, 40
+# A single thread does the handshakes of all hosts. With thousands at once, each would pass the member's time limit.
+CONNECTING_MAX = 200
 
 
 def processor_s(pid):
@@ -104,28 +106,37 @@ def measure_hosts(given):
                         [run(lab, command, expected, "hosts", *words) for _ in range(given.rounds)])
 
 
-@contextlib.contextmanager
-def swarm_of(lab, n):
-    def context_of(pem):
-        own.write_text(pem)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-        tls.load_cert_chain(own)
-        return tls
+def host_tls(*files):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    tls.set_ecdh_curve("prime256v1")  # openssl.cnf may prefer P-384, which costs several times as much
+    tls.load_cert_chain(*files)
+    return tls
 
-    own, swarm = lab.site.with_name("own.pem"), Swarm(sample_record(lab), None)
+
+def join_simulated(lab, n):
+    """Returns the TLS context of each host, by its name."""
+    own, printed = lab.site.with_name("own.pem"), lab.root("token", "create", "--agent", "--group", "web").split()
+    contexts = {}
+    for name, pem in join_hosts(lab.members, printed[printed.index("--join") + 1], [f"h{i}" for i in range(n)]).items():
+        own.write_text(pem)
+        contexts[name] = host_tls(own)
+    return contexts
+
+
+@contextlib.contextmanager
+def swarm_of(lab, contexts, ports):
+    swarm = Swarm(sample_record(lab), None)
     lab.write({"web/templates/s0": "a sample\n"})
     lab.apply("--dry-run")
     swarm.answer = sample_of(lab, "_decree/plan/answers/", bool)
-    printed = lab.root("token", "create", "--agent", "--group", "web").split()
-    sides.say(f"{n} hosts join")
-    joined = join_hosts(lab.members, printed[printed.index("--join") + 1], [f"h{i}" for i in range(n)])
-    swarm.hosts = [SiteHost(swarm, name, context_of(pem), lab.members[i % len(lab.members)].client_port)
-                   for i, (name, pem) in enumerate(joined.items())]
-    swarm.must_restart = True
+    swarm.hosts = [SiteHost(swarm, name, tls, ports[i % len(ports)]) for i, (name, tls) in enumerate(contexts.items())]
     swarm.start()
     try:
-        until(LIMIT_S, "all hosts report", lambda: len(swarm.connected) == n or not swarm.is_alive(), 0.5)
+        for n, host in enumerate(swarm.hosts):
+            until(LIMIT_S, "the hosts report", lambda n=n: n - len(swarm.connected) < CONNECTING_MAX)
+            host.connect(0)
+        until(LIMIT_S, "all hosts report", lambda: len(swarm.connected) == len(swarm.hosts))
         yield swarm
     finally:
         swarm.must_end = True
@@ -147,10 +158,11 @@ def measure_apply(given):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     print("| | time | CPU | memory | CPU of the members | of the simulated hosts |\n" + 6 * "|---" + "|")
     for n in given.hosts or [1000, 10_000]:
-        with site_on(3) as lab, swarm_of(lab, n - CANARIES) as swarm:
+        sides.say(f"{n} hosts join")
+        with site_on(3) as lab, swarm_of(lab, join_simulated(lab, n - CANARIES), [m.client_port for m in lab.members]) as swarm:
             runs, lost = [], swarm.failures.total()
             for i in range(given.rounds):
-                time.sleep(12)  # the leases of the last answers end
+                time.sleep(TURN_LEASE_S + 2)  # the leases of the last answers end
                 runs.append(apply_once(lab, n, f"version {i}\n"))
             row(f"{n} hosts, an apply", runs)
             sides.say(f"connections lost meanwhile: {swarm.failures.total() - lost}")

@@ -1,7 +1,7 @@
 foreach(name apply_adoption apply_canaries apply_commands apply_files apply_gates apply_hosts apply_large
         apply_layers apply_outcomes apply_plain
         apply_reverts apply_values apply_verdicts apply_versions apply_waves failed_unit last_good_list paged_hosts
-        site_check site_values)
+        simulated_host site_check site_values)
     decree_integration_test(${name})
 endforeach()
 decree_integration_test(drill TIMEOUT 900)

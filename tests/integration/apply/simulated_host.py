@@ -1,0 +1,94 @@
+"""The simulated host of the benchmark (tests/bench/site_swarm.py) sends the requests of a real agent.
+Both follow the same change of a template, each behind a tap."""
+
+import collections
+import contextlib
+import os
+import re
+import sys
+import unittest
+
+from cluster import TOP, until
+from grpc_tap import Tap
+
+sys.path.append(os.path.join(TOP, "tests", "bench"))
+import large_fleet  # noqa: E402
+
+LIMIT_S = 60
+JOINS_COHORT = r"put\(key=_decree/turns/_group/web/s0@COHORT/hosts/"
+# A timer sends these requests, or only the last host of a cohort does.
+IGNORED = re.compile(
+    r"MemberList|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
+    r"Txn\(success\(request_range\(key=_decree/plan/open\)\)|"
+    r"Txn\(compare.*request_delete_range\(key=_decree/rollouts/")
+# A slow host sends more of these requests: an agent collects its news for a moment, and uses a lease for seconds.
+UNCOUNTED = re.compile(r"LeaseGrant|.*request_put\(key=_decree/hosts/")
+
+
+def text_of(name, value):
+    if isinstance(value, list):
+        return f"{name}({' '.join(text_of(*field) for field in value)})"
+    if isinstance(value, bytes):
+        return f"{name}={repr(value)[2:-1]}"
+    return f"{name}={'N' if name == 'lease' or name.endswith('revision') else value}"
+
+
+def form_of(request, host):
+    """A line without the parts that differ between hosts."""
+    text = text_of(*request)
+    for pattern, form in ((host, "HOST"), (r'value=\{"host".*\\n', "value=RECORD"), (r"@[0-9a-f]{8}", "@COHORT"),
+                          (r'(?<=":)\d+', "N")):
+        text = re.sub(pattern, form, text)
+    return text
+
+
+def forms_of(tap, host):
+    return [form_of(request, host) for request in list(tap.requests)]
+
+
+def count(forms):
+    counts = collections.Counter(form for form in forms if not IGNORED.match(form))
+    return collections.Counter({form: 1 if UNCOUNTED.match(form) else n for form, n in counts.items()})
+
+
+def listing(title, counts):
+    operations = re.compile(r" (?=(compare|success|failure)\()")
+    return "".join(f"\n{title}, {n} x\n    " + operations.sub("\n        ", form) for form, n in counts.items())
+
+
+class Follower(unittest.TestCase):
+    def tap(self, lab, tls):
+        return self.enterContext(contextlib.closing(Tap(lab.store, tls)))
+
+    def change_template(self, lab, taps, text):
+        """Returns the report of the apply. The last request of a host joins the new cohort."""
+        for tap in taps.values():
+            tap.requests.clear()
+        lab.write({"web/templates/s0": text})
+        report = lab.report("--strict")
+        for host, tap in taps.items():
+            until(LIMIT_S, f"{host} joins the new cohort",
+                  lambda host=host, tap=tap: re.search(JOINS_COHORT, "".join(forms_of(tap, host))))
+        return report
+
+    def test_the_simulated_host_sends_the_requests_of_a_real_agent(self):
+        lab = self.enterContext(large_fleet.site_on(1))
+        agent = lab.agents[-1]
+        (simulated, tls), = large_fleet.join_simulated(lab, 1).items()
+        taps = {simulated: self.tap(lab, tls),
+                agent.name: self.tap(lab, large_fleet.host_tls(f"{agent.credentials}/own.crt", f"{agent.credentials}/own.key"))}
+        agent.stop()
+        agent.start("--endpoints", f"https://127.0.0.1:{taps[agent.name].port}", "--services-from-store")
+        until(LIMIT_S, "the agent is back", lambda: re.search(JOINS_COHORT, "".join(forms_of(taps[agent.name], agent.name))))
+        self.enterContext(large_fleet.swarm_of(lab, {simulated: tls}, [taps[simulated].port]))
+        self.change_template(lab, taps, "the requests of the start end here\n")
+
+        report = self.change_template(lab, taps, "a new template\n")
+        self.assertLessEqual(set(taps), {row["host"] for row in report["followers"]})
+        ours, real = (count(forms_of(tap, host)) for host, tap in taps.items())
+        self.assertTrue(ours == real, "adapt tests/bench/site_swarm.py:" + listing("only the agent sends", real - ours) +
+                        listing("only the simulated host sends", ours - real))
+
+
+if __name__ == "__main__":
+    unittest.main()
