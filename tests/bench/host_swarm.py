@@ -207,6 +207,8 @@ class SwarmHost:
     def idle(self, link):
         yield random.uniform(0, PULSE_S)
         for pulse in itertools.count(random.randrange(2)):
+            while self.swarm.starting:  # the thread is behind, and pulses would delay the renewals of leases
+                yield PULSE_S
             yield link.post("KV/Range", PULSE)
             if pulse % 2:
                 yield link.post("Cluster/MemberList", b"")
