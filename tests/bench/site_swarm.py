@@ -3,7 +3,6 @@ wave; tests/integration/apply/simulated_host.py compares both. It renders nothin
 record are those of a real agent."""
 
 import json
-import random
 import re
 import time
 
