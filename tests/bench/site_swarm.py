@@ -10,7 +10,7 @@ from host_swarm import VARINT, SwarmHost, revision_of
 from simulated_agents import PLAN, SERVICES, field, put
 
 GROUP = "_decree/site/groups/web/"
-LIMIT_1, LIMIT_PAGE, DESCEND, KEYS_ONLY = field(3, 1), field(3, 100), field(5, 2), field(8, 1)
+LIMIT_1, LIMIT_PAGE, DESCEND, KEYS_ONLY = field(3, 1), field(3, 1000), field(5, 2), field(8, 1)
 TURN_LEASE_S, TURN_RENEW_S = 20, 4
 # Behind the key of an event: its mod_revision, and the length of its value.
 PAIR = re.compile(rb"\x10%s\x18(%s)\x20%s\x2a(%s)" % (VARINT, VARINT, VARINT, VARINT))
@@ -131,8 +131,8 @@ class SiteHost(SwarmHost):
         return link.post("KV/Txn", reads([own, *(field(1, GROUP + k) for k in ("current", "proof", "restored")), *more]))
 
     def read_values(self, link):
-        """Both layers, and the keys of s0."""
-        return link.post("KV/Txn", reads(r + LIMIT_PAGE for r in self.regions[:4]))
+        """The newer keys of both layers, and of s0."""
+        return link.post("KV/Txn", reads(r + LIMIT_PAGE + field(10, self.revision + 1) for r in self.regions[:4]))
 
     def answer(self, link, text, guards=b""):
         if not self.holds and time.monotonic() - self.renewed_at >= TURN_RENEW_S:
