@@ -10,7 +10,7 @@
 enum {
     TICK_MS = 250,
     MUTE_MS = 3 * PLAN_PROGRESS_MS,
-    ALL_MUTE_MS = 15 * 1000, /* the agents may be on their way to another member */
+    MOST_MUTE_MS = 15 * 1000,
     URGENT_MS = 10 * 1000,
     WORKING_MS = 60 * 60 * 1000, /* a stolen host could say for ever that it is working */
 };
@@ -21,7 +21,8 @@ struct asking {
     struct plan_answers *answers;
     struct strbuf *diffs;
     struct seal_keys keys;
-    uint64_t began_ms, heard_ms; /* of the last news; 0: none */
+    size_t n_asked;
+    uint64_t began_ms, heard_ms; /* of the last news */
 };
 
 /* The host names the key, and must not make this user read any other key. */
@@ -80,11 +81,17 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
     return r;
 }
 
+/* If most hosts are mute, the cause is rather a busy member, or the way to another member. */
+static uint64_t patience_ms(const struct asking *a)
+{
+    return a->answers->n_awaited > a->n_asked / 2 ? MOST_MUTE_MS : MUTE_MS;
+}
+
 /* An old agent reports no progress. */
 static uint64_t deadline_ms(const struct asking *a)
 {
     const struct plan_request *q = a->q;
-    const uint64_t mute_ms = a->heard_ms != 0 ? a->heard_ms + MUTE_MS : a->began_ms + ALL_MUTE_MS;
+    const uint64_t mute_ms = a->heard_ms + patience_ms(a);
 
     if (!q->question.wants_progress) {
         return a->began_ms + q->wait_ms;
@@ -101,7 +108,8 @@ static int collect(struct asking *a, struct err *reterr)
     const size_t n = a->answers->n_awaited;
     int r = 0;
 
-    a->began_ms = clock_boot_ms();
+    a->n_asked = n;
+    a->began_ms = a->heard_ms = clock_boot_ms();
     while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < deadline_ms(a)) {
         json_auto_t *events = NULL;
 
