@@ -42,9 +42,6 @@ def processor_s(pid):
 @contextlib.contextmanager
 def site_on(n_members):
     with SiteLab(n_members) as lab:
-        for member in lab.members:
-            member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
-            member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
         shutil.rmtree(lab.site)
         lab.write({"values.yaml": "".join(f"{s}/v: x\n" for s in SERVICES)})
         for s in SERVICES:

@@ -5,11 +5,8 @@ the member's metrics, so they hardly depend on the machine.
 Needs: packaging/install-dependencies test"""
 
 import argparse
-import contextlib
-import http.client
 import random
 import re
-import ssl
 
 import sides  # finds the modules below
 from site_lab import SiteLab
@@ -20,13 +17,7 @@ SENT, LOGGED = "etcd_network_client_grpc_sent_bytes_total", "etcd_disk_wal_write
 
 
 def metrics(lab):
-    member = lab.store
-    tls = ssl.create_default_context(cafile=member.file("ca.crt"))
-    tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
-    with contextlib.closing(http.client.HTTPSConnection(member.host, member.client_port, context=tls)) as connection:
-        connection.request("GET", "/metrics")
-        text = connection.getresponse().read().decode()
-    return {name: float(value) for name, value in re.findall(r"^([^#\s]\S*) (\S+)$", text, re.M)}
+    return {name: float(value) for name, value in re.findall(r"^([^#\s]\S*) (\S+)$", lab.metrics(), re.M)}
 
 
 def cost_of(lab, change):
