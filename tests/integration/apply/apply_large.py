@@ -10,6 +10,7 @@ import re
 import ssl
 import unittest
 
+from backups import restore, save
 from cluster import until
 from secure import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -39,7 +40,7 @@ class Large(unittest.TestCase):
         return '{"error": "closed"}'
 
     def metrics(self):
-        text = self.ask(self.lab.store.file(""), "/metrics")
+        text = self.lab.metrics()
         return {name: float(value) for name, value in re.findall(r"^([^#\s]\S*) (\S+)$", text, re.M)}
 
     def cost_of(self, action):
@@ -110,6 +111,19 @@ class Large(unittest.TestCase):
         lab.join("late")
         until(LIMIT_S, "the new host is ok", lambda: "2 of 2" in lab.store.attempt("hosts", "late").stdout, 0.1)
         self.assert_hosts_have(versions[2])
+
+    def test_a_backup_has_the_files_of_all_kept_versions(self):
+        lab = self.lab
+        lab.join("a")
+        for seed in 0, 1:
+            lab.write({**OPTION, **pages(2, 100_000, seed)})
+            lab.apply()
+        restore(lab.store, save(lab.store))
+        lab.join("late")
+        until(LIMIT_S, "both hosts are ok", lambda: lab.store.attempt("hosts").stdout.count("2 of 2 ok") == 2, 0.1)
+        self.assert_hosts_have(pages(2, 100_000, 1))
+        lab.run("site", "revert", "1")
+        self.assert_hosts_have(pages(2, 100_000, 0))
 
     def test_only_its_group_reads_a_file(self):
         lab = self.lab
