@@ -33,7 +33,7 @@ decree_library(agent
         render/local_values.c render/marks.c render/mask.c
         render/preview.c
         site/host_site.c site/site_read.c
-        source/feed.c source/origins.c source/rights.c source/site_follower.c source/source.c
+        source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/check_run.c change/check_source.c
@@ -44,7 +44,7 @@ decree_library(agent
         report/host_status.c report/pace.c report/reporter.c
         plan/answer_key.c plan/call_link.c plan/host_tests.c plan/plan_desk.c plan/plan_files.c
         plan/plan_service.c plan/plan_watch.c plan/planner.c plan/proposal.c plan/proposed_cycle.c plan/proposed_runners.c
-        plan/turn_shell.c plan/why.c
+        plan/restart_run.c plan/turn_shell.c plan/why.c
         agent_life.c readiness.c signals.c
     LIBS decree_notify decree_render
     PRIVATE_LIBS decree_cert)

@@ -8,6 +8,7 @@
 #include <malloc.h>
 
 #include "change_end.h"
+#include "host_pause.h"
 #include "host_status.h"
 #include "log.h"
 #include "notify.h"
@@ -29,6 +30,7 @@ struct agent {
     uv_timer_t interval_timer;
     struct notifier notifier;
     struct state_dir dir;
+    struct host_pause pause;
     struct source *source;
     struct service_set services; /* the agent owns the parts in its runner_env */
     struct program *program;     /* of exec mode, or NULL */
@@ -72,6 +74,8 @@ static void stop(struct agent *a)
     notifier_stop(&a->notifier);
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
+    host_pause_stop(&a->pause);
+    announcer_end_drains(a->services.runners.announcer);
     source_stop(a->source);
     plan_desk_stop(a->plans);
     service_set_stop(&a->services);
@@ -253,6 +257,46 @@ static void on_interval(uv_timer_t *timer)
     (void)source_reload(((struct agent *)timer->data)->source, FEED_LOOK);
 }
 
+/* ---- pauses ---- */
+
+static void on_pause_order(void *data, const struct operator_hold *order)
+{
+    host_pause_offer(&((struct agent *)data)->pause, order);
+}
+
+static void on_pause_change(struct host_pause *p)
+{
+    struct agent *a = container_of(p, struct agent, pause);
+
+    source_pause(a->source, p->order.is_set);
+    plan_desk_wake(a->plans);
+    if (a->o->once && p->order.is_set && a->state == AGENT_RUNNING) {
+        fail(a);
+    }
+    on_status(a, true);
+}
+
+static bool is_at_rest(struct host_pause *p)
+{
+    const struct agent *a = container_of(p, struct agent, pause);
+    bool ret = !plan_desk_is_busy(a->plans);
+
+    service_set_for_each (e, &a->services) {
+        ret = runner_yield(e->runner) && ret;
+    }
+    return ret;
+}
+
+static int load_pause(struct agent *a, struct err *reterr)
+{
+    a->pause = (struct host_pause){&a->dir, on_pause_change, .is_at_rest = is_at_rest};
+    host_pause_load(&a->pause);
+    if (a->o->once && a->pause.order.is_set) {
+        return err_set(reterr, -EBUSY, "this host is paused; decree unpause ends that");
+    }
+    return 0;
+}
+
 /* ---- start ---- */
 
 static void do_nothing(uv_work_t *work)
@@ -280,7 +324,7 @@ static void init_handles(struct agent *a)
 {
     static const struct program_handler program_handler = {is_changing, on_program_end};
     static const struct source_handler source_handler = {
-        on_config, is_rare, on_settled, on_loaded, on_plan, kept_values};
+        on_config, is_rare, on_settled, on_loaded, on_plan, on_pause_order, kept_values};
 
     if (uv_loop_init(&a->loop) < 0) {
         decree_fatal("no event loop can be made");
@@ -320,7 +364,9 @@ static bool is_ahead(const void *source, const struct service *s)
 
 static char *describe_host(void *data, const char *name)
 {
-    return host_status_describe(&((struct agent *)data)->services, name);
+    const struct agent *a = data;
+
+    return host_status_describe(&a->services, &a->pause, name);
 }
 
 static void start_services(struct agent *a)
@@ -377,6 +423,7 @@ static int start(struct agent *a, struct err *reterr)
     rc = rc == 0 && a->o->preview == PREVIEW_NONE ? state_dir_open(&a->dir, reterr) : rc;
     if (rc == 0 && a->o->preview == PREVIEW_NONE) {
         change_recover_all(&a->dir);
+        rc = load_pause(a, reterr);
     }
     rc = rc == 0 ? source_connect(a->source, reterr) : rc;
     rc = rc == 0 && a->o->takes_site ? source_load_config(a->source, NULL, &c, reterr) : rc;
@@ -386,6 +433,7 @@ static int start(struct agent *a, struct err *reterr)
     if (rc < 0) {
         return rc;
     }
+    source_pause(a->source, a->pause.order.is_set);
     start_services(a);
     log_info("agent starts name=%s services=%zu wrong=%zu conf_dir=%s endpoint=%s", a->o->name, c.n,
         c.n_faults, a->o->conf_dir, v3_client_endpoint(source_client(a->source)));
@@ -402,6 +450,9 @@ static char *describe(void *data)
     const struct feeds *feeds = source_feeds(a->source);
     size_t n = 0, n_ok = 0;
 
+    if (a->pause.order.is_set) {
+        return xstrdup("paused; decree unpause ends that");
+    }
     service_set_for_each (e, &a->services) {
         n++;
         n_ok += runner_status(e->runner).state == SERVICE_OK;
@@ -416,6 +467,12 @@ static void run(struct agent *a)
     notifier_start(&a->notifier, &a->loop, describe, a);
     a->state = AGENT_RUNNING;
     source_start(a->source);
+    if (a->pause.order.is_set) { /* no values will wake the services */
+        feeds_tell(source_feeds(a->source), FEED_WAKE);
+    }
+    if (!a->o->once && a->o->preview == PREVIEW_NONE) {
+        host_pause_start(&a->pause, &a->loop);
+    }
     if (a->o->once) {
         (void)uv_timer_start(&a->timer, on_once_limit, AGENT_ONCE_MS, AGENT_ONCE_MS);
     }
@@ -464,6 +521,7 @@ int agent_run(const struct agent_options *o)
     close_handles(&a);
     plan_desk_free(a.plans);
     source_free(a.source);
+    host_pause_deinit(&a.pause);
     state_dir_close(&a.dir);
     if (rc == 0) {
         log_info("stopped");

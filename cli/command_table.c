@@ -30,6 +30,14 @@ const struct command_row commands[] = {
     {.command = &cmd_site_diff, .examples = "decree site diff site/\ndecree site diff 7 9\n"},
     {.command = &cmd_site_revert, .examples = "decree site revert\ndecree site revert 7\n"},
     {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
+    {.command = &cmd_site_freeze,
+        .examples = "decree site freeze -m 'sale until Monday' --for 3d\n"},
+    {.command = &cmd_site_unfreeze, .examples = "decree site unfreeze\n"},
+    {.command = &cmd_restart, .examples = "decree restart nginx\ndecree restart app --group eu\n"},
+    {.command = &cmd_pause,
+        .examples =
+            "decree pause -m 'incident 4711'\ndecree pause web1 web2 -m debugging --for 2h\n"},
+    {.command = &cmd_unpause, .examples = "decree unpause\ndecree unpause --group web\n"},
 
     {.heading = "See what the hosts do",
         .command = &cmd_hosts,

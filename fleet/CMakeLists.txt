@@ -1,13 +1,14 @@
 # The records that hosts, commands and members exchange, and the decisions of an apply. No I/O.
 decree_library(fleet
     SOURCES amount.c arrivals.c backup_record.c fleet_json.c host_call.c host_record.c host_record_writer.c
-        job_record.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
+        job_record.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
         version_outcome.c version_proof.c version_record.c
-        canary_choice.c coordinator.c coordinator_hosts.c health_test.c participant.c waves.c witnesses.c
+        canary_choice.c coordinator.c coordinator_hosts.c health_test.c participant.c
+        wave_plan.c wave_rules.c waves.c witnesses.c
     LIBS decree_tree PkgConfig::JANSSON)
 
 decree_unit_test(arrivals LIBS decree_fleet)
-foreach(name canary_choice coordinator participant version_outcome)
+foreach(name canary_choice coordinator participant version_outcome wave_plan)
     decree_unit_test(${name} LIBS decree_fleet)
 endforeach()
 decree_unit_test(host_record LIBS decree_fleet)

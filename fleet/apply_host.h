@@ -20,8 +20,7 @@ enum turn_state {
 struct host_turn {
     enum turn_state state;
     struct host_call call; /* without the members common to all hosts */
-    unsigned wave;         /* counts the batches of canaries too */
-    unsigned wave_number;  /* of a follower, as people count */
+    unsigned batch;        /* counts all calls of canaries and waves */
     bool needs_call;       /* `call` has changed since it was sent */
     bool has_claimed, has_passed, has_stopped;
     bool is_confirming; /* its answer to the newest round is missing */
@@ -37,7 +36,8 @@ struct apply_host {
     struct texts services;      /* the names of the changed services, as in `candidate` */
     const struct amount *paces; /* of each; 0: it has none */
     bool restarts;              /* a changed service */
-    uint64_t settle_ms;
+    uint64_t settle_ms, drain_ms;
+    const char *zone;          /* "": it has none */
     struct host_health health; /* when the apply began */
     bool is_down;              /* no changed service works, so no pace protects anybody */
     bool is_old;               /* see host_head_is_old */
@@ -45,6 +45,7 @@ struct apply_host {
     bool has_failed_before;    /* in the last apply */
 
     /* Found. */
+    unsigned wave_number; /* from 1; see wave_plan.h */
     struct host_turn turn;
 };
 

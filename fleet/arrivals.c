@@ -307,7 +307,7 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
 
         return is_over || now_ms - a->moved_ms >= confirm_ms ? OUTCOME_HELD : OUTCOME_OPEN;
     }
-    if (is_complete && (!a->is_strict || n[ARRIVAL_SILENT] + n[ARRIVAL_BROKEN] == 0)) {
+    if (is_complete && (!a->is_strict || n[ARRIVAL_ARRIVED] == a->n_concerned)) {
         return OUTCOME_ARRIVED;
     }
     return is_over ? OUTCOME_TIMEOUT : OUTCOME_OPEN;

@@ -33,7 +33,7 @@ struct arrival_host {
 struct arrivals {
     /* Given. */
     struct written_change *change; /* borrowed */
-    bool is_strict;                /* silent and broken hosts are waited for */
+    bool is_strict;                /* silent, paused and broken hosts are waited for */
     /* Appends the text of a host's record at the write, if there was any. False: it is unknown. */
     bool (*read_before)(void *data, const char *name, struct strbuf *ret);
     /* A host has got the change. May be NULL. */

@@ -152,6 +152,12 @@ void canary_choice_skip(struct canary_choice *c, struct candidate *host, enum ca
     host->state = state;
 }
 
+void canary_choice_retract(struct canary_choice *c, struct candidate *host)
+{
+    c->kinds[host->kind_index].has_passed = false;
+    host->state = CANDIDATE_GONE;
+}
+
 bool canary_choice_is_last(const struct canary_choice *c, const struct candidate *host)
 {
     const struct host_kind *k = &c->kinds[host->kind_index];

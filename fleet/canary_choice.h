@@ -63,6 +63,8 @@ void canary_choice_pass(struct canary_choice *c, const struct candidate *host);
 /* The host has given no verdict. state: CANDIDATE_FAILING or CANDIDATE_GONE. */
 void canary_choice_skip(
     struct canary_choice *c, struct candidate *host, enum candidate_state state);
+/* The host has passed, and has given the version up. Its kind needs another canary. */
+void canary_choice_retract(struct canary_choice *c, struct candidate *host);
 /* No other host of its kind could take its turn. */
 bool canary_choice_is_last(const struct canary_choice *c, const struct candidate *host);
 

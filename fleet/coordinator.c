@@ -1,22 +1,25 @@
 /* The phases. Whenever no host is at work, go_on takes the first open step. So a second call of a
  * host leads back to an earlier phase without a rule of its own. */
 #include "coordinator_hosts.h"
+#include "wave_plan.h"
 #include "waves.h"
 #include "witnesses.h"
 
 enum { WITNESS_BATCHES_MAX = 3 }; /* each mute witness costs seconds */
 
-const char *const apply_phase_names[APPLY_PHASES] = {"baseline", "canaries", "gate", "waves",
-    "confirming", "writing", "written", "rolling back", "stopped"};
+const char *const apply_phase_names[APPLY_PHASES] = {"baseline", "canaries", "gate", "baking",
+    "waves", "confirming", "writing", "written", "rolling back", "stopped"};
 
 #define TO(phase) (1U << PHASE_##phase)
+#define TO_WATCH (TO(GATE) | TO(BAKING))
 #define TO_ANY_STEP (TO(CANARIES) | TO(WAVES) | TO(CONFIRMING) | TO(WRITING) | TO(ROLLING_BACK))
 
 static const unsigned moves[APPLY_PHASES] = {
     [PHASE_BASELINE] = TO(BASELINE) | TO_ANY_STEP,
-    [PHASE_CANARIES] = TO(GATE) | TO_ANY_STEP,
-    [PHASE_GATE] = TO(CANARIES) | TO(ROLLING_BACK),
-    [PHASE_WAVES] = TO_ANY_STEP,
+    [PHASE_CANARIES] = TO_WATCH | TO_ANY_STEP,
+    [PHASE_GATE] = TO(BAKING) | TO(ROLLING_BACK),
+    [PHASE_BAKING] = TO_WATCH | TO_ANY_STEP,
+    [PHASE_WAVES] = TO_WATCH | TO_ANY_STEP,
     [PHASE_CONFIRMING] = TO_ANY_STEP,
     [PHASE_WRITING] = TO(WRITTEN) | TO_ANY_STEP,
     [PHASE_ROLLING_BACK] = TO(STOPPED),
@@ -54,6 +57,7 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
     }
     c->is_batch_open = true;
     c->is_confirmed = false;
+    c->watch.began_ms = 0; /* another canary needs a whole bake too */
     move(c, phase);
     return true;
 }
@@ -70,7 +74,11 @@ static bool end_batch(struct coordinator *c)
         if (wave_is_paced(h) && h->turn.has_passed) {
             restart_ms = MAX(restart_ms, turn_restart_ms(h));
         }
-        if (h->turn.call.role == CALL_CANARY && h->turn.state == TURN_HOLDING) {
+        if (h->turn.state != TURN_HOLDING || !apply_host_changes(h)) {
+            continue;
+        }
+        c->watch.is_due = !c->rules.is_revert;
+        if (h->turn.call.role == CALL_CANARY) {
             LIST_ADD(c->due.hosts, c->due.n) = h;
         }
     }
@@ -148,43 +156,94 @@ static void excuse_kinds(struct coordinator *c)
     }
 }
 
-static bool call_wave(struct coordinator *c, uint64_t now_ms)
+static void choose_batch(struct coordinator *c, uint64_t now_ms)
 {
-    struct apply_host *canary;
-
-    c->waves_began_ms = c->waves_began_ms != 0 ? c->waves_began_ms : now_ms;
+    if (c->waves_began_ms == 0) {
+        c->waves_began_ms = now_ms;
+        (void)wave_plan_make(c->all, &c->rules.waves);
+    }
     wave_choose(c->all, &c->batch);
     if (c->rules.waves_ms != 0 && now_ms - c->waves_began_ms >= c->rules.waves_ms) {
         c->is_out_of_time = c->batch.n > 0;
         c->batch.n = 0;
     }
-    canary = canary_for_put(c);
+}
+
+static void call_followers(struct coordinator *c)
+{
+    struct apply_host *canary = canary_for_put(c);
+
+    c->wave = c->batch.hosts[0]->wave_number;
     if (canary != NULL) {
         c->batch.hosts[0] = canary;
         c->batch.n = 1;
-        return call_batch(c, PHASE_CANARIES, CALL_CANARY);
+        (void)call_batch(c, PHASE_CANARIES, CALL_CANARY);
+        return;
     }
-    if (!call_batch(c, PHASE_WAVES, CALL_FOLLOWER)) {
-        return false;
-    }
+    (void)call_batch(c, PHASE_WAVES, CALL_FOLLOWER);
     excuse_kinds(c);
-    c->n_waves++;
-    return true;
 }
 
-static bool confirm(struct coordinator *c)
+static bool confirm(struct coordinator *c, void (*choose)(struct host_table, struct host_list *))
 {
     if (c->is_confirmed || c->rules.is_revert) {
         return false;
     }
     c->is_confirmed = true;
     c->round++;
-    witnesses_choose_last(c->all, &c->batch);
+    choose(c->all, &c->batch);
     for (size_t i = 0; i < c->batch.n; i++) {
         turn_confirm(c, c->batch.hosts[i]);
     }
     move(c, PHASE_CONFIRMING);
     return true;
+}
+
+/* ---- the watch after a wave ---- */
+
+static void plan_next_gate(struct coordinator *c, uint64_t now_ms)
+{
+    struct wave_watch *w = &c->watch;
+
+    w->gate_at_ms = now_ms < w->ends_ms ? MIN(now_ms + c->rules.gate_interval_ms, w->ends_ms) : 0;
+}
+
+static void begin_watch(struct coordinator *c, uint64_t now_ms)
+{
+    c->watch.began_ms = now_ms;
+    c->watch.ends_ms = now_ms + c->rules.waves.bake_ms;
+    c->watch.gate_at_ms = c->rules.has_gate ? now_ms : 0;
+    if (c->rules.has_gate && c->wave == 0) { /* it has just judged the last canary */
+        plan_next_gate(c, now_ms);
+    }
+}
+
+/* Returns as go_on. */
+static enum coordinator_work watch(struct coordinator *c, uint64_t now_ms)
+{
+    struct wave_watch *w = &c->watch;
+
+    if (w->gate_at_ms != 0 && now_ms >= w->gate_at_ms) {
+        plan_next_gate(c, now_ms);
+        move(c, PHASE_GATE);
+        return COORDINATOR_GATE;
+    }
+    if (now_ms < w->ends_ms) {
+        move(c, PHASE_BAKING);
+        return COORDINATOR_WAIT;
+    }
+    if (c->rules.waves.bake_ms == 0 || !confirm(c, witnesses_choose_all)) {
+        c->waves_began_ms += now_ms - w->began_ms;
+        *w = (struct wave_watch){0};
+    }
+    return COORDINATOR_CALL;
+}
+
+/* ---- steps ---- */
+
+static bool has_wave_ended(const struct coordinator *c)
+{
+    return c->batch.n == 0 || c->batch.hosts[0]->wave_number != c->wave;
 }
 
 /* Returns COORDINATOR_CALL if it has made any step; there may then be more to do. */
@@ -201,7 +260,19 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
     if (call_witnesses(c) || call_canaries(c)) {
         return COORDINATOR_CALL;
     }
-    if (call_wave(c, now_ms) || confirm(c)) {
+    if (c->watch.began_ms != 0) {
+        return watch(c, now_ms);
+    }
+    choose_batch(c, now_ms);
+    if (c->watch.is_due && has_wave_ended(c)) {
+        begin_watch(c, now_ms);
+        return COORDINATOR_CALL;
+    }
+    if (c->batch.n > 0) {
+        call_followers(c);
+        return COORDINATOR_CALL;
+    }
+    if (confirm(c, witnesses_choose_last)) {
         return COORDINATOR_CALL;
     }
     move(c, PHASE_WRITING);
@@ -293,7 +364,7 @@ void coordinator_gate_ended(struct coordinator *c, bool ok)
         return;
     }
     if (ok) {
-        move(c, PHASE_CANARIES);
+        move(c, PHASE_BAKING);
     } else {
         c->stop = APPLY_GATE_FAILED;
     }
@@ -308,6 +379,11 @@ void coordinator_written(struct coordinator *c)
 void coordinator_fail(struct coordinator *c)
 {
     c->stop = c->stop == APPLY_GOES_ON ? APPLY_COMMAND_FAILED : c->stop;
+    host_table_for_each (h, c->all) {
+        if (h->turn.state == TURN_CALLED && h->turn.needs_call) { /* it need not begin at all */
+            turn_call_off(c, h);
+        }
+    }
 }
 
 void coordinator_abandon(struct coordinator *c)
@@ -334,6 +410,26 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
     }
     /* A revert also goes on where a service fails on all hosts of a kind. */
     return c->rules.is_revert && h->candidate.state != CANDIDATE_GONE;
+}
+
+uint64_t coordinator_foresee(struct coordinator *c)
+{
+    struct candidate *next[CANARY_BATCH_MAX];
+    uint64_t ms = 0, settle_ms = 0;
+    unsigned n_waves;
+
+    for (size_t n; (n = canary_choice_next(&c->choice, next)) > 0;) {
+        for (size_t i = 0; i < n; i++) {
+            struct apply_host *h = container_of(next[i], struct apply_host, candidate);
+
+            canary_choice_pass(&c->choice, next[i]);
+            h->turn.state = TURN_HOLDING;
+            settle_ms = h->settle_ms + h->drain_ms;
+        }
+        ms += settle_ms;
+    }
+    n_waves = wave_plan_make(c->all, &c->rules.waves);
+    return ms + n_waves * settle_ms + (n_waves + 1) * c->rules.waves.bake_ms;
 }
 
 /* ---- life ---- */

@@ -3,28 +3,33 @@
  * simulation. participant.h is the other side.
  *
  *     BASELINE -> CANARIES -> WAVES -> CONFIRMING -> WRITING -> WRITTEN
- *                  |    ^
- *                  v    |             each phase -> ROLLING_BACK -> STOPPED
- *                   GATE
+ *                   |  ^      |  ^
+ *                   v  |      v  |     each phase -> ROLLING_BACK -> STOPPED
+ *                   GATE, BAKING
  *
  * The witnesses note their working services. A canary of each kind takes the version, then the
- * other hosts in waves. All of them keep their previous files. The witnesses verify again, and the
- * version is written. Each step begins only when no host is at work or in doubt.
+ * other hosts in waves. All of them keep their previous files. The gate runs after each canary and
+ * each wave, and during their bakes. The witnesses verify again, and the version is written. Each
+ * step begins only when no host is at work or in doubt.
  *
  * A host fails if it refuses the version, vanishes, or gives no result in time. The failure of a
  * canary stops the apply, and so do more other failures than max_failures allows. Then all hosts
  * roll back, wave by wave. A host is skipped if it is mute before its claim, or was broken before.
  *
- * After a put, the hosts of a wave answer CALL_OUTDATED. Then a single host goes first. */
+ * After a put, the hosts of a wave answer CALL_OUTDATED. Then a single host goes first.
+ *
+ * `decree restart` takes the same steps. It has nothing to write, and nothing to roll back. */
 #ifndef DECREE_FLEET_COORDINATOR_H
 #define DECREE_FLEET_COORDINATOR_H
 
 #include "apply_host.h"
+#include "wave_rules.h"
 
 enum apply_phase {
     PHASE_BASELINE,
     PHASE_CANARIES,
     PHASE_GATE,
+    PHASE_BAKING,
     PHASE_WAVES,
     PHASE_CONFIRMING,
     PHASE_WRITING,
@@ -60,11 +65,14 @@ extern const char *const turn_result_names[TURN_RESULTS];
 
 struct coordinator_rules {
     bool is_revert; /* it has no witnesses, and only its canaries can stop it */
+    bool is_restart;
     bool is_strict;
     bool has_gate;
-    struct amount max_failures;   /* of the changed hosts */
-    uint64_t result_ms;           /* for the result of a host, after its `settle` */
-    uint64_t waves_ms;            /* no wave begins later than this after the canaries; 0: none */
+    uint64_t gate_interval_ms; /* during a bake */
+    struct wave_rules waves;
+    struct amount max_failures; /* of the changed hosts */
+    uint64_t result_ms;         /* for the result of a host, after its `settle` */
+    uint64_t waves_ms;          /* no host is called later than this after the canaries; 0: none */
     struct texts verified_groups; /* their services have verify commands */
 };
 
@@ -72,6 +80,14 @@ struct kind_state {
     int64_t tested_revision; /* see struct host_call */
     bool has_stopped;        /* the agent of a canary, before its result */
     bool needs_canary;       /* for a put */
+};
+
+/* The gate and the bake after the canaries, or after a wave. */
+struct wave_watch {
+    bool is_due;       /* hosts have passed since the last watch */
+    uint64_t began_ms; /* 0: it has not begun */
+    uint64_t ends_ms;
+    uint64_t gate_at_ms; /* 0: the gate has run for the last time */
 };
 
 struct coordinator {
@@ -90,10 +106,11 @@ struct coordinator {
     struct host_list batch; /* the hosts of the last call or call-off */
     size_t counts[TURN_STATES];
     size_t n_confirming;
-    unsigned n_waves;        /* after the canaries */
-    uint64_t waves_began_ms; /* 0: the canaries have not ended */
-    bool lacks_first;        /* no host of the group `first` has been a canary */
-    bool is_out_of_time;     /* waves_ms has left hosts uncalled */
+    unsigned wave;           /* the number of the present wave; 0: the canaries */
+    uint64_t waves_began_ms; /* moved on by each watch; 0: the canaries have not ended */
+    struct wave_watch watch;
+    bool lacks_first;    /* no host of the group `first` has been a canary */
+    bool is_out_of_time; /* waves_ms has left hosts uncalled */
 
     /* Private. */
     struct host_list due; /* of the last work */
@@ -112,7 +129,7 @@ enum coordinator_work {
     COORDINATOR_WAIT,     /* for answers, the gate or the deadline */
     COORDINATOR_CALL,     /* write turn.call of these hosts; then coordinator_called */
     COORDINATOR_WITHDRAW, /* delete their calls; then coordinator_withdrawn */
-    COORDINATOR_GATE,     /* start it for these hosts; later coordinator_gate_ended */
+    COORDINATOR_GATE,     /* for these canaries, or none; later coordinator_gate_ended */
     COORDINATOR_WRITE,    /* then coordinator_written */
     COORDINATOR_END,
 };
@@ -127,6 +144,10 @@ struct coordinator_action {
 /* After the given members. The hosts must stay where they are. */
 void coordinator_init(struct coordinator *c);
 void coordinator_deinit(struct coordinator *c);
+
+/* In place of all steps: assumes that each canary passes, and puts it into TURN_HOLDING. Gives the
+ * other hosts their waves. Returns the least time until the write. */
+uint64_t coordinator_foresee(struct coordinator *c);
 
 struct coordinator_action coordinator_next(struct coordinator *c, uint64_t now_ms);
 void coordinator_called(struct coordinator *c, uint64_t now_ms);

@@ -73,7 +73,8 @@ static uint64_t result_ms(const struct coordinator *c, const struct apply_host *
 {
     const bool is_minor = h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h);
 
-    return h->settle_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
+    /* A failure may drain the host a second time, for its rollback. */
+    return h->settle_ms + 2 * h->drain_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
 }
 
 uint64_t turn_restart_ms(const struct apply_host *h)
@@ -106,7 +107,7 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
     decree_assert((role == CALL_WITNESS) != apply_host_changes(h));
     decree_assert(role == CALL_CANARY || !h->is_old);
     move(c, h, TURN_CALLED);
-    h->turn = (struct host_turn){.state = TURN_CALLED, .wave = c->n_batches, .needs_call = true};
+    h->turn = (struct host_turn){.state = TURN_CALLED, .batch = c->n_batches, .needs_call = true};
     h->turn.call = (struct host_call){.host = h->candidate.host,
         .role = role,
         .turn = ++c->n_turns,
@@ -114,9 +115,12 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
         .insists = apply_host_is_broken(h),
         .has_baseline = needs_baseline(c, role),
         .baseline = h->health,
-        .back = wave_is_paced(h) ? c->back : (struct back_delay){0}};
+        .is_restart = c->rules.is_restart,
+        .has_bakes = c->rules.waves.bake_ms > 0};
+    if (wave_is_paced(h) && !c->rules.is_restart) {
+        h->turn.call.back = c->back;
+    }
     if (role == CALL_FOLLOWER) {
-        h->turn.wave_number = c->n_waves + 1;
         h->turn.call.tested_revision = c->kinds[h->candidate.kind_index].tested_revision;
     }
     h->turn.patience_ms = claim_ms(c, h);
@@ -151,6 +155,8 @@ static void skip(
 {
     if (is_awaited_canary(c, h)) {
         canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_GONE);
+    } else if (h->turn.call.role == CALL_CANARY && h->turn.has_passed && c->wave == 0) {
+        canary_choice_retract(&c->choice, &h->candidate); /* a bake without it proves nothing */
     }
     move(c, h, TURN_SKIPPED);
     report(c, h, result, answer);
@@ -170,7 +176,7 @@ void turn_leave(struct coordinator *c, struct apply_host *h)
 {
     decree_assert(h->turn.state == TURN_RETURNING);
     move(c, h, TURN_BACK);
-    if (h->turn.has_claimed && apply_host_changes(h)) {
+    if (h->turn.has_claimed && apply_host_changes(h) && !c->rules.is_restart) {
         report(c, h, RESULT_GOING_BACK, because(""));
     }
 }
@@ -275,6 +281,10 @@ static void take_first_pass(
         kind->tested_revision = MAX(answer->revision, answer->plan);
         kind->needs_canary = false;
     }
+    if (c->rules.is_restart) { /* the next agent of this host may claim the same call */
+        h->turn.call.services = (struct texts){0};
+        h->turn.needs_call = true;
+    }
     h->turn.has_passed = true;
     report(c, h, RESULT_PASSED, *answer);
 }
@@ -334,7 +344,7 @@ static void take_while_returning(
         take_refusal(c, h, answer);
     } else {
         move(c, h, TURN_BACK);
-        if (apply_host_changes(h)) {
+        if (apply_host_changes(h) && !c->rules.is_restart) {
             report(c, h, RESULT_BACK, *answer);
         }
     }

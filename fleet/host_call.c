@@ -35,6 +35,8 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .has_site = field_flag(json, "site"),
         .is_revert = field_flag(json, "revert"),
         .repairs = field_flag(json, "repair"),
+        .is_restart = field_flag(json, "restart"),
+        .has_bakes = field_flag(json, "bakes"),
         .marks = field_text(a, json, "secrets"),
         .seal_key = field_bytes(a, json, "seal_key"),
         .role = role >= 0 ? (enum call_role)role : CALL_CANARY,
@@ -58,6 +60,8 @@ char *host_call_format(const struct host_call *call)
     field_set_flag(json, "site", call->has_site);
     field_set_flag(json, "revert", call->is_revert);
     field_set_flag(json, "repair", call->repairs);
+    field_set_flag(json, "restart", call->is_restart);
+    field_set_flag(json, "bakes", call->has_bakes);
     field_set_text(json, "secrets", call->marks);
     field_set_count(json, "turn", call->turn);
     field_set_texts(json, "services", call->services);

@@ -22,9 +22,11 @@ struct back_delay {
 struct host_call {
     int64_t plan; /* its number */
     const char *host;
-    bool has_site;  /* there are proposed bundles */
-    bool is_revert; /* no long `settle` */
-    bool repairs;   /* edited files are written again */
+    bool has_site;   /* there are proposed bundles */
+    bool is_revert;  /* no long `settle` */
+    bool repairs;    /* edited files are written again */
+    bool is_restart; /* the host restarts `services`, and changes no file */
+    bool has_bakes;  /* the leases are long */
     const char *marks;
     struct bytes seal_key; /* for the output of a failed command */
 
@@ -52,7 +54,7 @@ enum call_result {
     CALL_CLAIMED, /* also after CALL_PASSED, while a test fails and is repeated */
     CALL_PASSED,
     CALL_REFUSED,
-    CALL_UNFIT,    /* it cannot judge the version, and has touched no file */
+    CALL_UNFIT,    /* it cannot judge the version, or is paused */
     CALL_BACK,     /* it was called off, or its agent stops */
     CALL_OUTDATED, /* it has a put, and no canary has seen this put with the version */
     CALL_RESULTS

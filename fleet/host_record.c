@@ -66,7 +66,9 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .takes_site = field_flag(json, "takes_site"),
         .is_beside_member = field_flag(json, "beside_member"),
         .groups = field_texts(a, json, "groups"),
-        .site_revision = field_count(json, "site_revision")};
+        .site_revision = field_count(json, "site_revision"),
+        .pause = operator_hold_read(a, json_object_get(json, "pause")),
+        .is_pausing = field_flag(json, "pausing")};
     return json != NULL;
 }
 

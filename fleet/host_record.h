@@ -7,6 +7,7 @@
 #define DECREE_FLEET_HOST_RECORD_H
 
 #include "buf.h"
+#include "operator_hold.h"
 #include "reason.h"
 #include "service_state.h"
 
@@ -64,7 +65,9 @@ struct host_head {
     bool takes_site;
     bool is_beside_member; /* it reaches the store without the network */
     struct texts groups;
-    int64_t site_revision; /* at which the agent has last read the site */
+    int64_t site_revision;      /* at which the agent has last read the site */
+    struct operator_hold pause; /* the last order. After its time it is no longer set */
+    bool is_pausing;            /* a reload or a rollback is still under way */
 };
 
 /* A record with thousands of services does not list them all. */

@@ -54,6 +54,10 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     field_set_text(head, "user", h->user);
     field_set_flag(head, "takes_site", h->takes_site);
     field_set_flag(head, "beside_member", h->is_beside_member);
+    if (h->pause.since_ms != 0) {
+        (void)json_object_set_new(head, "pause", operator_hold_json(&h->pause));
+    }
+    field_set_flag(head, "pausing", h->is_pausing);
     return head;
 }
 
@@ -140,7 +144,8 @@ static void append_service(struct strbuf *out, const struct service_line *s)
 void host_record_add(
     struct host_record_writer *w, const struct service_line *s, struct service_line_memo *memo)
 {
-    struct strbuf *out = s->state == SERVICE_OK ? &w->ok : &w->troubled;
+    const bool is_well = s->state == SERVICE_OK || s->state == SERVICE_PAUSED;
+    struct strbuf *out = is_well ? &w->ok : &w->troubled;
     _cleanup_strbuf_ struct strbuf facts = {0};
 
     w->counts[s->state]++;

@@ -6,6 +6,9 @@ enum {
     /* Most late failures come soon, so the pauses between two sweeps begin short, and double. */
     SWEEP_FIRST_MS = 1000,
     SWEEP_MAX_MS = 5000,
+    /* In a long bake, a pause is a tenth of the time so far. */
+    SWEEP_BAKE_SHARE = 10,
+    SWEEP_BAKE_MAX_MS = 30 * 1000,
     BACK_DELAY_MAX_MS = 24 * 3600 * 1000,
 };
 
@@ -54,7 +57,7 @@ static uint64_t back_delay_ms(const struct participant *p, const struct particip
 {
     const struct back_delay back = f->call->back;
     const uint64_t wave = (uint64_t)MIN(back.wave, (int64_t)AMOUNT_MAX);
-    const uint64_t spread_ms = f->fate == FATE_UNKNOWN ? wave * TURN_RENEW_MS : 0;
+    const uint64_t spread_ms = f->fate == FATE_UNKNOWN ? wave * turn_renew_ms(f->call) : 0;
     const uint64_t own_ms =
         p->state == PARTICIPANT_INSTALLING ? f->now_ms - p->began_ms : p->install_ms;
 
@@ -93,6 +96,9 @@ static bool must_return(struct participant *p, const struct participant_facts *f
     }
     if (f->call->is_called_off) {
         return give_up(p, CALL_BACK, "it was called off");
+    }
+    if (f->is_paused) {
+        return give_up(p, CALL_UNFIT, "it is paused");
     }
     if (f->is_stopping && (f->fate != FATE_WRITTEN || p->state < PARTICIPANT_TESTING)) {
         return give_up(p, CALL_BACK, "its agent stops");
@@ -159,6 +165,17 @@ static enum participant_work test(struct participant *p, const struct participan
     return move(p, PARTICIPANT_TESTING, PARTICIPANT_TEST);
 }
 
+static uint64_t longest_sweep_interval_ms(
+    const struct participant *p, const struct participant_facts *f)
+{
+    const uint64_t share_ms = (f->now_ms - p->began_ms) / SWEEP_BAKE_SHARE;
+
+    if (!f->call->has_bakes) {
+        return SWEEP_MAX_MS;
+    }
+    return MIN(MAX(share_ms, (uint64_t)SWEEP_MAX_MS), (uint64_t)SWEEP_BAKE_MAX_MS);
+}
+
 /* A failure takes a whole timeout and a rollback. Nothing may be written meanwhile, so the host
  * takes its pass back at the first doubt. */
 static enum participant_work step_holding(struct participant *p, const struct participant_facts *f)
@@ -175,7 +192,7 @@ static enum participant_work step_holding(struct participant *p, const struct pa
     if (p->sweep_at_ms == 0 || f->now_ms < p->sweep_at_ms) {
         return PARTICIPANT_WAIT;
     }
-    p->sweep_interval_ms = MIN(2 * p->sweep_interval_ms, (uint64_t)SWEEP_MAX_MS);
+    p->sweep_interval_ms = MIN(2 * p->sweep_interval_ms, longest_sweep_interval_ms(p, f));
     p->sweep_at_ms = f->now_ms + p->sweep_interval_ms;
     return PARTICIPANT_SWEEP;
 }
@@ -232,7 +249,7 @@ enum participant_work participant_step(struct participant *p, const struct parti
     }
     if (p->state == PARTICIPANT_COMMITTING) {
         /* Without the new site, the services would render the previous version again. */
-        const bool may_take_over = f->has_version || f->is_stopping;
+        const bool may_take_over = f->has_version || f->is_stopping || f->is_paused;
 
         return f->changes == CHANGES_NONE && may_take_over ? finish(p) : PARTICIPANT_WAIT;
     }

@@ -11,8 +11,8 @@
  * CALL_PASSED. It holds the version, and keeps testing, until the version is written.
  *
  * In each other case all services get their previous files back. They do so at once after a
- * failure, a call-off or a stop of the agent. Without the command or the store, a host with a pace
- * first waits for the earlier waves.
+ * failure, a call-off, a pause or a stop of the agent. Without the command or the store, a host
+ * with a pace first waits for the earlier waves.
  *
  * Canaries and the hosts of waves differ only in their calls. A witness has no changed service. */
 #ifndef DECREE_FLEET_PARTICIPANT_H
@@ -24,7 +24,20 @@
 enum {
     TURN_LEASE_S = 20,    /* without the store for so long, a host gives the version up */
     TURN_RENEW_MS = 4000, /* so hosts notice a loss of the store up to this time apart */
+    /* With bakes, an apply outlasts two minutes without the command or the store. */
+    BAKE_LEASE_S = 150,
+    BAKE_RENEW_MS = 25 * 1000,
 };
+
+static inline int turn_lease_s(const struct host_call *call)
+{
+    return call->has_bakes ? BAKE_LEASE_S : TURN_LEASE_S;
+}
+
+static inline uint64_t turn_renew_ms(const struct host_call *call)
+{
+    return call->has_bakes ? BAKE_RENEW_MS : TURN_RENEW_MS;
+}
 
 enum participant_state {
     PARTICIPANT_IDLE,
@@ -64,7 +77,7 @@ struct participant_facts {
     uint64_t now_ms;
     const struct host_call *call; /* as it is now; NULL until the host has claimed a call */
     enum apply_fate fate;
-    bool is_stopping;
+    bool is_stopping, is_paused;
     bool is_read;         /* the proposal */
     int64_t put_revision; /* of the newest change of a shared key of the changed services */
     bool is_at_rest;      /* the borrowed services have no work of their own */

@@ -10,7 +10,7 @@ enum {
 };
 
 const char *const plan_result_names[PLAN_RESULTS] = {
-    "refused", "broken", "silent", "no answer", "not checked", "no check", "passed"};
+    "refused", "broken", "silent", "paused", "no answer", "not checked", "no check", "passed"};
 
 /* ---- reading ---- */
 
@@ -20,6 +20,7 @@ static struct plan_canary read_canary(struct arena *a, const json_t *json)
         .order = field_text(a, json, "order"),
         .branches = field_count(json, "branches"),
         .settle_ms = field_count(json, "settle_ms"),
+        .drain_ms = field_count(json, "drain_ms"),
         .pace = {(unsigned)MIN(field_count(json, "pace"), (int64_t)AMOUNT_MAX),
             field_flag(json, "pace_is_share")},
         .restarts = field_flag(json, "restarts"),
@@ -114,6 +115,7 @@ static json_t *canary_json(const struct plan_canary *c)
         (json_int_t)c->branches, "settle_ms", (json_int_t)c->settle_ms);
 
     field_set_text(json, "order", c->order);
+    field_set_count(json, "drain_ms", c->drain_ms);
     field_set_count(json, "pace", c->pace.n);
     field_set_flag(json, "pace_is_share", c->pace.is_share);
     field_set_flag(json, "restarts", c->restarts);

@@ -8,8 +8,9 @@
 /* The worst comes first. */
 enum plan_result {
     PLAN_REFUSED,
-    PLAN_BROKEN, /* this result and the next two come from the command, never from a host */
+    PLAN_BROKEN, /* this result and the next three come from the command, never from a host */
     PLAN_SILENT,
+    PLAN_PAUSED,
     PLAN_NO_ANSWER,
     PLAN_NOT_CHECKED,
     PLAN_NO_CHECK,
@@ -31,7 +32,7 @@ struct plan_canary {
     const char *group; /* NULL: the service cannot be a canary, or its agent knows none */
     const char *order; /* the label */
     int64_t branches;  /* a digest of the way through its templates, never of values */
-    int64_t settle_ms;
+    int64_t settle_ms, drain_ms;
     struct amount pace;  /* so many hosts take it at a time; 0: all */
     bool restarts;       /* its reload restarts the program */
     bool is_unstarted;   /* the host has the service, but has never had working files */

@@ -74,6 +74,7 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .groups = field_texts(a, json, "groups"),
         .joins = field_flag(json, "joins"),
         .wants_edits = field_flag(json, "edits"),
+        .restart = field_text(a, json, "restart"),
         .retries = field_flag(json, "retry"),
         .diff_host = field_text(a, json, "diff"),
         .marks = field_text(a, json, "secrets"),
@@ -124,6 +125,7 @@ char *plan_question_format(const struct plan_question *q)
     field_set_flag(json, "site", q->has_site);
     field_set_flag(json, "joins", q->joins);
     field_set_flag(json, "edits", q->wants_edits);
+    field_set_text(json, "restart", q->restart);
     field_set_flag(json, "retry", q->retries);
     field_set_text(json, "diff", q->diff_host);
     field_set_text(json, "secrets", q->marks);

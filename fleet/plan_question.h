@@ -38,9 +38,10 @@ struct plan_question {
     bool has_site;     /* there are proposed bundles ... */
     bool names_groups; /* ... and only for these groups */
     struct texts groups;
-    bool joins;       /* the host counts the group of its "trial" */
-    bool wants_edits; /* all services of the site also answer for files edited by hand */
-    bool retries;     /* the failed hosts of the current version answer too */
+    bool joins;          /* the host counts the group of its "trial" */
+    bool wants_edits;    /* all services of the site also answer for files edited by hand */
+    const char *restart; /* only this service checks its present files; may be NULL or "" */
+    bool retries;        /* the failed hosts of the current version answer too */
 
     /* Their work. */
     const char *diff_host; /* this host sends diffs; may be NULL or "" */

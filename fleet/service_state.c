@@ -5,7 +5,7 @@
 #include "macros.h"
 
 const char *const host_state_names[HOST_STATES] = {
-    "ok", "behind", "edited", "held", "down", "refused", "silent"};
+    "ok", "behind", "edited", "held", "paused", "down", "refused", "silent"};
 
 static const struct {
     const char *name;
@@ -44,5 +44,8 @@ bool service_state_has(enum service_state state, enum service_trait trait)
 
 enum service_state service_state_for_earlier_releases(enum service_state state)
 {
+    if (state == SERVICE_PAUSED) {
+        return SERVICE_EDITED;
+    }
     return state == SERVICE_UNHEALTHY ? SERVICE_DOWN : state;
 }

@@ -11,6 +11,7 @@ enum host_state {
     HOST_BEHIND,
     HOST_EDITED,
     HOST_HELD,
+    HOST_PAUSED,
     HOST_DOWN,
     HOST_REFUSED,
     HOST_SILENT,
@@ -36,6 +37,7 @@ enum service_trait {
     X(QUEUED, "queued", HOST_BEHIND, TRAIT_PENDING)                                                \
     X(HELD, "held", HOST_HELD, 0)                                                                  \
     X(EDITED, "edited", HOST_EDITED, TRAIT_WORKS)                                                  \
+    X(PAUSED, "paused", HOST_PAUSED, TRAIT_WORKS)                                                  \
     X(SHRUNK, "shrunk", HOST_REFUSED, 0)                                                           \
     X(TOO_FEW, "too-few", HOST_REFUSED, 0)                                                         \
     X(CHECK_FAILED, "check-failed", HOST_REFUSED, TRAIT_REFUSAL)                                   \

@@ -11,7 +11,7 @@
 #include "site_keys.h"
 
 const char *const arrival_state_names[ARRIVAL_STATES] = {
-    "arrived", "silent", "broken", "held", "waiting", "refused"};
+    "arrived", "silent", "paused", "broken", "held", "waiting", "refused"};
 
 void written_change_deinit(struct written_change *c)
 {
@@ -251,6 +251,7 @@ static enum arrival_state blame(const struct written_change *c, const struct ver
                                                                               : ARRIVAL_BROKEN;
     case SERVICE_BROKEN:
     case SERVICE_EDITED:
+    case SERVICE_PAUSED:
     case SERVICE_CONFIG_ERROR:
     case SERVICE_DENIED:
     case SERVICE_NO_KEYS:
@@ -428,6 +429,9 @@ struct verdict verdict_on_host(struct written_change *c, const struct verdict_ho
     if (v.is_concerned && r != NULL && !host->is_alive) {
         verdict_deinit(&v);
         v = by_host(ARRIVAL_SILENT, xstrdup("no agent runs there"));
+    } else if (v.is_concerned && r != NULL && r->head.pause.is_set) {
+        verdict_deinit(&v);
+        v = by_host(ARRIVAL_PAUSED, operator_hold_sentence(&r->head.pause));
     }
     return v;
 }

@@ -28,6 +28,7 @@ void written_change_deinit(struct written_change *c);
 enum arrival_state {
     ARRIVAL_ARRIVED,
     ARRIVAL_SILENT,
+    ARRIVAL_PAUSED,
     ARRIVAL_BROKEN, /* for a reason other than the change */
     ARRIVAL_HELD,   /* behind a refusal of another host, or of an earlier change */
     ARRIVAL_WAITING,

@@ -3,7 +3,7 @@
 #include "version_outcome.h"
 
 const char *const version_outcome_names[VERSION_OUTCOMES] = {"unknown", "arrived", "partial",
-    "timeout", "unused", "held", "refused", "interrupted", "failed"};
+    "timeout", "unused", "held", "refused", "interrupted", "failed", "restarted"};
 
 enum version_outcome version_outcome_find(const char *name)
 {

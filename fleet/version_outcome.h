@@ -15,6 +15,7 @@ enum version_outcome {
     VERSION_REFUSED,
     VERSION_INTERRUPTED, /* this outcome and the next only for an apply without a write */
     VERSION_FAILED,
+    VERSION_RESTARTED, /* only for `decree restart` */
     VERSION_OUTCOMES
 };
 extern const char *const version_outcome_names[VERSION_OUTCOMES];

@@ -29,6 +29,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors")},
         .left = field_count(json, "left"),
         .after = field_count(json, "after"),
+        .restarted = field_text(a, json, "restarted"),
         .is_spent = field_flag(json, "spent")};
 
     read_secrets(a, json_object_get(json, "secrets"), &v);
@@ -58,6 +59,7 @@ static json_t *common_json(const struct version_record *v)
     field_set_text(json, "release", v->release);
     field_set_texts(json, "failed", v->failed);
     if (v->number == 0) {
+        field_set_text(json, "restarted", v->restarted);
         (void)json_object_update_new(json,
             json_pack("{s:I, s:s, s:b}", "after", (json_int_t)v->after, "outcome",
                 version_outcome_names[v->outcome], "spent", v->is_spent));

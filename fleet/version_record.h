@@ -38,8 +38,9 @@ struct version_record {
     int64_t left; /* of a revert: the reverted version; else 0 */
 
     /* Of an apply without a write. */
-    int64_t after; /* the current version at this time */
-    bool is_spent; /* a revert has heeded this failure */
+    int64_t after;         /* the current version at this time */
+    bool is_spent;         /* a revert has heeded this failure */
+    const char *restarted; /* the service of `decree restart` */
 };
 
 /* Takes any text. */

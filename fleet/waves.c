@@ -1,4 +1,4 @@
-/* A wave is chosen only when the wave before it has ended, so a pace needs no count of the busy
+/* A batch is chosen only when the batch before it has ended, so a pace needs no count of the busy
  * hosts. */
 #include "waves.h"
 
@@ -38,7 +38,7 @@ static void count_services(json_t *counts, const struct apply_host *h)
 
 /* Both objects count hosts by their services. */
 struct pace_counts {
-    json_t *all, *in_wave;
+    json_t *all, *in_batch;
 };
 
 static bool has_room(struct pace_counts counts, const struct apply_host *h)
@@ -48,23 +48,31 @@ static bool has_room(struct pace_counts counts, const struct apply_host *h)
         const size_t width = amount_of(h->paces[i], (size_t)count_of(counts.all, service));
 
         if (h->paces[i].n > 0 &&
-            (size_t)count_of(counts.in_wave, service) >= MAX(width, (size_t)1)) {
+            (size_t)count_of(counts.in_batch, service) >= MAX(width, (size_t)1)) {
             return false;
         }
     }
     return true;
 }
 
-static int compare_waiting(const struct apply_host *a, const struct apply_host *b)
+int wave_compare_waiting(const struct apply_host *a, const struct apply_host *b)
 {
     const int order = candidate_compare_order(&a->candidate, &b->candidate);
 
     return order != 0 ? order : b->has_failed_before - a->has_failed_before;
 }
 
+static int compare_waiting(const struct apply_host *a, const struct apply_host *b)
+{
+    if (a->wave_number != b->wave_number) {
+        return a->wave_number < b->wave_number ? -1 : 1;
+    }
+    return wave_compare_waiting(a, b);
+}
+
 void wave_choose(struct host_table all, struct host_list *ret)
 {
-    json_auto_t *totals = json_object(), *in_wave = json_object();
+    json_auto_t *totals = json_object(), *in_batch = json_object();
     const struct apply_host *first = NULL;
 
     host_table_for_each (h, all) {
@@ -79,8 +87,8 @@ void wave_choose(struct host_table all, struct host_list *ret)
         }
         if (h->is_down) {
             LIST_ADD(ret->hosts, ret->n) = h;
-        } else if (has_room((struct pace_counts){totals, in_wave}, h)) {
-            count_services(in_wave, h);
+        } else if (has_room((struct pace_counts){totals, in_batch}, h)) {
+            count_services(in_batch, h);
             LIST_ADD(ret->hosts, ret->n) = h;
         }
     }
@@ -93,27 +101,27 @@ static bool holds_files(const struct apply_host *h)
     return h->turn.state == TURN_HOLDING && apply_host_changes(h);
 }
 
-/* The first wave with a pace among the holders with the order of this host; 0: none. */
-static unsigned first_paced_wave(struct host_table all, const struct apply_host *first)
+/* The first batch with a pace among the holders with the order of this host; 0: none. */
+static unsigned first_paced_batch(struct host_table all, const struct apply_host *first)
 {
-    unsigned wave = 0;
+    unsigned batch = 0;
 
     host_table_for_each (h, all) {
         if (!holds_files(h) || !wave_is_paced(h)) {
             continue;
         }
         if (candidate_compare_order(&h->candidate, &first->candidate) == 0) {
-            wave = wave == 0 ? h->turn.wave : MIN(wave, h->turn.wave);
+            batch = batch == 0 ? h->turn.batch : MIN(batch, h->turn.batch);
         }
     }
-    return wave;
+    return batch;
 }
 
 void wave_choose_back(struct host_table all, struct host_list *ret)
 {
     const struct apply_host *first = NULL;
     bool is_restarting = false;
-    unsigned wave;
+    unsigned batch;
 
     host_table_for_each (h, all) {
         if (!holds_files(h) && apply_host_is_active(h)) {
@@ -130,12 +138,12 @@ void wave_choose_back(struct host_table all, struct host_list *ret)
     if (first == NULL) {
         return;
     }
-    wave = is_restarting ? 0 : first_paced_wave(all, first);
+    batch = is_restarting ? 0 : first_paced_batch(all, first);
     host_table_for_each (h, all) {
         if (!holds_files(h) || candidate_compare_order(&h->candidate, &first->candidate) != 0) {
             continue;
         }
-        if (!wave_is_paced(h) || h->turn.wave == wave) {
+        if (!wave_is_paced(h) || h->turn.batch == batch) {
             LIST_ADD(ret->hosts, ret->n) = h;
         }
     }

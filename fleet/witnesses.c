@@ -76,13 +76,16 @@ void witnesses_choose(struct host_table all, struct texts groups, struct host_li
     }
 }
 
+static bool can_verify(const struct apply_host *h)
+{
+    return h->turn.state == TURN_HOLDING && !h->is_old;
+}
+
 static void add_holders(
     struct host_table all, bool is_beside_member, json_t *covered, struct host_list *ret)
 {
     host_table_for_each (h, all) {
-        const bool can_verify = h->turn.state == TURN_HOLDING && !h->is_old;
-
-        if (!can_verify || h->is_beside_member != is_beside_member) {
+        if (!can_verify(h) || h->is_beside_member != is_beside_member) {
             continue;
         }
         if (!apply_host_changes(h)) {
@@ -100,4 +103,13 @@ void witnesses_choose_last(struct host_table all, struct host_list *ret)
 
     add_holders(all, false, covered, ret);
     add_holders(all, true, covered, ret);
+}
+
+void witnesses_choose_all(struct host_table all, struct host_list *ret)
+{
+    host_table_for_each (h, all) {
+        if (can_verify(h)) {
+            LIST_ADD(ret->hosts, ret->n) = h;
+        }
+    }
 }

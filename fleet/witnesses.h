@@ -11,5 +11,8 @@ void witnesses_choose(struct host_table all, struct texts groups, struct host_li
 /* Appends all witnesses, and for each set of groups a host with the version. An early pass says
  * nothing about the effects of the later hosts. */
 void witnesses_choose_last(struct host_table all, struct host_list *ret);
+/* At the end of a bake: appends all witnesses, and each host with the version. A host may have
+ * vanished, and its lease is long. */
+void witnesses_choose_all(struct host_table all, struct host_list *ret);
 
 #endif

@@ -99,6 +99,15 @@ char **unit_job_verification(char *const *words)
     return ret;
 }
 
+char **unit_job_restart(char *const *words)
+{
+    char **ret = xcalloc(3, sizeof(*ret));
+
+    ret[0] = xstrdup(verb_of(words[0])->spares_stopped ? PREFIX "try-restart" : PREFIX "restart");
+    ret[1] = xstrdup(words[1]);
+    return ret;
+}
+
 bool unit_job_only_asks(char *const *words)
 {
     const struct verb *verb = verb_of(words[0]);

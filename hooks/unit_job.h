@@ -17,6 +17,8 @@ bool unit_job_is_named(const char *text);
 int unit_job_check(char *const *words, struct err *reterr);
 /* Returns the command that verifies such a job, the caller's (argv_free). */
 char **unit_job_verification(char *const *words);
+/* Returns the command that restarts the unit of such a job, likewise. */
+char **unit_job_restart(char *const *words);
 /* Is this such a verification, which only asks? */
 bool unit_job_only_asks(char *const *words);
 /* The helper. Ends with 0, with 1 if the unit has failed, or with MANAGER_NO_RESULT. */

@@ -24,6 +24,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decreed)
 install(TARGETS decreed decreed-agent decreed-trial DESTINATION sbin)
 install_units(systemd/*)
 install(FILES decree.conf monitoring/rules.yml monitoring/dashboard.json DESTINATION share/decree)
+install(PROGRAMS monitoring/error-rate-gate DESTINATION share/decree)
 install(FILES ${man}/decree.conf.5 ${man}/decree-service.5 DESTINATION share/man/man5)
 install(FILES ${man}/decreed.8 ${man}/decreed-agent.8 ${man}/decreed-trial.8 DESTINATION share/man/man8)
 

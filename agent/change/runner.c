@@ -8,6 +8,7 @@
 #include "change_swap.h"
 #include "check_run.h"
 #include "clock.h"
+#include "drain.h"
 #include "file_job.h"
 #include "instance_check.h"
 #include "instance_sieve.h"
@@ -55,6 +56,7 @@ struct runner {
     struct reloads reloads;
     struct cycle_action deferred; /* a verify or a swap that waits for the end of the recheck */
     struct instance_check instance;
+    struct drain *drain; /* NULL while the instance is in the catalog */
     struct shrink_guard shrink;
     char *refusal;          /* owned; for the job */
     struct digest_id stamp; /* of the live files */
@@ -98,6 +100,8 @@ static struct cycle_facts facts_of(const struct runner *r)
     f.host = env->host;
     f.cohort = r->cohort;
     f.has_instance = f.has_instance && env->announcer != NULL;
+    f.drains = f.drains && env->announcer != NULL;
+    f.is_paused = env->feeds->is_paused;
     f.has_rollout = r->rollout != NULL;
     f.is_awaited = r->rollout != NULL && rollout_is_awaited(r->rollout);
     f.has_kept_templates = r->kept != NULL;
@@ -116,7 +120,7 @@ static struct cycle_facts facts_of(const struct runner *r)
     }
     if (r->is_retired) {
         f.is_retired = true;
-        f.has_check = f.has_verify = f.has_instance = f.has_live_keys = false;
+        f.has_check = f.has_verify = f.has_instance = f.has_live_keys = f.drains = false;
     }
     if (env->is_once) {
         f.recheck_ms = 0;
@@ -333,9 +337,24 @@ static void begin(struct runner *r)
 
 /* ---- reading and rendering ---- */
 
+/* A paused agent stages nothing, but its verify needs the stamp of the present files. */
+static void load_stamp(struct runner *r)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+
+    if (r->stamp.text[0] == '\0' && r->s->has_stamp &&
+        service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL) == 0) {
+        r->stamp = record.stamp;
+    }
+}
+
 /* *ret_newest is the caller's. */
 static bool read_values(struct runner *r, struct cycle_event *ret, struct inputs **ret_newest)
 {
+    if (r->env->feeds->is_paused) {
+        load_stamp(r);
+        return true;
+    }
     if (r->is_retired) {
         r->values.is_stale = false;
         ret->ok = !feed_is_lent(&r->feed);
@@ -674,6 +693,28 @@ static void on_instance(struct instance_check *c, const char *cause)
         (struct cycle_event){.kind = EVENT_DONE, .ok = cause == NULL, .reason.cause = cause});
 }
 
+static void on_drained(void *data)
+{
+    struct runner *r = data;
+
+    if (r->cycle.attempt.state == ATTEMPT_DRAINING) {
+        step_by(r, EVENT_DONE);
+    }
+}
+
+/* Returns whether the reload must wait. Until a proposal has passed, the host announces the
+ * instance of its present definition. */
+static bool start_drain(struct runner *r)
+{
+    const struct service *announced = is_tentative(r) ? r->former : r->feed.s;
+
+    if (r->drain == NULL && announced != NULL) {
+        r->drain = drain_begin(
+            r->env->announcer, &announced->announce, r->s->announce.drain_ms, on_drained, r);
+    }
+    return !drain_is_over(r->drain);
+}
+
 /* Returns false if the changed files need no reload. */
 static bool start_command(struct runner *r, const struct cycle_action *a)
 {
@@ -828,6 +869,9 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     if ((notices & NOTICE_ABANDON) != 0) {
         service_command_abandon(&r->command);
     }
+    if ((notices & (NOTICE_UNDRAIN | NOTICE_RELEASE)) != 0) {
+        r->drain = drain_end(r->drain);
+    }
     if ((notices & NOTICE_NO_FORMER) != 0) {
         r->former = service_free(r->former);
     }
@@ -859,7 +903,10 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
         ret->kind = EVENT_OBSOLETE;
         return true;
     }
-    return (notices & NOTICE_CANCEL) != 0 && instance_check_cancel(&r->instance);
+    if ((notices & NOTICE_CANCEL) == 0) {
+        return false;
+    }
+    return r->cycle.attempt.state == ATTEMPT_DRAINING || instance_check_cancel(&r->instance);
 }
 
 /* Returns true with the next event. */
@@ -894,6 +941,8 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
     case WORK_SWAP:
         start_after_recheck(r, a);
         break;
+    case WORK_DRAIN:
+        return !start_drain(r);
     case WORK_YIELD:
         return r->env->others_write == NULL || !r->env->others_write(r->data);
     case WORK_RELOAD:
@@ -1185,7 +1234,7 @@ void runner_conclude(struct runner *r, int64_t revision)
 
 bool runner_yield(struct runner *r)
 {
-    if (r->cycle.state == CYCLE_ASKING && !r->cycle.news.is_dirty) {
+    if (r->cycle.state == CYCLE_ASKING && (!r->cycle.news.is_dirty || r->env->feeds->is_paused)) {
         wake(r, EVENT_WAKE);
     }
     return r->cycle.state <= CYCLE_QUIET && !service_command_is_running(&r->recheck);

@@ -256,6 +256,7 @@ static void apply_options(const struct agent_options *o, struct service *s)
         s->check.argv = argv_free(s->check.argv);
         s->reload.argv = argv_free(s->reload.argv);
         s->verify.argv = argv_free(s->verify.argv);
+        s->restart.argv = argv_free(s->restart.argv);
         for (size_t i = 0; i < s->n_files; i++) {
             s->files[i].check.argv = argv_free(s->files[i].check.argv);
             s->files[i].reload.argv = argv_free(s->files[i].reload.argv);

@@ -16,7 +16,7 @@ struct service *service_new(const char *name, struct bytes text)
     *s = (struct service){
         .name = xstrdup(name),
         .check.timeout_ms = COMMAND_TIMEOUT_MS,
-        .instances_min = -1,
+        .min_instances.count = -1,
         .digest = bytes_hash(text),
     };
     return s;
@@ -202,6 +202,7 @@ struct service *service_free(struct service *s)
         argv_free(s->check.argv);
         argv_free(s->reload.argv);
         argv_free(s->verify.argv);
+        argv_free(s->restart.argv);
         texts_free(s->layers.scopes, s->layers.n);
         service_scopes_clear(&s->parts.fixed);
         service_scopes_clear(&s->parts.grown);

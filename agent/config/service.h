@@ -139,6 +139,19 @@ struct service_parts {
     bool has_folders; /* a template tells the key "a/" from "a", as Consul and `value` do */
 };
 
+/* The option min_instances. */
+struct service_instances {
+    int count;        /* -1: by the dialect */
+    unsigned percent; /* as a share; count is 0 then */
+};
+
+/* When `verify` runs again after it has passed. */
+struct service_delays {
+    uint64_t settle_ms; /* a host in its turn verifies again after this time; 0: as other hosts */
+    uint64_t second_verify_ms;   /* other hosts verify again after this time; 0: they do not */
+    uint64_t verify_interval_ms; /* the longest time between two later runs; 0: there are none */
+};
+
 struct service {
     char *name;      /* names the service in logs, status and the state directory; no slash in it */
     char *group;     /* owned; of a service from the store, else NULL */
@@ -159,19 +172,17 @@ struct service {
     struct service_scopes own;        /* of this host alone: `own`, and service_set_host */
     struct service_minimum *minimums; /* owned */
     size_t n_minimums;
-    int instances_min; /* min_instances; -1: by the dialect */
-    unsigned instances_percent; /* min_instances as a share; instances_min is 0 then */
+    struct service_instances min_instances;
     /* The words of these commands are not templates: braces stay as they are. */
     struct command check;  /* of all files together */
     struct command reload; /* timeout_ms is 0 unless configured: a restart may take minutes */
     struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
+    struct command restart; /* for `decree restart`; it has the timeout of reload */
     uint64_t quiet_min_ms; /* a change waits until keys have been quiet for so long ... */
     uint64_t quiet_max_ms; /* ... but not longer than this */
     struct announce_spec announce;
     struct rollout_policy rollout;
-    uint64_t settle_ms; /* a host in its turn verifies again after this time; 0: as other hosts */
-    uint64_t second_verify_ms;   /* other hosts verify again after this time; 0: they do not */
-    uint64_t verify_interval_ms; /* the longest time between two later runs; 0: there are none */
+    struct service_delays delays;
     bool reads_time;             /* a template may print it */
     bool has_stamp;              /* a template prints it */
     char *order;        /* owned; the label of this host in the order of a rollout, or NULL */

@@ -12,6 +12,7 @@
 #include "service_ini.h"
 #include "unit_job.h"
 
+enum { DRAIN_PERCENT = 25 }; /* of the hosts, at a time */
 enum { SHRINK_MAX_PERCENT = 50, SECOND_VERIFY_MS = 1000, VERIFY_INTERVAL_MS = 60 * 1000 };
 
 /* ---- sections ---- */
@@ -317,6 +318,32 @@ static int split_own_reloads(struct parser *p)
     return 0;
 }
 
+static int complete_restart(struct parser *p)
+{
+    struct service *s = &p->s;
+    const struct command *reload = service_first_reload(s);
+
+    s->restart.timeout_ms = s->reload.timeout_ms;
+    if (p->restart.text != NULL) {
+        return split(p, &p->restart, &s->restart);
+    }
+    if (reload != NULL && unit_job_is_named(reload->argv[0])) {
+        s->restart.argv = unit_job_restart(reload->argv);
+    }
+    return 0;
+}
+
+static int check_drain(struct parser *p)
+{
+    const struct service *s = &p->s;
+
+    if (s->announce.drain_ms == 0 || s->announce.texts[ANNOUNCE_SERVICE] != NULL) {
+        return 0;
+    }
+    p->line = p->drain_line;
+    return fail(p, "drain takes the instance out of the catalog, so it needs announce = NAME");
+}
+
 static int complete(struct parser *p)
 {
     struct service *s = &p->s;
@@ -335,6 +362,9 @@ static int complete(struct parser *p)
         split(p, &p->verify, &s->verify) < 0 || split_own_reloads(p) < 0) {
         return -EINVAL;
     }
+    if (complete_restart(p) < 0 || check_drain(p) < 0) {
+        return -EINVAL;
+    }
     reload = service_first_reload(s);
     if (s->verify.argv == NULL && reload != NULL && unit_job_is_named(reload->argv[0])) {
         s->verify.argv = unit_job_verification(reload->argv);
@@ -344,11 +374,14 @@ static int complete(struct parser *p)
         s->rollout.is_paced = strcmp(reload->argv[0], "systemd:restart") == 0 ||
             strcmp(reload->argv[0], "systemd:try-restart") == 0;
     }
+    if (!p->has_rollout && reload != NULL && s->announce.drain_ms != 0) {
+        s->rollout = (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = DRAIN_PERCENT};
+    }
     s->rollout.is_chosen = p->has_rollout;
     if (s->rollout.mode != ROLLOUT_ALL && !service_has_hooks(s)) {
         return fail(p, "a rollout needs reload or verify, by which a host judges a change");
     }
-    if (s->rollout.mode == ROLLOUT_ALL && (s->settle_ms != 0 || s->order != NULL)) {
+    if (s->rollout.mode == ROLLOUT_ALL && (s->delays.settle_ms != 0 || s->order != NULL)) {
         return fail(p, "settle and order need a rollout, such as rollout = canary");
     }
     if (!announce_spec_complete(&s->announce)) {
@@ -366,8 +399,8 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     int rc;
 
     p.s.verify.timeout_ms = VERIFY_TIMEOUT_MS;
-    p.s.second_verify_ms = SECOND_VERIFY_MS;
-    p.s.verify_interval_ms = VERIFY_INTERVAL_MS;
+    p.s.delays.second_verify_ms = SECOND_VERIFY_MS;
+    p.s.delays.verify_interval_ms = VERIFY_INTERVAL_MS;
     p.s.shrink_max_percent = SHRINK_MAX_PERCENT;
     p.s.quiet_max_ms = UINT64_MAX;
     service_ini_set_group(&p, text);
@@ -388,6 +421,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     free(p.check.text);
     free(p.reload.text);
     free(p.verify.text);
+    free(p.restart.text);
     *s = p.s;
     *ret = rc == 0 ? s : service_free(s);
     return rc;

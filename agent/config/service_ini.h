@@ -47,7 +47,8 @@ struct parser {
     bool has_service;
     bool has_rollout;
     bool is_shell;
-    struct command_line check, reload, verify;
+    int drain_line;
+    struct command_line check, reload, verify, restart;
     struct command_line *own_reloads; /* owned */
     size_t n_own_reloads;
     struct mark *marks; /* owned */

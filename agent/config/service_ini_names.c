@@ -152,8 +152,21 @@ static int set_settle(struct parser *p, const char *value)
 {
     int rc = set_duration(p, value);
 
-    p->s.second_verify_ms = MIN(p->s.second_verify_ms, p->s.settle_ms);
+    p->s.delays.second_verify_ms = MIN(p->s.delays.second_verify_ms, p->s.delays.settle_ms);
     return rc;
+}
+
+static int set_drain(struct parser *p, const char *value)
+{
+    enum { DRAIN_MAX_MINUTES = 60 };
+
+    if (set_duration(p, value) < 0) {
+        return -EINVAL;
+    }
+    p->drain_line = p->line;
+    return p->s.announce.drain_ms <= DRAIN_MAX_MINUTES * 60 * 1000
+        ? 0
+        : fail(p, "drain is at most %d minutes", DRAIN_MAX_MINUTES);
 }
 
 static int set_interval(struct parser *p, const char *value)
@@ -335,8 +348,8 @@ static int set_instances_min(struct parser *p, const char *value)
         return fail(
             p, "min_instances is a number, or a share from 0%% to 100%%; this is '%s'", value);
     }
-    p->s.instances_min = is_share ? 0 : (int)n;
-    p->s.instances_percent = is_share ? n : 0;
+    p->s.min_instances.count = is_share ? 0 : (int)n;
+    p->s.min_instances.percent = is_share ? n : 0;
     return 0;
 }
 
@@ -372,10 +385,11 @@ static const struct row rows[] = {
     {"check", SERVICE, set_command, AT(check)},
     {"reload", SERVICE, set_command, AT(reload)},
     {"verify", SERVICE, set_command, AT(verify)},
+    {"restart", SERVICE, set_command, AT(restart)},
     {"check_timeout", SERVICE, set_timeout, AT(s.check.timeout_ms)},
     {"reload_timeout", SERVICE, set_timeout, AT(s.reload.timeout_ms)},
     {"verify_timeout", SERVICE, set_timeout, AT(s.verify.timeout_ms)},
-    {"verify_interval", SERVICE, set_interval, AT(s.verify_interval_ms)},
+    {"verify_interval", SERVICE, set_interval, AT(s.delays.verify_interval_ms)},
     {"shell", SERVICE, set_yes, AT(is_shell)},
     {"quiet_min", SERVICE, set_duration, AT(s.quiet_min_ms)},
     {"quiet_max", SERVICE, set_duration, AT(s.quiet_max_ms)},
@@ -383,7 +397,7 @@ static const struct row rows[] = {
     {"drift", SERVICE, set_drift, AT(s.repairs_drift)},
     {"report_output", SERVICE, set_yes, AT(s.reports_output)},
     {"rollout", SERVICE, set_rollout, 0},
-    {"settle", SERVICE, set_settle, AT(s.settle_ms)},
+    {"settle", SERVICE, set_settle, AT(s.delays.settle_ms)},
     {"order", SERVICE, set_order, 0},
     {"live", SERVICE, set_scopes, AT(s.live)},
     {"own", SERVICE, set_scopes, AT(s.own)},
@@ -395,6 +409,7 @@ static const struct row rows[] = {
     {"announce_tags", SERVICE, set_announce, ANNOUNCE_TAGS},
     {"announce_check", SERVICE, set_announce, ANNOUNCE_CHECK},
     {"announce_interval", SERVICE, set_announce, ANNOUNCE_INTERVAL},
+    {"drain", SERVICE, set_drain, AT(s.announce.drain_ms)},
     {"src", ANY_FILE | TREE, service_ini_set_src, 0},
     {"copy", PLAIN, service_ini_set_copy, 0},
     {"link", PLAIN, service_ini_set_link, 0},

@@ -27,7 +27,8 @@ static const struct backoff verify_pauses = {10, 250};
 
 #define TO(state) (1U << ATTEMPT_##state)
 #define TO_PROBE (TO(PROBING) | TO(READY) | TO(SWAPPING))
-#define TO_SWAP (TO(SAMPLING) | TO_PROBE | TO(YIELDING))
+#define TO_TELL (TO(DRAINING) | TO(YIELDING))
+#define TO_SWAP (TO(SAMPLING) | TO_PROBE | TO_TELL)
 #define TO_SUCCESS (TO(SETTLING) | TO(HOLDING) | TO(ACCEPTING))
 #define TO_VERIFY (TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(REFUSING))
 #define TO_UNDO (TO(RESTORING) | TO(REAPPLYING))
@@ -46,7 +47,8 @@ static const struct {
     [ATTEMPT_SAMPLING] = {"sampling", TO_PROBE},
     [ATTEMPT_PROBING] = {"probing", TO_PROBE},
     [ATTEMPT_READY] = {"ready", TO(SWAPPING)},
-    [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO(YIELDING) | TO(RESTORING)},
+    [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO_TELL | TO(RESTORING)},
+    [ATTEMPT_DRAINING] = {"draining", TO(YIELDING) | TO(RESTORING)},
     [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO(RESTORING)},
     [ATTEMPT_RELOADING] = {"reloading", TO_VERIFY | TO(DIAGNOSING) | TO_UNDO},
     [ATTEMPT_VERIFYING] = {"verifying", TO_VERIFY | TO_RETRY | TO_UNDO},
@@ -56,7 +58,7 @@ static const struct {
     [ATTEMPT_DIAGNOSING] = {"diagnosing", TO(REFUSING) | TO(REAPPLYING)},
     [ATTEMPT_HOLDING] = {"holding", TO(ACCEPTING) | TO(RESTORING)},
     [ATTEMPT_ACCEPTING] = {"accepting", 0},
-    [ATTEMPT_RESTORING] = {"restoring", TO(YIELDING) | TO(CONTROLLING) | TO(REFUSING)},
+    [ATTEMPT_RESTORING] = {"restoring", TO_TELL | TO(CONTROLLING) | TO(REFUSING)},
     [ATTEMPT_REFUSING] = {"refusing", 0},
     [ATTEMPT_REAPPLYING] = {"reapplying", 0},
     [ATTEMPT_DONE] = {"done", 0},
@@ -290,6 +292,7 @@ static void after_success(const struct attempt_step *s)
         : is_tested && !a->is_live_only ? s->facts->second_verify_ms
                                         : 0;
 
+    s->action->notices |= NOTICE_UNDRAIN;
     if (ms == 0 || a->verify.is_second || a->files == FILES_BACK || a->is_unproven ||
         (a->stop != STOP_NONE && !is_tested)) {
         conclude_working(s);
@@ -432,13 +435,31 @@ static bool stops_before_reload(const struct attempt_step *s)
         (a->stop == STOP_ASKED && (a->files != FILES_BACK || !s->facts->has_reload));
 }
 
+static void yield(const struct attempt_step *s)
+{
+    move(s, ATTEMPT_YIELDING, WORK_YIELD);
+    s->a->deadline_ms = s->facts->now_ms + YIELD_MS;
+}
+
+/* Live keys reach all hosts at once, and must not wait. */
+static bool needs_drain(const struct attempt_step *s)
+{
+    if (!s->facts->drains || s->a->stop != STOP_NONE) {
+        return false;
+    }
+    return !s->a->is_live_only || s->a->is_withdrawn;
+}
+
 /* Tells the service of its live files. */
 static void tell(const struct attempt_step *s)
 {
     s->a->verify.deadline_ms = 0;
     s->a->verify.is_second = false;
-    move(s, ATTEMPT_YIELDING, WORK_YIELD);
-    s->a->deadline_ms = s->facts->now_ms + YIELD_MS;
+    if (needs_drain(s)) {
+        move(s, ATTEMPT_DRAINING, WORK_DRAIN);
+    } else {
+        yield(s);
+    }
 }
 
 static void after_yield(const struct attempt_step *s)
@@ -759,6 +780,9 @@ static void after_work(const struct attempt_step *s)
             after_swap(s);
         }
         break;
+    case ATTEMPT_DRAINING:
+        yield(s);
+        break;
     case ATTEMPT_YIELDING:
         after_yield(s);
         break;
@@ -810,7 +834,7 @@ static void after_work(const struct attempt_step *s)
 static void on_stop(const struct attempt_step *s)
 {
     const unsigned tests = TO(CHECKING) | TO(CONTROLLING) | TO(SAMPLING) | TO(PROBING) |
-        TO(VERIFYING) | TO(CONFIRMING) | TO(DIAGNOSING);
+        TO(DRAINING) | TO(VERIFYING) | TO(CONFIRMING) | TO(DIAGNOSING);
     enum attempt_state state = s->a->state;
 
     if ((tests >> state & 1) != 0) {

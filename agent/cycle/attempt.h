@@ -28,6 +28,7 @@ enum attempt_state {
     ATTEMPT_PROBING,     /* does verify pass before the swap? */
     ATTEMPT_READY,       /* all services of a proposal end these tests before any of them swaps */
     ATTEMPT_SWAPPING,
+    ATTEMPT_DRAINING,
     ATTEMPT_YIELDING,
     ATTEMPT_RELOADING,
     ATTEMPT_VERIFYING,

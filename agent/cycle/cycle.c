@@ -270,6 +270,16 @@ static void wait_for_values(struct step *s)
     set_timer(s, s->event->read.again_ms);
 }
 
+/* The state of a paused service lets the rechecks run, also after a start of the agent. */
+static void show_pause(struct step *s)
+{
+    if (s->facts->is_paused == (s->c->status.whole.state == SERVICE_PAUSED)) {
+        return;
+    }
+    show(s, s->facts->is_paused ? SERVICE_PAUSED : SERVICE_WAITING, NULL);
+    recheck_hurry(&s->c->recheck, s->facts);
+}
+
 static void after_read(struct step *s)
 {
     struct cycle *c = s->c;
@@ -279,6 +289,7 @@ static void after_read(struct step *s)
     if (!s->facts->has_verify || s->facts->recheck_ms == 0) { /* a new definition may say so */
         finding_clear(&c->recheck.unhealthy);
     }
+    show_pause(s);
     c->lacks_values = !e->ok;
     v->tried = c->news.is_dirty && e->ok ? 0 : v->tried;
     if (c->news.is_dirty) { /* only a guess; kept values know better */
@@ -655,6 +666,8 @@ static void step_asking(struct step *s, enum cycle_event_kind kind)
 
     if (kind == EVENT_STOP) {
         stop(s);
+    } else if (kind == EVENT_WAKE && s->facts->is_paused) {
+        begin_again(s);
     } else if (kind == EVENT_WAKE) {
         wait_quiet(s);
     } else if (kind == EVENT_TIMER || kind == EVENT_LOST) {

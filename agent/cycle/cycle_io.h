@@ -33,6 +33,7 @@ struct cycle_facts {
 
     /* The definition in use. */
     bool has_check, has_reload, has_verify, has_instance, has_live_keys;
+    bool drains;       /* the instance leaves the catalog before a reload */
     bool hides_causes; /* they may quote the output of a command */
     uint64_t verify_timeout_ms;
     uint64_t settle_ms; /* for a host in its turn while other hosts wait; 0: as other hosts */
@@ -45,7 +46,8 @@ struct cycle_facts {
     bool is_retired; /* it only removes its files, whatever its reload says */
 
     struct attempt_policy policy;
-    bool is_lent; /* another cycle has the files of this service */
+    bool is_lent;   /* another cycle has the files of this service */
+    bool is_paused; /* the host gets no values, and only verifies */
 
     /* Of a service from the store. */
     const struct version_proof *proof; /* or NULL */
@@ -173,7 +175,8 @@ enum cycle_notice {
     NOTICE_NUDGE = 1 << 12,    /* rollout_wake */
     NOTICE_STATUS = 1 << 13,   /* cycle_status has changed */
     NOTICE_RECHECK = 1 << 14,  /* run verify, beside any work */
-    NOTICE_REVIEW = 1 << 15, /* would the newest values give other files than the checked files? */
+    NOTICE_REVIEW = 1 << 15,  /* would the newest values give other files than the checked files? */
+    NOTICE_UNDRAIN = 1 << 16, /* the instance may return to the catalog; also at NOTICE_RELEASE */
 };
 
 /* Each work but the last ends with EVENT_DONE, at once or later. */
@@ -188,6 +191,7 @@ enum cycle_work {
     WORK_CHECK_INSTANCE,
     WORK_VERIFY,
     WORK_SWAP,
+    WORK_DRAIN, /* it ends at once if the instance has been out for long enough */
     WORK_YIELD, /* to other services that still write their files; the timer may end it too */
     WORK_RELOAD,
     WORK_ACCEPT, /* this work and the next four are the calls of change.h */

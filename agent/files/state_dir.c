@@ -28,7 +28,7 @@ static int lock(struct state_dir *d, struct err *reterr)
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     int rc;
 
-    d->lock_fd = openat(d->fd, "LOCK", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    d->lock_fd = openat(d->fd, STATE_LOCK, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (d->lock_fd >= 0 && fcntl(d->lock_fd, F_SETLK, &whole) == 0) {
         return 0;
     }

@@ -6,6 +6,11 @@
 
 enum { STAMP_KEY_DIGITS = 32 };
 
+/* Files that `decree pause` shares with the agent. Both have a record of fleet/operator_hold.h. */
+#define STATE_PAUSE "pause"           /* the last order that the agent has seen */
+#define STATE_PAUSE_ORDER "pause.new" /* the agent removes it when the order is in effect */
+#define STATE_LOCK "LOCK"
+
 /* A preview opens nothing: each descriptor is -1 then. */
 struct state_dir {
     const char *path; /* borrowed */

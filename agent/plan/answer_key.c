@@ -7,10 +7,14 @@
 #include "participant.h"
 #include "plan_keys.h"
 
-static bool is_usable(const struct answer_lease *lease)
+static bool has_usable_lease(const struct answer_sender *s)
 {
-    return lease->id != 0 &&
-        (lease->is_held || clock_boot_ms() - lease->renewed_ms < TURN_RENEW_MS);
+    const struct answer_lease *lease = s->lease;
+
+    if (lease->id == 0 || lease->is_held) {
+        return lease->id != 0;
+    }
+    return clock_boot_ms() - lease->renewed_ms < TURN_RENEW_MS && lease->ttl_s == s->lease_s;
 }
 
 static void on_put(void *data, const struct v3_reply *reply)
@@ -47,8 +51,9 @@ static void on_granted(void *data, const struct v3_reply *reply)
         s->done(s, reply);
         return;
     }
-    if (!is_usable(s->lease)) { /* else this lease ends unused */
+    if (!has_usable_lease(s)) { /* else this lease ends unused */
         s->lease->id = v3_int(reply->body, "ID");
+        s->lease->ttl_s = s->lease_s;
         s->lease->renewed_ms = s->sent_ms;
     }
     put(s);
@@ -60,17 +65,18 @@ void answer_send(struct answer_sender *s, struct answer answer)
 
     answer_cancel(s);
     s->guards = answer.guards_consume;
+    s->lease_s = answer.lease_s != 0 ? answer.lease_s : TURN_LEASE_S;
     tree_add(&s->keys, (struct tree_entry){.key = bytes_str(key), .value = bytes_str(answer.text)});
     for (size_t i = 0; answer.further != NULL && i < answer.further->n; i++) {
         tree_add(&s->keys, answer.further->entries[i]);
     }
-    if (is_usable(s->lease)) {
+    if (has_usable_lease(s)) {
         put(s);
         return;
     }
     s->sent_ms = clock_boot_ms();
     s->request = v3_post(s->lease->client, V3_READ, "/lease/grant",
-        json_pack("{s:i}", "TTL", TURN_LEASE_S), on_granted, s);
+        json_pack("{s:i}", "TTL", s->lease_s), on_granted, s);
 }
 
 bool answer_is_under_way(const struct answer_sender *s)

@@ -9,7 +9,8 @@
 /* Begin with the first member. */
 struct answer_lease {
     struct v3_client *client;
-    int64_t id;          /* 0: none */
+    int64_t id; /* 0: none */
+    int ttl_s;
     uint64_t renewed_ms; /* when its last grant or renewal was sent */
     bool is_held;        /* the owner of a call renews it, so no other lease may replace it */
 };
@@ -18,6 +19,7 @@ struct answer {
     const char *host, *text;
     const struct tree *further; /* keys for the same txn; or NULL */
     json_t *guards_consume;     /* compares of the txn; or NULL */
+    int lease_s;                /* of a new lease; 0: TURN_LEASE_S */
 };
 
 /* Sends one answer at a time. Begin with the first two members. */
@@ -32,6 +34,7 @@ struct answer_sender {
     /* Private. */
     struct v3_request *request;
     uint64_t sent_ms;
+    int lease_s;
     struct tree keys;
     json_t *guards;
 };

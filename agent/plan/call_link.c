@@ -199,9 +199,10 @@ static void on_renewed(void *data, const struct v3_reply *reply)
 
 static void beat(struct call_link *l, uint64_t now_ms)
 {
-    const bool is_due = now_ms - l->lease->renewed_ms >= TURN_RENEW_MS;
+    const uint64_t lease_ms = (uint64_t)turn_lease_s(&l->call) * 1000;
+    const bool is_due = now_ms - l->lease->renewed_ms >= turn_renew_ms(&l->call);
 
-    if (l->lease->id == 0 || now_ms - l->lease->renewed_ms >= TURN_LEASE_S * 1000) {
+    if (l->lease->id == 0 || now_ms - l->lease->renewed_ms >= lease_ms) {
         lose_store(l);
     }
     if (is_due && l->lease->is_held && l->renewal == NULL) {
@@ -255,8 +256,11 @@ static void claim(struct call_link *l)
         v3_compare_mod(v3_keys(bytes_str(key), (struct bytes){0}), "EQUAL", l->guard_revision));
 
     l->state = LINK_CLAIMING;
-    answer_send(
-        &l->sender, (struct answer){.host = l->call.host, .text = text, .guards_consume = guards});
+    answer_send(&l->sender,
+        (struct answer){.host = l->call.host,
+            .text = text,
+            .guards_consume = guards,
+            .lease_s = turn_lease_s(&l->call)});
 }
 
 static bool is_done(const struct call_link *l, int64_t turn)

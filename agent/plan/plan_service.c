@@ -193,14 +193,14 @@ static void compare(struct plan_service *t)
     start_job(t, TRY_COMPARING);
 }
 
-static struct amount pace_of(const struct rollout_policy *policy)
+static struct amount pace_of(const struct rollout_policy *policy, bool is_restart)
 {
     enum { RESTART_PERCENT = 25 };
 
     if (policy->mode == ROLLOUT_COUNT || policy->mode == ROLLOUT_PERCENT) {
         return (struct amount){policy->width, policy->mode == ROLLOUT_PERCENT};
     }
-    return policy->is_paced ? (struct amount){RESTART_PERCENT, true} : (struct amount){0};
+    return policy->is_paced || is_restart ? (struct amount){RESTART_PERCENT, true} : (struct amount){0};
 }
 
 /* The version that a revert leaves may have brought the order that its own undoing needs too. */
@@ -218,10 +218,11 @@ static struct plan_canary canary_of(const struct plan_service *t, const struct r
     return (struct plan_canary){.group = s->group,
         .order = order_of(t),
         .branches = (int64_t)(reads->branches >> 16),
-        .settle_ms = (int64_t)s->settle_ms,
-        .pace = pace_of(&s->rollout),
+        .settle_ms = (int64_t)s->delays.settle_ms,
+        .drain_ms = (int64_t)s->announce.drain_ms,
+        .pace = pace_of(&s->rollout, t->env.is_restart),
         .restarts = service_restarts(s),
-        .is_exempt = s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
+        .is_exempt = !t->env.is_restart && s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
 }
 
 static void render(struct plan_service *t)
@@ -347,6 +348,51 @@ static void judge_check(struct plan_service *t)
     }
 }
 
+/* ---- before a restart ---- */
+
+static void finish_restart(struct plan_service *t, enum plan_result result, const char *note)
+{
+    _cleanup_strbuf_ struct strbuf command = {0};
+
+    for (char **word = t->s->restart.argv; word != NULL && *word != NULL; word++) {
+        strbuf_printf(&command, "%s%s", command.len > 0 ? " " : "", *word);
+    }
+    t->has_line = true;
+    t->line.result = result;
+    t->line.reason.cause = keep_text(t, note);
+    t->line.reload = keep_text(t, strbuf_cstr(&command));
+    finish_silently(t);
+}
+
+static void on_present_check(struct service_command *c)
+{
+    struct plan_service *t = container_of(c, struct plan_service, checks.command);
+    _cleanup_free_ char *note =
+        c->ok || t->s->reports_output ? xstrdup("") : xasprintf("the check %s", c->error);
+
+    t->line.reason.output_path = c->output_path;
+    finish_restart(t, c->ok ? PLAN_PASSED : PLAN_REFUSED, note);
+}
+
+/* A running program may have survived an edit with which it cannot start. */
+static void check_present_files(struct plan_service *t)
+{
+    const struct service *s = t->s;
+    const struct service_file *only = s->files[0].check.argv != NULL ? &s->files[0] : NULL;
+    const struct command *check = only != NULL ? &only->check : &s->check;
+    const char *dest = only != NULL ? only->dest : NULL;
+
+    end_try(t);
+    t->line.canary = canary_of(t, &(struct readset){0});
+    if (s->restart.argv == NULL) {
+        finish_restart(t, PLAN_REFUSED, "its definition on this host has no restart command");
+    } else if (check->argv == NULL) {
+        finish_restart(t, PLAN_NO_CHECK, "");
+    } else {
+        service_command_start(&t->checks.command, s, check, dest, dest, NULL, on_present_check);
+    }
+}
+
 static void step(struct plan_service *t)
 {
     if (t->is_canceled) {
@@ -355,7 +401,7 @@ static void step(struct plan_service *t)
     }
     switch (t->state) {
     case TRY_RENDERING:
-        render(t);
+        (t->env.is_restart ? check_present_files : render)(t);
         break;
     case TRY_COMPARING:
         judge_files(t);

@@ -209,6 +209,11 @@ static enum plan_sight sight_of(const struct proposal *proposal)
     return v3_bool(proposal->reader, "private") ? SEES_ALL_FILES : SEES_PUBLIC_FILES;
 }
 
+static bool is_restart(const struct plan_question *q)
+{
+    return q->restart[0] != '\0';
+}
+
 /* Returns false if no service is left. */
 static bool try_next(struct planner *p, const char *host)
 {
@@ -235,7 +240,8 @@ static bool try_next(struct planner *p, const char *host)
         env.is_retired = x->is_retired;
         env.is_retried = is_retried(p, x->s);
         env.sees_changes = sees_changes(r->proposal, x->s);
-        if ((x->is_new || env.is_retried) || (env.sees_changes || may_be_edited)) {
+        env.is_restart = is_restart(q);
+        if ((x->is_new || env.is_retried || env.is_restart) || (env.sees_changes || may_be_edited)) {
             p->n_refs++;
             p->trying = plan_service_start(&env, x->s);
             return true;
@@ -312,15 +318,30 @@ static bool has_asked_scope(const struct plan_question *q, const struct service 
     return false;
 }
 
+static bool is_in_named_group(const struct planner *p, const struct plan_question *q)
+{
+    const struct host_site *site = site_follower_site(p->env.set->runners.feeds->site);
+
+    for (size_t i = 0; i < site->n; i++) {
+        if (texts_have(q->groups, site->groups[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_asked(void *data, const struct service *s, bool is_new)
 {
     const struct planner *p = data;
+    const struct plan_question *q = &p->round.question;
 
+    if (is_restart(q)) {
+        return s->group != NULL && strcmp(s->name, q->restart) == 0 && is_in_named_group(p, q);
+    }
     if (is_new || is_retried(p, s)) {
         return true;
     }
-    return (s->group != NULL && p->round.question.wants_edits) ||
-        has_asked_scope(&p->round.question, s);
+    return (s->group != NULL && q->wants_edits) || has_asked_scope(q, s);
 }
 
 static void on_tests(void *data)
@@ -353,14 +374,10 @@ static void on_read(void *data, const char *failure)
 static bool has_proposed_group(const struct planner *p, const struct plan_question *q)
 {
     const struct site_follower *follower = p->env.set->runners.feeds->site;
-    const struct host_site *site = site_follower_site(follower);
     /* A host that has just joined may not know its groups yet. */
-    bool ret = !q->names_groups || (follower != NULL && site->groups_revision == 0);
+    const bool is_unsure = follower != NULL && site_follower_site(follower)->groups_revision == 0;
 
-    for (size_t i = 0; i < site->n; i++) {
-        ret = ret || texts_have(q->groups, site->groups[i]);
-    }
-    return q->has_site && ret;
+    return q->has_site && (!q->names_groups || is_unsure || is_in_named_group(p, q));
 }
 
 static void read_proposal(struct planner *p)

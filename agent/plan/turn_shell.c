@@ -9,6 +9,7 @@
 #include "host_tests.h"
 #include "log.h"
 #include "proposed_runners.h"
+#include "restart_run.h"
 #include "seal.h"
 #include "why_keys.h"
 
@@ -19,6 +20,7 @@ struct current_turn {
     struct proposal *proposal;
     bool is_read, is_renewing;
     int64_t put_revision;
+    struct restart_run *restart; /* in place of a proposal */
     struct host_tests *tests;
     enum changes_state trouble; /* found before any runner starts; else CHANGES_NONE */
     bool is_committed;
@@ -154,7 +156,7 @@ static void read_proposal(struct turn_shell *t)
 {
     const struct host_call *call = &t->link.call;
 
-    if (call->role == CALL_WITNESS) {
+    if (call->role == CALL_WITNESS || call->is_restart) {
         t->now.is_read = true;
         return;
     }
@@ -195,6 +197,20 @@ static void on_tests(void *data)
     wake(data);
 }
 
+static void on_restart_failure(void *data, const struct service *s, const struct finding *f)
+{
+    note_failure(data, s->name, f, s->reports_output);
+}
+
+static void borrow_for_restart(struct turn_shell *t, const char *service)
+{
+    t->now.restart = restart_run_new(
+        &(struct restart_run_env){t->env.set, service, on_tests, on_restart_failure, t});
+    if (t->now.restart == NULL) {
+        note_trouble(t, CHANGES_UNFIT, service, "the host has no restart command for it");
+    }
+}
+
 static void borrow(struct turn_shell *t)
 {
     const struct host_call *call = &t->link.call;
@@ -202,6 +218,8 @@ static void borrow(struct turn_shell *t)
     if (t->now.proposal != NULL) {
         proposed_runners_borrow(&t->runners, t->now.proposal, call);
         t->now.put_revision = proposed_runners_put_revision(&t->runners);
+    } else if (call->is_restart && call->services.n > 0) {
+        borrow_for_restart(t, call->services.items[0]);
     }
     t->now.tests =
         host_tests_new(&(struct host_tests_env){t->env.set, find_proposed, on_tests, t, true},
@@ -212,6 +230,12 @@ static void prepare(struct turn_shell *t)
 {
     _cleanup_err_ struct err e = {0};
 
+    if (t->now.restart != NULL) {
+        restart_run_start(t->now.restart);
+    }
+    if (t->link.call.is_restart) {
+        return;
+    }
     log_info("takes a proposed version%s plan=%" PRId64 " services=%zu",
         t->link.call.role == CALL_CANARY ? " as its canary" : "", t->link.call.plan, t->runners.n);
     if (proposed_runners_start(&t->runners, t->now.proposal, &e) < 0) {
@@ -223,7 +247,10 @@ static void prepare(struct turn_shell *t)
 static void test(struct turn_shell *t, enum participant_state before)
 {
     host_tests_ask(t->now.tests, true);
-    if (before != PARTICIPANT_INSTALLING) {
+    if (before == PARTICIPANT_INSTALLING && t->now.restart != NULL) {
+        host_tests_add(t->now.tests, t->link.call.services.items[0]);
+    }
+    if (before != PARTICIPANT_INSTALLING || t->link.call.is_restart) {
         return;
     }
     for (size_t i = 0; i < t->runners.n; i++) {
@@ -253,6 +280,7 @@ static void begin_end(struct turn_shell *t)
     if (host_tests_state(t->now.tests) == HEALTH_FAILED) {
         note_failed_test(t);
     }
+    restart_run_end(t->now.restart);
     t->now.tests = host_tests_free(t->now.tests);
     t->now.proposal = proposal_free(t->now.proposal);
     t->now.trouble = CHANGES_NONE;
@@ -262,7 +290,7 @@ static void finish(struct turn_shell *t)
 {
     struct service_set *set = t->env.set;
 
-    if (t->link.call.role != CALL_WITNESS) {
+    if (t->link.call.role != CALL_WITNESS && !t->link.call.is_restart) {
         log_info("its turn has ended: %s plan=%" PRId64,
             t->now.is_committed ? "the version is written" : "it has its previous files",
             t->link.call.plan);
@@ -270,6 +298,7 @@ static void finish(struct turn_shell *t)
     }
     service_set_hold(set, NULL, 0);
     proposed_runners_end(&t->runners, t->now.is_committed);
+    (void)restart_run_free(t->now.restart);
     arena_deinit(&t->now.memory);
     t->now = (struct current_turn){0};
     call_link_end(&t->link);
@@ -327,6 +356,9 @@ static enum changes_state look_at_changes(struct turn_shell *t)
     } else if (is_witness && t->now.tests != NULL && host_tests_are_useless(t->now.tests)) {
         note_trouble(t, CHANGES_UNFIT, "", "its services fail already");
     }
+    if (t->now.restart != NULL) {
+        return MAX(t->now.trouble, restart_run_state(t->now.restart));
+    }
     return MAX(t->now.trouble, proposed_runners_look(&t->runners));
 }
 
@@ -339,6 +371,7 @@ static struct participant_facts facts_of(struct turn_shell *t)
         .call = t->link.state == LINK_CLAIMED ? &t->link.call : NULL,
         .fate = t->link.fate,
         .is_stopping = t->is_stopping,
+        .is_paused = t->env.set->runners.feeds->is_paused,
         .is_read = t->now.is_read,
         .put_revision = t->now.put_revision,
         .is_at_rest = is_borrowing && proposed_runners_are_free(&t->runners),
@@ -438,6 +471,7 @@ void turn_shell_stop(struct turn_shell *t)
 void turn_shell_abandon(struct turn_shell *t)
 {
     proposed_runners_abandon(&t->runners);
+    restart_run_abandon(t->now.restart);
 }
 
 void turn_shell_close(struct turn_shell *t)

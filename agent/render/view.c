@@ -230,8 +230,8 @@ static struct catalog_minimum minimum_of(const struct view *v)
     const bool is_consul = template_dialect(v->f->template) == TEMPLATE_CONSUL;
 
     return (struct catalog_minimum){
-        .count = v->s->instances_min >= 0 ? (unsigned)v->s->instances_min : !is_consul,
-        .percent = v->s->instances_percent};
+        .count = v->s->min_instances.count >= 0 ? (unsigned)v->s->min_instances.count : !is_consul,
+        .percent = v->s->min_instances.percent};
 }
 
 static const struct catalog_memory *view_recall(

@@ -126,6 +126,10 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     if (feed_is_ahead(f) && (line.state == SERVICE_OK || line.state == SERVICE_WAITING)) {
         mark_ahead(f, &line);
     }
+    if (line.state == SERVICE_PAUSED) { /* commands of earlier releases wait for these */
+        line.revision = MAX(line.revision, feed_revision(f));
+        line.is_settled = true;
+    }
     /* The cause of a long failure may come from an earlier definition. */
     if ((s->reports_output || line.state == SERVICE_UNHEALTHY) && line.reason.cause[0] != '\0') {
         runner_fill_mask(e->runner, &mask);
@@ -182,7 +186,8 @@ static bool is_beside_member(const struct service_set *set)
     return is_own_address(AF_INET, a.host) || is_own_address(AF_INET6, a.host);
 }
 
-char *host_status_describe(const struct service_set *set, const char *host)
+char *host_status_describe(
+    const struct service_set *set, const struct host_pause *pause, const char *host)
 {
     const struct host_site *site = site_follower_site(set->runners.feeds->site);
     struct host_record_writer w = {0};
@@ -221,5 +226,7 @@ char *host_status_describe(const struct service_set *set, const char *host)
             .takes_site = set->o->takes_site,
             .is_beside_member = set->o->takes_site && is_beside_member(set),
             .groups = {site->groups, site->n},
-            .site_revision = site->read_revision});
+            .site_revision = site_follower_read_revision(set->runners.feeds->site),
+            .pause = pause->order,
+            .is_pausing = pause->is_pausing});
 }

@@ -19,7 +19,15 @@
 enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE, READ_PIECES };
 
 /* The reply in CURRENT has the host's key, and then these keys of each group. */
-enum group_key { KEY_CURRENT, KEY_PROOF, KEY_RESTORED, KEY_PROPOSED, KEY_READER, GROUP_KEYS };
+enum group_key {
+    KEY_CURRENT,
+    KEY_PROOF,
+    KEY_RESTORED,
+    KEY_PAUSE,
+    KEY_PROPOSED,
+    KEY_READER,
+    GROUP_KEYS
+};
 
 struct site_read {
     struct site_read_env env;
@@ -107,17 +115,24 @@ static size_t keys_per_group(const struct site_read *r)
     return r->env.plan_lease != 0 ? GROUP_KEYS : KEY_PROPOSED;
 }
 
+static json_t *proposed_operation(const struct site_read *r, const char *group, const char *part)
+{
+    return site_bundle_operation(
+        xasprintf(SITE_GROUPS "%s" SITE_PROPOSED "%s%" PRId64, group, part, r->env.plan_lease));
+}
+
 static void add_group_reads(const struct site_read *r, const char *group, json_t *reads)
 {
-    static const char *const keys[KEY_PROPOSED] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
-    static const char *const parts[] = {SITE_PROPOSED_BUNDLE, SITE_PROPOSED_READER};
+    static const char *const keys[KEY_PAUSE] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
 
-    for (size_t i = 0; i < keys_per_group(r); i++) {
-        json_array_append_new(reads,
-            i < KEY_PROPOSED
-                ? site_get_operation(SITE_GROUPS "%s%s", group, keys[i])
-                : site_bundle_operation(xasprintf(SITE_GROUPS "%s" SITE_PROPOSED "%s%" PRId64,
-                      group, parts[i - KEY_PROPOSED], r->env.plan_lease)));
+    for (size_t i = 0; i < KEY_PAUSE; i++) {
+        json_array_append_new(reads, site_get_operation(SITE_GROUPS "%s%s", group, keys[i]));
+    }
+    json_array_append_new(
+        reads, site_get_operation(SITE_GROUPS "%s" SITE_PAUSE "%s", group, r->env.host));
+    if (r->env.plan_lease != 0) {
+        json_array_append_new(reads, proposed_operation(r, group, SITE_PROPOSED_BUNDLE));
+        json_array_append_new(reads, proposed_operation(r, group, SITE_PROPOSED_READER));
     }
 }
 
@@ -284,6 +299,16 @@ static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
         MAX(r->result.restored_revision, v3_int(group_key(r, i, KEY_RESTORED), "mod_revision"));
 }
 
+static void take_pause(struct site_read *r, size_t i)
+{
+    json_auto_t *json = parse_value(group_key(r, i, KEY_PAUSE));
+    const struct operator_hold order = operator_hold_read(&r->result.site.memory, json);
+
+    if (order.since_ms > r->result.pause.since_ms) {
+        r->result.pause = order;
+    }
+}
+
 /* Returns true if the group needs no request. */
 static bool take_group(struct site_read *r, size_t i)
 {
@@ -295,6 +320,7 @@ static bool take_group(struct site_read *r, size_t i)
     struct buf *proposed = proposed_bundle(r, i);
 
     take_proof(r, i, v3_int(kv, "mod_revision"));
+    take_pause(r, i);
     s->bundles[i] = buf_unref(s->bundles[i]);
     if (proposed != NULL) {
         return take_stored(r, proposed);
@@ -392,6 +418,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
         const int64_t revision = MAX(s->read_revision, v3_revision(reply->body));
 
         host_site_deinit(s);
+        r->result.pause = (struct operator_hold){0};
         s->read_revision = revision;
         r->result.lack = "the store has no authentication; see decree auth enable";
         finish(r, NULL);

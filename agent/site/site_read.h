@@ -3,16 +3,18 @@
 #define DECREE_AGENT_SITE_READ_H
 
 #include "host_site.h"
+#include "operator_hold.h"
 #include "v3.h"
 
 struct site_read;
 
 struct site_result {
-    struct host_site site;     /* the callback may take it */
-    json_t *reader;            /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
-    const char *failure;       /* not NULL: there is no result */
-    int64_t restored_revision; /* of the newest SITE_RESTORED of its groups; 0: none */
-    bool may_watch;            /* the host may read its own values, and so gets notices */
+    struct host_site site;      /* the callback may take it */
+    json_t *reader;             /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
+    const char *failure;        /* not NULL: there is no result */
+    int64_t restored_revision;  /* of the newest SITE_RESTORED of its groups; 0: none */
+    struct operator_hold pause; /* the newest order for the host; in the memory of the site */
+    bool may_watch;             /* the host may read its own values, and so gets notices */
     const char *lack; /* not NULL: why groups are left out. No notice tells the end of a lack */
 };
 

@@ -52,6 +52,9 @@ bool feed_is_ahead(const struct feed *f)
 
 bool feed_is_withheld(const struct feed *f)
 {
+    if (f->feeds->is_paused) {
+        return true;
+    }
     return feed_is_lent(f) || (feed_is_ahead(f) && f->blend == NULL) ||
         (f->s->group != NULL && !site_follower_fits(f->feeds->site, feed_revision(f)));
 }

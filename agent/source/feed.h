@@ -23,6 +23,7 @@ struct feeds {
     struct site_follower *site; /* or NULL */
     bool is_local;              /* the values come from a file or from the environment */
     bool judges_origin;
+    bool is_paused; /* no service gets values; see host_pause.h */
     bool is_online;
     bool has_followed; /* the store has answered since the start of this process */
     bool allows_stale; /* the store did not answer: the saved values have to do */
@@ -97,7 +98,7 @@ int64_t feed_revision(const struct feed *f);
 bool feed_is_lent(const struct feed *f);
 /* The host keeps this service as it is, since a restored store has an older version of the site. */
 bool feed_is_ahead(const struct feed *f);
-/* It is lent, or its definition and the mirror are of different versions of the site. */
+/* It is lent or paused, or its definition and the mirror are of different versions of the site. */
 bool feed_is_withheld(const struct feed *f);
 /* The service has other scopes. After a turn of the loop, the mirror is planned once for all. */
 void feed_ask_plan(struct feed *f);

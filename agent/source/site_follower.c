@@ -29,7 +29,8 @@ struct site_follower {
     struct saver *saver; /* may be NULL */
     uv_timer_t timer;    /* until the next read */
     unsigned failures;
-    bool is_ahead;
+    int64_t paused_revision; /* of the last read during a pause */
+    bool is_paused, is_ahead;
     bool is_unconfirmed; /* the mirror may come from another store */
     bool was_in_step, was_read, is_stopped;
 };
@@ -71,17 +72,30 @@ bool site_follower_is_sure(const struct site_follower *s)
     return s != NULL && s->failures == 0 && !s->is_unconfirmed;
 }
 
-static bool has_newer_notice(const struct site_follower *s)
+static bool has_notice_after(const struct site_follower *s, int64_t revision)
 {
     for (size_t i = 0; i < s->n_layers; i++) {
         _cleanup_free_ char *key = xasprintf("%s%s", s->layers[i], &SITE_NOTICE[1]);
         const struct mirror_entry *notice = mirror_get(*s->env.mirror, bytes_str(key));
 
-        if (notice != NULL && notice->mod_revision > s->site.read_revision) {
+        if (notice != NULL && notice->mod_revision > revision) {
             return true;
         }
     }
     return false;
+}
+
+static bool has_newer_notice(const struct site_follower *s)
+{
+    return has_notice_after(s, s->site.read_revision);
+}
+
+int64_t site_follower_read_revision(const struct site_follower *s)
+{
+    if (s == NULL) {
+        return 0;
+    }
+    return s->is_paused && s->paused_revision != 0 ? s->paused_revision : s->site.read_revision;
 }
 
 bool site_follower_fits(const struct site_follower *s, int64_t revision)
@@ -175,6 +189,19 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     return true;
 }
 
+/* The site of the read waits among the offered bundles, so it is not fetched again. */
+static void pass_site(
+    struct site_follower *s, const struct site_result *result, struct site_news *ret)
+{
+    s->paused_revision = result->site.read_revision;
+    site_follower_offer(s, &result->site);
+    ret->is_new_version = true;
+    if (result->may_watch && s->n_layers == 0) {
+        set_layers(s, s->env.host);
+        ret->needs_other_notices = true;
+    }
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     site_follower_read(timer->data);
@@ -189,8 +216,14 @@ static void on_read(void *data, struct site_result *result)
     struct site_news news = {0};
     const char *trouble = result->failure;
 
-    s->read = NULL;
     if (trouble == NULL) {
+        s->env.on_pause(s->env.data, &result->pause);
+    }
+    s->read = NULL; /* only now, so that the end of a pause starts no second read */
+    if (trouble == NULL && s->is_paused) {
+        pass_site(s, result, &news);
+        trouble = result->lack;
+    } else if (trouble == NULL) {
         trouble = take_site(s, result, &config, &news, &e) ? result->lack : e.text;
     }
     s->failures = trouble != NULL ? s->failures + 1 : 0;
@@ -220,6 +253,14 @@ void site_follower_read(struct site_follower *s)
     }
 }
 
+void site_follower_pause(struct site_follower *s, bool is_paused)
+{
+    if (s != NULL) {
+        s->is_paused = is_paused;
+        s->paused_revision = 0;
+    }
+}
+
 void site_follower_offer(struct site_follower *s, const struct host_site *proposed)
 {
     host_site_deinit(&s->offered);
@@ -239,6 +280,14 @@ void site_follower_doubt(struct site_follower *s)
     }
 }
 
+static bool needs_read(const struct site_follower *s)
+{
+    if (s->read != NULL || uv_is_active((const uv_handle_t *)&s->timer)) {
+        return false;
+    }
+    return s->is_paused ? has_notice_after(s, site_follower_read_revision(s)) : !s->was_in_step;
+}
+
 bool site_follower_settle(struct site_follower *s)
 {
     bool was_in_step;
@@ -248,7 +297,7 @@ bool site_follower_settle(struct site_follower *s)
     }
     was_in_step = s->was_in_step;
     s->was_in_step = !s->is_unconfirmed && !has_newer_notice(s);
-    if (!s->was_in_step && s->read == NULL && !uv_is_active((uv_handle_t *)&s->timer)) {
+    if (needs_read(s)) {
         site_follower_read(s);
     }
     return s->was_in_step && !was_in_step;

@@ -5,6 +5,7 @@
 
 #include "host_site.h"
 #include "mirror.h"
+#include "operator_hold.h"
 #include "state_dir.h"
 #include "v3.h"
 
@@ -31,6 +32,7 @@ struct site_follower_env {
     /* A failure keeps the previous site. */
     int (*load)(
         void *data, const struct host_site *site, struct services_config *ret, struct err *reterr);
+    void (*on_pause)(void *data, const struct operator_hold *order); /* before on_read */
     void (*on_read)(void *data, const struct site_news *news);
     void *data;
 };
@@ -55,6 +57,10 @@ bool site_follower_fits(const struct site_follower *s, int64_t revision);
 size_t site_follower_notices(const struct site_follower *s, char *const **ret);
 
 void site_follower_read(struct site_follower *s);
+/* While the host is paused, its site stays as it is. The reads only look for the next order. */
+void site_follower_pause(struct site_follower *s, bool is_paused);
+/* The revision of the last read, also of a paused host. */
+int64_t site_follower_read_revision(const struct site_follower *s);
 /* The next version may have these bundles, so they need not be fetched again. s is not NULL. */
 void site_follower_offer(struct site_follower *s, const struct host_site *proposed);
 /* The bundles of the last plan, which the caller keeps up to date. Only their pieces are used, so

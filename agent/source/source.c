@@ -382,6 +382,13 @@ static void on_site_read(void *data, const struct site_news *news)
     s->handler->on_settled(s->data, news->is_new_version);
 }
 
+static void on_pause(void *data, const struct operator_hold *order)
+{
+    const struct source *s = data;
+
+    s->handler->on_pause(s->data, order);
+}
+
 bool source_reload(struct source *s, enum feed_news news)
 {
     struct services_config c = {0};
@@ -413,6 +420,19 @@ void source_lend(struct source *s, struct texts names)
         f->is_dirty = f->is_dirty || feed_is_lent(f);
     }
     s->feeds.lent = names;
+    if (s->feeds.sync != NULL) {
+        settle(s);
+    }
+}
+
+void source_pause(struct source *s, bool is_paused)
+{
+    if (s->feeds.is_paused == is_paused) {
+        return;
+    }
+    s->feeds.is_paused = is_paused;
+    site_follower_pause(s->feeds.site, is_paused);
+    feeds_tell(&s->feeds, FEED_WAKE);
     if (s->feeds.sync != NULL) {
         settle(s);
     }
@@ -469,7 +489,7 @@ int source_connect(struct source *s, struct err *reterr)
         !o->once, plan_and_wake, on_survey_contact, s});
     if (o->takes_site) {
         s->feeds.site = site_follower_new(&(struct site_follower_env){s->loop, s->link.client,
-            o->name, s->dir, !o->once, &s->feeds.mirror, load_site, on_site_read, s});
+            o->name, s->dir, !o->once, &s->feeds.mirror, load_site, on_pause, on_site_read, s});
     }
     s->feeds.mirror = plan(s); /* of nothing yet */
     return 0;

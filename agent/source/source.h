@@ -20,6 +20,8 @@ struct source_handler {
     void (*on_loaded)(void *data);
     /* As in struct sync_handler. */
     void (*on_plan)(void *data, const struct v3_event *event);
+    /* The store has an order to pause this host, or to end its pause. It may be old. */
+    void (*on_pause)(void *data, const struct operator_hold *order);
     /* The values of this service's files, borrowed; NULL if they are unknown. */
     const struct inputs *(*kept_values)(void *data, const struct service *s);
 };
@@ -48,6 +50,8 @@ bool source_reload(struct source *s, enum feed_news news);
 void source_drop(struct source *s, struct feed *f);
 /* These services get no values until the next call. The names are borrowed until then. */
 void source_lend(struct source *s, struct texts names);
+/* While the host is paused, no service gets values, and the site stays as it is. */
+void source_pause(struct source *s, bool is_paused);
 
 struct feeds *source_feeds(struct source *s);
 struct v3_client *source_client(const struct source *s);

@@ -15,7 +15,9 @@
  *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven
  *     SITE_GROUPS GROUP SITE_PIECES DIGEST    with large_files, a bundle only lists such pieces
  *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and an operator deletes it
+ *     SITE_GROUPS GROUP SITE_PAUSE HOST       an order of `decree pause`, until the host has it
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
+ *     SITE_FREEZE                      the order of `decree site freeze`
  *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
  *
  * A transaction that changes SITE_CURRENT, or the groups of a host, also puts SITE_NOTICE among the
@@ -39,11 +41,13 @@
 #define SITE_GROUPS SITE_KEYS "groups/"
 #define SITE_VERSIONS SITE_KEYS "versions/"
 #define SITE_VERSIONS_PIECES SITE_VERSIONS "pieces/" /* of the files outside the bundles */
+#define SITE_FREEZE SITE_KEYS "freeze"
 #define SITE_CURRENT "/current"
 #define SITE_BUNDLES "/bundles/"
 #define SITE_PIECES "/pieces/"
 #define SITE_PROOF "/proof"
 #define SITE_RESTORED "/restored"
+#define SITE_PAUSE "/pause/"
 #define SITE_PROPOSED "/proposed/"
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
 #define GIVEN_UP_FILE "file"

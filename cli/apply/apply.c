@@ -1,9 +1,6 @@
 /* The life of the state, and the reads before the comparison. */
 #include "apply.h"
 
-#include <pwd.h>
-#include <sys/utsname.h>
-
 #include "arrival.h"
 #include "clock.h"
 #include "fleet_pages.h"
@@ -11,6 +8,7 @@
 #include "outcomes.h"
 #include "release.h"
 #include "secret_marks.h"
+#include "site_freeze.h"
 
 static const struct version_record no_version = {.digest = "", .author = "", .checkout = {"", ""}};
 
@@ -19,21 +17,6 @@ static const char *keep_escaped(struct apply *a, const char *text)
     _cleanup_free_ char *escaped = text_escaped(bytes_str(text != NULL ? text : ""));
 
     return text_keep(&a->memory, escaped);
-}
-
-static const char *author_of(struct apply *a)
-{
-    const struct passwd *account = getpwuid(getuid());
-    const char *user = getenv("SUDO_USER");
-    struct utsname machine = {0};
-    _cleanup_free_ char *author = NULL;
-
-    if (user == NULL) {
-        user = account != NULL ? account->pw_name : "?";
-    }
-    (void)uname(&machine);
-    author = xasprintf("%s@%s", user, machine.nodename);
-    return keep_escaped(a, author);
 }
 
 static enum plan_manner manner_of(const struct apply_options *o)
@@ -46,6 +29,8 @@ static enum plan_manner manner_of(const struct apply_options *o)
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options)
 {
+    _cleanup_free_ char *author = cmd_author();
+
     *a = (struct apply){.cli = cli,
         .options = *options,
         .result = apply_result_make(cli->format == OUTPUT_JSON),
@@ -58,7 +43,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .plan = {cli->rpc, manner_of(options)},
         .positions = json_object(),
         .unproven = json_object()};
-    a->record.author = author_of(a);
+    a->record.author = text_keep(&a->memory, author);
     a->record.message = keep_escaped(a, options->message);
 }
 
@@ -142,6 +127,16 @@ static int check_authentication(struct apply *a)
             "with --secure, or see decree auth enable");
     }
     return r;
+}
+
+int apply_check_freeze(struct apply *a)
+{
+    const struct apply_options *o = &a->options;
+
+    if (o->is_revert || o->restarted != NULL || o->ignores_freeze) {
+        return 0;
+    }
+    return site_freeze_check(a->cli->rpc, &a->error);
 }
 
 /* The head comes first: its guard then covers all later reads. */

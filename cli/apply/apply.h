@@ -113,6 +113,8 @@ void apply_deinit(struct apply *a);
 bool apply_group_has_hosts(const struct apply *a, const char *group);
 /* The names of the new, changed and removed services of a group, the caller's. */
 json_t *apply_redefined(const struct apply *a, const struct site_group *g);
+/* Fails if `decree site freeze` forbids this apply. */
+int apply_check_freeze(struct apply *a);
 /* Fills the part "in the store", but for `now` and `reach`. */
 int apply_read_store(struct apply *a);
 
@@ -178,8 +180,17 @@ int apply_load_target(struct apply *a);
 /* Warns if this version brings the reverted version back. Returns whether it has. */
 bool apply_warn_of_return(struct apply *a);
 
+/* ---- apply_waves.c ---- */
+
+/* By site.conf and the flags. */
+struct wave_rules apply_wave_rules(const struct apply *a);
+/* After apply_find_hosts: shows the waves and their time, if any of their options is set. */
+void apply_show_waves(struct apply *a);
+
 /* ---- apply_plan.c ---- */
 
+/* Before the plan opens: a bake needs a long lease. */
+void apply_set_lease(struct apply *a);
 /* Asks the hosts, and leaves the plan open. Appends the diffs. */
 int apply_plan(struct apply *a, struct strbuf *ret_diffs);
 /* Shows the answers. Returns the number of hosts that stop the version. */
@@ -213,8 +224,8 @@ int apply_commit(struct apply *a);
 
 /* ---- apply_turns.c ---- */
 
-/* Lets the hosts take the version, and writes it. Unless it is written, they roll back, and
- * turns.stop says why. */
+/* After apply_find_hosts: lets the hosts take the version, and writes it. Unless it is written,
+ * they roll back, and turns.stop says why. */
 int apply_take_turns(struct apply *a);
 
 /* ---- apply_stop.c ---- */

@@ -343,7 +343,8 @@ int apply_commit(struct apply *a)
     if (r != 0 || a->result.is_written) {
         return r;
     }
-    r = apply_grant(a);
+    r = apply_check_freeze(a);
+    r = r != 0 ? r : apply_grant(a);
     r = r != 0 ? r : write_parts(a, further);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     if (r == 0 && !a->result.is_written) {

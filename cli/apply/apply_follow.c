@@ -154,7 +154,7 @@ static uint64_t time_left_ms(const struct apply *a)
     const uint64_t timeout_ms = a->options.timeout_ms;
     uint64_t used_ms;
 
-    if (!a->options.has_timeout || a->turns.n_waves == 0) {
+    if (!a->options.has_timeout || a->turns.wave == 0) {
         return timeout_ms;
     }
     if (a->turns.is_out_of_time) {

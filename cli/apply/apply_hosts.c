@@ -90,6 +90,7 @@ static void add_service(struct apply *a, struct apply_host *h, const struct plan
         c->order = facts->order;
     }
     h->restarts = h->restarts || facts->restarts;
+    h->drain_ms = MAX(h->drain_ms, (uint64_t)MIN(facts->drain_ms, (int64_t)SETTLE_MS_MAX));
     h->settle_ms = MAX(h->settle_ms, (uint64_t)MIN(facts->settle_ms, (int64_t)SETTLE_MS_MAX));
 }
 
@@ -125,7 +126,7 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
 
 static bool can_be_witness(const struct host_record *record, const struct plan_host *asked)
 {
-    if (!record->is_alive || !record->head.takes_site) {
+    if (!record->is_alive || !record->head.takes_site || record->head.pause.is_set) {
         return false;
     }
     return asked == NULL || !asked->is_awaited;
@@ -135,6 +136,7 @@ static void add_host(struct apply *a, const char *name, json_t *groups, struct t
 {
     const struct host_record *record = fleet_find(&a->fleet, name);
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
+    const struct wave_rules waves = apply_wave_rules(a);
     _cleanup_free_ char *groups_text = json_dumps(groups, JSON_COMPACT);
     struct apply_host h = {
         .candidate = {.host = name,
@@ -153,6 +155,7 @@ static void add_host(struct apply *a, const char *name, json_t *groups, struct t
     if (record == NULL || h.groups.n == 0) {
         return;
     }
+    h.zone = wave_zone_of(&a->memory, &waves, record->head.labels);
     h.is_old = host_head_is_old(&record->head);
     h.is_beside_member = record->head.is_beside_member;
     if (!apply_host_changes(&h) && has_service_down(record)) {

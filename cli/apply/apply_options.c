@@ -6,7 +6,7 @@
 
 #include "arrival.h"
 
-enum { MESSAGE_BYTES_MAX = 200 };
+enum { MESSAGE_BYTES_MAX = 200, GATE_INTERVAL_MS = 30 * 1000 };
 
 static int check(const struct apply_options *o, struct err *reterr)
 {
@@ -15,6 +15,9 @@ static int check(const struct apply_options *o, struct err *reterr)
     }
     if (o->gate != NULL && o->writes_first) {
         return err_set(reterr, -EINVAL, "--gate runs after canaries, and --write-first has none");
+    }
+    if ((o->waves.n > 0 || o->bake_ms > 0) && o->writes_first) {
+        return err_set(reterr, -EINVAL, "--write-first has no waves and no bake");
     }
     if (o->has_max_failures && o->writes_first) {
         return err_set(reterr, -EINVAL,
@@ -26,14 +29,34 @@ static int check(const struct apply_options *o, struct err *reterr)
     return 0;
 }
 
+static int read_waves(const struct args *args, struct apply_options *o, struct err *reterr)
+{
+    static const struct duration_rule interval = {100, BAKE_MS_MAX, 0};
+
+    if (args_has(args, FLAG_WAVES) &&
+        wave_sizes_parse(args->values[FLAG_WAVES], &o->waves, reterr) < 0) {
+        err_prefix(reterr, "--waves");
+        return -EINVAL;
+    }
+    if (o->has_bake && wave_bake_parse(args->values[FLAG_BAKE], &o->bake_ms, reterr) < 0) {
+        err_prefix(reterr, "--bake");
+        return -EINVAL;
+    }
+    if (args_has(args, FLAG_GATE_INTERVAL) && o->gate == NULL) {
+        return err_set(reterr, -EINVAL, "--gate-interval needs --gate");
+    }
+    return args_duration_within(args, FLAG_GATE_INTERVAL, &interval, &o->gate_interval_ms, reterr);
+}
+
 int apply_options_read(
-    const struct args *args, bool is_revert, struct apply_options *ret, struct err *reterr)
+    const struct args *args, enum apply_kind kind, struct apply_options *ret, struct err *reterr)
 {
     const char *word = args->n_words > 0 ? args->words[0] : NULL;
     const char *max_failures = args->values[FLAG_MAX_FAILURES];
     int r;
 
-    *ret = (struct apply_options){.is_revert = is_revert,
+    *ret = (struct apply_options){.is_revert = kind == APPLY_REVERTS,
+        .group = args->values[FLAG_ONLY_GROUP],
         .message = args->values[FLAG_MESSAGE],
         .secrets_path = args->values[FLAG_SECRETS_FROM],
         .overwrites = args_has(args, FLAG_OVERWRITE),
@@ -46,13 +69,19 @@ int apply_options_read(
         .is_strict = args_has(args, FLAG_STRICT),
         .skips_checks = args_has(args, FLAG_NO_PLAN),
         .writes_first = args_has(args, FLAG_WRITE_FIRST),
+        .ignores_freeze = args_has(args, FLAG_IGNORE_FREEZE),
         .gate = args->values[FLAG_GATE],
+        .gate_interval_ms = GATE_INTERVAL_MS,
+        .has_bake = args_has(args, FLAG_BAKE),
         .has_max_failures = max_failures != NULL,
         .has_timeout = args_has(args, FLAG_WAIT_TIMEOUT),
         .reverts_on_refusal = args_has(args, FLAG_REVERT_ON_REFUSAL),
         .diff_host = args->values[FLAG_DIFF],
         .shows_secrets = args_has(args, FLAG_SHOW_SECRETS)};
-    if (is_revert) {
+    if (kind == APPLY_RESTARTS) {
+        ret->restarted = word;
+        ret->has_max_failures = true; /* of 0, whatever site.conf says */
+    } else if (kind == APPLY_REVERTS) {
         ret->target = word;
         ret->skips_checks = ret->skips_checks || (ret->writes_first && !ret->is_dry_run);
     } else {
@@ -62,7 +91,8 @@ int apply_options_read(
         return err_set(
             reterr, -EINVAL, "--max-failures takes a number of hosts, or a share such as 5%%");
     }
-    r = check(ret, reterr);
+    r = read_waves(args, ret, reterr);
+    r = r != 0 ? r : check(ret, reterr);
     return r != 0 ? r : arrival_read_timeout(args, &ret->timeout_ms, reterr);
 }
 

@@ -1,16 +1,19 @@
-/* The flags of `decree apply` and `decree site revert`. */
+/* The flags of `decree apply`, `decree site revert` and `decree restart`. */
 #ifndef DECREE_CLI_APPLY_OPTIONS_H
 #define DECREE_CLI_APPLY_OPTIONS_H
 
-#include "amount.h"
 #include "command_line.h"
+#include "wave_rules.h"
+
+enum apply_kind { APPLY_WRITES, APPLY_REVERTS, APPLY_RESTARTS };
 
 /* The texts are borrowed, and NULL if they are not given. */
 struct apply_options {
     bool is_revert;
-    const char *directory; /* of an apply */
-    const char *target;    /* of a revert: the version that the user has named */
-    int64_t own_version;   /* of the automatic revert: it leaves no other version */
+    const char *directory;         /* of an apply */
+    const char *target;            /* of a revert: the version that the user has named */
+    int64_t own_version;           /* of the automatic revert: it leaves no other version */
+    const char *restarted, *group; /* of a restart: the service, and the group of its hosts */
 
     /* The contents of the version. */
     const char *message, *secrets_path;
@@ -20,7 +23,12 @@ struct apply_options {
     /* Its tests. */
     bool has_consent, is_dry_run, is_strict;
     bool skips_checks, writes_first;
+    bool ignores_freeze;
     const char *gate;
+    uint64_t gate_interval_ms;
+    struct wave_sizes waves; /* empty: as in site.conf */
+    bool has_bake;
+    uint64_t bake_ms;
     bool has_max_failures, has_timeout;
     struct amount max_failures;
     uint64_t timeout_ms;
@@ -33,7 +41,7 @@ struct apply_options {
 
 /* Returns 0 or -EINVAL. */
 int apply_options_read(
-    const struct args *args, bool is_revert, struct apply_options *ret, struct err *reterr);
+    const struct args *args, enum apply_kind kind, struct apply_options *ret, struct err *reterr);
 /* The options of the automatic revert after this apply has written this version. */
 struct apply_options apply_options_for_revert(const struct apply_options *apply, int64_t version);
 

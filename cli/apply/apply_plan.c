@@ -10,6 +10,7 @@
 
 #include "apply.h"
 #include "groups.h"
+#include "participant.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "tree_pack.h"
@@ -153,6 +154,13 @@ static struct plan_question question_of(struct apply *a)
         .running.author = a->record.author};
 }
 
+void apply_set_lease(struct apply *a)
+{
+    const bool has_bakes = apply_wave_rules(a).bake_ms > 0 && !a->options.is_dry_run;
+
+    a->plan.lease_s = has_bakes ? BAKE_LEASE_S : 0;
+}
+
 int apply_plan(struct apply *a, struct strbuf *ret_diffs)
 {
     const struct apply_options *o = &a->options;
@@ -163,6 +171,7 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
         .shows_private = o->shows_secrets,
         .progress = &a->progress};
 
+    apply_set_lease(a);
     a->answers = plan_answers_expect(&a->fleet, &a->writes, NULL);
     expect_members(a);
     if (o->diff_host != NULL && !o->skips_checks) {

@@ -103,12 +103,17 @@ static void name_services(struct apply *a)
 /* They may be of any kind. */
 static void name_silent_hosts(struct apply *a)
 {
-    json_auto_t *hosts = json_array();
+    json_auto_t *hosts = json_array(), *paused = json_array();
 
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        if (h->answer.n_lines > 0 && h->answer.lines->service[0] == '\0') {
+        if (h->answer.n_lines > 0 && h->answer.lines->result == PLAN_PAUSED) {
+            json_array_append_new(paused, text_json(h->name));
+        } else if (h->answer.n_lines > 0 && h->answer.lines->service[0] == '\0') {
             json_array_append_new(hosts, text_json(h->name));
         }
+    }
+    if (json_array_size(paused) > 0) {
+        apply_result_add_untested(&a->result, json_incref(paused), json_array(), "paused");
     }
     if (json_array_size(hosts) > 0) {
         apply_result_add_untested(&a->result, json_incref(hosts), json_array(),

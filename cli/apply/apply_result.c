@@ -19,7 +19,7 @@ struct apply_result apply_result_make(bool is_json)
 void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
-        r->warnings, r->plan, r->arrival, r->revert};
+        r->warnings, r->plan, r->arrival, r->revert, r->waves};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -87,6 +87,10 @@ json_t *apply_result_json(const struct apply_result *r)
             turn_rows_json(&r->turns, CALL_FOLLOWER), "witnesses",
             turn_rows_json(&r->turns, CALL_WITNESS), "untested", r->untested, "warnings",
             r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
+    if (r->waves != NULL) {
+        json_object_update_new(json,
+            json_pack("{s:O, s:I}", "waves", r->waves, "expected_ms", (json_int_t)r->expected_ms));
+    }
     field_set_count(json, "gate", r->gate_status);
     field_set_count(json, "version", r->version);
     field_set_count(json, "revision", r->revision);

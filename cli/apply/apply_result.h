@@ -14,11 +14,12 @@ struct apply_result {
     int64_t version, revision; /* of the current version after the apply; 0: not known */
     struct turn_rows turns;
     int gate_status;
+    int64_t expected_ms; /* with `waves` */
     char *error;
 
     /* Only for the output; nothing decides by them. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
-    json_t *plan, *arrival, *revert;                                                  /* or NULL */
+    json_t *plan, *arrival, *revert, *waves;                                          /* or NULL */
 };
 
 struct apply_result apply_result_make(bool is_json);

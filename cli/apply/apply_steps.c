@@ -149,6 +149,10 @@ static int test_and_write(struct run *run)
     if (r != 0 || run->verdict != GOES_ON) {
         return r;
     }
+    if (!o->writes_first) {
+        apply_find_hosts(a);
+        apply_show_waves(a);
+    }
     run->returns_to_reverted = apply_warn_of_return(a);
     r = o->is_dry_run ? 0 : ask_for_consent(run);
     if (r != 0 || o->is_dry_run) {
@@ -352,6 +356,18 @@ static int read_directory(struct apply *a)
     return r != 0 ? r : check_faults(a, "");
 }
 
+/* A dry run may serve a pull request, which the freeze does not concern. */
+static int check_freeze(struct apply *a)
+{
+    const int r = apply_check_freeze(a);
+
+    if (r != CMD_SAID_NO || !a->options.is_dry_run) {
+        return r;
+    }
+    apply_warn(a, bytes_make(a->error.text, strcspn(a->error.text, "\n")));
+    return 0;
+}
+
 static int keep_services(struct apply *a)
 {
     _cleanup_strbuf_ struct strbuf warnings = {0};
@@ -402,6 +418,7 @@ static int run_apply(struct run *run)
     int code, r = read_directory(a);
 
     r = r != 0 ? r : read_store(a);
+    r = r != 0 ? r : check_freeze(a);
     r = r != 0 || a->options.prunes ? r : keep_services(a);
     code = run_steps(run, r);
     if (run->verdict == IS_OVERTAKEN) {

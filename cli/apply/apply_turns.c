@@ -5,10 +5,11 @@
 #include "apply_calls.h"
 #include "clock.h"
 #include "gate.h"
+#include "participant.h"
+#include "table.h"
 
 enum {
     RESULT_MS = 5 * 60 * 1000, /* at least, after `settle` */
-    STORE_MS = 20 * 1000,      /* after this time without the store, the hosts have rolled back */
     TICK_MS = 250,
     GATE_TICK_MS = 20,
     HOSTS_PER_COLLECT_MS = 500,
@@ -18,11 +19,13 @@ enum {
 struct shell {
     struct apply *a;
     struct apply_calls calls;
-    pid_t gate;       /* 0: none runs */
+    struct gate gate;
     struct err cause; /* of the first failure of the command */
     int rc;
-    uint64_t store_ms; /* when the store has last answered */
-    uint64_t show_ms;  /* of the waiting rows; 0: none waits */
+    uint64_t store_ms;      /* when the store has last answered */
+    uint64_t show_ms;       /* of the waiting rows; 0: none waits */
+    uint64_t named_bake_ms; /* the beginning of the last bake in the output */
+    unsigned checked_wave;  /* the site was not frozen at its beginning */
     bool has_named_first;
 };
 
@@ -65,7 +68,7 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
         row.n_others = a->turns.choice.kinds[h->candidate.kind_index].n - 1;
     }
     if (row.role == CALL_FOLLOWER) {
-        row.wave = h->turn.wave_number;
+        row.wave = h->wave_number;
     }
     if (h->turn.state == TURN_FAILED) {
         texts_add(&a->memory, &a->record.failed, h->candidate.host);
@@ -91,6 +94,14 @@ static bool is_awaited(const struct apply_host *h)
     return apply_host_is_active(h) && (h->turn.state != TURN_HOLDING || h->turn.is_confirming);
 }
 
+static void show_bake(const struct apply *a)
+{
+    const struct coordinator *c = &a->turns;
+    const uint64_t left_ms = c->watch.ends_ms - MIN(c->watch.ends_ms, clock_boot_ms());
+
+    progress_show(&a->progress, "bake: %s left", text_age((int64_t)left_ms).text);
+}
+
 static void show_progress(const struct apply *a)
 {
     const struct coordinator *c = &a->turns;
@@ -100,6 +111,10 @@ static void show_progress(const struct apply *a)
 
     host_table_for_each (h, c->all) {
         awaited = awaited == NULL && is_awaited(h) ? h : awaited;
+    }
+    if (awaited == NULL && c->phase == PHASE_BAKING) {
+        show_bake(a);
+        return;
     }
     if (awaited == NULL) {
         progress_clear(&a->progress);
@@ -114,7 +129,7 @@ static void show_progress(const struct apply *a)
             c->counts[TURN_RETURNING] + c->counts[TURN_HOLDING], seconds, awaited->candidate.host);
     } else if (c->phase == PHASE_WAVES) {
         progress_show(&a->progress, "wave %u: %zu of %zu hosts are done, %" PRIu64 " s: %s",
-            c->n_waves, n_done, c->batch.n, seconds, awaited->candidate.host);
+            c->wave, n_done, c->batch.n, seconds, awaited->candidate.host);
     } else if (awaited->turn.call.role == CALL_CANARY && !awaited->turn.is_confirming) {
         progress_show(&a->progress, "canary %zu of %zu: %s %s, %" PRIu64 " s",
             awaited->candidate.kind_index + 1, c->choice.n_kinds, awaited->candidate.host,
@@ -146,6 +161,20 @@ static void name_lack_of_first(struct shell *s)
     }
 }
 
+static void name_bake(struct shell *s)
+{
+    struct apply *a = s->a;
+    const struct coordinator *c = &a->turns;
+
+    if (c->rules.waves.bake_ms == 0 || c->watch.began_ms <= s->named_bake_ms) {
+        return;
+    }
+    s->named_bake_ms = c->watch.began_ms;
+    show_rows(s);
+    progress_clear(&a->progress);
+    apply_say(a, "bake     %s\n", text_age((int64_t)c->rules.waves.bake_ms).text);
+}
+
 /* ---- input ---- */
 
 static void take_event(struct shell *s, const json_t *event)
@@ -171,12 +200,11 @@ static void take_event(struct shell *s, const json_t *event)
 static void look_at_gate(struct shell *s)
 {
     struct apply *a = s->a;
-    const int status = gate_look(s->gate);
+    const int status = gate_look(&s->gate);
 
     if (status < 0) {
         return;
     }
-    s->gate = 0;
     a->result.gate_status = status;
     if (status != 0) {
         apply_say(a, "gate     exited with status %d\n", status);
@@ -212,14 +240,14 @@ static int collect_answers(struct shell *s, uint64_t deadline_ms)
 static int take_news(struct shell *s)
 {
     struct apply *a = s->a;
-    const uint64_t deadline_ms = clock_boot_ms() + (s->gate != 0 ? GATE_TICK_MS : TICK_MS);
+    const uint64_t deadline_ms = clock_boot_ms() + (s->gate.pid != 0 ? GATE_TICK_MS : TICK_MS);
     int r;
 
-    if (s->gate == 0) { /* the gate has the terminal */
+    if (s->gate.pid == 0) { /* the gate has the terminal */
         show_progress(a);
     }
     r = collect_answers(s, deadline_ms);
-    if (s->gate != 0) {
+    if (s->gate.pid != 0) {
         look_at_gate(s);
     }
     show_news(s);
@@ -244,32 +272,28 @@ static int catch_up(struct shell *s)
 static int start_gate(struct shell *s, struct host_list canaries)
 {
     struct apply *a = s->a;
-    _cleanup_strbuf_ struct strbuf names = {0};
 
-    for (size_t i = 0; i < canaries.n; i++) {
-        strbuf_printf(&names, "%s%s", i > 0 ? " " : "", canaries.hosts[i]->candidate.host);
-    }
     show_rows(s);
-    s->gate = gate_start(a->options.gate, strbuf_cstr(&names), apply_number(a), &a->error);
-    if (s->gate < 0) {
-        s->gate = 0;
-        return CMD_SAID_NO;
-    }
-    return 0;
+    progress_clear(&a->progress);
+    return gate_start(&s->gate, &a->turns, canaries, &a->error) < 0 ? CMD_SAID_NO : 0;
 }
 
-static void end_gate(struct shell *s)
+/* An incident may begin during a bake. */
+static int check_freeze(struct shell *s)
 {
-    if (s->gate != 0) {
-        gate_end(s->gate);
-        s->gate = 0;
-    }
+    const struct coordinator *c = &s->a->turns;
+    const bool begins_wave = c->wave != s->checked_wave && c->stop == APPLY_GOES_ON;
+    const int r = begins_wave ? apply_check_freeze(s->a) : 0;
+
+    s->checked_wave = r == 0 ? c->wave : s->checked_wave;
+    return r;
 }
 
 static int call(struct shell *s, struct host_list hosts)
 {
-    const int r = apply_calls_write(&s->calls, hosts);
+    int r = check_freeze(s);
 
+    r = r != 0 ? r : apply_calls_write(&s->calls, hosts);
     if (r == 0) {
         coordinator_called(&s->a->turns, clock_boot_ms());
     }
@@ -295,6 +319,10 @@ static int write_version(struct shell *s)
     int r;
 
     show_rows(s);
+    if (a->turns.rules.is_restart) {
+        coordinator_written(&a->turns);
+        return 0;
+    }
     r = apply_commit(a);
     if (r != 0 || !a->result.is_written) {
         return r != 0 || a->plan.number == 0 ? r : catch_up(s);
@@ -324,8 +352,10 @@ static void take_failure(struct shell *s, int r)
 {
     struct apply *a = s->a;
     const bool is_first = s->rc == 0;
+    /* After this time without the store, the hosts have rolled back. */
+    const uint64_t lease_s = a->turns.rules.waves.bake_ms > 0 ? BAKE_LEASE_S : TURN_LEASE_S;
     const bool may_return =
-        clock_boot_ms() - s->store_ms < STORE_MS && !open_plan_is_lost(&a->plan);
+        clock_boot_ms() - s->store_ms < lease_s * 1000 && !open_plan_is_lost(&a->plan);
 
     if (r == V3_UNREACHABLE && may_return) {
         (void)rpc_pause(a->cli->rpc, TICK_MS);
@@ -354,8 +384,9 @@ static void run(struct shell *s)
         int r;
 
         name_lack_of_first(s);
+        name_bake(s);
         if (c->stop != APPLY_GOES_ON) {
-            end_gate(s);
+            gate_end(&s->gate);
         }
         r = work(s, action);
         if (r != 0) {
@@ -364,7 +395,7 @@ static void run(struct shell *s)
             s->store_ms = clock_boot_ms();
         }
     }
-    end_gate(s);
+    gate_deinit(&s->gate);
     show_rows(s);
     name_lack_of_first(s);
     progress_clear(&s->a->progress);
@@ -376,8 +407,11 @@ static struct coordinator_rules rules_of(struct apply *a)
 {
     const struct apply_options *o = &a->options;
     struct coordinator_rules rules = {.is_revert = o->is_revert,
+        .is_restart = o->restarted != NULL,
         .is_strict = o->is_strict,
         .has_gate = o->gate != NULL,
+        .gate_interval_ms = o->gate_interval_ms,
+        .waves = apply_wave_rules(a),
         .max_failures = o->has_max_failures ? o->max_failures : a->site.max_failures,
         .result_ms = MAX(o->timeout_ms, (uint64_t)RESULT_MS),
         .waves_ms = o->has_timeout ? o->timeout_ms : 0};
@@ -390,13 +424,26 @@ static struct coordinator_rules rules_of(struct apply *a)
     return rules;
 }
 
+/* A bake may outlast the certificate of a login. Returns NULL for any other certificate. */
+static struct credentials_renewer *renew_login(struct apply *a)
+{
+    struct cli *cli = a->cli;
+    const bool has_login = cli->standing == CLI_OTHER && cli->tls.cert == cli->credentials.cert;
+
+    if (a->turns.rules.waves.bake_ms == 0 || cli->tls.cert == NULL || !has_login) {
+        return NULL;
+    }
+    return credentials_renewer_new(rpc_loop(cli->rpc), &cli->credentials);
+}
+
 int apply_take_turns(struct apply *a)
 {
-    struct shell s = {.a = a, .calls.a = a};
+    struct shell s = {.a = a, .calls.a = a, .gate.command = a->options.gate};
     struct coordinator *c = &a->turns;
+    struct credentials_renewer *renewer;
 
-    apply_find_hosts(a);
     c->rules = rules_of(a);
+    s.gate.version = c->rules.is_restart ? a->head->number : apply_number(a);
     c->on_result = on_result;
     c->data = &s;
     coordinator_init(c);
@@ -408,7 +455,9 @@ int apply_take_turns(struct apply *a)
             return r;
         }
     }
+    renewer = renew_login(a);
     run(&s);
+    (void)credentials_renewer_free(renewer);
     c->data = NULL;
     if (s.rc != 0) {
         err_clear(&a->error);

@@ -1,12 +1,12 @@
 /* The commands `apply` and `site revert`. apply_steps.c runs both. */
 #include "apply.h"
 
-static int run(struct cli *cli, const struct args *args, bool is_revert)
+static int run(struct cli *cli, const struct args *args, enum apply_kind kind)
 {
     _cleanup_err_ struct err e = {0};
     struct apply_options options;
 
-    if (apply_options_read(args, is_revert, &options, &e) != 0) {
+    if (apply_options_read(args, kind, &options, &e) != 0) {
         return apply_refuse_options(cli, &options, e.text);
     }
     return apply_run(cli, &options, NULL);
@@ -14,12 +14,12 @@ static int run(struct cli *cli, const struct args *args, bool is_revert)
 
 static int run_apply(struct cli *cli, const struct args *args)
 {
-    return run(cli, args, false);
+    return run(cli, args, APPLY_WRITES);
 }
 
 static int run_revert(struct cli *cli, const struct args *args)
 {
-    return run(cli, args, true);
+    return run(cli, args, APPLY_REVERTS);
 }
 
 #define APPLY_FLAGS                                                                                \
@@ -28,11 +28,12 @@ static int run_revert(struct cli *cli, const struct args *args)
 
 #define STRICT_ON_HOSTS                                                                            \
     {                                                                                              \
-        FLAG_STRICT, "fail if any host is silent or broken, or if any other service fails"         \
+        FLAG_STRICT, "fail if any host is silent, paused or broken, or any other service fails"    \
     }
 #define TIMEOUT_OF_WAVES                                                                           \
     {                                                                                              \
-        FLAG_WAIT_TIMEOUT, "this long after the canaries, write the version and exit with 7"       \
+        FLAG_WAIT_TIMEOUT,                                                                         \
+            "this long after the canaries, apart from bakes, write the version and exit with 7"    \
     }
 
 static const struct flag_text apply_flag_texts[] = {
@@ -40,6 +41,7 @@ static const struct flag_text apply_flag_texts[] = {
 
 static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
     TIMEOUT_OF_WAVES,
+    {FLAG_GATE, "run this shell command here after each canary; if it fails, write nothing"},
     {FLAG_WRITE_FIRST, "for an emergency: write the old version at once, without plan or canaries"},
     {.help = NULL}};
 
@@ -55,7 +57,8 @@ const struct command cmd_apply = {
                "GROUP/templates, GROUP/files and GROUP/values.yaml. Exits with 0 when the version\n"
                "is live, with 6 if a host fails it, and with 7 on a timeout after the write.\n",
     .flags = {APPLY_FLAGS, FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),
-        FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES)},
+        FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES), FLAG(WAVES), FLAG(BAKE),
+        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE)},
     .flag_texts = apply_flag_texts,
     .run = run_apply,
 };

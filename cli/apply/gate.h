@@ -4,13 +4,27 @@
 
 #include <sys/types.h>
 
+#include "coordinator.h"
 #include "err.h"
 
-/* Runs it under /bin/sh, with DECREE_CANARY and DECREE_VERSION. It has the terminal, so it can ask
- * a person; its output goes to standard error. Returns its process, or -errno. */
-pid_t gate_start(const char *command, const char *hosts, int64_t version, struct err *reterr);
+/* Begin with the first two members. */
+struct gate {
+    const char *command;
+    int64_t version;
+
+    pid_t pid;       /* 0: it does not run */
+    char *directory; /* owned; of the lists of hosts, or NULL */
+};
+
+/* Runs it under /bin/sh, with the variables of docs/reference/apply.md. It has the terminal, so it
+ * can ask a person; its output goes to standard error. Without canaries, DECREE_CANARY stays as it
+ * was. Returns 0 or -errno. */
+int gate_start(
+    struct gate *g, const struct coordinator *c, struct host_list canaries, struct err *reterr);
 /* Returns its exit code as a shell reports it, or -1 while it runs. */
-int gate_look(pid_t gate);
-void gate_end(pid_t gate);
+int gate_look(struct gate *g);
+/* Ends a running command. */
+void gate_end(struct gate *g);
+void gate_deinit(struct gate *g);
 
 #endif

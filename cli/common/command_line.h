@@ -75,7 +75,17 @@ enum exit_code {
     X(NO_PLAN, "no-plan", 0, NULL, "skip the plan's checks; the canaries still go first")          \
     X(WRITE_FIRST, "write-first", 0, NULL, "for emergencies: write before any host has passed")    \
     X(GATE, "gate", 0, "COMMAND",                                                                  \
-        "run this shell command here after each canary; if it fails, write nothing")               \
+        "run this shell command here after each canary and wave; if it fails, roll back")          \
+    X(GATE_INTERVAL, "gate-interval", 0, "DURATION", "repeat the gate so often in a bake [30s]")   \
+    X(WAVES, "waves", 0, "SIZES",                                                                  \
+        "in place of site.conf's: each wave goes up to a share of each group, as 10%,50%")         \
+    X(BAKE, "bake", 0, "DURATION",                                                                 \
+        "in place of site.conf's: the wait after the canaries, and after each wave")               \
+    X(IGNORE_FREEZE, "ignore-freeze", 0, NULL, "apply although the site is frozen")                \
+    X(REASON, "message", 'm', "REASON", "why; other operators see it")                             \
+    X(HOLD_FOR, "for", 0, "DURATION", "end by itself after this time, like 2h [never]")            \
+    X(ONLY_GROUP, "group", 0, "GROUP", "only the hosts of this group")                             \
+    X(STATE_DIR, "state-dir", 0, "DIR", "the state directory of the agent [as in decree.conf]")    \
     X(MAX_FAILURES, "max-failures", 0, "N",                                                        \
         "write the version even if N hosts, or N%, fail after the canaries [0]")                   \
     X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL,                                             \

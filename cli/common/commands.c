@@ -2,9 +2,11 @@
 #include "commands.h"
 
 #include <errno.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #include "alloc.h"
 #include "commit.h"
@@ -245,3 +247,18 @@ const struct command cmd_version = {
     .summary = "show the version and the commit of this program",
     .run = run_version,
 };
+
+char *cmd_author(void)
+{
+    const struct passwd *account = getpwuid(getuid());
+    const char *user = getenv("SUDO_USER");
+    struct utsname machine = {0};
+    _cleanup_free_ char *author = NULL;
+
+    if (user == NULL) {
+        user = account != NULL ? account->pw_name : "?";
+    }
+    (void)uname(&machine);
+    author = xasprintf("%s@%s", user, machine.nodename);
+    return text_escaped(bytes_str(author));
+}

@@ -34,6 +34,7 @@ extern const struct command cmd_role_add, cmd_role_delete, cmd_role_get, cmd_rol
     cmd_role_grant_permission, cmd_role_revoke_permission;
 extern const struct command cmd_apply, cmd_site_log, cmd_site_diff, cmd_site_revert,
     cmd_site_export;
+extern const struct command cmd_site_freeze, cmd_site_unfreeze, cmd_pause, cmd_unpause, cmd_restart;
 extern const struct command cmd_version;
 
 /* Beside the outcomes of rpc_call: keys are missing, or somebody else has changed them. */
@@ -79,6 +80,8 @@ static inline bool cmd_wants_table(const struct cli *cli)
 {
     return cli->format == OUTPUT_TABLE || (cli->format == OUTPUT_AUTO && cli->terminal);
 }
+/* "USER@MACHINE" of the person at this command, with escapes; the caller's. */
+char *cmd_author(void);
 /* Splits a list at its commas into an array of strings, the caller's. */
 json_t *cmd_split(const char *list);
 /* The reverse: the strings of an array as a text, the caller's. */

@@ -137,7 +137,7 @@ static int read_states(const struct args *args, unsigned *ret, struct err *reter
 
         if (state < 0) {
             return err_set(reterr, -EINVAL,
-                "--state %s: choose from ok, behind, edited, held, down, refused and silent",
+                "--state %s: choose from ok, behind, edited, held, paused, down, refused and silent",
                 json_string_value(name));
         }
         *ret |= 1U << state;
@@ -180,18 +180,19 @@ static int run_hosts(struct cli *cli, const struct args *args)
 const struct command cmd_hosts = {
     .name = "hosts",
     .usage = "[PATTERN]",
-    .summary = "show which hosts are ok, behind, edited, held, down, refused or silent",
+    .summary = "show which hosts are ok, behind, edited, held, paused, down, refused or silent",
     .details =
         "Exits with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
         "'web*'. Of more than 50 hosts, a terminal shows the sums and some troubled hosts.\n"
-        "--limit shows the worst hosts: refused, down, silent, held, edited, behind, ok.\n"
-        "The sums and the exit code still cover the whole list.\n"
+        "--limit shows the worst hosts: refused, down, silent, paused, held, edited,\n"
+        "behind, ok. The sums and the exit code still cover the whole list.\n"
         "\n"
         "  ok       all services use the files that the store wants\n"
         "  behind   a newer change is not applied yet\n"
         "  edited   somebody has changed a file on the host\n"
         "  held     another host has refused the newest change; see decree rollout.\n"
         "           Or the host is newer than a restored backup\n"
+        "  paused   an operator keeps Decree off the host; decree unpause ends that\n"
         "  down     a service does not run, fails its verify, or is broken\n"
         "  refused  a service did not take the newest files, or they could not be made;\n"
         "           or the cluster does not know the host, or it is a copy of another host\n"

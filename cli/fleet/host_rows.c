@@ -44,6 +44,20 @@ static char *reason_of(const struct service_line *s)
         : xasprintf("%s: %s: %s", s->name, s->state_name, sentence);
 }
 
+/* A worse state stays, and gets the pause as a note. */
+static void judge_pause(struct host_row *row, const struct operator_hold *pause)
+{
+    _cleanup_free_ char *sentence = operator_hold_sentence(pause);
+
+    if (row->state > HOST_PAUSED) {
+        (void)json_array_insert_new(row->notes, 0, json_sprintf("paused %s", sentence));
+        return;
+    }
+    free(row->reason);
+    row->reason = TAKE_PTR(sentence);
+    row->state = HOST_PAUSED;
+}
+
 static struct host_row judge(const struct host_record *host)
 {
     struct host_row row = {.name = xstrdup(host->head.name), .notes = json_array()};
@@ -69,6 +83,9 @@ static struct host_row judge(const struct host_record *host)
         row.reason = xasprintf("no agent; was %s%s%s", host_state_names[row.state],
             *before != '\0' ? ": " : "", before);
         row.state = HOST_SILENT;
+    }
+    if (host->head.pause.is_set) {
+        judge_pause(&row, &host->head.pause);
     }
     return row;
 }
@@ -236,10 +253,11 @@ static int by_trouble(const void *left, const void *right)
     static const int ranks[HOST_STATES] = {[HOST_REFUSED] = 0,
         [HOST_DOWN] = 1,
         [HOST_SILENT] = 2,
-        [HOST_HELD] = 3,
-        [HOST_EDITED] = 4,
-        [HOST_BEHIND] = 5,
-        [HOST_OK] = 6};
+        [HOST_PAUSED] = 3,
+        [HOST_HELD] = 4,
+        [HOST_EDITED] = 5,
+        [HOST_BEHIND] = 6,
+        [HOST_OK] = 7};
     const struct host_row *a = left, *b = right;
     const int by_reason = (a->reason[0] == '\0') - (b->reason[0] == '\0');
 

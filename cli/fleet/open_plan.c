@@ -16,12 +16,17 @@
 enum {
     RENEW_MS = PLAN_TTL_S * 1000 / 4,
     REOPEN_MS = 200,
-    LOST_MS = 2 * PLAN_TTL_S * 1000, /* without a renewal for so long, the lease has surely ended */
+    LATE_MS = PLAN_TTL_S * 1000, /* so long after its time, the lease has surely ended */
     NAME_BYTES_MAX = 100,
     LOOK_MS = 5000, /* at another plan, in case its watch is stuck */
 };
 
 /* ---- waiting ---- */
+
+static int lease_s_of(const struct open_plan *p)
+{
+    return p->lease_s != 0 ? p->lease_s : PLAN_TTL_S;
+}
 
 int open_plan_renew(struct open_plan *p, struct err *reterr)
 {
@@ -46,14 +51,16 @@ int open_plan_renew(struct open_plan *p, struct err *reterr)
 
 bool open_plan_is_lost(const struct open_plan *p)
 {
-    return p->lease != 0 && clock_boot_ms() - p->renewed_ms >= LOST_MS;
+    return p->lease != 0 &&
+        clock_boot_ms() - p->renewed_ms >= (uint64_t)lease_s_of(p) * 1000 + LATE_MS;
 }
 
 static json_t *watch_request(const struct open_plan *p, const char *key, const char *end)
 {
     json_t *range = v3_keys(bytes_str(key), bytes_str(end));
 
-    (void)json_object_set_new(range, "start_revision", v3_from_int(p->seen + 1));
+    (void)json_object_set_new(
+        range, "start_revision", v3_from_int(MAX(p->seen, p->read_revision) + 1));
     return json_pack("{s:o}", "create_request", range);
 }
 
@@ -84,6 +91,36 @@ static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
     return rpc_stream_next(p->stream, (int)(until_ms - MIN(until_ms, now)), ret, reterr);
 }
 
+/* No host answers during a bake, so the store may have compacted the history since the last answer.
+ * A lost answer stays unnoticed here; each host must answer again at the end of the bake. */
+static int read_missed(struct open_plan *p, json_t **ret, struct err *reterr)
+{
+    json_t *range = v3_keys(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(PLAN_ANSWERS_END));
+    json_auto_t *reply = NULL;
+    const json_t *found;
+    int r;
+
+    p->stream = rpc_stream_free(p->stream);
+    json_object_update_new(range,
+        json_pack("{s:o, s:s, s:s}", "min_mod_revision", v3_from_int(p->seen + 1), "sort_target",
+            "MOD", "sort_order", "ASCEND"));
+    r = rpc_call(p->rpc, V3_READ, "/kv/txn",
+        json_pack(
+            "{s:[o], s:[{s:o}]}", "compare", open_plan_guard(p), "success", "request_range", range),
+        &reply, reterr);
+    if (r != 0 || !v3_bool(reply, "succeeded")) {
+        return r != 0 ? r : open_plan_say_ended(reterr);
+    }
+    p->read_revision = v3_revision(reply);
+    found =
+        json_object_get(json_array_get(json_object_get(reply, "responses"), 0), "response_range");
+    *ret = json_array();
+    v3_for_each (kv, json_object_get(found, "kvs")) {
+        json_array_append_new(*ret, json_pack("{s:O}", "kv", kv));
+    }
+    return 0;
+}
+
 static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
 {
     while (*ret == NULL && clock_boot_ms() < deadline_ms) {
@@ -98,6 +135,8 @@ static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
             (void)rpc_pause(p->rpc, REOPEN_MS);
         } else if (r != 0 && r != V3_UNREACHABLE) {
             return r;
+        } else if (v3_int(result, "compact_revision") != 0 && p->number != 0) {
+            return read_missed(p, ret, reterr);
         } else if (v3_bool(result, "canceled")) {
             return err_set(reterr, V3_REFUSED, "cannot watch %s: %s",
                 p->number != 0 ? PLAN_ANSWERS : PLAN_OPEN, v3_text(result, "cancel_reason"));
@@ -274,7 +313,8 @@ static void name_other(const struct other_plan *other, const char *what)
 static int end_other(struct open_plan *p, const struct other_plan *other, struct err *reterr)
 {
     p->has_ended_apply = true;
-    p->has_ended_checks = other->question.has_calls && !other->question.is_revert;
+    p->has_ended_checks = other->question.has_calls && !other->question.is_revert &&
+        other->question.restart[0] == '\0';
     name_other(other, "ending and rolling back");
     return rpc_call(p->rpc, V3_READ, "/kv/txn",
         json_pack("{s:[o], s:[{s:o}]}", "compare",
@@ -362,7 +402,7 @@ int open_plan_begin(
     p->renewed_ms = clock_boot_ms();
     p->renew_at_ms = p->renewed_ms + RENEW_MS;
     r = rpc_call(
-        p->rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", PLAN_TTL_S), &lease, reterr);
+        p->rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", lease_s_of(p)), &lease, reterr);
     p->lease = v3_int(lease, "ID");
     r = r != 0 ? r : put_parts(p, contents.parts, reterr);
     return r != 0 ? r : take_turn(p, contents, clock_boot_ms() + wait_ms, reterr);
@@ -386,5 +426,5 @@ void open_plan_end(struct open_plan *p)
         (void)rpc_call(p->rpc, V3_WRITE, "/lease/revoke",
             json_pack("{s:o}", "ID", v3_from_int(p->lease)), NULL, NULL);
     }
-    *p = (struct open_plan){.rpc = p->rpc, .manner = p->manner};
+    *p = (struct open_plan){.rpc = p->rpc, .manner = p->manner, .lease_s = p->lease_s};
 }

@@ -18,6 +18,7 @@ enum plan_manner {
 struct open_plan {
     struct rpc *rpc;
     enum plan_manner manner;
+    int lease_s; /* 0: PLAN_TTL_S */
     int64_t lease;
     int64_t number;        /* 0: it is not open */
     int64_t seen;          /* the watch goes on after this revision; the caller moves it on */
@@ -26,6 +27,7 @@ struct open_plan {
 
     /* Private. */
     uint64_t renewed_ms, renew_at_ms;
+    int64_t read_revision; /* all answers up to here were read without the watch */
     struct rpc_stream *stream;
 };
 

@@ -59,6 +59,14 @@ static void set_silent(struct plan_answers *a, const char *name)
     set_result(a, name, PLAN_SILENT, remedy);
 }
 
+static void set_paused(struct plan_answers *a, const struct host_record *host)
+{
+    _cleanup_free_ char *sentence = operator_hold_sentence(&host->head.pause);
+    _cleanup_free_ char *note = xasprintf("paused %s", sentence);
+
+    set_result(a, host->head.name, PLAN_PAUSED, note);
+}
+
 /* ---- the hosts that must agree ---- */
 
 static bool covers_any(const char *scope, const struct tree *proposal)
@@ -106,6 +114,8 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
     }
     if (is_concerned && !host->is_alive) {
         set_silent(a, host->head.name);
+    } else if (is_concerned && host->head.pause.is_set) {
+        set_paused(a, host);
     } else if (unable != NULL) { /* an agent without any permission has no watch */
         set_result(a, host->head.name, PLAN_NOT_CHECKED, unable->reason.cause);
     } else if (is_concerned) {
@@ -130,6 +140,8 @@ void plan_answers_expect_site(
 {
     if (record == NULL || !record->is_alive) {
         set_silent(a, name);
+    } else if (record->head.pause.is_set) {
+        set_paused(a, record);
     } else if (record->head.takes_site) {
         await_host(a, record, NULL);
     } else if (plan_answers_find(a, name) == NULL) {

@@ -248,7 +248,7 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     int rc;
 
     s->is_previewed = true;
-    s->instances_min = 0;
+    s->min_instances.count = 0;
     for (size_t i = 0; i < s->n_minimums; i++) {
         s->minimums[i].n_keys = 0;
     }

@@ -53,14 +53,20 @@ void outcome_write(struct rpc *rpc, int64_t version, enum version_outcome outcom
 
 /* ---- unwritten versions ---- */
 
-char *unwritten_key(int64_t time_ms)
+static char *key_in_list(const char *prefix, int64_t time_ms)
 {
-    return xasprintf(VERSIONS_UNWRITTEN "%013" PRId64, time_ms);
+    return xasprintf("%s%013" PRId64, prefix, time_ms);
 }
 
-static int read_pairs(struct rpc *rpc, enum v3_kind kind, json_t **ret, struct err *reterr)
+char *unwritten_key(int64_t time_ms)
 {
-    json_t *request = selection_keys((struct selection){VERSIONS_UNWRITTEN, true});
+    return key_in_list(VERSIONS_UNWRITTEN, time_ms);
+}
+
+static int read_pairs(
+    struct rpc *rpc, const char *prefix, enum v3_kind kind, json_t **ret, struct err *reterr)
+{
+    json_t *request = selection_keys((struct selection){prefix, true});
     json_auto_t *reply = NULL;
     int r;
 
@@ -78,10 +84,10 @@ static struct version_record record_of(struct arena *a, const json_t *kv)
     return version_record_parse(a, v3_bytes(kv, "value", &memory));
 }
 
-int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
+static int read_list(struct rpc *rpc, const char *prefix, struct versions *ret, struct err *reterr)
 {
     json_auto_t *pairs = NULL;
-    int r = read_pairs(rpc, V3_READ, &pairs, reterr);
+    int r = read_pairs(rpc, prefix, V3_READ, &pairs, reterr);
 
     v3_for_each (kv, pairs) {
         LIST_ADD(ret->all, ret->n) = record_of(&ret->memory, kv);
@@ -89,9 +95,10 @@ int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
     return r;
 }
 
-void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record)
+static void add_to_list(
+    struct rpc *rpc, const char *prefix, int64_t time_ms, struct version_record record)
 {
-    _cleanup_free_ char *key = unwritten_key(time_ms), *head = NULL, *text = NULL;
+    _cleanup_free_ char *key = key_in_list(prefix, time_ms), *head = NULL, *text = NULL;
     json_auto_t *pairs = NULL, *reply = NULL;
 
     if (rpc_call(rpc, V3_WRITE, "/kv/range",
@@ -103,12 +110,32 @@ void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record rec
     }
     text = version_record_format(&record);
     put(rpc, key, text);
-    (void)read_pairs(rpc, V3_WRITE, &pairs, NULL);
+    (void)read_pairs(rpc, prefix, V3_WRITE, &pairs, NULL);
     for (size_t i = VERSIONS_KEPT; i < json_array_size(pairs); i++) {
         (void)rpc_call(rpc, V3_WRITE, "/kv/deleterange",
             json_pack("{s:O}", "key", json_object_get(json_array_get(pairs, i), "key")), NULL,
             NULL);
     }
+}
+
+int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
+{
+    return read_list(rpc, VERSIONS_UNWRITTEN, ret, reterr);
+}
+
+void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record)
+{
+    add_to_list(rpc, VERSIONS_UNWRITTEN, time_ms, record);
+}
+
+int restarts_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
+{
+    return read_list(rpc, VERSIONS_RESTARTS, ret, reterr);
+}
+
+void restarts_write(struct rpc *rpc, struct version_record record)
+{
+    add_to_list(rpc, VERSIONS_RESTARTS, record.time_ms, record);
 }
 
 bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
@@ -118,7 +145,7 @@ bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
     json_auto_t *pairs = NULL;
     struct version_record newest;
 
-    (void)read_pairs(rpc, V3_READ, &pairs, NULL);
+    (void)read_pairs(rpc, VERSIONS_UNWRITTEN, V3_READ, &pairs, NULL);
     newest = record_of(&memory, json_array_get(pairs, 0));
     if (json_array_size(pairs) == 0 || newest.after != version || newest.is_spent) {
         return false;

@@ -89,6 +89,16 @@ const struct site_group *site_find_group(const struct site *s, const char *name)
     return NULL;
 }
 
+bool site_group_can_restart(const struct site_group *g, const char *service)
+{
+    for (size_t i = 0; i < g->config->n; i++) {
+        if (strcmp(g->config->services[i]->name, service) == 0) {
+            return g->config->services[i]->restart.argv != NULL;
+        }
+    }
+    return false;
+}
+
 bool site_group_verifies(const struct site_group *g)
 {
     for (size_t i = 0; g->config != NULL && i < g->config->n; i++) {

@@ -11,6 +11,7 @@
 #include "pieces.h"
 #include "secret_keys.h"
 #include "tree.h"
+#include "wave_rules.h"
 
 #define SITE_VALUES_FILE "values.yaml"
 #define SITE_VALUES_DIRECTORY "values.d"
@@ -70,6 +71,7 @@ struct site {
     bool refuses_stale; /* an old checkout */
     char *first;        /* the group of the first canaries, or NULL */
     struct amount max_failures;
+    struct wave_rules waves;
     bool has_large_files;
     struct packed rest; /* with large_files: the files outside the bundles */
     struct site_group *groups;
@@ -93,6 +95,8 @@ void site_drop_own_files(struct site *s);
 const struct site_group *site_find_group(const struct site *s, const char *name);
 /* Whether any service of the group has a verify command. */
 bool site_group_verifies(const struct site_group *g);
+/* Whether the group has this service, with a restart command. */
+bool site_group_can_restart(const struct site_group *g, const char *service);
 /* Returns {GROUP: its `current`}, the caller's. */
 json_t *site_currents(const struct site *s);
 /* Names a bundle or a packed site in its keys. */

@@ -1,11 +1,12 @@
-/* site.conf has the settings of the whole site: marks of secrets, the first group, the failures
- * that a version may pass, how files are stored, and what happens to an old checkout. */
+/* site.conf has the settings of the whole site: marks of secrets, the first group, the waves, the
+ * failures that a version may pass, how files are stored, and what happens to an old checkout. */
 #include <errno.h>
 
 #include "groups.h"
 #include "ini_file.h"
 #include "secret_marks.h"
 #include "site.h"
+#include "suggest.h"
 
 static int add_mark(struct site *s, struct ini_value v, int line, struct err *reterr)
 {
@@ -60,28 +61,73 @@ static int set_large_files(
     return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "large_files is yes or no");
 }
 
+static int name_option(int rc, const char *name, struct err *reterr)
+{
+    if (rc < 0) {
+        err_prefix(reterr, "%s", name);
+    }
+    return rc;
+}
+
+static int set_waves(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    if (s->waves.sizes.n > 0) {
+        return err_set(
+            reterr, -EINVAL, "waves is given twice; put all sizes on one line: 10%%, 50%%");
+    }
+    return name_option(wave_sizes_parse(v.text, &s->waves.sizes, reterr), "waves", reterr);
+}
+
+static int set_bake(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    return name_option(wave_bake_parse(v.text, &s->waves.bake_ms, reterr), "bake", reterr);
+}
+
+static int set_spread(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    if (s->waves.spread[0] != '\0') {
+        return err_set(reterr, -EINVAL, "spread is given twice; it takes a single label");
+    }
+    return name_option(wave_spread_parse(v.text, &s->waves, reterr), "spread", reterr);
+}
+
+static const struct site_option {
+    const char *name;
+    int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
+} options[] = {{"secret", add_mark}, {"first", set_first}, {"waves", set_waves}, {"bake", set_bake},
+    {"spread", set_spread}, {"max_failures", set_max_failures}, {"large_files", set_large_files},
+    {"stale_checkout", set_stale}};
+
+static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
+{
+    struct suggestion near = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(options) && is_pair; i++) {
+        suggestion_offer(&near, ini->name, options[i].name);
+    }
+    if (near.best != NULL) {
+        return err_set(
+            reterr, -EINVAL, "unknown option '%s'; did you mean '%s'?", ini->name, near.best);
+    }
+    return err_set(reterr, -EINVAL,
+        "this file has only lines such as: secret = /lb/certs/, first = staging, waves = 10%%, "
+        "bake "
+        "= 5m, spread = zone, max_failures = 1, large_files = yes, or stale_checkout = error");
+}
+
 static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)
 {
-    static const struct {
-        const char *name;
-        int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
-    } rows[] = {{"secret", add_mark}, {"first", set_first}, {"stale_checkout", set_stale},
-        {"max_failures", set_max_failures}, {"large_files", set_large_files}};
+    const struct site_option *option = NULL;
     struct ini_value v;
-    size_t i = 0;
     int rc;
 
-    while (i < ARRAY_SIZE(rows) && !(is_pair && ini_name_is(ini, rows[i].name))) {
-        i++;
+    for (size_t i = 0; i < ARRAY_SIZE(options) && is_pair; i++) {
+        option = ini_name_is(ini, options[i].name) ? &options[i] : option;
     }
-    if (i < ARRAY_SIZE(rows) && ini_value(ini, &v, reterr) < 0) {
+    if (option != NULL && ini_value(ini, &v, reterr) < 0) {
         return -EINVAL;
     }
-    rc = i < ARRAY_SIZE(rows)
-        ? rows[i].set(s, v, ini->line, reterr)
-        : err_set(reterr, -EINVAL,
-              "this file has only lines such as: secret = /lb/certs/, first = "
-              "staging, max_failures = 1, large_files = yes, or stale_checkout = error");
+    rc = option != NULL ? option->set(s, v, ini->line, reterr) : refuse_line(ini, is_pair, reterr);
     if (rc < 0) {
         err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
     }

@@ -23,6 +23,7 @@ struct instance {
     int status;   /* as it was written */
     bool lacks_address;
     bool is_wanted;
+    bool is_withheld; /* a drain has its key */
 };
 
 struct announcer {
@@ -34,7 +35,7 @@ struct announcer {
     char *node, *address;          /* owned */
     struct list instances;         /* owned */
     enum v3_outcome logged;
-    bool is_refused;
+    bool is_refused, has_ended_drains;
 };
 
 static void log_denial(const struct announcer *a, const char *key)
@@ -107,7 +108,7 @@ static void publish(struct instance *x)
     if (status != x->damper.result) {
         review_later(x->announcer);
     }
-    if ((int)status == x->status) {
+    if ((int)status == x->status || x->is_withheld) {
         return;
     }
     x->status = (int)status;
@@ -330,6 +331,57 @@ void announcer_leave(struct announcer *a)
 bool announcer_is_refused(const struct announcer *a)
 {
     return a->is_refused;
+}
+
+char *announcer_withhold(struct announcer *a, const struct announce_spec *spec)
+{
+    struct instance *x = find(a, spec);
+
+    if (x == NULL || x->status != CATALOG_PASSING || x->key == NULL) {
+        return NULL;
+    }
+    if (x->is_withheld || a->has_ended_drains) {
+        return NULL;
+    }
+    x->is_withheld = true;
+    catalog_writer_forget(a->writer, x->key);
+    return xstrdup(x->key);
+}
+
+void announcer_release(struct announcer *a, const char *key, enum announcer_return how)
+{
+    list_for_each (it, &a->instances) {
+        struct instance *x = list_entry(it, struct instance, link);
+
+        if (!x->is_withheld || x->key == NULL || strcmp(x->key, key) != 0) {
+            continue;
+        }
+        x->is_withheld = false;
+        x->status = NO_STATUS;
+        if (how == ANNOUNCER_KEEPS_RESULT && x->output != NULL) {
+            publish(x);
+        } else {
+            instance_stop(x);
+            instance_start(x);
+        }
+    }
+}
+
+void announcer_end_drains(struct announcer *a)
+{
+    if (a != NULL) {
+        a->has_ended_drains = true;
+    }
+}
+
+uv_loop_t *announcer_loop(const struct announcer *a)
+{
+    return a->loop;
+}
+
+struct v3_client *announcer_client(const struct announcer *a)
+{
+    return a->client;
 }
 
 struct announcer *announcer_new(

@@ -36,4 +36,17 @@ struct health_probe *announcer_probe(struct announcer *a, const struct health_pr
 /* Has the store ever refused its login or its rights? */
 bool announcer_is_refused(const struct announcer *a);
 
+/* ---- for drain.h ---- */
+
+enum announcer_return { ANNOUNCER_KEEPS_RESULT, ANNOUNCER_CHECKS_ANEW };
+
+/* Stops writing a passing instance, and returns its key, the caller's. NULL if there is none. */
+char *announcer_withhold(struct announcer *a, const struct announce_spec *spec);
+/* Writes the instance again, if it is withheld. */
+void announcer_release(struct announcer *a, const char *key, enum announcer_return how);
+/* The process is about to end, and has no time for further drains. NULL is accepted. */
+void announcer_end_drains(struct announcer *a);
+uv_loop_t *announcer_loop(const struct announcer *a);
+struct v3_client *announcer_client(const struct announcer *a);
+
 #endif

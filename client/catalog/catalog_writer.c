@@ -315,6 +315,20 @@ void catalog_writer_delete(struct catalog_writer *w, const char *key)
     enqueue(w, e);
 }
 
+void catalog_writer_forget(struct catalog_writer *w, const char *key)
+{
+    struct entry *e = find(w, key);
+
+    if (e != NULL && e == w->sent) {
+        w->sent = NULL;
+        (void)v3_cancel(w->request);
+        end_request(w, NULL);
+    }
+    if (e != NULL) {
+        entry_free(e);
+    }
+}
+
 bool catalog_writer_has(const struct catalog_writer *w, const char *key)
 {
     return find(w, key) != NULL;

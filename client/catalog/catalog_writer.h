@@ -31,6 +31,8 @@ void catalog_writer_put(
     struct catalog_writer *w, const char *key, const char *value, bool is_leased);
 /* A leased instance leaves its farewell behind (catalog.h). */
 void catalog_writer_delete(struct catalog_writer *w, const char *key);
+/* The writer no longer cares for the key, and leaves it as it is. */
+void catalog_writer_forget(struct catalog_writer *w, const char *key);
 /* Is the key wanted, or on its way out? */
 bool catalog_writer_has(const struct catalog_writer *w, const char *key);
 /* Do changes wait for an answer of the store? */

@@ -189,7 +189,7 @@ enum option_program {
     X(ADDRESS, "address", FOR_AGENT, STRING, "", "ADDRESS", 0, 0,                                  \
         "this host's address for templates; by default that of the default route")                 \
     X(LABELS, "labels", FOR_AGENT, STRING, "", "NAME=VALUE,...", 0, 0,                             \
-        "this host's labels for templates")                                                        \
+        "this host's labels, for templates and for spread")                                        \
     X(STATE_DIR, "state-dir", FOR_AGENT, STRING, "DATA-DIR/agent", "DIR", 0, 0,                    \
         "directory of the agent's state; with --user, DATA-DIR-agent")                             \
     X(ONCE, "once", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \

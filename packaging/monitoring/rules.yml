@@ -237,6 +237,18 @@ groups:
             These hosts get no changes. "decree hosts --state silent" lists them. Start
             decreed-agent there, or run "decree hosts forget --state silent" if they are gone.
 
+      - alert: DecreeHostsPaused
+        expr: |
+          time() - min without (instance) (decree_hosts_paused_since_timestamp_seconds{job=~"decree.*"} > 0
+            and on (job, instance) etcd_server_has_leader == 1) > 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A host of {{ $labels.job }} is paused for more than a day.'
+          description: >-
+            It gets no changes. "decree hosts --state paused" says who has paused it, and why.
+            "decree unpause HOST" ends the pause.
+
       - alert: DecreeHostsDenied
         expr: |
           max without (instance) (decree_hosts_denied{job=~"decree.*"}

@@ -244,6 +244,20 @@ tests:
         eval_time: 60m
         exp_samples: [{labels: '{}', value: 1}]
 
+  - interval: 1h
+    input_series:
+      - series: decree_hosts_paused_since_timestamp_seconds{job="decree",instance="a"}
+        values: 0 3600x30 0
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x32
+    alert_rule_test:
+      - {alertname: DecreeHostsPaused, eval_time: 24h2m, exp_alerts: []}
+      - {alertname: DecreeHostsPaused, eval_time: 32h2m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeHostsPaused",alertstate="firing"})
+        eval_time: 26h2m
+        exp_samples: [{labels: '{}', value: 1}]
+
   - interval: 1m
     input_series:
       - series: decree_hosts_denied{job="decree",instance="a"}

@@ -128,7 +128,8 @@ class SiteHost(SwarmHost):
 
     def read_site(self, link, *more):
         own = field(1, f"_decree/site/hosts/{self.name}")
-        return link.post("KV/Txn", reads([own, *(field(1, GROUP + k) for k in ("current", "proof", "restored")), *more]))
+        names = "current", "proof", "restored", f"pause/{self.name}"
+        return link.post("KV/Txn", reads([own, *(field(1, GROUP + k) for k in names), *more]))
 
     def read_values(self, link):
         """The newer keys of both layers, and of s0."""

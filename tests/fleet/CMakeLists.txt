@@ -53,3 +53,5 @@ planted_bug(hosts_roll_back_together pace fleet/participant.c "s/wave == 0 || !h
 planted_bug(put_needs_no_canary harm fleet/participant.c "s/if (has_untested_put(f))/if (has_untested_put(f) \\&\\& false)/")
 planted_bug(untested_host_in_the_proof proof fleet/coordinator.c "s/kind_index].has_passed) {/kind_index].n > 0) {/")
 planted_bug(witnesses_are_not_asked_again write fleet/coordinator.c "s/c->is_confirmed || c->rules.is_revert/true/")
+planted_bug(bake_ends_at_once bake fleet/coordinator.c "s/if (now_ms < w->ends_ms) {/if (false) {/")
+planted_bug(paused_host_takes_its_turn pause fleet/participant.c "s/if (f->is_paused) {/if (false) {/")

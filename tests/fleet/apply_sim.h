@@ -16,6 +16,7 @@ enum {
     SIM_HOSTS_MAX = 12,
     SIM_GROUPS = 3, /* the version changes the first, may change the second, and leaves the third */
     SIM_SERVICES = 2,
+    SIM_ZONES = 3,
     SIM_EVENTS_MAX = 4096,
     SIM_TICK_MS = 50,
     SIM_VERIFY_MS = 3000,
@@ -74,18 +75,21 @@ struct sim_agent {
 struct sim_host {
     char name[8];
     unsigned group, n_services;
-    unsigned kind;
+    unsigned kind, zone;
     bool shares_program; /* its services work only if both have the new files, or neither */
     struct sim_service services[SIM_SERVICES];
     struct sim_agent agent;
     struct sim_keys keys;
     uint64_t away_until_ms; /* its agent does not run */
     uint64_t cut_until_ms;
+    bool is_paused;
     bool has_put; /* its new files have the put */
 
     /* For the judge. */
     bool has_trouble; /* its agent has ended, or has lost its link */
     bool is_harmed, has_served_new_files;
+    uint64_t changed_ms; /* when it first ran the new files; 0: never */
+    bool has_rested;     /* it is paused, and has ended its turn */
 };
 
 /* A change of the answer of a host, on its way to the command. */
@@ -108,7 +112,7 @@ struct sim_command {
 /* Over all seeds: a run without these events has tested nothing. */
 struct apply_totals {
     unsigned written, partial, stopped_by_canary, stopped_by_follower, stopped_by_witness;
-    unsigned killed, outdated, lost;
+    unsigned killed, outdated, lost, stopped_in_bake, paused;
 };
 
 /* What the seed has chosen, apart from the hosts. */

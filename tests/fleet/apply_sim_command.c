@@ -5,6 +5,7 @@
 enum { NEWS_PERMILLE = 600, GATE_MS_MAX = 8000 };
 
 static const char *const group_names[SIM_GROUPS] = {"first", "second", "third"};
+static const char *const zone_names[SIM_ZONES] = {"", "east", "west"};
 
 /* ---- the table ---- */
 
@@ -20,6 +21,7 @@ static struct apply_host describe(struct sim *sim, const struct sim_host *h)
         .paces = paces,
         .restarts = sim->scene.restarts && sim_changes(h),
         .settle_ms = sim->scene.settle_ms,
+        .zone = zone_names[h->zone],
         .is_down = h->services[0].was_down && h->n_services == 1};
 
     texts_add(memory, &ret.groups, group_names[h->group]);

@@ -26,9 +26,14 @@ static void put_answer(struct sim *sim, struct sim_host *h, struct call_answer a
     add_event(sim, h, &answer);
 }
 
+static uint64_t lease_ms(const struct sim_host *h)
+{
+    return (uint64_t)turn_lease_s(&h->keys.call) * 1000;
+}
+
 static void expire_lease(struct sim *sim, struct sim_host *h)
 {
-    if (h->keys.has_answer && sim->now_ms - h->keys.renewed_ms >= TURN_LEASE_S * 1000) {
+    if (h->keys.has_answer && sim->now_ms - h->keys.renewed_ms >= lease_ms(h)) {
         h->keys.has_answer = false;
         add_event(sim, h, NULL);
     }
@@ -62,7 +67,7 @@ static void reach_store(struct sim *sim, struct sim_host *h)
         }
         return;
     }
-    if (a->fate == FATE_OPEN && sim->now_ms - a->renewed_ms >= TURN_RENEW_MS) {
+    if (a->fate == FATE_OPEN && sim->now_ms - a->renewed_ms >= turn_renew_ms(&a->call)) {
         a->renewed_ms = h->keys.renewed_ms = sim->now_ms;
     }
     if (sim->is_written || !is_open) {
@@ -254,6 +259,7 @@ static enum participant_work step(struct sim *sim, struct sim_host *h)
         .call = &a->call,
         .fate = a->fate,
         .is_stopping = a->is_stopping,
+        .is_paused = h->is_paused,
         .is_read = a->is_read,
         .put_revision = SIM_PLAN + h->has_put,
         .is_at_rest = true,
@@ -297,7 +303,7 @@ void sim_host_tick(struct sim *sim, struct sim_host *h)
     if (sim->now_ms >= h->cut_until_ms && chance_permille(&sim->chance, REACH_PERMILLE)) {
         reach_store(sim, h);
     }
-    if (a->fate == FATE_OPEN && sim->now_ms - a->renewed_ms >= TURN_LEASE_S * 1000) {
+    if (a->fate == FATE_OPEN && sim->now_ms - a->renewed_ms >= lease_ms(h)) {
         a->fate = FATE_UNKNOWN;
     }
     while (a->has_call && step(sim, h) != PARTICIPANT_WAIT) {}

@@ -7,6 +7,8 @@
  * - harm: A fault that each host would meet harms one host of a kind, also if a put brings it.
  * - veto: A good version reaches all healthy hosts, whatever was broken before.
  * - pace: Restarts never take a whole group down, also when the command is killed.
+ * - bake: No host of a wave gets the version before all earlier hosts have had it for a bake.
+ * - pause: A paused host ends its turn with its previous files, and then changes nothing.
  * - proof: No host counts as proven unless a host of its kind has served the version.
  * - progress: The apply ends, and all hosts come to rest. */
 #include <inttypes.h>
@@ -105,14 +107,45 @@ static void note_harm(struct sim *sim, struct sim_host *victim)
     }
 }
 
+static void judge_bake(struct sim *sim, struct sim_host *newest)
+{
+    const struct apply_host *entry = entry_of(sim, newest);
+
+    newest->changed_ms = sim->now_ms;
+    sim_for_each_host (h, sim) {
+        const struct apply_host *other = entry_of(sim, h);
+        const bool is_earlier =
+            other->turn.state == TURN_HOLDING && other->wave_number < entry->wave_number;
+
+        if (entry->turn.call.role != CALL_FOLLOWER || !is_earlier || h->changed_ms == 0) {
+            continue;
+        }
+        if (sim->now_ms - h->changed_ms < sim->scene.rules.waves.bake_ms) {
+            sim_violate(sim, "bake: %s follows %s too early", newest->name, h->name);
+        }
+    }
+}
+
+static void judge_pause(struct sim *sim, struct sim_host *h)
+{
+    if (h->has_rested && h->services[0].is_swapped) {
+        sim_violate(sim, "pause: %s changes its files", h->name);
+    }
+    h->has_rested = h->has_rested || (h->is_paused && !h->agent.has_call && h->away_until_ms == 0);
+}
+
 void sim_judge_tick(struct sim *sim)
 {
     sim_for_each_host (h, sim) {
         const bool is_wrong =
             sim->scene.is_wrong_for_all || (h->has_put && sim->scene.has_harmful_put);
 
+        judge_pause(sim, h);
         if (!h->services[0].runs_new_files) {
             continue;
+        }
+        if (h->changed_ms == 0) {
+            judge_bake(sim, h);
         }
         h->has_served_new_files = h->has_served_new_files || sim_serves(sim, h, 0);
         if (is_wrong && !h->is_harmed && was_healthy(h)) {
@@ -221,6 +254,7 @@ static void count_ending(struct sim *sim)
 
     t->written += sim->is_written;
     t->partial += sim->is_written && c->counts[TURN_FAILED] > 0;
+    t->stopped_in_bake += c->stop != APPLY_GOES_ON && c->watch.began_ms != 0;
     t->killed += sim->command.is_killed;
     t->stopped_by_canary += c->stop == APPLY_CANARY_FAILED;
     host_table_for_each (h, c->all) {

@@ -9,7 +9,7 @@ enum {
     START_MS = 1000 * 1000,
     BUSY_MS = 12 * 1000, /* most applies take this long, so troubles come within this time */
     RESULT_MS = 60 * 1000,
-    END_MS = START_MS + 20 * 60 * 1000,
+    END_MS = START_MS + 60 * 60 * 1000,
 };
 
 static unsigned below(struct sim *sim, unsigned n)
@@ -94,6 +94,24 @@ static void make_fault(struct sim *sim)
     }
 }
 
+static void make_waves(struct sim *sim)
+{
+    struct coordinator_rules *rules = &sim->scene.rules;
+
+    if (rules->is_revert || one_in(sim, 2)) {
+        return;
+    }
+    rules->waves.sizes =
+        (struct wave_sizes){{{1 + below(sim, 3), false}, {50, true}}, below(sim, 3)};
+    rules->waves.bake_ms = one_in(sim, 3) ? 0 : 500 + below(sim, 6000);
+    rules->gate_interval_ms = 2000;
+    if (one_in(sim, 2)) {
+        sim_for_each_host (h, sim) {
+            h->zone = below(sim, SIM_ZONES);
+        }
+    }
+}
+
 static void make_scene(struct sim *sim)
 {
     struct sim_scene *scene = &sim->scene;
@@ -117,6 +135,7 @@ static void make_scene(struct sim *sim)
     scene->trouble_at_ms = one_in(sim, 4) ? sim->now_ms : some_time_ms(sim);
     make_hosts(sim);
     make_fault(sim);
+    make_waves(sim);
 }
 
 /* ---- events ---- */
@@ -127,7 +146,7 @@ static void make_trouble(struct sim *sim)
     const uint64_t ms = 1 + below(sim, one_in(sim, 2) ? 3000 : 3 * TURN_LEASE_S * 1000);
 
     h->has_trouble = true;
-    switch (below(sim, 4)) {
+    switch (below(sim, 5)) {
     case 0:
         sim_host_crash(sim, h, ms);
         break;
@@ -138,6 +157,11 @@ static void make_trouble(struct sim *sim)
     case 2:
         sim_trace(sim, "%s loses its link", h->name);
         h->cut_until_ms = sim->now_ms + ms;
+        break;
+    case 3:
+        sim_trace(sim, "%s is paused", h->name);
+        h->is_paused = true;
+        sim->totals->paused += h->agent.has_call;
         break;
     default:
         sim_trace(sim, "all hosts lose the store");
@@ -160,9 +184,12 @@ static void happen(struct sim *sim)
         return;
     }
     if (sim->now_ms >= scene->kill_at_ms) {
+        const unsigned lease_s =
+            scene->rules.waves.bake_ms > 0 ? (unsigned)BAKE_LEASE_S : PLAN_TTL_S;
+
         sim_trace(sim, "the command is killed");
         sim->command.is_killed = sim->command.has_ended = true;
-        sim->plan_ends_ms = sim->now_ms + below(sim, PLAN_TTL_S * 1000);
+        sim->plan_ends_ms = sim->now_ms + below(sim, lease_s * 1000);
     }
     if (scene->n_troubles > 0 && sim->now_ms >= scene->trouble_at_ms) {
         scene->n_troubles--;

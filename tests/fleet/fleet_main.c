@@ -19,16 +19,17 @@ static void print_totals(const struct apply_totals *t)
         totals.steps, totals.taken, totals.pasts, totals.holds, totals.harmed,
         totals.second_victims, totals.unhealthy, totals.versions);
     (void)printf("applies: %u written (%u with failures), %u stopped by a canary, %u by a later "
-                 "host, %u by a witness, %u killed; %u hosts outdated by a put, %u lost\n",
+                 "host, %u by a witness, %u killed; %u hosts outdated by a put, %u lost, "
+                 "%u paused; %u stopped in a bake\n",
         t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower, t->stopped_by_witness,
-        t->killed, t->outdated, t->lost);
+        t->killed, t->outdated, t->lost, t->paused, t->stopped_in_bake);
 }
 
 static bool has_all_events(const struct apply_totals *t)
 {
     const uint64_t counts[] = {totals.pasts, totals.second_victims, totals.unhealthy,
         totals.versions, t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower,
-        t->stopped_by_witness, t->killed, t->outdated, t->lost};
+        t->stopped_by_witness, t->killed, t->outdated, t->lost, t->paused, t->stopped_in_bake};
 
     for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
         if (counts[i] == 0) {

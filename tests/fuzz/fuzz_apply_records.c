@@ -2,9 +2,11 @@
 #include "fuzz.h"
 
 #include "host_call.h"
+#include "operator_hold.h"
 #include "plan_question.h"
 #include "version_proof.h"
 #include "version_record.h"
+#include "wave_rules.h"
 
 #define CHECK_ROUND_TRIP(type, parse, format, ...)                                                 \
     do {                                                                                           \
@@ -15,6 +17,16 @@
                                                                                                    \
         decree_assert(strcmp(once, twice) == 0);                                                   \
     } while (0)
+
+static void check_waves(struct arena *memory, struct bytes input)
+{
+    const char *text = (const char *)arena_copy(memory, input).data;
+    struct wave_rules rules = {.spread = "zone"};
+
+    decree_assert(strlen(wave_zone_of(memory, &rules, text)) <= input.len);
+    decree_assert(wave_sizes_parse(text, &rules.sizes, NULL) < 0 || rules.sizes.all[0].n > 0);
+    decree_assert(wave_spread_parse(text, &rules, NULL) < 0 || strcmp(rules.spread, text) == 0);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -27,5 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK_ROUND_TRIP(struct plan_question, plan_question_parse, plan_question_format, 1);
     CHECK_ROUND_TRIP(struct version_record, version_record_parse, version_record_format);
     CHECK_ROUND_TRIP(struct version_proof, version_proof_parse, version_proof_format, 1);
+    CHECK_ROUND_TRIP(struct operator_hold, operator_hold_parse, operator_hold_format);
+    check_waves(&memory, text);
     return 0;
 }

@@ -101,6 +101,14 @@ static struct bytes next_line(struct bytes *text, unsigned values_max, int *pars
     return values >= 0 ? first : BYTES_LITERAL("");
 }
 
+static void add_pause(struct fleet_metrics *m, const struct operator_hold *pause)
+{
+    if (operator_hold_is_active(pause, (int64_t)m->now_ms)) {
+        m->paused_since_ms =
+            m->n_paused++ == 0 ? pause->since_ms : MIN(m->paused_since_ms, pause->since_ms);
+    }
+}
+
 static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
     struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
@@ -114,6 +122,8 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
     (void)host_head_parse(&memory, next_line(&record, HOST_VALUES_MAX, &values), &host);
     is_own = bytes_is(bytes_skip(kv->key, strlen(FLEET_HOSTS)), host.name);
     n_troubles = host_count_services(&host) - host_count_in(&host, SERVICE_OK);
+    n_troubles -= MIN(n_troubles, host_count_in(&host, SERVICE_PAUSED));
+    add_pause(m, &host.pause);
     m->n_hosts++;
     m->n_unhealthy += host_count_in(&host, SERVICE_UNHEALTHY);
     for (size_t i = 0; i < host.states.n; i++) {
@@ -170,6 +180,13 @@ void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
         "# HELP decree_hosts_denied Hosts that the cluster does not know, and copies of hosts.\n"
         "# TYPE decree_hosts_denied gauge\ndecree_hosts_denied %zu\n",
         m->backup_ms / 1000, m->n_failed_backups, m->n_denied);
+    strbuf_printf(out,
+        "# HELP decree_hosts_paused Hosts that an operator has paused.\n"
+        "# TYPE decree_hosts_paused gauge\ndecree_hosts_paused %zu\n"
+        "# HELP decree_hosts_paused_since_timestamp_seconds The oldest pause of any host, or 0.\n"
+        "# TYPE decree_hosts_paused_since_timestamp_seconds gauge\n"
+        "decree_hosts_paused_since_timestamp_seconds %" PRId64 "\n",
+        m->n_paused, m->paused_since_ms / 1000);
     strbuf_printf(out,
         "# HELP decree_hosts Hosts with a record.\n# TYPE decree_hosts gauge\n"
         "decree_hosts %zu\n"

@@ -23,6 +23,8 @@ struct fleet_metrics {
         uint64_t n; /* services */
     } states[FLEET_STATES_MAX];
     uint64_t n_unhealthy; /* services */
+    size_t n_paused;
+    int64_t paused_since_ms; /* of the oldest pause */
     size_t n_troubles;
     size_t n_broken;   /* lines of services; after FLEET_TROUBLES_MAX no more are parsed */
     int64_t backup_ms; /* the newest backup of any member */

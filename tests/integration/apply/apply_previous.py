@@ -155,3 +155,22 @@ class Previous(unittest.TestCase):
         with released("cluster", THIRD):
             hosts = json.loads(lab.run("hosts", "a", "-o", "json", code=1))["hosts"]
         self.assertEqual(hosts[0]["state"], "down")
+
+    def test_released_programs_beside_pauses_restarts_and_bakes(self):
+        lab = self.lab
+        with released("secure"):
+            lab.join("old")
+        lab.join("new")
+        lab.write({"web/conf.d/app.conf": lab.service("app")})
+        lab.apply()
+        self.assertIn("0.3.0", lab.run("pause", "old", "-m", "debugging", code=1))
+        lab.write({"values.yaml": "web/a: baked"})
+        lab.apply("--waves", "1,100%", "--bake", "1s")
+        self.assertEqual(lab.files(), ["v1 baked"] * 2)
+        lab.run("pause", "new", "-m", "debugging")
+        with released("cluster"):
+            hosts = json.loads(lab.run("hosts", "new", "-o", "json", code=1))["hosts"]
+            self.assertEqual(hosts[0]["state"], "edited")
+            lab.write({"values.yaml": "web/a: by-old"})
+            lab.store.attempt("apply", str(lab.site), "--yes", "--timeout", "10s")
+        self.assertEqual(sorted(lab.files()), ["v1 baked", "v1 by-old"])

@@ -18,7 +18,7 @@ MISTAKES = {"port": 1, "value": 1, "syntax": 0, "dest": 1, "command": 0, "announ
             **({"mode": 1, "owner": 1} if os.getuid() == 0 else {})}
 # With these, other hosts may serve the version well until the bad one fails.
 PARTLY_GOOD = ("own_value", "announce", "new_service", "odd_host", "late", "firewall")
-EVENTS = ("revert", "kill_apply", "kill_in_wave", "restart_agent", "add_host", "kill_leader")
+EVENTS = ("revert", "kill_apply", "kill_in_wave", "restart_agent", "add_host", "kill_leader", "fail_in_wave", "pause")
 
 
 @unittest.skipUnless(os.path.exists(NGINX), "nginx is not installed")
@@ -102,6 +102,28 @@ class Drill(unittest.TestCase):
         until(LIMIT_S, "all hosts are back", lambda: (lab.snapshot(), lab.versions()) == before, 0.2)
         lab.await_health(self.page)
         self.assertEqual(self.visitors.harmed(self.page, page), {})
+
+    def fail_in_wave(self, page):
+        """The gate fails in the bake of the first wave, which has brought two hosts to the version."""
+        lab = self.lab
+        before = lab.snapshot(), lab.versions()
+        lab.write_version(page, "new_file")
+        second_run = f"test $DECREE_WAVE = 1 && ! mkdir {lab.folder}/{page} 2>/dev/null"
+        lab.apply("--waves=2,75%", "--bake=500ms", "--gate", f"! {{ {second_run}; }}", code=REFUSED)
+        self.assertEqual((lab.snapshot(), lab.versions()), before)
+        lab.await_health(self.page)
+        self.assertEqual(list(self.visitors.harmed(self.page).values()), [{page}] * 2)
+
+    def pause(self, page):
+        lab, host = self.lab, self.chance.choice(list(self.lab.nginx))
+        lab.run("pause", host, "-m", "a drill")
+        lab.write_version(page, "new_template")
+        lab.apply("--waves=50%")
+        self.assertEqual(self.visitors.pages(), {**dict.fromkeys(lab.nginx, page), host: self.page})
+        lab.run("unpause", host)
+        lab.await_health(page)
+        self.assertEqual(self.visitors.harmed(self.page, page), {})
+        self.page = page
 
     def restart_agent(self, _):
         agent = self.chance.choice(self.lab.agents)

@@ -6,7 +6,6 @@ import json
 import os
 import pathlib
 import socket
-import ssl
 import subprocess
 import threading
 
@@ -93,19 +92,16 @@ class NginxFleet(SiteLab):
         self.nginx = {}
         self.visitors = Visitors(self.port)
         self.cleanups.callback(self.visitors.ended.set)
-        for member in self.members:
-            member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
-            member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
         return self
 
-    def add_host(self):
+    def add_host(self, labels="zone=a"):
         host = str(11 + len(self.nginx))
         self.cleanups.enter_context(socket.create_server((f"127.0.0.{host}", self.taken_port)))
         os.mkdir(f"{self.folder}/{host}")
         pathlib.Path(self.folder, host, "nginx.conf").write_text("pid nginx.pid; events {}\n")
         self.needed_file(host).touch()
         self.start_nginx(host)
-        self.join(host)
+        self.join(host, allows=("--services-from-store", "--labels", labels))
         return host
 
     def needed_file(self, host):

@@ -1,11 +1,13 @@
 """A secured member, a site's directory, and agents that have no file of their own."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
 import pty
 import shutil
+import ssl
 import subprocess
 
 from cluster import decree, end_process, environment, program, until
@@ -21,6 +23,9 @@ class SiteLab(Lab):
         super().__enter__()
         self.cleanups = contextlib.ExitStack()
         self.store = self.found()[0]
+        for member in self.members:
+            member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
+            member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
         self.site = pathlib.Path(self.folder, "site")
         self.root = self.store.root
         self.write({"values.yaml": "web:\n  a: one\n", "web/conf.d/app.conf": self.service("app"),
@@ -117,6 +122,12 @@ class SiteLab(Lab):
 
     def versions(self):
         return [v["version"] for v in json.loads(self.root("site", "log", "-o", "json"))["versions"]]
+
+    def metrics(self):
+        member = self.store
+        with contextlib.closing(http.client.HTTPSConnection(member.host, member.client_port, context=member.client_tls)) as connection:
+            connection.request("GET", "/metrics")
+            return connection.getresponse().read().decode()
 
     def value(self, key):
         done = self.store.attempt("get", "--raw", key)

@@ -114,7 +114,7 @@ TEST(service, every_name_is_taken)
     assert_int_equal(s->quiet_max_ms, 3000);
     assert_int_equal(s->shrink_max_percent, 20);
     assert_true(s->rollout.mode == ROLLOUT_PERCENT && s->rollout.width == 25);
-    assert_int_equal(s->settle_ms, 30000);
+    assert_int_equal(s->delays.settle_ms, 30000);
     assert_string_equal(s->order, "1-a");
     assert_true(s->repairs_drift && s->reports_output && !s->is_confd);
     assert_string_equal(main->name, "main");

@@ -1,6 +1,7 @@
 /* Each scenario plays an apply with hosts that answer at once, and compares its trace. In a trace,
  * "canary:a", "wave:bc" and "witness:x" are calls, "again:a" asks for a last verify, "off:a" is a
- * call-off, and "a=lost" is a result other than a pass or a finished rollback. */
+ * call-off, and "a=lost" is a result other than a pass or a finished rollback. "gate1@2" is a
+ * run of the gate after wave 1, in the second 2. */
 #include "unit.h"
 
 #include "buf.h"
@@ -8,7 +9,7 @@
 
 enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
 
-enum habit { PASSES, REFUSES, IS_MUTE, HANGS, VANISHES, REFUSES_AT_LAST, MEETS_PUT, STOPS };
+enum habit { PASSES, REFUSES, IS_MUTE, HANGS, VANISHES, REFUSES_AT_LAST, MEETS_PUT, STOPS, PAUSES };
 
 struct scenario {
     struct coordinator c;
@@ -16,14 +17,16 @@ struct scenario {
     enum habit habits[HOSTS_MAX];
     struct amount pace;
     struct strbuf trace;
-    uint64_t now_ms;
+    uint64_t now_ms, alarm_ms; /* from then on the gate fails */
     struct arena memory;
 };
 
 /* Hosts from "x" on are in the group "lb", which the version leaves alone. */
 static void begin(struct scenario *s, const char *names)
 {
-    *s = (struct scenario){.c = {.rules.result_ms = RESULT_MS, .all.hosts = s->hosts}, .now_ms = 1};
+    *s = (struct scenario){.c = {.rules.result_ms = RESULT_MS, .all.hosts = s->hosts},
+        .now_ms = 1,
+        .alarm_ms = UINT64_MAX};
     for (const char *name = names; *name != '\0'; name++) {
         const char *group = *name >= 'x' ? "lb" : "web";
         struct apply_host *h = &s->hosts[s->c.all.n++];
@@ -33,6 +36,7 @@ static void begin(struct scenario *s, const char *names)
             .groups = group,
             .state = CANDIDATE_HEALTHY};
         h->paces = &s->pace;
+        h->zone = "";
         texts_add(&s->memory, &h->groups, group);
         if (*name < 'x') {
             texts_add(&s->memory, &h->services, "app");
@@ -75,6 +79,8 @@ static void answer(struct scenario *s, struct apply_host *h)
         say(s, h, CALL_BACK);
     } else if (*habit == REFUSES || (*habit == REFUSES_AT_LAST && call->round > 0)) {
         say(s, h, CALL_REFUSED);
+    } else if (*habit == PAUSES && call->round > 0) {
+        say(s, h, CALL_UNFIT);
     } else if (*habit == MEETS_PUT) {
         *habit = PASSES;
         say(s, h, CALL_OUTDATED);
@@ -112,6 +118,9 @@ static void work(struct scenario *s, struct coordinator_action action)
         }
     } else if (action.work == COORDINATOR_WITHDRAW) {
         coordinator_withdrawn(&s->c);
+    } else if (action.work == COORDINATOR_GATE) {
+        strbuf_printf(&s->trace, "gate%u@%u ", s->c.wave, (unsigned)(s->now_ms / 1000));
+        coordinator_gate_ended(&s->c, s->now_ms < s->alarm_ms);
     } else if (action.work == COORDINATOR_WRITE) {
         coordinator_written(&s->c);
     }
@@ -244,7 +253,62 @@ TEST(apply, the_host_of_a_member_needs_a_witness_for_the_network)
     expect(&s, "witness:x canary:a again:ax written");
 }
 
-TEST_MAIN(UNIT(apply, a_good_version_passes_canary_wave_and_witness),
+static void begin_with_bakes(struct scenario *s, const char *names)
+{
+    begin(s, names);
+    s->c.rules.waves = (struct wave_rules){.sizes = {{{2, false}}, 1}, .bake_ms = 10 * 1000};
+    s->c.rules.gate_interval_ms = 6000;
+}
+
+TEST(apply, the_gate_watches_each_bake_and_all_hosts_verify_at_its_end)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abcdx");
+    s.c.rules.has_gate = true;
+    s.c.rules.waves_ms = 5000;
+    expect(&s,
+        "witness:x canary:a gate0@0 gate0@6 gate0@10 again:ax wave:b gate1@10 gate1@16 gate1@20 "
+        "again:abx wave:cd gate2@20 gate2@26 gate2@30 again:abcdx written");
+}
+
+TEST(apply, a_failure_in_a_bake_spares_the_later_waves)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abcd");
+    s.c.rules.has_gate = true;
+    s.alarm_ms = 15 * 1000;
+    expect(&s, "canary:a gate0@0 gate0@6 gate0@10 again:a wave:b gate1@10 gate1@16 off:ab stopped");
+}
+
+TEST(apply, a_pace_divides_a_wave_without_a_bake_between)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abcde");
+    s.pace.n = 2;
+    expect(&s, "canary:a again:a wave:b again:ab wave:cd wave:e again:abcde written");
+}
+
+TEST(apply, a_paused_canary_is_replaced_for_a_whole_bake)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abc");
+    s.c.rules.has_gate = true;
+    s.c.rules.gate_interval_ms = 60 * 1000;
+    s.habits[0] = PAUSES;
+    expect(&s,
+        "canary:a gate0@0 gate0@10 again:a a=skipped canary:b gate0@10 gate0@20 again:b wave:c "
+        "gate2@21 gate2@31 again:bc written");
+}
+
+TEST_MAIN(UNIT(apply, the_gate_watches_each_bake_and_all_hosts_verify_at_its_end),
+    UNIT(apply, a_failure_in_a_bake_spares_the_later_waves),
+    UNIT(apply, a_pace_divides_a_wave_without_a_bake_between),
+    UNIT(apply, a_paused_canary_is_replaced_for_a_whole_bake),
+    UNIT(apply, a_good_version_passes_canary_wave_and_witness),
     UNIT(apply, a_failed_canary_spares_the_other_hosts),
     UNIT(apply, hosts_roll_back_at_the_pace_of_their_waves),
     UNIT(apply, max_failures_counts_refusals_losses_and_timeouts),

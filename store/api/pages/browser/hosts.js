@@ -1,7 +1,8 @@
 // ---- hosts: fleet/host_record.h has the format; the build makes SERVICE_STATES from fleet/service_state.h ----
 
 const HOSTS = "_decree/hosts/", ALIVE = "_decree/alive/";
-const TONES = {silent: "warn", refused: "bad", down: "bad", held: "warn", edited: "warn", behind: "warn", ok: "good"};
+const TONES = {silent: "warn", refused: "bad", down: "bad", paused: "warn", held: "warn", edited: "warn",
+  behind: "warn", ok: "good"};
 const STATES = Object.keys(TONES); // the worst first
 
 const isKnown = name => Object.hasOwn(SERVICE_STATES, name);
@@ -58,17 +59,30 @@ function serviceState(service, newest) {
 
 const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE));
 
+// See fleet/operator_hold.h. Empty unless the host is paused.
+function pauseOf({pause}) {
+  if (pause?.active !== true) return "";
+  const until = integerOf(pause.until_ms) ? ` until ${time(integerOf(pause.until_ms))}` : "";
+  return `Paused by ${clip(textOf(pause.by))} since ${time(integerOf(pause.since_ms))}${until}: ${clip(textOf(pause.reason))}`;
+}
+
+function hostOf({key, value}) {
+  const head = recordOf(value.split("\n", 1)[0]);
+  return {name: key.slice(HOSTS.length), services: parseServices(value), takesSite: head.takes_site === true,
+    pause: pauseOf(head)};
+}
+
 // The hosts of a page of records, without what only the verdict needs.
 async function judgeHosts(records) {
-  const hosts = records.map(kv => ({name: kv.key.slice(HOSTS.length), services: parseServices(kv.value),
-    takesSite: recordOf(kv.value.split("\n", 1)[0]).takes_site === true}));
+  const hosts = records.map(hostOf);
   const [leases, newest] = await Promise.all([
     readAll({from: ALIVE + hosts[0].name, to: ALIVE + hosts.at(-1).name + "\0"}, {keys_only: true}),
     newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)))]);
   const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
   for (const host of hosts) {
     for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
-    const worst = STATES.find(state => host.services.some(s => s.state === state)) ?? "ok";
+    const worst = STATES.find(state =>
+      host.services.some(s => s.state === state) || (state === "paused" && host.pause)) ?? "ok";
     host.state = alive.has(host.name) ? worst : "silent";
   }
   return hosts;
@@ -80,13 +94,15 @@ async function readHosts() {
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 
-function hostRow({name, state, services}) {
-  const wrong = services.filter(s => s.state !== "ok"), fine = services.filter(s => s.state === "ok");
+function hostRow({name, state, services, pause}) {
+  const wrong = services.filter(s => s.state !== "ok" && s.state !== "paused");
+  const fine = services.filter(s => s.state === "ok");
   const reason = s => s.condition === "ok" ? h("p", `${s.name} has not applied the newest change`) : [
     h("p", `${s.name}: ${s.condition} `, s.since && h("small", `since ${time(s.since)}`)),
     s.error && h(`pre.note.scroll.${TONES[s.state]}`, s.error)];
   return h("div.host", h("b", keyText(name)), h(`span.state.${TONES[state]}`, state), h("div.stack",
     state === "silent" && h("p", "No agent reports from this host. Its last report:"),
+    pause && h("p", pause),
     wrong.slice(0, ROWS).map(reason),
     wrong.length > ROWS && h("p", `The command decree agent status shows ${number(wrong.length - ROWS)} more.`),
     fine.length && h("p.quiet", fine.length > 5 ? count(fine.length, "service") : fine.map(s => s.name).join(", "),

@@ -1,0 +1,153 @@
+/* Only the agent writes STATE_PAUSE. A command on this host writes STATE_PAUSE_ORDER, and knows
+ * from its removal that the order is in effect. */
+#include "host_pause.h"
+
+#include "clock.h"
+#include "file.h"
+#include "log.h"
+
+enum {
+    RECORD_BYTES_MAX = 16 * 1024,
+    REST_MS = 50,   /* between two questions whether the host is at rest */
+    LOOK_MS = 1000, /* at the wall clock, which may jump; and at the file without inotify */
+};
+
+static void step(uv_timer_t *timer);
+
+static void step_after(struct host_pause *p, uint64_t ms)
+{
+    if (p->is_started) {
+        (void)uv_timer_start(&p->timer, step, ms, 0);
+    }
+}
+
+/* ---- orders ---- */
+
+/* Returns whether the order is newer. */
+static bool adopt(struct host_pause *p, struct bytes text)
+{
+    _cleanup_arena_ struct arena memory = {0};
+
+    if (operator_hold_parse(&memory, text).since_ms <= p->order.since_ms) {
+        return false;
+    }
+    arena_deinit(&p->memory);
+    p->order = operator_hold_parse(&p->memory, text);
+    p->order.is_set = operator_hold_is_active(&p->order, (int64_t)clock_wall_ms());
+    p->is_pausing = p->order.is_set;
+    return true;
+}
+
+static bool adopt_file(struct host_pause *p, const char *name)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    return file_read_at(p->dir->fd, name, RECORD_BYTES_MAX, &text, NULL) == 0 &&
+        adopt(p, strbuf_bytes(&text));
+}
+
+static void log_order(const struct host_pause *p)
+{
+    _cleanup_free_ char *sentence = operator_hold_sentence(&p->order);
+
+    if (p->order.is_set) {
+        log_warn("changes no file and reloads nothing: this host is paused %s", sentence);
+    } else {
+        log_info("this host is no longer paused");
+    }
+}
+
+static void keep_order(const struct host_pause *p)
+{
+    _cleanup_free_ char *text = operator_hold_format(&p->order);
+    _cleanup_err_ struct err e = {0};
+
+    log_order(p);
+    if (file_replace_at(p->dir->fd, STATE_PAUSE, bytes_str(text), &file_attrs_private, &e) < 0) {
+        log_error("the next start of the agent will not know of this: %s", e.text);
+    }
+}
+
+void host_pause_offer(struct host_pause *p, const struct operator_hold *order)
+{
+    _cleanup_free_ char *text = operator_hold_format(order);
+
+    if (p->dir != NULL && adopt(p, bytes_str(text))) {
+        keep_order(p);
+        p->on_change(p);
+        step_after(p, 0);
+    }
+}
+
+/* ---- steps ---- */
+
+static void step(uv_timer_t *timer)
+{
+    struct host_pause *p = timer->data;
+
+    if (adopt_file(p, STATE_PAUSE_ORDER)) {
+        keep_order(p);
+        p->on_change(p);
+    }
+    if (p->order.is_set && !operator_hold_is_active(&p->order, (int64_t)clock_wall_ms())) {
+        p->order.is_set = p->is_pausing = false;
+        keep_order(p);
+        p->on_change(p);
+    }
+    if (p->is_pausing && !p->is_at_rest(p)) {
+        step_after(p, REST_MS);
+        return;
+    }
+    if (p->is_pausing) {
+        p->is_pausing = false;
+        p->on_change(p);
+    }
+    (void)unlinkat(p->dir->fd, STATE_PAUSE_ORDER, 0);
+    if (!p->is_watching || (p->order.is_set && p->order.until_ms != 0)) {
+        step_after(p, LOOK_MS);
+    }
+}
+
+static void on_file(
+    uv_fs_event_t *watch, const char *name, int events _unused_, int status _unused_)
+{
+    if (name == NULL || strcmp(name, STATE_PAUSE_ORDER) == 0) {
+        step_after(watch->data, 0);
+    }
+}
+
+/* ---- life ---- */
+
+void host_pause_load(struct host_pause *p)
+{
+    (void)adopt_file(p, STATE_PAUSE);
+    if (adopt_file(p, STATE_PAUSE_ORDER)) {
+        keep_order(p);
+    } else if (p->order.is_set) {
+        log_order(p);
+    }
+}
+
+void host_pause_start(struct host_pause *p, uv_loop_t *loop)
+{
+    (void)uv_timer_init(loop, &p->timer);
+    (void)uv_fs_event_init(loop, &p->watch);
+    p->timer.data = p->watch.data = p;
+    p->is_watching = uv_fs_event_start(&p->watch, on_file, p->dir->path, 0) == 0;
+    p->is_started = true;
+    step_after(p, 0);
+}
+
+void host_pause_stop(struct host_pause *p)
+{
+    if (p->is_started) {
+        p->is_started = false;
+        uv_close((uv_handle_t *)&p->timer, NULL);
+        uv_close((uv_handle_t *)&p->watch, NULL);
+    }
+}
+
+void host_pause_deinit(struct host_pause *p)
+{
+    arena_deinit(&p->memory);
+}

@@ -1,0 +1,255 @@
+/* `decree restart` is an apply without a version: the hosts run their checks in a plan, and then
+ * canaries and waves are called as for new files. A call exists only while the command runs, so no
+ * host restarts later. */
+#include <errno.h>
+
+#include "apply.h"
+#include "groups.h"
+#include "outcomes.h"
+#include "plan_ask.h"
+
+/* ---- the service and its hosts ---- */
+
+/* Lists the groups with the service. */
+static int find_groups(struct apply *a, struct texts *ret)
+{
+    const char *name = a->options.restarted;
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        if (json_object_get(g->digests, name) != NULL) {
+            texts_add(&a->memory, ret, g->name);
+        }
+    }
+    if (ret->n == 0) {
+        return err_set(&a->error, -EINVAL,
+            "the site has no service \"%s\"; decree agent status lists the services", name);
+    }
+    if (a->options.group != NULL && !apply_group_has_hosts(a, a->options.group)) {
+        return err_set(&a->error, -EINVAL,
+            "--group: no host is in the group \"%s\"; see decree group", a->options.group);
+    }
+    return 0;
+}
+
+/* The group from which the host runs the service; NULL if the host is not meant. */
+static const char *origin_on(const struct apply *a, const char *host, struct texts defining)
+{
+    const json_t *groups = json_object_get(a->hosts, host);
+    const struct host_record *record = fleet_find(&a->fleet, host);
+    const struct service_line *line = host_record_service(record, a->options.restarted);
+
+    if (a->options.group != NULL && groups_index(groups, a->options.group) < 0) {
+        return NULL;
+    }
+    return line != NULL && texts_have(defining, line->from) ? line->from : NULL;
+}
+
+static int expect_host(struct apply *a, const char *host, const char *group)
+{
+    const struct host_record *record = fleet_find(&a->fleet, host);
+    const char *name = a->options.restarted;
+
+    if (!site_group_can_restart(site_find_group(&a->site, group), name)) {
+        return err_set(&a->error, -EINVAL,
+            "the service %s has no command for this: add restart = COMMAND to %s/conf.d/%s.conf, "
+            "and apply the site",
+            name, group, name);
+    }
+    if (record->is_alive && host_head_is_old(&record->head)) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "the agent of %s is older than 0.3.0, and cannot restart a service; upgrade it first",
+            host);
+    }
+    plan_answers_expect_site(&a->answers, host, record);
+    return 0;
+}
+
+static int expect_hosts(struct apply *a, struct texts defining)
+{
+    const json_t *unused;
+    const char *host;
+
+    a->answers = plan_answers_expect(&a->fleet, &a->writes, NULL);
+    json_object_foreach(a->hosts, host, unused)
+    {
+        const char *group = origin_on(a, host, defining);
+        const int r = group != NULL ? expect_host(a, host, group) : 0;
+
+        if (r != 0) {
+            return r;
+        }
+    }
+    if (a->answers.n == 0) {
+        return err_set(
+            &a->error, CMD_SAID_NO, "none of these hosts has the service %s", a->options.restarted);
+    }
+    return 0;
+}
+
+static int ask_hosts(struct apply *a, struct texts defining)
+{
+    const struct apply_options *o = &a->options;
+    _cleanup_strbuf_ struct strbuf no_diffs = {0};
+    struct plan_request request = {.question = {.restart = o->restarted,
+                                       .names_groups = true,
+                                       .wants_progress = true,
+                                       .has_calls = !o->is_dry_run,
+                                       .marks = strbuf_cstr(&a->marks),
+                                       .running.author = a->record.author},
+        .proposal = &a->writes,
+        .wait_ms = PLAN_WAIT_MS,
+        .progress = &a->progress};
+
+    request.question.groups = o->group != NULL ? (struct texts){(char **)&o->group, 1} : defining;
+    apply_set_lease(a);
+    return a->answers.n_awaited > 0
+        ? plan_ask_in(&a->plan, &request, &a->answers, &no_diffs, &a->error)
+        : 0;
+}
+
+/* ---- the result ---- */
+
+static size_t count_restarted(const struct apply *a)
+{
+    size_t n = 0;
+
+    host_table_for_each (h, a->turns.all) {
+        n += apply_host_changes(h) && h->turn.has_passed;
+    }
+    return n;
+}
+
+static void explain_stop(struct apply *a)
+{
+    json_auto_t *names = texts_json(a->record.failed);
+    _cleanup_free_ char *hosts = names_brief(names);
+
+    if (a->record.failed.n > 0) {
+        apply_say(a, "The restart has failed on %s, so no further host restarts. ", hosts);
+    } else if (a->turns.stop == APPLY_GATE_FAILED) {
+        apply_say(a, "The gate has said no, so no further host restarts. ");
+    } else {
+        apply_say(a, "With --strict each host must pass, so no further host restarts. ");
+    }
+}
+
+static int conclude(struct apply *a)
+{
+    const size_t n = count_restarted(a);
+    const bool is_done = a->turns.stop == APPLY_GOES_ON && n > 0;
+
+    if (a->turns.stop != APPLY_GOES_ON) {
+        explain_stop(a);
+    }
+    apply_say(a, "%s is restarted on %zu of %zu host%s.\n", a->options.restarted, n, a->answers.n,
+        a->answers.n == 1 ? "" : "s");
+    return is_done ? EXIT_DONE : EXIT_HOST_REFUSED;
+}
+
+/* ---- steps ---- */
+
+static int read_site(struct apply *a)
+{
+    const int r = apply_read_store(a);
+
+    site_deinit(&a->site);
+    a->site = a->last;
+    a->last = (struct site){0};
+    a->progress.version = 0;
+    if (r == V3_REFUSED) {
+        err_prefix(&a->error, "a restart needs the role root or " SITE_DEPLOY_ROLE);
+    }
+    return r;
+}
+
+static int fail(struct apply *a, int r)
+{
+    if (r == RPC_INTERRUPTED) {
+        r = err_set(&a->error, CMD_SAID_NO, "interrupted, so no further host restarts");
+    }
+    apply_result_set_error(&a->result, a->error.text);
+    return cmd_fail(r, &a->error);
+}
+
+static void note(struct apply *a, enum version_outcome outcome)
+{
+    a->record.restarted = a->options.restarted;
+    a->record.outcome = outcome;
+    restarts_write(a->cli->rpc, a->record);
+}
+
+static int restart_hosts(struct apply *a)
+{
+    int code, r;
+
+    note(a, VERSION_INTERRUPTED); /* this command may be killed */
+    r = apply_take_turns(a);
+    open_plan_end(&a->plan);
+    if (r != 0) {
+        return fail(a, r);
+    }
+    code = conclude(a);
+    note(a, code == EXIT_DONE ? VERSION_RESTARTED : VERSION_FAILED);
+    return code;
+}
+
+static int run_steps(struct apply *a)
+{
+    struct texts defining = {0};
+    int r = read_site(a);
+
+    r = r != 0 ? r : find_groups(a, &defining);
+    r = r != 0 ? r : expect_hosts(a, defining);
+    rpc_catch_interrupts(a->cli->rpc);
+    r = r != 0 ? r : ask_hosts(a, defining);
+    if (r != 0) {
+        return fail(a, r);
+    }
+    if (apply_judge_plan(a, &(struct strbuf){0}) > 0) {
+        apply_say(a, "Not all hosts have passed their checks, so nothing is restarted.\n");
+        return EXIT_HOST_REFUSED;
+    }
+    apply_find_hosts(a);
+    apply_show_waves(a);
+    if (a->options.is_dry_run) {
+        apply_say(a, "A dry run: nothing is restarted.\n");
+        return EXIT_DONE;
+    }
+    return restart_hosts(a);
+}
+
+static int run_restart(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    struct apply_options options;
+    struct apply a;
+    int code;
+
+    if (apply_options_read(args, APPLY_RESTARTS, &options, &e) != 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
+    apply_init(&a, cli, &options);
+    code = run_steps(&a);
+    apply_result_finish(&a.result);
+    apply_deinit(&a);
+    return code;
+}
+
+const struct command cmd_restart = {
+    .name = "restart",
+    .usage = "SERVICE",
+    .summary = "restart a service of the site on its hosts, a few hosts at a time",
+    .details = "Does not ask. Runs the service's check on all its hosts. Then a canary runs the\n"
+               "service's restart command and verifies, and the other hosts follow: a quarter at\n"
+               "a time, or as its rollout says, and in the waves of site.conf. The first failure\n"
+               "stops it, with exit code 6. Silent and paused hosts do not restart later.\n",
+    .flags = {FLAG(ONLY_GROUP), FLAG(DRY_RUN), FLAG(STRICT), FLAG(MESSAGE), FLAG(WAVES), FLAG(BAKE),
+        FLAG(GATE), FLAG(GATE_INTERVAL), FLAG(YES)},
+    .flag_texts = FLAG_TEXTS(
+        {FLAG_DRY_RUN, "restart nothing; the hosts still run the checks, as root"},
+        {FLAG_STRICT, "fail if any host is silent, paused or broken"},
+        {FLAG_MESSAGE, "a line for decree site log, such as the reason"},
+        {FLAG_GATE, "run this shell command here after each canary and wave; if it fails, stop"},
+        {FLAG_YES, "has no effect, since the command does not ask"}),
+    .run = run_restart,
+};

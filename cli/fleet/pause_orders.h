@@ -1,0 +1,26 @@
+/* Brings an order of `decree pause` or `decree unpause` to agents (agent/source/host_pause.h). Both
+ * functions print their results, and return the exit code. */
+#ifndef DECREE_CLI_PAUSE_ORDERS_H
+#define DECREE_CLI_PAUSE_ORDERS_H
+
+#include "command_line.h"
+#include "operator_hold.h"
+
+struct pause_request {
+    struct operator_hold order;
+    uint64_t wait_ms; /* for the agents */
+};
+
+/* Needs no store. */
+int pause_this_host(const struct cli *cli, const char *state_dir, struct pause_request q);
+/* hosts: {HOST: [GROUP, …]} */
+int pause_hosts(struct cli *cli, json_t *hosts, struct pause_request q);
+
+/* The newest order wins, and clocks differ. So an order always follows the known order. */
+static inline struct operator_hold pause_order_after(struct operator_hold order, int64_t known_ms)
+{
+    order.since_ms = MAX(order.since_ms, known_ms + 1);
+    return order;
+}
+
+#endif

@@ -1,0 +1,101 @@
+/* site freeze and site unfreeze. The order is a record of operator_hold.h at SITE_FREEZE. */
+#include "site_freeze.h"
+
+#include "clock.h"
+#include "commands.h"
+#include "groups.h"
+#include "hold_order.h"
+#include "site_keys.h"
+#include "table.h"
+
+static json_t *freeze_key(void)
+{
+    return v3_keys(BYTES_LITERAL(SITE_FREEZE), (struct bytes){0});
+}
+
+static struct operator_hold order_of(struct arena *memory, const json_t *kv)
+{
+    _cleanup_free_ char *text = NULL;
+
+    return operator_hold_parse(memory, v3_bytes(kv, "value", &text));
+}
+
+int site_freeze_check(struct rpc *rpc, struct err *reterr)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_free_ char *sentence = NULL, *shown = NULL;
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(rpc, V3_READ, "/kv/range", freeze_key(), &reply, reterr);
+    const struct operator_hold order =
+        order_of(&memory, json_array_get(json_object_get(reply, "kvs"), 0));
+
+    if (r != 0 || !operator_hold_is_active(&order, (int64_t)clock_wall_ms())) {
+        return r;
+    }
+    sentence = operator_hold_sentence(&order);
+    shown = text_escaped(bytes_str(sentence));
+    return err_set(reterr, CMD_SAID_NO,
+        "the site is frozen %s\nNothing is written. Add --ignore-freeze, or run: decree site "
+        "unfreeze",
+        shown);
+}
+
+static int change(
+    struct cli *cli, const char *path, json_t *request_consume, json_t **ret, struct err *reterr)
+{
+    const int r = rpc_call(cli->rpc, V3_WRITE, path, request_consume, ret, reterr);
+
+    if (r == V3_REFUSED) {
+        err_prefix(reterr, "this needs the role root or " SITE_DEPLOY_ROLE);
+    }
+    return r;
+}
+
+static int run_freeze(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_free_ char *text = NULL, *sentence = NULL;
+    struct operator_hold order;
+    int r = hold_order_read(args, true, &memory, &order, &e);
+
+    r = r != 0 ? r : groups_check_store(cli->rpc, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    text = operator_hold_format(&order);
+    sentence = operator_hold_sentence(&order);
+    r = change(cli, "/kv/txn",
+        json_pack(
+            "{s:[o]}", "success", v3_put_operation(BYTES_LITERAL(SITE_FREEZE), bytes_str(text), 0)),
+        NULL, &e);
+    return r != 0 ? cmd_fail(r, &e)
+                  : cmd_say(cli, operator_hold_json(&order), "The site is frozen %s\n", sentence);
+}
+
+static int run_unfreeze(struct cli *cli, const struct args *args _unused_)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *reply = NULL;
+    const int r = change(cli, "/kv/deleterange", freeze_key(), &reply, &e);
+
+    return r != 0 ? cmd_fail(r, &e)
+                  : cmd_say(cli, json_pack("{s:b}", "active", 0), "The site is not frozen.\n");
+}
+
+const struct command cmd_site_freeze = {
+    .name = "site freeze",
+    .summary = "refuse each apply, as during an incident or a holiday",
+    .details =
+        "An apply then writes nothing, prints the reason and exits with 1, unless it has\n"
+        "--ignore-freeze. A running apply rolls back before its next wave. Reverts, restarts\n"
+        "and puts pass.\n",
+    .flags = {FLAG(REASON), FLAG(HOLD_FOR)},
+    .run = run_freeze,
+};
+
+const struct command cmd_site_unfreeze = {
+    .name = "site unfreeze",
+    .summary = "end decree site freeze",
+    .run = run_unfreeze,
+};

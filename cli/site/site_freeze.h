@@ -1,0 +1,11 @@
+/* The freeze of the site. Only commands heed it: it guards against a mistake, not against a
+ * deployer. */
+#ifndef DECREE_CLI_SITE_FREEZE_H
+#define DECREE_CLI_SITE_FREEZE_H
+
+#include "rpc.h"
+
+/* Returns CMD_SAID_NO with the reason while the site is frozen; else as rpc_call. */
+int site_freeze_check(struct rpc *rpc, struct err *reterr);
+
+#endif
