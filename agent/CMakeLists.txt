@@ -10,7 +10,7 @@ decree_library(services
     SOURCES files/claims.c files/config_trust.c files/set_names.c
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
         config/host_facts.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
-        config/config_plain.c config/service_ini_files.c
+        config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_scopes.c config/services_config.c config/toml.c
     LIBS decree_announce decree_hooks decree_templates decree_trial)
 # Renders a service from a mirror. Also for `decree site render`.
@@ -18,6 +18,7 @@ decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c
         render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
         render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c
+        render/mask.c
     LIBS decree_consul_mirror decree_fleet decree_services
     PRIVATE_LIBS decree_cert decree_tree resolv)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
@@ -30,7 +31,7 @@ decree_library(agent
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c
         cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c cycle/finding.c
         cycle/recheck.c cycle/turn.c
-        render/local_values.c render/marks.c render/mask.c
+        render/local_values.c render/marks.c
         render/preview.c
         site/host_site.c site/site_read.c
         source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c

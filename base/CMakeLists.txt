@@ -24,7 +24,7 @@ decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConf
 decree_library(cert SOURCES tls/cert.c tls/seal.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
 decree_library(tree SOURCES text/shape.c text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
-    LIBS decree_base PRIVATE_LIBS PkgConfig::YAML)
+    LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO PkgConfig::YAML)
 
 decree_library(catalog
     SOURCES keys/catalog_decode.c keys/catalog_instance.c keys/catalog_memory.c

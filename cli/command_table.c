@@ -27,7 +27,9 @@ const struct command_row commands[] = {
     {.command = &cmd_site_render,
         .examples = "decree site render site/ --host web1 --group web,common --out /tmp/web1\n"},
     {.command = &cmd_site_log, .examples = "decree site log\n"},
-    {.command = &cmd_site_diff, .examples = "decree site diff site/\ndecree site diff 7 9\n"},
+    {.command = &cmd_site_diff,
+        .examples = "decree site diff site/\ndecree site diff 7 9\n"
+                    "decree site diff old/ site/ --rendered --hosts hosts.json\n"},
     {.command = &cmd_site_revert, .examples = "decree site revert\ndecree site revert 7\n"},
     {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
     {.command = &cmd_site_freeze,

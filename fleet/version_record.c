@@ -8,8 +8,9 @@ static void read_secrets(struct arena *a, const json_t *list, struct version_rec
     for (size_t i = 0; i < v->n_secrets; i++) {
         const json_t *secret = json_array_get(list, i);
 
-        v->secrets[i] = (struct version_secret){field_bytes(a, secret, "key"),
-            field_count(secret, "revision"), field_flag(secret, "left")};
+        v->secrets[i] =
+            (struct version_secret){field_bytes(a, secret, "key"), field_count(secret, "revision"),
+                field_flag(secret, "left"), field_text(a, secret, "digest")};
     }
 }
 
@@ -26,6 +27,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .number = field_count(json, "version"),
         .digest = field_text(a, json, "digest"),
         .has_pieces = field_flag(json, "pieces"),
+        .secret_shapes = field_bytes(a, json, "secret_shapes"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors")},
         .left = field_count(json, "left"),
         .after = field_count(json, "after"),
@@ -45,6 +47,7 @@ static json_t *secrets_json(const struct version_record *v)
             json_pack("{s:o, s:I}", "key", bytes_json(s->key), "revision", (json_int_t)s->revision);
 
         field_set_flag(secret, "left", s->has_left);
+        field_set_text(secret, "digest", s->digest);
         (void)json_array_append_new(list, secret);
     }
     return list;
@@ -81,7 +84,15 @@ char *version_record_format(const struct version_record *v)
         field_set_flag(json, "pieces", v->has_pieces);
         field_set_text(json, "ancestors", v->checkout.ancestors);
     }
+    if (v->number != 0 && v->secret_shapes.len > 0) {
+        (void)json_object_set_new(json, "secret_shapes", bytes_json(v->secret_shapes));
+    }
     return json_take_text(json);
+}
+
+int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s)
+{
+    return s->revision != 0 ? s->revision : v->revision;
 }
 
 json_t *version_record_json(const struct version_record *v)

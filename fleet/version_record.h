@@ -9,8 +9,9 @@
 /* A value from --secrets. Only the history of the store has its text. */
 struct version_secret {
     struct bytes key;
-    int64_t revision; /* 0: the revision of the version */
-    bool has_left;    /* the site has had the value before, and no longer gives it */
+    int64_t revision;   /* 0: the revision of the version */
+    bool has_left;      /* the site has had the value before, and no longer gives it */
+    const char *digest; /* of the supplied value (cli/apply/secret_digest.h); "" before 0.3.0 */
 };
 
 /* The commit of git from which a site is applied. */
@@ -34,6 +35,7 @@ struct version_record {
     bool has_pieces; /* it has large_files */
     struct version_secret *secrets;
     size_t n_secrets;
+    struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
     struct checkout checkout;
     int64_t left; /* of a revert: the reverted version; else 0 */
 
@@ -48,6 +50,8 @@ struct version_record version_record_parse(struct arena *a, struct bytes text);
 /* As it is stored. A written version has a number, and its outcome has a key of its own. The
  * caller's. */
 char *version_record_format(const struct version_record *v);
+/* The revision at which the store got this secret of the version. */
+int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s);
 /* For `decree site log`. */
 json_t *version_record_json(const struct version_record *v);
 

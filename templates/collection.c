@@ -51,11 +51,16 @@ bool return_map(struct render *r, enum value_type missing, struct value *ret)
 
 bool return_missing(struct render *r, const struct value_map *m, struct value *ret)
 {
-    if (m->missing == VALUE_MAP) {
-        return return_map(r, VALUE_NONE, ret);
-    }
+    bool ok = true;
+
     *ret = m->missing == VALUE_STRING ? value_string(BYTES_LITERAL("")) : value_none();
-    return m->missing != VALUE_ANYS || return_list(r, VALUE_ANYS, 0, ret);
+    if (m->missing == VALUE_MAP) {
+        ok = return_map(r, VALUE_NONE, ret);
+    } else if (m->missing == VALUE_ANYS) {
+        ok = return_list(r, VALUE_ANYS, 0, ret);
+    }
+    ret->is_stand_in = true;
+    return ok;
 }
 
 bool map_put(struct render *r, struct value_map *m, struct bytes key, struct value v)

@@ -77,6 +77,7 @@ static enum flow walk_branch(struct render *r, const struct value *dot, const st
             n = b->else_list.first;
             continue;
         } else {
+            observe_skip(r, n, &v);
             flow = walk_list(r, dot, &b->else_list);
         }
         break;
@@ -134,6 +135,7 @@ static enum flow walk_elements(
         (void)render_fail(r, "range takes a list or a map, got %s", value_type_name(v->type));
         return FLOW_FAILED;
     }
+    observe_range(r, v);
     if (!note_branch(r, n, count > 0)) {
         return walk_list(r, dot, &n->u.branch.else_list);
     }
@@ -168,13 +170,14 @@ static enum flow walk_range(struct render *r, const struct value *dot, const str
 
 /* ---- calls ---- */
 
-bool eval_definition(
-    struct render *r, const struct template *t, const struct definition *d, const struct value *dot)
+/* ret not NULL: the body is a single action, and yields its value. */
+static bool eval_body(struct render *r, const struct template *t, const struct node_list *body,
+    const struct value *dot, struct value *ret)
 {
     const struct template *caller = r->t;
     const struct node *at = r->at;
     size_t base = r->vars_base, scope = r->n_vars;
-    enum flow flow;
+    bool ok;
 
     if (r->template_depth == TEMPLATE_DEPTH_MAX) {
         return render_fail(r, "templates call each other more than %d deep", TEMPLATE_DEPTH_MAX);
@@ -184,14 +187,46 @@ bool eval_definition(
     r->vars_base = scope;
     r->template_depth++;
     eval_push(r, BYTES_LITERAL("$"), dot);
-    flow = walk_list(r, dot, &d->body);
+    ok = ret != NULL ? eval_pipe(r, dot, body->first->u.pipe, ret)
+                     : walk_list(r, dot, body) == FLOW_NEXT;
     decree_assert(r->vars_base == scope && r->n_vars > scope);
     r->template_depth--;
     r->vars_base = base;
     r->n_vars = scope;
     r->t = caller;
     r->at = at;
-    return flow == FLOW_NEXT;
+    return ok;
+}
+
+bool eval_definition(
+    struct render *r, const struct template *t, const struct definition *d, const struct value *dot)
+{
+    return eval_body(r, t, &d->body, dot, NULL);
+}
+
+static bool is_single_action(const struct node_list *body)
+{
+    return body->n == 1 && body->first->kind == NODE_ACTION &&
+        body->first->u.pipe->u.pipeline.decl.n == 0;
+}
+
+bool eval_value(
+    struct render *r, const struct template *t, const struct value *dot, struct value *ret)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    struct strbuf *out = r->out;
+    const size_t out_bytes_max = r->out_bytes_max;
+    bool ok;
+
+    if (is_single_action(&t->root->body)) {
+        return eval_body(r, t, &t->root->body, dot, ret);
+    }
+    r->out = &text;
+    r->out_bytes_max = r->limits.output_bytes_max;
+    ok = eval_body(r, t, &t->root->body, dot, NULL);
+    r->out = out;
+    r->out_bytes_max = out_bytes_max;
+    return ok && return_copy(r, strbuf_bytes(&text), ret);
 }
 
 /* {{template "name" pipeline}}: the callee sees the pipeline as its dot, and no variable of the

@@ -12,6 +12,11 @@ bool eval_template(struct render *r, const struct value *dot);
 bool eval_definition(struct render *r, const struct template *t, const struct definition *d,
     const struct value *dot);
 
+/* Yields the output of t as a text. A template that is a single action yields the value of this
+ * action instead, with its type. */
+bool eval_value(
+    struct render *r, const struct template *t, const struct value *dot, struct value *ret);
+
 /* Yields the value of a pipeline. Its variables stay on the stack: the caller pops them. */
 bool eval_pipe(
     struct render *r, const struct value *dot, const struct node *pipe, struct value *ret);

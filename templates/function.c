@@ -37,8 +37,24 @@ static const struct function *find_in_dialect(
 const struct function *function_find_confd(struct bytes name)
 {
     static const struct function *const own[] = {functions_keys, functions_confd, functions_text};
+    const struct function *f = find_in_dialect(own, name);
 
-    return find_in_dialect(own, name);
+    return f != NULL ? f : function_find_in(functions_question, name);
+}
+
+/* A host learns a value only in a render. By then it must know the includes, the parts of the
+ * catalog, and whether the time or the stamp counts. The other functions here reach into the host.
+ */
+const struct function *function_find_for_value(struct bytes name)
+{
+    static const char *const lacking[] = {"include", "stamp", "datetime", "getenv", "fileExists",
+        "lookupIP", "lookupIPV4", "lookupIPV6", "lookupSRV"};
+    const struct function *f = function_find_confd(name);
+
+    if (f == NULL || function_find_in(functions_catalog, name) != NULL) {
+        return NULL;
+    }
+    return names_find(lacking, ARRAY_SIZE(lacking), f->name) < 0 ? f : NULL;
 }
 
 const struct function *function_find_consul(struct bytes name)

@@ -30,6 +30,7 @@ extern const struct function functions_builtin[];      /* function_builtin.c */
 extern const struct function functions_confd[];        /* function_confd.c */
 extern const struct function functions_keys[];         /* function_keys.c */
 extern const struct function functions_text[];         /* function_text.c */
+extern const struct function functions_question[];     /* function_question.c */
 extern const struct function functions_host[];         /* both dialects; function_host.c */
 extern const struct function functions_catalog[];      /* both dialects; function_catalog.c */
 extern const struct function functions_consul[];       /* consul_text.c */
@@ -42,6 +43,8 @@ extern const struct function methods_time[];           /* method_time.c */
 /* Returns a function of a configuration template; NULL when there is none of this name. */
 const struct function *function_find_confd(struct bytes name);
 const struct function *function_find_consul(struct bytes name);
+/* Likewise, for a value with !template. */
+const struct function *function_find_for_value(struct bytes name);
 /* Likewise, in a table. */
 const struct function *function_find_in(const struct function *table, struct bytes name);
 /* Likewise, among the functions of the language: they reach neither the store nor the host. */
@@ -60,6 +63,8 @@ bool param_accepts(char letter, enum value_type type);
 
 /* function_compare.c */
 bool function_eq(struct render *r, const struct call *c, struct value *ret);
+/* As eq, but values of different kinds are only unequal. */
+bool value_equals(struct render *r, struct value a, struct value b, bool *ret);
 enum { ORDER_LESS = 0, ORDER_GREATER = 1, ORDER_OR_EQUAL = 2 }; /* variants of function_order */
 bool function_order(struct render *r, const struct call *c, struct value *ret);
 
@@ -107,8 +112,20 @@ bool function_value(struct render *r, const struct call *c, struct value *ret);
 bool value_read(struct render *r, struct bytes key, struct value *ret);
 bool value_members(struct render *r, const struct template_set *set);
 
+/* reference.c */
+/* Renders the text of a value with !template. place: "FILE:LINE". */
+bool reference_render(
+    struct render *r, const char *place, struct value_pair value, struct value *ret);
+/* Fails if a value refers to a key that its file may not read. */
+bool reference_check_key(struct render *r, struct bytes key);
+void references_deinit(struct render *r);
+
 /* observe.c */
+void observe_range(struct render *r, const struct value *v);
+/* The condition of this `if` or `with` has the value v, which counts as false. */
+void observe_skip(struct render *r, const struct node *branch, const struct value *v);
 void observe_output(struct render *r, const struct value *v);
+void observe_derived(struct render *r, struct value input, const struct value *output);
 void observe_call(
     struct render *r, const struct function *f, const struct call *c, const struct value *result);
 

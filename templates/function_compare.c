@@ -113,6 +113,27 @@ bool function_eq(struct render *r, const struct call *c, struct value *ret)
     return true;
 }
 
+static bool is_scalar(const struct value *v)
+{
+    return value_kind(v) < KIND_LIST;
+}
+
+bool value_equals(struct render *r, struct value a, struct value b, bool *ret)
+{
+    *ret = false;
+    if (!is_scalar(&a) || !is_scalar(&b)) {
+        return true;
+    }
+    if (value_kind(&a) == KIND_FLOAT || value_kind(&b) == KIND_FLOAT) {
+        a = a.type == VALUE_INT ? value_float((double)a.u.i) : a;
+        b = b.type == VALUE_INT ? value_float((double)b.u.i) : b;
+    }
+    if (!align(r, &a, &b)) {
+        return false;
+    }
+    return value_kind(&a) != value_kind(&b) || equal(r, &a, &b, ret);
+}
+
 bool function_order(struct render *r, const struct call *c, struct value *ret)
 {
     bool greater = (c->variant & ORDER_GREATER) != 0, strict = (c->variant & ORDER_OR_EQUAL) == 0;

@@ -87,11 +87,22 @@ static bool in_group(struct render *r, const struct call *c, struct value *ret)
     return true;
 }
 
+static bool return_words(struct render *r, struct value *ret)
+{
+    struct value text;
+    bool ok = return_scratch(r, true, &text) && return_list(r, VALUE_STRINGS, 0, ret);
+
+    while (ok && text.u.s.len > 0) {
+        ok = list_append(r, ret->u.list, value_string(bytes_cut(&text.u.s, ' ')));
+    }
+    return ok;
+}
+
 static bool host_fact(struct render *r, const struct call *c, struct value *ret)
 {
     /* The numbers come first. */
-    static const char *const names[] = {
-        "cpus", "memory_mb", "arch", "kernel", "os", "os_version", "os_codename"};
+    static const char *const names[] = {"cpus", "memory_mb", "arch", "kernel", "os", "os_version",
+        "os_codename", "fqdn", "addresses"};
     enum { NUMBERS = 2 };
     size_t i = 0;
 
@@ -99,11 +110,15 @@ static bool host_fact(struct render *r, const struct call *c, struct value *ret)
         i++;
     }
     if (i == ARRAY_SIZE(names)) {
-        return call_fail(
-            r, "the facts are cpus, memory_mb, arch, kernel, os, os_version and os_codename");
+        return call_fail(r,
+            "the facts are cpus, memory_mb, arch, kernel, os, os_version, os_codename, fqdn and "
+            "addresses");
     }
     if (r->env->fact == NULL || !r->env->fact(r->env->data, names[i], &r->scratch)) {
         return call_fail(r, "this host does not tell this fact; give it as a value or a label");
+    }
+    if (strcmp(names[i], "addresses") == 0) {
+        return return_words(r, ret);
     }
     if (i >= NUMBERS) {
         return return_scratch(r, true, ret);

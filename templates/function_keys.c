@@ -57,7 +57,7 @@ static bool function_exists(struct render *r, const struct call *c, struct value
 
     decree_assert(c->n == 1 && c->args[0].type == VALUE_STRING);
     *ret = value_bool(lookup(r, c->args[0].u.s, &value));
-    return true;
+    return reference_check_key(r, c->args[0].u.s);
 }
 
 static bool function_get(struct render *r, const struct call *c, struct value *ret)
@@ -91,7 +91,7 @@ static bool function_getv(struct render *r, const struct call *c, struct value *
     }
     if (c->n > 1) {
         *ret = c->args[1];
-        return true;
+        return reference_check_key(r, c->args[0].u.s);
     }
     return return_missing_key(r, c->args[0].u.s, ret);
 }

@@ -228,10 +228,22 @@ static bool make_scalar(
     } else if (return_copy(r, leaf->value, &copy)) {
         *ret = value_float(strtod((const char *)copy.u.s.data, NULL));
         ret->u.written = (const char *)copy.u.s.data;
+        ret->is_of_yaml = true;
     } else {
         return false;
     }
     return true;
+}
+
+static bool make_leaf(struct join *j, size_t layer, const struct leaf *leaf, struct value *ret)
+{
+    const struct tree_entry *shape = tree_find(shapes_of(j, layer), leaf->key);
+    const char *place = leaf->has_key ? shape_template_place(shape, leaf->value) : NULL;
+
+    if (place != NULL) {
+        return reference_render(j->r, place, (struct value_pair){leaf->key, leaf->value}, ret);
+    }
+    return make_scalar(j->r, leaf, shape_of(shape), ret);
 }
 
 static struct bytes name_in(const struct leaf *leaf, size_t len)
@@ -340,17 +352,61 @@ static bool build(struct join *j, struct place *p, struct value *ret)
     p->n = count_layers(forms, p->n, &form);
     *ret = value_none();
     if (form == FORM_SCALAR) {
-        const struct leaf *leaf = p->spans[p->n - 1].at;
-
-        ok = make_scalar(j->r, leaf, shapes_find(shapes_of(j, p->n - 1), leaf->key), ret);
+        ok = make_leaf(j, p->n - 1, p->spans[p->n - 1].at, ret);
     } else if (form != FORM_ABSENT && (ok = build_children(j, p, ret))) {
         order_by_number(ret->u.map);
         ret->u.map->is_list = form == FORM_LIST && ret->u.map->is_by_number;
         ok = !ret->u.map->is_list || p->keeps_names || turn_into_list(j->r, ret);
     }
-    ret->is_of_yaml = true;
+    /* A template may compute a float, which has no written digits. */
+    ret->is_of_yaml = ret->is_of_yaml || ret->type != VALUE_FLOAT;
     return ok;
 }
+
+/* ---- keys within the result of a template ---- */
+
+/* The length of the outermost key above the asked key with a template in any layer; or 0. */
+static size_t find_template_above(const struct join *j)
+{
+    for (size_t end = strlen(j->all->prefix) + 1; end < j->top.len; end++) {
+        for (size_t i = 0; j->top.data[end] == '/' && i < j->all->n; i++) {
+            if (shapes_find(shapes_of(j, i), bytes_make(j->top.data, end)).kind == SHAPE_TEMPLATE) {
+                return end;
+            }
+        }
+    }
+    return 0;
+}
+
+static struct value child_of(const struct value *v, struct bytes name)
+{
+    const struct value *found = v->type == VALUE_MAP ? value_map_get(v->u.map, name) : NULL;
+    size_t position;
+
+    if (value_kind(v) == KIND_LIST && shape_is_index(name, &position) &&
+        position < v->u.list->len) {
+        return v->u.list->items[position];
+    }
+    return found != NULL ? *found : value_none();
+}
+
+static bool read_within_template(const struct join *j, struct value *ret)
+{
+    const size_t len = find_template_above(j);
+
+    if (len == 0) {
+        return true;
+    }
+    if (!value_read(j->r, bytes_skip(bytes_make(j->top.data, len), strlen(j->all->prefix)), ret)) {
+        return false;
+    }
+    for (struct bytes rest = bytes_skip(j->top, len + 1); rest.len > 0;) {
+        *ret = child_of(ret, bytes_cut(&rest, '/'));
+    }
+    return true;
+}
+
+/* ---- reading ---- */
 
 static bool read_value(struct render *r, struct bytes key, bool keeps_names, struct value *ret)
 {
@@ -378,7 +434,10 @@ static bool read_value(struct render *r, struct bytes key, bool keeps_names, str
         read_layer(&j, strbuf_bytes(&below));
         top.spans[j.layer] = j.leaves[j.layer];
     }
-    return j.ok && build(&j, &top, ret);
+    if (!j.ok || !build(&j, &top, ret)) {
+        return false;
+    }
+    return ret->type != VALUE_NONE || read_within_template(&j, ret);
 }
 
 bool value_read(struct render *r, struct bytes key, struct value *ret)
@@ -392,7 +451,7 @@ bool function_value(struct render *r, const struct call *c, struct value *ret)
     if (c->n > 2) {
         return call_fail(r, "expected a key and at most one default");
     }
-    if (!value_read(r, c->args[0].u.s, ret)) {
+    if (!reference_check_key(r, c->args[0].u.s) || !value_read(r, c->args[0].u.s, ret)) {
         return false;
     }
     if (c->n == 2 && value_is_nil(ret)) {
@@ -428,11 +487,37 @@ static bool name_member(
         : call_fail(r, "it is a list; say which field names the files: name = FIELD");
 }
 
+/* A template yields a list as a list, and a set needs the positions as names. */
+static bool name_positions(struct render *r, struct value *v)
+{
+    const struct value_list *list = v->u.list;
+    struct value_map_entry *entries = arena_calloc(&r->arena, list->len + 1, sizeof(*entries));
+
+    if (entries == NULL || !return_map(r, VALUE_NONE, v)) {
+        return call_fail_memory(r);
+    }
+    for (size_t i = 0; i < list->len; i++) {
+        _cleanup_free_ char *digits = xasprintf("%zu", i);
+        struct value name;
+
+        if (!return_copy(r, bytes_str(digits), &name)) {
+            return false;
+        }
+        entries[i] = (struct value_map_entry){name.u.s, list->items[i], i};
+    }
+    *v->u.map = (struct value_map){
+        .entries = entries, .len = list->len, .is_by_number = true, .is_list = true};
+    return true;
+}
+
 bool value_members(struct render *r, const struct template_set *set)
 {
     struct value all, name;
     bool ok = read_value(r, bytes_str(set->key), true, &all);
 
+    if (ok && value_kind(&all) == KIND_LIST) {
+        ok = name_positions(r, &all);
+    }
     if (ok && all.type != VALUE_MAP &&
         set->name_field != NULL) { /* a typo would remove all files */
         return call_fail(

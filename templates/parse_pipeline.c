@@ -75,6 +75,10 @@ static struct node *parse_function(struct parser *p, const struct token *t)
         p->t->calls = n;
         return n;
     }
+    if (p->find == function_find_for_value && function_find_confd(t->text) != NULL) {
+        return parser_fail(p, t->line,
+            "a value cannot call %.*s; call it in the template of the file", TEXT_ARG(t->text));
+    }
     if (substitute == NULL && p->find == function_find_confd &&
         function_find_consul(t->text) != NULL) {
         return parser_fail(p, t->line,
@@ -86,8 +90,8 @@ static struct node *parse_function(struct parser *p, const struct token *t)
         ? parser_fail(p, t->line, "the function %.*s is not supported; use %s", TEXT_ARG(t->text),
               substitute)
         : parser_fail(p, t->line, "there is no function %.*s%s", TEXT_ARG(t->text),
-              p->find == function_find_confd && t->pos >= 3 &&
-                      memcmp(p->t->source.data + t->pos - 3, "{{ ", 3) == 0
+              (p->find == function_find_confd || p->find == function_find_for_value) &&
+                      t->pos >= 3 && memcmp(p->t->source.data + t->pos - 3, "{{ ", 3) == 0
                   ? "; for a variable as in Jinja, write {{value \"/path/name\"}}"
                   : "");
 }

@@ -21,6 +21,8 @@ struct variable {
     struct value value;
 };
 
+struct reference;
+
 struct render {
     const struct template *t;
     const struct template_env *env;
@@ -40,6 +42,8 @@ struct render {
     bool has_failed;  /* the first message stays: it names the place in an included template */
     int failure;      /* the result of a failed render */
     struct value pad; /* the map of consul-template's `scratch`, once it is used */
+    struct hmap references;      /* owned: the values with !template so far (reference.c) */
+    struct reference *reference; /* the innermost of them that is being rendered; or NULL */
 };
 
 /* Ends the render with "NAME:LINE:COL: in {{…}}: message". Returns false. */

@@ -107,6 +107,7 @@ static bool is_read(const struct scope *s, const struct node *command)
 
     return first->kind == NODE_IDENTIFIER &&
         (calls(command, "groupHosts") || calls(command, "hostLabel") ||
+            calls(command, "hostFact") ||
             (s->t->syntax.dialect == TEMPLATE_DECREE &&
                 function_find_in(functions_keys, first->u.ident.name) != NULL));
 }
@@ -138,6 +139,16 @@ static void report_habit(const struct scope *s, struct template_place at, const 
     }
 }
 
+static void report_names(const struct template_survey *survey, const struct node *n)
+{
+    if (n->kind != NODE_FIELD && n->kind != NODE_VARIABLE && n->kind != NODE_CHAIN) {
+        return;
+    }
+    for (size_t i = n->kind == NODE_VARIABLE ? 1 : 0; i < n->u.path.n_names; i++) {
+        survey->on_name(survey->data, n->u.path.names[i]);
+    }
+}
+
 static void walk_operand(struct scope *s, const struct node *n, bool is_condition)
 {
     const struct template_survey *survey = s->w->survey;
@@ -145,6 +156,9 @@ static void walk_operand(struct scope *s, const struct node *n, bool is_conditio
 
     if (own_field(s, n).len > 0 && survey->on_field != NULL) {
         survey->on_field(survey->data, place_of(s, n), own_field(s, n));
+    }
+    if (survey->on_name != NULL) {
+        report_names(survey, n);
     }
     if (n->kind == NODE_PIPE) {
         walk_pipe(s, n, is_condition);
@@ -180,7 +194,10 @@ static void check_pipe_into(const struct scope *s, const struct node *command)
         size_t n_words;
     } rows[] = {{"trimPrefix", "TEXT \"part\"", 2}, {"trimSuffix", "TEXT \"part\"", 2},
         {"hasPrefix", "TEXT \"part\"", 2}, {"hasSuffix", "TEXT \"part\"", 2},
-        {"regexReplaceAll", "\"pattern\" TEXT \"new\"", 3}};
+        {"regexReplaceAll", "\"pattern\" TEXT \"new\"", 3}, {"split", "TEXT \",\"", 2},
+        {"contains", "TEXT \"part\"", 2}, {"trim", "TEXT \"characters\"", 2},
+        {"trimLeft", "TEXT \"characters\"", 2}, {"trimRight", "TEXT \"characters\"", 2},
+        {"versionAtLeast", "VERSION \"minimum\"", 2}};
 
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         if (calls(command, rows[i].name) && command->u.args.n == rows[i].n_words &&
@@ -194,12 +211,55 @@ static void check_pipe_into(const struct scope *s, const struct node *command)
     }
 }
 
+/* `defined "/key"` would be true for each key. */
+static void check_question(const struct scope *s, const struct node *command, bool is_piped)
+{
+    const struct node *last = command->u.args.last;
+
+    if (is_piped || last->kind != NODE_STRING ||
+        !bytes_starts_with(last->u.string, BYTES_LITERAL("/"))) {
+        return;
+    }
+    if (calls(command, "defined") || calls(command, "fallback") || calls(command, "kindOf")) {
+        report_habit(s, place_of(s, last),
+            "this asks about a text, and not about the key. In its place write (value \"/key\" "
+            "nil)");
+    }
+}
+
+static bool is_kind_of(const struct node *n)
+{
+    return n->kind == NODE_PIPE && calls(n->u.pipeline.commands.last, "kindOf");
+}
+
+/* Helm and Jinja have other names for the kinds. */
+static void check_kinds(const struct scope *s, const struct node *command)
+{
+    static const char *const kinds[] = {"nil", "bool", "number", "string", "list", "map"};
+    const struct node *first = command->u.args.first->next;
+
+    if (first == NULL || (!is_kind_of(first) && !is_kind_of(command->u.args.last))) {
+        return;
+    }
+    for (const struct node *n = first; n != NULL; n = n->next) {
+        if (n->kind == NODE_STRING &&
+            names_find(kinds, ARRAY_SIZE(kinds), (const char *)n->u.string.data) < 0) {
+            report_habit(
+                s, place_of(s, n), "kindOf gives only nil, bool, number, string, list and map");
+        }
+    }
+}
+
 static void walk_command(
     struct scope *s, const struct node *command, bool is_piped, bool is_condition)
 {
     const struct node *first = command->u.args.first;
     const bool is_logic = calls(command, "and") || calls(command, "or");
 
+    check_question(s, command, is_piped);
+    if (calls(command, "eq") || calls(command, "ne")) {
+        check_kinds(s, command);
+    }
     if (is_read(s, command)) {
         report_read(s, command, first, is_condition);
     } else if (calls(command, "include")) {
@@ -291,6 +351,21 @@ static void walk_list(struct scope s, const struct node_list *list)
     }
 }
 
+static void check_line_ends(const struct scope *s)
+{
+    const struct bytes source = s->t->source;
+    const size_t at = bytes_find(source, BYTES_LITERAL("\r\n"), 0);
+
+    if (at < source.len) {
+        report_habit(s,
+            (struct template_place){
+                s->t->name, 1 + (unsigned)bytes_count_byte(bytes_make(source.data, at), '\n')},
+            "this line ends with CRLF, and so will the line in the file. Save the template with "
+            "LF; "
+            "for a carriage return that you mean, write {{\"\\r\"}}");
+    }
+}
+
 static void walk_template(struct walk *w, const struct template *t, bool has_own_data)
 {
     for (size_t i = 0; i < w->n_visited; i++) {
@@ -299,6 +374,7 @@ static void walk_template(struct walk *w, const struct template *t, bool has_own
         }
     }
     LIST_ADD(w->visited, w->n_visited) = (struct visited){t, has_own_data};
+    check_line_ends(&(struct scope){.w = w, .t = t});
     for (const struct definition *d = t->first; d != NULL; d = d->next) {
         const bool is_own = has_own_data && d == t->root;
 

@@ -10,7 +10,7 @@ struct template_place {
     unsigned line;
 };
 
-/* A call that reads keys, or a call of groupHosts or hostLabel. */
+/* A call that reads keys, or a call of groupHosts, hostLabel or hostFact. */
 struct template_read {
     struct template_place at;
     const char *function;
@@ -29,6 +29,8 @@ struct template_survey {
     void (*on_field)(void *data, struct template_place at, struct bytes name);
     /* Habits of Jinja and Helm. The text has the remedy. */
     void (*on_habit)(void *data, struct template_place at, const char *text);
+    /* Each name after a dot, whatever data it belongs to. */
+    void (*on_name)(void *data, struct bytes name);
 };
 
 /* Also goes through the included files. */

@@ -8,6 +8,7 @@
 #include "eval.h"
 #include "function.h"
 #include "parse.h"
+#include "shape.h"
 
 enum {
     OUTPUT_BYTES_MAX = 64 << 20,
@@ -57,6 +58,12 @@ int template_parse_as(const char *name, struct bytes source, const struct templa
     return parse(name, source, syntax,
         syntax->dialect == TEMPLATE_CONSUL ? function_find_consul : function_find_confd, ret,
         reterr);
+}
+
+int template_parse_value(
+    const char *name, struct bytes source, struct template **ret, struct err *reterr)
+{
+    return parse(name, source, &(struct template_syntax){0}, function_find_for_value, ret, reterr);
 }
 
 enum template_dialect template_dialect(const struct template *t)
@@ -138,6 +145,7 @@ static struct render render_make(
 
 static void render_deinit(struct render *r)
 {
+    references_deinit(r);
     arena_deinit(&r->arena);
     strbuf_deinit(&r->scratch);
     strbuf_deinit(&r->call_error);
@@ -178,6 +186,24 @@ int template_list_members(
     _cleanup_(render_deinit) struct render r = render_make(env, NULL);
 
     return value_members(&r, set) ? 0 : err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
+}
+
+static bool is_false_word(struct bytes word)
+{
+    return bytes_is(word, "0") || (shape_of_word(word) == SHAPE_BOOL && !shape_is_true(word));
+}
+
+int template_test_key(
+    const struct template_env *env, const char *key, bool *ret, struct err *reterr)
+{
+    _cleanup_(render_deinit) struct render r = render_make(env, NULL);
+    struct value v;
+
+    if (!value_read(&r, bytes_str(key), &v)) {
+        return err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
+    }
+    *ret = value_truth(&v) && !(v.type == VALUE_STRING && is_false_word(v.u.s));
+    return 0;
 }
 
 int template_expand(const char *name, struct bytes source, size_t n, const char *const *names,

@@ -30,6 +30,9 @@ struct template_syntax {
 /* As template_parse. The template keeps a copy of the syntax. */
 int template_parse_as(const char *name, struct bytes source, const struct template_syntax *syntax,
     struct template **ret, struct err *reterr);
+/* As template_parse, for the text of a value with !template. It has fewer functions. */
+int template_parse_value(
+    const char *name, struct bytes source, struct template **ret, struct err *reterr);
 enum template_dialect template_dialect(const struct template *t);
 
 /* Calls `load` with the name of each included file. It yields a template whose own includes are
@@ -126,7 +129,8 @@ struct template_env {
     /* NULL: nothing is known of the host. */
     void (*host)(void *data, struct template_host *ret);
     const char *(*address)(void *data); /* "" if the host has none */
-    /* For hostFact. Appends the fact; false if the host does not tell it. May be NULL. */
+    /* For hostFact. Appends the fact, a list with a blank after each item; false if the host does
+     * not tell it. May be NULL. */
     bool (*fact)(void *data, const char *name, struct strbuf *out);
     /* For groupHosts. Yields "NAME ADDRESS LABELS" in a line for each host. May be NULL. */
     bool (*roster)(void *data, const char *group, struct bytes *ret);
@@ -188,6 +192,11 @@ struct template_set {
 /* Calls `add` for each entry of the `value`, except for nulls. Returns 0, or -EINVAL. */
 int template_list_members(
     const struct template_env *env, const struct template_set *set, struct err *reterr);
+
+/* Yields whether the `value` of the key is true. A text such as "no" is false here, since a put
+ * makes only texts. Returns 0, or -EINVAL. */
+int template_test_key(
+    const struct template_env *env, const char *key, bool *ret, struct err *reterr);
 
 /* Expands a command line such as "nginx -t -c {{.src}}". The fields have the n names and values;
  * the functions reach neither the store nor the host. Returns as template_render does. */

@@ -50,6 +50,7 @@ struct value_pair;
 struct value {
     enum value_type type;
     bool is_of_yaml; /* from `value`: a number or a bool also serves as a text */
+    bool is_stand_in; /* an empty value for a missing entry of a map */
     union {
         bool b;
         int64_t i; /* of each kind of integer */

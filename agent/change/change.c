@@ -12,9 +12,12 @@
 
 /* ---- what differs ---- */
 
-/* Returns the set, or the first file of the tree; or NULL. */
+/* Returns the set, or the first file of the tree; or NULL if the service does not manage it. */
 static const struct service_file *find_set(const struct change *c, const char *name)
 {
+    if (c->is_off || (c->off_sets != NULL && tree_find(c->off_sets, bytes_str(name)) != NULL)) {
+        return NULL;
+    }
     for (const struct service_file *f = c->s->files;
          f < c->s->files + c->s->n_files && !c->is_retired; f++) {
         if (service_file_set(f) != NULL && strcmp(service_file_set(f), name) == 0) {
@@ -33,6 +36,15 @@ static bool is_in_tree(const struct service_file *tree, const char *dest)
 static bool may_give_up(const struct record_file *f, const struct service_file *set)
 {
     return set == NULL || (set->kind != FILE_TEMPLATE && !f->past.was_removed);
+}
+
+static bool is_given_up_by_site(
+    const struct change *c, const struct record_file *f, const struct service_file *set)
+{
+    if (set == NULL && given_up_has(c->given_up, GIVEN_UP_OFF, f->dest)) {
+        return true;
+    }
+    return may_give_up(f, set) && given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
 }
 
 static bool has_key_below(const struct tree *t, struct bytes prefix)
@@ -90,7 +102,7 @@ static void add_removed(struct change *c)
             LIST_ADD(c->removed, c->n_removed) = f;
             continue;
         }
-        is_given_up = may_give_up(f, set) && given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
+        is_given_up = is_given_up_by_site(c, f, set);
         if (is_given_up || (set != NULL && set->kind != FILE_ABSENT)) {
             c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
             c->files[c->n++] = (struct change_file){.dest = f->dest,
@@ -176,7 +188,8 @@ static void sum_up(struct change *c)
     bool differs_from_record = false;
 
     c->only_drift = true;
-    c->is_first = c->record.revision == 0 || c->record.n_files > 0; /* else its sets were empty */
+    /* A record without files means that the sets were empty, or that the service was off. */
+    c->is_first = c->record.revision == 0 || c->record.n_files > 0 || c->s->when != NULL;
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
         const struct record_file *left = service_record_find(&c->record, f->dest);
@@ -206,7 +219,7 @@ static void sum_up(struct change *c)
     }
     c->digest = digest_of(strbuf_bytes(&all));
     c->is_refused = c->n_changed > 0 && !c->retries_refused && c->record.refused == c->digest;
-    c->is_owed = service_has_hooks(c->s) &&
+    c->is_owed = service_has_hooks(c->s) && !c->is_off &&
         (c->record.is_owed || (c->n_changed == 0 && differs_from_record));
 }
 
@@ -329,7 +342,7 @@ static bool is_remembered(const struct change *c, const struct change_file *f)
 static int finish_same(struct change *c, struct err *reterr)
 {
     bool is_known = c->record.n_files == c->n + c->n_removed && c->record.revision != 0 &&
-        c->record.revision >= c->repair_revision &&
+        c->record.revision >= c->repair_revision && c->record.is_off == c->is_off &&
         strcmp(c->record.stamp.text, c->stamp.text) == 0;
     bool needs_swap = false;
     int rc = 0;

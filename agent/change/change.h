@@ -23,6 +23,7 @@
 #include "service.h"
 #include "service_record.h"
 #include "state_dir.h"
+#include "tree.h"
 #include "undo_log.h"
 
 enum change_kind { CHANGE_NONE, CHANGE_REPLACE, CHANGE_CREATE, CHANGE_REMOVE };
@@ -93,6 +94,8 @@ struct change {
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does */
     bool is_retired;       /* the service has no sets any more */
+    bool is_off;           /* both as in struct rendered */
+    const struct tree *off_sets; /* borrowed, or NULL */
     bool is_tentative;     /* the swap may have to be undone much later, also after a power cut */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
                      shows the time */

@@ -46,6 +46,7 @@ static struct service_record next_record(const struct change *c, bool is_owed)
     struct service_record next = {.revision = c->revision,
         .taken_ms = c->record.taken_ms,
         .is_owed = is_owed,
+        .is_off = c->is_off,
         .stamp = c->stamp,
         .timeless = c->is_look ? c->record.timeless : c->timeless,
         .refusal = xstrdup("")};

@@ -141,7 +141,9 @@ struct change change_of(
         .files = xcalloc(r->n + 1, sizeof(*c.files)),
         .given_up = s->given_up != NULL ? buf_ref(s->given_up) : NULL,
         .stamp = r->stamp,
-        .timeless = r->timeless};
+        .timeless = r->timeless,
+        .is_off = r->is_off,
+        .off_sets = &r->off_sets};
 
     for (size_t i = 0; i < r->n; i++) {
         c.files[c.n++] = change_file_of(&r->files[i]);

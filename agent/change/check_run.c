@@ -101,6 +101,9 @@ static void on_check(struct service_command *command)
 
 bool check_run_start(struct check_run *run, enum check_place place)
 {
+    if (run->rendered->is_off) {
+        return false;
+    }
     run->place = place;
     run->next = 0;
     run->command.stamp = run->rendered->stamp;

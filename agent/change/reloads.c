@@ -2,6 +2,7 @@
 #include "reloads.h"
 
 #include "argv.h"
+#include "replace.h"
 
 static void add(struct reloads *r, const struct command *command, bool may_fail)
 {
@@ -12,7 +13,7 @@ static void add(struct reloads *r, const struct command *command, bool may_fail)
         }
     }
     if (command->argv != NULL) {
-        LIST_ADD(r->list, r->n) = (struct reload){command, may_fail};
+        LIST_ADD(r->list, r->n) = (struct reload){command, may_fail, NULL};
     }
 }
 
@@ -22,6 +23,31 @@ static bool is_of(const struct change_file *f, const struct service_file *sectio
 
     return set != NULL ? f->set != NULL && strcmp(set, f->set) == 0
                        : strcmp(section->dest, f->dest) == 0;
+}
+
+static bool is_in_place(const struct reloads *r, const struct change_file *f)
+{
+    if (r->is_back || f->kind == CHANGE_NONE) {
+        return f->now.exists;
+    }
+    return f->kind != CHANGE_REMOVE;
+}
+
+/* A command such as postmap fails without its file, so the service's reload follows a removal.
+ * Returns the number of changed files that need no other reload. */
+static size_t add_each(
+    struct reloads *r, const struct change *c, const struct service_file *section, bool may_fail)
+{
+    const bool needs_all = c->is_owed || c->n_changed == 0;
+    size_t n = 0;
+
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if ((needs_all || f->kind != CHANGE_NONE) && is_of(f, section) && is_in_place(r, f)) {
+            LIST_ADD(r->list, r->n) = (struct reload){&section->reload, may_fail, f->dest};
+            n++;
+        }
+    }
+    return n;
 }
 
 /* Returns the number of changed files with a reload of their own. */
@@ -39,6 +65,10 @@ static size_t add_own(
                 strcmp(f->tree, f[-1].tree) == 0)) {
             continue;
         }
+        if (f->reloads_each) {
+            n += add_each(r, c, f, may_fail);
+            continue;
+        }
         for (size_t i = 0; i < c->n; i++) {
             n += c->files[i].kind != CHANGE_NONE && is_of(&c->files[i], f);
         }
@@ -49,11 +79,13 @@ static size_t add_own(
     return needs_all ? 0 : n;
 }
 
-void reloads_choose(struct reloads *r, const struct change *c, const struct service *judge)
+void reloads_choose(
+    struct reloads *r, const struct change *c, const struct service *judge, bool is_back)
 {
     size_t n_own;
 
     reloads_deinit(r);
+    r->is_back = is_back;
     /* A restart that has brought a unit's new file into effect must also undo it. But it may be
      * this very command that has failed. */
     if (judge != c->s) {
@@ -63,6 +95,22 @@ void reloads_choose(struct reloads *r, const struct change *c, const struct serv
     if (n_own == 0 || n_own < c->n_changed) {
         add(r, &judge->reload, false);
     }
+}
+
+char *reloads_describe(const struct reloads *r)
+{
+    struct strbuf text = {0};
+
+    for (const struct reload *x = r->list; x < r->list + r->n; x++) {
+        strbuf_append_str(&text, x > r->list ? "; " : "");
+        for (char *const *word = x->command->argv; *word != NULL; word++) {
+            _cleanup_free_ char *filled =
+                text_replace(*word, SERVICE_DEST, x->dest != NULL ? x->dest : SERVICE_DEST);
+
+            strbuf_printf(&text, "%s%s", word != x->command->argv ? " " : "", filled);
+        }
+    }
+    return strbuf_take_cstr(&text);
 }
 
 void reloads_deinit(struct reloads *r)

@@ -8,18 +8,23 @@
 struct reload {
     const struct command *command; /* borrowed from a definition */
     bool may_fail;
+    const char *dest; /* borrowed from the change, if the command names SERVICE_DEST; else NULL */
 };
 
-/* Begin with {0}. Each command stands once, and the service's reload comes last. The list
- * is empty if only other files have reloads. */
+/* Begin with {0}. Each command stands once, or once for each of its files. The service's reload
+ * comes last. The list is empty if only other files have reloads. */
 struct reloads {
     struct reload *list; /* owned */
     size_t n, next;
+    bool is_back;
 };
 
 /* judge: the definition whose commands count. It is c->s, or the former definition for a rollback.
- */
-void reloads_choose(struct reloads *r, const struct change *c, const struct service *judge);
+ * is_back: the previous files are in their places again. */
+void reloads_choose(
+    struct reloads *r, const struct change *c, const struct service *judge, bool is_back);
+/* For people; the caller's. */
+char *reloads_describe(const struct reloads *r);
 void reloads_deinit(struct reloads *r);
 
 #endif

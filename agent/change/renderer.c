@@ -27,7 +27,7 @@ struct pass {
 
 static struct render_source source_of(struct renderer *r, const struct mirror *m)
 {
-    return (struct render_source){m, r->lookups, &r->recall};
+    return (struct render_source){.m = m, .lookups = r->lookups, .recall = &r->recall};
 }
 
 static int render_inputs(const struct pass *p, const struct inputs *inputs, struct err *reterr)

@@ -337,6 +337,39 @@ static void begin(struct runner *r)
 
 /* ---- reading and rendering ---- */
 
+void runner_set_off(struct runner *r, bool is_off)
+{
+    r->s->is_off = is_off;
+    if (r->next != NULL) {
+        r->next->is_off = is_off;
+    }
+}
+
+static void note_condition(struct runner *r, bool is_off)
+{
+    if (r->s->is_off == is_off) {
+        return;
+    }
+    runner_set_off(r, is_off);
+    if (r->s->is_off) {
+        log_info("its condition is false, so its files stay as they are service=%s", r->s->name);
+    }
+    if (r->env->on_condition != NULL) {
+        r->env->on_condition(r->data);
+    }
+}
+
+/* A paused agent renders nothing, so the condition stays as it was for the present files. */
+static void load_condition(struct runner *r)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+
+    if (r->s->is_off &&
+        service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL) == 0) {
+        note_condition(r, record.revision == 0 || record.is_off);
+    }
+}
+
 /* A paused agent stages nothing, but its verify needs the stamp of the present files. */
 static void load_stamp(struct runner *r)
 {
@@ -353,6 +386,7 @@ static bool read_values(struct runner *r, struct cycle_event *ret, struct inputs
 {
     if (r->env->feeds->is_paused) {
         load_stamp(r);
+        load_condition(r);
         return true;
     }
     if (r->is_retired) {
@@ -389,6 +423,7 @@ static bool render(struct runner *r, const struct cycle_action *a, struct cycle_
         r->renderer.forgives = true;
         is_done = renderer_start(&r->renderer, &q, ret);
     }
+    note_condition(r, r->renderer.files.is_off);
     if (is_done && ret->ok && q.is_shown) {
         r->env->preview(r->data, &r->renderer.files);
     }
@@ -656,8 +691,9 @@ static void on_reload(struct service_command *c);
 
 static void start_next_reload(struct runner *r, const struct service *s)
 {
-    service_command_start(
-        &r->command, s, r->reloads.list[r->reloads.next++].command, NULL, NULL, NULL, on_reload);
+    const struct reload *x = &r->reloads.list[r->reloads.next++];
+
+    service_command_start(&r->command, s, x->command, NULL, x->dest, NULL, on_reload);
 }
 
 static void on_reload(struct service_command *c)
@@ -727,7 +763,7 @@ static bool start_command(struct runner *r, const struct cycle_action *a)
             NULL, NULL, NULL, on_verify);
         return true;
     }
-    reloads_choose(&r->reloads, &r->job.change, s);
+    reloads_choose(&r->reloads, &r->job.change, s, a->is_back);
     if (r->reloads.n > 0) {
         start_next_reload(r, s);
     }
@@ -1134,6 +1170,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
         .instance = {.announcer = env->announcer, .done = on_instance},
         .shrink = {.rollouts = env->rollouts, .on_consent = on_consent},
         .times.since_ms = clock_wall_ms()};
+    r->s->is_off = r->s->when != NULL;
     (void)uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL);
     cycle_init(&r->cycle, seed);
     feed_init(&r->feed, env->feeds, r->s, &handler);
@@ -1160,6 +1197,7 @@ void runner_abandon(struct runner *r)
 void runner_set_service(struct runner *r, struct service *s_consume)
 {
     decree_assert(strcmp(s_consume->name, r->s->name) == 0);
+    s_consume->is_off = r->s->is_off;
     (void)service_free(r->next);
     r->feed.s = r->next = s_consume;
     r->will_retire = false;
@@ -1205,7 +1243,8 @@ void runner_retire(struct runner *r, struct buf *given_up)
 void runner_set_terms(struct runner *r, const struct service *present, struct runner_terms terms)
 {
     r->terms = terms;
-    set_reference(&r->former, present);
+    /* Where the service was off, it is as new: its verify cannot judge the previous state. */
+    set_reference(&r->former, present != NULL && !present->is_off ? present : NULL);
 }
 
 void runner_swap(struct runner *r)

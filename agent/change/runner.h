@@ -35,7 +35,8 @@ struct runner_env {
     void (*on_status)(void *data);
     /* A file of a tree or of a set, whose directory may be new. Or NULL. */
     void (*on_file)(void *data, const char *dest);
-    void (*on_retired)(void *data); /* runner_retire is complete; not for a proposal */
+    void (*on_condition)(void *data); /* is_off of the service has changed. Or NULL */
+    void (*on_retired)(void *data);   /* runner_retire is complete; not for a proposal */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
 };
@@ -51,6 +52,8 @@ void runner_abandon(struct runner *r);
 void runner_set_service(struct runner *r, struct service *s_consume);
 /* The newest configuration is wrong, so the previous definition stays in use. NULL: it is right. */
 void runner_set_config_error(struct runner *r, const char *text);
+/* Whether the condition of the service is false, until the next render. */
+void runner_set_off(struct runner *r, bool is_off);
 /* A file in a directory of the service has changed. */
 void runner_look_for_edits(struct runner *r);
 /* Another service has written its files. */

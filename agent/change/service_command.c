@@ -141,7 +141,11 @@ static char **make_argv(const struct service_command *c, const struct command *c
             c->s->has_stamp ? text_replace(*words, SERVICE_STAMP, stamp_of(c)) : xstrdup(*words);
         struct strbuf word = {0};
 
-        if (src == NULL || strstr(text, "{{") == NULL) {
+        if (src == NULL && dest != NULL) {
+            _cleanup_free_ char *filled = text_replace(text, SERVICE_DEST, dest);
+
+            strbuf_append_str(&word, filled);
+        } else if (src == NULL || strstr(text, "{{") == NULL) {
             strbuf_append_str(&word, text);
         } else { /* was tried when the configuration was read */
             (void)command_expand(text, src, dest, &word, NULL);
@@ -160,7 +164,8 @@ void service_command_start(struct service_command *c, const struct service *s,
     _cleanup_free_ char *src_var = xasprintf("DECREE_SRC=%s", src != NULL ? src : "");
     _cleanup_free_ char *dest_var = xasprintf("DECREE_DEST=%s", dest != NULL ? dest : "");
     _cleanup_free_ char *stamp_var = xasprintf("DECREE_STAMP=%s", stamp_of(c));
-    const char *const env[] = {stamp_var, name_var, src != NULL ? src_var : NULL, dest_var, NULL};
+    const char *const env[] = {
+        stamp_var, name_var, dest != NULL ? dest_var : NULL, src != NULL ? src_var : NULL, NULL};
     _cleanup_close_ int list = trial != NULL ? trial_list(trial) : -1;
     struct hook_spec spec = {.env = s->has_stamp ? env : env + 1,
         .inherits = s->is_confd,

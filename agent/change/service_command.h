@@ -54,8 +54,8 @@ struct service_command {
 };
 
 /* Starts a command of s; done is called once, later, and never inside this call. src and dest are
- * the values of {{.src}} and {{.dest}}; NULL: braces stay as they are. trial: files that the
- * command shall see in their places; NULL: none. trial is borrowed until done. */
+ * the values of {{.src}} and {{.dest}}; without src, other braces stay as they are. trial: files
+ * that the command shall see in their places; NULL: none. trial is borrowed until done. */
 void service_command_start(struct service_command *c, const struct service *s,
     const struct command *command, const char *src, const char *dest, const struct trial *trial,
     void (*done)(struct service_command *c));

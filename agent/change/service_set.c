@@ -352,14 +352,36 @@ static bool is_held(const struct service_set *set, const char *name)
 static void announce(const struct service_set *set)
 {
     service_set_for_each (e, set) {
-        if (!e->is_leaving && !e->is_retiring && !is_held(set, e->name)) {
+        if (!e->is_leaving && !e->is_retiring && !e->feed->s->is_off && !is_held(set, e->name)) {
             announcer_want(set->runners.announcer, &e->feed->s->announce);
         }
     }
     for (size_t i = 0; i < set->n_held; i++) {
-        announcer_want(set->runners.announcer, &set->held[i]->announce);
+        if (!set->held[i]->is_off) {
+            announcer_want(set->runners.announcer, &set->held[i]->announce);
+        }
     }
     announcer_commit(set->runners.announcer);
+}
+
+static void on_condition(void *data)
+{
+    const struct service_set *set = ((struct service_entry *)data)->set;
+
+    if (set->runners.announcer != NULL && !set->is_stopping) {
+        announce(set);
+    }
+}
+
+void service_set_keep_conditions(struct service_set *set)
+{
+    for (size_t i = 0; i < set->n_held; i++) {
+        const struct service_entry *e = service_set_find(set, set->held[i]->name);
+
+        if (e != NULL) {
+            runner_set_off(e->runner, set->held[i]->is_off);
+        }
+    }
 }
 
 void service_set_hold(struct service_set *set, const struct service *const *held, size_t n)
@@ -407,6 +429,7 @@ void service_set_init(struct service_set *set)
     env->on_written = on_written;
     env->on_status = on_status;
     env->on_file = on_file;
+    env->on_condition = on_condition;
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;
     set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;

@@ -52,6 +52,8 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
 /* The host runs these proposed services, so it announces them in place of its own services of the
  * same names. The list is borrowed until the next call. */
 void service_set_hold(struct service_set *set, const struct service *const *held, size_t n);
+/* The held version is written. So a service that it has switched on stays announced. */
+void service_set_keep_conditions(struct service_set *set);
 /* A crash or a full disk has cut the change of this new service short: undoes what is left of its
  * change. */
 void service_set_take_back(struct service_set *set, const struct service *s);

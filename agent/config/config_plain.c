@@ -95,6 +95,11 @@ static int add_tree_file(
     f->src = xstrdup(path);
     f->tree = xstrdup(tree->name);
     f->prefix = xstrdup("");
+    if (tree->when != NULL) {
+        f->when = xstrdup(tree->when);
+        LIST_ADD(f->scopes, f->n_scopes) = xstrdup(tree->when);
+    }
+    f->reloads_each = tree->reloads_each;
     f->attrs = tree->attrs;
     f->dirs = tree->dirs;
     f->makes_dir = true;

@@ -3,6 +3,7 @@
  *
  *     file DEST     no section makes it any more. A host removes the file if it has created it, and
  *                   restores the file that it has found there
+ *     off DEST      as `file`, on the hosts where a revert has made its condition false
  *     attrs DEST    a revert has taken its mode, owner or group back
  *     claimed DEST  an exception within a given-up set or tree: an apply has removed this file
  * since. The host adds such a line for each file that a service has */

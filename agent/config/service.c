@@ -158,6 +158,7 @@ void service_file_deinit(struct service_file *f)
     free(f->src);
     free(f->dest);
     free(f->each);
+    free(f->when);
     free(f->tree);
     free(f->name_field);
     for (size_t i = 0; i < FILE_IDS; i++) {
@@ -209,6 +210,7 @@ struct service *service_free(struct service *s)
         service_scopes_clear(&s->parts.values);
         service_scopes_clear(&s->parts.catalog);
         free(s->group);
+        free(s->when);
         buf_unref(s->given_up);
         free(s->overrides);
         free(s->host);
@@ -256,6 +258,26 @@ bool service_acts_alike(const struct service *a, const struct service *b)
 bool service_equal(const struct service *a, const struct service *b)
 {
     return strcmp(a->name, b->name) == 0 && a->digest == b->digest;
+}
+
+bool service_has_conditions(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].when != NULL) {
+            return true;
+        }
+    }
+    return s->when != NULL;
+}
+
+bool service_reads_shapes(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].reads_shapes) {
+            return true;
+        }
+    }
+    return service_has_conditions(s);
 }
 
 bool service_calls(const struct service *s, const char *function)

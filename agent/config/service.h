@@ -51,6 +51,9 @@ enum {
 /* Stands for the name of the host in keys and in dest. */
 #define SERVICE_HOST_NAME "{{.host}}"
 
+/* Stands for the changed file in the reload of a file. */
+#define SERVICE_DEST "{{.dest}}"
+
 /* Stands for the stamp of the files in a command. */
 #define SERVICE_STAMP "{{stamp}}"
 /* The stamp where its key is unknown, as in a preview by another user. */
@@ -84,6 +87,7 @@ struct service_file {
                  */
     char *each; /* of a set: a full key without a slash at its end; each key directly below it makes
                    a file. NULL for a single file */
+    char *when; /* the key of its condition, without the prefix; or NULL */
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
     char *id_patterns[FILE_IDS]; /* of a set: users and groups with SERVICE_SET_NAME, or NULL */
     char **taken_names; /* of a set: last parts of keys that would make a file of another section */
@@ -106,6 +110,7 @@ struct service_file {
     bool finds_keys;   /* it lists no keys: its template names them, also while it renders */
     bool reads_shapes; /* it uses `value`, as a function, as a field or for its members */
     bool has_value_field; /* of a set: its template has {{.value}} */
+    bool reloads_each;    /* its reload names SERVICE_DEST, and runs once for each file */
     bool keeps_backup; /* the previous file stays as DEST.bak */
 };
 
@@ -157,6 +162,8 @@ struct service {
     char *group;     /* owned; of a service from the store, else NULL */
     char *overrides; /* owned; services from the store that lose against this local service, as
                         "GROUP/NAME, GROUP/NAME"; or NULL */
+    char *when;      /* owned; the full key of its condition, or NULL */
+    bool is_off;     /* the condition is false on this host, or not yet known. Its runner sets it */
     struct host_facts *host;    /* owned; may be NULL */
     struct buf *given_up;       /* of a service from the store (given_up.h); a reference, or NULL */
     struct service_file *files; /* owned, at least one */
@@ -239,6 +246,10 @@ size_t service_layer_of(const struct service *s, struct bytes key);
 struct bytes service_setting_of(const struct service *s, struct bytes key);
 void service_scopes_clear(struct service_scopes *list);
 
+/* Whether the service or any of its files has a condition. */
+bool service_has_conditions(const struct service *s);
+/* Whether the service needs the shapes of its values. */
+bool service_reads_shapes(const struct service *s);
 /* Whether a template of the service names this function. */
 bool service_calls(const struct service *s, const char *function);
 

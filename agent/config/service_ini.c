@@ -54,6 +54,9 @@ static int end_file(struct parser *p)
     if (p->n_keys == 0 && has_keys) {
         (void)service_ini_add_key(p, xstrdup(""));
     }
+    if (f->when != NULL && service_ini_add_key(p, xstrdup(f->when)) < 0) {
+        return -EINVAL;
+    }
     if (service_ini_name_keys(p) < 0) {
         return -EINVAL;
     }
@@ -308,8 +311,9 @@ static int complete_marks(struct parser *p)
 
 static int split_own_reloads(struct parser *p)
 {
-    for (const struct command_line *c = p->own_reloads; c < p->own_reloads + p->n_own_reloads;
-         c++) {
+    for (struct command_line *c = p->own_reloads; c < p->own_reloads + p->n_own_reloads; c++) {
+        p->s.files[c->file].reloads_each =
+            service_ini_mark_dest(&c->text, p->is_shell && !unit_job_is_named(c->text));
         p->s.files[c->file].reload.timeout_ms = p->s.reload.timeout_ms;
         if (split(p, c, &p->s.files[c->file].reload) < 0) {
             return -EINVAL;

@@ -78,6 +78,11 @@ int service_ini_set_id(struct parser *p, const char *value);
 int service_ini_set_mode(struct parser *p, const char *value);
 int service_ini_complete_file(struct parser *p);
 
+/* service_ini_dest.c */
+
+/* Prepares SERVICE_DEST in a file's own reload. Returns whether the command has it. */
+bool service_ini_mark_dest(char **command, bool is_shell);
+
 /* service_ini_site.c */
 
 /* Makes p->s a service of its origin's group, if there is a group. */
@@ -87,6 +92,8 @@ void service_ini_set_group(struct parser *p, struct bytes text);
 int service_ini_mark_host(struct parser *p, const char *value, char **ret);
 /* Replaces SERVICE_HOST_NAME in *text, which may be NULL. Returns whether it was there. */
 bool service_ini_fill_host(const struct parser *p, char **text);
+/* Checks a full key, and adds it to `named`. */
+int service_ini_name_key(struct parser *p, const char *key, bool is_own);
 /* Fills the host into the keys of the section, checks them, and adds them to `named`. */
 int service_ini_name_keys(struct parser *p);
 

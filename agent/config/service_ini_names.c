@@ -97,6 +97,27 @@ static int set_name(struct parser *p, const char *value)
     return 0;
 }
 
+static int set_when(struct parser *p, const char *value)
+{
+    const bool is_of_file = p->section != IN_SERVICE && p->section != IN_TEMPLATE;
+    char **when = is_of_file ? &p->file->when : &p->s.when;
+    bool is_own;
+
+    if (value[0] != '/' || value[1] == '\0' ||
+        (!p->is_quoted && strpbrk(value, " \t,=|&") != NULL)) {
+        return fail(p,
+            "when is a single key, as in: when = /mail/relay. For any other condition, name a "
+            "value with !template; this is '%s'",
+            value);
+    }
+    *when = clean_key(value, strlen(value));
+    if (is_of_file) {
+        return 0;
+    }
+    is_own = service_ini_fill_host(p, when);
+    return service_ini_name_key(p, *when, is_own);
+}
+
 /* ---- values of the service ---- */
 
 /* The member of the parser for the present row. */
@@ -430,6 +451,7 @@ static const struct row rows[] = {
     {"dialect", ANY_FILE, set_dialect, 0},
     {"delimiters", ANY_FILE, set_delimiters, 0},
     {"on_error", FILES, set_on_error, 0},
+    {"when", SERVICE | PLAIN | TREE, set_when, 0},
 };
 _Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
 
@@ -458,7 +480,7 @@ static int take_value(struct parser *p, struct ini *ini)
     bool is_text = p->row->set == set_scopes || p->row->set == set_keys ||
         p->row->set == service_ini_set_src || p->row->set == service_ini_set_copy ||
         p->row->set == service_ini_set_link || p->row->set == service_ini_set_dest ||
-        p->row->set == set_each || p->row->set == set_prefix;
+        p->row->set == set_each || p->row->set == set_prefix || p->row->set == set_when;
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 

@@ -77,29 +77,39 @@ static bool reaches_layers(const char *key)
         strcmp(key, SITE_NOTICE) == 0 || scope_covers(BYTES_LITERAL(SITE_DERIVED), bytes_str(key));
 }
 
-int service_ini_name_keys(struct parser *p)
+int service_ini_name_key(struct parser *p, const char *key, bool is_own)
 {
     struct service *s = &p->s;
+
+    LIST_ADD(s->named.scopes, s->named.n) = xstrdup(key);
+    if (s->group != NULL && reaches_layers(key)) {
+        return fail(p,
+            "a service of a group may not name the key %s, since its hosts could read the "
+            "values of other hosts. Name a key such as /web: it includes the values for the "
+            "host and its groups",
+            key[0] != '\0' ? key : "/");
+    }
+    if (s->group != NULL && strstr(key, "{{") != NULL) {
+        return fail(p, "a key knows only " SERVICE_HOST_NAME "; this is '%s'", key);
+    }
+    if (is_own) {
+        LIST_ADD(s->own.scopes, s->own.n) = xstrdup(key);
+    }
+    return 0;
+}
+
+int service_ini_name_keys(struct parser *p)
+{
     bool is_prefix_own = service_ini_fill_host(p, &p->file->prefix);
 
     (void)service_ini_fill_host(p, &p->file->each);
+    (void)service_ini_fill_host(p, &p->file->when);
     for (size_t i = 0; i < p->n_keys; i++) {
         bool is_own = service_ini_fill_host(p, &p->keys[i]) || is_prefix_own;
-        char *key = xasprintf("%s%s", p->file->prefix, p->keys[i]);
+        _cleanup_free_ char *key = xasprintf("%s%s", p->file->prefix, p->keys[i]);
 
-        LIST_ADD(s->named.scopes, s->named.n) = key;
-        if (s->group != NULL && reaches_layers(key)) {
-            return fail(p,
-                "a service of a group may not name the key %s, since its hosts could read the "
-                "values of other hosts. Name a key such as /web: it includes the values for the "
-                "host and its groups",
-                key[0] != '\0' ? key : "/");
-        }
-        if (s->group != NULL && strstr(key, "{{") != NULL) {
-            return fail(p, "a key knows only " SERVICE_HOST_NAME "; this is '%s'", key);
-        }
-        if (is_own) {
-            LIST_ADD(s->own.scopes, s->own.n) = xstrdup(key);
+        if (service_ini_name_key(p, key, is_own) < 0) {
+            return -EINVAL;
         }
     }
     return 0;

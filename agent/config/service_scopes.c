@@ -105,7 +105,7 @@ void service_set_scopes(struct service *s)
 {
     struct service_parts *p = &s->parts;
     struct service_scopes all = {0};
-    bool needs_derived = false;
+    bool needs_derived = service_reads_shapes(s);
 
     service_scopes_clear(&p->fixed);
     service_scopes_clear(&p->values);
@@ -114,9 +114,13 @@ void service_set_scopes(struct service *s)
         const struct service_file *f = &s->files[i];
 
         add_file(s, &s->files[i]);
-        needs_derived = needs_derived || f->reads_shapes ||
-            (f->template != NULL && template_calls(f->template, "groupHosts"));
+        needs_derived =
+            needs_derived || (f->template != NULL && template_calls(f->template, "groupHosts"));
     }
+    if (s->when != NULL) {
+        add(&p->fixed, s->when);
+    }
+    p->has_folders = p->has_folders || service_has_conditions(s);
     reduce(&p->fixed);
     reduce(&p->catalog);
     add_all(&p->values, p->fixed.scopes, p->fixed.n);

@@ -67,6 +67,7 @@ static void decode_trailer(struct bytes rest, uint32_t crc, struct service_recor
             r->files[i].past.was_removed = removed.data[i] != 0;
         }
     }
+    r->is_off = dec_left(&d) > 0 && dec_u8(&d) != 0;
 }
 
 static void encode_trailer(const struct service_record *r, struct strbuf *b)
@@ -87,6 +88,7 @@ static void encode_trailer(const struct service_record *r, struct strbuf *b)
     for (const struct record_file *f = r->files; f < r->files + r->n_files; f++) {
         enc_u8(&trailer, f->past.was_removed);
     }
+    enc_u8(&trailer, r->is_off);
     enc_bytes(b, strbuf_bytes(&trailer));
     enc_u32(b, crc32c(crc, trailer.data, trailer.len));
 }

@@ -47,6 +47,7 @@ struct service_record {
     int64_t revision;          /* of the store; the files have its values; 0: no record */
     uint64_t taken_ms;         /* wall time at which the service took the files; 0: unknown */
     bool is_owed;              /* the service has not been told of its files */
+    bool is_off;               /* its condition was false */
     struct digest_id stamp;    /* of the files; empty: none, or unknown */
     uint64_t timeless;         /* as in struct rendered; 0: none */
     uint64_t refused;          /* digest of the refused set of files; 0: none */

@@ -2,6 +2,7 @@
 #include "plan_files.h"
 
 #include "diff.h"
+#include "secret_keys.h"
 
 enum {
     FILES_NAMED_MAX = 20,         /* the rest is counted */
@@ -86,6 +87,9 @@ static void append_diff(
     } else if (is_binary(present) || is_binary(wanted)) {
         strbuf_printf(
             out, "# %s is binary: %zu bytes become %zu\n", f->dest, present.len, wanted.len);
+    } else if (!f->is_secret &&
+        (secret_has_private_key(present) || secret_has_private_key(wanted))) {
+        strbuf_printf(out, "# %s has a private key, so its lines are hidden\n", f->dest);
     } else {
         diff_unified(before, after, out);
     }

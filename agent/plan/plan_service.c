@@ -80,20 +80,11 @@ static void on_closed(uv_handle_t *timer)
 static char *describe_reloads(const struct change *c)
 {
     _cleanup_(reloads_deinit) struct reloads all = {0};
-    struct strbuf text = {0};
+    _cleanup_free_ char *text = NULL;
 
-    reloads_choose(&all, c, c->s);
-    for (size_t k = 0; k < all.n; k++) {
-        for (char *const *word = all.list[k].command->argv; *word != NULL; word++) {
-            strbuf_printf(&text, "%s%s",
-                word != all.list[k].command->argv ? " "
-                    : k > 0                       ? "; "
-                                                  : "",
-                *word);
-        }
-    }
-    text.len = MIN(text.len, (size_t)TEXT_MAX);
-    return strbuf_take_cstr(&text);
+    reloads_choose(&all, c, c->s, false);
+    text = reloads_describe(&all);
+    return xstrndup(text, strnlen(text, TEXT_MAX));
 }
 
 char *plan_service_reload(const struct service *s)
@@ -238,8 +229,8 @@ static void render(struct plan_service *t)
     t->is_concerned = t->env.is_new || t->env.is_retried;
     rc = t->env.is_retired
         ? 0
-        : service_render(t->s, (struct render_source){t->env.values, t->lookups, &recall}, &reads,
-              &t->rendered, &t->error);
+        : service_render(t->s, (struct render_source){t->env.values, t->lookups, &recall, false},
+              &reads, &t->rendered, &t->error);
     if (rc != -EAGAIN && rc != -ENODATA) { /* a canary would lack keys or instances too */
         t->line.canary = canary_of(t, &reads);
     }

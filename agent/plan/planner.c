@@ -241,6 +241,9 @@ static bool try_next(struct planner *p, const char *host)
         env.is_retried = is_retried(p, x->s);
         env.sees_changes = sees_changes(r->proposal, x->s);
         env.is_restart = is_restart(q);
+        if (env.is_restart && env.present != NULL && env.present->is_off) {
+            continue;
+        }
         if ((x->is_new || env.is_retried || env.is_restart) || (env.sees_changes || may_be_edited)) {
             p->n_refs++;
             p->trying = plan_service_start(&env, x->s);

@@ -335,6 +335,7 @@ void proposed_runners_init(struct proposed_runners *r)
     r->env.feeds = &r->feeds;
     r->env.rollouts = NULL;
     r->env.on_file = NULL;
+    r->env.on_condition = NULL;
     r->env.others_write = others_write;
     r->env.on_written = on_status;
     r->env.on_status = on_status;

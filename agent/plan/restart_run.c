@@ -196,6 +196,9 @@ struct restart_run *restart_run_new(const struct restart_run_env *env)
     if (e == NULL || e->feed->s->group == NULL || e->feed->s->restart.argv == NULL) {
         return NULL;
     }
+    if (e->feed->s->is_off) {
+        return NULL;
+    }
     r = xmalloc(sizeof(*r));
     *r = (struct restart_run){.env = *env,
         .s = service_ref(e->feed->s),

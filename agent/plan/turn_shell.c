@@ -296,6 +296,9 @@ static void finish(struct turn_shell *t)
             t->link.call.plan);
         site_follower_offer(set->runners.feeds->site, &(struct host_site){0});
     }
+    if (t->now.is_committed) {
+        service_set_keep_conditions(set);
+    }
     service_set_hold(set, NULL, 0);
     proposed_runners_end(&t->runners, t->now.is_committed);
     (void)restart_run_free(t->now.restart);

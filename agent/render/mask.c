@@ -167,13 +167,26 @@ static void on_derived(void *data, struct bytes input, struct bytes output)
     }
 }
 
+static void add_private_keys(struct mask *m, const struct service *s)
+{
+    enum { LINE_BYTES_MIN = 16 }; /* the file may also have ordinary words */
+
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        if (f->kind == FILE_COPY && secret_has_private_key(buf_bytes(f->copy))) {
+            add_lines(&m->pieces, buf_bytes(f->copy), LINE_BYTES_MIN);
+        }
+    }
+}
+
 void mask_add_service(
     struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall)
 {
     _cleanup_(readset_deinit) struct readset reads = {.on_derived = on_derived, .data = m};
     _cleanup_(rendered_deinit) struct rendered files = {0};
-    const size_t n_before = m->pieces.n;
+    size_t n_before;
 
+    add_private_keys(m, s);
+    n_before = m->pieces.n;
     for (size_t i = 0; i < s->n_scopes && m->marks.len > 0; i++) {
         _cleanup_strbuf_ struct strbuf end = {0};
 

@@ -9,10 +9,10 @@ void readset_clear(struct readset *s)
     while ((n = hmap_pop(&s->keys)) != NULL) {
         free(n);
     }
-    for (size_t i = 0; i < s->n_prefixes; i++) {
-        strbuf_deinit(&s->prefixes[i]);
+    while ((n = hmap_pop(&s->prefixes)) != NULL) {
+        free(n);
     }
-    s->n_prefixes = 0;
+    s->n_prefix_lens = 0;
     s->trace = 0;
     s->branches = 0;
     service_scopes_clear(&s->wanted);
@@ -25,7 +25,8 @@ void readset_deinit(struct readset *s)
 {
     readset_clear(s);
     hmap_deinit(&s->keys);
-    free(s->prefixes);
+    hmap_deinit(&s->prefixes);
+    free(s->prefix_lens);
     strbuf_deinit(&s->paths);
     *s = (struct readset){0};
 }
@@ -43,8 +44,11 @@ bool readset_add_key(struct readset *s, struct bytes key)
 
 static bool is_below_prefix(const struct readset *s, struct bytes key)
 {
-    for (size_t i = 0; i < s->n_prefixes; i++) {
-        if (bytes_starts_with(key, strbuf_bytes(&s->prefixes[i]))) {
+    for (size_t i = 0; i < s->n_prefix_lens; i++) {
+        const size_t len = s->prefix_lens[i];
+
+        if (len <= key.len &&
+            hmap_first(&s->prefixes, bytes_hash(bytes_make(key.data, len))) != NULL) {
             return true;
         }
     }
@@ -53,14 +57,19 @@ static bool is_below_prefix(const struct readset *s, struct bytes key)
 
 bool readset_add_prefix(struct readset *s, struct bytes prefix)
 {
-    if (!is_below_prefix(s, prefix)) {
-        struct strbuf own = {0};
+    size_t i = 0;
 
-        strbuf_append_bytes(&own, prefix);
-        LIST_ADD(s->prefixes, s->n_prefixes) = own;
-        return true;
+    if (is_below_prefix(s, prefix)) {
+        return false;
     }
-    return false;
+    hmap_insert(&s->prefixes, xcalloc(1, sizeof(struct hmap_node)), bytes_hash(prefix));
+    while (i < s->n_prefix_lens && s->prefix_lens[i] != prefix.len) {
+        i++;
+    }
+    if (i == s->n_prefix_lens) {
+        LIST_ADD(s->prefix_lens, s->n_prefix_lens) = prefix.len;
+    }
+    return true;
 }
 
 bool readset_has(const struct readset *s, struct bytes key)

@@ -1,5 +1,6 @@
-/* The keys that a render has read: only their changes make the service dirty again. Exact keys are
- * kept as 64-bit hashes. Two keys with the same hash cost a needless render, once in ages.
+/* The keys that a render has read: only their changes make the service dirty again. Keys and
+ * prefixes are kept as 64-bit hashes. Two keys with the same hash cost a needless render, once in
+ * ages.
  */
 #ifndef DECREE_AGENT_READSET_H
 #define DECREE_AGENT_READSET_H
@@ -10,8 +11,9 @@
 
 struct readset {
     struct hmap keys;        /* owned nodes without keys; their hashes count */
-    struct strbuf *prefixes; /* owned, each one a prefix */
-    size_t n_prefixes;
+    struct hmap prefixes;    /* the same */
+    size_t *prefix_lens;     /* owned; their different lengths */
+    size_t n_prefix_lens;
     int64_t trace; /* both as in struct rollout_render */
     bool is_personal;
     struct service_scopes wanted; /* by files with finds_keys, beyond the fixed scopes */

@@ -184,6 +184,64 @@ char *rendered_describe_left_out(const struct rendered *r)
     return strbuf_take_cstr(&text);
 }
 
+/* ---- conditions ---- */
+
+static int test_condition(struct view *v, const char *key, bool *ret, struct err *reterr)
+{
+    const struct template_env env = view_env(v);
+
+    if (template_test_key(&env, key, ret, reterr) < 0) {
+        err_prefix(reterr, "%s: when = %s", v->s->name, key);
+        return -EINVAL;
+    }
+    return 0;
+}
+
+/* The condition of a service may refer to the keys of all its files. */
+static int test_service(struct view given, struct err *reterr)
+{
+    _cleanup_(layer_shapes_deinit) struct layer_shapes shapes = {0};
+    const struct service *s = given.s;
+    const struct service_file all = {.prefix = (char[]){""},
+        .scopes = s->parts.fixed.scopes,
+        .n_scopes = s->parts.fixed.n,
+        .template = s->files[0].template};
+    _cleanup_(view_deinit) struct view v = given;
+    bool is_on = false;
+    int rc;
+
+    v.f = &all;
+    v.shapes = &shapes;
+    rc = test_condition(&v, s->when, &is_on, reterr);
+    given.result->is_off = !is_on;
+    return rc;
+}
+
+static void note_off(const struct service_file *f, struct rendered *r)
+{
+    if (service_file_set(f) != NULL) {
+        tree_add(&r->off_sets, (struct tree_entry){.key = bytes_str(service_file_set(f))});
+    }
+}
+
+static int render_section(struct view *v, struct rendered *ret)
+{
+    const struct service_file *f = v->f;
+    struct err e = {0};
+    bool is_on = true;
+
+    if (f->when != NULL && test_condition(v, f->when, &is_on, &e) < 0) {
+        add_file(ret, f, f->dest)->error = e.text;
+        return -EINVAL;
+    }
+    if (!is_on) {
+        note_off(f, ret);
+        return 0;
+    }
+    return f->each != NULL ? render_set(v, ret)
+                           : render_file(v, NULL, NULL, add_file(ret, f, f->dest));
+}
+
 /* ---- the service ---- */
 
 static int by_dest(const void *a, const void *b)
@@ -218,11 +276,11 @@ static int render_files(struct view given, struct err *reterr)
     given.stamp = ret->stamp.text;
     given.shapes = &shapes;
     for (size_t i = 0; i < s->n_files; i++) {
-        const struct service_file *f = given.f = &s->files[i];
         _cleanup_(view_deinit) struct view v = given;
-        int rc = f->each != NULL ? render_set(&v, ret)
-                                 : render_file(&v, NULL, NULL, add_file(ret, f, f->dest));
+        int rc;
 
+        v.f = &s->files[i];
+        rc = render_section(&v, ret);
         lacks_scopes = lacks_scopes || v.lacks_scopes; /* an error may come from the empty values */
         n_failed += rc < 0;
         ret->timeless = ret->timeless * 31 + v.found_digest;
@@ -233,6 +291,7 @@ static int render_files(struct view given, struct err *reterr)
     if (lacks_scopes) {
         return err_set(reterr, -EAGAIN, "a template names keys that the host does not follow yet");
     }
+    (void)tree_sort(&ret->off_sets);
     mark_left_out(ret);
     return sort_files(ret, reterr);
 }
@@ -286,7 +345,7 @@ int service_render(const struct service *s, struct render_source from, struct re
         .lookups = from.lookups,
         .recall = s->is_confd ? NULL : from.recall, /* as in the originals */
         .reads = reads,
-        .hides_time = s->has_stamp,
+        .hides_time = s->has_stamp || from.hides_time,
         .result = ret};
     int rc;
 
@@ -294,14 +353,20 @@ int service_render(const struct service *s, struct render_source from, struct re
     if (reads != NULL) {
         readset_clear(reads);
     }
-    rc = s->parts.grows ? 0 : minimums_check(s, from.m, reterr); /* it needs all scopes */
+    rc = s->when != NULL ? test_service(v, reterr) : 0;
+    if (rc == 0 && ret->is_off) {
+        return 0;
+    }
+    if (rc == 0 && !s->parts.grows) { /* it needs all scopes */
+        rc = minimums_check(s, from.m, reterr);
+    }
     rc = rc == 0 ? render_files(v, reterr) : rc;
     if (rc == 0 && s->has_stamp) {
         struct digest_id stamp = stamp_of(s, ret);
 
         rendered_deinit(ret);
         ret->stamp = stamp;
-        v.hides_time = false;
+        v.hides_time = from.hides_time;
         rc = render_files(v, reterr);
     }
     ret->timeless = rc == 0 && s->reads_time ? timeless_of(v) : 0;
@@ -330,7 +395,7 @@ void rendered_warn(struct rendered *r, const char *text)
 
 bool rendered_equal(const struct rendered *a, const struct rendered *b)
 {
-    bool ret = a->n == b->n;
+    bool ret = a->n == b->n && a->is_off == b->is_off;
 
     for (size_t i = 0; i < a->n && ret; i++) {
         ret = strcmp(a->files[i].dest, b->files[i].dest) == 0 &&
@@ -354,6 +419,7 @@ void rendered_deinit(struct rendered *r)
     }
     texts_free(r->left_out, r->n_left_out);
     texts_free(r->warnings, r->n_warnings);
+    tree_deinit(&r->off_sets);
     free(r->why_left_out);
     free(r->files);
     *r = (struct rendered){0};

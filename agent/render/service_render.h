@@ -9,6 +9,7 @@
 #include "readset.h"
 #include "recall.h"
 #include "service.h"
+#include "tree.h"
 
 struct rendered_file {
     const struct service_file *file; /* borrowed from the service */
@@ -29,6 +30,7 @@ struct render_source {
     const struct mirror *m;
     struct lookups *lookups; /* may be NULL */
     struct recall *recall;   /* may be NULL */
+    bool hides_time;         /* two renders are to be compared */
 };
 
 struct rendered {
@@ -42,6 +44,8 @@ struct rendered {
     uint64_t timeless;
     char **warnings; /* owned: "NAME:LINE: text", the first few */
     size_t n_warnings;
+    bool is_off;          /* the condition of the service is false, so it has no files */
+    struct tree off_sets; /* owned: the names of the sets and trees whose condition is false */
     size_t n_stand_ins; /* of a service that is_elsewhere: secrets and live keys */
 };
 

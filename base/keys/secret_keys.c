@@ -64,3 +64,18 @@ bool secret_is_hidden(struct bytes marks, struct bytes key)
     }
     return bytes_starts_with(key, BYTES_LITERAL(PLAN_SECRETS)) || secret_is_marked(marks, key);
 }
+
+/* A program that only quotes the first line has no line break behind it. JSON writes the break with
+ * a backslash. */
+bool secret_has_private_key(struct bytes text)
+{
+    static const char *const signs[] = {"PRIVATE KEY-----\n", "PRIVATE KEY-----\r",
+        "PRIVATE KEY-----\\n", "PRIVATE KEY BLOCK-----", "AGE-SECRET-KEY-1"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+        if (bytes_find(text, bytes_str(signs[i]), 0) < text.len) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -24,6 +24,9 @@ bool secret_is_marked(struct bytes marks, struct bytes key);
 /* Also true for those of Decree's own keys that may hold copies of values: sites and plans. */
 bool secret_is_hidden(struct bytes marks, struct bytes key);
 
+/* Whether the text has a private key of PEM, OpenSSH, PGP or age. No mark protects a file. */
+bool secret_has_private_key(struct bytes text);
+
 /* A key taken apart: "/_group/web/app/port" has the group "web" and the setting "/app/port". Other
  * keys are their own setting. */
 struct layered_key {

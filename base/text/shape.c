@@ -1,14 +1,19 @@
-/* The value of an entry is its letter, and then the number of slashes, unless that is 0.
+/* The value of an entry is its letter, and then the number of slashes, unless that is 0. A
+ * template always has the number, and then the digest of its text, and its place.
  *
  * Packed: the format's number, then for each entry how many bytes its key shares with the key
  * before, the rest of the key, and the value. */
 #include "shape.h"
+
+#include <openssl/sha.h>
 
 #include "codec.h"
 
 enum {
     FORMAT = 1,
     INDEX_DIGITS_MAX = 9,
+    DIGEST_AT = 2,
+    DIGEST_BYTES = 16,             /* of SHA-256 */
     UNPACKED_BYTES_MAX = 64 << 20, /* short entries can repeat a long key */
 };
 
@@ -20,6 +25,41 @@ void shapes_add(struct tree *shapes, struct tree_entry at, struct shape s)
         at.value = bytes_make(value, s.n_slashes > 0 ? 2 : 1);
         tree_add(shapes, at);
     }
+}
+
+void shapes_add_template(struct tree *shapes, struct tree_entry at, size_t n_slashes,
+    struct bytes text, const char *file)
+{
+    _cleanup_strbuf_ struct strbuf value = {0};
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+
+    enc_u8(&value, SHAPE_TEMPLATE);
+    enc_u8(&value, (uint8_t)MIN(n_slashes, (size_t)UINT8_MAX));
+    strbuf_append(&value, SHA256(text.data, text.len, digest), DIGEST_BYTES);
+    strbuf_printf(&value, "%s:%u", file, at.line);
+    at.value = strbuf_bytes(&value);
+    tree_add(shapes, at);
+}
+
+const char *shape_template_place(const struct tree_entry *e, struct bytes text)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+
+    if (shape_of(e).kind != SHAPE_TEMPLATE || e->value.len < DIGEST_AT + DIGEST_BYTES) {
+        return NULL;
+    }
+    if (memcmp(SHA256(text.data, text.len, digest), e->value.data + DIGEST_AT, DIGEST_BYTES) != 0) {
+        return NULL;
+    }
+    return (const char *)e->value.data + DIGEST_AT + DIGEST_BYTES;
+}
+
+struct bytes shapes_parent(const struct tree *shapes, struct bytes key)
+{
+    for (size_t n = shapes_find(shapes, key).n_slashes + 1; n > 0 && key.len > 0;) {
+        n -= key.data[--key.len] == '/';
+    }
+    return key;
 }
 
 struct shape shape_of(const struct tree_entry *e)

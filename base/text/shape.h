@@ -11,6 +11,7 @@
 enum shape_kind {
     SHAPE_TEXT = 's',
     SHAPE_VERBATIM = 'v', /* a text with !!str */
+    SHAPE_TEMPLATE = 't', /* a text with !template */
     SHAPE_BOOL = 'b',
     SHAPE_NUMBER = 'n',
     SHAPE_BLANK = 'e', /* "name:" is null, and has an empty key */
@@ -43,6 +44,14 @@ static inline bool shape_is_keyless(struct shape s)
 
 /* `at` gives key, line and is_absolute. */
 void shapes_add(struct tree *shapes, struct tree_entry at, struct shape s);
+/* Also keeps a digest of the text, and the place of `at` in the file with this name. */
+void shapes_add_template(struct tree *shapes, struct tree_entry at, size_t n_slashes,
+    struct bytes text, const char *file);
+/* "FILE:LINE" if the entry is the shape of a template with exactly this text; else NULL. So a put
+ * cannot bring its own template to a host. e may be NULL. */
+const char *shape_template_place(const struct tree_entry *e, struct bytes text);
+/* The key of the list or map around this key, as a part of it; or nothing. */
+struct bytes shapes_parent(const struct tree *shapes, struct bytes key);
 /* e may be NULL: a text. */
 struct shape shape_of(const struct tree_entry *e);
 /* shapes may be NULL. */

@@ -2,6 +2,8 @@
  * can replay a history of puts and deletes by adding them in their order. */
 #include "tree.h"
 
+#include "buf.h"
+
 void tree_deinit(struct tree *t)
 {
     free(t->entries);
@@ -77,6 +79,36 @@ size_t tree_seek(const struct tree *t, struct bytes key)
         }
     }
     return low;
+}
+
+struct tree_span tree_below(const struct tree *t, struct bytes key)
+{
+    _cleanup_strbuf_ struct strbuf bound = {0};
+    size_t first;
+
+    if (t->n == 0) {
+        return (struct tree_span){0};
+    }
+    strbuf_append_bytes(&bound, key);
+    strbuf_append_char(&bound, '/');
+    first = tree_seek(t, strbuf_bytes(&bound));
+    bound.data[key.len] = '/' + 1;
+    return (struct tree_span){t->entries + first, t->entries + tree_seek(t, strbuf_bytes(&bound))};
+}
+
+bool tree_has_at_or_below(const struct tree *t, struct bytes key)
+{
+    const struct tree_span below = tree_below(t, key);
+
+    return below.first != below.end || tree_find(t, key) != NULL;
+}
+
+void tree_add_all(struct tree *t, const struct tree *from)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        tree_add(t, from->entries[i]);
+    }
+    (void)tree_sort(t);
 }
 
 size_t tree_drop_leased(struct tree *t)

@@ -40,6 +40,17 @@ const struct tree_entry *tree_find(const struct tree *t, struct bytes key);
 /* The position of the first key from `key` on, in a sorted tree; t->n if there is none. */
 size_t tree_seek(const struct tree *t, struct bytes key);
 
+/* Entries of a tree, from `first` up to but without `end`. */
+struct tree_span {
+    const struct tree_entry *first, *end;
+};
+/* The entries of a sorted tree whose keys begin with this key and a slash. */
+struct tree_span tree_below(const struct tree *t, struct bytes key);
+/* Whether a sorted tree has this key, or a key below it. */
+bool tree_has_at_or_below(const struct tree *t, struct bytes key);
+/* Adds all entries of `from`, and sorts. */
+void tree_add_all(struct tree *t, const struct tree *from);
+
 /* Removes the entries with a lease. Returns their number. */
 size_t tree_drop_leased(struct tree *t);
 /* Makes them ordinary entries instead. */

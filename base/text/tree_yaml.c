@@ -18,6 +18,7 @@
 enum { NODE_COST = 64, BUDGET_MIN = 64 << 20, BUDGET_PER_BYTE = 64 };
 
 struct reader {
+    const char *name;        /* of the text */
     bool is_absolute;        /* the outermost name */
     uint32_t respelled_line; /* of a number that confd writes in another way, or 0 */
     bool is_exact;
@@ -52,7 +53,7 @@ static bool has_tag(const struct ynode *node, const char *tag)
 static bool is_text(const struct ynode *node)
 {
     return !node->is_plain || has_tag(node, YAML_STR_TAG) || has_tag(node, "!") ||
-        has_tag(node, TREE_YAML_BINARY);
+        has_tag(node, TREE_YAML_BINARY) || has_tag(node, TREE_YAML_TEMPLATE);
 }
 
 static bool begins_plainly(const struct ynode *node, const char *start)
@@ -127,6 +128,11 @@ static const char *visit(struct reader *r, const struct ynode *node, int depth)
     }
     if (r->is_exact && strcmp(node->tag, "!vault") == 0) {
         return "Decree decrypts nothing; give this value to decree apply with --secrets";
+    }
+    if (r->shaping != NULL && has_tag(node, TREE_YAML_TEMPLATE)) {
+        return node->type == YNODE_SCALAR
+            ? NULL
+            : "!template needs a text in quotes, as in: !template '{{value \"/app/dir\"}}/log'";
     }
     if (r->is_exact && node->tag[0] == '!' && node->tag[1] != '\0') {
         return "the tag is unknown; put quotes around a value that begins with !";
@@ -297,15 +303,19 @@ static const char *walk(struct reader *r, const struct ynode *node, int depth)
 {
     const size_t n_before = r->tree->n, n_slashes = r->n_slashes;
     const char *wrong = walk_node(r, node, depth);
+    struct tree_entry at = {.line = node->line, .is_absolute = r->is_absolute};
 
-    if (r->shaping != NULL && wrong == NULL && depth > 0) {
-        shapes_add(r->shaping->shapes,
-            (struct tree_entry){.key = bytes_skip(strbuf_bytes(&r->key), 1),
-                .line = node->line,
-                .is_absolute = r->is_absolute},
+    if (r->shaping == NULL || wrong != NULL || depth == 0) {
+        return wrong;
+    }
+    at.key = bytes_skip(strbuf_bytes(&r->key), 1);
+    if (has_tag(node, TREE_YAML_TEMPLATE)) {
+        shapes_add_template(r->shaping->shapes, at, n_slashes, node->text, r->name);
+    } else {
+        shapes_add(r->shaping->shapes, at,
             (struct shape){kind_of(node, r->tree->n > n_before), n_slashes});
     }
-    return wrong;
+    return NULL;
 }
 
 static int read_text(struct reader r, struct bytes text, const char *name, struct err *reterr)
@@ -317,6 +327,7 @@ static int read_text(struct reader r, struct bytes text, const char *name, struc
     int rc = ynode_read(text, name, rules, &memory, &root, reterr);
     const char *wrong;
 
+    r.name = name;
     r.budget = BUDGET_MIN + (uint64_t)text.len * BUDGET_PER_BYTE;
     wrong = rc == 0 && root != NULL ? walk(&r, root, 0) : NULL;
     strbuf_deinit(&r.key);

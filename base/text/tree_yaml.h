@@ -7,6 +7,7 @@
 #include "tree.h"
 
 #define TREE_YAML_BINARY "tag:yaml.org,2002:binary"
+#define TREE_YAML_TEMPLATE "!template"
 
 enum tree_yaml_dialect {
     /* Values stay as they are written. Refuses YAML with a meaning that a tree would lose: several
@@ -27,7 +28,8 @@ struct tree_shaping {
     size_t n_max, bytes_max; /* of the values; also of the shapes */
 };
 
-/* As TREE_YAML_EXACT, but << merges maps as in Ansible. -E2BIG, without a text, beyond a limit. */
+/* As TREE_YAML_EXACT, but << merges maps as in Ansible, and a text may have the tag
+ * TREE_YAML_TEMPLATE. -E2BIG, without a text, beyond a limit. */
 int tree_yaml_read_shaped(struct tree *t, struct bytes text, const char *name,
     const struct tree_shaping *shaping, struct err *reterr);
 /* Containers and nulls have shapes, but no keys. */

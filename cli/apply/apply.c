@@ -53,7 +53,7 @@ void apply_deinit(struct apply *a)
         a->reach.touched, a->rights.grants, a->rights.revocations, a->new_marks, a->positions,
         a->unproven, a->stored_parts, a->rights.roles};
     struct tree *trees[] = {
-        &a->secrets, &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
+        &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -69,6 +69,9 @@ void apply_deinit(struct apply *a)
     err_clear(&a->error);
     strbuf_deinit(&a->packed);
     strbuf_deinit(&a->marks);
+    shaped_deinit(&a->secrets.supplied);
+    tree_deinit(&a->secrets.staying);
+    tree_deinit(&a->secrets.skipped);
     site_deinit(&a->site);
     site_deinit(&a->last);
     versions_deinit(&a->versions);

@@ -28,6 +28,14 @@ struct apply_revert {
     size_t n_lost_secrets;               /* their earlier values are gone */
 };
 
+/* apply_secrets.c fills it. A key of neither `staying` nor `skipped` is compared as any value. */
+struct apply_secrets {
+    struct shaped supplied; /* by --secrets, or from the history for a revert */
+    struct tree staying;    /* left alone, and named in the record */
+    struct tree skipped;    /* left alone in silence */
+    bool needs_record;      /* no key changes, but the record of the secrets does */
+};
+
 /* apply_groups.c fills it. */
 struct apply_groups {
     json_t *changed_at;  /* {GROUP: the revision of its last version} */
@@ -47,7 +55,7 @@ struct apply {
     /* wanted */
     struct site site;
     struct strbuf packed; /* its files */
-    struct tree secrets;
+    struct apply_secrets secrets;
     struct tree derived; /* site_derived.h */
     struct strbuf marks; /* of the store and of the site */
     struct apply_revert revert;
@@ -130,6 +138,13 @@ int64_t apply_changed_at(const struct apply *a, const json_t *groups);
 /* Whether a failed host of an earlier version still waits for another try. */
 bool apply_has_failed_hosts(const struct apply *a);
 
+/* ---- apply_secrets.c ---- */
+
+/* Reads --secrets, fills `marks` and `secrets`, and tells the site its secrets. */
+int apply_read_secrets(struct apply *a);
+/* Whether a supplied list takes the place of this key. */
+bool apply_replaces_list(const struct apply *a, struct bytes key);
+
 /* ---- apply_values.c ---- */
 
 int apply_compare_values(struct apply *a);
@@ -158,6 +173,8 @@ int apply_revoke(struct apply *a, bool is_written);
 
 /* Fails while a running agent is too old for large_files. Names the option if the site needs it. */
 int apply_check_large_files(struct apply *a);
+/* The same for the other things in the site that agents of release 0.2.0 do not know. */
+int apply_check_news(struct apply *a);
 
 /* ---- apply_parts.c ---- */
 

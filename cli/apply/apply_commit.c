@@ -213,6 +213,20 @@ int apply_check_unchanged(struct apply *a)
     return check_unchanged(a, &unused);
 }
 
+static bool has_conditions(const struct site_group *g)
+{
+    const json_t *section;
+    const char *name;
+
+    json_object_foreach(g->sections, name, section)
+    {
+        if (v3_bool(section, "when")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The page cannot remove files, or take a mode back. */
 static bool has_new_files(const struct apply *a)
 {
@@ -221,6 +235,9 @@ static bool has_new_files(const struct apply *a)
 
         if (last == NULL || !json_equal(last->sections, g->sections) ||
             !json_equal(last->dests, g->dests)) {
+            return true;
+        }
+        if (has_conditions(g) && a->writes.n > 0) {
             return true;
         }
     }
@@ -248,6 +265,7 @@ static void write_undo(struct apply *a)
         .has_pieces = a->head->has_pieces,
         .secrets = a->record.secrets,
         .n_secrets = a->record.n_secrets,
+        .secret_shapes = a->head->secret_shapes,
         .left = number};
     const struct version v = {&a->last, &writes, &record, current, NULL, revision, revision, NULL};
 

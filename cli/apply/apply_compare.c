@@ -4,23 +4,9 @@
 #include "apply.h"
 #include "checkout.h"
 #include "groups.h"
-#include "secret_marks.h"
 #include "site_derived.h"
 #include "site_diff.h"
 #include "site_pack.h"
-
-static void add_marks(struct apply *a)
-{
-    for (struct bytes rest = strbuf_bytes(&a->site.marks); rest.len > 0;) {
-        struct bytes mark = bytes_cut(&rest, '\n');
-
-        if (!secret_is_marked(strbuf_bytes(&a->marks), mark)) {
-            json_array_append_new(
-                a->new_marks, json_stringn_nocheck((const char *)mark.data, mark.len));
-            strbuf_printf(&a->marks, "\n%.*s\n", (int)mark.len, mark.data);
-        }
-    }
-}
 
 /* Their names may be misspelt, so this comes before the question. */
 static void name_parts_without_hosts(struct apply *a)
@@ -82,25 +68,6 @@ static void derive(struct apply *a)
     site_derive(&a->site, &roster, &a->derived);
 }
 
-/* Before the first value is printed. */
-static int read_secrets(struct apply *a)
-{
-    const size_t n_known = a->marks.len;
-    int r = 0;
-
-    add_marks(a);
-    if (a->options.secrets_path != NULL) {
-        r = site_secrets_read(
-            &a->secrets, a->options.secrets_path, strbuf_bytes(&a->marks), &a->error);
-    }
-    if (r != 0 || a->options.is_revert) {
-        return r;
-    }
-    r = site_check_marks(&a->site, &a->secrets, bytes_make(a->marks.data, n_known), &a->error);
-    r = r != 0 ? r : site_check_blanks(&a->secrets, strbuf_bytes(&a->marks), &a->error);
-    return r != 0 ? r : site_check_blanks(&a->site.values, strbuf_bytes(&a->marks), &a->error);
-}
-
 static int check_checkout(struct apply *a)
 {
     _cleanup_free_ char *text = NULL;
@@ -126,7 +93,7 @@ static bool has_changes(const struct apply *a, const json_t *current)
     if (a->writes.n > 0 || a->rights.needs_root || json_array_size(a->new_marks) > 0) {
         return true;
     }
-    return !json_equal(current, a->current) ||
+    return a->secrets.needs_record || !json_equal(current, a->current) ||
         strcmp(site_digest(strbuf_bytes(&a->packed)).text, a->head->digest) != 0;
 }
 
@@ -155,7 +122,7 @@ int apply_compare(struct apply *a)
     if (r != 0 && json_array_size(a->result.kept_services) > 0) {
         err_prefix(&a->error, "a service that has moved stays in its old group without --prune");
     }
-    r = r != 0 ? r : read_secrets(a);
+    r = r != 0 ? r : apply_read_secrets(a);
     derive(a);
     site_diff_files(&a->last, &a->site, true, a->result.files, &a->result.text);
     strbuf_append_bytes(&a->result.text, strbuf_bytes(&given_up));
@@ -178,6 +145,7 @@ int apply_compare(struct apply *a)
     if (a->result.is_changed) {
         r = check_checkout(a);
         r = r != 0 ? r : apply_check_large_files(a);
+        r = r != 0 ? r : apply_check_news(a);
         r = r != 0 ? r : apply_list_parts(a);
     }
     if (r != 0) {

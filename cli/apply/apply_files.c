@@ -192,6 +192,21 @@ static void revert_trees(struct listing *l)
     }
 }
 
+/* Only a host knows whether a condition has become false. The lines last for a single version: a
+ * file stays if a later apply switches it off. */
+static void give_up_conditional(struct listing *l)
+{
+    const json_t *section;
+    const char *name;
+
+    json_object_foreach(l->wanted->sections, name, section)
+    {
+        if (v3_bool(section, "when")) {
+            add_line(l, GIVEN_UP_OFF, v3_text(section, "dest"));
+        }
+    }
+}
+
 static void add_list(struct apply *a, const struct site_group *last, struct strbuf *text)
 {
     _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, last->name);
@@ -210,6 +225,10 @@ static void add_list(struct apply *a, const struct site_group *last, struct strb
     n_carried = json_object_size(lines);
     if (a->options.is_revert) {
         revert_trees(&l);
+    }
+    if (l.wanted != NULL &&
+        (a->options.is_revert ? !a->options.keeps_files : a->options.removes_files)) {
+        give_up_conditional(&l);
     }
     compare_sections(&l);
     n_left = json_object_size(lines);

@@ -1,5 +1,6 @@
-/* The messages of an apply about large_files. Release 0.2.0 cannot read a version with this option.
- * Its command stops by itself, but its agent would only keep its files. */
+/* The messages of an apply about large_files, and about the other news of a site. Release 0.2.0
+ * cannot read a version with them. Its command stops by itself, but its agent would only keep its
+ * files, or even misread the site. */
 #include <errno.h>
 
 #include "apply.h"
@@ -103,4 +104,69 @@ int apply_check_large_files(struct apply *a)
             "0.2.0.\n");
     }
     return r;
+}
+
+/* ---- other news ---- */
+
+/* The first news of any host, and the hosts that are too old for some news. */
+struct old_hosts {
+    char *news;
+    json_t *names;
+};
+
+static void old_hosts_deinit(struct old_hosts *hosts)
+{
+    free(hosts->news);
+    json_decref(hosts->names);
+}
+
+static void add_old_host(struct old_hosts *hosts, const char *name, const char *news)
+{
+    if (hosts->names == NULL) {
+        *hosts = (struct old_hosts){xstrdup(news), json_array()};
+    }
+    json_array_append_new(hosts->names, json_string(name));
+}
+
+/* A silent host stops the apply only if it would come back to wrong files. */
+static void sort_old_hosts(
+    const struct apply *a, struct old_hosts *ret_stopping, struct old_hosts *ret_named)
+{
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        const struct host_record *record = a->fleet.hosts[i];
+        const char *name = record->head.name;
+        struct site_news news = {0};
+
+        if (record->head.takes_site && host_head_is_old(&record->head)) {
+            news = site_find_news(&a->site, name, json_object_get(a->hosts, name));
+        }
+        if (news.text != NULL) {
+            const bool stops = !a->options.is_revert && (record->is_alive || news.is_misread);
+
+            add_old_host(stops ? ret_stopping : ret_named, name, news.text);
+        }
+        free(news.text);
+    }
+}
+
+int apply_check_news(struct apply *a)
+{
+    _cleanup_(old_hosts_deinit) struct old_hosts stopping = {0}, named = {0};
+    _cleanup_free_ char *names = NULL, *text = NULL;
+
+    sort_old_hosts(a, &stopping, &named);
+    if (stopping.names != NULL) {
+        names = names_brief(stopping.names);
+        return err_set(&a->error, CMD_SAID_NO,
+            "the agent is too old for %s on %s. Nothing is written: upgrade it to 0.3.0, or run "
+            "decree hosts forget if the host is gone",
+            stopping.news, names);
+    }
+    if (named.names != NULL) {
+        names = names_brief(named.names);
+        text =
+            xasprintf("the agent is too old for %s on %s; upgrade it to 0.3.0", named.news, names);
+        apply_warn(a, bytes_str(text));
+    }
+    return 0;
 }

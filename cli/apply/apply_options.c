@@ -63,6 +63,7 @@ int apply_options_read(
         .prunes = args_has(args, FLAG_PRUNE_SITE),
         .repairs = args_has(args, FLAG_REPAIR),
         .keeps_files = args_has(args, FLAG_KEEP_FILES),
+        .keeps_secrets = args_has(args, FLAG_KEEP_SECRETS),
         .removes_files = args_has(args, FLAG_REMOVE_FILES),
         .has_consent = args_has(args, FLAG_YES),
         .is_dry_run = args_has(args, FLAG_DRY_RUN),

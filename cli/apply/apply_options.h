@@ -19,6 +19,7 @@ struct apply_options {
     const char *message, *secrets_path;
     bool overwrites, prunes, repairs;
     bool keeps_files, removes_files;
+    bool keeps_secrets;
 
     /* Its tests. */
     bool has_consent, is_dry_run, is_strict;

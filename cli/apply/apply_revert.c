@@ -43,31 +43,50 @@ static int restore_secret(struct apply *a, struct bytes key, const struct tree_e
             a->result.values, &a->result.text);
         return 0;
     }
-    tree_add(first_pair(reply) != NULL ? &a->secrets : &a->revert.unwanted_secrets,
+    tree_add(first_pair(reply) != NULL ? &a->secrets.supplied.values : &a->revert.unwanted_secrets,
         (struct tree_entry){.key = key, .value = v3_bytes(first_pair(reply), "value", &memory)});
     return r;
+}
+
+/* The other secrets need no permission. */
+static void list_changed_secrets(const struct apply *a, struct tree *ret)
+{
+    const struct tree *head = &a->last.secrets.values, *target = &a->site.secrets.values;
+
+    tree_add_all(ret, head);
+    tree_add_all(ret, target);
+    for (size_t i = 0; i < ret->n; i++) {
+        struct tree_entry *e = &ret->entries[i];
+        const struct tree_entry *of_head = tree_find(head, e->key);
+
+        e->is_deleted = of_head != NULL && tree_find(target, e->key) != NULL &&
+            of_head->revision == e->revision;
+    }
+    (void)tree_sort(ret);
 }
 
 /* A secret that somebody has put or deleted since stays, as any other value does. */
 static int restore_secrets(struct apply *a)
 {
-    _cleanup_tree_ struct tree of_head = {0}, all = {0}, now = {0};
+    _cleanup_tree_ struct tree all = {0}, now = {0};
     int r;
 
-    version_list_secrets(a->head, &of_head);
-    version_list_secrets(a->head, &all);
-    version_list_secrets(a->revert.target, &all);
+    list_changed_secrets(a, &all);
     r = values_read(a->cli->rpc, &all, &now, &a->error);
     for (size_t i = 0; i < all.n && r == 0; i++) {
-        struct bytes key = all.entries[i].key;
-        const struct tree_entry *e = tree_find(&now, key);
+        const struct bytes key = all.entries[i].key;
+        const struct tree_entry *e = tree_find(&now, key),
+                                *wanted = tree_find(&a->site.values, key);
+        const bool is_of_versions = e != NULL ? is_of_later_version(a, e->revision)
+                                              : tree_find(&a->last.secrets.values, key) == NULL;
 
-        if (tree_find(&a->site.values, key) == NULL &&
-            (e != NULL ? is_of_later_version(a, e->revision) : tree_find(&of_head, key) == NULL)) {
+        if (is_of_versions && wanted == NULL) {
             r = restore_secret(a, key, e);
+        } else if (is_of_versions && site_is_default(wanted)) {
+            tree_add(&a->revert.unwanted_secrets, all.entries[i]);
         }
     }
-    (void)tree_sort(&a->secrets);
+    (void)tree_sort(&a->secrets.supplied.values);
     (void)tree_sort(&a->revert.unwanted_secrets);
     return r;
 }
@@ -100,7 +119,7 @@ int apply_load_target(struct apply *a)
     a->record.message = text_keep(&a->memory, message);
     a->record.checkout = a->revert.target->checkout;
     a->record.left = a->revert.target != a->head ? a->head->number : 0;
-    return restore_secrets(a);
+    return a->options.keeps_secrets ? 0 : restore_secrets(a);
 }
 
 /* ---- the way back to a reverted version ---- */

@@ -5,23 +5,17 @@
  *     else                                            the store counts
  *
  * With --overwrite the new version always counts. A key of neither version is never touched, and a
- * key with a lease is never deleted. Versions hold no value from --secrets, only its revision.
- * Derived keys belong to the command, so the new version always counts for them. */
+ * key with a lease is never deleted. Versions hold no value from --secrets, only its revision and
+ * its digest. Derived keys belong to the command, so the new version always counts for them. */
 #include <errno.h>
 
 #include "apply.h"
 #include "list_diff.h"
-#include "shell_word.h"
+#include "secret_record.h"
 #include "site_derived.h"
 #include "site_diff.h"
 #include "table.h"
 #include "values_txn.h"
-
-struct states {
-    struct key_change k; /* from the store to the new version */
-    bool is_untouched;   /* since the last version */
-    bool has_new_value;
-};
 
 static void add_keys(struct tree *keys, const struct tree *t)
 {
@@ -30,34 +24,15 @@ static void add_keys(struct tree *keys, const struct tree *t)
     }
 }
 
-static void list_last_secrets(const struct apply *a, struct tree *ret)
+/* Returns whether the key is written. */
+static bool decide(struct apply *a, struct states s, struct list_diff *rows)
 {
-    for (size_t i = 0; i < a->head->n_secrets; i++) {
-        const struct version_secret *secret = &a->head->secrets[i];
-        struct tree_entry e = {.key = secret->key,
-            .revision = secret->revision != 0 ? secret->revision : a->head->revision,
-            .is_skipped = secret->has_left};
-
-        if (bytes_starts_with(e.key, BYTES_LITERAL("/"))) {
-            tree_add(ret, e);
-        }
-    }
-    (void)tree_sort(ret);
-}
-
-static void note_secret(struct apply *a, struct version_secret secret)
-{
-    secret.key = arena_copy(&a->memory, secret.key);
-    LIST_ADD(a->record.secrets, a->record.n_secrets) = secret;
-}
-
-static void decide(struct apply *a, struct states s, struct list_diff *rows)
-{
-    struct bytes list = site_list_around(s.k.after != NULL ? &a->site : &a->last, s.k.key);
+    struct bytes list =
+        shapes_list_around(s.k.after != NULL ? &a->site.shapes : &a->last.shapes, s.k.key);
     const char *action = NULL;
 
     if (same_value(s.k.before, s.k.after)) {
-        return;
+        return false;
     }
     if ((s.is_untouched || a->options.overwrites) &&
         (s.k.after != NULL || !s.k.before->is_leased)) {
@@ -74,6 +49,7 @@ static void decide(struct apply *a, struct states s, struct list_diff *rows)
     }
     site_diff_value(
         s.k, action, strbuf_bytes(&a->marks), a->result.values, list_diff_row(rows, list));
+    return action == NULL;
 }
 
 /* Other rows mostly explain a new shape. */
@@ -101,35 +77,6 @@ static void compare_derived(struct apply *a, struct bytes key, struct strbuf *sh
     }
 }
 
-/* An export has no secrets, and nothing else may have a copy. */
-static void keep_secret(
-    struct apply *a, const struct tree_entry *now, const struct tree_entry *last_secret)
-{
-    const struct tree_entry *last = tree_find(&a->last.values, now->key);
-    const bool has_secrets = a->options.secrets_path != NULL;
-    const bool has_left = !a->options.is_revert && (last_secret == NULL || last_secret->is_skipped);
-
-    note_secret(a,
-        (struct version_secret){
-            now->key, (last_secret != NULL ? last_secret : now)->revision, has_left});
-    if (last_secret == NULL || has_secrets) {
-        site_diff_value((struct key_change){.key = now->key, .before = now}, "keep", now->key,
-            a->result.values, &a->result.text);
-    }
-    if (has_left || has_secrets) {
-        _cleanup_free_ char *word = shell_word((const char *)now->key.data);
-        _cleanup_free_ char *text =
-            xasprintf("%s no longer has the secret %s, but it stays on the hosts. "
-                      "Give it with --secrets, or delete it: decree del %s",
-                last != NULL   ? last->source
-                    : has_left ? "the site"
-                               : "--secrets",
-                word, word);
-
-        apply_warn(a, bytes_str(text));
-    }
-}
-
 /* A version may name a key that was there already, with the same value. Its revert must leave it.
  */
 static bool is_from_version(const struct apply *a, const struct tree_entry *now)
@@ -142,38 +89,66 @@ static bool is_from_version(const struct apply *a, const struct tree_entry *now)
     return false;
 }
 
-static int compare_key(
-    struct apply *a, struct bytes key, const struct tree_entry *last_secret, struct list_diff *rows)
+static struct states states_of(struct apply *a, struct bytes key)
 {
     const struct tree_entry *last = tree_find(&a->last.values, key), *now = tree_find(&a->now, key);
-    const struct tree_entry *wanted = tree_find(&a->site.values, key),
-                            *secret = tree_find(&a->secrets, key);
+    const struct tree_entry *wanted = tree_find(&a->site.values, key);
+    const struct tree_entry *secret = tree_find(&a->secrets.supplied.values, key);
+    const struct tree_entry *recorded = tree_find(&a->last.secrets.values, key);
     const bool is_foreign =
         a->options.is_revert && wanted == NULL && now != NULL && !is_from_version(a, now);
+    struct states s = {.k = {.key = key, .before = now, .after = secret != NULL ? secret : wanted}};
 
-    if (secret != NULL && wanted != NULL) {
-        return text_refuse_key(
-            &a->error, key, "both the site and --secrets have this key; remove one of them");
-    }
+    s.is_untouched = recorded != NULL ? secret_record_matches(a, recorded, now)
+                                      : same_value(now, last) && !is_foreign;
     if (secret != NULL) {
-        note_secret(
-            a, (struct version_secret){key, same_value(now, secret) ? now->revision : 0, false});
-        wanted = secret;
+        s.has_new_value = secret_record_is_new(a, recorded, s.k);
+    } else if (wanted != NULL) {
+        s.has_new_value = !same_value(last, wanted);
+    } else { /* a kept key would become a field of another item */
+        s.has_new_value = apply_replaces_list(a, key);
     }
-    if (wanted == NULL && now != NULL && tree_find(&a->revert.unwanted_secrets, key) == NULL &&
-        (last_secret != NULL || secret_is_marked(strbuf_bytes(&a->marks), key)) &&
-        !(a->options.secrets_path != NULL && a->options.prunes)) {
-        keep_secret(a, now, last_secret);
-        return 0;
+    return s;
+}
+
+static bool replaces_secret(const struct apply *a, struct key_change k)
+{
+    if (k.before == NULL || k.after == NULL || site_is_default(tree_find(&a->last.values, k.key))) {
+        return false;
     }
-    decide(a,
-        (struct states){.k = {.key = key, .before = now, .after = wanted},
-            .is_untouched = last_secret != NULL
-                ? now == NULL || now->revision == last_secret->revision
-                : same_value(now, last) && !is_foreign,
-            .has_new_value = wanted != NULL && (secret != NULL || !same_value(last, wanted))},
-        rows);
-    return 0;
+    return secret_is_marked(strbuf_bytes(&a->marks), k.key);
+}
+
+static void compare_key(struct apply *a, struct bytes key, struct list_diff *rows)
+{
+    const struct states s = states_of(a, key);
+    const bool is_written = decide(a, s, rows);
+
+    if (tree_find(&a->secrets.supplied.values, key) != NULL) {
+        secret_record_add(a, s, is_written);
+    }
+    if (is_written && replaces_secret(a, s.k)) {
+        secret_record_warn_of_older(a, s);
+    }
+}
+
+static bool is_left_alone(const struct apply *a, struct bytes key)
+{
+    return tree_find(&a->secrets.staying, key) != NULL ||
+        tree_find(&a->secrets.skipped, key) != NULL;
+}
+
+static int read_values(struct apply *a, const struct tree *keys)
+{
+    _cleanup_tree_ struct tree unread = {0};
+
+    for (size_t i = 0; i < keys->n; i++) {
+        if (!is_left_alone(a, keys->entries[i].key) &&
+            tree_find(&a->now, keys->entries[i].key) == NULL) {
+            tree_add(&unread, keys->entries[i]);
+        }
+    }
+    return values_read(a->cli->rpc, &unread, &a->now, &a->error);
 }
 
 static int check_size(struct apply *a)
@@ -191,7 +166,7 @@ static int check_size(struct apply *a)
 
 int apply_compare_values(struct apply *a)
 {
-    _cleanup_tree_ struct tree keys = {0}, last_secrets = {0};
+    _cleanup_tree_ struct tree keys = {0};
     _cleanup_strbuf_ struct strbuf shape_rows = {0};
     struct list_diff rows = {.before = &a->now,
         .after = &a->site.values,
@@ -199,22 +174,23 @@ int apply_compare_values(struct apply *a)
         .out = &a->result.text};
     int r;
 
-    list_last_secrets(a, &last_secrets);
     site_derive(&a->last, &(struct tree){0}, &keys);
     add_keys(&keys, &a->derived);
     add_keys(&keys, &a->last.values);
     add_keys(&keys, &a->site.values);
-    add_keys(&keys, &a->secrets);
-    add_keys(&keys, &last_secrets);
+    add_keys(&keys, &a->secrets.supplied.values);
+    add_keys(&keys, &a->last.secrets.values);
     (void)tree_sort(&keys);
-    r = values_read(a->cli->rpc, &keys, &a->now, &a->error);
+    r = read_values(a, &keys);
     for (size_t i = 0; i < keys.n && r == 0; i++) {
         const struct bytes key = keys.entries[i].key;
 
         if (site_is_derived(key)) {
             compare_derived(a, key, &shape_rows);
-        } else {
-            r = compare_key(a, key, tree_find(&last_secrets, key), &rows);
+        } else if (tree_find(&a->secrets.staying, key) != NULL) {
+            secret_record_keep(a, key);
+        } else if (!is_left_alone(a, key)) {
+            compare_key(a, key, &rows);
         }
     }
     list_diff_end(&rows);

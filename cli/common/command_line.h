@@ -92,6 +92,8 @@ enum exit_code {
         "roll back if a host refuses the version after the write")                                 \
     X(KEEP_FILES, "keep-files", 0, NULL,                                                           \
         "do not delete the files that a revert or a new dest leaves behind")                       \
+    X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
+    X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
         "delete the files of removed sections and services from the hosts")                        \
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "command_line.h"
 #include "escape.h"
 
 enum { COLUMNS_MAX = 79, NAMES_BYTES_MAX = 30 };

@@ -3,8 +3,12 @@
 #define DECREE_CLI_PROGRESS_H
 
 #include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
 
-#include "command_line.h"
+#include "macros.h"
+
+struct cli;
 
 struct progress {
     bool is_shown;

@@ -3,4 +3,6 @@ target_sources(decree_cli PRIVATE
     checkout.c cmd_site.c cmd_site_check.c cmd_site_init.c list_diff.c offline.c outcomes.c site.c
     site_check.c site_conf.c site_derived.c site_diff.c site_directory.c site_freeze.c site_keep.c site_lint.c
     site_pack.c site_secrets.c site_values.c versions.c)
+target_sources(decree_cli PRIVATE
+    host_files.c rendered_diff.c site_defaults.c site_news.c site_references.c site_typos.c)
 target_link_libraries(decree_cli PRIVATE decree_render)

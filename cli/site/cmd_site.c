@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "cmd_site.h"
 #include "commands.h"
 #include "outcomes.h"
 #include "secret_marks.h"
@@ -112,6 +113,11 @@ static int run_log(struct cli *cli, const struct args *args _unused_)
         "%s", "");
 }
 
+static bool is_directory(const char *word)
+{
+    return word != NULL && number_parse(word, 10, &(int64_t){0}) < 0;
+}
+
 /* word: a version, a directory, or NULL. */
 static int read_side(struct cli *cli, const struct versions *records, const char *word, size_t back,
     struct site *ret, struct err *reterr)
@@ -119,7 +125,7 @@ static int read_side(struct cli *cli, const struct versions *records, const char
     const struct version_record *record = NULL;
     int r;
 
-    if (word != NULL && number_parse(word, 10, &(int64_t){0}) < 0) {
+    if (is_directory(word)) {
         r = site_read_directory(ret, word, reterr);
         return r != 0 ? r : site_parse(ret, reterr);
     }
@@ -128,7 +134,52 @@ static int read_side(struct cli *cli, const struct versions *records, const char
     return r != 0 ? r : versions_load(cli->rpc, record, NULL, ret, reterr);
 }
 
-static int run_diff(struct cli *cli, const struct args *args)
+/* Versions hold no text of a secret, and a row has none either. */
+static void diff_secrets(
+    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
+{
+    _cleanup_tree_ struct tree keys = {0};
+
+    tree_add_all(&keys, &before->secrets.values);
+    tree_add_all(&keys, &after->secrets.values);
+    for (size_t i = 0; i < keys.n; i++) {
+        const struct bytes key = keys.entries[i].key;
+        const struct key_change k = {.key = key,
+            .before = tree_find(&before->secrets.values, key),
+            .after = tree_find(&after->secrets.values, key)};
+        const bool has_row =
+            tree_find(&before->values, key) != NULL || tree_find(&after->values, key) != NULL;
+
+        if (!has_row && !version_secrets_equal(k.before, k.after)) {
+            site_diff_value(k, NULL, key, rows, text);
+        }
+    }
+}
+
+/* A secret that takes the place of a value, or gives way to a value, is a change of this key. */
+static struct key_change with_secrets(
+    struct key_change k, const struct site *before, const struct site *after)
+{
+    k.before = k.before != NULL ? k.before : tree_find(&before->secrets.values, k.key);
+    k.after = k.after != NULL ? k.after : tree_find(&after->secrets.values, k.key);
+    return k;
+}
+
+/* An apply of a directory leaves the secrets of the version alone. */
+static void share_secrets(struct site *directory, const struct site *version)
+{
+    _cleanup_shaped_ struct shaped secrets = {0};
+
+    for (size_t i = 0; i < version->secrets.values.n; i++) {
+        if (site_find_given(directory, version->secrets.values.entries[i].key) == NULL) {
+            tree_add(&secrets.values, version->secrets.values.entries[i]);
+        }
+    }
+    tree_add_all(&secrets.shapes, &version->secrets.shapes);
+    site_set_secrets(directory, &secrets);
+}
+
+static int diff_sites(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_site_ struct site before = {0}, after = {0};
@@ -137,7 +188,9 @@ static int run_diff(struct cli *cli, const struct args *args)
     _cleanup_versions_ struct versions records = {0};
     json_auto_t *all = json_pack("{s:[], s:[]}", "files", "values");
     /* A lone directory is the new side. */
-    const bool is_lone = args->n_words == 1 && number_parse(args->words[0], 10, &(int64_t){0}) < 0;
+    const bool is_lone = args->n_words == 1 && is_directory(args->words[0]);
+    const bool is_old_directory = is_directory(word_or_null(args, is_lone));
+    const bool is_new_directory = is_directory(word_or_null(args, !is_lone));
     int r = versions_read(cli->rpc, &records, &e);
 
     r = r != 0 ? r : secret_marks_read(cli->rpc, &marks, &e);
@@ -147,11 +200,17 @@ static int run_diff(struct cli *cli, const struct args *args)
         return cmd_fail(r, &e);
     }
     strbuf_printf(&marks, "\n%s%s", strbuf_cstr(&before.marks), strbuf_cstr(&after.marks));
+    if (is_old_directory != is_new_directory) {
+        share_secrets(is_new_directory ? &after : &before, is_new_directory ? &before : &after);
+    }
     site_diff_files(&before, &after, false, json_object_get(all, "files"), &text);
     c = changes_between((struct selection){"", true}, &before.values, &after.values, true);
     for (size_t i = 0; i < c.n; i++) {
-        site_diff_value(
-            c.list[i], NULL, strbuf_bytes(&marks), json_object_get(all, "values"), &text);
+        site_diff_value(with_secrets(c.list[i], &before, &after), NULL, strbuf_bytes(&marks),
+            json_object_get(all, "values"), &text);
+    }
+    if (!is_old_directory && !is_new_directory) {
+        diff_secrets(&before, &after, json_object_get(all, "values"), &text);
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(all);
@@ -161,28 +220,51 @@ static int run_diff(struct cli *cli, const struct args *args)
     return text.len > 0 ? EXIT_SAID_NO : EXIT_DONE;
 }
 
-/* Finds the edits to take all secrets out of the files, or to add the values of --secrets. */
-static int edit_secrets(struct cli *cli, const struct site *s, const struct version_record *record,
-    bool are_wanted, struct tree *ret, struct err *reterr)
+static int run_diff(struct cli *cli, const struct args *args)
 {
-    _cleanup_strbuf_ struct strbuf marks = {0};
-    _cleanup_tree_ struct tree outside = {0};
-    int r;
+    _cleanup_err_ struct err e = {0};
 
-    version_list_secrets(record, &outside);
-    if (are_wanted) {
-        return values_read(cli->rpc, &outside, ret, reterr);
+    if (args_has(args, FLAG_RENDERED)) {
+        return cmd_site_diff_rendered(cli, args);
     }
-    r = secret_marks_read(cli->rpc, &marks, reterr);
-    for (size_t i = 0; i < s->values.n; i++) {
-        if (secret_is_marked(strbuf_bytes(&marks), s->values.entries[i].key)) {
-            tree_add(ret, (struct tree_entry){.key = s->values.entries[i].key, .is_deleted = true});
+    if (args_has(args, FLAG_HOSTS_FROM) || args_has(args, FLAG_SECRETS_FROM)) {
+        return cmd_fail(err_set(&e, -EINVAL, "--hosts and --secrets need --rendered"), &e);
+    }
+    return diff_sites(cli, args);
+}
+
+static void delete_marked(
+    const struct tree *values, struct bytes marks, bool of_defaults, struct tree *ret)
+{
+    for (size_t i = 0; i < values->n; i++) {
+        const struct tree_entry *e = &values->entries[i];
+
+        if (site_is_default(e) == of_defaults && secret_is_marked(marks, e->key)) {
+            tree_add(
+                ret, (struct tree_entry){.key = e->key, .source = e->source, .is_deleted = true});
         }
     }
-    if (ret->n + outside.n > 0) {
+}
+
+/* Finds the edits to take all secrets out of the files, or to add the values of --secrets. */
+static int edit_secrets(
+    struct cli *cli, const struct site *s, bool are_wanted, struct shaped *ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    const struct tree *outside = &s->secrets.values;
+    int r;
+
+    if (are_wanted) {
+        tree_add_all(&ret->shapes, &s->secrets.shapes);
+        return values_read(cli->rpc, outside, &ret->values, reterr);
+    }
+    r = secret_marks_read(cli->rpc, &marks, reterr);
+    delete_marked(&s->values, strbuf_bytes(&marks), false, &ret->values);
+    delete_marked(&s->defaults.values, strbuf_bytes(&marks), true, &ret->values);
+    if (ret->values.n + outside->n > 0) {
         (void)fprintf(stderr,
             "decree: secret values are left out (%zu); --with-secrets adds them\n",
-            ret->n + outside.n);
+            ret->values.n + outside->n);
     }
     return r;
 }
@@ -191,14 +273,14 @@ static int run_export(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_site_ struct site s = {0};
-    _cleanup_tree_ struct tree edits = {0};
+    _cleanup_shaped_ struct shaped edits = {0};
     _cleanup_versions_ struct versions records = {0};
     const struct version_record *record = NULL;
     int r = versions_read(cli->rpc, &records, &e);
 
     r = r != 0 ? r : versions_find(&records, word_or_null(args, 1), 0, &record, &e);
     r = r != 0 ? r : versions_load(cli->rpc, record, NULL, &s, &e);
-    r = r != 0 ? r : edit_secrets(cli, &s, record, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
+    r = r != 0 ? r : edit_secrets(cli, &s, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
     if (r == 0) {
         site_values_edit(&s, &edits);
         site_drop_own_files(&s);
@@ -213,13 +295,23 @@ const struct command cmd_site_log = {
     .run = run_log,
 };
 
+static const struct flag_text diff_flag_texts[] = {
+    {FLAG_HOSTS_FROM, "with --rendered: the hosts, as decree hosts -o json prints them"},
+    {.help = NULL}};
+
 const struct command cmd_site_diff = {
     .name = "site diff",
     .usage = "[OLD] [NEW]",
     .summary = "compare versions of the site, or a version and a directory",
     .details =
         "Each side is the number of a version, or a directory. A missing side is the current\n"
-        "version. Without both it shows the last apply. Exits with 1 if the sides differ.\n",
+        "version. Without both it shows the last apply. Exits with 1 if the sides differ.\n"
+        "\n"
+        "With --rendered, both sides are directories. It renders each host of --hosts, or else "
+        "each\n"
+        "group, and prints each distinct difference once. It runs nothing, and masks secrets.\n",
+    .flags = {FLAG(RENDERED), FLAG(HOSTS_FROM), FLAG(SECRETS_FROM)},
+    .flag_texts = diff_flag_texts,
     .run = run_diff,
 };
 

@@ -1,4 +1,5 @@
-/* site check and site render. Neither asks a store or runs a command of a service. */
+/* site check, site render and site diff --rendered. None asks a store or runs a command of a
+ * service. */
 #include <errno.h>
 
 #include "arena.h"
@@ -11,6 +12,7 @@
 #include "saved_text.h"
 #include "site_check.h"
 #include "site_keys.h"
+#include "v3.h"
 
 /* ---- the result ---- */
 
@@ -26,7 +28,7 @@ static json_t *names_of(json_t *object)
     return ret;
 }
 
-static void print_findings(const struct findings *f)
+static void print_findings(const struct findings *f, FILE *notes)
 {
     const json_t *value;
     const char *line;
@@ -43,7 +45,7 @@ static void print_findings(const struct findings *f)
     {
         _cleanup_free_ char *services = names_brief(value);
 
-        text_printf(stdout, "Only a cluster knows %s (%s)\n", line, services);
+        text_printf(notes, "Only a cluster knows %s (%s)\n", line, services);
     }
 }
 
@@ -53,7 +55,7 @@ static int finish(struct cli *cli, const struct findings *f, bool is_strict, con
                  n_warnings = json_object_size(f->warnings);
 
     if (cli->format != OUTPUT_JSON) {
-        print_findings(f);
+        print_findings(f, stdout);
     }
     (void)cmd_say(cli,
         json_pack("{s:o, s:o, s:O, s:I}", "mistakes", names_of(f->mistakes), "warnings",
@@ -143,6 +145,60 @@ static int run_render(struct cli *cli, const struct args *args)
     f = site_render(&(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts},
         &host, args->values[FLAG_OUT]);
     return finish(cli, &f, false, "written");
+}
+
+static void append_diff(const json_t *row, struct strbuf *out)
+{
+    const bool has_hosts = json_array_size(json_object_get(row, "hosts")) > 0;
+    const json_t *names = json_object_get(row, has_hosts ? "hosts" : "groups");
+    const size_t n = json_array_size(names);
+
+    strbuf_printf(out, "%-8s ", v3_text(row, "action"));
+    text_escape(out, bytes_str(v3_text(row, "dest")));
+    strbuf_printf(out, " (%s) on %zu %s%s:", v3_text(row, "service"), n,
+        has_hosts ? "host" : "group", n == 1 ? "" : "s");
+    for (size_t i = 0; i < n; i++) {
+        strbuf_append_str(out, i > 0 ? ", " : " ");
+        text_escape(out, bytes_str(json_string_value(json_array_get(names, i))));
+    }
+    strbuf_printf(out, "\n%s\n", v3_text(row, "diff"));
+}
+
+int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
+{
+    _cleanup_(findings_deinit) struct findings f = {0};
+    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *hosts = NULL, *diffs = json_array(), *all = NULL;
+
+    if (args->n_words != 2) {
+        return cmd_fail(err_set(&e, -EINVAL,
+                            "--rendered compares two directories; decree site export DIR VERSION "
+                            "writes a version"),
+            &e);
+    }
+    if (read_hosts(args, &hosts, &e) < 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
+    f = site_diff_rendered(args->words[0],
+        &(struct site_input){args->words[1], args->values[FLAG_SECRETS_FROM], hosts}, diffs);
+    if (cli->format == OUTPUT_JSON) {
+        all = json_pack("{s:O, s:o, s:o, s:O, s:I}", "diffs", diffs, "mistakes",
+            names_of(f.mistakes), "warnings", names_of(f.warnings), "unknown", f.unknown, "files",
+            (json_int_t)f.n_files);
+        cmd_print_json(all);
+    } else {
+        v3_for_each (row, diffs) {
+            append_diff(row, &text);
+        }
+        text_print(strbuf_bytes(&text), true);
+        (void)fflush(stdout);
+        print_findings(&f, stderr);
+    }
+    if (json_object_size(f.mistakes) > 0) {
+        return EXIT_USAGE;
+    }
+    return json_array_size(diffs) > 0 ? EXIT_SAID_NO : EXIT_DONE;
 }
 
 const struct command cmd_site_check = {

@@ -23,7 +23,8 @@ static size_t append_items(const struct list_diff *d, const struct tree *t, stru
         size_t position;
 
         if (shape_is_index(bytes_cut(&field, '/'), &position) &&
-            !secret_is_marked(d->marks, t->entries[i].key)) {
+            !secret_is_marked(d->marks, t->entries[i].key) &&
+            !secret_has_private_key(t->entries[i].value)) {
             strbuf_clear(&key);
             strbuf_printf(&key, "%09zu%c", position, '\0');
             text_escape(&key, field);

@@ -6,6 +6,7 @@
 
 #include "scope.h"
 #include "service_inputs.h"
+#include "shape.h"
 #include "site_derived.h"
 #include "survey.h"
 #include "v3.h"
@@ -53,63 +54,121 @@ static void make_up_roster(const struct site *s, struct tree *ret)
     }
 }
 
+static bool has_given_keys(const struct tree *t, struct bytes start)
+{
+    for (size_t i = tree_seek(t, start); i < t->n && bytes_starts_with(t->entries[i].key, start);
+         i++) {
+        if (!site_is_default(&t->entries[i]) || t->entries[i].key.len > start.len) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A mark without a final slash mostly names a single secret, which may be a field of a map. */
 static void add_masks(struct offline *o)
 {
     for (struct bytes rest = strbuf_bytes(&o->site.marks); rest.len > 0;) {
         const struct bytes mark = bytes_cut(&rest, '\n');
-        const size_t i = tree_seek(&o->site.values, mark);
+        const struct shape shape = shapes_find(&o->site.shapes, mark);
 
-        if (mark.data[mark.len - 1] != '/' &&
-            (i == o->site.values.n || !bytes_starts_with(o->site.values.entries[i].key, mark))) {
-            tree_add(
-                &o->keys, (struct tree_entry){.key = mark, .value = BYTES_LITERAL(SECRET_MASK)});
+        if (mark.data[mark.len - 1] == '/' || shape_is_list(shape) || shape_is_map(shape)) {
+            continue;
+        }
+        if (!has_given_keys(&o->site.values, mark)) {
+            tree_add(&o->secrets.values,
+                (struct tree_entry){.key = mark, .value = BYTES_LITERAL(SECRET_MASK)});
         }
     }
+    (void)tree_sort(&o->secrets.values);
+}
+
+static void list_references_of_host(struct offline *o)
+{
+    for (size_t i = 0; i < o->site.n_references; i++) {
+        if (template_calls(o->site.references[i].template, "*[hH]ost*")) {
+            LIST_ADD(o->of_host, o->n_of_host) = &o->site.references[i];
+        }
+    }
+}
+
+static int read_site(struct offline *o, const struct site_input *input, struct err *reterr)
+{
+    int r = site_read_directory(&o->site, input->directory, reterr);
+
+    o->unknown = json_object();
+    o->has_secrets = input->secrets != NULL;
+    o->has_roster = input->hosts != NULL;
+    return r != 0 ? r : site_parse(&o->site, reterr);
+}
+
+static void make_keys(struct offline *o, const struct site_input *input, bool has_any_host)
+{
+    _cleanup_tree_ struct tree roster = {0};
+    struct site *s = &o->site;
+
+    read_roster(input->hosts, &roster);
+    if (!o->has_roster && has_any_host) {
+        make_up_roster(s, &roster);
+    }
+    (void)tree_sort(&roster);
+    if (!o->has_secrets) {
+        add_masks(o);
+    }
+    site_set_secrets(s, &o->secrets);
+    tree_add_all(&o->keys, &o->secrets.values);
+    tree_add_all(&o->keys, &s->values);
+    site_derive(s, &roster, &o->keys);
+    list_references_of_host(o);
+    o->is_read = true;
 }
 
 int offline_read(
     struct offline *o, const struct site_input *input, bool has_any_host, struct err *reterr)
 {
-    _cleanup_tree_ struct tree roster = {0};
     struct site *s = &o->site;
-    int r = site_read_directory(s, input->directory, reterr);
+    int r = read_site(o, input, reterr);
 
-    o->unknown = json_object();
-    o->has_secrets = input->secrets != NULL;
-    o->has_roster = input->hosts != NULL;
-    r = r != 0 ? r : site_parse(s, reterr);
     r = r != 0 ? r : site_check_sizes(s, reterr);
     if (r == 0 && o->has_secrets) {
-        r = site_secrets_read(&o->keys, input->secrets, strbuf_bytes(&s->marks), reterr);
+        r = site_secrets_read(&o->secrets, input->secrets, reterr);
     }
-    r = r != 0 ? r : site_check_blanks(&o->keys, strbuf_bytes(&s->marks), reterr);
+    r = r != 0 ? r : site_check_secrets(s, &o->secrets, strbuf_bytes(&s->marks), reterr);
     r = r != 0 ? r : site_check_blanks(&s->values, strbuf_bytes(&s->marks), reterr);
-    r = r != 0 ? r : site_check_marks(s, &o->keys, (struct bytes){0}, reterr);
+    r = r != 0 ? r : site_check_marks(s, &o->secrets.values, (struct bytes){0}, reterr);
     if (r != 0) {
         return r;
     }
     site_lint(s);
-    read_roster(input->hosts, &roster);
-    if (!o->has_secrets) {
-        add_masks(o);
+    make_keys(o, input, has_any_host);
+    if (o->has_secrets) {
+        site_lint_secrets(s, &s->warnings);
     }
-    if (!o->has_roster && has_any_host) {
-        make_up_roster(s, &roster);
+    return 0;
+}
+
+int offline_read_older(struct offline *o, const struct site_input *input,
+    const struct offline *newer, struct err *reterr)
+{
+    const int r = read_site(o, input, reterr);
+
+    if (r != 0) {
+        return r;
     }
-    for (size_t i = 0; i < s->values.n; i++) {
-        tree_add(&o->keys, s->values.entries[i]);
+    if (o->has_secrets) {
+        tree_add_all(&o->secrets.values, &newer->secrets.values);
+        tree_add_all(&o->secrets.shapes, &newer->secrets.shapes);
     }
-    (void)tree_sort(&roster);
-    site_derive(s, &roster, &o->keys);
-    o->is_read = true;
+    make_keys(o, input, true);
     return 0;
 }
 
 void offline_deinit(struct offline *o)
 {
     site_deinit(&o->site);
+    shaped_deinit(&o->secrets);
     tree_deinit(&o->keys);
+    free((void *)o->of_host);
     json_decref(o->unknown);
 }
 
@@ -141,9 +200,12 @@ void offline_note(struct offline *o, const struct service *s, const char *text)
         (void)json_object_set_new(o->unknown, text, json_array());
     }
     services = json_object_get(o->unknown, text);
-    if (!json_equal(json_array_get(services, json_array_size(services) - 1), name)) {
-        (void)json_array_append(services, name);
+    for (size_t i = json_array_size(services); i > 0; i--) {
+        if (json_equal(json_array_get(services, i - 1), name)) {
+            return;
+        }
     }
+    (void)json_array_append(services, name);
 }
 
 static bool may_read_secrets(const struct offline *o, const struct service *s)
@@ -162,6 +224,22 @@ static bool may_read_secrets(const struct offline *o, const struct service *s)
     return false;
 }
 
+static bool may_read(const struct service *s, const struct site_reference *reference)
+{
+    return scopes_cover(s->parts.values.scopes, s->parts.values.n, bytes_str(reference->key));
+}
+
+/* As service_calls, also for the values of the service. */
+static bool calls(const struct offline *o, const struct service *s, const char *function)
+{
+    for (size_t i = 0; i < o->n_of_host; i++) {
+        if (may_read(s, o->of_host[i]) && template_calls(o->of_host[i]->template, function)) {
+            return true;
+        }
+    }
+    return service_calls(s, function);
+}
+
 static void add_label(void *labels, const struct template_read *read)
 {
     if (strcmp(read->function, "hostLabel") == 0 && read->pattern != NULL) {
@@ -170,7 +248,7 @@ static void add_label(void *labels, const struct template_read *read)
 }
 
 /* Gives the host an address, and with is_needy the labels of the templates. */
-static void complete_host(struct service *s, bool is_needy)
+static void complete_host(const struct offline *o, struct service *s, bool is_needy)
 {
     _cleanup_strbuf_ struct strbuf labels = {0};
     _cleanup_free_ struct host_facts *given = s->host;
@@ -179,6 +257,10 @@ static void complete_host(struct service *s, bool is_needy)
     for (size_t i = 0; i < s->n_files && is_needy; i++) {
         template_survey(
             s->files[i].template, &(struct template_survey){.data = &labels, .on_read = add_label});
+    }
+    for (size_t i = 0; i < o->n_of_host && is_needy; i++) {
+        template_survey(o->of_host[i]->template,
+            &(struct template_survey){.data = &labels, .on_read = add_label});
     }
     strbuf_append_str(&labels, host.labels);
     host.labels = strbuf_cstr(&labels);
@@ -193,7 +275,7 @@ static bool note_unknowns(struct offline *o, const struct service *s)
     bool ret = has_live_keys;
 
     for (size_t i = 0; i < ARRAY_SIZE(unknowns); i++) {
-        if (service_calls(s, unknowns[i].function)) {
+        if (calls(o, s, unknowns[i].function)) {
             offline_note(o, s, unknowns[i].text);
             ret = ret || unknowns[i].is_empty;
         }
@@ -201,14 +283,14 @@ static bool note_unknowns(struct offline *o, const struct service *s)
     if (has_live_keys) {
         offline_note(o, s, "live keys; only those of the site count");
     }
-    if (s->host->address[0] == '\0' && service_calls(s, "hostAddress")) {
+    if (s->host->address[0] == '\0' && calls(o, s, "hostAddress")) {
         offline_note(
             o, s, "the address; " ANY_ADDRESS " stands in, unless site render has --address");
     }
-    if (s->host->labels[0] == '\0' && service_calls(s, "hostLabel*")) {
+    if (s->host->labels[0] == '\0' && calls(o, s, "hostLabel*")) {
         offline_note(o, s, "the labels; give them to site render with --labels");
     }
-    if (!o->has_roster && service_calls(s, "groupHosts")) {
+    if (!o->has_roster && calls(o, s, "groupHosts")) {
         offline_note(o, s, "the hosts of groups; give them with --hosts");
     }
     return ret;
@@ -243,8 +325,9 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     _cleanup_(readset_deinit) struct readset reads = {.marks = strbuf_bytes(&o->site.marks)};
     struct mirror *m = mirror_for(o, s);
     const bool lacks_secrets = may_read_secrets(o, s),
-               lacks_labels = s->host->labels[0] == '\0' && service_calls(s, "hostLabel");
+               lacks_labels = s->host->labels[0] == '\0' && calls(o, s, "hostLabel");
     const bool may_lack = note_unknowns(o, s);
+    const struct render_source source = {.m = m, .hides_time = o->hides_time};
     int rc;
 
     s->is_previewed = true;
@@ -252,11 +335,11 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     for (size_t i = 0; i < s->n_minimums; i++) {
         s->minimums[i].n_keys = 0;
     }
-    complete_host(s, false);
-    rc = service_render(s, (struct render_source){.m = m}, &reads, ret, reterr);
+    complete_host(o, s, false);
+    rc = service_render(s, source, &reads, ret, reterr);
     if (rc < 0 && lacks_labels) {
-        complete_host(s, true);
-        rc = service_render(s, (struct render_source){.m = m}, &reads, ret, reterr);
+        complete_host(o, s, true);
+        rc = service_render(s, source, &reads, ret, reterr);
     }
     if (lacks_secrets) {
         offline_note(o, s, "secrets; " SECRET_MASK " stands in, unless you add --secrets");
@@ -266,4 +349,12 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
         : lacks_secrets;
     (void)mirror_free(m);
     return rc;
+}
+
+void offline_fill_mask(const struct offline *o, const struct service *s, struct mask *mask)
+{
+    struct mirror *m = mirror_for(o, s);
+
+    mask_add_service(mask, s, m, NULL);
+    (void)mirror_free(m);
 }

@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_OFFLINE_H
 #define DECREE_CLI_OFFLINE_H
 
+#include "mask.h"
 #include "service_render.h"
 #include "services_config.h"
 #include "site.h"
@@ -10,7 +11,11 @@
 /* Begin with {0}. All owned. */
 struct offline {
     struct site site;
-    struct tree keys; /* as in the store */
+    struct shaped secrets;                 /* of --secrets */
+    struct tree keys;                      /* as in the store */
+    const struct site_reference **of_host; /* the references that ask for facts of the host */
+    size_t n_of_host;
+    bool hides_time; /* given */
     bool has_secrets, has_roster, is_read;
     json_t *unknown; /* as in struct findings */
 };
@@ -19,6 +24,9 @@ struct offline {
  * services are in site.faults. has_any_host: without --hosts, each group has a made-up host. */
 int offline_read(
     struct offline *o, const struct site_input *input, bool has_any_host, struct err *reterr);
+/* The same for an earlier state of the site. It gets the secrets of `newer`, which need not fit. */
+int offline_read_older(struct offline *o, const struct site_input *input,
+    const struct offline *newer, struct err *reterr);
 void offline_deinit(struct offline *o);
 
 /* The services of this host. only: of a single service; or NULL. */
@@ -28,6 +36,9 @@ void offline_load(const struct offline *o, const struct host_facts *host, const 
  */
 int offline_render(struct offline *o, struct service *s, struct rendered *ret, bool *ret_is_guess,
     struct err *reterr);
+
+/* After offline_render: adds the secrets of the service. */
+void offline_fill_mask(const struct offline *o, const struct service *s, struct mask *mask);
 
 /* Adds to o->unknown. */
 void offline_note(struct offline *o, const struct service *s, const char *text);

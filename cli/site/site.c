@@ -51,17 +51,20 @@ static void forget_meaning(struct site *s)
     free(s->groups);
     tree_deinit(&s->values);
     tree_deinit(&s->shapes);
+    shaped_deinit(&s->defaults);
+    site_references_deinit(s);
     free(s->mark_lines);
     strbuf_deinit(&s->marks);
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
-    *s = (struct site){.files = s->files, .strays = s->strays};
+    *s = (struct site){.files = s->files, .secrets = s->secrets, .strays = s->strays};
 }
 
 void site_deinit(struct site *s)
 {
     forget_meaning(s);
     tree_deinit(&s->files);
+    shaped_deinit(&s->secrets);
     strbuf_deinit(&s->strays);
 }
 
@@ -186,8 +189,9 @@ static int add_file(
         json_t *last = json_array_get(dests, json_array_size(dests) - 1);
 
         rc |= json_object_set_new(g->dests, json_string_value(last), json_integer(attrs));
-        (void)json_object_set_new_nocheck(
-            g->sections, name, json_pack("{s:O, s:i}", "dest", last, "attrs", attrs));
+        (void)json_object_set_new_nocheck(g->sections, name,
+            json_pack("{s:O, s:i, s:b}", "dest", last, "attrs", attrs, "when",
+                s->when != NULL || f->when != NULL));
     }
     return rc;
 }
@@ -195,12 +199,11 @@ static int add_file(
 static void add_service(struct site *s, struct site_group *g, const struct service *service)
 {
     json_t *dests = json_array(), *keys = json_array();
-    bool reads_shapes = false;
+    const bool reads_shapes = service_reads_shapes(service);
     int rc = 0;
 
     for (size_t i = 0; i < service->n_files; i++) {
         rc |= add_file(g, service, &service->files[i], dests);
-        reads_shapes = reads_shapes || service->files[i].reads_shapes;
     }
     for (size_t i = 0; i < service->named.n; i++) {
         rc |= append_for_any_host(keys, service->named.scopes[i]);
@@ -329,8 +332,10 @@ static char *group_of(const char *path)
     if (strcmp(top, path) == 0 || strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
         return NULL;
     }
-    return strcmp(top, SITE_VALUES_DIRECTORY) == 0 && site_is_values_file(path) ? NULL
-                                                                                : TAKE_PTR(top);
+    if (strcmp(top, SITE_VALUES_DIRECTORY) == 0 || strcmp(top, SITE_DEFAULTS_DIRECTORY) == 0) {
+        return site_is_values_file(path) ? NULL : TAKE_PTR(top);
+    }
+    return TAKE_PTR(top);
 }
 
 static void pack_rest(struct site *s)
@@ -367,7 +372,11 @@ int site_parse(struct site *s, struct err *reterr)
     if (rc == 0 && s->has_large_files) {
         pack_rest(s);
     }
-    return rc != 0 ? rc : site_values_parse(s, reterr);
+    rc = rc != 0 ? rc : site_values_parse(s, reterr);
+    if (rc == 0) {
+        site_references_parse(s);
+    }
+    return rc;
 }
 
 static int check_copies(const struct service *s, struct err *reterr)

@@ -15,6 +15,7 @@
 
 #define SITE_VALUES_FILE "values.yaml"
 #define SITE_VALUES_DIRECTORY "values.d"
+#define SITE_DEFAULTS_DIRECTORY "defaults.d"
 #define SITE_FILES_DIRECTORY "files"
 #define SITE_CONF_FILE "site.conf"
 #define SITE_HOSTS_DIRECTORY "hosts"
@@ -45,6 +46,24 @@ static inline struct bytes packed_stored(const struct packed *p)
     return strbuf_bytes(p->list.len > 0 ? &p->list : &p->whole);
 }
 
+/* Values by their keys in the store, with their shapes (shape.h). Both are sorted. */
+struct shaped {
+    struct tree values, shapes;
+};
+
+static inline void shaped_deinit(struct shaped *s)
+{
+    tree_deinit(&s->values);
+    tree_deinit(&s->shapes);
+}
+#define _cleanup_shaped_ _cleanup_(shaped_deinit)
+
+/* A value with !template. */
+struct site_reference {
+    const char *key;           /* owned, as is the template */
+    struct template *template; /* its name has the place and the key */
+};
+
 struct site_group {
     char *name;
     struct packed bundle;      /* conf.d, templates and files */
@@ -54,7 +73,7 @@ struct site_group {
     json_t *current;                /* the value of SITE_CURRENT */
     json_t *keys;     /* {SERVICE: [KEY, …]}, also with {{.host}}, or below CATALOG_ANNOUNCE */
     json_t *digests;  /* {SERVICE: a digest of its definition and templates} */
-    json_t *sections; /* {"SERVICE/SECTION": {"dest", "attrs": a bit for each given attribute}} */
+    json_t *sections; /* {"SERVICE/SECTION": {"dest", "when", "attrs": a bit for each given}} */
     json_t *dests;    /* {DEST: the "attrs" of its section}, also with each file of a tree */
     json_t *shaped;   /* {KEY: true} for the keys of the services with `value` */
     json_t *listed;   /* {GROUP: true} for the calls of groupHosts */
@@ -62,9 +81,13 @@ struct site_group {
 
 /* All owned. */
 struct site {
-    struct tree files;   /* by their paths in the directory */
-    struct tree values;  /* by their keys in the store */
-    struct tree shapes;  /* of the values (shape.h) */
+    struct tree files;      /* by their paths in the directory */
+    struct tree values;     /* by their keys in the store */
+    struct tree shapes;     /* of the values (shape.h) */
+    struct shaped defaults; /* all of SITE_DEFAULTS_DIRECTORY; `values` has the visible defaults */
+    struct shaped secrets;  /* of site_set_secrets, without their texts; site_parse keeps them */
+    struct site_reference *references;
+    size_t n_references;
     struct strbuf marks; /* as SECRET_MARKS */
     int *mark_lines;     /* in SITE_CONF_FILE */
     size_t n_marks;
@@ -115,13 +138,60 @@ int site_conf_parse(struct site *s, struct bytes text, struct err *reterr);
 
 /* Adds to `warnings`. */
 void site_lint(struct site *s);
+/* After site_set_secrets: appends the warnings that concern the secrets. */
+void site_lint_secrets(const struct site *s, struct strbuf *ret_lines);
+
+/* ---- site_typos.c ---- */
+
+/* Appends a line for each value that misses the name which a template reads. */
+void site_find_typos(const struct site *s, struct strbuf *ret_lines);
+
+/* ---- site_news.c ---- */
+
+/* Something in a site that agents of release 0.2.0 do not know. */
+struct site_news {
+    char *text;      /* owned: "FILE:LINE: when"; NULL if there is nothing */
+    bool is_misread; /* such an agent would not keep its files, but write wrong files */
+};
+
+/* For a host with this name in these groups, which are an array. */
+struct site_news site_find_news(const struct site *s, const char *host, const json_t *groups);
+
+/* ---- site_references.c ---- */
+
+/* Makes `references`. Adds to `faults`, and to `listed` of the groups. */
+void site_references_parse(struct site *s);
+void site_references_deinit(struct site *s);
+/* True if an entry of `keys` of a service covers this key, in any layer. */
+bool site_scope_covers(const char *scope, struct bytes key);
+/* The name of a service of the group whose keys cover this key, in any layer; or NULL. */
+const char *site_group_reader(const struct site_group *g, struct bytes key);
+
+/* ---- site_defaults.c ---- */
+
+bool site_is_default(const struct tree_entry *e);
+/* The value of the site for this key, unless it is a default; or NULL. */
+const struct tree_entry *site_find_given(const struct site *s, struct bytes key);
+/* Adds the defaults that neither a value nor a secret hides to `values` and `shapes`. */
+void site_defaults_merge(struct site *s);
+/* Tells the site which secrets lie beside it, since they hide its defaults. */
+void site_set_secrets(struct site *s, const struct shaped *secrets);
 
 /* ---- site_secrets.c ---- */
 
+/* Reads a file or a directory of --secrets. Of the shapes, it keeps the lists, the booleans and the
+ * names with slashes. */
+int site_secrets_read(struct shaped *ret, const char *path, struct err *reterr);
+/* Refuses a secret without a mark, an empty secret, and a key that the site has too. Drops the
+ * empty lists and maps without a mark. */
+int site_check_secrets(
+    const struct site *s, struct shaped *secrets, struct bytes marks, struct err *reterr);
+/* Appends a line for each value that hides a secret of site_set_secrets from some hosts. */
+void site_find_hidden_secrets(const struct site *s, struct strbuf *ret_lines);
 /* Refuses a mark that marks nothing, is not among the known marks, and narrowly misses a value. */
 int site_check_marks(
     const struct site *s, const struct tree *secrets, struct bytes known, struct err *reterr);
-/* Refuses an empty secret without quotes. */
+/* Refuses an empty secret without quotes, unless it is a default. */
 int site_check_blanks(const struct tree *values, struct bytes marks, struct err *reterr);
 
 /* ---- site_directory.c ---- */
@@ -134,13 +204,16 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr);
 bool site_is_values_file(const char *path);
 /* Makes `values` and `shapes`. */
 int site_values_parse(struct site *s, struct err *reterr);
-/* Gives s these values, or takes them away where is_deleted is set. Writes the concerned files
- * anew, without their comments. */
-void site_values_edit(struct site *s, const struct tree *edits);
+/* Whether Decree keeps this key, without its layer, for itself. */
+bool site_is_reserved(struct bytes setting);
+/* Adds what a file has, with the prefix of its layer before each key, and `path` as the source. */
+void site_add_to_layer(
+    struct shaped *all, const char *layer, const char *path, const struct shaped *read);
+/* Gives s these values and shapes, or takes values away where is_deleted is set. A default stays a
+ * default. Writes the concerned files anew, without their comments; parse s afterwards. */
+void site_values_edit(struct site *s, const struct shaped *edits);
 /* The key of the outermost list around this key, as a part of it; or nothing. */
-struct bytes site_list_around(const struct site *s, struct bytes key);
-/* Reads a file or directory of values, each of which needs a mark. */
-int site_secrets_read(struct tree *ret, const char *path, struct bytes marks, struct err *reterr);
+struct bytes shapes_list_around(const struct tree *shapes, struct bytes key);
 
 /* ---- site_keep.c ---- */
 
@@ -148,7 +221,5 @@ int site_secrets_read(struct tree *ret, const char *path, struct bytes marks, st
  * need. Appends "GROUP/SERVICE" for each to the array. */
 int site_keep_services(struct site *s, const struct site *last, json_t *ret_kept,
     struct strbuf *ret_warnings, struct err *reterr);
-/* The name of a service of the group whose keys cover this key, in any layer; or NULL. */
-const char *site_group_reader(const struct site_group *g, struct bytes key);
 
 #endif

@@ -17,7 +17,7 @@ void findings_deinit(struct findings *f)
     json_decref(f->unknown);
 }
 
-static void add_lines(json_t *to, struct bytes text)
+void findings_add(json_t *to, struct bytes text)
 {
     while (text.len > 0) {
         _cleanup_free_ char *line = text_escaped(bytes_cut(&text, '\n'));
@@ -33,11 +33,11 @@ static void add_render_warnings(
 
     for (size_t i = 0; i < r->n_warnings; i++) {
         if (!site_has_warning_at(&o->site, r->warnings[i])) {
-            add_lines(f->warnings, bytes_str(r->warnings[i]));
+            findings_add(f->warnings, bytes_str(r->warnings[i]));
         }
     }
     if (left_out != NULL) {
-        add_lines(f->mistakes, bytes_str(left_out));
+        findings_add(f->mistakes, bytes_str(left_out));
     }
 }
 
@@ -48,11 +48,11 @@ static struct findings read_site(
     struct findings f = {.mistakes = json_object(), .warnings = json_object()};
 
     if (offline_read(o, input, has_any_host, &e) < 0) {
-        add_lines(f.mistakes, bytes_str(e.text));
+        findings_add(f.mistakes, bytes_str(e.text));
     }
     f.unknown = json_incref(o->unknown);
-    add_lines(f.mistakes, strbuf_bytes(&o->site.faults));
-    add_lines(f.warnings, strbuf_bytes(&o->site.warnings));
+    findings_add(f.mistakes, strbuf_bytes(&o->site.faults));
+    findings_add(f.warnings, strbuf_bytes(&o->site.warnings));
     return f;
 }
 
@@ -142,7 +142,7 @@ static bool try_layers(
             ret = true;
         } else if (has_passed) {
             err_prefix(&e, "with %s", path);
-            add_lines(f->mistakes, bytes_str(e.text));
+            findings_add(f->mistakes, bytes_str(e.text));
         }
     }
     for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
@@ -160,7 +160,7 @@ static bool try_layers(
             ret = true;
         } else if (has_passed) {
             err_prefix(&e, "with %s/" SITE_VALUES_FILE, g->name);
-            add_lines(f->warnings, bytes_str(e.text));
+            findings_add(f->warnings, bytes_str(e.text));
         }
     }
     return ret;
@@ -175,7 +175,7 @@ static void check_service(struct offline *o, struct service *s, struct findings 
     if (!has_passed && (passes_elsewhere || strstr(e.text, SITE_ANY_HOST) != NULL)) {
         offline_note(o, s, "whether each host has the values of its own that the service needs");
     } else if (!has_passed) {
-        add_lines(f->mistakes, bytes_str(e.text));
+        findings_add(f->mistakes, bytes_str(e.text));
     }
 }
 
@@ -242,7 +242,7 @@ static void write_files(const struct rendered *r, int out, struct findings *f)
         _cleanup_free_ char *line =
             rc < 0 ? xasprintf("cannot write %s below --out: %s", x->dest, strerror(-rc)) : NULL;
 
-        add_lines(f->mistakes, bytes_str(line != NULL ? line : ""));
+        findings_add(f->mistakes, bytes_str(line != NULL ? line : ""));
         f->n_files += is_there && rc == 0;
     }
 }
@@ -254,7 +254,7 @@ static void render_host(
 
     offline_load(o, host, NULL, &c);
     for (size_t i = 0; i < c.n_faults; i++) {
-        add_lines(f->mistakes, bytes_str(c.faults[i].text));
+        findings_add(f->mistakes, bytes_str(c.faults[i].text));
     }
     for (size_t i = 0; i < c.n; i++) {
         _cleanup_(rendered_deinit) struct rendered r = {0};
@@ -262,7 +262,7 @@ static void render_host(
         bool is_guess;
 
         if (offline_render(o, c.services[i], &r, &is_guess, &e) < 0) {
-            add_lines(f->mistakes, bytes_str(e.text));
+            findings_add(f->mistakes, bytes_str(e.text));
         } else if (!is_guess) {
             add_render_warnings(o, &r, f);
         }
@@ -278,12 +278,12 @@ struct findings site_render(
     _cleanup_err_ struct err e = {0};
     _cleanup_close_ int fd = json_object_size(f.mistakes) == 0 ? open_out(out, &e) : -1;
 
-    add_lines(f.mistakes, bytes_str(e.text != NULL ? e.text : ""));
+    findings_add(f.mistakes, bytes_str(e.text != NULL ? e.text : ""));
     for (size_t i = 0; i < host->n_groups && o.is_read; i++) {
         _cleanup_free_ char *line = xasprintf(
             "--group: the site has no directory %s; is its name misspelt?", host->groups[i]);
 
-        add_lines(
+        findings_add(
             f.warnings, bytes_str(site_find_group(&o.site, host->groups[i]) == NULL ? line : ""));
     }
     if (fd >= 0) {

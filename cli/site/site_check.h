@@ -27,6 +27,14 @@ struct findings site_check(const struct site_input *input);
 struct findings site_render(
     const struct site_input *input, const struct host_facts *host, const char *out);
 
+/* Renders each host of input->hosts, or else each group, from both directories. `input` names the
+ * newer directory. Appends {"dest", "service", "action", "hosts", "groups", "diff"} to the array
+ * for each distinct difference. Secrets are masked. */
+struct findings site_diff_rendered(
+    const char *older, const struct site_input *input, json_t *ret_diffs);
+/* Adds each line of the text to an object of struct findings. */
+void findings_add(json_t *to, struct bytes text);
+
 /* Writes a new file or link below an open directory, and follows no link. Returns 0 or -errno. */
 int site_write_file(int directory, const char *path, struct bytes contents, mode_t mode);
 

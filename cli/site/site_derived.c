@@ -93,20 +93,22 @@ static void pack_shapes(const struct tree *all, struct tree *ret)
 
 static void derive_shapes(const struct site *s, struct tree *ret)
 {
-    _cleanup_tree_ struct tree all = {0};
+    _cleanup_tree_ struct tree shapes = {0}, all = {0};
     bool is_used = false;
     const json_t *unused;
     const char *scope;
 
+    tree_add_all(&shapes, &s->shapes);
+    tree_add_all(&shapes, &s->secrets.shapes);
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         json_object_foreach(g->shaped, scope, unused)
         {
-            add_shared(&all, &s->shapes, g->name, scope);
+            add_shared(&all, &shapes, g->name, scope);
             is_used = true;
         }
     }
-    for (size_t i = 0; is_used && i < s->shapes.n; i++) {
-        const struct tree_entry *e = &s->shapes.entries[i];
+    for (size_t i = 0; is_used && i < shapes.n; i++) {
+        const struct tree_entry *e = &shapes.entries[i];
         const struct layered_key k = layered_key_parse(e->key);
 
         if (k.host.len > 0 || k.group.len > 0) {

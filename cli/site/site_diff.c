@@ -71,7 +71,9 @@ static void add_lines(struct key_change k, struct strbuf *text)
 {
     const struct bytes before = value_of(k.before), after = value_of(k.after);
 
-    if (MAX(before.len, after.len) > DIFF_BYTES_MAX ||
+    if (secret_has_private_key(before) || secret_has_private_key(after)) {
+        strbuf_append_str(text, "  (a private key)");
+    } else if (MAX(before.len, after.len) > DIFF_BYTES_MAX ||
         bytes_find(before, bytes_make("", 1), 0) < before.len ||
         bytes_find(after, bytes_make("", 1), 0) < after.len) {
         strbuf_printf(text, "  (%s -> %s)", text_size(before.len).text, text_size(after.len).text);
@@ -123,7 +125,7 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
 
 static void add_short(const struct tree_entry *e, struct strbuf *text)
 {
-    if (e == NULL || e->value.len > SHORT_VALUE_BYTES) {
+    if (e == NULL || e->value.len > SHORT_VALUE_BYTES || secret_has_private_key(e->value)) {
         strbuf_printf(text, "(%s)", e == NULL ? "absent" : text_size(e->value.len).text);
     } else {
         strbuf_append_char(text, '"');

@@ -1,6 +1,5 @@
 /* A service that has left the directory goes on until --prune. It becomes part of the new version,
  * so that each version is complete. */
-#include <fnmatch.h>
 
 #include "replace.h"
 #include "scope.h"
@@ -12,42 +11,14 @@ enum { WARNINGS_MAX = 20 };
 
 struct keeping {
     const struct site *s, *last;
-    struct tree files, values, shapes;
+    struct tree files;
+    struct shaped kept;
 };
 
 static void keeping_deinit(struct keeping *k)
 {
     tree_deinit(&k->files);
-    tree_deinit(&k->values);
-    tree_deinit(&k->shapes);
-}
-
-static bool covers(const char *scope, struct bytes key)
-{
-    const struct bytes setting = layered_key_parse(key).setting;
-    _cleanup_free_ char *pattern = NULL;
-
-    if (strstr(scope, SITE_HOST_WORD) == NULL) {
-        return scope_covers(bytes_str(scope), setting);
-    }
-    pattern = text_replace(scope, SITE_HOST_WORD, "*");
-    return fnmatch(pattern, (const char *)setting.data, FNM_LEADING_DIR | FNM_NOESCAPE) == 0;
-}
-
-const char *site_group_reader(const struct site_group *g, struct bytes key)
-{
-    const char *service;
-    const json_t *keys;
-
-    json_object_foreach(g->keys, service, keys)
-    {
-        v3_for_each (scope, keys) {
-            if (covers(json_string_value(scope), key)) {
-                return service;
-            }
-        }
-    }
-    return NULL;
+    shaped_deinit(&k->kept);
 }
 
 /* Keeps the files of a directory that the new site lacks. is_whole: only if it lacks them all. */
@@ -69,13 +40,27 @@ static void keep_files(struct keeping *k, const char *path, bool is_whole)
     }
 }
 
+/* A default does not take the place of a value that the service has had. */
+static bool replaces(const struct tree_entry *now, const struct tree_entry *last)
+{
+    return now != NULL && (!site_is_default(now) || site_is_default(last));
+}
+
 /* A list is a single value: where the new site has it, no old item comes back. */
+static bool is_replaced(const struct site *s, const struct tree_entry *last)
+{
+    if (replaces(tree_find(&s->values, last->key), last) ||
+        replaces(tree_find(&s->shapes, last->key), last)) {
+        return true;
+    }
+    return replaces(tree_find(&s->shapes, shapes_list_around(&s->shapes, last->key)), last);
+}
+
 static void keep_entries(
     const struct keeping *k, const struct tree *last, const char *scope, struct tree *ret)
 {
     for (const struct tree_entry *e = last->entries; e < last->entries + last->n; e++) {
-        if (covers(scope, e->key) && tree_find(&k->s->values, e->key) == NULL &&
-            tree_find(&k->s->shapes, e->key) == NULL && site_list_around(k->s, e->key).len == 0) {
+        if (site_scope_covers(scope, e->key) && !is_replaced(k->s, e)) {
             tree_add(ret, *e);
         }
     }
@@ -104,8 +89,8 @@ static void keep_group(struct keeping *k, const struct site_group *g, json_t *re
             keep_files(k, json_string_value(source), true);
         }
         v3_for_each (key, keys) {
-            keep_entries(k, &k->last->values, json_string_value(key), &k->values);
-            keep_entries(k, &k->last->shapes, json_string_value(key), &k->shapes);
+            keep_entries(k, &k->last->values, json_string_value(key), &k->kept.values);
+            keep_entries(k, &k->last->shapes, json_string_value(key), &k->kept.shapes);
         }
     }
     if (k->files.n > n_before) {
@@ -118,8 +103,8 @@ static void name_read_values(const struct keeping *k, const json_t *kept, struct
 {
     size_t n = 0;
 
-    for (const struct tree_entry *e = k->values.entries;
-         e < k->values.entries + k->values.n && n < WARNINGS_MAX; e++) {
+    for (const struct tree_entry *e = k->kept.values.entries;
+         e < k->kept.values.entries + k->kept.values.n && n < WARNINGS_MAX; e++) {
         for (const struct site_group *g = k->s->groups; g < k->s->groups + k->s->n_groups; g++) {
             const char *reader = site_group_reader(g, e->key);
 
@@ -146,19 +131,11 @@ int site_keep_services(struct site *s, const struct site *last, json_t *ret_kept
     for (size_t i = 0; i < last->n_groups; i++) {
         keep_group(&k, &last->groups[i], ret_kept);
     }
-    (void)tree_sort(&k.values);
+    (void)tree_sort(&k.kept.values);
     name_read_values(&k, ret_kept, ret_warnings);
     for (size_t i = 0; i < k.files.n; i++) {
         tree_add(&s->files, k.files.entries[i]);
     }
-    for (size_t i = 0; i < k.shapes.n; i++) {
-        tree_add(&s->shapes, k.shapes.entries[i]);
-        if (shape_is_keyless(shape_of(&k.shapes.entries[i]))) { /* its layer is written too */
-            tree_add(
-                &k.values, (struct tree_entry){.key = k.shapes.entries[i].key, .is_deleted = true});
-        }
-    }
-    (void)tree_sort(&s->shapes);
-    site_values_edit(s, &k.values);
+    site_values_edit(s, &k.kept);
     return k.files.n > 0 ? site_parse(s, reterr) : 0;
 }

@@ -11,14 +11,23 @@
 #include "services_config.h"
 #include "shape.h"
 #include "site.h"
-#include "suggest.h"
 #include "survey.h"
 #include "table.h"
 #include "values_txn.h"
 
 enum { ORDERED_ITEMS_MAX = 10, VALUE_WARNINGS_MAX = 20 };
 
-enum trap { TRAP_LONG_LIST, TRAP_MIXED_LIST, TRAP_SLASH, TRAP_EMPTY_MAP, TRAP_FALSE, TRAP_QUOTED };
+enum trap {
+    TRAP_LONG_LIST,
+    TRAP_MIXED_LIST,
+    TRAP_SLASH,
+    TRAP_EMPTY_MAP,
+    TRAP_FALSE,
+    TRAP_QUOTED,
+    TRAP_LIST,
+    TRAP_MAP,
+    TRAP_TEMPLATE
+};
 
 static const char *const trap_texts[] = {
     [TRAP_LONG_LIST] = "gives the items of the list %s in the order 0, 1, 10, 2",
@@ -27,14 +36,15 @@ static const char *const trap_texts[] = {
     [TRAP_EMPTY_MAP] = "misses an empty entry of %s",
     [TRAP_FALSE] = "gives %s as a text, so its false counts as true",
     [TRAP_QUOTED] = "gives %s as a text, which counts as true; remove its quotes",
+    [TRAP_LIST] = "sees the list %s only as keys below it",
+    [TRAP_MAP] = "sees the map %s only as keys below it",
+    [TRAP_TEMPLATE] = "gives the text of %s without rendering it",
 };
 
 struct lint {
     const struct site *site;
     struct tree traps;    /* by setting, NUL and enum trap; with the place of the value */
     struct tree settings; /* the keys of values and shapes, without their layers */
-    struct tree scopes;   /* of all services, up to the name of a host */
-    struct tree reads;    /* the patterns of all templates; "*" for an unknown key */
     json_t *lines;        /* an object, for their order without repetitions */
     const struct service *s;
     const struct service_file *f;
@@ -63,17 +73,16 @@ static void add_trap(
     strbuf_append_bytes(&key, setting);
     strbuf_append(&key, (const uint8_t[]){0, (uint8_t)trap}, 2);
     tree_add(&l->traps,
-        (struct tree_entry){.key = strbuf_bytes(&key), .source = e->source, .line = e->line});
+        (struct tree_entry){.key = strbuf_bytes(&key),
+            .source = e->source != NULL ? e->source : "--secrets",
+            .line = e->line});
 }
 
 static bool has_key_below(const struct tree *values, struct bytes key, const char *rest)
 {
-    _cleanup_free_ char *whole = xasprintf("%s%s", (const char *)key.data, rest),
-                        *below = scope_below(whole);
-    size_t i = tree_seek(values, bytes_str(below));
+    _cleanup_free_ char *whole = xasprintf("%s%s", (const char *)key.data, rest);
 
-    return tree_find(values, bytes_str(whole)) != NULL ||
-        (i < values->n && bytes_starts_with(values->entries[i].key, bytes_str(below)));
+    return tree_has_at_or_below(values, bytes_str(whole));
 }
 
 /* Whether a key of the lower layer shows through the list. */
@@ -105,22 +114,15 @@ static bool is_mixed(const struct site *s, struct bytes list)
     return ret;
 }
 
-static struct bytes parent_of(struct bytes key, struct shape shape)
-{
-    for (size_t n = shape.n_slashes + 1; n > 0 && key.len > 0;) {
-        n -= key.data[--key.len] == '/';
-    }
-    return key;
-}
-
-static void find_traps(struct lint *l)
+static void add_shape_traps(struct lint *l, const struct tree *shapes)
 {
     _Static_assert(ORDERED_ITEMS_MAX == 10, "the position below");
     const struct site *s = l->site;
 
-    for (const struct tree_entry *e = s->shapes.entries; e < s->shapes.entries + s->shapes.n; e++) {
+    for (const struct tree_entry *e = shapes->entries; e < shapes->entries + shapes->n; e++) {
         const struct bytes setting = layered_key_parse(e->key).setting;
         const struct tree_entry *value = tree_find(&s->values, e->key);
+        const struct bytes parent = layered_key_parse(shapes_parent(shapes, e->key)).setting;
         const struct shape shape = shape_of(e);
 
         if (shape_is_list(shape) && has_key_below(&s->values, e->key, "/10")) {
@@ -129,14 +131,28 @@ static void find_traps(struct lint *l)
         if (shape_is_list(shape) && is_mixed(s, e->key)) {
             add_trap(l, setting, TRAP_MIXED_LIST, e);
         }
-        if (shape.n_slashes > 0 || shape.kind == SHAPE_BARE_MAP) {
-            add_trap(
-                l, parent_of(setting, shape), shape.n_slashes > 0 ? TRAP_SLASH : TRAP_EMPTY_MAP, e);
+        if (shape.n_slashes > 0) {
+            add_trap(l, parent, TRAP_SLASH, e);
+        } else if (shape.kind == SHAPE_BARE_MAP && !tree_has_at_or_below(&s->values, e->key)) {
+            add_trap(l, parent, TRAP_EMPTY_MAP, e);
         }
-        if (shape.kind == SHAPE_BOOL && value != NULL && !shape_is_true(value->value)) {
+        if (value == NULL && (shape_is_list(shape) || shape_is_map(shape))) {
+            add_trap(l, setting, shape_is_list(shape) ? TRAP_LIST : TRAP_MAP, e);
+        }
+        if (shape.kind == SHAPE_TEMPLATE) {
+            add_trap(l, setting, TRAP_TEMPLATE, e);
+        }
+        if (shape.kind == SHAPE_BOOL && (value == NULL || !shape_is_true(value->value))) {
             add_trap(l, setting, TRAP_FALSE, e);
         }
     }
+}
+
+static void find_traps(struct lint *l)
+{
+    const struct site *s = l->site;
+
+    add_shape_traps(l, &s->shapes);
     for (const struct tree_entry *e = s->values.entries; e < s->values.entries + s->values.n; e++) {
         if (shape_of_word(e->value) == SHAPE_BOOL && !shape_is_true(e->value) &&
             shapes_find(&s->shapes, e->key).kind == SHAPE_TEXT) {
@@ -162,10 +178,17 @@ static const char *after_match(const char *pattern, const char *setting)
     return fnmatch(start, setting, FNM_PATHNAME) == 0 ? pattern + len : NULL;
 }
 
+static bool gives_texts(const char *function)
+{
+    return strncmp(function, "get", strlen("get")) == 0 || strcmp(function, "setting") == 0;
+}
+
 static bool falls_into(const struct template_read *read, const char *rest, enum trap trap)
 {
     const bool is_at = rest[strspn(rest, "/")] == '\0';
     const bool lists = strncmp(read->function, "ls", 2) == 0 || strcmp(read->function, "each") == 0;
+    const bool asks_existence =
+        strcmp(read->function, "exists") == 0 && strpbrk(read->pattern, "*?[") == NULL;
     const bool globs =
         (strcmp(read->function, "gets") == 0 || strcmp(read->function, "getvs") == 0) &&
         strncmp(rest, "/*", 2) == 0;
@@ -179,6 +202,12 @@ static bool falls_into(const struct template_read *read, const char *rest, enum 
         return lists || !is_at;
     case TRAP_EMPTY_MAP:
         return lists && is_at;
+    case TRAP_LIST:
+        return is_at && (strcmp(read->function, "each") == 0 || asks_existence);
+    case TRAP_MAP:
+        return is_at && asks_existence;
+    case TRAP_TEMPLATE:
+        return is_at && gives_texts(read->function);
     case TRAP_FALSE:
     case TRAP_QUOTED:
         break;
@@ -205,9 +234,18 @@ static void try_traps(
 
             if (is_typed) {
                 warn(l, read->at, "value %s", text);
+            } else if (strcmp(read->function, "each") == 0 && trap == TRAP_LIST) {
+                warn(l, read->at,
+                    "each %s, so the files are named 0, 1, 2; let the template use {{.value}}, or "
+                    "add name = FIELD",
+                    text);
             } else if (strcmp(read->function, "each") == 0) {
                 warn(l, read->at, "each %s; let the template use {{.value}}, or add name = FIELD",
                     text);
+            } else if (strcmp(read->function, "exists") == 0 && trap >= TRAP_LIST) {
+                warn(l, read->at,
+                    "exists %s, and is false; write defined (value \"%s\" nil) instead", text,
+                    setting + MIN(strlen(l->f->prefix), strlen(setting)));
             } else {
                 warn(l, read->at, "%s %s; write value \"%s\" instead", read->function, text,
                     setting + MIN(strlen(l->f->prefix), strlen(setting)));
@@ -251,20 +289,34 @@ static bool is_outside(const struct service_file *f, const char *pattern)
     return true;
 }
 
-static void on_read(void *data, const struct template_read *read)
+/* With the prefix of the file, the caller's; or NULL. */
+static char *pattern_of(const struct lint *l, const struct template_read *read)
+{
+    if (read->pattern == NULL || read->pattern[0] != '/') {
+        return NULL;
+    }
+    return xasprintf("%s%s", l->f->prefix, read->pattern);
+}
+
+static void check_scope(void *data, const struct template_read *read)
 {
     struct lint *l = data;
-    _cleanup_free_ char *pattern = read->pattern != NULL && read->pattern[0] == '/'
-        ? xasprintf("%s%s", l->f->prefix, read->pattern)
-        : NULL;
+    _cleanup_free_ char *pattern = pattern_of(l, read);
 
-    tree_add(&l->reads, (struct tree_entry){.key = bytes_str(pattern != NULL ? pattern : "*")});
     if (pattern != NULL && is_outside(l->f, pattern)) {
         warn(l, read->at,
             "%s lies outside the keys of this file, so it counts as absent; add it to 'keys' in "
             "%s:%d",
             pattern, l->conf, l->f->line);
-    } else if (pattern != NULL) {
+    }
+}
+
+static void check_read(void *data, const struct template_read *read)
+{
+    struct lint *l = data;
+    _cleanup_free_ char *pattern = pattern_of(l, read);
+
+    if (pattern != NULL && !is_outside(l->f, pattern)) {
         check_traps(l, read, pattern);
     }
 }
@@ -296,8 +348,8 @@ static void check_each(struct lint *l, const struct service_file *f)
     _cleanup_free_ char *below = scope_below(f->each);
 
     if (has_key_below(&l->settings, bytes_str(parent), "") && parent[0] != '\0' &&
-        !has_key_below(&l->settings, bytes_str(f->each), "") &&
-        strstr(f->each, SITE_ANY_HOST) == NULL &&
+        !has_key_below(&l->settings, bytes_str(f->each), "") && f->when == NULL &&
+        l->s->when == NULL && strstr(f->each, SITE_ANY_HOST) == NULL &&
         !secret_is_marked(strbuf_bytes(&l->site->marks), bytes_str(below)) &&
         !scopes_cover(l->s->live.scopes, l->s->live.n, bytes_str(f->each))) {
         warn(l, (struct template_place){l->conf, (unsigned)f->line},
@@ -307,17 +359,57 @@ static void check_each(struct lint *l, const struct service_file *f)
     }
 }
 
+static void check_private_key(struct lint *l, const struct service_file *f)
+{
+    const bool is_public = f->attrs.mode == (mode_t)-1 || (f->attrs.mode & S_IROTH) != 0;
+
+    if (f->kind == FILE_COPY && secret_has_private_key(buf_bytes(f->copy))) {
+        warn(l, (struct template_place){f->src, 0},
+            "this file has a private key, which each stored version keeps%s. Supply the key with "
+            "--secrets, and let a template print it; until then %s mode = 0600 in %s:%d",
+            is_public ? ", and each user of a host may read" : "",
+            is_public ? "set" : "keep a private mode, such as", l->conf, f->line);
+    }
+}
+
+static void lint_reload(struct lint *l)
+{
+    for (char *const *word = l->s->reload.argv; word != NULL && *word != NULL; word++) {
+        if (strstr(*word, SERVICE_DEST) != NULL || strstr(*word, "{{ .dest }}") != NULL) {
+            warn(l, (struct template_place){l->conf, 0},
+                "the reload of a service gets " SERVICE_DEST " with its braces; move this reload "
+                "into the section of the file");
+        }
+    }
+}
+
+/* The pattern of {{.key}}, the caller's; or NULL. */
+static char *member_of(const struct service_file *f)
+{
+    return f->each != NULL ? xasprintf("%s/*", f->each + strlen(f->prefix)) : NULL;
+}
+
 static void lint_file(struct lint *l, const struct service_file *f)
 {
-    _cleanup_free_ char *member =
-        f->each != NULL ? xasprintf("%s/*", f->each + strlen(f->prefix)) : NULL;
+    _cleanup_free_ char *member = member_of(f);
 
-    l->f = f;
-    template_survey(f->template, &(struct template_survey){l, member, on_read, on_field, on_habit});
+    template_survey(
+        f->template, &(struct template_survey){l, member, check_scope, on_field, on_habit, NULL});
+    check_private_key(l, f);
+    if (f == l->s->files) {
+        lint_reload(l);
+    }
     if (f->each != NULL && strchr(f->each, '/') != NULL) {
-        tree_add(&l->reads, (struct tree_entry){.key = bytes_str(f->each)});
         check_each(l, f);
     }
+}
+
+static void check_reads(struct lint *l, const struct service_file *f)
+{
+    _cleanup_free_ char *member = member_of(f);
+
+    template_survey(f->template,
+        &(struct template_survey){.data = l, .member_key = member, .on_read = check_read});
     if (f->each != NULL && !f->reads_shapes) {
         check_traps(l,
             &(struct template_read){{l->conf, (unsigned)f->line}, "each", f->each, false}, f->each);
@@ -358,56 +450,6 @@ static void find_settings(struct lint *l, const struct tree *all)
     (void)tree_sort(&l->settings);
 }
 
-static void note_scopes(struct lint *l)
-{
-    for (size_t i = 0; i < l->s->named.n; i++) {
-        const char *scope = l->s->named.scopes[i], *end = strstr(scope, SITE_ANY_HOST);
-
-        while (end != NULL && end > scope && *end != '/') {
-            end--;
-        }
-        tree_add(&l->scopes,
-            (struct tree_entry){
-                .key = bytes_make(scope, end != NULL ? (size_t)(end - scope) : strlen(scope))});
-    }
-}
-
-/* Only the services of a site read the values of a host. */
-static bool is_unread(const struct lint *l, struct bytes key)
-{
-    const struct layered_key k = layered_key_parse(key);
-    bool ret = k.host.len > 0 && l->scopes.n > 0;
-
-    for (size_t len = 0; len <= k.setting.len && ret; len++) {
-        ret = (len < k.setting.len && k.setting.data[len] != '/') ||
-            tree_find(&l->scopes, bytes_make(k.setting.data, len)) == NULL;
-    }
-    return ret;
-}
-
-/* If a value of a host misses a key of a template by a typo, returns that last name; or NULL. */
-static const char *find_meant(const struct lint *l, struct bytes key)
-{
-    const struct layered_key k = layered_key_parse(key);
-    const char *setting = (const char *)k.setting.data, *slash = strrchr(setting, '/');
-    const size_t n = slash != NULL ? (size_t)(slash + 1 - setting) : 0;
-    struct suggestion s = {0};
-
-    for (size_t i = 0; i < l->reads.n && k.host.len > 0; i++) {
-        const char *pattern = (const char *)l->reads.entries[i].key.data;
-        const struct bytes start = bytes_make(pattern, strcspn(pattern, "*?["));
-
-        if (pattern[start.len] != '\0' ? bytes_starts_with(k.setting, start)
-                                       : scope_covers(start, k.setting)) {
-            return NULL;
-        }
-        if (strncmp(pattern, setting, n) == 0 && strpbrk(pattern + n, "/*?[") == NULL) {
-            suggestion_offer(&s, setting + n, pattern + n);
-        }
-    }
-    return s.best;
-}
-
 static void lint_values(struct lint *l)
 {
     const struct site *s = l->site;
@@ -415,26 +457,31 @@ static void lint_values(struct lint *l)
 
     for (const struct tree_entry *e = s->values.entries;
          e < s->values.entries + s->values.n && n < VALUE_WARNINGS_MAX; e++) {
-        const char *meant = find_meant(l, e->key);
+        const enum shape_kind kind = shapes_find(&s->shapes, e->key).kind;
 
-        if (has_jinja(e->value) && shapes_find(&s->shapes, e->key).kind != SHAPE_VERBATIM) {
+        if (kind != SHAPE_VERBATIM && kind != SHAPE_TEMPLATE && has_jinja(e->value)) {
             warn(l, (struct template_place){e->source, e->line},
-                "%s has Jinja's braces, but no value is rendered. Join the parts in the template; "
-                "or "
-                "write !!str before a value that shall keep its braces",
+                "%s has Jinja's braces, but only a value with !template is rendered, as in: "
+                "!template '{{value \"/app/dir\"}}/log'. Write !!str before a value that shall "
+                "keep "
+                "its braces",
                 (const char *)layered_key_parse(e->key).setting.data);
             n++;
-        } else if (meant != NULL) {
+        } else if (kind == SHAPE_TEXT &&
+            bytes_find(e->value, BYTES_LITERAL("{{value \"/"), 0) < e->value.len) {
             warn(l, (struct template_place){e->source, e->line},
-                "no template reads %s; did you mean %s?",
-                (const char *)layered_key_parse(e->key).setting.data, meant);
-            n++;
-        } else if (is_unread(l, e->key)) {
-            warn(l, (struct template_place){e->source, e->line},
-                "no service reads %s; nest it as in values.yaml, or add it to 'keys'",
+                "%s refers to a value, but is not rendered; write !template before its quotes",
                 (const char *)layered_key_parse(e->key).setting.data);
             n++;
         }
+    }
+}
+
+static void lint_references(struct lint *l)
+{
+    for (size_t i = 0; i < l->site->n_references; i++) {
+        template_survey(l->site->references[i].template,
+            &(struct template_survey){.data = l, .on_habit = on_habit});
     }
 }
 
@@ -456,40 +503,63 @@ static void check_size_of_values(struct site *s)
     }
 }
 
-void site_lint(struct site *s)
+/* Calls the function for each file of each service. */
+static void visit_files(struct lint *l, void (*visit)(struct lint *l, const struct service_file *f))
 {
-    json_auto_t *lines = json_object();
-    struct lint l = {.site = s, .lines = lines};
+    const struct site *s = l->site;
+
+    for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
+        for (size_t i = 0; i < g->config->n; i++) {
+            _cleanup_free_ char *conf =
+                xasprintf("%s/conf.d/%s.conf", g->name, g->config->services[i]->name);
+
+            l->s = g->config->services[i];
+            l->conf = conf;
+            for (l->f = l->s->files; l->f < l->s->files + l->s->n_files; l->f++) {
+                visit(l, l->f);
+            }
+        }
+    }
+}
+
+static void finish(struct lint *l, struct strbuf *out)
+{
     const json_t *unused;
     const char *line;
+
+    json_object_foreach(l->lines, line, unused)
+    {
+        strbuf_printf(out, "%s\n", line);
+    }
+    json_decref(l->lines);
+    tree_deinit(&l->traps);
+    tree_deinit(&l->settings);
+}
+
+void site_lint(struct site *s)
+{
+    struct lint l = {.site = s, .lines = json_object()};
 
     strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->strays));
     check_size_of_values(s);
     find_traps(&l);
     find_settings(&l, &s->values);
     find_settings(&l, &s->shapes);
-    for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
-        for (size_t i = 0; i < g->config->n; i++) {
-            _cleanup_free_ char *conf =
-                xasprintf("%s/conf.d/%s.conf", g->name, g->config->services[i]->name);
-
-            l.s = g->config->services[i];
-            l.conf = conf;
-            note_scopes(&l);
-            for (size_t k = 0; k < l.s->n_files; k++) {
-                lint_file(&l, &l.s->files[k]);
-            }
-        }
-    }
-    (void)tree_sort(&l.scopes);
-    (void)tree_sort(&l.reads);
+    visit_files(&l, lint_file);
+    visit_files(&l, check_reads);
     lint_values(&l);
-    json_object_foreach(lines, line, unused)
-    {
-        strbuf_printf(&s->warnings, "%s\n", line);
-    }
-    tree_deinit(&l.traps);
-    tree_deinit(&l.settings);
-    tree_deinit(&l.scopes);
-    tree_deinit(&l.reads);
+    lint_references(&l);
+    finish(&l, &s->warnings);
+    site_find_typos(s, &s->warnings);
+}
+
+void site_lint_secrets(const struct site *s, struct strbuf *ret_lines)
+{
+    struct lint l = {.site = s, .lines = json_object()};
+
+    add_shape_traps(&l, &s->secrets.shapes);
+    (void)tree_sort(&l.traps);
+    visit_files(&l, check_reads);
+    finish(&l, ret_lines);
+    site_find_hidden_secrets(s, ret_lines);
 }

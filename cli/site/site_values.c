@@ -1,5 +1,6 @@
 /* The files of values make layers of keys (site_keys.h), each with its shapes (shape.h):
  *
+ *     defaults.d/NAME.yaml                         /, unless the next line hides them
  *     values.yaml, values.d/NAME.yaml              /
  *     web/values.yaml, web/values.d/NAME.yaml      /_group/web/
  *     hosts/web3.yaml                              /_host/web3/
@@ -13,7 +14,6 @@
 #include "shape.h"
 #include "site.h"
 #include "table.h"
-#include "tree_files.h"
 #include "tree_text.h"
 
 enum { VALUES_BYTES_MAX = 64 << 20 }; /* of all keys and values; aliases multiply a text */
@@ -23,6 +23,11 @@ static bool matches(const char *pattern, const char *path)
     return fnmatch(pattern, path, FNM_PATHNAME) == 0;
 }
 
+static bool is_defaults_file(const char *path)
+{
+    return matches(SITE_DEFAULTS_DIRECTORY "/*.yaml", path);
+}
+
 /* Returns the caller's prefix of the keys in this file, or NULL for another kind of file. */
 static char *layer_of(const char *path)
 {
@@ -30,7 +35,8 @@ static char *layer_of(const char *path)
         return xasprintf(SITE_HOST_VALUES "%.*s/", (int)(strlen(path) - strlen("hosts/.yaml")),
             path + strlen("hosts/"));
     }
-    if (strcmp(path, SITE_VALUES_FILE) == 0 || matches(SITE_VALUES_DIRECTORY "/*.yaml", path)) {
+    if (strcmp(path, SITE_VALUES_FILE) == 0 || matches(SITE_VALUES_DIRECTORY "/*.yaml", path) ||
+        is_defaults_file(path)) {
         return xstrdup("/");
     }
     return matches("*/" SITE_VALUES_FILE, path) ||
@@ -55,7 +61,7 @@ bool site_is_values_file(const char *path)
     return layer != NULL;
 }
 
-static bool is_reserved(struct bytes setting)
+bool site_is_reserved(struct bytes setting)
 {
     return bytes_is(setting, SITE_NOTICE) || scope_covers(BYTES_LITERAL(SITE_DERIVED), setting) ||
         bytes_starts_with(setting, BYTES_LITERAL(SITE_HOST_VALUES)) ||
@@ -75,15 +81,39 @@ static void add_to_layer(struct tree *all, const char *layer, const char *path, 
     tree_add(all, e);
 }
 
-static int parse_file(
-    struct site *s, const char *path, const char *layer, struct bytes text, struct err *reterr)
+void site_add_to_layer(
+    struct shaped *all, const char *layer, const char *path, const struct shaped *read)
 {
-    _cleanup_tree_ struct tree t = {0}, shapes = {0};
-    const size_t used = s->values.memory.used + s->shapes.memory.used;
-    const struct tree_shaping shaping = {&shapes, SITE_VALUES_MAX - s->values.n,
+    /* As tree_text_place has decided for the values. */
+    const bool keeps_slashes = tree_find(&read->values, BYTES_LITERAL("")) != NULL;
+
+    for (size_t i = 0; i < read->values.n; i++) {
+        add_to_layer(&all->values, layer, path, read->values.entries[i]);
+    }
+    for (size_t i = 0; i < read->shapes.n; i++) {
+        struct tree_entry e = read->shapes.entries[i];
+
+        e.key = bytes_skip(e.key, e.is_absolute && !keeps_slashes);
+        add_to_layer(&all->shapes, layer, path, e);
+    }
+}
+
+static size_t bytes_of(const struct shaped *s)
+{
+    return s->values.memory.used + s->shapes.memory.used;
+}
+
+static int parse_file(struct shaped *given, struct shaped *defaults, const struct tree_entry *file,
+    const char *layer, struct err *reterr)
+{
+    const char *path = (const char *)file->key.data;
+    struct shaped *all = is_defaults_file(path) ? defaults : given;
+    _cleanup_shaped_ struct shaped read = {0};
+    const size_t used = bytes_of(given) + bytes_of(defaults), first = all->values.n;
+    const struct tree_shaping shaping = {&read.shapes,
+        SITE_VALUES_MAX - given->values.n - defaults->values.n,
         VALUES_BYTES_MAX - MIN(used, (size_t)VALUES_BYTES_MAX)};
-    int rc = tree_text_read_shaped(&t, text, path, &shaping, reterr);
-    const bool keeps_slashes = rc == 0 && tree_find(&t, BYTES_LITERAL("")) != NULL;
+    int rc = tree_text_read_shaped(&read.values, file->value, path, &shaping, reterr);
 
     if (rc == -E2BIG) {
         return err_set(reterr, -EINVAL,
@@ -91,23 +121,17 @@ static int parse_file(
             "decree import",
             path, SITE_VALUES_MAX, VALUES_BYTES_MAX >> 20);
     }
-    if (rc < 0 || tree_text_place(&t, "/", path, reterr) < 0) {
+    if (rc < 0 || tree_text_place(&read.values, "/", path, reterr) < 0) {
         return -EINVAL;
     }
-    for (size_t i = 0; i < t.n; i++) {
-        add_to_layer(&s->values, layer, path, t.entries[i]);
-        if (is_reserved(bytes_skip(s->values.entries[s->values.n - 1].key, strlen(layer) - 1))) {
+    site_add_to_layer(all, layer, path, &read);
+    for (size_t i = first; i < all->values.n; i++) {
+        if (site_is_reserved(bytes_skip(all->values.entries[i].key, strlen(layer) - 1))) {
             return err_set(reterr, -EINVAL,
                 "%s:%u: Decree keeps this name for itself; values for some hosts belong into "
                 "GROUP/" SITE_VALUES_FILE " or hosts/NAME.yaml",
-                path, t.entries[i].line);
+                path, all->values.entries[i].line);
         }
-    }
-    for (size_t i = 0; i < shapes.n; i++) {
-        struct tree_entry e = shapes.entries[i];
-
-        e.key = bytes_skip(e.key, e.is_absolute && !keeps_slashes);
-        add_to_layer(&s->shapes, layer, path, e);
     }
     return 0;
 }
@@ -151,21 +175,14 @@ static int merge_files(struct tree *t, bool are_shapes, struct err *reterr)
     return 0;
 }
 
-int site_values_parse(struct site *s, struct err *reterr)
+static int merge_layers(struct shaped *all, struct err *reterr)
 {
-    int rc = 0;
+    int rc = merge_files(&all->shapes, true, reterr);
 
-    for (size_t i = 0; i < s->files.n && rc == 0; i++) {
-        const char *path = (const char *)s->files.entries[i].key.data;
-        _cleanup_free_ char *layer = layer_of(path);
-
-        rc = layer != NULL ? parse_file(s, path, layer, s->files.entries[i].value, reterr) : 0;
-    }
-    rc = rc != 0 ? rc : merge_files(&s->shapes, true, reterr);
-    rc = rc != 0 ? rc : merge_files(&s->values, false, reterr);
-    for (size_t i = 0; i < s->values.n && rc == 0; i++) {
-        const struct tree_entry *value = &s->values.entries[i],
-                                *shape = tree_find(&s->shapes, value->key);
+    rc = rc != 0 ? rc : merge_files(&all->values, false, reterr);
+    for (size_t i = 0; i < all->values.n && rc == 0; i++) {
+        const struct tree_entry *value = &all->values.entries[i],
+                                *shape = tree_find(&all->shapes, value->key);
 
         rc = shape != NULL && shape->source != value->source ? refuse_twice(shape, value, reterr)
                                                              : 0;
@@ -173,15 +190,38 @@ int site_values_parse(struct site *s, struct err *reterr)
     return rc;
 }
 
+int site_values_parse(struct site *s, struct err *reterr)
+{
+    struct shaped given = {0};
+    int rc = 0;
+
+    for (size_t i = 0; i < s->files.n && rc == 0; i++) {
+        const struct tree_entry *file = &s->files.entries[i];
+        _cleanup_free_ char *layer = layer_of((const char *)file->key.data);
+
+        rc = layer != NULL ? parse_file(&given, &s->defaults, file, layer, reterr) : 0;
+    }
+    rc = rc != 0 ? rc : merge_layers(&given, reterr);
+    rc = rc != 0 ? rc : merge_layers(&s->defaults, reterr);
+    s->values = given.values;
+    s->shapes = given.shapes;
+    if (rc == 0) {
+        site_defaults_merge(s);
+    }
+    return rc;
+}
+
 /* ---- writing ---- */
 
-static void copy_layer(const struct tree *all, const char *layer, struct tree *ret)
+static void copy_layer(
+    const struct tree *all, const char *layer, bool of_defaults, struct tree *ret)
 {
     for (size_t i = tree_seek(all, bytes_str(layer));
          i < all->n && bytes_starts_with(all->entries[i].key, bytes_str(layer)); i++) {
         struct tree_entry e = all->entries[i];
 
-        if (!is_reserved(bytes_skip(e.key, strlen(layer) - 1))) {
+        if (site_is_default(&e) == of_defaults &&
+            !site_is_reserved(bytes_skip(e.key, strlen(layer) - 1))) {
             e.key = bytes_skip(e.key, strlen(layer));
             tree_add(ret, e);
         }
@@ -192,33 +232,49 @@ static void copy_layer(const struct tree *all, const char *layer, struct tree *r
 static void write_file(struct site *s, const char *path)
 {
     _cleanup_free_ char *layer = layer_of(path);
-    _cleanup_tree_ struct tree t = {0}, shapes = {0};
+    const bool of_defaults = is_defaults_file(path);
+    _cleanup_shaped_ struct shaped own = {0};
     _cleanup_strbuf_ struct strbuf text = {0};
 
     for (size_t i = 0; layer != NULL && i < s->files.n; i++) {
-        _cleanup_free_ char *other = layer_of((const char *)s->files.entries[i].key.data);
+        const char *other_path = (const char *)s->files.entries[i].key.data;
+        _cleanup_free_ char *other = layer_of(other_path);
 
-        s->files.entries[i].is_deleted |= other != NULL && strcmp(other, layer) == 0;
+        if (other != NULL && strcmp(other, layer) == 0 &&
+            is_defaults_file(other_path) == of_defaults) {
+            s->files.entries[i].is_deleted = true;
+        }
     }
     if (layer != NULL) {
-        copy_layer(&s->values, layer, &t);
-        copy_layer(&s->shapes, layer, &shapes);
+        copy_layer(of_defaults ? &s->defaults.values : &s->values, layer, of_defaults, &own.values);
+        copy_layer(of_defaults ? &s->defaults.shapes : &s->shapes, layer, of_defaults, &own.shapes);
     }
-    tree_text_yaml_shaped(&t, &shapes, &text);
+    tree_text_yaml_shaped(&own.values, &own.shapes, &text);
     tree_add(&s->files, (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&text)});
 }
 
-void site_values_edit(struct site *s, const struct tree *edits)
+static void take_edits(
+    const struct tree *edits, struct tree *given, struct tree *defaults, struct tree *ret_paths)
+{
+    for (size_t i = 0; i < edits->n; i++) {
+        const struct tree_entry *e = &edits->entries[i];
+        _cleanup_free_ char *path = site_is_default(e)
+            ? xstrdup(SITE_DEFAULTS_DIRECTORY "/" SITE_VALUES_FILE)
+            : file_of(e->key);
+
+        tree_add(site_is_default(e) ? defaults : given, *e);
+        tree_add(ret_paths, (struct tree_entry){.key = bytes_str(path)});
+    }
+    (void)tree_sort(given);
+    (void)tree_sort(defaults);
+}
+
+void site_values_edit(struct site *s, const struct shaped *edits)
 {
     _cleanup_tree_ struct tree paths = {0};
 
-    for (size_t i = 0; i < edits->n; i++) {
-        _cleanup_free_ char *path = file_of(edits->entries[i].key);
-
-        tree_add(&s->values, edits->entries[i]);
-        tree_add(&paths, (struct tree_entry){.key = bytes_str(path)});
-    }
-    (void)tree_sort(&s->values);
+    take_edits(&edits->values, &s->values, &s->defaults.values, &paths);
+    take_edits(&edits->shapes, &s->shapes, &s->defaults.shapes, &paths);
     (void)tree_sort(&paths);
     for (size_t i = 0; i < paths.n; i++) {
         write_file(s, (const char *)paths.entries[i].key.data);
@@ -226,43 +282,12 @@ void site_values_edit(struct site *s, const struct tree *edits)
     (void)tree_sort(&s->files);
 }
 
-struct bytes site_list_around(const struct site *s, struct bytes key)
+struct bytes shapes_list_around(const struct tree *shapes, struct bytes key)
 {
     for (size_t end = 1; end < key.len; end++) {
-        if (key.data[end] == '/' &&
-            shape_is_list(shapes_find(&s->shapes, bytes_make(key.data, end)))) {
+        if (key.data[end] == '/' && shape_is_list(shapes_find(shapes, bytes_make(key.data, end)))) {
             return bytes_make(key.data, end);
         }
     }
     return (struct bytes){0};
-}
-
-/* ---- --secrets ---- */
-
-int site_secrets_read(struct tree *ret, const char *path, struct bytes marks, struct err *reterr)
-{
-    _cleanup_tree_ struct tree t = {0};
-
-    if (tree_files_read(&t, "/", path, reterr) < 0) {
-        return -EINVAL;
-    }
-    if (t.n == 0) { /* as after a failed command in a pipe */
-        return err_set(reterr, -EINVAL, "--secrets: %s has no values", path);
-    }
-    for (size_t i = 0; i < t.n; i++) {
-        struct bytes key;
-
-        if (t.entries[i].is_skipped || bytes_starts_with(t.entries[i].key, BYTES_LITERAL("."))) {
-            continue;
-        }
-        add_to_layer(ret, "/", strcmp(path, "-") == 0 ? "standard input" : path, t.entries[i]);
-        key = ret->entries[ret->n - 1].key;
-        if (!secret_is_marked(marks, key) || is_reserved(layered_key_parse(key).setting)) {
-            return text_refuse_key(reterr, key,
-                "--secrets has this key, but it is not marked as secret; add a line \"secret = "
-                "PREFIX\" to " SITE_CONF_FILE);
-        }
-    }
-    (void)tree_sort(ret);
-    return 0;
 }

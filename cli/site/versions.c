@@ -7,6 +7,7 @@
 #include "commands.h"
 #include "piece_keys.h"
 #include "request_limits.h"
+#include "shape.h"
 #include "site_pack.h"
 #include "tree_pack.h"
 #include "tree_store.h"
@@ -51,12 +52,32 @@ int versions_find(const struct versions *v, const char *word, size_t back,
         VERSIONS_KEPT);
 }
 
-void version_list_secrets(const struct version_record *record, struct tree *ret)
+void version_read_secrets(const struct version_record *record, struct shaped *ret)
 {
-    for (size_t i = 0; record != NULL && i < record->n_secrets; i++) {
-        tree_add(ret, (struct tree_entry){.key = record->secrets[i].key});
+    char *const all[] = {(char[]){"/"}};
+
+    for (size_t i = 0; i < record->n_secrets; i++) {
+        const struct version_secret *secret = &record->secrets[i];
+
+        if (bytes_starts_with(secret->key, BYTES_LITERAL("/"))) {
+            tree_add(&ret->values,
+                (struct tree_entry){.key = secret->key,
+                    .value = bytes_str(secret->digest),
+                    .revision = version_secret_revision(record, secret),
+                    .is_skipped = secret->has_left});
+        }
     }
-    (void)tree_sort(ret);
+    (void)shapes_unpack(&ret->shapes, record->secret_shapes, all, ARRAY_SIZE(all));
+    (void)tree_sort(&ret->values);
+    (void)tree_sort(&ret->shapes);
+}
+
+bool version_secrets_equal(const struct tree_entry *a, const struct tree_entry *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return a->revision == b->revision || (a->value.len > 0 && bytes_eq(a->value, b->value));
 }
 
 int versions_read_packed(
@@ -164,6 +185,7 @@ int versions_load(struct rpc *rpc, const struct version_record *record, const st
     if (record == NULL) {
         return 0;
     }
+    version_read_secrets(record, &ret->secrets);
     r = load_files(rpc, record, known, &ret->files, reterr);
     r = r != 0 ? r : site_parse(ret, reterr);
     if (r != 0) {
@@ -218,7 +240,8 @@ static json_t *next_reads(const struct tree *keys, size_t *at)
 }
 
 /* Key by key: a range around them may hold millions of keys, and need further rights. */
-int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr)
+static int read_keys(struct rpc *rpc, const struct tree *keys, bool names_denied, struct tree *ret,
+    struct err *reterr)
 {
     for (size_t i = 0; i < keys->n;) {
         json_auto_t *reply = NULL;
@@ -226,7 +249,7 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
         int r = rpc_call(rpc, V3_READ, "/kv/txn",
             json_pack("{s:o}", "success", txn_nest(json_incref(reads))), &reply, reterr);
 
-        if (r == V3_REFUSED) {
+        if (r == V3_REFUSED && names_denied) {
             name_denied_key(rpc, reads, reterr);
         }
         if (r != 0) {
@@ -243,6 +266,37 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
             }
         }
     }
-    (void)tree_sort(ret);
     return 0;
+}
+
+int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr)
+{
+    const int r = read_keys(rpc, keys, true, ret, reterr);
+
+    (void)tree_sort(ret);
+    return r;
+}
+
+int values_read_permitted(struct rpc *rpc, const struct tree *keys, struct tree *ret,
+    struct tree *ret_denied, struct err *reterr)
+{
+    int r = read_keys(rpc, keys, false, ret, reterr);
+
+    for (size_t i = 0; r == V3_REFUSED && i < keys->n; i++) {
+        const struct tree single = {.entries = &keys->entries[i], .n = 1};
+        const int outcome = read_keys(rpc, &single, false, ret, reterr);
+
+        if (outcome == V3_REFUSED) {
+            tree_add(ret_denied, keys->entries[i]);
+        } else if (outcome != 0) {
+            r = outcome;
+        }
+    }
+    (void)tree_sort(ret);
+    (void)tree_sort(ret_denied);
+    if (r == V3_REFUSED) {
+        err_clear(reterr);
+        return 0;
+    }
+    return r;
 }

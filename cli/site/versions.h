@@ -33,10 +33,16 @@ int versions_read_packed(
  * `known` are not fetched; it may be NULL. */
 int versions_load(struct rpc *rpc, const struct version_record *record, const struct site *known,
     struct site *ret, struct err *reterr);
-/* Adds the keys of its secrets to the tree, and sorts it. record may be NULL. */
-void version_list_secrets(const struct version_record *record, struct tree *ret);
+/* The keys of its secrets with their revisions, their digests as values, and their shapes.
+ * is_skipped stands for has_left. */
+void version_read_secrets(const struct version_record *record, struct shaped *ret);
+/* Whether two entries of version_read_secrets stand for the same value. Each may be NULL. */
+bool version_secrets_equal(const struct tree_entry *a, const struct tree_entry *b);
 
 /* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);
+/* The same, but a key without permission is no error: it is added to ret_denied. */
+int values_read_permitted(struct rpc *rpc, const struct tree *keys, struct tree *ret,
+    struct tree *ret_denied, struct err *reterr);
 
 #endif

@@ -101,7 +101,22 @@ static void skip_leftovers(struct tree *t, const char *path)
     }
 }
 
-int tree_files_read(struct tree *ret, const char *prefix, const char *path, struct err *reterr)
+static int read_text(
+    struct tree *ret, struct bytes text, const char *name, struct tree *shapes, struct err *reterr)
+{
+    enum { SHAPED_VALUES_MAX = 1000 * 1000 };
+    const struct tree_shaping shaping = {shapes, SHAPED_VALUES_MAX, INPUT_BYTES_MAX};
+    int r;
+
+    if (shapes == NULL) {
+        return tree_text_read(ret, text, name, reterr);
+    }
+    r = tree_text_read_shaped(ret, text, name, &shaping, reterr);
+    return r == -E2BIG ? err_set(reterr, -EINVAL, "%s has too many values; give fewer", name) : r;
+}
+
+static int read_any(
+    struct tree *ret, const char *prefix, const char *path, struct tree *shapes, struct err *reterr)
 {
     bool is_stdin = strcmp(path, "-") == 0;
     int r, fd = is_stdin ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -111,7 +126,7 @@ int tree_files_read(struct tree *ret, const char *prefix, const char *path, stru
         const char *name = is_stdin ? "standard input" : path;
 
         r = cmd_read_input(path, &text, reterr);
-        r = r < 0 ? r : tree_text_read(ret, strbuf_bytes(&text), name, reterr);
+        r = r < 0 ? r : read_text(ret, strbuf_bytes(&text), name, shapes, reterr);
         return r < 0 ? r : tree_text_place(ret, prefix, name, reterr);
     }
     r = read_directory(ret, fd, "", 0, reterr);
@@ -121,6 +136,17 @@ int tree_files_read(struct tree *ret, const char *prefix, const char *path, stru
     (void)tree_sort(ret);
     skip_leftovers(ret, path);
     return r;
+}
+
+int tree_files_read(struct tree *ret, const char *prefix, const char *path, struct err *reterr)
+{
+    return read_any(ret, prefix, path, NULL, reterr);
+}
+
+int tree_files_read_shaped(
+    struct tree *ret, const char *path, struct tree *ret_shapes, struct err *reterr)
+{
+    return read_any(ret, "/", path, ret_shapes, reterr);
 }
 
 /* ---- writing ---- */

@@ -185,6 +185,10 @@ static int add_item(yaml_document_t *doc, const struct item *i)
         node = shape_is_list(shape) ? add_list(doc, i->map) : 0;
         return node != 0 ? node : add_map(doc, i->map);
     }
+    if (shape.kind == SHAPE_TEMPLATE && !i->entry->is_skipped) {
+        return must(yaml_document_add_scalar(doc, (const yaml_char_t *)TREE_YAML_TEMPLATE,
+            value.data, (int)value.len, YAML_SINGLE_QUOTED_SCALAR_STYLE));
+    }
     if (i->entry->is_skipped && i->map.shapes != NULL) {
         return shape.kind == SHAPE_NULL ? add_word(doc, BYTES_LITERAL("null"))
             : shape_is_list(shape)

@@ -3,7 +3,8 @@
 #include "fuzz.h"
 
 #include "host_site.h"
-#include "site.h"
+#include "offline.h"
+#include "site_derived.h"
 #include "tree_pack.h"
 
 static void check_round_trip(const struct tree *t)
@@ -41,10 +42,32 @@ static void check_pieces(struct bytes any)
     }
 }
 
+/* Renders the services with all layers and references, as site check does. */
+static void check_render(struct site *s)
+{
+    _cleanup_tree_ struct tree roster = {0};
+    _cleanup_(offline_deinit) struct offline o = {.site = *s, .unknown = json_object()};
+    const char *groups[] = {"web"};
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+
+    *s = (struct site){0};
+    site_lint(&o.site);
+    tree_add_all(&o.keys, &o.site.values);
+    site_derive(&o.site, &roster, &o.keys);
+    offline_load(&o, &(struct host_facts){.name = "a", .groups = groups, .n_groups = 1}, NULL, &c);
+    for (size_t i = 0; i < c.n; i++) {
+        _cleanup_(rendered_deinit) struct rendered r = {0};
+        _cleanup_err_ struct err e = {0};
+        bool is_guess;
+
+        decree_assert(offline_render(&o, c.services[i], &r, &is_guess, &e) >= 0 || e.text != NULL);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const char *const paths[] = {
-        "site.conf", "values.yaml", "hosts/a.yaml", "web/conf.d/a.conf", "web/templates/a"};
+    static const char *const paths[] = {"site.conf", "values.yaml", "hosts/a.yaml",
+        "web/conf.d/a.conf", "web/templates/a", "defaults.d/a.yaml"};
     _cleanup_site_ struct site s = {0}, unpacked = {0};
     _cleanup_(host_site_deinit) struct host_site host = {0};
     _cleanup_err_ struct err e = {0};
@@ -61,5 +84,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     decree_assert(site_parse(&s, &e) == 0 || e.text != NULL);
     check_round_trip(&s.files);
+    if (e.text == NULL) {
+        check_render(&s);
+    }
     return 0;
 }

@@ -131,6 +131,40 @@ class Previous(unittest.TestCase):
         lab.run("site", "revert", "2", "--strict")
         self.assertEqual(lab.files("big"), ["2" * 100_000])
 
+    def test_news_are_refused_only_while_a_concerned_agent_is_old(self):
+        lab = self.lab
+        with released("secure"):
+            old, = lab.join("old")
+        lab.join("new", groups="fresh")
+        lab.write({"defaults.d/a.yaml": "web: {b: [1]}\n", "web/templates/app": '{{value "/web" | toJson}}',
+                   "fresh/conf.d/f.conf": lab.service("f", more="when = /web/b"), "fresh/templates/f": '{{has (value "/web/b") 1}}',
+                   "fresh/values.yaml": "web: {c: !template a}\n"})
+        lab.apply()
+        self.assertEqual((lab.files()[0], lab.files("f")[1]), ('{"a":"one","b":[1]}', "true"))
+        own = f"[file x]\nsrc = x\ndest = {old.dir}/x\n"
+        for path, text, wanted in (("web/templates/x", "{{defined 1}}", "the function defined"), ("web/templates/x", '{{hostFact "fqdn"}}', "the fact fqdn"),
+                                   ("web/conf.d/x.conf", own + "when = /a", "when"), ("web/conf.d/x.conf", own + "reload = ls {{.dest}}", "in reload"),
+                                   ("hosts/old.yaml", "web: {c: !template a}", "!template")):
+            lab.write({"web/conf.d/x.conf": own, "web/templates/x": "", path: text})
+            self.assertRegex(lab.apply(code=1), f"too old for .*{wanted} .* on old\\.")
+
+    def test_secrets_of_a_released_command_get_their_shapes_and_keep_a_renewal(self):
+        def supply():
+            return lab.apply("--secrets", "-", stdin=None, input="web: {pw: {admin: false, pem: first}}\n")
+
+        lab = self.lab
+        with released("secure"):
+            lab.join("old")
+        lab.write({"site.conf": "secret = /web/pw/\n", "web/templates/app": '{{value "/web/pw" | toJson}}'})
+        with released("cluster"):
+            supply()
+        lab.run("put", "/web/pw/pem", "second", "--wait")
+        self.assertRegex(supply(), r"old +app +passed +\+1 -1")
+        self.assertEqual(lab.files(), ['{"admin":false,"pem":"second"}'])
+        with released("cluster"):
+            lab.write({"values.yaml": "web/a: two"})
+            lab.apply()
+
     def test_a_released_member_takes_a_site_but_no_huge_change(self):
         lab = self.lab
         lab.join("a")

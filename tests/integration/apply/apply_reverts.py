@@ -138,7 +138,7 @@ class Reverts(unittest.TestCase):
 
         rotate(x="old")
         rotate(x="new", y="added")
-        self.assertNotIn("old", lab.run("site", "revert").replace("/web/key", ""))
+        self.assertNotRegex(lab.run("site", "revert"), r"\bold\b")
         self.assertEqual(lab.files(), ["old"] * 2)
         rotate(x="newer")
         lab.root("compact", str(json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"]))

@@ -320,7 +320,7 @@ TEST(readset, knows_keys_and_prefixes_and_grows)
     }
     readset_add_prefix(&s, BYTES_LITERAL("/dir/"));
     readset_add_prefix(&s, BYTES_LITERAL("/dir/sub/"));
-    assert_int_equal(s.n_prefixes, 1);
+    assert_int_equal(s.prefixes.count, 1);
     assert_true(readset_has(&s, BYTES_LITERAL("/k/4999")));
     assert_false(readset_has(&s, BYTES_LITERAL("/k/5000")));
     assert_true(readset_has(&s, BYTES_LITERAL("/dir/x")));

@@ -33,6 +33,27 @@ static const char *const own_cases[][2] = {
     {"{{indent 9999999999 \"a\"}}", "!memory"},
     {"{{define \"d\"}}{{include \"d\"}}{{end}}{{include \"d\"}}", "!deep"},
     {"{{key \"a\"}}", "!dialect = consul-template"},
+    {"{{defined false}} {{defined nil}} {{defined (json \"{}\").a.b}} {{defined hostLabels.none}}",
+        "true false false false"},
+    {"{{fallback 1 0}} {{fallback 1 false}} {{\"\" | fallback 1}} {{fallback 1 list}} {{fallback 1 "
+     "nil}}",
+        "0 false  [] 1"},
+    {"{{has (list 1 \"a\") \"a\"}} {{list 1.0 | has 1}} {{has (map \"a\" 1) \"a\"}} {{has (list 0) "
+     "false}} "
+     "{{has nil 1}}",
+        "true true true false false"},
+    {"{{has \"ab\" \"a\"}}", "!use contains"},
+    {"{{$l := list 10 9 1.5}}{{sort $l}} {{$l}} {{sort (split \"b C a\" \" \")}}",
+        "[1.5 9 10] [10 9 1.5] [a b C]"},
+    {"{{sort (list (map \"a\" 2) (map \"a\" 1)) \"a\"}}", "[map[a:1] map[a:2]]"},
+    {"{{sort (list 1 \"a\")}}", "!both numbers and texts"},
+    {"{{kindOf nil}} {{kindOf true}} {{kindOf 1.5}} {{kindOf \"\"}} {{kindOf list}} {{kindOf map}}",
+        "nil bool number string list map"},
+    {"{{versionAtLeast \"10.11.6-MariaDB\" \"8.0\"}} {{versionAtLeast \"12\" \"12.0\"}} "
+     "{{versionAtLeast \"v1.9\" \"1.10\"}} {{versionAtLeast \"22.04\" \"22.4\"}} {{versionAtLeast "
+     "\"8\" \"8.0.1\"}}",
+        "true true false true false"},
+    {"{{versionAtLeast \"\" \"1\"}}", "!begins with a digit"},
 };
 
 static const char *const consul_cases[][2] = {

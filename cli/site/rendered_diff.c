@@ -1,0 +1,320 @@
+/* `site diff --rendered` renders each host from both sites, and compares its files.
+ *
+ * Hosts share a difference if the same lines change in the same section. The lines around them may
+ * name the host, so they do not count, and come from the first host. A diff is made first, and
+ * masked afterwards: so the line of a changed secret shows. */
+#include "escape.h"
+#include "host_files.h"
+#include "progress.h"
+#include "replace.h"
+#include "v3.h"
+
+struct comparison {
+    struct offline older, newer;
+    struct strbuf marks;
+    json_t *diffs;               /* borrowed */
+    json_t *distinct;            /* the same rows, by what makes them distinct */
+    json_t *mistakes, *warnings; /* {TEXT: [HOST, …]} */
+    size_t n_files;
+
+    /* Of the current host. */
+    const struct host_facts *host;
+    struct host_files before, after;
+    struct mask mask;
+    bool has_mask;
+};
+
+static const char *name_of(const struct comparison *c)
+{
+    return c->newer.has_roster ? c->host->name : c->host->groups[0];
+}
+
+/* ---- failures ---- */
+
+static void add_message(
+    const struct comparison *c, json_t *messages, const char *context, const char *text)
+{
+    _cleanup_free_ char *whole = xasprintf("%s%s", context, text),
+                        *line = text_escaped(bytes_str(whole));
+
+    names_add(messages, line, name_of(c));
+}
+
+/* A group alone may lack the values that each of its hosts has in a file of its own. */
+static bool may_lack_values(const struct offline *o)
+{
+    return !o->has_roster &&
+        tree_has_at_or_below(&o->site.files, BYTES_LITERAL(SITE_HOSTS_DIRECTORY));
+}
+
+static void report_failures(struct comparison *c)
+{
+    const struct tree *before = &c->before.failed, *after = &c->after.failed;
+
+    for (size_t i = 0; i < before->n; i++) {
+        add_message(
+            c, c->warnings, "in the old site: ", (const char *)before->entries[i].value.data);
+    }
+    for (size_t i = 0; i < after->n; i++) {
+        const char *text = (const char *)after->entries[i].value.data;
+
+        if (after->entries[i].is_skipped || may_lack_values(&c->newer)) {
+            add_message(c, c->warnings, "not compared: ", text);
+        } else {
+            add_message(c, c->mistakes, "", text);
+        }
+    }
+    for (size_t i = 0; i < c->after.config.n_faults; i++) {
+        add_message(c, c->mistakes, "", c->after.config.faults[i].text);
+    }
+}
+
+/* ---- rows ---- */
+
+/* A file may have a secret that another service of the host reads. */
+static void apply_mask(struct comparison *c, struct bytes text, struct strbuf *out)
+{
+    if (!c->has_mask && c->mask.marks.len > 0) {
+        host_files_fill_mask(&c->before, &c->mask);
+        host_files_fill_mask(&c->after, &c->mask);
+    }
+    c->has_mask = true;
+    while (text.len > 0) {
+        const struct bytes line = bytes_cut(&text, '\n');
+        const size_t n_plain = line.len > 0 && strchr("@#\\", line.data[0]) == NULL ? 1 : line.len;
+
+        strbuf_append(out, line.data, n_plain);
+        mask_apply(&c->mask, bytes_skip(line, n_plain), out);
+        strbuf_append_char(out, '\n');
+    }
+}
+
+static json_t *text_of(struct bytes text)
+{
+    _cleanup_strbuf_ struct strbuf escaped = {0};
+    json_t *plain = json_stringn(text.len > 0 ? (const char *)text.data : "", text.len);
+
+    while (plain == NULL && text.len > 0) { /* it is not UTF-8 */
+        text_escape(&escaped, bytes_cut(&text, '\n'));
+        strbuf_append_char(&escaped, '\n');
+    }
+    return plain != NULL ? plain : json_string(strbuf_cstr(&escaped));
+}
+
+/* With SITE_HOST_WORD where the service has it, so that hosts can share the file. The caller's. */
+static char *shared_dest(const struct comparison *c, const struct site *site, struct host_file v)
+{
+    _cleanup_free_ char *of_section = text_replace(v.f->file->dest, c->host->name, SITE_HOST_WORD);
+
+    if (json_object_get(site_find_group(site, v.s->group)->dests, of_section) == NULL ||
+        strstr(of_section, SITE_HOST_WORD) == NULL) {
+        return xstrdup(v.f->dest);
+    }
+    return text_replace(v.f->dest, c->host->name, SITE_HOST_WORD);
+}
+
+static void add_row(struct comparison *c, const struct site *site, struct host_file v,
+    const char *action, struct bytes diff)
+{
+    _cleanup_free_ char *dest = shared_dest(c, site, v);
+    _cleanup_strbuf_ struct strbuf id = {0};
+    json_t *row;
+
+    strbuf_printf(&id, "%s/%s\n%s\n", v.s->group, v.s->name, dest);
+    for (struct bytes rest = diff; rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        if (line.len > 0 && line.data[0] != ' ' && line.data[0] != '@') {
+            strbuf_printf(&id, "%.*s\n", (int)line.len, (const char *)line.data);
+        }
+    }
+    row = json_object_get(c->distinct, strbuf_cstr(&id));
+    if (row == NULL) {
+        row = json_pack("{s:s, s:o, s:o, s:[], s:[], s:o}", "action", action, "dest",
+            text_of(bytes_str(dest)), "service", json_sprintf("%s/%s", v.s->group, v.s->name),
+            "hosts", "groups", "diff", text_of(diff));
+        (void)json_array_append(c->diffs, row);
+        (void)json_object_set_new_nocheck(c->distinct, strbuf_cstr(&id), row);
+    }
+    json_array_append_new(
+        json_object_get(row, c->newer.has_roster ? "hosts" : "groups"), json_string(name_of(c)));
+}
+
+static void compare_file(struct comparison *c, struct bytes dest)
+{
+    const struct host_file before = host_files_find(&c->before, dest);
+    const struct host_file after = host_files_find(&c->after, dest);
+    _cleanup_strbuf_ struct strbuf diff = {0}, masked = {0};
+
+    if (after.f == NULL && tree_find(&c->after.failed, bytes_str(before.s->name)) != NULL) {
+        return;
+    }
+    if (after.f != NULL && after.f->is_left_out) {
+        return;
+    }
+    c->n_files++;
+    host_file_diff(before, after, &diff);
+    if (diff.len == 0) {
+        return;
+    }
+    apply_mask(c, strbuf_bytes(&diff), &masked);
+    if (after.f == NULL) {
+        add_row(c, &c->older.site, before, "drop", strbuf_bytes(&masked));
+    } else {
+        add_row(
+            c, &c->newer.site, after, before.f == NULL ? "add" : "change", strbuf_bytes(&masked));
+    }
+}
+
+/* ---- hosts ---- */
+
+static void compare_host(struct comparison *c, const struct host_facts *host)
+{
+    _cleanup_tree_ struct tree dests = {0};
+
+    c->host = host;
+    c->mask = (struct mask){.marks = strbuf_bytes(&c->marks)};
+    c->has_mask = false;
+    host_files_init(&c->before, &c->older, host);
+    host_files_init(&c->after, &c->newer, host);
+    report_failures(c);
+    tree_add_all(&dests, &c->before.dests);
+    tree_add_all(&dests, &c->after.dests);
+    for (size_t i = 0; i < dests.n; i++) {
+        compare_file(c, dests.entries[i].key);
+    }
+    host_files_deinit(&c->before);
+    host_files_deinit(&c->after);
+    mask_deinit(&c->mask);
+}
+
+static void compare_listed(struct comparison *c, const json_t *listed)
+{
+    const char *groups[SITE_HOST_GROUPS_MAX];
+    struct host_facts host = {.name = v3_text(listed, "host"),
+        .address = v3_text(listed, "address"),
+        .labels = v3_text(listed, "labels"),
+        .groups = groups};
+
+    v3_for_each (group, json_object_get(listed, "groups")) {
+        if (json_is_string(group) && host.n_groups < ARRAY_SIZE(groups)) {
+            groups[host.n_groups++] = json_string_value(group);
+        }
+    }
+    if (host.n_groups > 0 && host.name[0] != '\0') {
+        compare_host(c, &host);
+    }
+}
+
+/* skipped: its groups have been compared; or NULL. */
+static void compare_groups(
+    struct comparison *c, const struct site *site, const struct site *skipped)
+{
+    for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
+        const char *groups[] = {g->name};
+
+        if (skipped == NULL || site_find_group(skipped, g->name) == NULL) {
+            compare_host(
+                c, &(struct host_facts){.name = SITE_ANY_HOST, .groups = groups, .n_groups = 1});
+        }
+    }
+}
+
+/* Without the hosts, nobody knows which services get the values of a host, or of a group without
+ * services. */
+static void name_unplaced_files(
+    const struct site *site, const struct site *other, struct findings *f)
+{
+    for (size_t i = 0; i < site->files.n; i++) {
+        const struct tree_entry *e = &site->files.entries[i],
+                                *same = tree_find(&other->files, e->key);
+        const char *path = (const char *)e->key.data;
+        _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/")), *line = NULL;
+        const struct site_group *g = site_find_group(site, top);
+
+        if (same != NULL && bytes_eq(same->value, e->value)) {
+            continue;
+        }
+        if (g != NULL ? g->config->n == 0 : strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
+            line = xasprintf("%s has changed; to see its effect, add --hosts", path);
+            findings_add(f->warnings, bytes_str(line));
+        }
+    }
+}
+
+static void add_findings(json_t *to, json_t *messages)
+{
+    const json_t *hosts;
+    const char *text;
+
+    json_object_foreach(messages, text, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts), *line = xasprintf("%s (%s)", text, names);
+
+        (void)json_object_set_new(to, line, json_true());
+    }
+}
+
+/* Otherwise only stand-ins reach the files, and the renders for the masks are needless. */
+static bool has_secrets(const struct offline *o, struct bytes marks)
+{
+    for (size_t i = 0; i < o->site.values.n; i++) {
+        if (secret_is_marked(marks, o->site.values.entries[i].key)) {
+            return true;
+        }
+    }
+    return o->has_secrets;
+}
+
+static void compare_all(struct comparison *c, const json_t *hosts, struct findings *f)
+{
+    strbuf_append_bytes(&c->marks, strbuf_bytes(&c->older.site.marks));
+    strbuf_append_bytes(&c->marks, strbuf_bytes(&c->newer.site.marks));
+    if (!has_secrets(&c->older, strbuf_bytes(&c->marks)) &&
+        !has_secrets(&c->newer, strbuf_bytes(&c->marks))) {
+        strbuf_clear(&c->marks);
+    }
+    v3_for_each (host, json_object_get(hosts, "hosts")) {
+        compare_listed(c, host);
+    }
+    if (hosts == NULL) {
+        compare_groups(c, &c->newer.site, NULL);
+        compare_groups(c, &c->older.site, &c->newer.site);
+        name_unplaced_files(&c->newer.site, &c->older.site, f);
+        name_unplaced_files(&c->older.site, &c->newer.site, f);
+    }
+    add_findings(f->mistakes, c->mistakes);
+    add_findings(f->warnings, c->warnings);
+    f->n_files = c->n_files;
+}
+
+struct findings site_diff_rendered(
+    const char *older, const struct site_input *input, json_t *ret_diffs)
+{
+    json_auto_t *distinct = json_object(), *mistakes = json_object(), *warnings = json_object();
+    struct comparison c = {.older.hides_time = true,
+        .newer.hides_time = true,
+        .diffs = ret_diffs,
+        .distinct = distinct,
+        .mistakes = mistakes,
+        .warnings = warnings};
+    struct findings f = {.mistakes = json_object(), .warnings = json_object()};
+    const struct site_input older_input = {older, input->secrets, input->hosts};
+    _cleanup_err_ struct err e = {0};
+
+    if (offline_read(&c.newer, input, true, &e) < 0) {
+        findings_add(f.mistakes, bytes_str(e.text));
+    } else if (offline_read_older(&c.older, &older_input, &c.newer, &e) < 0) {
+        err_prefix(&e, "in the old site");
+        findings_add(f.mistakes, bytes_str(e.text));
+    } else if (c.newer.site.faults.len > 0) {
+        findings_add(f.mistakes, strbuf_bytes(&c.newer.site.faults));
+    } else {
+        compare_all(&c, input->hosts, &f);
+    }
+    f.unknown = json_incref(c.newer.unknown);
+    offline_deinit(&c.older);
+    offline_deinit(&c.newer);
+    strbuf_deinit(&c.marks);
+    return f;
+}

@@ -1,0 +1,105 @@
+/* Finds what an agent of release 0.2.0 does not know in the part of a site that reaches its host.
+ * It fails with a new function or option, and keeps its files. But it would print a value with
+ * !template as it is, and pass {{.dest}} to a reload with its braces. */
+#include "services_config.h"
+#include "shape.h"
+#include "site.h"
+#include "survey.h"
+#include "v3.h"
+
+static void note(struct site_news *news, bool is_misread, char *text_consume)
+{
+    if (news->text != NULL && (news->is_misread || !is_misread)) {
+        free(text_consume);
+        return;
+    }
+    free(news->text);
+    *news = (struct site_news){text_consume, is_misread};
+}
+
+static void note_fact(void *news, const struct template_read *read)
+{
+    if (strcmp(read->function, "hostFact") != 0 || read->pattern == NULL) {
+        return;
+    }
+    if (strcmp(read->pattern, "fqdn") == 0 || strcmp(read->pattern, "addresses") == 0) {
+        note(news, false,
+            xasprintf("the fact %s (%s:%u)", read->pattern, read->at.file, read->at.line));
+    }
+}
+
+static void note_file(struct site_news *news, const struct service *s, const struct service_file *f)
+{
+    static const char *const functions[] = {
+        "defined", "fallback", "has", "sort", "kindOf", "versionAtLeast"};
+
+    if (f->reloads_each) {
+        note(news, true,
+            xasprintf(
+                SERVICE_DEST " in reload (%s/conf.d/%s.conf:%d)", s->group, s->name, f->line));
+    }
+    if (f->kind != FILE_TEMPLATE) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(functions); i++) {
+        if (template_calls(f->template, functions[i])) {
+            note(news, false, xasprintf("the function %s (%s)", functions[i], f->src));
+        }
+    }
+    template_survey(f->template, &(struct template_survey){.data = news, .on_read = note_fact});
+}
+
+static void note_services(struct site_news *news, const struct site_group *g)
+{
+    for (size_t i = 0; i < g->config->n; i++) {
+        const struct service *s = g->config->services[i];
+
+        if (service_has_conditions(s)) {
+            note(news, false, xasprintf("when (%s/conf.d/%s.conf)", s->group, s->name));
+        }
+        for (size_t k = 0; k < s->n_files; k++) {
+            note_file(news, s, &s->files[k]);
+        }
+    }
+}
+
+static bool is_in_layers(struct bytes key, const char *host, const json_t *groups)
+{
+    const struct layered_key k = layered_key_parse(key);
+
+    v3_for_each (group, groups) {
+        if (bytes_is(k.group, json_string_value(group))) {
+            return true;
+        }
+    }
+    return k.group.len == 0 && (k.host.len == 0 || bytes_is(k.host, host));
+}
+
+static void note_references(struct site_news *news, const struct site *s,
+    const struct site_group *g, const char *host, const json_t *groups)
+{
+    for (size_t i = 0; i < s->n_references && !news->is_misread; i++) {
+        const struct bytes key = bytes_str(s->references[i].key);
+        const struct tree_entry *shape = tree_find(&s->shapes, key);
+
+        if (shape_of(shape).kind == SHAPE_TEMPLATE && is_in_layers(key, host, groups) &&
+            site_group_reader(g, key) != NULL) {
+            note(news, true, xasprintf("!template (%s:%u)", shape->source, shape->line));
+        }
+    }
+}
+
+struct site_news site_find_news(const struct site *s, const char *host, const json_t *groups)
+{
+    struct site_news news = {0};
+
+    v3_for_each (name, groups) {
+        const struct site_group *g = site_find_group(s, json_string_value(name));
+
+        if (g != NULL) {
+            note_services(&news, g);
+            note_references(&news, s, g, host, groups);
+        }
+    }
+    return news;
+}

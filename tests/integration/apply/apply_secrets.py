@@ -1,0 +1,173 @@
+"""Secrets beside the site: their shapes, their defaults, renewals and reverts."""
+
+import json
+import pathlib
+import subprocess
+import unittest
+
+from cluster import until
+from secure import flags
+from site_lab import LIMIT_S, SiteLab
+from site_traps import KEY
+
+OWNER, GUEST = {"login": "owner", "admin": True}, {"login": "guest", "pin": "007"}
+
+
+class Secrets(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(SiteLab())
+        self.lab.join("a")
+        self.lab.write({"site.conf": "secret = /web/pw\n", "web/templates/app": '{{value "/web" | toJson}}'})
+
+    def supply(self, secret, *words, **more):
+        return self.lab.apply("--secrets", "-", *words, stdin=None, input=json.dumps({"web": {"pw": secret}}), **more)
+
+    def greet(self, word):
+        self.lab.write({"values.yaml": f"web: {{a: {word}}}\n"})
+
+    def live(self, name="pw"):
+        return json.loads(self.lab.files()[0]).get(name)
+
+    def renew(self, secret, key="/web/pw"):
+        self.lab.run("put", key, "--file", "-", "--wait", stdin=None, input=secret)
+
+    def compact(self):
+        self.lab.root("put", "/unrelated", "1")
+        self.lab.root("compact", str(json.loads(self.lab.root("get", "/unrelated", "-o", "json"))["header"]["revision"]))
+
+    def test_lists_and_booleans_outlast_applies_and_come_back_with_a_revert(self):
+        lab = self.lab
+        self.supply([OWNER, GUEST])
+        self.greet("two")
+        lab.apply()
+        self.assertEqual(self.live(), [OWNER, GUEST])
+        lab.run("site", "export", f"{lab.folder}/copy", "--with-secrets")
+        self.assertIn("- admin: true", pathlib.Path(lab.folder, "copy/values.yaml").read_text())
+        self.assertNotIn("warning", self.supply([GUEST]))
+        self.assertEqual(self.live(), [GUEST])
+        self.supply([])
+        self.greet("three")
+        lab.apply()
+        self.assertEqual(self.live(), [])
+        lab.run("site", "revert", "1")
+        self.assertEqual(self.live(), [OWNER, GUEST])
+        self.renew("false", "/web/pw/0/admin")
+        self.assertEqual(self.live()[0]["admin"], False)
+        self.assertIn("conflict /web/pw/0/admin", self.supply([GUEST], code=1))
+
+    def test_a_shorter_marked_list_of_the_site_mixes_no_items(self):
+        for accounts in [OWNER, GUEST], [GUEST], []:
+            self.lab.write({"values.yaml": json.dumps({"web": {"pw": accounts}})})
+            self.lab.apply()
+            self.assertEqual(self.live(), accounts)
+
+    def test_a_default_never_replaces_a_secret(self):
+        lab = self.lab
+        lab.write({"defaults.d/app.yaml": "web: {pw: changeme}\n"})
+        lab.apply()
+        self.assertEqual(self.live(), "changeme")
+        self.assertNotIn("warning", self.supply("supplied"))
+        lab.write({"defaults.d/app.yaml": "web: {pw: other}\n"})
+        lab.apply("--overwrite")
+        self.assertEqual(self.live(), "supplied")
+        self.assertEqual(lab.run("site", "diff", str(lab.site)), "")
+        self.assertIn("older value of the secret /web/pw", lab.run("site", "revert", "1"))
+        self.assertEqual(self.live(), "changeme")
+        self.renew("put")
+        for words in (), ("--overwrite",):
+            lab.apply(*words)
+            self.assertEqual(self.live(), "put")
+
+    def test_a_renewal_survives_applies_with_the_same_secrets(self):
+        lab = self.lab
+        self.supply("first")
+        self.renew("second")
+        self.compact()
+        for word in "two", "three":
+            self.greet(word)
+            self.assertIn("keep     /web/pw", self.supply("first"))
+            self.assertEqual((self.live("a"), self.live()), (word, "second"))
+        self.assertIn("conflict", self.supply("third", code=1))
+        self.assertIn("adopt    /web/pw", self.supply("second"))
+        versions = lab.versions()
+        self.supply("second")
+        self.renew("third")
+        self.supply("second")
+        self.assertEqual((self.live(), lab.versions()), ("third", versions))
+        self.assertIn("replaces the renewed secret /web/pw", self.supply("second", "--overwrite"))
+        self.assertEqual(self.live(), "second")
+
+    def test_a_revert_names_an_older_secret_or_keeps_the_current_secret(self):
+        lab = self.lab
+        self.supply("hunter-one")
+        self.greet("two")
+        self.supply("hunter-two")
+        self.assertIn("change   /web/pw  (secret)", lab.run("site", "diff", "1", "2", code=1))
+        self.assertNotIn("warning", lab.run("site", "revert", "1", "--keep-secrets"))
+        self.assertEqual((self.live("a"), self.live()), ("one", "hunter-two"))
+        self.assertNotIn("/web/pw", lab.run("site", "diff", "2", "3", code=1))
+        told = lab.run("site", "revert", "1")
+        self.assertRegex(told, "older value of the secret /web/pw.*--keep-secrets")
+        self.assertEqual((self.live(), "hunter" in told, lab.run("site", "diff", "1", "4")), ("hunter-one", False, ""))
+
+    def test_keep_secrets_also_keeps_a_marked_value_of_the_site(self):
+        for word in "one", "two":
+            self.lab.write({"values.yaml": f"web: {{a: {word}, pw: hunter-{word}}}\n"})
+            self.lab.apply()
+        self.lab.run("site", "revert", "--keep-secrets")
+        self.assertEqual((self.live("a"), self.live()), ("one", "hunter-two"))
+        self.lab.write({"values.yaml": "web: {a: three, pw: hunter-three}\n"})
+        self.lab.apply()
+        self.assertEqual(self.live(), "hunter-three")
+
+    def test_a_deployer_needs_no_permission_for_secrets_that_stay(self):
+        lab = self.lab
+        lab.write({"site.conf": "secret = /web/pw\nsecret = /db/\n", "defaults.d/db.yaml": "db: {pw: changeme, unset: changeme}\n"})
+        lab.apply("--secrets", "-", stdin=None, input="db: {pw: real, other: real}\n")
+        lab.root("program", "add", "ci", f"{lab.folder}/ci", "--write", "/web,/_group,/_host")
+        lab.root("user", "grant-role", "ci", "_deploy")
+        user = flags(f"{lab.folder}/ci/credentials")
+        self.greet("two")
+        lab.apply(user=user)
+        self.assertEqual(self.live("a"), "two")
+        lab.run("site", "revert", user=user)
+        self.assertEqual([lab.value(f"/db/{name}") for name in ("pw", "other", "unset")], ["real", "real", "changeme"])
+        lab.write({"defaults.d/db.yaml": "db: {pw: changeme, unset: new}\n"})
+        self.assertIn("/db/unset", lab.apply(user=user, code=4))
+
+    def test_secrets_come_from_age_through_a_pipe(self):
+        key = f"{self.lab.folder}/key"
+        subprocess.run(["age-keygen", "-o", key], check=True, capture_output=True)
+        sealed = subprocess.run(["age", "-e", "-a", "-i", key], input=b"web: {pw: hunter2}\n", check=True, capture_output=True).stdout
+        for text, code in (sealed, 0), (b"corrupt", 2):
+            plain = subprocess.run(["age", "-d", "-i", key], input=text, check=False, capture_output=True).stdout.decode()
+            self.lab.apply("--secrets", "-", "--prune", stdin=None, input=plain, code=code)
+            self.assertEqual(self.live(), "hunter2")
+
+    def test_a_private_key_in_files_is_never_printed(self):
+        lab = self.lab
+        lab.write({"web/conf.d/key.conf": f"[file k]\ncopy = k\ndest = {lab.folder}/{{{{.host}}}}/k\n"})
+        for key in KEY, KEY.replace("bm90", "b3Ro"):
+            lab.write({"web/files/k": key})
+            self.assertNotIn("IGEga2V5", lab.apply("--diff", "a"))
+        self.assertNotIn("IGEga2V5", lab.run("site", "diff", code=1))
+
+    def test_only_the_text_of_the_site_is_rendered_and_its_secret_is_masked(self):
+        lab = self.lab
+        lab.write({"defaults.d/app.yaml": "web:\n  url: !template 'db://{{value \"/web/pw\" | urlquery}}@{{value \"/web/a\"}}'\n"})
+        self.assertNotIn("hunter", self.supply("a hunter", "--diff", "a"))
+        self.renew("two", "/web/a")
+        self.assertEqual(self.live("url"), "db://a+hunter@two")
+        lab.root("put", "/web/url", '{{value "/web/pw"}}')
+        until(LIMIT_S, "the put arrives as it is", lambda: self.live("url") == '{{value "/web/pw"}}')
+
+    def test_a_service_that_has_left_keeps_its_defaults_and_references(self):
+        lab = self.lab
+        lab.write({"defaults.d/app.yaml": "web: {a: default, pw: changeme, b: !template '{{value \"/web/a\"}}!'}\n",
+                   "defaults.d/other.yaml": "other: 1\n"})
+        self.supply("real")
+        lab.write({"web/conf.d/app.conf": None, "values.yaml": "", "defaults.d/app.yaml": "web: {a: default}\n"})
+        self.supply("newer")
+        self.assertEqual(json.loads(lab.files()[0]), {"a": "one", "b": "one!", "pw": "newer"})
+        lab.run("site", "export", f"{lab.folder}/copy")
+        self.assertIn("!template", pathlib.Path(lab.folder, "copy/defaults.d/values.yaml").read_text())
