@@ -232,6 +232,33 @@ static bool is_attentive(const struct rollout *r)
         (r->host.phase == ROLLOUT_RESTS && rollout_record_is_open(&r->reading.view.record));
 }
 
+/* A store that went back in time has proofs for its old values, but the hosts have changed since. A
+ * restore deletes them; nothing does if a disk is set back. So a host with files from another store
+ * drops the proofs before it asks. It cannot tell old proofs from new proofs, and at worst causes
+ * another canary. Returns whether *ret is this step. */
+static bool drop_old_proofs(struct rollout *r, struct rollout_step *ret)
+{
+    const struct rollout_view *v = &r->reading.view;
+    const struct rollout_host *h = &r->host;
+
+    if (r->trusts_proofs || h->kept == NULL || h->kept->version.revision != 0) {
+        return false;
+    }
+    if (r->s == NULL || h->phase != ROLLOUT_ASKS || h->verdict.outcome != ROLLOUT_NO_VERDICT) {
+        return false;
+    }
+    if (v->record.stamps.n == 0 && v->record.order != ROLLOUT_RESUMED) {
+        r->trusts_proofs = true;
+        return false;
+    }
+    *ret = (struct rollout_step){.keys = v->own, .writes_record = true, .record = v->record};
+    ret->record.stamps.n = ret->record.keys.n = 0;
+    if (ret->record.order == ROLLOUT_RESUMED) {
+        ret->record.order = ROLLOUT_NO_ORDER;
+    }
+    return true;
+}
+
 static struct rollout_step next_step(struct rollout *r, uint64_t now)
 {
     const struct rollout_view *v = &r->reading.view;
@@ -244,6 +271,9 @@ static struct rollout_step next_step(struct rollout *r, uint64_t now)
             return s;
         }
         move_end(r);
+    }
+    if (drop_old_proofs(r, &s)) {
+        return s;
     }
     h->free_ms = r->free_since_ms != 0 ? now - r->free_since_ms : 0;
     h->verdict_ms = now - r->verdict_at_ms;

@@ -37,7 +37,8 @@ struct rollout {
     void *data;
     uv_timer_t timer;
     struct rollout_names names;
-    bool has_moved; /* to another cohort, and has yet to delete a deserted record */
+    bool has_moved;     /* to another cohort, and has yet to delete a deserted record */
+    bool trusts_proofs; /* of the record, although the files are from another store */
 
     enum move_state move;
     struct strbuf former_key; /* of the record of the former group */

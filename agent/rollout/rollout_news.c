@@ -55,6 +55,7 @@ void rollout_note_change(struct rollout *r, int64_t revision)
 
     h->kept_until = revision > 0 ? revision - 1 : 0;
     if (revision == 0) {
+        r->trusts_proofs = false;
         h->failed_revision = h->retried_record = r->reading.view.revision = 0;
         rollout_host_forget_pasts(&r->host, ROLLOUT_PASTS);
     }
