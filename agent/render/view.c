@@ -82,6 +82,9 @@ static void view_walk(void *data, struct bytes from,
     struct walk w = {v, full_key(v, from), visit, arg};
     size_t n_before = v->n_found;
 
+    if (!consul_proves_list(v->m, w.from, v->s->name)) {
+        v->lacks_scopes = true;
+    }
     settings_walk(&v->settings, w.from, visit_setting, &w);
     v->has_empty_list = v->has_empty_list || (v->begins_list && v->n_found == n_before);
     v->begins_list = false;

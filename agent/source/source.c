@@ -468,6 +468,9 @@ static int connect_consul(struct source *s, struct err *reterr)
     if (s->o->once && s->o->program == NULL) {
         consul_be_brief(consul);
     }
+    if (s->o->ct != NULL) {
+        consul_allow_single_keys(consul);
+    }
     log_at(s->o->once ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
         "reading Consul's API: check, verify and rolling back files work; rollouts, "
         "decree plan and decree hosts need Decree's store");

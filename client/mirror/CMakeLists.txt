@@ -7,6 +7,6 @@ decree_unit_test(mirror_update LIBS decree_mirror)
 # The same from a Consul.
 decree_library(consul_mirror
     SOURCES consul_source.c consul_absence.c consul_answer.c consul_link.c consul_pace.c
-        consul_plan.c consul_publish.c
+        consul_narrow.c consul_plan.c consul_publish.c
     LIBS decree_mirror PRIVATE_LIBS decree_catalog)
 decree_fuzzer(consul_answer LIBS decree_consul_mirror)

@@ -2,6 +2,9 @@
  * key that a template misses is read once by itself. The proof lasts until the key appears, or
  * until the token may have changed.
  *
+ * Below a denied list (consul_narrow.c), a longer prefix is asked for in the same way. There an
+ * allowed read starts a query, and the askers wait for its first answer.
+ *
  * A read that fails is repeated while somebody waits for it. The name may be computed from another
  * key, so each change of a key releases the askers; they ask again if they still need it. */
 #include "backoff.h"
@@ -18,7 +21,9 @@ struct absence {
     struct hmap_node node;
     struct list link; /* in `open`, until the proof */
     struct consul *c;
-    char *key; /* owned */
+    char *key;    /* owned */
+    bool is_list; /* of all keys with the prefix `key` */
+    bool awaits_query;
     struct str_list askers;
     struct v3_http_request *request;
     uint64_t due_ms;
@@ -27,14 +32,22 @@ struct absence {
     bool was_seen;
 };
 
-static struct absence *find(const struct consul *c, struct bytes key)
+static struct consul_path path_of(const struct absence *a)
 {
-    struct hmap_node *it = hmap_first(&c->absences.by_key, bytes_hash(key));
+    return (struct consul_path){a->key, !a->is_list};
+}
 
-    while (it != NULL && !bytes_is(key, container_of(it, struct absence, node)->key)) {
-        it = hmap_next_same(it);
+static struct absence *find(const struct consul *c, struct bytes key, bool is_list)
+{
+    for (struct hmap_node *it = hmap_first(&c->absences.by_key, bytes_hash(key)); it != NULL;
+         it = hmap_next_same(it)) {
+        struct absence *a = container_of(it, struct absence, node);
+
+        if (bytes_is(key, a->key) && a->is_list == is_list) {
+            return a;
+        }
     }
-    return it != NULL ? container_of(it, struct absence, node) : NULL;
+    return NULL;
 }
 
 static void release_askers(struct absence *a)
@@ -65,25 +78,23 @@ static void forget(struct absence *a)
 
 /* ---- the owner's questions ---- */
 
-bool consul_proves_absence(const struct mirror *m, struct bytes key, const char *asker)
+static bool has_proof(const struct mirror *m, struct bytes key, bool is_list, const char *asker)
 {
     struct consul *c = m->consul;
     const struct mirror_region *region = mirror_region_of(m, key);
     struct absence *a;
 
-    if (c == NULL) {
-        return !m->is_foreign;
-    }
     if (region == NULL || !c->groups[region->group].is_loaded) {
         return true;
     }
-    a = find(c, key);
+    a = find(c, key, is_list);
     if (a == NULL) {
         if (c->absences.by_key.count >= KEYS_MAX && list_empty(&c->absences.open)) {
             consul_absences_clear(c);
         }
         a = xmalloc(sizeof(*a));
-        *a = (struct absence){.c = c, .key = xstrndup((const char *)key.data, key.len)};
+        *a = (struct absence){
+            .c = c, .key = xstrndup((const char *)key.data, key.len), .is_list = is_list};
         hmap_insert(&c->absences.by_key, &a->node, bytes_hash(key));
         list_add_tail(&c->absences.open, &a->link);
         consul_step_soon(c);
@@ -92,6 +103,23 @@ bool consul_proves_absence(const struct mirror *m, struct bytes key, const char 
         LIST_ADD(a->askers.items, a->askers.n) = xstrdup(asker);
     }
     return list_empty(&a->link);
+}
+
+bool consul_proves_absence(const struct mirror *m, struct bytes key, const char *asker)
+{
+    return m->consul != NULL ? has_proof(m, key, false, asker) : !m->is_foreign;
+}
+
+bool consul_proves_list(const struct mirror *m, struct bytes prefix, const char *asker)
+{
+    _cleanup_free_ char *text = NULL;
+
+    if (m->consul == NULL) {
+        return true;
+    }
+    text = xstrndup((const char *)prefix.data, prefix.len);
+    return !consul_narrow_lacks(m->consul, (struct consul_path){text, false}) ||
+        has_proof(m, prefix, true, asker);
 }
 
 bool consul_is_asked_by(const struct mirror *m, const char *asker)
@@ -133,7 +161,17 @@ static void on_answer(void *data, const struct v3_http_result *r)
 
     a->request = NULL;
     c->absences.n_running--;
-    if (r->error == NULL && (r->status == 404 || r->status == 301 || r->status == 400)) {
+    if (r->error == NULL && (r->status == 200 || r->status == 404) &&
+        consul_narrow_lacks(c, path_of(a))) {
+        a->awaits_query = consul_narrow_add(c, path_of(a));
+        a->due_ms = uv_now(c->timer.loop) + SYNC_BACKOFF_MAX_MS;
+        a->is_told = !a->awaits_query;
+        if (a->is_told) {
+            consul_tell_failure(c, a->key,
+                &(struct v3_http_result){
+                    .error = "too many single keys; let the token list their directory"});
+        }
+    } else if (r->error == NULL && (r->status == 404 || r->status == 301 || r->status == 400)) {
         list_del(&a->link);
         release_askers(a);
         consul_tell_success(c);
@@ -154,7 +192,7 @@ static void on_answer(void *data, const struct v3_http_result *r)
 
 static void ask(struct absence *a)
 {
-    _cleanup_free_ char *url = consul_link_key_url(&a->c->link, a->key);
+    _cleanup_free_ char *url = consul_link_key_url(&a->c->link, path_of(a));
     struct v3_http_spec spec = a->c->link.spec;
 
     spec.url = url;
@@ -162,6 +200,15 @@ static void ask(struct absence *a)
     spec.data = a;
     a->c->absences.n_running++;
     a->request = v3_http_start(a->c->http, &spec);
+}
+
+/* After a new query has answered, a key that is still missing is asked for again. */
+static bool is_settled(const struct absence *a)
+{
+    if (a->is_list || a->awaits_query) {
+        return !consul_narrow_lacks(a->c, path_of(a));
+    }
+    return mirror_get_exact(a->c->mirror, bytes_str(a->key)) != NULL;
 }
 
 uint64_t consul_absences_step(struct consul *c, uint64_t now_ms)
@@ -175,8 +222,7 @@ uint64_t consul_absences_step(struct consul *c, uint64_t now_ms)
         if (a->request != NULL) {
             continue;
         }
-        if (mirror_get_exact(c->mirror, bytes_str(a->key)) != NULL ||
-            (a->due_ms <= now_ms && a->askers.n == 0)) {
+        if (is_settled(a) || (a->due_ms <= now_ms && a->askers.n == 0)) {
             forget(a);
             has_forgotten = true;
         } else if (a->due_ms > now_ms) {
@@ -193,7 +239,7 @@ uint64_t consul_absences_step(struct consul *c, uint64_t now_ms)
 
 void consul_absences_note(struct consul *c, struct bytes key)
 {
-    struct absence *same = find(c, key);
+    struct absence *same = find(c, key, false);
 
     if (same != NULL) {
         forget(same);

@@ -44,7 +44,8 @@ static int add_key(const struct query *q, const json_t *item, struct mirror_entr
     if (key[0] == '\0') {
         return -EBADMSG;
     }
-    if (bytes_starts_with(bytes_str(key), bytes_str(q->prefix + 1))) {
+    if (q->is_single ? strcmp(key, q->prefix + 1) == 0
+                     : bytes_starts_with(bytes_str(key), bytes_str(q->prefix + 1))) {
         if (base64_decode(&value, bytes_str(text_of(pair, "Value"))) < 0) {
             return -EBADMSG;
         }

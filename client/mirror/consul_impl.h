@@ -22,7 +22,9 @@ enum query_kind {
 struct query {
     struct consul *c;
     enum query_kind kind;
-    char *prefix; /* owned; of its keys in the mirror */
+    char *prefix;   /* owned; of its keys in the mirror */
+    bool is_narrow; /* it stands in for a part of a denied list */
+    bool is_single; /* `prefix` is its only key */
     struct mirror_entries entries;
     /* The nodes in its last answer. Those of all queries are the entries of QUERY_NODES. */
     struct mirror_entries nodes;
@@ -57,6 +59,20 @@ struct consul_absences {
     bool has_news;
 };
 
+/* A key, or all keys with a prefix. */
+struct consul_path {
+    char *text;
+    bool is_single;
+};
+
+/* The queries that stand in for denied lists. */
+struct consul_narrow {
+    bool is_allowed;
+    struct str_list denied;    /* prefixes */
+    struct consul_path *paths; /* owned, with their texts; none covers another */
+    size_t n_paths;
+};
+
 /* How requests reach Consul. */
 struct consul_link {
     struct arena arena;       /* owns all that spec points to */
@@ -83,6 +99,7 @@ struct consul {
     struct list idle;
     struct consul_room room;
     struct consul_absences absences;
+    struct consul_narrow narrow;
     bool needs_plan;
     struct v3_http_request *txn;
     uint64_t txn_sent_ms;
@@ -117,6 +134,18 @@ void consul_absences_note(struct consul *c, struct bytes key);
 bool consul_absences_have_failure(const struct consul *c);
 void consul_absences_clear(struct consul *c);
 
+/* ---- consul_narrow.c ---- */
+
+/* Returns whether the answer denies the query's list. The next plan replaces the query then. */
+bool consul_narrow_take_denial(struct query *q, const struct v3_http_result *r);
+bool consul_narrow_is_denied(const struct consul *c, const char *prefix);
+/* Is the path part of a denied list, and has no other query brought its keys yet? */
+bool consul_narrow_lacks(const struct consul *c, struct consul_path path);
+/* Asks for a query that covers the path. Returns false if there are too many. */
+bool consul_narrow_add(struct consul *c, struct consul_path path);
+const struct consul_path *consul_narrow_find(const struct consul *c, const char *text);
+void consul_narrow_deinit(struct consul_narrow *n);
+
 /* ---- consul_pace.c ---- */
 
 /* When a query that has brought news may be repeated. */
@@ -133,7 +162,7 @@ bool consul_pace_is_crowded(
 int consul_link_init(struct consul_link *l, const struct consul_options *o, struct err *reterr);
 /* The caller's. */
 char *consul_link_url(const struct consul_link *l, const struct query *q, uint64_t wait_ms);
-char *consul_link_key_url(const struct consul_link *l, const char *key);
+char *consul_link_key_url(const struct consul_link *l, struct consul_path path);
 
 /* ---- consul_plan.c ---- */
 

@@ -139,15 +139,17 @@ char *consul_link_url(const struct consul_link *l, const struct query *q, uint64
         strbuf_append_str(&url, q->kind == QUERY_NODES ? "catalog/nodes" : "catalog/services");
     }
     strbuf_printf(&url, "?%sindex=%" PRIu64 "&wait=%" PRIu64 "ms",
-        q->kind == QUERY_KEYS ? "recurse&" : "", wait_ms != 0 ? q->index : 0, wait_ms);
+        q->kind == QUERY_KEYS && !q->is_single ? "recurse&" : "", wait_ms != 0 ? q->index : 0,
+        wait_ms);
     return strbuf_take_cstr(&url);
 }
 
-char *consul_link_key_url(const struct consul_link *l, const char *key)
+char *consul_link_key_url(const struct consul_link *l, struct consul_path path)
 {
     struct strbuf url = {0};
 
     strbuf_printf(&url, "%s/v1/kv", l->spec.url);
-    append_escaped(&url, key);
+    append_escaped(&url, path.text);
+    strbuf_append_str(&url, path.is_single ? "" : "?keys");
     return strbuf_take_cstr(&url);
 }

@@ -97,6 +97,27 @@ static void cut_unsafe(char *prefix)
     prefix[n] = '\0';
 }
 
+static void replace_denied(const struct consul *c, struct prefixes *p)
+{
+    struct prefixes all = *p;
+
+    *p = (struct prefixes){0};
+    for (size_t i = 0; i < all.n; i++) {
+        _cleanup_free_ char *prefix = all.at[i];
+
+        if (!consul_narrow_is_denied(c, prefix)) {
+            LIST_ADD(p->at, p->n) = TAKE_PTR(prefix);
+            continue;
+        }
+        for (size_t k = 0; k < c->narrow.n_paths; k++) {
+            if (bytes_starts_with(bytes_str(c->narrow.paths[k].text), bytes_str(prefix))) {
+                LIST_ADD(p->at, p->n) = xstrdup(c->narrow.paths[k].text);
+            }
+        }
+    }
+    free(all.at);
+}
+
 static void want_keys(const struct mirror *m, struct prefixes *p)
 {
     size_t len = SIZE_MAX;
@@ -199,12 +220,29 @@ static void want_catalog(const struct consul *c, size_t region, struct prefixes 
 
 /* ---- queries ---- */
 
+static bool is_single(const struct consul *c, const char *prefix)
+{
+    const struct consul_path *path = consul_narrow_find(c, prefix);
+
+    return path != NULL && path->is_single;
+}
+
+/* A key may become the prefix of a list. */
+static bool comes_before(const struct query *q, const char *prefix)
+{
+    int order = strcmp(q->prefix, prefix);
+
+    return order < 0 || (order == 0 && q->is_single != is_single(q->c, prefix));
+}
+
 static struct query *query_new(struct consul *c, const char *prefix)
 {
     struct query *q = xcalloc(1, sizeof(*q));
 
     q->c = c;
     q->prefix = xstrdup(prefix);
+    q->is_narrow = consul_narrow_find(c, prefix) != NULL;
+    q->is_single = is_single(c, prefix);
     q->kind = prefix[0] == '/'                  ? QUERY_KEYS
         : strcmp(prefix, CATALOG_NODES) == 0    ? QUERY_NODES
         : strcmp(prefix, CATALOG_SERVICES) == 0 ? QUERY_NAMES
@@ -240,6 +278,7 @@ void consul_plan(struct consul *c)
     size_t n = 0, old = 0;
 
     want_keys(c->mirror, &wanted);
+    replace_denied(c, &wanted);
     for (size_t i = 0; i < mirror_n_regions(c->mirror); i++) {
         want_catalog(c, i, &wanted);
     }
@@ -248,7 +287,7 @@ void consul_plan(struct consul *c)
     for (size_t i = 0; i < wanted.n; i++) {
         _cleanup_free_ char *prefix = wanted.at[i];
 
-        while (old < c->n_queries && strcmp(c->queries[old]->prefix, prefix) < 0) {
+        while (old < c->n_queries && comes_before(c->queries[old], prefix)) {
             drop(c->queries[old++]);
         }
         if (old < c->n_queries && strcmp(c->queries[old]->prefix, prefix) == 0) {

@@ -167,6 +167,9 @@ static void on_answer(void *data, const struct v3_http_result *r)
         consul_pace_answered(c, now_ms);
         take_answer(q, strtoull(index, NULL, 10), answer, &entries);
         consul_tell_success(c);
+    } else if (consul_narrow_take_denial(q, r)) {
+        consul_pace_answered(c, now_ms);
+        consul_tell_success(c);
     } else if (consul_pace_is_crowded(c, r, q->sent_ms, now_ms)) {
         q->due_ms = now_ms + CONSUL_PAUSE_MS;
     } else {
@@ -405,6 +408,7 @@ struct consul *consul_free(struct consul *c)
             TAKE_PTR(c->mirror)->consul = NULL;
         }
         consul_absences_clear(c);
+        consul_narrow_deinit(&c->narrow);
         free(c->queries);
         free(c->groups);
         json_decref(c->facts);

@@ -44,6 +44,8 @@ int consul_configure(struct consul *c, const struct consul_options *o, struct er
 /* For a program that ends soon: queries are repeated, and never wait in Consul. Consul would count
  * a waiting query among the connections of the address, also after the program's end. */
 void consul_be_brief(struct consul *c);
+/* For templates that ask for the proofs below: the keys of a denied list are read singly. */
+void consul_allow_single_keys(struct consul *c);
 /* Fills this built mirror from now on. Queries that the previous mirror needed too go on. */
 void consul_follow(struct consul *c, struct mirror *m);
 /* Has Consul told its name? If not, on_contact follows when it has. */
@@ -52,12 +54,14 @@ bool consul_want_facts(struct consul *c);
  * tell. */
 const char *consul_fact(const struct consul *c, const char *name);
 
-/* These three accept any mirror. Does a Consul fill it? Its catalog is foreign then (catalog.h). */
+/* These four accept any mirror. Does a Consul fill it? Its catalog is foreign then (catalog.h). */
 bool consul_fills_mirror(const struct mirror *m);
 /* The mirror lacks this key. A list of Consul hides keys that the token may not read, so only a
  * read of the key itself proves that it is absent. Returns false until then; a denial goes to
  * on_contact. */
 bool consul_proves_absence(const struct mirror *m, struct bytes key, const char *asker);
+/* The same for a list: has the mirror all keys with this prefix? */
+bool consul_proves_list(const struct mirror *m, struct bytes prefix, const char *asker);
 /* Does this asker wait for such a proof? When that ends, the mirror tells that the key has
  * changed, and on_settled follows. */
 bool consul_is_asked_by(const struct mirror *m, const char *asker);

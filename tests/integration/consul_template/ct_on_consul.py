@@ -170,6 +170,25 @@ class OnConsul(unittest.TestCase):
         consul.call(f"acl/policy/{policy['ID']}", {"Name": "p", "Rules": rules})
         h.wait_file("required")
 
+    def test_a_single_key_needs_no_permission_to_list(self):
+        consul, h = self.begin(primary_datacenter="dc1", acl={
+            "enabled": True, "default_policy": "deny", "enable_key_list_policy": True, "tokens": {"master": Consul.TOKEN}})
+        put_together(consul, {"app/port": "80", "app/port2": "81", "app/open/a": "1", "top": "t"})
+        consul.call("acl/policy", {"Name": "p", "Rules": 'key_prefix "" { policy = "read" }\n'
+                                                         'key_prefix "app/open/" { policy = "list" }'})
+        h.source += ["-consul-token", consul.call("acl/token", {"Policies": [{"Name": "p"}]})["SecretID"]]
+        h.template('{{key "app/port"}} {{keyOrDefault "app/late" "-"}} {{keyOrDefault "top" "-"}} '
+                   '{{range ls "app/open"}}{{.Value}}{{end}}')
+        self.assertEqual((h.run("-once")[0], h.read("out/app")), (0, "80 - t 1"))
+        h.template('[{{range ls "app"}}{{.Key}}{{end}}]', "list")
+        h.start()
+        h.wait_log("/app/: status 403")
+        put_together(consul, {"app/port": "8080", "app/late": "here", "app/open/b": "2"})
+        h.wait_file("8080 here t 12")
+        consul.call("kv/app/late", method="DELETE")
+        h.wait_file("8080 - t 12")
+        self.assertIsNone(h.read("out/list"))
+
     def test_an_instance_with_unusual_texts_is_rendered(self):
         consul, h = self.begin()
         consul.call("catalog/register", {
