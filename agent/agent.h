@@ -12,6 +12,8 @@ enum {
         2,                /* exit code: options, configuration or state directory are not usable */
     AGENT_CT_KILLED = 12, /* the exit codes of consul-template */
     AGENT_CT_FAILED = 14,
+    /* No exit code: another host has the name, and no systemd will start the agent again. */
+    AGENT_NAME_TAKEN = -1,
 };
 
 /* Runs until SIGTERM or SIGINT, or with `once` until each service was brought up to date. SIGHUP

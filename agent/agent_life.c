@@ -515,6 +515,9 @@ int agent_run(const struct agent_options *o)
         log_error("cannot start: %s", e.text);
         a.exit_code =
             notify_failure(rc, e.text, o->ct != NULL ? AGENT_CT_FAILED : AGENT_CANNOT_START);
+        if (rc == -EADDRINUSE && a.exit_code == AGENT_CANNOT_START && !o->once) {
+            a.exit_code = AGENT_NAME_TAKEN;
+        }
     } else {
         run(&a);
     }

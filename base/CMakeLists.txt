@@ -7,7 +7,7 @@ decree_library(base
         text/escape.c text/ini_file.c text/long_numbers.c text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c
         os/shell_word.c os/thread.c
-        tls/joining.c
+        tls/host_cas.c tls/joining.c
         keys/path_clean.c keys/scope.c keys/secret_keys.c
     PRIVATE_LIBS Threads::Threads PkgConfig::INIH)
 set_source_files_properties(release.c PROPERTIES COMPILE_DEFINITIONS DECREE_VERSION="${PROJECT_VERSION}")
@@ -21,7 +21,8 @@ target_include_directories(decree_commit PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
-decree_library(cert SOURCES tls/cert.c tls/seal.c LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
+decree_library(cert SOURCES tls/agent_identity.c tls/cert.c tls/seal.c
+    LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
 decree_library(tree SOURCES text/shape.c text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO PkgConfig::YAML)

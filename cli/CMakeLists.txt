@@ -6,6 +6,7 @@ decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
+        common/login_reach.c common/login_variable.c
         wait/arrival.c wait/awaited_write.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
         keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c

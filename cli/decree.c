@@ -45,8 +45,8 @@ static int cli_prepare(struct cli *cli, const struct args *args, struct err *ret
     cli->endpoints = cli->endpoints_given ? endpoints : "http://127.0.0.1:2379";
     cli->tls = tls_files_of(read_setting(args, FLAG_CACERT, "DECREE_CACERT"),
         read_setting(args, FLAG_CERT, "DECREE_CERT"), read_setting(args, FLAG_KEY, "DECREE_KEY"));
-    login_find_credentials(cli, args);
-    r = read_format(args, &cli->format, reterr);
+    r = login_find_credentials(cli, args, reterr);
+    r = r < 0 ? r : read_format(args, &cli->format, reterr);
     r = r < 0 ? r : args_duration(args, FLAG_TIMEOUT, &cli->timeout_ms, reterr);
     if (r < 0) {
         return r;

@@ -11,16 +11,18 @@
 #include <fcntl.h>
 #include <time.h>
 
+#include "agent_identity.h"
 #include "backoff.h"
 #include "cert.h"
 #include "file.h"
+#include "grpc.h"
+#include "http.h"
 #include "log.h"
 
 #define ENDPOINTS_FILE "endpoints" /* its time of change is the time of the last question */
 #define RELAYS_FILE "relays"
 #define TOKEN_FILE "token-digest"
 #define SECRET_FILE "token-secret" /* only of a token with --forget-after */
-#define MACHINE_FILE "machine"     /* a digest of the machine id */
 #define NEXT_KEY_FILE "next.key"   /* until the cluster has accepted another name for this host */
 
 /* A removed member can pose as a member until the host has learnt the next CA. */
@@ -106,17 +108,6 @@ char *credentials_endpoints(const struct credentials *c)
     return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
 }
 
-char *credentials_host(const struct credentials *c)
-{
-    _cleanup_free_ char *cert = file_load(c->dir, CREDENTIALS_CERT);
-    const size_t prefix = strlen(JOIN_HOST_PREFIX);
-    struct cert_facts facts;
-
-    return cert_read(cert, &facts) && strncmp(facts.name, JOIN_HOST_PREFIX, prefix) == 0
-        ? xstrdup(facts.name + prefix)
-        : NULL;
-}
-
 struct tls_files credentials_files(const struct credentials *c)
 {
     return tls_files_of(c->ca, c->cert, c->key);
@@ -136,22 +127,6 @@ void credentials_offer_token(struct credentials *c, const struct join_token *tok
 {
     strbuf_clear(&c->secret);
     strbuf_append(&c->secret, token->secret, token->kind == JOIN_AGENT ? sizeof(token->secret) : 0);
-}
-
-bool credentials_are_copied(const struct credentials *c)
-{
-    _cleanup_free_ char *id = file_load("/etc", "machine-id");
-    _cleanup_free_ char *noted = file_load(c->dir, MACHINE_FILE);
-    struct digest digest = cert_digest(bytes_str(id != NULL ? id : ""));
-    const struct digest_id machine = digest_id(&digest);
-
-    if (id == NULL || id[0] == '\0') { /* as in most containers */
-        return false;
-    }
-    if (noted == NULL) {
-        (void)file_save(c->dir, MACHINE_FILE, bytes_str(machine.text), NULL);
-    }
-    return noted != NULL && strcmp(noted, machine.text) != 0;
 }
 
 static void remove_file(const struct credentials *c, const char *name)
@@ -234,9 +209,10 @@ static void save_join(struct credentials_renewer *r, bool may_return)
     free(TAKE_PTR(c->members));
     remove_file(c, NEXT_KEY_FILE);
     remove_file(c, SECRET_FILE);
-    remove_file(c, MACHINE_FILE);
+    remove_file(c, CREDENTIALS_MACHINE);
+    remove_file(c, CREDENTIALS_PENDING);
     if (token->kind == JOIN_AGENT) {
-        (void)credentials_are_copied(c);
+        (void)agent_identity_is_copied(c->dir);
     }
     credentials_offer_token(c, token);
     if (save_relays(r) == 0 &&
@@ -273,6 +249,35 @@ static void plan_next(struct credentials_renewer *r, bool may_pass)
     (void)uv_timer_start(&r->timer, ask, wait_ms, 0);
 }
 
+static int outcome_of(const struct credentials_request *q, const struct v3_reply *reply)
+{
+    if (q == NULL || q->token->kind != JOIN_AGENT) {
+        return (int)reply->outcome;
+    }
+    if (reply->grpc_code == GRPC_ALREADY_EXISTS) {
+        return CREDENTIALS_NAME_TAKEN;
+    }
+    return q->is_dry && strstr(reply->error, err_text(DECREE_EJOIN_TOKEN)) != NULL
+        ? CREDENTIALS_TOKEN_EXPIRED
+        : (int)reply->outcome;
+}
+
+/* Behind NAT, a token has addresses that the host cannot reach, and the reachable address is in no
+ * certificate. */
+static const char *remedy_of(const struct credentials_request *q, const struct v3_reply *reply)
+{
+    if (q == NULL || reply->outcome != V3_UNREACHABLE) {
+        return "";
+    }
+    if (strstr(reply->error, V3_HTTP_OTHER_NAME) != NULL) {
+        return ". Behind NAT or a proxy, add this address to host-whitelist in the decree.conf of "
+               "each member, and restart the members";
+    }
+    return reply->answered ? ""
+                           : ". Behind NAT or a proxy, replace the addresses after the @ of the "
+                             "token by an address that this host reaches";
+}
+
 static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
 {
     bool is_busy = strstr(reply->error, err_text(DECREE_ETOO_MANY_REQUESTS)) != NULL;
@@ -284,7 +289,8 @@ static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
         (void)uv_timer_start(&r->timer, ask, 0, 0);
         return;
     }
-    (void)err_set(&r->error, (int)reply->outcome, "%s", reply->error);
+    (void)err_set(&r->error, outcome_of(r->request, reply), "%s%s", reply->error,
+        remedy_of(r->request, reply));
     if (is_busy && r->request != NULL) {
         r->give_up_ms = now + PATIENCE_MS; /* many hosts join at once */
     } else if (r->request != NULL && reply->outcome == V3_UNREACHABLE &&
@@ -315,6 +321,16 @@ static void on_cas(void *data, const struct v3_reply *reply)
     plan_next(r, false);
 }
 
+/* A token adds no permission to a host that has joined. It can only bring a way back after an
+ * absence, and other relays. */
+static bool has_news(const struct credentials_renewer *r, const json_t *body)
+{
+    const char *wanted = r->request->token->relays, *present = r->c->relays;
+
+    return v3_bool(body, "may_return") ||
+        strcmp(wanted != NULL ? wanted : "", present != NULL ? present : "") != 0;
+}
+
 static void on_certificate(void *data, const struct v3_reply *reply)
 {
     struct credentials_renewer *r = data;
@@ -324,7 +340,11 @@ static void on_certificate(void *data, const struct v3_reply *reply)
         return;
     }
     r->is_returning = false;
-    if (save(r, reply->body) == 0 && r->request != NULL) {
+    if (r->request != NULL && r->request->is_dry) {
+        if (has_news(r, reply->body)) {
+            (void)err_set(&r->error, CREDENTIALS_NEWS, "the token would change the credentials");
+        }
+    } else if (save(r, reply->body) == 0 && r->request != NULL) {
         save_join(r, v3_bool(reply->body, "may_return"));
     }
     plan_next(r, false);
@@ -370,6 +390,9 @@ static json_t *certify_request(const struct credentials_renewer *r)
     (void)json_object_set_new(
         body, "secret", v3_from_bytes(bytes_make(q->token->secret, sizeof(q->token->secret))));
     (void)json_object_set_new(body, "peer_urls", array_of(q->peer_urls, q->n_peer_urls));
+    if (q->agent_key.len > 0) {
+        (void)json_object_set_new(body, "agent_key", v3_from_bytes(q->agent_key));
+    }
     return body;
 }
 
@@ -440,7 +463,7 @@ struct credentials_renewer *credentials_renewer_free(struct credentials_renewer 
 /* The present key may belong to the host from whose disk this host was copied. */
 static const char *key_file_for(const struct credentials *c, const struct credentials_request *q)
 {
-    _cleanup_free_ char *host = q != NULL ? credentials_host(c) : NULL;
+    _cleanup_free_ char *host = q != NULL ? agent_identity_name(c->dir) : NULL;
 
     return host != NULL && strcmp(host, q->name) != 0 ? NEXT_KEY_FILE : CREDENTIALS_KEY;
 }

@@ -24,8 +24,6 @@ void credentials_deinit(struct credentials *c);
 #define _cleanup_credentials_ _cleanup_(credentials_deinit)
 /* All known ways to the store, the newest first. The caller's; NULL if there is none. */
 char *credentials_endpoints(const struct credentials *c);
-/* The name of the host in the certificate, the caller's; NULL for any other certificate. */
-char *credentials_host(const struct credentials *c);
 /* For v3_options. The strings are c's. */
 struct tls_files credentials_files(const struct credentials *c);
 
@@ -34,20 +32,23 @@ struct credentials_request {
     const char *name;             /* of the member or the host; "" for a user */
     const char *const *peer_urls; /* of a member */
     size_t n_peer_urls;
+    struct bytes agent_key; /* of a member that takes the place of this host's agent; or empty */
+    bool is_dry;            /* for an agent that has joined: asks, and saves nothing */
 };
+
+/* Outcomes of an agent's join, beside those of enum v3_outcome. The last two end only a dry run. */
+enum { CREDENTIALS_NAME_TAKEN = 100, CREDENTIALS_TOKEN_EXPIRED, CREDENTIALS_NEWS };
 
 /* Joins, and blocks: it tries for some seconds while no member can serve it, and for two minutes
  * while requests time out. A host that takes another name gets a new key. The secret goes only
  * to a server with the token's CA. May be repeated after a failure or a crash. Returns 0; or
- * V3_UNREACHABLE, V3_REFUSED or -errno with a text. */
+ * V3_UNREACHABLE, V3_REFUSED, an outcome above or -errno, with a text. */
 int credentials_join(
     struct credentials *c, const struct credentials_request *request, struct err *reterr);
 /* Has this host joined with this token? */
 bool credentials_are_from(const struct credentials *c, const struct join_token *token);
 /* The host has joined with this token, and may try to return with it. */
 void credentials_offer_token(struct credentials *c, const struct join_token *token);
-/* Do the files come from a machine with another machine id? Files without this note get it now. */
-bool credentials_are_copied(const struct credentials *c);
 
 /* For commands: asks for a new certificate, CA or list of endpoints if it is time, and blocks.
  * Results as credentials_join. */

@@ -22,6 +22,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "host_cas.h"
 #include "list.h"
 #include "release.h"
 
@@ -131,7 +132,7 @@ static bool trust_host_cas(CURL *e, enum host_cas cas)
     if (bundle == NULL || directory == NULL) {
         return false;
     }
-    (void)curl_easy_setopt(e, CURLOPT_CAINFO, cas == CAS_BUNDLE ? bundle : NULL);
+    (void)curl_easy_setopt(e, CURLOPT_CAINFO, cas == CAS_BUNDLE ? host_cas_bundle(bundle) : NULL);
     (void)curl_easy_setopt(e, CURLOPT_CAPATH, cas == CAS_DIRECTORY ? directory : NULL);
     (void)curl_easy_setopt(
         e, CURLOPT_CA_CACHE_TIMEOUT, cas == CAS_BUNDLE ? (long)HOST_CAS_KEPT_S : 0L);
@@ -202,7 +203,7 @@ static const struct tls_error tls_errors[] = {
     {"certificate has expired", "the server's certificate has expired"},
     {"certificate is not yet valid",
         "the server's certificate is not valid yet: compare the clocks of both hosts"},
-    {"subject name", "the server's certificate is not valid for this host name or address"},
+    {"subject name", V3_HTTP_OTHER_NAME},
 };
 
 static const struct tls_error *tls_error_of(const struct v3_http_request *r)

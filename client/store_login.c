@@ -85,6 +85,9 @@ static int join(struct store_login *l, const struct store_login_spec *spec, stru
         return 0;
     }
     rc = credentials_join(c, &spec->join, &e);
+    if (rc == CREDENTIALS_NAME_TAKEN && !l->has_joined) {
+        return err_set(reterr, -EADDRINUSE, "%s", e.text);
+    }
     if (rc != 0 && !l->has_joined) {
         return err_set(reterr, rc == V3_UNREACHABLE ? -EHOSTUNREACH : -EACCES, "%s", e.text);
     }

@@ -30,7 +30,8 @@ struct store_login {
 };
 
 /* Joins first if the token is new, and blocks meanwhile. A failed join is an error only without
- * earlier credentials: -EHOSTUNREACH or -EACCES. Other errors are those of v3_client_new. */
+ * earlier credentials: -EHOSTUNREACH, -EADDRINUSE if another host has the name, or -EACCES. Other
+ * errors are those of v3_client_new. */
 int store_login_open(struct store_login *l, uv_loop_t *loop, const struct store_login_spec *spec,
     struct err *reterr);
 /* The store refuses the login. A host that was forgotten by age may return. */

@@ -3,6 +3,7 @@ add_subdirectory(options)
 # The supervisor, the store process, and the offline work on backups and logs.
 decree_executable(decreed
     SOURCES addresses.c backup_main.c decreed.c heap.c host_names.c installed_join.c log_main.c offline.c
+        join_flags.c promotion.c
         kept_sockets.c privileges.c restore_edits.c secure.c store_main.c store_tls.c supervisor.c
     LIBS decree_options decree_node decree_peer decree_replica decree_api decree_before_sleep decree_tls
         decree_fleet decree_notify PkgConfig::SSL)
@@ -22,6 +23,7 @@ add_subdirectory(consul_template)
 # A program of its own: the process that runs hooks maps no code of the store.
 decree_executable(decreed-agent
     SOURCES confd_main.c consul_template_main.c stand_in.c decreed_agent.c first_process.c store_unused.c
+        join_news.c question.c
     LIBS decree_agent decree_consul_template decree_options)
 decree_executable(decreed-trial SOURCES decreed_trial.c LIBS decree_commit decree_trial)
 add_dependencies(decreed-agent decreed-trial)

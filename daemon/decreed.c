@@ -15,8 +15,10 @@
 #include "installed_join.h"
 #include "joining.h"
 #include "log.h"
+#include "notify.h"
 #include "offline.h"
 #include "options.h"
+#include "promotion.h"
 #include "store_main.h"
 #include "supervisor.h"
 
@@ -41,6 +43,11 @@ static enum role role_of_process(const struct options *o)
     return unit != NULL ? role_named(unit) : role_of(o);
 }
 
+static bool unit_is_unwanted(const struct options *o)
+{
+    return role_of(o) != ROLE_BOTH && role_of(o) != role_of_process(o);
+}
+
 /* For ExecCondition=: 1 leaves the unit inactive. After a mistake in the options the unit starts,
  * so that it fails with the reason. */
 static int unit_condition(char **argv)
@@ -49,8 +56,7 @@ static int unit_condition(char **argv)
     _cleanup_err_ struct err e = {0};
 
     log_set_level(LOG_LEVEL_ERROR);
-    return options_read(&o, FOR_BOTH, 1, argv, &e) == 0 && role_of(&o) != ROLE_BOTH &&
-        role_of(&o) != role_of_process(&o);
+    return options_read(&o, FOR_BOTH, 1, argv, &e) == 0 && unit_is_unwanted(&o);
 }
 
 /* The agent beside a member has no socket, so it needs the member's certificate. */
@@ -109,9 +115,12 @@ static void run_store(void *data)
 
 static void run_agent(void *data)
 {
+    _cleanup_free_ char *state_dir = option_state_dir(data);
+
     if (checked_fd >= 0) {
         (void)poll(&(struct pollfd){.fd = checked_fd, .events = POLLIN}, 1, -1);
     }
+    promotion_finish(data, state_dir);
     (void)unsetenv("NOTIFY_SOCKET"); /* the store says when this host is ready */
     become_agent(data);
 }
@@ -162,6 +171,7 @@ static int run_both(struct options *o)
         [CHILD_STORE] = {"store", run_store, NULL, o},
         [CHILD_AGENT] = {"agent", run_agent, has_agent, o},
     };
+    _cleanup_free_ char *state_dir = option_state_dir(o);
     bool is_missing = !has_agent(o);
 
     if (is_missing && (errno != ENOENT || option_is_set(o, OPT_CONF_DIR))) {
@@ -186,12 +196,22 @@ static int run_both(struct options *o)
                  "and send SIGHUP",
             dir);
     }
+    if (strcmp(option_origin(o, OPT_ROLE), PROMOTED_ORIGIN) == 0) {
+        log_warn("remove \"role = agent\" from %s, or the store starts only with --join",
+            option_config_file(o));
+    }
+    promotion_prepare(o, state_dir);
     checked_fd = eventfd(0, EFD_CLOEXEC);
     return supervise(children);
 }
 
 static int run(struct options *o)
 {
+    /* Before version 243, systemd ignores ExecCondition=. Without READY=1 the unit would fail. */
+    if (unit_is_unwanted(o)) {
+        notify_ready();
+        return 0;
+    }
     switch (role_of_process(o)) {
     case ROLE_STORE:
         return store_main(o, -1);

@@ -9,13 +9,16 @@
 #include <unistd.h>
 
 #include "agent.h"
+#include "agent_identity.h"
 #include "alloc.h"
+#include "base64.h"
 #include "confd_main.h"
 #include "config_trust.h"
 #include "consul_template_main.h"
 #include "credentials.h"
 #include "file.h"
 #include "first_process.h"
+#include "join_news.h"
 #include "log.h"
 #include "options.h"
 #include "outside.h"
@@ -35,10 +38,10 @@ enum { UMASK = 022 };
  * joins under its own name. After a failure it stays a copy, which `decree hosts` shows. */
 static void leave_original(struct credentials *c, const struct credentials_request *request)
 {
-    _cleanup_free_ char *original = credentials_host(c);
+    _cleanup_free_ char *original = agent_identity_name(c->dir);
     _cleanup_err_ struct err e = {0};
 
-    if (credentials_are_copied(c) && request->token != NULL && original != NULL &&
+    if (agent_identity_is_copied(c->dir) && request->token != NULL && original != NULL &&
         strcmp(original, request->name) != 0 && credentials_join(c, request, &e) != 0) {
         log_warn("this machine is a copy of %s, and cannot join as %s: %s", original, request->name,
             e.text);
@@ -62,9 +65,46 @@ static char *agent_name(
         leave_original(&c, &(struct credentials_request){.token = token, .name = name});
     }
     if (has_joined && !option_is_set(o, OPT_NAME)) {
-        joined = credentials_host(&c);
+        joined = agent_identity_name(c.dir);
     }
     return joined != NULL ? joined : xstrdup(name);
+}
+
+/* `decreed --join` leaves its token to the agent if the name is taken. */
+static bool find_token(const struct options *o, const char *state_dir, struct join_token *ret)
+{
+    _cleanup_free_ char *pending = file_load(state_dir, CREDENTIALS_DIR "/" CREDENTIALS_PENDING);
+    bool is_pending = pending != NULL && !option_is_set(o, OPT_JOIN);
+
+    return join_token_parse(is_pending ? pending : option_string(o, OPT_JOIN), ret, NULL) == 0 &&
+        ret->kind == JOIN_AGENT;
+}
+
+/* Ends when the host has joined, or can never join with this token. A signal ends the process. */
+static void await_name(const struct agent_options *a)
+{
+    enum { AGAIN_S = 2 };
+    const struct credentials_request request = {.token = a->token, .name = a->name};
+    _cleanup_credentials_ struct credentials c = {0};
+    int rc = CREDENTIALS_NAME_TAKEN;
+
+    log_warn("keeps trying until the name is free, or the token expires name=%s", a->name);
+    (void)signal(SIGHUP, SIG_IGN);
+    (void)credentials_init(&c, a->state_dir);
+    while (rc == CREDENTIALS_NAME_TAKEN || rc == V3_UNREACHABLE) {
+        (void)sleep(AGAIN_S);
+        rc = credentials_join(&c, &request, NULL);
+    }
+}
+
+static int run_with_name(const struct agent_options *a)
+{
+    int code;
+
+    while ((code = agent_run(a)) == AGENT_NAME_TAKEN) {
+        await_name(a);
+    }
+    return code;
 }
 
 /* A file, since all users see the command line, and the commands of services get the environment.
@@ -121,8 +161,7 @@ static int run_agent(
     _cleanup_free_ char *endpoints = option_endpoints(o);
     _cleanup_free_ char *state_dir = option_state_dir(o);
     _cleanup_join_token_ struct join_token token = {0};
-    bool joins =
-        join_token_parse(option_string(o, OPT_JOIN), &token, NULL) == 0 && token.kind == JOIN_AGENT;
+    bool joins = find_token(o, state_dir, &token);
     _cleanup_free_ char *name = agent_name(o, state_dir, joins ? &token : NULL, is_preview);
     const struct agent_options a = {
         .name = name,
@@ -160,7 +199,7 @@ static int run_agent(
         (void)mkdir(a.conf_dir, 0755);
         (void)mkdir(services, 0755);
     }
-    return agent_run(&a);
+    return run_with_name(&a);
 }
 
 /* For ExecReload=: a signal has no answer. */
@@ -203,11 +242,12 @@ static int run(const struct options *o, char **program_words)
 /* For the store, see JOIN_MEMBER_WORD. */
 static int join_member(int argc, char **argv)
 {
-    const char *text = getenv(JOIN_VARIABLE);
+    const char *text = getenv(JOIN_VARIABLE), *agent_text = getenv(JOIN_AGENT_KEY_VARIABLE);
+    _cleanup_strbuf_ struct strbuf agent_key = {0};
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_credentials_ struct credentials c = {0};
     _cleanup_err_ struct err e = {0};
-    const struct credentials_request request = {.token = &token,
+    struct credentials_request request = {.token = &token,
         .name = argv[3],
         .peer_urls = (const char *const *)argv + 4,
         .n_peer_urls = (size_t)argc - 4};
@@ -216,10 +256,15 @@ static int join_member(int argc, char **argv)
     log_open();
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)credentials_init(&c, argv[2]);
+    (void)base64_decode(&agent_key, bytes_str(agent_text != NULL ? agent_text : ""));
+    request.agent_key = strbuf_bytes(&agent_key);
     rc = join_token_parse(text != NULL ? text : "", &token, &e);
     rc = rc < 0 ? rc : credentials_join(&c, &request, &e);
     if (rc != 0) {
         log_error("cannot join: %s", e.text);
+        if (rc == CREDENTIALS_NAME_TAKEN) {
+            return JOIN_EXIT_NAME_TAKEN;
+        }
         return rc == V3_UNREACHABLE ? EX_TEMPFAIL : AGENT_CANNOT_START;
     }
     return 0;
@@ -270,6 +315,9 @@ int main(int argc, char **argv)
     }
     if (argc > 4 && strcmp(argv[1], RENEW_RELAY_WORD) == 0) {
         return renew_relay(argc, argv);
+    }
+    if (argc == 3 && strcmp(argv[1], JOIN_NEWS_WORD) == 0) {
+        return (int)join_news_main(argv[2]);
     }
     if (argc == 4 && strcmp(argv[1], STORE_UNUSED_WORD) == 0) {
         return store_unused_main(argv[2], argv[3]);

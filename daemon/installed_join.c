@@ -4,14 +4,15 @@
  *       --> move the old files to DIR/replaced-XXXXXX, take the credentials, keep the flags
  *       --> start the units
  *
+ * A host that has joined before asks first whether the token brings anything new (join_news.h).
+ *
  * Nothing is deleted, since a client may write a key between the question and the stop. The token
- * is kept nowhere. The store's user controls the data directory, so a child of this user works
- * there, and root follows none of its links. */
+ * is kept only while the name of an agent is taken. The store's user controls the data directory,
+ * so a child of this user works there, and root follows none of its links. */
 #include "installed_join.h"
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,12 +22,13 @@
 
 #include "cert.h"
 #include "file.h"
-#include "ini_file.h"
+#include "join_flags.h"
+#include "join_news.h"
 #include "log.h"
 #include "node_notes.h"
 #include "offline.h"
 #include "privileges.h"
-#include "saved_text.h"
+#include "promotion.h"
 #include "secure.h"
 #include "store_unused.h"
 #include "wal_disk.h"
@@ -36,6 +38,7 @@
 #define AGENT_UNIT "decreed-agent.service"
 #define SOCKET_UNIT "decreed.socket"
 #define NEXT "next"
+#define HAS_AN_AGENT "this host is a member of the token's cluster, and has an agent already"
 #define SYSTEMCTL(reterr, ...)                                                                     \
     offline_run((const char *const[]){"systemctl", "--quiet", __VA_ARGS__, NULL}, reterr)
 
@@ -44,14 +47,22 @@ enum {
 };
 
 /* The outcomes of a step of the store's user, and the exit codes of its process. */
-enum { STEP_DONE, STEP_FAILED, STORE_OF_TOKEN, STORE_OF_OTHER_CLUSTER, STORE_OF_UNKNOWN_CLUSTER };
+enum {
+    STEP_DONE,
+    STEP_FAILED,
+    STORE_OF_TOKEN,
+    STORE_OF_OTHER_CLUSTER,
+    STORE_OF_UNKNOWN_CLUSTER,
+    MEMBER_LACKS_GROUP,
+};
 
 struct host {
     const struct options *o;
-    char *const *argv;
+    struct join_flags flags;
     struct join_token token;
     bool is_member; /* afterwards */
     const char *data_dir, *state_dir;
+    char *agent_name; /* owned; NULL unless the host has joined as an agent */
 };
 
 /* An error without a text is from a child, which has printed its reason. */
@@ -62,98 +73,27 @@ static void report(const struct err *e)
     }
 }
 
-/* ---- options ---- */
-
-/* As in the file of options. */
-static const char *key_of(enum option_id id)
+/* Before version 248, systemd does not name the main process of a unit. */
+static bool is_process_of_unit(void)
 {
-    return option_name(id) + strlen("--");
-}
+    const char *pid = getenv("SYSTEMD_EXEC_PID");
 
-static bool begins_with_flag(const char *text, enum option_id id)
-{
-    size_t n = strlen(key_of(id));
-
-    return strncmp(text, key_of(id), n) == 0 && strcspn(text, " \t=:") == n;
-}
-
-/* Is the option from this command, and so unknown to the units? */
-static bool is_given(const struct options *o, char *const *argv, enum option_id id)
-{
-    const char *origin = option_origin(o, id);
-    /* A shell has these variables for the command line. */
-    bool is_for_cli = id == OPT_ENDPOINTS || id == OPT_CACERT || id == OPT_CERT || id == OPT_KEY;
-
-    for (; *argv != NULL; argv++) {
-        if (**argv == '-' && begins_with_flag(*argv + strspn(*argv, "-"), id)) {
-            return true;
-        }
+    if (pid != NULL) {
+        return strtol(pid, NULL, 10) == getpid();
     }
-    return !is_for_cli && (strncmp(origin, "DECREE_", 7) == 0 || strncmp(origin, "ETCD_", 5) == 0);
+    return getenv("INVOCATION_ID") != NULL && getppid() == 1;
 }
 
 bool installed_join_is_meant(const struct options *o, char *const *argv)
 {
-    const char *unit_pid = getenv("SYSTEMD_EXEC_PID");
+    const struct join_flags f = {.o = o, .argv = argv};
 
-    return is_given(o, argv, OPT_JOIN) && !is_given(o, argv, OPT_DATA_DIR) &&
-        !is_given(o, argv, OPT_STATE_DIR) && !is_given(o, argv, OPT_CONFIG_FILE) &&
-        (unit_pid == NULL || strtol(unit_pid, NULL, 10) != getpid()) &&
-        program_is_installed("sbin/decreed");
-}
-
-static bool is_overruled(const struct host *h, const char *line)
-{
-    _cleanup_ini_ struct ini ini;
-
-    if (ini_init(&ini, "", bytes_str(line), NULL) < 0 || ini_next(&ini, NULL) != INI_PAIR) {
+    if (join_flags_have(&f, OPT_DATA_DIR) || join_flags_have(&f, OPT_STATE_DIR) ||
+        join_flags_have(&f, OPT_CONFIG_FILE)) {
         return false;
     }
-    for (enum option_id id = 0; id < OPT_END; id++) {
-        if (ini_name_is(&ini, key_of(id)) && is_given(h->o, h->argv, id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Writes flags such as --role and --name into the file of options. */
-static int keep_flags(const struct host *h, struct err *reterr)
-{
-    _cleanup_free_ char *real = realpath(option_config_file(h->o), NULL);
-    _cleanup_free_ char *dir = xstrdup(real != NULL ? real : option_config_file(h->o));
-    _cleanup_strbuf_ struct strbuf saved = {0}, old = {0}, new = {0};
-    _cleanup_free_ char *text = NULL;
-    _cleanup_close_ int fd = -1;
-    char *slash = strrchr(dir, '/');
-    struct stat st = {.st_mode = 0644};
-    int rc = stat(dir, &st) == 0 ? file_read(dir, INI_BYTES_MAX, &saved, reterr) : 0;
-
-    rc = rc == 0 ? saved_text_decode(strbuf_bytes(&saved), dir, &old, reterr) : rc;
-    text = xstrdup(strbuf_cstr(&old));
-    for (char *rest = text; rest != NULL && *rest != '\0';) {
-        const char *line = strsep(&rest, "\n");
-
-        if (!is_overruled(h, line)) {
-            strbuf_printf(&new, "%s\n", line);
-        }
-    }
-    for (enum option_id id = 0; id < OPT_END; id++) {
-        if (id != OPT_JOIN && is_given(h->o, h->argv, id)) {
-            ini_append_pair(&new, key_of(id), option_string(h->o, id));
-        }
-    }
-    if (h->is_member && !option_is_set(h->o, OPT_INITIAL_CLUSTER_STATE)) {
-        strbuf_printf(&new, "%s = existing\n", key_of(OPT_INITIAL_CLUSTER_STATE));
-    }
-    if (rc < 0 || bytes_eq(strbuf_bytes(&old), strbuf_bytes(&new))) {
-        return rc;
-    }
-    *slash = '\0';
-    fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 ? err_because(reterr, -errno, "cannot open %s", dir)
-                  : file_replace_at(fd, slash + 1, strbuf_bytes(&new),
-                        &(struct file_attrs){st.st_mode & 0777, st.st_uid, st.st_gid}, reterr);
+    return join_flags_have(&f, OPT_JOIN) && !is_process_of_unit() &&
+        program_is_installed("sbin/decreed");
 }
 
 /* ---- directories ---- */
@@ -221,12 +161,34 @@ static int ask_cluster(const struct host *h, struct err *reterr)
                                  : STORE_OF_UNKNOWN_CLUSTER;
 }
 
+/* Returns an enum join_news. The token goes through the environment, as for secure_enrol. */
+static int ask_for_news(const struct host *h, const char *dir, struct err *reterr)
+{
+    _cleanup_free_ char *program = program_path("decreed-agent");
+    int rc;
+
+    (void)setenv(JOIN_VARIABLE, option_string(h->o, OPT_JOIN), 1);
+    rc = offline_run((const char *const[]){program, JOIN_NEWS_WORD, dir, NULL}, reterr);
+    (void)unsetenv(JOIN_VARIABLE);
+    return rc;
+}
+
+static int ask_for_groups(const struct host *h, struct err *reterr)
+{
+    int rc = ask_for_news(h, h->data_dir, reterr);
+
+    return rc < 0 ? rc : rc == JOIN_NEWS_SOME ? MEMBER_LACKS_GROUP : STEP_DONE;
+}
+
 /* The name of the replaced store does not count: all clones of a disk image have it. */
 static const char *name_of(const struct host *h)
 {
     bool is_named =
         option_is_set(h->o, OPT_NAME) && strcmp(option_origin(h->o, OPT_NAME), KEPT_NAME_FILE) != 0;
 
+    if (h->agent_name != NULL) {
+        return h->agent_name;
+    }
     return is_named ? option_string(h->o, OPT_NAME) : address_host_name();
 }
 
@@ -334,18 +296,48 @@ static int enrol_agent(const struct host *h, struct err *reterr)
     return rc < 0 ? rc : secure_enrol(h->o, next, name_of(h), &(struct str_list){0}, reterr);
 }
 
+/* The cluster revokes the agent of a promoted host, so the agent takes its leave first. */
+static int enrol_as_member(const struct host *h, struct err *reterr)
+{
+    bool is_promoted = h->o->agent_key != NULL;
+    int rc = is_promoted ? SYSTEMCTL(reterr, "stop", AGENT_UNIT) : 0;
+
+    rc = rc == 0 ? as_store_user(h, enrol_member, reterr) : rc;
+    if (rc != 0 && is_promoted) {
+        (void)SYSTEMCTL(NULL, "start", AGENT_UNIT);
+    }
+    return rc;
+}
+
+/* Takes the files in DIR/next. */
 static int change_cluster(const struct host *h, struct err *reterr)
 {
     static const char *const agent_files[] = {"mirror", "members", CREDENTIALS_DIR, NULL};
-    int rc = h->is_member ? as_store_user(h, enrol_member, reterr) : enrol_agent(h, reterr);
+    int rc = SYSTEMCTL(reterr, "stop", AGENT_UNIT, SOCKET_UNIT, STORE_UNIT);
 
-    rc = rc == 0 ? SYSTEMCTL(reterr, "stop", AGENT_UNIT, SOCKET_UNIT, STORE_UNIT) : rc;
     /* After a crash, a store in the data directory must find options with which it can start. */
-    rc = rc == 0 && h->is_member ? keep_flags(h, reterr) : rc;
+    rc = rc == 0 && h->is_member ? join_flags_save(&h->flags, reterr) : rc;
     rc = rc == 0 ? replace_files(h->state_dir, agent_files, !h->is_member, reterr) : rc;
     rc = rc == 0 ? as_store_user(h, replace_store, reterr) : rc;
     rc = rc == 0 && !h->is_member ? SYSTEMCTL(reterr, "disable", SOCKET_UNIT) : rc;
-    return rc == 0 && !h->is_member ? keep_flags(h, reterr) : rc;
+    return rc == 0 && !h->is_member ? join_flags_save(&h->flags, reterr) : rc;
+}
+
+/* The cluster has accepted the token, but not the name. The agent goes on with the join, also after
+ * a reboot, so no script hangs here. */
+static int leave_to_agent(const struct host *h, struct err *reterr)
+{
+    _cleanup_free_ char *dir = xasprintf("%s/" NEXT "/" CREDENTIALS_DIR, h->state_dir);
+    int rc;
+
+    err_clear(reterr);
+    rc = file_save(dir, CREDENTIALS_PENDING, bytes_str(option_string(h->o, OPT_JOIN)), reterr);
+    rc = rc == 0 ? change_cluster(h, reterr) : rc;
+    rc = rc == 0 ? SYSTEMCTL(reterr, "enable", "--now", "--no-block", AGENT_UNIT) : rc;
+    return rc != 0 ? rc
+                   : err_set(reterr, -EADDRINUSE,
+                         "this host has not joined yet. Its agent keeps trying until the name is "
+                         "free, or the token expires");
 }
 
 /* The store removes the file CREDENTIALS_CLUSTER when it has its vote. */
@@ -397,12 +389,8 @@ static int join_again(const struct host *h, struct err *reterr)
 {
     int rc;
 
-    if (!h->is_member) {
-        return err_set(reterr, -EEXIST,
-            "this host is a member of the token's cluster, and has an agent already");
-    }
     if (file_exists(h->data_dir, CREDENTIALS_DIR "/" CREDENTIALS_CLUSTER)) {
-        return finish(h, reterr);
+        return h->is_member ? finish(h, reterr) : err_set(reterr, -EEXIST, HAS_AN_AGENT);
     }
     rc = as_store_user(h, ask_cluster, reterr);
     if (rc < 0) {
@@ -419,8 +407,64 @@ static int join_again(const struct host *h, struct err *reterr)
             "this host has joined before, and its store stays stopped. Unless the cluster was "
             "restored from a backup since then, run: systemctl start decreed");
     }
+    rc = rc == STORE_OF_TOKEN ? as_store_user(h, ask_for_groups, reterr) : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    if (join_flags_change(&h->flags, OPT_SERVICES_FROM_STORE)) {
+        (void)fprintf(stderr,
+            "decreed: the options of a member stay. Set services-from-store in %s, and restart "
+            "decreed-agent\n",
+            option_config_file(h->o));
+        rc = MEMBER_LACKS_GROUP;
+    }
+    if (rc == MEMBER_LACKS_GROUP && !h->is_member) {
+        return err_set(reterr, -EEXIST, HAS_AN_AGENT);
+    }
     (void)puts("This host has joined before, and keeps its data. See: decree status");
     return SYSTEMCTL(reterr, "enable", "--now", STORE_UNIT, AGENT_UNIT);
+}
+
+/* The token brings nothing new. Only a valid token lets the command change options. */
+static int stay_agent(const struct host *h, enum join_news news, struct err *reterr)
+{
+    bool has_new_flags = join_flags_change_any(&h->flags);
+    int rc;
+
+    if (has_new_flags && news == JOIN_NEWS_NONE) {
+        rc = join_flags_save(&h->flags, reterr);
+        rc = rc == 0 ? SYSTEMCTL(reterr, "restart", AGENT_UNIT) : rc;
+        return rc == 0 ? finish(h, reterr) : rc;
+    }
+    if (has_new_flags) {
+        (void)fprintf(stderr,
+            "decreed: the token has expired, so the new flags were not saved. Write them into %s, "
+            "and restart decreed-agent\n",
+            option_config_file(h->o));
+    }
+    (void)printf("This host has joined before, as %s. Nothing was changed. See: decree status\n",
+        h->agent_name);
+    return start_units(h, reterr);
+}
+
+static int join_as_agent(const struct host *h, struct err *reterr)
+{
+    int rc = enrol_agent(h, reterr);
+
+    /* A host that works under another name must not lose its certificate. */
+    if (rc == -EADDRINUSE && !file_exists(h->state_dir, CREDENTIALS_DIR "/" CREDENTIALS_CA)) {
+        return leave_to_agent(h, reterr);
+    }
+    rc = rc == 0 ? change_cluster(h, reterr) : rc;
+    return rc == 0 ? finish(h, reterr) : rc;
+}
+
+static int join_as_member(const struct host *h, struct err *reterr)
+{
+    int rc = enrol_as_member(h, reterr);
+
+    rc = rc == 0 ? change_cluster(h, reterr) : rc;
+    return rc == 0 ? finish(h, reterr) : rc;
 }
 
 static int join(const struct host *h, struct err *reterr)
@@ -430,15 +474,23 @@ static int join(const struct host *h, struct err *reterr)
     if (rc == STORE_OF_TOKEN) {
         return join_again(h, reterr);
     }
+    if (rc == STEP_DONE && !h->is_member && h->agent_name != NULL) {
+        int news = ask_for_news(h, h->state_dir, NULL);
+
+        if (news == JOIN_NEWS_NONE || news == JOIN_NEWS_EXPIRED) {
+            return stay_agent(h, (enum join_news)news, reterr);
+        }
+    }
     rc = rc == STORE_OF_OTHER_CLUSTER ? check_unused(h, reterr) : rc;
-    rc = rc == 0 ? change_cluster(h, reterr) : rc;
-    return rc == 0 ? finish(h, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return h->is_member ? join_as_member(h, reterr) : join_as_agent(h, reterr);
 }
 
-int installed_join_main(const struct options *o, char *const *argv)
+int installed_join_main(struct options *o, char *const *argv)
 {
     struct host h = {.o = o,
-        .argv = argv,
         .data_dir =
             option_is_set(o, OPT_DATA_DIR) ? option_string(o, OPT_DATA_DIR) : DATA_DIR_DEFAULT,
         .state_dir = option_is_set(o, OPT_STATE_DIR) ? option_string(o, OPT_STATE_DIR)
@@ -449,10 +501,14 @@ int installed_join_main(const struct options *o, char *const *argv)
     log_set_level(LOG_LEVEL_WARN);
     (void)join_token_parse(option_string(o, OPT_JOIN), &h.token, NULL);
     h.is_member = join_kind_has_store(h.token.kind);
+    h.flags = (struct join_flags){o, argv, h.is_member};
+    promotion_prepare(o, h.state_dir);
+    h.agent_name = !h.is_member || o->agent_key != NULL ? promotion_agent_name(o, h.state_dir) : NULL;
     rc = geteuid() == 0
         ? join(&h, &e)
         : err_set(&e, -EPERM, "only root can let this host join: run the command with sudo");
     join_token_deinit(&h.token);
+    free(h.agent_name);
     report(&e);
     return rc == 0 ? 0 : EXIT_USAGE;
 }

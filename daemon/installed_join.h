@@ -9,6 +9,6 @@
 bool installed_join_is_meant(const struct options *o, char *const *argv);
 /* Blocks until the units run in the new cluster. Returns the exit code. The command may be repeated
  * after a failure or a crash. */
-int installed_join_main(const struct options *o, char *const *argv);
+int installed_join_main(struct options *o, char *const *argv);
 
 #endif

@@ -464,8 +464,13 @@ int secure_enrol(const struct options *o, const char *dir, const char *name,
         argv[4 + i] = peer_urls->items[i];
     }
     (void)setenv(JOIN_VARIABLE, option_string(o, OPT_JOIN), 1);
+    (void)setenv(JOIN_AGENT_KEY_VARIABLE, o->agent_key != NULL ? o->agent_key : "", 1);
     rc = offline_run(argv, reterr);
     (void)unsetenv(JOIN_VARIABLE);
+    (void)unsetenv(JOIN_AGENT_KEY_VARIABLE);
+    if (rc == JOIN_EXIT_NAME_TAKEN) {
+        return err_set(reterr, -EADDRINUSE, "this host has not joined");
+    }
     return rc > 0
         ? err_set(reterr, rc == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined")
         : rc;

@@ -9,7 +9,7 @@
 struct secure;
 
 /* Trades the token of --join for the files in DIR/credentials, and blocks. An agent has no peer
- * URLs. Returns 0, or a negative code with a text. */
+ * URLs. Returns 0, or a negative code with a text: -EADDRINUSE if the name of an agent is taken. */
 int secure_enrol(const struct options *o, const char *dir, const char *name,
     const struct str_list *peer_urls, struct err *reterr);
 

@@ -1,5 +1,5 @@
-/* Each question runs on a private loop. A store is unused if its list of members and its count of
- * keys say so; a store without an answer counts as used. */
+/* A store is unused if its list of members and its count of keys say so; a store without an answer
+ * counts as used. */
 #include "store_unused.h"
 
 #include <inttypes.h>
@@ -8,41 +8,7 @@
 #include "credentials.h"
 #include "fleet_keys.h"
 #include "grpc.h"
-#include "v3.h"
-
-struct question {
-    uv_loop_t loop;
-    const char *failure; /* to print before the reason */
-    int grpc_code;       /* of a refusal */
-    json_t *reply;       /* the caller's; NULL: none */
-};
-
-static void on_reply(void *data, const struct v3_reply *reply)
-{
-    struct question *q = data;
-
-    if (reply->outcome != V3_OK) {
-        (void)fprintf(stderr, "decreed: %s: %s\n", q->failure, reply->error);
-    }
-    q->grpc_code = reply->grpc_code;
-    q->reply = json_incref(reply->body);
-    uv_stop(&q->loop);
-}
-
-static void post(
-    struct question *q, const struct v3_options *o, const char *path, json_t *request_consume)
-{
-    struct v3_client *client;
-
-    if (uv_loop_init(&q->loop) < 0 || v3_client_new(&q->loop, o, &client, NULL) < 0) {
-        decree_fatal("cannot make a client for %s", o->endpoints);
-    }
-    (void)v3_post(client, V3_READ, path, request_consume, on_reply, q);
-    (void)uv_run(&q->loop, UV_RUN_DEFAULT);
-    v3_client_free(client);
-    (void)uv_run(&q->loop, UV_RUN_DEFAULT);
-    (void)uv_loop_close(&q->loop);
-}
+#include "question.h"
 
 static json_t *ask(const char *socket_path, const char *path, json_t *request_consume)
 {
@@ -50,7 +16,7 @@ static json_t *ask(const char *socket_path, const char *path, json_t *request_co
     struct question q = {
         .failure = "cannot ask the store of this host for its keys, and nothing was changed"};
 
-    post(&q, &(struct v3_options){.endpoints = url}, path, request_consume);
+    question_ask(&q, &(struct v3_options){.endpoints = url}, path, request_consume);
     return q.reply;
 }
 
@@ -113,7 +79,7 @@ int store_listed_main(const char *endpoints, const char *data_dir)
     json_auto_t *reply = NULL;
 
     (void)credentials_init(&c, data_dir);
-    post(&q, &(struct v3_options){.endpoints = endpoints, .tls = credentials_files(&c)},
+    question_ask(&q, &(struct v3_options){.endpoints = endpoints, .tls = credentials_files(&c)},
         "/maintenance/status", json_object());
     reply = q.reply;
     return reply != NULL                      ? STORE_LISTED

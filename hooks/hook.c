@@ -19,8 +19,8 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "clock.h"
@@ -360,7 +360,7 @@ static void watch_fd(struct hook *h, uv_poll_t *poll, int fd, uv_poll_cb cb)
 
 static void watch_child(struct hook *h, uv_loop_t *loop)
 {
-    h->pidfd = pidfd_open(h->pid, 0);
+    h->pidfd = (int)syscall(SYS_pidfd_open, h->pid, 0); /* glibc has a function from 2.36 on */
     if (h->pidfd >= 0) {
         watch_fd(h, &h->exit_poll, h->pidfd, on_exit_readable);
     } else {

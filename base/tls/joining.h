@@ -72,5 +72,7 @@ bool join_name_is_valid(const char *name);
 #define CREDENTIALS_ALL_CAS "all-cas.crt" /* of a member: earlier CAs too */
 #define CREDENTIALS_AUTHORITY "authority" /* of a member: the encoded CA, with its key */
 #define CREDENTIALS_CLUSTER "joining"     /* of a new member: its --initial-cluster */
+#define CREDENTIALS_MACHINE "machine"     /* of an agent: a digest of the machine id */
+#define CREDENTIALS_PENDING "next-token"  /* of an agent: its token, while its name is taken */
 
 #endif

@@ -14,6 +14,7 @@
 #include <openssl/x509v3.h>
 
 #include "cert.h"
+#include "host_cas.h"
 #include "log.h"
 
 enum { CERT, KEY, CA, CRL, FILES, CHUNK = 16 * 1024 };
@@ -149,6 +150,18 @@ static void warn_of_lists(const X509_STORE *store, const char *path)
     }
 }
 
+static bool load_host_cas(SSL_CTX *ssl)
+{
+    const char *built_in = X509_get_default_cert_file(), *bundle = host_cas_bundle(built_in);
+    bool is_chosen = getenv(X509_get_default_cert_file_env()) != NULL ||
+        getenv(X509_get_default_cert_dir_env()) != NULL;
+
+    if (SSL_CTX_set_default_verify_paths(ssl) != 1) {
+        return false;
+    }
+    return is_chosen || bundle == built_in || SSL_CTX_load_verify_file(ssl, bundle) == 1;
+}
+
 static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
 {
     const char *ca = c->files[CA].path, *crl = c->files[CRL].path;
@@ -159,7 +172,7 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
         if (c->is_server || c->is_proof_optional) {
             return 0;
         }
-        if (SSL_CTX_set_default_verify_paths(ssl) != 1) {
+        if (!load_host_cas(ssl)) {
             return fail(reterr, "cannot read the CAs of this host", NULL);
         }
         SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);

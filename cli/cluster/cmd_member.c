@@ -95,8 +95,10 @@ static int run_add(struct cli *cli, const struct args *args)
     } else {
         (void)printf("Member %" PRIx64 " added to cluster %" PRIx64 "\n\n",
             v3_uint(json_object_get(reply, "member"), "ID"), cluster_of(reply));
-        member_print_start(
-            cli->rpc, args->words[0], urls, json_object_get(reply, "members"), stdout);
+        member_print_start(cli,
+            (struct member_start){
+                args->words[0], args->words[0], urls, json_object_get(reply, "members")},
+            stdout);
     }
     return EXIT_DONE;
 }

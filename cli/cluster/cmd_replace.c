@@ -27,7 +27,7 @@ enum {
 struct replace {
     struct cli *cli;
     const char *old_word, *name; /* of the new member: given, or the old one's */
-    char *name_memory;           /* owned */
+    char *old_name;              /* owned */
     json_t *urls;                /* owned; of the new member */
     json_t *members;             /* owned; as last seen */
     const json_t *old, *new;     /* in members, or NULL */
@@ -83,16 +83,15 @@ static int look(struct replace *x)
 
 static void note_ids(struct replace *x)
 {
+    const char *name = v3_text(x->old != NULL ? x->old : x->new, "name");
+
     if (x->old != NULL) {
         x->old_id = v3_uint(x->old, "ID");
     }
-    if (x->name == NULL) {
-        const char *name = v3_text(x->old != NULL ? x->old : x->new, "name");
-
-        /* An earlier run has removed OLD, and the new member was never started. OLD's name was this
-         * word. */
-        x->name = x->name_memory = xstrdup(*name != 0 ? name : x->old_word);
-    }
+    /* An earlier run has removed OLD, and the new member was never started. OLD's name was this
+     * word. */
+    x->old_name = xstrdup(*name != 0 ? name : x->old_word);
+    x->name = x->name != NULL ? x->name : x->old_name;
 }
 
 /* An earlier run may have added a member at the new URLs. But if this member has another name, the
@@ -246,8 +245,8 @@ static int add_new(struct replace *x)
 static void tell_how(struct replace *x)
 {
     say(x, "\n");
-    member_print_start(
-        x->cli->rpc, x->name, x->urls, x->members, x->cli->format == OUTPUT_JSON ? stderr : stdout);
+    member_print_start(x->cli, (struct member_start){x->name, x->old_name, x->urls, x->members},
+        x->cli->format == OUTPUT_JSON ? stderr : stdout);
     say(x,
         "\n"
         "Waiting until the new member is started and in sync. This command can be interrupted "
@@ -382,7 +381,7 @@ static int run_replace(struct cli *cli, const struct args *args)
     err_clear(&x.e);
     json_decref(x.urls);
     json_decref(x.members);
-    free(x.name_memory);
+    free(x.old_name);
     return exit_code;
 }
 

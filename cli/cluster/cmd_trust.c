@@ -186,13 +186,13 @@ static void pass_on(const struct this_host *host, enum host_setting id, struct s
 
 /* A new member gets the name of the cluster, and the keys for its backups. The token stays the last
  * word. */
-static char *command_of(const struct cli *cli, const struct join_token *t, bool has_groups)
+char *token_command(const struct cli *cli, const struct join_token *t, bool takes_site)
 {
     _cleanup_free_ char *plain = join_token_command(t);
     _cleanup_strbuf_ struct strbuf flags = {0};
     const char *join = strstr(plain, "--join");
 
-    strbuf_append_str(&flags, has_groups ? "--services-from-store " : "");
+    strbuf_append_str(&flags, takes_site ? "--services-from-store " : "");
     if (t->kind == JOIN_MEMBER && cli->standing == CLI_OF_MEMBER) {
         pass_on(cli->host, HOST_DNS_NAME, &flags);
         pass_on(cli->host, HOST_BACKUP_RECIPIENT, &flags);
@@ -212,7 +212,7 @@ static void print_token(
         "The user runs this once. It ends the user's previous certificate.",
         ("Run this on each new relay. Keep it secret: a relay may do everything. No member can go "
          "back to version 0.1.0 now.")};
-    _cleanup_free_ char *text = join_token_format(t), *command = command_of(cli, t, has_groups);
+    _cleanup_free_ char *text = join_token_format(t), *command = token_command(cli, t, has_groups);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
 
     if (cli->format == OUTPUT_JSON) {

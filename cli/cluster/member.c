@@ -9,6 +9,9 @@
 
 #include "address.h"
 #include "buf.h"
+#include "fleet_pages.h"
+#include "groups.h"
+#include "site_keys.h"
 #include "table.h"
 
 int member_list(struct rpc *rpc, json_t **ret, struct err *reterr)
@@ -118,27 +121,59 @@ static void add_pairs(struct strbuf *out, const char *name, const json_t *urls)
     }
 }
 
-/* Returns false unless the cluster has its own CA. */
-static bool print_join(
-    struct rpc *rpc, enum join_kind kind, const char *name, const char *urls, FILE *out)
+/* Has the host agreed to services from the store? Its record outlives it. */
+static bool took_site(struct cli *cli, const char *host)
 {
+    _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_err_ struct err e = {0};
+    const struct host_record *record;
+
+    (void)fleet_read(cli, host, &fleet, &e);
+    record = fleet_find(&fleet, host);
+    return record != NULL && record->head.takes_site;
+}
+
+/* The roles of the host's groups, for a token. The caller's. */
+static json_t *group_roles(struct rpc *rpc, const char *host)
+{
+    json_auto_t *hosts = NULL;
+    _cleanup_err_ struct err e = {0};
+    json_t *roles = json_array();
+
+    (void)groups_read_hosts(rpc, &hosts, &e);
+    v3_for_each (group, json_object_get(hosts, host)) {
+        (void)json_array_append_new(
+            roles, json_sprintf(SITE_GROUP_ROLE "%s", json_string_value(group)));
+    }
+    return roles;
+}
+
+/* Returns false unless the cluster has its own CA. Groups and values belong to a name, so only a
+ * successor with another name needs the groups in its token. */
+static bool print_join(
+    struct cli *cli, enum join_kind kind, const struct member_start *s, const char *urls, FILE *out)
+{
+    bool is_renamed = strcmp(s->name, s->predecessor) != 0;
+    json_t *request = json_pack("{s:i, s:o}", "ttl", JOIN_TOKEN_TTL_S, "read",
+        is_renamed ? group_roles(cli->rpc, s->predecessor) : json_array());
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_free_ char *command = NULL;
 
-    if (token_create(rpc, kind, json_pack("{s:i}", "ttl", JOIN_TOKEN_TTL_S), &token, NULL) != 0) {
+    if (token_create(cli->rpc, kind, request, &token, NULL) != 0) {
         return false;
     }
-    command = join_token_command(&token);
+    command = token_command(cli, &token, took_site(cli, s->predecessor));
     text_printf(out,
         "Start it on its host within an hour, with an empty data directory:\n\n"
         "    %s \\\n        --name %s --listen-peer-urls %s\n",
-        command, name, urls);
+        command, s->name, urls);
     return true;
 }
 
-void member_print_start(
-    struct rpc *rpc, const char *name, const json_t *urls, const json_t *members, FILE *out)
+void member_print_start(struct cli *cli, struct member_start s, FILE *out)
 {
+    const json_t *urls = s.urls, *members = s.members;
+    const char *name = s.name;
     _cleanup_strbuf_ struct strbuf cluster = {0};
     _cleanup_free_ char *own = cmd_join(urls, ",");
     const char *first = json_string_value(json_array_get(urls, 0));
@@ -158,7 +193,7 @@ void member_print_start(
             add_pairs(&cluster, v3_text(member, "name"), theirs);
         }
     }
-    if (print_join(rpc, kind, name, own, out)) {
+    if (print_join(cli, kind, &s, own, out)) {
         return;
     }
     host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
@@ -168,8 +203,9 @@ void member_print_start(
         "Start it on its host with an empty data directory:\n\n"
         "    decreed --name %s --data-dir /var/lib/decree --initial-cluster-state existing \\\n"
         "        --listen-client-urls %.*s:2379 --listen-peer-urls %s \\\n"
-        "        --initial-cluster %s\n",
-        name, strbuf_cstr(&cluster), own, name, host_len, first, own, strbuf_cstr(&cluster));
+        "        --initial-cluster %s%s\n",
+        name, strbuf_cstr(&cluster), own, name, host_len, first, own, strbuf_cstr(&cluster),
+        took_site(cli, s.predecessor) ? " --services-from-store" : "");
 }
 
 /* Advice for the refusals of member changes, by the text of the refusal. */

@@ -35,9 +35,14 @@ int member_fail(int outcome, const struct err *e);
 /* Splits --peer-urls into an array, the caller's also after a failure. -EINVAL when the flag is
  * missing. */
 int member_urls(const struct args *args, json_t **ret, struct err *reterr);
-/* Prints the environment and the command line that start the new member. `members` is the present
- * list. */
-void member_print_start(
-    struct rpc *rpc, const char *name, const json_t *urls, const json_t *members, FILE *out);
+
+struct member_start {
+    const char *name;
+    const char *predecessor; /* its groups and its consent to services pass on; may be `name` */
+    const json_t *urls;
+    const json_t *members; /* the present list */
+};
+/* Prints the environment and the command line that start the new member. */
+void member_print_start(struct cli *cli, struct member_start s, FILE *out);
 
 #endif

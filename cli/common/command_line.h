@@ -172,6 +172,7 @@ enum exit_code {
     X(FORGET_AFTER, "forget-after", 0, "DURATION",                                                 \
         "with --agent: forget and revoke a host that is silent for so long [never]")               \
     X(FOR, "for", 0, "USER", "for a person or a program: a certificate of this user")              \
+    X(PRINT_LOGIN, "print", 0, NULL, "print the login as a value for DECREE_LOGIN; keep nothing")  \
     X(TTL, "ttl", 0, "DURATION", "how long the token is valid [1h]")                               \
     X(WAIT, "wait", 0, "DURATION", "how long to wait for the new member [10m]")
 
@@ -223,6 +224,7 @@ enum cli_standing {
     CLI_OTHER,
     CLI_OF_MEMBER,
     CLI_OF_AGENT,
+    CLI_OF_VARIABLE,
     CLI_SHUT_OUT, /* the host has a login, but this user cannot read it */
 };
 

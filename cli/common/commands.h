@@ -129,5 +129,7 @@ void ca_explain_removal(const json_t *before);
  * *ret is the caller's, also after a failure. Outcomes as rpc_call. */
 int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
     struct join_token *ret, struct err *reterr);
+/* The command with which a host joins, the caller's. */
+char *token_command(const struct cli *cli, const struct join_token *t, bool takes_site);
 
 #endif

@@ -1,9 +1,9 @@
 /* A kept login is a file in the user's home, readable by nobody else:
  *
- *     {"endpoints": "http://…", "token": "…"}
+ *     {"endpoints": "http://…", "token": "…", "members": […], "ca": "…"}
  *
- * Only these endpoints get the token: another cluster must not see it. A login with a token for
- * joining keeps a certificate beside this file (client/credentials.h). */
+ * Another cluster must not see the token (login_reach.h). A login with a token for joining
+ * keeps a certificate beside this file (client/credentials.h). */
 #include "login.h"
 
 #include <errno.h>
@@ -16,6 +16,8 @@
 #include "cert.h"
 #include "commands.h"
 #include "file.h"
+#include "login_reach.h"
+#include "login_variable.h"
 #include "this_host.h"
 
 #define NO_HOME "HOME is not set, so the login cannot be kept"
@@ -123,20 +125,21 @@ static char *kept_token(const struct cli *cli)
     _cleanup_free_ char *text = directory != NULL ? file_load(directory, "login") : NULL;
     json_auto_t *kept = text != NULL ? json_loads(text, 0, NULL) : NULL;
 
-    return strcmp(v3_text(kept, "endpoints"), cli->endpoints) == 0 ? xstrdup(v3_text(kept, "token"))
-                                                                   : NULL;
+    return login_reach_covers(cli, kept) ? xstrdup(v3_text(kept, "token")) : NULL;
 }
 
 static int keep(const struct cli *cli, struct err *reterr)
 {
     _cleanup_free_ char *directory = login_directory();
     json_auto_t *kept = json_pack("{s:s, s:s}", "endpoints", cli->endpoints, "token", cli->token);
-    _cleanup_free_ char *text = json_dumps(kept, JSON_COMPACT);
+    _cleanup_free_ char *text = NULL;
     int r;
 
     if (directory == NULL) {
         return err_set(reterr, -EINVAL, NO_HOME);
     }
+    login_reach_note(cli, kept);
+    text = json_dumps(kept, JSON_COMPACT);
     r = dir_make(directory, reterr);
     return r < 0 ? r : file_save(directory, "login", bytes_str(text), reterr);
 }
@@ -158,7 +161,7 @@ static bool find_in(struct cli *cli, const char *parent)
     return true;
 }
 
-/* The kept certificate is for its own cluster only. */
+/* Are the command's endpoints among the known endpoints of the certificate? */
 static bool is_kept_cluster(const struct cli *cli)
 {
     _cleanup_free_ char *first = xstrndup(cli->endpoints, strcspn(cli->endpoints, ","));
@@ -167,33 +170,96 @@ static bool is_kept_cluster(const struct cli *cli)
         (!cli->endpoints_given || strstr(cli->credentials.endpoints, first) != NULL);
 }
 
-void login_find_credentials(struct cli *cli, const struct args *args)
+/* A member may be newer than the certificate. But root on a member of the same cluster stays root.
+ * member_ca may be NULL. */
+static bool belongs_to_cluster(const struct cli *cli, const char *member_ca)
 {
-    _cleanup_free_ char *home = login_directory();
-    struct tls_files tls;
-    const char *endpoints = this_host_endpoints(cli->host, &tls);
+    if (is_kept_cluster(cli)) {
+        return true;
+    }
+    if (!cli->endpoints_given || !login_reach_ca_fits(cli->endpoints, cli->credentials.ca)) {
+        return false;
+    }
+    return member_ca == NULL || !login_reach_ca_fits(cli->endpoints, member_ca);
+}
 
-    if (cli->tls.ca != NULL || cli->tls.cert != NULL) {
-        return;
+/* The next question of the credentials goes to these endpoints first. */
+static void prefer_endpoints(struct credentials *c, const char *endpoints)
+{
+    free(c->members);
+    c->members = xstrdup(endpoints);
+}
+
+/* The agent's option `endpoints` wins over the members that the agent has learnt. */
+static bool find_agent(struct cli *cli)
+{
+    const char *configured = this_host_setting(cli->host, HOST_ENDPOINTS);
+    struct credentials *c = &cli->credentials;
+    char *all;
+
+    if (!find_in(cli, this_host_agent_dir(cli->host))) {
+        return false;
     }
-    if (find_in(cli, home) && is_kept_cluster(cli)) {
-        (void)credentials_refresh(&cli->credentials, NULL); /* the command reports failures */
-        endpoints = cli->credentials.endpoints;
-        tls = credentials_files(&cli->credentials);
-    } else if (this_host_member_files(cli->host, cli->endpoints, &tls)) {
-        /* `status` calls all members, so a user of the socket needs the certificate too. */
-        cli->standing = cli->endpoints_given ? CLI_OTHER : CLI_OF_MEMBER;
-    } else if (find_in(cli, this_host_agent_dir(cli->host)) && is_kept_cluster(cli)) {
-        endpoints = cli->credentials.endpoints;
-        tls = credentials_files(&cli->credentials);
-        cli->standing = args_has(args, FLAG_USER) ? CLI_OTHER : CLI_OF_AGENT;
-    } else if (cli->endpoints_given) {
-        return;
-    } else {
-        cli->standing = this_host_is_closed(cli->host) ? CLI_SHUT_OUT : CLI_OTHER;
+    if (configured != NULL) {
+        prefer_endpoints(c, configured);
+        all = credentials_endpoints(c);
+        free(c->endpoints);
+        c->endpoints = all;
     }
+    return true;
+}
+
+static void use(struct cli *cli, const struct args *args, const char *endpoints, struct tls_files tls)
+{
     cli->tls = args_has(args, FLAG_USER) ? tls_files_of(tls.ca, NULL, NULL) : tls;
     cli->endpoints = cli->endpoints_given || endpoints == NULL ? cli->endpoints : endpoints;
+}
+
+static void find_on_host(struct cli *cli, const struct args *args)
+{
+    _cleanup_free_ char *home = login_directory();
+    struct credentials *c = &cli->credentials;
+    struct tls_files tls, member = {0};
+    const char *endpoints = this_host_endpoints(cli->host, &tls);
+    bool is_member = this_host_member_files(cli->host, cli->endpoints, &member);
+
+    if (find_in(cli, home) && belongs_to_cluster(cli, member.ca)) {
+        if (cli->endpoints_given && address_is_tls(cli->endpoints)) {
+            prefer_endpoints(c, cli->endpoints);
+        }
+        (void)credentials_refresh(c, NULL); /* the command reports failures */
+        use(cli, args, c->endpoints, credentials_files(c));
+    } else if (is_member) {
+        /* `status` calls all members, so a user of the socket needs the certificate too. */
+        cli->standing = cli->endpoints_given ? CLI_OTHER : CLI_OF_MEMBER;
+        use(cli, args, endpoints, member);
+    } else if (find_agent(cli) && belongs_to_cluster(cli, NULL)) {
+        cli->standing = args_has(args, FLAG_USER) ? CLI_OTHER : CLI_OF_AGENT;
+        use(cli, args, c->endpoints, credentials_files(c));
+    } else if (!cli->endpoints_given) {
+        cli->standing = this_host_is_closed(cli->host) ? CLI_SHUT_OUT : CLI_OTHER;
+        use(cli, args, endpoints, tls);
+    }
+}
+
+int login_find_credentials(struct cli *cli, const struct args *args, struct err *reterr)
+{
+    const char *word = getenv(LOGIN_VARIABLE);
+
+    if (cli->tls.ca != NULL || cli->tls.cert != NULL) {
+        return 0;
+    }
+    /* The command that makes a new value must work while the old value is broken. */
+    if (word == NULL || word[0] == '\0' || args_has(args, FLAG_PRINT_LOGIN)) {
+        find_on_host(cli, args);
+        return 0;
+    }
+    if (login_variable_read(word, &cli->credentials, reterr) < 0) {
+        return -EINVAL;
+    }
+    cli->standing = CLI_OF_VARIABLE;
+    use(cli, args, cli->credentials.endpoints, credentials_files(&cli->credentials));
+    return 0;
 }
 
 void login_advise(const struct cli *cli, int exit_code)
@@ -207,11 +273,43 @@ void login_advise(const struct cli *cli, int exit_code)
             "decree: the member on this host may be stopped, or wait for other members. Its "
             "log says why; under systemd: systemctl status decreed\n",
             stderr);
+    } else if (cli->standing == CLI_OF_VARIABLE && exit_code == EXIT_UNREACHABLE &&
+        !cli->endpoints_given) {
+        (void)fputs("decree: " LOGIN_VARIABLE " knows only the members of its first day. Name a "
+                    "later member with --endpoints or DECREE_ENDPOINTS\n",
+            stderr);
     } else if (cli->standing == CLI_OF_AGENT && exit_code == EXIT_REFUSED) {
         (void)fputs(
             "decree: this host has only its agent's permissions; root on a member has them all\n",
             stderr);
     }
+}
+
+static int parse_user_token(const char *text, struct join_token *ret, struct err *reterr)
+{
+    int r = join_token_parse(text, ret, reterr);
+
+    return r != 0 || ret->kind == JOIN_USER
+        ? r
+        : err_set(reterr, -EINVAL,
+              "this token is for decreed --join: decree token create --for USER makes a token for "
+              "a login");
+}
+
+/* Only the value goes to standard output, so that a script can pass it on. */
+static int print_login(const struct cli *cli, const char *text)
+{
+    _cleanup_join_token_ struct join_token token = {0};
+    _cleanup_password_ char *word = NULL;
+    _cleanup_err_ struct err e = {0};
+    int r = parse_user_token(text, &token, &e);
+
+    r = r != 0 ? r : login_variable_make(&token, &word, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    (void)fputs("Keep this value secret, in the variable " LOGIN_VARIABLE ".\n", stderr);
+    return cmd_say(cli, json_pack("{s:s}", "login", word), "%s\n", word);
 }
 
 static int login_with_token(const char *text)
@@ -221,13 +319,10 @@ static int login_with_token(const char *text)
     _cleanup_credentials_ struct credentials c = {0};
     _cleanup_err_ struct err e = {0};
     struct cert_facts facts = {0};
-    int r = join_token_parse(text, &token, &e);
+    int r = parse_user_token(text, &token, &e);
 
-    if (r == 0 && (home == NULL || token.kind != JOIN_USER)) {
-        r = err_set(&e, -EINVAL,
-            home == NULL ? NO_HOME
-                         : "this token is for decreed --join: decree token create --for USER makes "
-                           "a token for a login");
+    if (r == 0 && home == NULL) {
+        r = err_set(&e, -EINVAL, NO_HOME);
     }
     if (r == 0) {
         (void)credentials_init(&c, home);
@@ -252,7 +347,7 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
     int r;
 
     if (!args_has(args, FLAG_USER)) {
-        cli->token = kept_token(cli);
+        cli->token = cli->standing != CLI_OF_VARIABLE ? kept_token(cli) : NULL;
         rpc_set_token(cli->rpc, cli->token);
         return 0;
     }
@@ -283,21 +378,32 @@ static int run_login(struct cli *cli, const struct args *args)
     enum { NAME_BYTES_MAX = 64 }; /* a cut token should not be taken for a name */
     const char *word = args->words[0];
 
-    return strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX
-        ? login_with_token(word)
-        : login_with_password(cli, args);
+    if (strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX) {
+        return args_has(args, FLAG_PRINT_LOGIN) ? print_login(cli, word) : login_with_token(word);
+    }
+    if (args_has(args, FLAG_PRINT_LOGIN)) {
+        _cleanup_err_ struct err e = {0};
+
+        return cmd_fail(
+            err_set(&e, -EINVAL, "--print needs a token: decree token create --for USER"), &e);
+    }
+    return login_with_password(cli, args);
 }
 
 const struct command cmd_login = {
     .name = "login",
     .usage = "NAME|TOKEN",
-    .summary = "log in, for this and later commands with the same endpoints",
+    .summary = "log in, for later commands at any member of the cluster",
     .details = "Asks for the password. Keeps a token in ~/.config/decree/login, but not the\n"
                "password. The token ends by itself after a day without use, and when the\n"
                "password changes.\n"
                "\n"
                "With a TOKEN of decree token create --for USER, it keeps a certificate and the\n"
                "endpoints in ~/.config/decree/credentials. Later commands need no flags, and\n"
-               "renew the certificate. Remove ~/.config/decree to log out.\n",
+               "renew the certificate. Remove ~/.config/decree to log out.\n"
+               "\n"
+               "For CI, --print gives the same login as a single value. Any command uses it if\n"
+               "it is in the variable DECREE_LOGIN.\n",
+    .flags = {FLAG(PRINT_LOGIN)},
     .run = run_login,
 };

@@ -5,9 +5,10 @@
 #include "command_line.h"
 #include "err.h"
 
-/* Completes cli->endpoints and cli->tls: from the certificate of `decree login TOKEN`, or from this
- * host's member or agent. Flags and variables win. */
-void login_find_credentials(struct cli *cli, const struct args *args);
+/* Completes cli->endpoints and cli->tls: from DECREE_LOGIN, from the certificate of `decree login
+ * TOKEN`, or from this host's member or agent. Flags and their variables win. Returns 0, or -EINVAL
+ * for a broken DECREE_LOGIN. */
+int login_find_credentials(struct cli *cli, const struct args *args, struct err *reterr);
 /* After a command: explains a failure that may come from this host's member, agent or login. */
 void login_advise(const struct cli *cli, int exit_code);
 

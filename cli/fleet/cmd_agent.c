@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "commands.h"
 #include "fleet_pages.h"
+#include "login_variable.h"
 #include "table.h"
 #include "this_host.h"
 
@@ -154,6 +155,7 @@ static int run_render(struct cli *cli, const struct args *args)
         pass_on("DECREE_ENDPOINTS", cli->endpoints);
     }
     this_host_keep_over_exec(cli->host);
+    login_variable_keep_over_exec();
     pass_on("DECREE_CACERT", cli->tls.ca);
     pass_on("DECREE_CERT", cli->tls.cert);
     pass_on("DECREE_KEY", cli->tls.key);

@@ -2,7 +2,7 @@
  * made from. That earlier number comes from the host's record, or else from the store's history.
  *
  * A range is written as in key_counts (host_record.h). The scope "/web" is two ranges, since a
- * single range would include "/web-secrets". */
+ * single range would include "/web-secrets". A range that the user may not read is left out. */
 #include "lag.h"
 
 #include <inttypes.h>
@@ -12,7 +12,7 @@
 
 struct lag {
     struct rpc *rpc;
-    json_t *now;  /* by range: the reply with its count and its newest key */
+    json_t *now;  /* by range: the reply with its count and its newest key; null if it is denied */
     json_t *past; /* by "REVISION RANGE": the count, or -1 if the store lacks the revision */
 };
 
@@ -48,15 +48,15 @@ static json_t *request_for(const char *range, json_t *options_consume)
 
 /* ---- the present ---- */
 
-/* Reads the next ranges of lag->now, and moves the iterator behind them. */
-static int read_batch(const struct lag *lag, void **iterator, struct err *reterr)
+/* Reads up to n_max ranges of lag->now, and moves the iterator behind them. */
+static int read_ranges(const struct lag *lag, void **iterator, size_t n_max, struct err *reterr)
 {
     json_t *operations = json_array();
     json_auto_t *reply = NULL;
     void *first = *iterator;
     int r;
 
-    for (; *iterator != NULL && json_array_size(operations) < TXN_OPS_MAX;
+    for (; *iterator != NULL && json_array_size(operations) < n_max;
          *iterator = json_object_iter_next(lag->now, *iterator)) {
         json_t *request = request_for(json_object_iter_key(*iterator),
             json_pack("{s:s, s:s, s:i, s:b}", "sort_target", "MOD", "sort_order", "DESCEND",
@@ -71,6 +71,33 @@ static int read_batch(const struct lag *lag, void **iterator, struct err *reterr
         first = json_object_iter_next(lag->now, first);
     }
     return r;
+}
+
+static bool clear_denial(int outcome, struct err *e)
+{
+    if (outcome != V3_REFUSED || strstr(e->text, err_text(DECREE_EPERMISSION_DENIED)) == NULL) {
+        return false;
+    }
+    err_clear(e);
+    return true;
+}
+
+/* A single denied range fails its whole txn. */
+static int read_batch(const struct lag *lag, void **iterator, struct err *reterr)
+{
+    void *next = *iterator;
+    int r = read_ranges(lag, iterator, TXN_OPS_MAX, reterr);
+
+    if (!clear_denial(r, reterr)) {
+        return r;
+    }
+    while (next != *iterator) {
+        r = read_ranges(lag, &next, 1, reterr);
+        if (r != 0 && !clear_denial(r, reterr)) {
+            return r;
+        }
+    }
+    return 0;
 }
 
 static int read_present(const struct lag *lag, const struct fleet *f, struct err *reterr)
@@ -134,6 +161,9 @@ static int mark_service(const struct lag *lag, struct service_line *service, str
         const struct tally *count = tallies_find(service->key_counts, range);
         int64_t before = count != NULL ? count->n : 0;
 
+        if (json_is_null(now)) {
+            continue;
+        }
         r = service->key_counts.items == NULL ? count_at(lag, range, rendered, &before, reterr) : 0;
         is_behind = v3_int(newest, "mod_revision") > rendered ||
             (before < 0 && service->revision > rendered);

@@ -6,7 +6,8 @@
 #include "fleet.h"
 #include "rpc.h"
 
-/* Sets `is_behind` of each such service of these hosts. Outcomes as rpc_call. */
+/* Sets `is_behind` of each such service of these hosts, as far as the user may read its keys.
+ * Outcomes as rpc_call. */
 int lag_mark(struct rpc *rpc, const struct fleet *f, struct err *reterr);
 
 #endif

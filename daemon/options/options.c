@@ -289,6 +289,7 @@ bool options_have_store(const struct options *o)
 
 void options_deinit(struct options *o)
 {
+    free(o->agent_key);
     for (int i = 0; i < OPT_END; i++) {
         free(o->values[i]);
         free(o->origins[i]);

@@ -223,6 +223,7 @@ struct options {
     char *origins[OPT_END];         /* owned; "--data-dir", "DECREE_DATA_DIR", "FILE:7" */
     struct str_list lists[OPT_END]; /* see option_list */
     enum option_program program;
+    char *agent_key; /* owned; see promotion.h */
 };
 
 enum {
@@ -236,8 +237,12 @@ enum {
  * Also the origin of a name from this file. */
 #define KEPT_NAME_FILE "member-name"
 #define JOIN_VARIABLE "DECREE_JOIN"
-/* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new member. */
+/* The origin of "role = both", if a token for members overrules "role = agent" in the file. */
+#define PROMOTED_ORIGIN "the token"
+/* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new host. */
 #define JOIN_MEMBER_WORD "--internal-join"
+#define JOIN_AGENT_KEY_VARIABLE "DECREED_AGENT_KEY" /* for this command: options.agent_key */
+enum { JOIN_EXIT_NAME_TAKEN = 3 };                  /* of this command */
 /* decreed-agent RENEW_RELAY_WORD DATA-DIR ENDPOINTS PROOF HOST…: gets the certificate of a relay.
  */
 #define RENEW_RELAY_WORD "--internal-renew"

@@ -164,7 +164,7 @@ static char *env_name(const char *prefix, const char *flag)
  */
 static void warn_if_mistyped(enum option_program program, const char *prefix, const char *variable)
 {
-    static const char *const meant[] = {"bin", "dest", "host", "port", "service"};
+    static const char *const meant[] = {"bin", "dest", "host", "login", "port", "service"};
     _cleanup_free_ char *flag = option_flag_of(variable + strlen(prefix)), *nearest = NULL;
     struct suggestion s = {0};
 
@@ -332,11 +332,10 @@ static int read_file(struct options *o, struct err *reterr)
 static int check_token(const struct options *o, struct err *reterr)
 {
     static const char *const uses[JOIN_KIND_END] = {
-        "for a member: leave out --role=agent (on the host of an agent, add --role=both), or get "
-        "another token with decree token create "
+        "for a member: leave out --role=agent, or get another token with decree token create "
         "--agent",
         "for an agent: add --role=agent", "for a user: run decree login TOKEN",
-        "for a relay: leave out --role=agent (on the host of an agent, add --role=both)"};
+        "for a relay: leave out --role=agent"};
     _cleanup_join_token_ struct join_token t = {0};
 
     if (join_token_parse(option_string(o, OPT_JOIN), &t, reterr) < 0) {
@@ -350,6 +349,32 @@ static int check_token(const struct options *o, struct err *reterr)
     }
     return err_set(
         reterr, -EINVAL, "%s: this token is %s", option_origin(o, OPT_JOIN), uses[t.kind]);
+}
+
+/* Before the file is read: does the command itself ask for a member or a relay? */
+static bool asks_for_store(const struct options *o)
+{
+    _cleanup_join_token_ struct join_token t = {0};
+
+    if (o->program != FOR_BOTH || option_is_set(o, OPT_ROLE) || getenv(UNIT_VARIABLE) != NULL) {
+        return false;
+    }
+    return join_token_parse(option_string(o, OPT_JOIN), &t, NULL) == 0 &&
+        join_kind_has_store(t.kind);
+}
+
+/* The printed command for a member also works on the host of an agent. */
+static int read_file_and_role(struct options *o, struct err *reterr)
+{
+    bool needs_store = asks_for_store(o);
+    int rc = read_file(o, reterr);
+
+    if (rc < 0 || !needs_store || options_have_store(o)) {
+        return rc;
+    }
+    free(TAKE_PTR(o->values[OPT_ROLE]));
+    free(TAKE_PTR(o->origins[OPT_ROLE]));
+    return option_set(o, OPT_ROLE, "both", PROMOTED_ORIGIN, reterr);
 }
 
 /* A bare `decreed` must not found an open cluster on the host of a secured member. */
@@ -458,7 +483,7 @@ int options_read(
         rc = read_etcds_environment(o, reterr);
     }
     if (rc == 0) {
-        rc = read_file(o, reterr);
+        rc = read_file_and_role(o, reterr);
     }
     if (rc == 0 && getenv(UNIT_VARIABLE) != NULL) {
         (void)option_set(o, OPT_DATA_DIR, DATA_DIR_DEFAULT, UNIT_VARIABLE, NULL);

@@ -165,7 +165,7 @@ static int list_groups(const struct auth *a, const struct trust_token *t, const 
 
 static int refuse_name(const char *host, struct err *reterr)
 {
-    return err_set(reterr, HOST_GROUPS_REFUSED,
+    return err_set(reterr, HOST_GROUPS_NAME_TAKEN,
         "another host has had the name %s, which may have groups or values: choose another --name, "
         "or free the name first (decree hosts forget %s)",
         host, host);
@@ -182,6 +182,39 @@ static int refuse_reported_name(
         return DECREE_ETOO_MANY_REQUESTS;
     }
     return record != NULL ? refuse_name(host, reterr) : 0;
+}
+
+/* A repeated join finds the agent revoked already. */
+static bool is_promotion(const struct auth *a, const struct joining_host *h, const char *agent)
+{
+    if (h->agent_key == NULL || h->token->kind == JOIN_AGENT) {
+        return false;
+    }
+    return trust_standing(a, agent, h->agent_key) == TRUST_REGISTERED || !trust_is_taken(a, agent);
+}
+
+/* An agent that becomes a member keeps its groups in their order, and gains the token's groups. */
+static int add_groups(const struct joining_host *h, const struct membership *m, json_t *of_token,
+    struct arena *arena, struct store_call *ret, struct err *reterr)
+{
+    json_auto_t *groups = json_array();
+    size_t n_before;
+
+    (void)json_array_extend(groups, json_object_get(m->value, "groups"));
+    n_before = json_array_size(groups);
+    for (size_t i = 0; i < json_array_size(of_token); i++) {
+        if (!has_name(groups, json_array_get(of_token, i))) {
+            (void)json_array_append(groups, json_array_get(of_token, i));
+        }
+    }
+    if (json_array_size(groups) > SITE_HOST_GROUPS_MAX) {
+        return err_set(reterr, HOST_GROUPS_REFUSED,
+            "%s would be in more than %d groups: use a token without --group", h->name,
+            SITE_HOST_GROUPS_MAX);
+    }
+    return h->is_registered && json_array_size(groups) > n_before
+        ? write_groups(m, groups, of_token, arena, ret)
+        : 0;
 }
 
 int host_groups_join(struct store *store, const struct joining_host *h, struct arena *arena,
@@ -203,6 +236,9 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     err = err != 0 ? err : membership_read(store, host, arena, &m);
     if (err != 0) {
         return err;
+    }
+    if (is_promotion(a, h, agent)) {
+        return add_groups(h, &m, groups, arena, ret, reterr);
     }
     returns = json_equal(json_object_get(m.value, "key"), key);
     if (t->kind == JOIN_AGENT && !is_registered && m.revision != 0 && !returns) {

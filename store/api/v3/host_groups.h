@@ -6,13 +6,14 @@
 #include "store.h"
 #include "trust.h"
 
-enum { HOST_GROUPS_WRITE = 1, HOST_GROUPS_REFUSED };
+enum { HOST_GROUPS_WRITE = 1, HOST_GROUPS_REFUSED, HOST_GROUPS_NAME_TAKEN };
 
 struct joining_host {
     const struct trust_token *token; /* of an agent or a member */
     const char *name;
     const struct digest *key;
     bool is_registered;
+    const struct digest *agent_key; /* of the agent that a member was until now; or NULL */
 };
 
 /* Decides on a host, after a linearizable read. Returns
@@ -20,7 +21,7 @@ struct joining_host {
  *     0                    the join goes on
  *     HOST_GROUPS_WRITE    only if it is registered: submit *ret, with its data in the arena, and
  *                          ask again
- *     HOST_GROUPS_REFUSED  with a text for the host
+ *     HOST_GROUPS_REFUSED  with a text for the host; so is HOST_GROUPS_NAME_TAKEN
  *
  * or a negative code. */
 int host_groups_join(struct store *store, const struct joining_host *h, struct arena *arena,

@@ -382,16 +382,20 @@ static void register_key(const struct view *v, const struct trust_token *t, cons
 }
 
 /* Returns false if the call has ended, or goes around with a write. */
-static bool settle_groups(const struct view *v, const struct trust_token *t, const char *host,
-    const struct digest *key, bool is_registered)
+static bool settle_groups(const struct view *v, const struct trust_token *t,
+    const Decreepb__CertifyRequest *r, const struct digest *key, bool is_registered)
 {
+    const struct digest agent_key = cert_digest(decode_bytes(r->agent_key));
+    const struct joining_host host = {
+        t, r->name, key, is_registered, r->agent_key.len > 0 ? &agent_key : NULL};
     struct store_call write;
     _cleanup_err_ struct err e = {0};
-    int rc = host_groups_join(api_store(v->ex), &(struct joining_host){t, host, key, is_registered},
-        &v->ex->arena, &write, &e);
+    int rc = host_groups_join(api_store(v->ex), &host, &v->ex->arena, &write, &e);
 
     if (rc == HOST_GROUPS_WRITE) {
         submit(v, &write);
+    } else if (rc == HOST_GROUPS_NAME_TAKEN) {
+        refuse(v, GRPC_ALREADY_EXISTS, "%s", e.text);
     } else if (rc == HOST_GROUPS_REFUSED) {
         refuse(v, GRPC_FAILED_PRECONDITION, "%s", e.text);
     } else if (rc < 0) {
@@ -450,6 +454,29 @@ static void add_member(const struct view *v, const Decreepb__CertifyRequest *r, 
                 .relay = is_relay}});
 }
 
+/* Revokes the agent that a new member was until now. The user goes last, since the key ends with
+ * it. Returns false if the call has ended, or goes around with a write. */
+static bool settle_agent(const struct view *v, const Decreepb__CertifyRequest *r)
+{
+    _cleanup_free_ char *agent = xasprintf(JOIN_HOST_PREFIX "%s", r->name);
+    const struct digest key = cert_digest(decode_bytes(r->agent_key));
+    struct auth_change c = {.action = AUTH_USER_DELETE};
+
+    if (r->agent_key.len == 0 || trust_standing(v->auth, agent, &key) != TRUST_REGISTERED) {
+        return true;
+    }
+    c.name = (const char *)arena_copy(&v->ex->arena, bytes_str(agent)).data;
+    if (c.name == NULL) {
+        rpc_fail(v->ex, DECREE_ETOO_LARGE);
+        return false;
+    }
+    if (auth_find_role(v->auth, agent) != NULL) {
+        c = (struct auth_change){.action = AUTH_ROLE_DELETE, .role = c.name};
+    }
+    submit(v, &(struct store_call){.kind = STORE_AUTH, .auth = c});
+    return false;
+}
+
 /* The member may have been added before: by an earlier try, or by `decree member replace`. */
 static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r,
     const struct trust_token *t, const struct digest *key)
@@ -459,7 +486,7 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
     enum trust_standing standing = trust_standing(v->auth, name.text, key);
 
     if (m == NULL) {
-        if (settle_groups(v, t, r->name, key, false)) {
+        if (settle_groups(v, t, r, key, false)) {
             add_member(v, r, t->kind == JOIN_RELAY);
         }
     } else if (m->name[0] != '\0' || standing == TRUST_OTHER_KEY) {
@@ -474,7 +501,7 @@ static void admit_member(const struct view *v, const Decreepb__CertifyRequest *r
             m->relay ? "relay" : "member", r->peer_urls[0], join_kind_names[t->kind], m->id);
     } else if (standing == TRUST_UNKNOWN) {
         register_key(v, t, name.text, key);
-    } else if (settle_groups(v, t, r->name, key, true)) {
+    } else if (settle_groups(v, t, r, key, true) && settle_agent(v, r)) {
         send_certificate(v, r, name.text);
     }
 }
@@ -510,17 +537,17 @@ static void admit_agent(const struct view *v, const Decreepb__CertifyRequest *r,
     } else if (trust_standing(v->auth, name, key) == TRUST_REGISTERED) {
         if (forgotten.len > 0) {
             submit(v, &(struct store_call){.kind = STORE_DELETE, .del.key = forgotten});
-        } else if (settle_groups(v, t, r->name, key, true)) {
+        } else if (settle_groups(v, t, r, key, true)) {
             send_certificate(v, r, name);
         }
     } else if (is_member_name(v, r->name)) {
         refuse(v, GRPC_FAILED_PRECONDITION, NAME_OF_A_MEMBER, r->name);
     } else if (trust_is_taken(v->auth, name)) {
-        refuse(v, GRPC_FAILED_PRECONDITION,
+        refuse(v, GRPC_ALREADY_EXISTS,
             "another host has joined as %s: choose another --name, or remove the other host first "
             "(decree hosts forget %s)",
             r->name, r->name);
-    } else if (settle_groups(v, t, r->name, key, false)) {
+    } else if (settle_groups(v, t, r, key, false)) {
         register_key(v, t, name, key);
     }
 }

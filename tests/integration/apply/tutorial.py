@@ -2,6 +2,7 @@
 what the terminals show with the page. In the page, … stands for any text in a line, and for any
 lines if it stands alone."""
 
+import json
 import os
 import pathlib
 import pty
@@ -61,17 +62,47 @@ def type_in(host, command, last_code):
 class Tutorial(unittest.TestCase):
     def boot(self):
         """The hosts get what the page expects of a machine, and the two packages."""
-        debs = build(self.enterContext(tempfile.TemporaryDirectory()))
+        self.debs = build(self.enterContext(tempfile.TemporaryDirectory()))
         hosts = {name: self.enterContext(Host(name)) for name in ("web1", "web2", "web3")}
         connect(*hosts.values())
         for host in hosts.values():
             host.run("cat >>/etc/hosts", input="".join(f"{h.address} {h.name}\n" for h in hosts.values() if h != host))
-            # nginx and curl are installed already, and apt must not look for newer packages.
-            host.run("rm -rf /etc/apt/sources.list* /var/lib/man-db/auto-update; systemctl start nginx")
-            for deb in debs:
-                if deb.name.startswith(("decree_", "decreed_")):
-                    host.copy(deb, "/root/")
+            self.prepare(host)
         return hosts
+
+    def prepare(self, host):
+        # nginx and curl are installed already, and apt must not look for newer packages.
+        host.run("rm -rf /etc/apt/sources.list* /var/lib/man-db/auto-update; systemctl start nginx")
+        for deb in self.debs:
+            if deb.name.startswith(("decree_", "decreed_")):
+                host.copy(deb, "/root/")
+
+    def await_fleet(self, web1):
+        until(2 * LIMIT_S, "three healthy members and hosts", lambda: "3 hosts, 3 ok" in web1.run(
+            "decree status && decree hosts", check=False).stdout, 0.2)
+        members = json.loads(web1.run("decree member list -o json").stdout)["members"]
+        self.assertEqual(sorted(m["name"] for m in members if not m.get("isLearner")), ["web1", "web2", "web3"])
+
+    def grow_and_replace(self, web1, web2, web3):
+        """The steps of docs/operations/cluster.md, to which the page leads."""
+        web1.run("cd; mkdir site/hosts; echo 'web: {greeting: mine}' >site/hosts/web3.yaml; decree apply site --yes")
+        command = web1.run("decree token create --group web").stdout
+        for host in web2, web3:
+            self.assertIn("This host is a member", host.run(command).stdout)
+        self.await_fleet(web1)
+
+        web3.run("systemctl stop decreed-agent decreed")
+        new = self.enterContext(Host("web3"))
+        connect(web1, new)
+        self.prepare(new)
+        new.run("cd; dpkg -i *.deb")
+        web1.run(f"(decree member replace web3 --peer-urls https://{new.address}:2380; echo exit $?) >/replace 2>&1 &")
+        new.run(until(LIMIT_S, "the command", lambda: re.search(
+            r"decreed .*\\\n.*", web1.run("cat /replace").stdout), 0.1)[0])
+        until(LIMIT_S, "the end", lambda: "exit 0" in web1.run("cat /replace").stdout, 0.1)
+        until(LIMIT_S, "the new web3 serves its values", lambda: new.run(
+            "curl -s 127.0.0.1:8080", check=False).stdout == "mine from web3\n", 0.1)
+        self.await_fleet(web1)
 
     def test_each_command_prints_what_the_page_shows(self):
         hosts, screen, code = self.boot(), "", 0
@@ -91,6 +122,7 @@ class Tutorial(unittest.TestCase):
                 screen += shown
                 self.assertTrue(matches(expected, shown), f"{host.name}# {command}\n{shown}--- the page has\n{expected}")
                 self.assertEqual(code, 6 if "Nothing is written" in expected else 0, f"{command}\n{shown}")
+        self.grow_and_replace(*hosts.values())
 
     def test_the_readme_shows_output_of_the_tutorial(self):
         applies = {output.strip() for _, command, output in transcript("docs/tutorial.md", r"web\d#")

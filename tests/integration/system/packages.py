@@ -200,7 +200,7 @@ class Packages(unittest.TestCase):
             until(LIMIT_S, "both are ok", lambda: a.run("decree status", check=False).returncode == 0, 0.1)
             self.assertIn("second", a.run("decree status").stdout)
             self.refused(b, join_command(c), "members of another cluster")
-            self.refused(a, agent, "has an agent already")
+            self.assertIn("has joined before", a.run(agent).stdout)
 
             c.run("decree del /web/greeting; decree put /own moved")
             *before, after = re.findall(r"^    (.*)", self.refused(c, agent, "has keys"), re.M)
@@ -214,7 +214,7 @@ class Packages(unittest.TestCase):
             until(LIMIT_S, "a write", lambda: b.run("decree put /web/greeting again", check=False).returncode == 0)
             await_greeting(c, "again")
 
-            c.run(f"{member} --role=both; {after}; decree put /web/greeting three")
+            c.run(f"{member}; {after}; decree put /web/greeting three")
             a.run("decree get /own | grep moved")
             for host in (a, b, c):
                 await_greeting(host, "three")
