@@ -30,7 +30,8 @@ install(FILES ${man}/decreed.8 ${man}/decreed-agent.8 ${man}/decreed-trial.8 DES
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree)
 install(TARGETS decree DESTINATION bin)
-install(DIRECTORY examples DESTINATION share/decree)
+install(DIRECTORY examples ansible DESTINATION share/decree)
+install(FILES cloud-init.yaml DESTINATION share/decree)
 install(FILES ${man}/decree.1 DESTINATION share/man/man1)
 install(FILES ${completions}/decree.bash DESTINATION share/bash-completion/completions RENAME decree)
 install(FILES ${completions}/_decree DESTINATION share/zsh/vendor-completions)

@@ -6,6 +6,7 @@ The roots come from the mirror DEBIAN_MIRROR, and stay in the build directory fo
 
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -17,7 +18,7 @@ from image import ENTER, NETWORK
 from outputs import must, run
 
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:$PATH\n"
-INSTALL = "cd /tmp; tar -xf decree-*.tar.gz; ./decree-*/install"
+INSTALL = "cd /tmp; tar -xzf decree-*.tar.gz; ./decree-*/install"
 REMOVE = "/usr/local/lib/decree/install --remove"
 SITE = """mkdir -p /site/web/conf.d /site/web/templates
 cat >/site/web/conf.d/app.conf <<'END'
@@ -47,6 +48,28 @@ def bare_root(suite):
     return archive
 
 
+def build(test_class):
+    """Sets the attributes folder, debs and tarball."""
+    if run("unshare", "--mount", "--net", "true").returncode != 0:
+        raise unittest.SkipTest("needs root")
+    folder = test_class.folder = pathlib.Path(test_class.enterClassContext(tempfile.TemporaryDirectory()))
+    test_class.debs = os.environ.get("DECREE_PACKAGES") or packages.build(folder)[0].parent
+    test_class.tarball = pathlib.Path(must(f"{TOP}/packaging/build-tarball", test_class.debs, folder).split("\n")[-1])
+
+
+def enter(test, root):
+    """Returns a function that runs shell commands in this root, with its own processes and network."""
+    outer = subprocess.Popen(["unshare", "--net", "sh", "-ec", NETWORK, "sh", "unshare", "--mount", "--pid",
+                              "--kill-child", "sh", "-ec", ENTER, root, "sh", "-c", "echo; exec sleep 99999"],
+                             env=ENVIRONMENT, stdout=subprocess.PIPE)
+    test.enterContext(outer)
+    test.addCleanup(outer.kill)
+    test.assertTrue(outer.stdout.readline())
+    pid = must("pgrep", "-P", str(outer.pid))
+    return lambda script, how=must: how("nsenter", "-t", pid, "-m", "-n", "-p", "-r", "-w", "sh", "-ec",
+                                        "cd /\n" + PATH + script, env=ENVIRONMENT)
+
+
 class FullDisk(unittest.TestCase):
     """The installer alone: scripts stand in for the programs."""
 
@@ -56,8 +79,10 @@ class FullDisk(unittest.TestCase):
             host.copy(f"{TOP}/packaging/tarball/install", "/tmp/new/")
             for unit in pathlib.Path(TOP, "packaging/systemd").glob("decree*.*"):
                 host.copy(unit, "/tmp/new/lib/systemd/system/")
+            host.copy(f"{TOP}/packaging/tarball/setup", "/tmp/new/lib/decree/")
             host.write("/tmp/new/share/decree/decree.conf", "")
             host.run("cd /tmp/new; for f in bin/decree sbin/decreed; do install -D /bin/true $f; done;"
+                     "sed -i s/@GLIBC@/2.34/ lib/decree/setup;"
                      "mount -t tmpfs -o size=1M none /usr/local")
             for free_kib in 0, 4, 20:
                 host.run(install % "/tmp/new/install")
@@ -73,11 +98,7 @@ class FullDisk(unittest.TestCase):
 class Tarball(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if run("unshare", "--mount", "--net", "true").returncode != 0:
-            raise unittest.SkipTest("needs root")
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.debs = os.environ.get("DECREE_PACKAGES") or packages.build(cls.folder)[0].parent
-        cls.tarball = pathlib.Path(must(f"{TOP}/packaging/build-tarball", cls.debs, cls.folder).split("\n")[-1])
+        build(cls)
 
     def enter(self, suite):
         """Returns a function that runs shell commands in a new root with the tarball in /tmp."""
@@ -85,15 +106,7 @@ class Tarball(unittest.TestCase):
         root.mkdir()
         must("tar", "-xf", bare_root(suite), "--numeric-owner", "-C", root)
         must("cp", self.tarball, root / "tmp")
-        outer = subprocess.Popen(["unshare", "--net", "sh", "-ec", NETWORK, "sh", "unshare", "--mount", "--pid",
-                                  "--kill-child", "sh", "-ec", ENTER, root, "sh", "-c", "echo; exec sleep infinity"],
-                                 env=ENVIRONMENT, stdout=subprocess.PIPE)
-        self.enterContext(outer)
-        self.addCleanup(outer.kill)
-        self.assertTrue(outer.stdout.readline())
-        pid = must("pgrep", "-P", str(outer.pid))
-        return lambda script, how=must: how("nsenter", "-t", pid, "-m", "-n", "-p", "-r", "-w", "sh", "-ec",
-                                            "cd /\n" + PATH + script, env=ENVIRONMENT)
+        return enter(self, root)
 
     def check_bare_root(self, suite):
         sh = self.enter(suite)
@@ -137,10 +150,21 @@ class Tarball(unittest.TestCase):
         must("tar", "-xf", self.tarball, "--strip-components=1", f"--one-top-level={self.folder}/unpacked")
         top = self.folder / "unpacked"
         rows = [line.split() for line in (top / "share/doc/decreed/libraries").read_text().splitlines()]
-        self.assertCountEqual([row[0] for row in rows], os.listdir(top / "lib/decree"))
+        self.assertCountEqual([row[0] for row in rows],
+                              [str(path.relative_to(top / "lib/decree")) for path in top.glob("lib/decree/**/*.so*")])
         for _, package, source in rows:
             self.assertIn("copyright", (top / "share/doc/decreed/licences" / package).read_text("utf-8").lower())
             self.assertRegex(source, r".=\d")
+
+    def test_a_program_that_needs_a_newer_glibc_stops_the_build(self):
+        folder, deb = self.folder / "newer", next(pathlib.Path(self.debs).glob("decree-zk_*.deb"))
+        shutil.copytree(self.debs, folder, ignore=lambda _, names: [n for n in names if not n.endswith(".deb")])
+        must("dpkg-deb", "--raw-extract", deb, folder / "zk")
+        must("cc", "-xc", "-", "-o", folder / "zk/usr/sbin/decree-zk",
+             input="#include <stdlib.h>\nint main(void) { return arc4random(); }")
+        must("dpkg-deb", "--build", folder / "zk", folder / deb.name)
+        self.assertIn("sbin/decree-zk needs GLIBC_2.36", run(f"{TOP}/packaging/build-tarball", folder, folder).stderr)
+        self.assertEqual(list(folder.glob("*.tar.gz")), [])
 
     def test_the_same_packages_give_the_same_tarball(self):
         must(f"{TOP}/packaging/build-tarball", self.debs, self.folder / "again")
@@ -159,6 +183,12 @@ class Tarball(unittest.TestCase):
             a.run(PATH + SITE + APPLY % "hello")
             b.run("grep hello /etc/app")
             self.assertEqual(a.run("stat -c %G:%a /etc/decree/decree-dns.conf").stdout, "decree-dns:640\n")
+
+            # Only the agent's unit has this view of the files.
+            in_unit = f"nsenter -t {b.show('decreed-agent', 'MainPID')} -m touch /usr/local/"
+            b.run(in_unit + "sbin/mine")
+            for path in b.run("cd /usr/local; echo bin/decree sbin/decree* lib/decree/new").stdout.split():
+                self.assertIn("Read-only", b.run(in_unit + path, check=False).stderr, path)
 
             # An upgrade removes the files that the new release no longer has.
             pid = a.show("decreed", "MainPID")
@@ -202,7 +232,7 @@ class Tarball(unittest.TestCase):
             for command, remedy in (("./install --prefix /opt", "--help"),
                                     ("runuser -u nobody ./install", "sudo"),
                                     ("./install --remove", "installed nothing"),
-                                    ("echo junk >lib/decree/libuv.so.1; ./install", "glibc 2."),
+                                    ("echo junk >lib/decree/libuv.so.1; ./install", "Linux on"),
                                     ("touch /usr/sbin/decreed; ./install", "Upgrade the package")):
                 done = host.run("cd /tmp/decree-*/; " + command, check=False)
                 self.assertNotEqual(done.returncode, 0, command)

@@ -31,8 +31,8 @@ class WholeRelease(unittest.TestCase):
 
         checked = must("sha256sum", "--check", "SHA256SUMS", cwd=out).replace(": OK", "").split()
         self.assertCountEqual([*checked, "SHA256SUMS"], [file.name for file in out.iterdir()])
-        self.assertEqual([len(list(out.glob(pattern))) for pattern in ("*.deb", "*-source.tar.gz", "*-image-*.tar")],
-                         [7, 1, 1])
+        self.assertEqual([len(list(out.glob(pattern))) for pattern in ("*_*.deb", "*-linux-*", "*-source.tar.gz", "*-image-*.tar")],
+                         [7, 3, 1, 1])
         must("dpkg-deb", "-x", *out.glob("decreed_*.deb"), self.folder / "package")
         must("tar", "-xf", *out.glob("*-linux-*.tar.gz"), "--strip-components=1",
              f"--one-top-level={self.folder}/tarball")
