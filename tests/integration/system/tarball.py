@@ -185,10 +185,10 @@ class Tarball(unittest.TestCase):
             self.assertEqual(a.run("stat -c %G:%a /etc/decree/decree-dns.conf").stdout, "decree-dns:640\n")
 
             # Only the agent's unit has this view of the files.
-            in_unit = f"nsenter -t {b.show('decreed-agent', 'MainPID')} -m touch /usr/local/"
-            b.run(in_unit + "sbin/mine")
-            for path in b.run("cd /usr/local; echo bin/decree sbin/decree* lib/decree/new").stdout.split():
-                self.assertIn("Read-only", b.run(in_unit + path, check=False).stderr, path)
+            in_unit = f"nsenter -t {b.show('decreed-agent', 'MainPID')} -m "
+            b.run(in_unit + "touch /usr/local/sbin/mine")
+            for path in b.run("cd /usr/local; echo bin/decree sbin/decree* lib/decree").stdout.split():
+                self.assertIn("Read-only", b.run(f"{in_unit}touch -c /usr/local/{path}", check=False).stderr, path)
 
             # An upgrade removes the files that the new release no longer has.
             pid = a.show("decreed", "MainPID")
