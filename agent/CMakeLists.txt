@@ -41,7 +41,7 @@ decree_library(agent
         change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
         change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
-        change/instance_sieve.c change/reloads.c change/sieve.c
+        change/instance_sieve.c change/reloads.c change/sieve.c change/unit_journal.c
         report/host_status.c report/pace.c report/reporter.c
         plan/answer_key.c plan/call_link.c plan/host_tests.c plan/plan_desk.c plan/plan_files.c
         plan/plan_service.c plan/plan_watch.c plan/planner.c plan/proposal.c plan/proposed_cycle.c plan/proposed_runners.c

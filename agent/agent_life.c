@@ -398,6 +398,7 @@ static void start_services(struct agent *a)
         a->reporter = reporter_new(&a->loop, client, o->name, &reporter_handler, a);
         env->announcer = announcer_new(&a->loop, client, o->name, o->address);
         announcer_pause(env->announcer, true);
+        announcer_tell_failures(env->announcer, service_set_doubt, &a->services);
         env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = client,
             .host = o->name,

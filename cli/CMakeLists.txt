@@ -5,6 +5,7 @@ set(layers common wait keys trees locks catalog fleet site apply cluster .)
 decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
+        common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         common/login_reach.c common/login_variable.c
         wait/arrival.c wait/awaited_write.c wait/host_watch.c
@@ -21,6 +22,7 @@ decree_library(cli
         fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
         fleet/cmd_why.c fleet/why_ask.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/overview.c
+        fleet/cmd_hosts_show.c fleet/hosts_table.c fleet/site_state.c fleet/site_words.c
         fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c

@@ -26,7 +26,7 @@ const struct command_row commands[] = {
     {.command = &cmd_site_check, .examples = "decree site check site/ --strict\n"},
     {.command = &cmd_site_render,
         .examples = "decree site render site/ --host web1 --group web,common --out /tmp/web1\n"},
-    {.command = &cmd_site_log, .examples = "decree site log\n"},
+    {.command = &cmd_site_log, .examples = "decree site log\ndecree site log 9\n"},
     {.command = &cmd_site_diff,
         .examples = "decree site diff site/\ndecree site diff 7 9\n"
                     "decree site diff old/ site/ --rendered --hosts hosts.json\n"},
@@ -45,6 +45,7 @@ const struct command_row commands[] = {
         .command = &cmd_hosts,
         .examples = "decree hosts\ndecree hosts 'web*' --state refused,down\n"
                     "decree hosts --limit 10\n"},
+    {.command = &cmd_hosts_show, .examples = "decree hosts show web1\n"},
     {.command = &cmd_why, .examples = "decree why\ndecree why --plan web1 nginx\n"},
     {.command = &cmd_agent_status, .examples = "decree agent status 'web*'\n"},
     {.command = &cmd_agent_render, .examples = "decree agent render --diff\n"},

@@ -80,6 +80,9 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
 
     *ret = (struct service_line){.name = field_text(a, json, "service"),
         .dest = field_text(a, json, "dest"),
+        .has_journal = field_flag(json, "journal"),
+        .more_dests = field_texts(a, json, "more_dests"),
+        .n_unlisted_dests = field_count(json, "unlisted_dests"),
         .from = field_text(a, json, "from"),
         .overrides = field_text(a, json, "overrides"),
         .keys = field_texts(a, json, "keys"),

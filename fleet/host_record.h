@@ -25,6 +25,8 @@ struct tallies {
 struct service_line {
     const char *name;
     const char *dest;             /* of its first file; "" if it was never configured correctly */
+    struct texts more_dests;      /* of its next files ... */
+    int64_t n_unlisted_dests;     /* ... and the number of the rest */
     const char *from;             /* the group of a service from the store */
     const char *overrides;        /* services from the store that lose against this local service */
     struct texts keys, live, own; /* the scopes that it follows, and two parts of them */
@@ -41,6 +43,7 @@ struct service_line {
     bool is_settled;           /* the state is the outcome of `revision`, not a step on the way */
     bool is_redefined;         /* the files are not yet those of the newest definition */
     bool is_stale;             /* rendered from saved values, without the store */
+    bool has_journal;          /* `decree why` gets the journal of its unit */
     bool has_live, has_own;    /* it is not ok, but the files have these keys as of `revision` */
     bool is_of_first_release;  /* such an agent reports none of the five flags and no tried_revision
                                 */

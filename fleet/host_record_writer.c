@@ -30,10 +30,13 @@ json_t *service_line_json(const struct service_line *s)
         has_progress && s->state != SERVICE_OK ? json_integer(s->tried_revision) : NULL);
 
     reason_write(&s->reason, line, "error");
+    field_set_texts(line, "more_dests", s->more_dests);
+    field_set_count(line, "unlisted_dests", s->n_unlisted_dests);
     field_set_text(line, "waits_for", s->waits_for);
     field_set_text(line, "group", s->cohort);
     field_set_text(line, "from", s->from);
     field_set_text(line, "overrides", s->overrides);
+    field_set_flag(line, "journal", s->has_journal);
     field_set_flag(line, "redefined", s->is_redefined);
     field_set_flag(line, "live_taken", s->has_live);
     field_set_flag(line, "own_taken", s->has_own);
@@ -95,7 +98,7 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
     const int64_t numbers[] = {s->state, s->revision, s->rendered_revision, s->tried_revision,
         s->is_stale, s->is_settled, s->is_redefined, s->has_live, s->has_own, s->reason.is_cut,
         s->reason.is_host_defect, s->key_counts.items != NULL, s->since_ms, s->success_ms,
-        s->file_changed_ms, s->reloaded_ms};
+        s->file_changed_ms, s->reloaded_ms, s->n_unlisted_dests, s->has_journal};
     const char *const texts[] = {s->name, s->dest, s->from, s->overrides, s->reason.cause,
         s->reason.output_path, s->waits_for, s->cohort};
 
@@ -103,6 +106,7 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         list_text(out, texts[i]);
     }
+    list_texts(out, s->more_dests);
     list_texts(out, s->keys);
     list_texts(out, s->live);
     list_texts(out, s->own);

@@ -57,6 +57,7 @@ static struct why_request read_why(struct arena *a, const json_t *json)
     return (struct why_request){.hosts = read_set(a, json_object_get(json, "hosts")),
         .service = field_text(a, json, "service"),
         .is_of_plan = field_flag(json, "of_plan"),
+        .apply = field_count(json, "apply"),
         .seal_key = field_bytes(a, json, "seal_key")};
 }
 
@@ -110,9 +111,9 @@ static void write_running(const struct running_apply *running, json_t *json)
 static void write_why(const struct why_request *why, json_t *json)
 {
     (void)json_object_set_new(json, "why",
-        json_pack("{s:o, s:o, s:b, s:o}", "hosts", set_json(why->hosts), "service",
-            text_json(why->service), "of_plan", why->is_of_plan, "seal_key",
-            bytes_json(why->seal_key)));
+        json_pack("{s:o, s:o, s:b, s:I, s:o}", "hosts", set_json(why->hosts), "service",
+            text_json(why->service), "of_plan", why->is_of_plan, "apply", (json_int_t)why->apply,
+            "seal_key", bytes_json(why->seal_key)));
 }
 
 char *plan_question_format(const struct plan_question *q)

@@ -11,6 +11,7 @@ struct why_request {
     struct texts hosts; /* none: there is no such question */
     const char *service;
     bool is_of_plan;
+    int64_t apply; /* the number of its plan; 0: the question is about no apply */
     struct bytes seal_key;
 };
 

@@ -20,6 +20,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
     struct version_record v = {.time_ms = field_count(json, "time_ms"),
         .author = field_text(a, json, "author"),
         .message = field_text(a, json, "message"),
+        .user = field_text(a, json, "user"),
         .release = field_text(a, json, "release"),
         .changes = field_texts(a, json, "changes"),
         .failed = field_texts(a, json, "failed"),
@@ -60,6 +61,8 @@ static json_t *common_json(const struct version_record *v)
         text_json(v->author), "message", text_json(v->message), "changes", texts_json(v->changes));
 
     field_set_text(json, "release", v->release);
+    field_set_text(json, "user", v->user);
+    field_set_text(json, "commit", v->checkout.commit);
     field_set_texts(json, "failed", v->failed);
     if (v->number == 0) {
         field_set_text(json, "restarted", v->restarted);
@@ -70,7 +73,6 @@ static json_t *common_json(const struct version_record *v)
     }
     field_set_count(json, "version", v->number);
     field_set_text(json, "digest", v->digest);
-    field_set_text(json, "commit", v->checkout.commit);
     field_set_count(json, "left", v->left);
     return json;
 }

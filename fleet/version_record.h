@@ -23,10 +23,12 @@ struct checkout {
 struct version_record {
     int64_t time_ms;
     const char *author, *message;
+    const char *user;     /* as whom the store has authenticated the author; "" before 0.3.0 */
     const char *release;  /* of the command; "" before 0.3.0 */
     struct texts changes; /* for people */
     struct texts failed;  /* these hosts have failed it before the write */
     enum version_outcome outcome;
+    struct checkout checkout;
 
     /* Of a written version. */
     int64_t number;
@@ -36,7 +38,6 @@ struct version_record {
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
-    struct checkout checkout;
     int64_t left; /* of a revert: the reverted version; else 0 */
 
     /* Of an apply without a write. */

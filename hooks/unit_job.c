@@ -24,6 +24,7 @@
 enum {
     STEADY_MS = 1000,            /* most programs with a wrong file end sooner after their start */
     WAIT_MAX_MS = 5 * 60 * 1000, /* for a start limit; later changes wait meanwhile */
+    JOURNAL_DELAY_MS = 100,      /* journald stores the last lines of a program a moment later */
     TRIES_PER_INTERVAL = 10,
     UNIT_NAME_MAX = 240,
 };
@@ -193,13 +194,14 @@ static void wait_for_age(const struct job *j, uint64_t ms)
     }
 }
 
-static _noreturn_ void fail(const struct job *j, const char *what)
+static void print_state(const struct job *j)
 {
     bool runs = is_active(j);
-    char *result = text_of(j, SERVICE, runs ? "ReloadResult" : "Result");
+    _cleanup_free_ char *result = text_of(j, SERVICE, runs ? "ReloadResult" : "Result");
+    _cleanup_free_ char *state = text_of(j, UNIT, "SubState");
     uint64_t status = number_of(j, SERVICE, "ExecMainStatus", 'i');
 
-    (void)fprintf(stderr, "%s: %s; the unit is %s", j->unit, what, text_of(j, UNIT, "SubState"));
+    (void)fputs(state, stderr);
     if (result[0] != '\0' && strcmp(result, "success") != 0) {
         (void)fprintf(stderr, ", result %s", result);
     }
@@ -207,7 +209,33 @@ static _noreturn_ void fail(const struct job *j, const char *what)
         (void)fprintf(stderr, ", %s %" PRIu64,
             number_of(j, SERVICE, "ExecMainCode", 'i') == CLD_EXITED ? "status" : "signal", status);
     }
+}
+
+static _noreturn_ void fail(const struct job *j, const char *what)
+{
+    (void)fprintf(stderr, "%s: %s; the unit is ", j->unit, what);
+    print_state(j);
     (void)fprintf(stderr, "; see journalctl -u %s", j->unit);
+    _exit(1);
+}
+
+static _noreturn_ void report(const struct job *j, char *const *options)
+{
+    char **argv = NULL;
+    size_t n = 0;
+
+    (void)fprintf(stderr, "%s is now ", j->unit);
+    print_state(j);
+    (void)fputs(". Its journal:\n", stderr);
+    LIST_ADD(argv, n) = xstrdup("journalctl");
+    LIST_ADD(argv, n) = xasprintf("--unit=%s", j->unit);
+    for (; *options != NULL; options++) {
+        LIST_ADD(argv, n) = *options;
+    }
+    LIST_ADD(argv, n) = NULL;
+    uv_sleep(JOURNAL_DELAY_MS);
+    (void)execvp(argv[0], argv);
+    (void)fprintf(stderr, "cannot run journalctl: %s\n", strerror(errno));
     _exit(1);
 }
 
@@ -376,13 +404,17 @@ static char *full_name(const char *name)
 void unit_job_main(char *const *words)
 {
     struct job j = {.bus = manager_connect(), .verb = verb_of(words[0])};
+    const bool reports = strcmp(words[0], UNIT_JOB_REPORT) == 0 && words[1] != NULL;
     struct err e = {0};
 
-    if (unit_job_check(words, &e) < 0) {
+    if (!reports && unit_job_check(words, &e) < 0) {
         manager_give_up("%s", e.text);
     }
     j.unit = full_name(words[1]);
     (void)sd_bus_path_encode(MANAGER_PATH "/unit", j.unit, &j.unit_path);
+    if (reports) {
+        report(&j, words + 2);
+    }
     if (j.verb->method != NULL) {
         load_changed_unit(&j);
     }

@@ -11,6 +11,10 @@
 /* The output of a helper that succeeds only because its verb spares a stopped unit. */
 #define UNIT_JOB_STOPPED_TEXT "the unit is stopped"
 
+/* Only the agent names this command: UNIT_JOB_REPORT UNIT [OPTION OF JOURNALCTL]… prints a line with
+ * the state of the unit, and then becomes journalctl. Its output may have secrets. */
+#define UNIT_JOB_REPORT "systemd:report"
+
 /* Does this command line, or first word, begin with "systemd:"? */
 bool unit_job_is_named(const char *text);
 /* Returns 0 if the words are a known verb and a unit, or -EINVAL with a text. */

@@ -25,6 +25,7 @@
 struct times {
     uint64_t since_ms; /* of the shown state */
     uint64_t success_ms, file_changed_ms, reloaded_ms;
+    uint64_t tried_ms; /* when the last reload with new files began */
 };
 
 struct runner {
@@ -763,6 +764,7 @@ static bool start_command(struct runner *r, const struct cycle_action *a)
             NULL, NULL, NULL, on_verify);
         return true;
     }
+    r->times.tried_ms = a->is_back ? r->times.tried_ms : clock_wall_ms();
     reloads_choose(&r->reloads, &r->job.change, s, a->is_back);
     if (r->reloads.n > 0) {
         start_next_reload(r, s);
@@ -1222,6 +1224,11 @@ void runner_look_for_edits(struct runner *r)
     step_by(r, EVENT_EDIT);
 }
 
+void runner_doubt_health(struct runner *r)
+{
+    step_by(r, EVENT_DOUBT);
+}
+
 void runner_go_on(struct runner *r)
 {
     if (r->cycle.attempt.state == ATTEMPT_YIELDING && !r->env->others_write(r->data)) {
@@ -1309,6 +1316,13 @@ void runner_note_taken(struct runner *r)
 bool runner_is_rechecking(const struct runner *r)
 {
     return service_command_is_running(&r->recheck);
+}
+
+/* After a refusal, later lines are those of the previous files. */
+struct journal_span runner_journal_span(const struct runner *r)
+{
+    return (struct journal_span){
+        r->times.tried_ms, service_state_has(r->shown, TRAIT_REFUSAL) ? r->times.since_ms : 0};
 }
 
 bool runner_is_changing(const struct runner *r)

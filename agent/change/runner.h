@@ -12,6 +12,7 @@
 #include "rollout.h"
 #include "service_command.h"
 #include "service_render.h"
+#include "unit_journal.h"
 
 struct runner;
 
@@ -56,6 +57,8 @@ void runner_set_config_error(struct runner *r, const char *text);
 void runner_set_off(struct runner *r, bool is_off);
 /* A file in a directory of the service has changed. */
 void runner_look_for_edits(struct runner *r);
+/* Its announced check has failed, so verify runs again soon. */
+void runner_doubt_health(struct runner *r);
 /* Another service has written its files. */
 void runner_go_on(struct runner *r);
 
@@ -96,6 +99,8 @@ void runner_note_taken(struct runner *r);
 
 /* ---- questions ---- */
 
+/* The time in which the journal explains its state. */
+struct journal_span runner_journal_span(const struct runner *r);
 /* Its periodic verify runs. */
 bool runner_is_rechecking(const struct runner *r);
 /* Its files may be between two states, so no other verify can judge it. */

@@ -103,8 +103,7 @@ static void on_hook(void *data, const struct hook_result *r)
 
 /* ---- the command line ---- */
 
-/* The helper beside the running program, or the running program itself. */
-static char *helper_path(const char *name)
+char *service_command_helper(const char *name)
 {
     _cleanup_free_ char *path = program_path(name);
 
@@ -126,14 +125,14 @@ static char **make_argv(const struct service_command *c, const struct command *c
 
     /* A job too: it may still wait for a start limit when the agent stops. */
     if (c->is_sandboxed && !unit_job_only_asks(command->argv)) {
-        LIST_ADD(argv, n) = helper_path("decreed-agent");
+        LIST_ADD(argv, n) = service_command_helper("decreed-agent");
         LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
     }
     if (c->is_job) {
-        LIST_ADD(argv, n) = helper_path("decreed-agent");
+        LIST_ADD(argv, n) = service_command_helper("decreed-agent");
     } else if (c->trial != NULL) {
-        LIST_ADD(argv, n) = helper_path("decreed-trial");
+        LIST_ADD(argv, n) = service_command_helper("decreed-trial");
         LIST_ADD(argv, n) = xstrdup(TRIAL_WORD);
     }
     for (char *const *words = command->argv; *words != NULL; words++) {

@@ -59,6 +59,8 @@ struct service_command {
 void service_command_start(struct service_command *c, const struct service *s,
     const struct command *command, const char *src, const char *dest, const struct trial *trial,
     void (*done)(struct service_command *c));
+/* The path of the helper beside the running program, or of this program itself. The caller's. */
+char *service_command_helper(const char *name);
 bool service_command_is_running(const struct service_command *c);
 /* Why it has failed, or found_stopped. Borrowed until the next start. */
 struct reason service_command_reason(const struct service_command *c);

@@ -384,6 +384,15 @@ void service_set_keep_conditions(struct service_set *set)
     }
 }
 
+void service_set_doubt(void *set, const struct announce_spec *spec)
+{
+    service_set_for_each (e, (struct service_set *)set) {
+        if (announce_spec_equal(&e->feed->s->announce, spec)) {
+            runner_doubt_health(e->runner);
+        }
+    }
+}
+
 void service_set_hold(struct service_set *set, const struct service *const *held, size_t n)
 {
     const bool is_news = set->n_held + n > 0;

@@ -79,5 +79,7 @@ void service_set_mask_proposed(const struct service_set *set, const struct servi
 bool service_set_take_outcomes(struct service_set *set);
 
 #define service_set_for_each(e, set) list_for_each_entry (e, &(set)->entries, service_entry)
+/* For announcer_tell_failures: hurries the verify of the service with this instance. */
+void service_set_doubt(void *set, const struct announce_spec *spec);
 
 #endif

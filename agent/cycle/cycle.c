@@ -775,6 +775,10 @@ struct cycle_action cycle_step(
         return s.action;
     }
     kind = note(&s);
+    if (kind == EVENT_DOUBT) {
+        recheck_doubt(&c->recheck, facts);
+        return s.action;
+    }
     if (kind == EVENT_RECHECKED) {
         s.action.notices |= recheck_take(&c->recheck, facts, event) ? NOTICE_STATUS : 0;
         return s.action;

@@ -73,6 +73,7 @@ enum cycle_event_kind {
     EVENT_RETRY,     /* the same, and an operator asks to try refused files again */
     EVENT_LOOK,      /* a periodic look at the files */
     EVENT_EDIT,      /* a file has changed on this host, perhaps by the agent */
+    EVENT_DOUBT,     /* the announced check has failed */
     EVENT_TIMER,     /* cycle_deadline_ms has come */
     EVENT_DONE,      /* the work has ended */
     EVENT_RESOLVED,  /* instead: the render had to wait for host names */

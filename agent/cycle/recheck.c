@@ -19,6 +19,13 @@ void recheck_hurry(struct recheck *r, const struct cycle_facts *f)
     schedule(r, f, FIRST_MS);
 }
 
+void recheck_doubt(struct recheck *r, const struct cycle_facts *f)
+{
+    if (r->due_ms > f->now_ms + FAILING_MS) {
+        schedule(r, f, FAILING_MS);
+    }
+}
+
 void recheck_reset(struct recheck *r, const struct cycle_facts *f)
 {
     finding_clear(&r->unhealthy);

@@ -16,6 +16,8 @@ struct recheck {
 
 /* Begins again with short intervals. */
 void recheck_hurry(struct recheck *r, const struct cycle_facts *f);
+/* Something else says that the service fails. Never delays the next verify. */
+void recheck_doubt(struct recheck *r, const struct cycle_facts *f);
 /* An attempt has judged the service, so earlier results mean nothing. */
 void recheck_reset(struct recheck *r, const struct cycle_facts *f);
 /* When the next verify shall start; 0: never. */

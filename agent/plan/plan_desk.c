@@ -34,6 +34,15 @@ static struct proposal *take_proposal(void *data, int64_t plan)
     return d->planner != NULL ? planner_take_proposal(d->planner, plan) : NULL;
 }
 
+static void on_failure(void *data, const struct service *s, int64_t plan, struct bytes output)
+{
+    const struct plan_desk *d = data;
+
+    if (d->why != NULL) {
+        why_note_turn(d->why, s, plan, output);
+    }
+}
+
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter)
 {
     struct plan_desk *d = xmalloc(sizeof(*d));
@@ -42,8 +51,8 @@ struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *
         .lease.client = source_client(set->source)};
     plan_watch_init(&d->watch, set->runners.command.loop);
     d->why = why_new(set, reporter, &d->lease);
-    d->turn =
-        turn_shell_new(&(struct turn_env){set, reporter, &d->watch, &d->lease, take_proposal, d});
+    d->turn = turn_shell_new(
+        &(struct turn_env){set, reporter, &d->watch, &d->lease, take_proposal, on_failure, d});
     d->planner =
         planner_new(&(struct planner_env){set, reporter, &d->watch, &d->lease, d->turn, d->why});
     return d;

@@ -149,7 +149,7 @@ static void take_line(struct planner *p, struct plan_line line, struct bytes dif
     if (diff.len > 0 || !plan_result_agrees(line.result) || line.reason.left_out.n > 0) {
         fill_mask(p, &mask);
     }
-    why_note_plan(p->env.why, s, &mask);
+    why_note_plan(p->env.why, s, r->question.has_calls ? r->question.number : 0, &mask);
     if (s->reports_output) {
         mask_apply(&mask, bytes_str(line.reason.cause), &note);
         line.reason.cause = strbuf_cstr(&note);

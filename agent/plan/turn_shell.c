@@ -26,6 +26,8 @@ struct current_turn {
     bool is_committed;
     bool has_failure;
     struct call_answer failure; /* only its details */
+    struct strbuf output;       /* of the failure; masked */
+    uint64_t began_ms;          /* since 1970 */
     struct arena memory;        /* of the failure */
 };
 
@@ -35,6 +37,7 @@ struct turn_shell {
     struct call_link link;
     struct proposed_runners runners;
     struct current_turn now;
+    struct unit_journal journal; /* of the failure; it is read during the rollback */
     uv_timer_t timer;
     bool is_stopping;
 };
@@ -48,37 +51,66 @@ static void wake(struct turn_shell *t)
 
 /* ---- the first failure ---- */
 
+/* The proposed definition, else the present one; or NULL. */
+static const struct service *find_service(const struct turn_shell *t, const char *name)
+{
+    const struct service_entry *e = service_set_find(t->env.set, name);
+
+    for (size_t i = 0; i < t->runners.n; i++) {
+        if (strcmp(t->runners.services[i]->name, name) == 0) {
+            return t->runners.services[i];
+        }
+    }
+    return e != NULL ? e->feed->s : NULL;
+}
+
+static void fill_mask(const struct turn_shell *t, struct mask *mask)
+{
+    mask->marks = bytes_str(t->link.call.marks);
+    for (size_t i = 0; i < t->runners.n; i++) {
+        service_set_mask_proposed(
+            t->env.set, t->runners.services[i], t->runners.values.mirror, mask);
+    }
+    service_set_fill_mask(t->env.set, mask);
+}
+
 static void read_output(
     struct turn_shell *t, const char *service, struct bytes quoted, struct strbuf *ret_masked)
 {
     const int output_fd = t->env.set->runners.dir->output_fd;
-    _cleanup_mask_ struct mask mask = {.marks = bytes_str(t->link.call.marks)};
+    _cleanup_mask_ struct mask mask = {0};
     _cleanup_strbuf_ struct strbuf raw = {0};
 
     if (quoted.len == 0) {
         (void)file_read_at(output_fd, service, WHY_OUTPUT_BYTES_MAX, &raw, NULL);
         (void)unlinkat(output_fd, service, 0); /* it may quote proposed secrets */
     }
-    for (size_t i = 0; i < t->runners.n; i++) {
-        service_set_mask_proposed(
-            t->env.set, t->runners.services[i], t->runners.values.mirror, &mask);
-    }
-    service_set_fill_mask(t->env.set, &mask);
+    fill_mask(t, &mask);
     mask_apply(&mask, quoted.len > 0 ? quoted : strbuf_bytes(&raw), ret_masked);
     ret_masked->len = MIN(ret_masked->len, (size_t)WHY_OUTPUT_BYTES_MAX);
+}
+
+static void on_journal(struct unit_journal *journal, struct bytes lines)
+{
+    struct turn_shell *t = container_of(journal, struct turn_shell, journal);
+    _cleanup_mask_ struct mask mask = {0};
+
+    fill_mask(t, &mask);
+    unit_journal_append(&mask, lines, &t->now.output);
+    wake(t);
 }
 
 /* quotes: the cause may have the output of a command. */
 static void note_failure(
     struct turn_shell *t, const char *service, const struct finding *f, bool quotes)
 {
-    _cleanup_strbuf_ struct strbuf output = {0}, sealed = {0};
+    _cleanup_strbuf_ struct strbuf output = {0};
     struct arena *memory = &t->now.memory;
+    const struct service *s = find_service(t, service);
     const char *path = f->reason.output_path;
 
     if (quotes || (path != NULL && path[0] != '\0')) {
         read_output(t, service, bytes_str(quotes ? f->reason.cause : ""), &output);
-        (void)seal_close(t->link.call.seal_key, strbuf_bytes(&output), &sealed);
     }
     if (t->now.has_failure) {
         return;
@@ -86,8 +118,11 @@ static void note_failure(
     t->now.has_failure = true;
     t->now.failure = (struct call_answer){.service = text_keep(memory, service),
         .state = f->state,
-        .reason.cause = quotes ? "see its output" : text_keep(memory, f->reason.cause),
-        .output = arena_copy(memory, strbuf_bytes(&sealed))};
+        .reason.cause = quotes ? "see its output" : text_keep(memory, f->reason.cause)};
+    strbuf_append_bytes(&t->now.output, strbuf_bytes(&output));
+    if (s != NULL && unit_journal_explains(s, f->state) && !t->is_stopping) {
+        unit_journal_start(&t->journal, s, (struct journal_span){t->now.began_ms, 0});
+    }
 }
 
 static void note_trouble(
@@ -111,15 +146,9 @@ static void note_failed_test(struct turn_shell *t)
 {
     const char *service;
     const struct finding *f = host_tests_failure(t->now.tests, &service);
-    const struct service_entry *e = service_set_find(t->env.set, service);
-    bool quotes = e != NULL && e->feed->s->reports_output;
+    const struct service *s = find_service(t, service);
 
-    for (size_t i = 0; i < t->runners.n; i++) {
-        const struct service *s = t->runners.services[i];
-
-        quotes = strcmp(s->name, service) == 0 ? s->reports_output : quotes;
-    }
-    note_failure(t, service, f, quotes);
+    note_failure(t, service, f, s != NULL && s->reports_output);
 }
 
 /* ---- the proposal ---- */
@@ -156,6 +185,7 @@ static void read_proposal(struct turn_shell *t)
 {
     const struct host_call *call = &t->link.call;
 
+    t->now.began_ms = clock_wall_ms();
     if (call->role == CALL_WITNESS || call->is_restart) {
         t->now.is_read = true;
         return;
@@ -263,11 +293,22 @@ static void test(struct turn_shell *t, enum participant_state before)
 static void answer(struct turn_shell *t)
 {
     const struct participant *m = &t->machine;
+    const bool is_paused = t->env.set->runners.feeds->is_paused;
+    _cleanup_strbuf_ struct strbuf sealed = {0};
     struct call_answer a = t->now.failure;
 
     /* Only after a call-off is a service that stays down more important than the cause. */
     if (!t->now.has_failure || (m->cause != NULL && m->result != CALL_BACK)) {
-        a = (struct call_answer){.state = SERVICE_UNKNOWN, .reason.cause = m->cause};
+        a = (struct call_answer){
+            .state = is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN, .reason.cause = m->cause};
+    } else if (t->now.output.len > 0) {
+        const struct service *s = find_service(t, a.service);
+
+        (void)seal_close(t->link.call.seal_key, strbuf_bytes(&t->now.output), &sealed);
+        a.output = strbuf_bytes(&sealed);
+        if (s != NULL) {
+            t->env.on_failure(t->env.data, s, t->link.call.plan, strbuf_bytes(&t->now.output));
+        }
     }
     a.result = m->result;
     a.round = m->round;
@@ -302,6 +343,8 @@ static void finish(struct turn_shell *t)
     service_set_hold(set, NULL, 0);
     proposed_runners_end(&t->runners, t->now.is_committed);
     (void)restart_run_free(t->now.restart);
+    unit_journal_cancel(&t->journal);
+    strbuf_deinit(&t->now.output);
     arena_deinit(&t->now.memory);
     t->now = (struct current_turn){0};
     call_link_end(&t->link);
@@ -353,16 +396,19 @@ static void work(struct turn_shell *t, enum participant_work what, enum particip
 static enum changes_state look_at_changes(struct turn_shell *t)
 {
     const bool is_witness = t->link.call.role == CALL_WITNESS;
+    enum changes_state state;
 
     if (t->machine.state >= PARTICIPANT_COMMITTING) {
         proposed_runners_conclude(&t->runners, t->now.is_committed ? t->link.written_revision : 0);
     } else if (is_witness && t->now.tests != NULL && host_tests_are_useless(t->now.tests)) {
         note_trouble(t, CHANGES_UNFIT, "", "its services fail already");
     }
-    if (t->now.restart != NULL) {
-        return MAX(t->now.trouble, restart_run_state(t->now.restart));
+    state = t->now.restart != NULL ? restart_run_state(t->now.restart)
+                                   : proposed_runners_look(&t->runners);
+    if (unit_journal_is_running(&t->journal) && !t->is_stopping) { /* the answer waits for it */
+        state = MAX(state, CHANGES_INSTALLING);
     }
-    return MAX(t->now.trouble, proposed_runners_look(&t->runners));
+    return MAX(t->now.trouble, state);
 }
 
 static struct participant_facts facts_of(struct turn_shell *t)
@@ -438,7 +484,8 @@ struct turn_shell *turn_shell_new(const struct turn_env *env)
 
     *t = (struct turn_shell){.env = *env,
         .link = {env->set, env->reporter, env->watch, env->lease, .on_news = on_link},
-        .runners = {env->set, on_runners, .on_failure = on_runner_failure}};
+        .runners = {env->set, on_runners, .on_failure = on_runner_failure},
+        .journal = {env->set->runners.command.loop, .done = on_journal}};
     call_link_init(&t->link);
     proposed_runners_init(&t->runners);
     (void)uv_timer_init(env->set->runners.command.loop, &t->timer);
@@ -479,12 +526,14 @@ void turn_shell_abandon(struct turn_shell *t)
 
 void turn_shell_close(struct turn_shell *t)
 {
+    unit_journal_cancel(&t->journal);
     call_link_close(&t->link);
     uv_close((uv_handle_t *)&t->timer, NULL);
 }
 
 void turn_shell_free(struct turn_shell *t)
 {
+    strbuf_deinit(&t->now.output);
     call_link_deinit(&t->link);
     free(t);
 }

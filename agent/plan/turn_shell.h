@@ -15,6 +15,8 @@ struct turn_env {
     struct answer_lease *lease;
     /* Hands over the proposal that the plan with this number has read; or returns NULL. */
     struct proposal *(*take_proposal)(void *data, int64_t plan);
+    /* Gets the masked output of a failure in this plan. */
+    void (*on_failure)(void *data, const struct service *s, int64_t plan, struct bytes output);
     void *data;
 };
 

@@ -1,11 +1,11 @@
 /* Answers `decree why` (why_keys.h):
  *
- *     the marks ──> each proof ──> the answer
+ *     the marks ──> each proof ──> the journal of the unit ──> the answer
  *
  * Several users may ask at once. A failed request ends a question: the user asks again.
  *
- * The output of a plan's check may quote proposed secrets, which end with the plan. So it is masked
- * at once, and kept in memory. */
+ * The output of a plan or an apply may quote proposed secrets, which end with the plan. So it is
+ * masked at once, and kept in memory. */
 #include "why.h"
 
 #include "log.h"
@@ -13,11 +13,18 @@
 #include "seal.h"
 #include "why_keys.h"
 
-enum { PLAN_OUTPUTS_MAX = 16, QUESTIONS_MAX = 8 }; /* the oldest gives way */
+enum { OUTPUTS_MAX = 16, QUESTIONS_MAX = 8 }; /* the oldest gives way */
 
 struct output {
     struct service *service; /* a reference, or NULL */
     struct strbuf text;      /* masked */
+    int64_t plan;            /* of an apply */
+};
+
+/* The newest output of each service. */
+struct outputs {
+    struct output all[OUTPUTS_MAX];
+    size_t n_added;
 };
 
 struct question {
@@ -29,6 +36,7 @@ struct question {
     struct v3_request *proof;
     size_t n_proven;
     struct output output;
+    struct unit_journal journal;
     struct answer_sender sender;
     bool has_output; /* the answer; else it has a note */
 };
@@ -37,9 +45,9 @@ struct why {
     const struct service_set *set;
     const struct reporter *reporter;
     struct answer_lease *lease;
-    struct output plans[PLAN_OUTPUTS_MAX];
+    struct outputs plans, applies; /* a dry run must not wipe the failure of an apply */
     struct question questions[QUESTIONS_MAX];
-    size_t n_plans, n_questions; /* in all */
+    size_t n_questions; /* in all */
 };
 
 struct why *why_new(
@@ -62,6 +70,7 @@ static void end_question(struct question *q)
 {
     marks_cancel(&q->marks_waiter);
     (void)v3_cancel(q->proof);
+    unit_journal_cancel(&q->journal);
     answer_cancel(&q->sender);
     output_clear(&q->output);
     arena_deinit(&q->memory);
@@ -74,8 +83,9 @@ struct why *why_free(struct why *w)
         for (size_t i = 0; i < QUESTIONS_MAX; i++) {
             end_question(&w->questions[i]);
         }
-        for (size_t i = 0; i < PLAN_OUTPUTS_MAX; i++) {
-            output_clear(&w->plans[i]);
+        for (size_t i = 0; i < OUTPUTS_MAX; i++) {
+            output_clear(&w->plans.all[i]);
+            output_clear(&w->applies.all[i]);
         }
         free(w);
     }
@@ -95,47 +105,85 @@ static void read_masked(
     }
 }
 
-static struct output *plan_output(struct why *w, const char *name)
+static struct output *find_kept(struct outputs *kept, const char *name)
 {
-    for (size_t i = 0; i < PLAN_OUTPUTS_MAX; i++) {
-        if (w->plans[i].service != NULL && strcmp(w->plans[i].service->name, name) == 0) {
-            return &w->plans[i];
+    for (struct output *o = kept->all; o < kept->all + OUTPUTS_MAX; o++) {
+        if (o->service != NULL && strcmp(o->service->name, name) == 0) {
+            return o;
         }
     }
     return NULL;
 }
 
-void why_note_plan(struct why *w, const struct service *s, struct mask *mask)
+/* An empty text only drops the earlier output. */
+static void keep(struct outputs *kept, const struct service *s, int64_t plan, struct bytes text)
+{
+    struct output *o = find_kept(kept, s->name);
+
+    if (o == NULL && text.len > 0) {
+        o = &kept->all[kept->n_added++ % OUTPUTS_MAX];
+    }
+    if (o != NULL) {
+        output_clear(o);
+    }
+    if (text.len > 0) {
+        *o = (struct output){.service = service_ref(s), .plan = plan};
+        strbuf_append_bytes(&o->text, text);
+    }
+}
+
+void why_note_plan(struct why *w, const struct service *s, int64_t apply, struct mask *mask)
 {
     _cleanup_free_ char *name = xasprintf("%s.plan", s->name);
-    struct output *kept = plan_output(w, s->name);
+    _cleanup_strbuf_ struct strbuf text = {0};
 
-    if (kept != NULL) {
-        output_clear(kept);
+    read_masked(w, name, mask, &text);
+    keep(&w->plans, s, 0, strbuf_bytes(&text));
+    if (apply != 0 && text.len > 0) {
+        keep(&w->applies, s, apply, strbuf_bytes(&text));
     }
-    if (faccessat(w->set->runners.dir->output_fd, name, F_OK, 0) == 0) {
-        kept = kept != NULL ? kept : &w->plans[w->n_plans++ % PLAN_OUTPUTS_MAX];
-        output_clear(kept);
-        kept->service = service_ref(s);
-        read_masked(w, name, mask, &kept->text);
-    }
+}
+
+void why_note_turn(struct why *w, const struct service *s, int64_t apply, struct bytes masked)
+{
+    keep(&w->applies, s, apply, masked);
+}
+
+static void fill_mask(const struct why *w, struct mask *mask)
+{
+    mask->marks = marks_known(w->set->runners.marks);
+    service_set_fill_mask(w->set, mask);
+}
+
+/* The running service, if the question is about it; else NULL. */
+static const struct service_entry *asked_entry(const struct question *q)
+{
+    const bool is_of_past = q->request.is_of_plan || q->request.apply != 0;
+
+    return is_of_past ? NULL : service_set_find(q->owner->set, q->request.service);
 }
 
 static void find_output(struct question *q)
 {
     struct why *w = q->owner;
-    const char *name = q->request.service;
-    const struct service_entry *e = service_set_find(w->set, name);
-    const struct output *planned = plan_output(w, name);
-    _cleanup_mask_ struct mask mask = {.marks = marks_known(w->set->runners.marks)};
+    const struct why_request *request = &q->request;
+    const struct service_entry *e = asked_entry(q);
+    const struct output *kept =
+        find_kept(request->apply != 0 ? &w->applies : &w->plans, request->service);
+    const bool wants_kept = request->is_of_plan || request->apply != 0;
+    _cleanup_mask_ struct mask mask = {0};
 
-    service_set_fill_mask(w->set, &mask);
-    if (q->request.is_of_plan && planned != NULL) {
-        q->output.service = service_ref(planned->service);
-        mask_apply(&mask, strbuf_bytes(&planned->text), &q->output.text);
-    } else if (!q->request.is_of_plan && e != NULL) {
+    fill_mask(w, &mask);
+    if (wants_kept && kept != NULL && kept->plan == request->apply) {
+        q->output.service = service_ref(kept->service);
+        mask_apply(&mask, strbuf_bytes(&kept->text), &q->output.text);
+    } else if (e != NULL) {
+        const char *path = runner_status(e->runner).reason.output_path;
+
         q->output.service = service_ref(e->feed->s);
-        read_masked(w, name, &mask, &q->output.text);
+        if (path != NULL && path[0] != '\0') { /* else the file is that of an earlier failure */
+            read_masked(w, request->service, &mask, &q->output.text);
+        }
     }
 }
 
@@ -204,6 +252,35 @@ static void answer(struct question *q, const char *note)
 
 /* ---- the question ---- */
 
+static bool has_journal(const struct question *q)
+{
+    const struct service_entry *e = asked_entry(q);
+
+    return e != NULL && unit_journal_explains(e->feed->s, runner_status(e->runner).state);
+}
+
+static void on_journal(struct unit_journal *journal, struct bytes lines)
+{
+    struct question *q = container_of(journal, struct question, journal);
+    _cleanup_mask_ struct mask mask = {0};
+
+    fill_mask(q->owner, &mask);
+    unit_journal_append(&mask, lines, &q->output.text);
+    answer(q, NULL);
+}
+
+static void add_journal(struct question *q)
+{
+    const struct service_entry *e = asked_entry(q);
+
+    if (!has_journal(q)) {
+        answer(q, NULL);
+        return;
+    }
+    q->journal = (struct unit_journal){q->owner->set->runners.command.loop, .done = on_journal};
+    unit_journal_start(&q->journal, e->feed->s, runner_journal_span(e->runner));
+}
+
 static void read_proof(struct question *q);
 
 static void on_proof(void *data, const struct v3_reply *reply)
@@ -219,7 +296,7 @@ static void on_proof(void *data, const struct v3_reply *reply)
         why_scope_needs_proof(s->scopes[q->n_proven], q->n_proven)) {
         read_proof(q);
     } else {
-        answer(q, NULL);
+        add_journal(q);
     }
 }
 
@@ -244,7 +321,7 @@ static void on_marks(struct marks_waiter *waiter)
     find_output(q);
     if (waiter->has_failed) {
         answer(q, "the agent cannot read which keys are secret; ask again");
-    } else if (q->output.text.len == 0) {
+    } else if (q->output.text.len == 0 && !has_journal(q)) {
         answer(q, "the host has no output of a failed command of this service");
     } else {
         read_proof(q);
@@ -265,6 +342,7 @@ void why_ask(struct why *w, int64_t revision, const struct why_request *request)
     q->revision = revision;
     q->request = (struct why_request){.service = text_keep(&q->memory, request->service),
         .is_of_plan = request->is_of_plan,
+        .apply = request->apply,
         .seal_key = arena_copy(&q->memory, request->seal_key)};
     q->sender = (struct answer_sender){.lease = w->lease, .done = on_answered};
     marks_refresh(w->set->runners.marks, &q->marks_waiter, on_marks);

@@ -9,6 +9,9 @@
 #include "file.h"
 #include "release.h"
 #include "scope.h"
+#include "unit_journal.h"
+
+enum { DESTS_MAX = 8 }; /* each change of a record sends all of it again */
 
 struct key_tally {
     json_int_t n, newest;
@@ -100,6 +103,19 @@ static void mark_ahead(const struct feed *f, struct service_line *line)
     line->is_settled = line->is_settled || is_withheld;
 }
 
+/* The line borrows `dests`. */
+static void list_dests(const struct service *s, char *dests[DESTS_MAX], struct service_line *line)
+{
+    const size_t n = MIN(s->n_files, (size_t)DESTS_MAX);
+
+    for (size_t i = 1; i < n; i++) {
+        dests[i - 1] = s->files[i].dest;
+    }
+    line->dest = s->files[0].dest;
+    line->more_dests = (struct texts){dests, n - 1};
+    line->n_unlisted_dests = (int64_t)(s->n_files - n);
+}
+
 static void add_service(struct host_record_writer *w, struct service_entry *e, json_t *known)
 {
     const struct feed *f = e->feed;
@@ -108,14 +124,16 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     _cleanup_mask_ struct mask mask = {.marks = marks_known(e->set->runners.marks)};
     _cleanup_strbuf_ struct strbuf cause = {0};
     _cleanup_free_ struct tally *counts = NULL;
+    char *dests[DESTS_MAX];
 
     line.name = s->name;
-    line.dest = s->files[0].dest;
+    list_dests(s, dests, &line);
     line.from = s->group;
     line.overrides = s->overrides;
     line.keys = (struct texts){s->scopes, s->n_scopes};
     line.live = (struct texts){s->live.scopes, s->live.n};
     line.own = (struct texts){s->own.scopes, s->own.n};
+    line.has_journal = unit_journal_explains(s, line.state);
     add_progress(e, &line);
     if (feed_is_lent(f) && line.state == SERVICE_OK && runner_has_waiting_put(e->runner)) {
         line.state = SERVICE_QUEUED;

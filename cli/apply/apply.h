@@ -43,6 +43,14 @@ struct apply_groups {
     struct texts failed; /* these hosts still have the files of an earlier version */
 };
 
+/* apply_publish.c fills it. */
+struct apply_publisher {
+    const char *diff;     /* in `memory`; or NULL */
+    uint64_t due_ms;      /* of the next report; 0: nothing is published yet */
+    uint64_t hash;        /* of the last report */
+    int64_t boot_time_ms; /* plus clock_boot_ms: the time since 1970 */
+};
+
 /* All owned, but for cli and head. */
 struct apply {
     struct cli *cli;
@@ -50,6 +58,7 @@ struct apply {
     struct apply_result result;
     struct err error;
     struct progress progress;
+    struct apply_publisher publisher;
     struct arena memory;
 
     /* wanted */
@@ -184,6 +193,17 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g);
 /* Writes the parts missing in the store. Appends the keys of the unused parts.
  */
 int apply_write_parts(struct apply *a, json_t *ret_unused);
+
+/* ---- apply_publish.c ---- */
+
+/* Keeps result.text as the diff of this apply. */
+void apply_keep_diff(struct apply *a);
+/* Before the first write of the record: writes the diff, and finds record.user. Acts only once. */
+void apply_publish_diff(struct apply *a);
+/* Writes the results so far, if that is due and they have changed. */
+void apply_publish_progress(struct apply *a);
+/* Does nothing without apply_publish_diff. */
+void apply_publish_end(struct apply *a);
 
 /* ---- apply_compare.c ---- */
 

@@ -10,13 +10,12 @@
 
 #include "apply.h"
 #include "outcomes.h"
-#include "put_batch.h"
 #include "request_limits.h"
 #include "values_txn.h"
 
 enum {
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
-    GARBAGE_MIN = 300,     /* so many deletions fit beside the most values */
+    GARBAGE_MIN = 299,     /* so many deletions fit beside the most values */
     TRIES_MAX = 20,        /* a guard of a range also fails for other keys in the range */
     ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
 };
@@ -26,9 +25,9 @@ struct version {
     const struct tree *writes;
     const struct version_record *record;
     json_t *current_before; /* as groups_read_current */
-    const json_t *touched;  /* {GROUP: true}; NULL: all groups */
+    const json_t *touched;  /* {GROUP: true} */
     int64_t head_revision, values_revision;
-    const json_t *further_guards; /* or NULL */
+    const json_t *further_guards;
 };
 
 /* ---- the txn ---- */
@@ -66,7 +65,7 @@ static void add_group(
     if (current == NULL) {
         add_text(list, xasprintf(SITE_GROUPS "%s" SITE_PROOF, name), NULL);
     }
-    if (v->touched == NULL || json_object_get(v->touched, name) != NULL) {
+    if (json_object_get(v->touched, name) != NULL) {
         add_text(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, name), number);
     }
 }
@@ -130,7 +129,7 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
-    add_text(list_consume, xstrdup(VERSIONS_UNDO), NULL);
+    add_text(list_consume, xstrdup(VERSIONS_UNDO), NULL); /* it would no longer fit */
     return json_pack(
         "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
 }
@@ -213,90 +212,14 @@ int apply_check_unchanged(struct apply *a)
     return check_unchanged(a, &unused);
 }
 
-static bool has_conditions(const struct site_group *g)
-{
-    const json_t *section;
-    const char *name;
-
-    json_object_foreach(g->sections, name, section)
-    {
-        if (v3_bool(section, "when")) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The page cannot remove files, or take a mode back. */
-static bool has_new_files(const struct apply *a)
-{
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        const struct site_group *g = &a->site.groups[i], *last = site_find_group(&a->last, g->name);
-
-        if (last == NULL || !json_equal(last->sections, g->sections) ||
-            !json_equal(last->dests, g->dests)) {
-            return true;
-        }
-        if (has_conditions(g) && a->writes.n > 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool can_page_undo(const struct apply *a)
-{
-    return a->head->number != 0 && a->writes.n <= VALUES_TXN_USUAL_MAX && !has_new_files(a);
-}
-
-/* Without this key the page names the command, so a failure needs no message. No secret enters it.
- */
-static void write_undo(struct apply *a)
-{
-    const int64_t number = a->result.version, revision = a->result.revision;
-    _cleanup_tree_ struct tree writes = {0};
-    json_auto_t *current = site_currents(&a->site), *undo = NULL;
-    _cleanup_free_ char *message = xasprintf("back to version %" PRId64, number - 1), *text = NULL;
-    const struct version_record record = {.author = "the page",
-        .message = message,
-        .release = a->record.release,
-        .number = number + 1,
-        .digest = a->head->digest,
-        .has_pieces = a->head->has_pieces,
-        .secrets = a->record.secrets,
-        .n_secrets = a->record.n_secrets,
-        .secret_shapes = a->head->secret_shapes,
-        .left = number};
-    const struct version v = {&a->last, &writes, &record, current, NULL, revision, revision, NULL};
-
-    for (size_t i = 0; i < record.n_secrets; i++) {
-        record.secrets[i].revision =
-            record.secrets[i].revision != 0 ? record.secrets[i].revision : revision;
-    }
-    for (size_t i = 0; i < a->writes.n; i++) {
-        struct bytes key = a->writes.entries[i].key;
-        const struct tree_entry *before = tree_find(&a->now, key);
-
-        if (secret_is_marked(strbuf_bytes(&a->marks), key)) {
-            return;
-        }
-        tree_add(&writes,
-            before != NULL ? *before : (struct tree_entry){.key = key, .is_deleted = true});
-    }
-    undo = json_pack("{s:I, s:o, s:o}", "version", (json_int_t)number, "revision",
-        v3_from_int(revision), "txn", transaction(&v, json_array()));
-    text = json_dumps(undo, JSON_COMPACT);
-    if (strlen(text) <= JSON_TEXT_BYTES_MAX) {
-        _cleanup_(put_batch_deinit) struct put_batch batch = {.rpc = a->cli->rpc};
-
-        (void)put_batch_add(&batch, BYTES_LITERAL(VERSIONS_UNDO), bytes_str(text), NULL);
-        (void)put_batch_flush(&batch, NULL);
-    }
-}
-
-/* The txn of the page's undo lacks these writes. */
 static void add_findings(const struct apply *a, json_t *list)
 {
+    const struct version_record *oldest =
+        versions_get(&a->versions, apply_number(a) - VERSIONS_KEPT);
+
+    if (oldest != NULL) {
+        json_array_append_new(list, report_deletion(oldest->time_ms));
+    }
     for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
         _cleanup_free_ char *proof = apply_touches(a, g->name) ? apply_proof(a, g) : NULL;
 
@@ -373,9 +296,6 @@ int apply_commit(struct apply *a)
     }
     if (v3_bool(reply, "succeeded")) {
         set_written(a, v3_revision(reply));
-    }
-    if (a->result.is_written && can_page_undo(a)) {
-        write_undo(a);
     }
     return r;
 }

@@ -137,6 +137,7 @@ int apply_compare(struct apply *a)
     if (r != 0) {
         return r;
     }
+    apply_keep_diff(a);
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     name_parts_without_hosts(a);
     site_pack(&a->site, &a->packed);

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "apply.h"
+#include "colour.h"
 #include "groups.h"
 #include "participant.h"
 #include "plan_ask.h"
@@ -282,7 +283,7 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
         a->result.is_json ? plan_answers_json(&a->answers) : NULL, "diff",
         diffs->len > 0 ? v3_from_bytes(strbuf_bytes(diffs)) : NULL);
     if (!a->result.is_json && a->answers.n > 0) {
-        text_print(strbuf_bytes(diffs), true);
+        colour_print_diff(strbuf_bytes(diffs));
         plan_answers_print(&a->answers, true, stdout);
     }
     plan_answers_warnings(&a->answers, &warnings);

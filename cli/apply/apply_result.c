@@ -1,6 +1,7 @@
 /* The fields of the JSON only grow: scripts of earlier releases read them. */
 #include "apply_result.h"
 
+#include "colour.h"
 #include "progress.h"
 #include "table.h"
 
@@ -37,7 +38,7 @@ void apply_result_say(struct apply_result *r, const char *format, ...)
     strbuf_vprintf(&r->text, format, ap);
     va_end(ap);
     if (!r->is_json) {
-        text_print(strbuf_bytes(&r->text), true);
+        colour_print_report(strbuf_bytes(&r->text));
         (void)fflush(stdout);
     }
     strbuf_clear(&r->text);

@@ -93,8 +93,10 @@ static int grant_for_plan(struct apply *a)
 
 static void note_unwritten(struct apply *a, enum version_outcome outcome)
 {
-    struct version_record record = a->record;
+    struct version_record record;
 
+    apply_publish_diff(a);
+    record = a->record;
     record.outcome = outcome;
     record.is_spent = a->options.is_revert;
     unwritten_write(a->cli->rpc, record.time_ms, record);
@@ -131,6 +133,7 @@ static int write_first(struct apply *a)
     int r = 0;
 
     open_plan_end(&a->plan);
+    apply_publish_diff(a);
     apply_result_add_untested(
         &a->result, json_array(), json_array(), "all, because of --write-first");
     while (r == 0 && !a->result.is_written) {
@@ -218,6 +221,7 @@ static int follow(struct run *run)
 {
     const struct followed followed = apply_follow(&run->a);
 
+    apply_publish_end(&run->a);
     run->wants_revert = followed.wants_revert;
     if (followed.code == EXIT_DONE) {
         revoke_rights(&run->a, true);
@@ -253,6 +257,9 @@ static int run_steps(struct run *run, int r)
     }
     if (run->verdict == IS_REFUSED && !is_dry) {
         note_unwritten(a, VERSION_REFUSED);
+    }
+    if (code != EXIT_UNREACHABLE) {
+        apply_publish_end(a);
     }
     revoke_rights(a, false);
     return code;
@@ -426,6 +433,7 @@ static int run_apply(struct run *run)
     }
     if (has_unnoted_failure(a, code)) {
         note_unwritten(a, VERSION_FAILED);
+        apply_publish_end(a);
     } else if (run->wants_revert) {
         go_back(a);
     } else if (code == EXIT_DONE && !a->result.is_changed && !a->options.is_dry_run) {
@@ -469,6 +477,7 @@ int apply_refuse_options(struct cli *cli, const struct apply_options *options, c
     if (!options->is_revert && has_unnoted_failure(&a, code)) {
         a.record.message = "";
         note_unwritten(&a, VERSION_FAILED);
+        apply_publish_end(&a);
     }
     apply_result_finish(&a.result);
     return code;

@@ -44,6 +44,27 @@ static char *open_output(struct shell *s, struct bytes sealed)
     return strbuf_take_cstr(&shown);
 }
 
+/* People get fewer words than -o json. The reason tells the rest. */
+static enum report_result shown_result(enum turn_result result, const struct call_answer *answer)
+{
+    switch (result) {
+    case RESULT_PASSED:
+        return REPORT_PASSED;
+    case RESULT_REFUSED:
+    case RESULT_LOST:
+        return REPORT_FAILED;
+    case RESULT_BACK:
+    case RESULT_GOING_BACK:
+        return REPORT_BACK;
+    default:
+        break;
+    }
+    if (answer->state == SERVICE_PAUSED) {
+        return REPORT_PAUSED;
+    }
+    return result == RESULT_BROKEN || answer->result == CALL_UNFIT ? REPORT_BROKEN : REPORT_SILENT;
+}
+
 static void on_result(void *data, const struct apply_host *h, enum turn_result result,
     const struct call_answer *answer)
 {
@@ -55,6 +76,7 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
         .services = h->candidate.services,
         .role = h->turn.call.role,
         .result = result,
+        .shown = shown_result(result, answer),
         .took_ms = now_ms - (h->turn.claimed_ms != 0 ? h->turn.claimed_ms : h->turn.called_ms),
         .service = answer->service,
         .reason = answer->reason.cause,
@@ -246,6 +268,7 @@ static int take_news(struct shell *s)
     if (s->gate.pid == 0) { /* the gate has the terminal */
         show_progress(a);
     }
+    apply_publish_progress(a);
     r = collect_answers(s, deadline_ms);
     if (s->gate.pid != 0) {
         look_at_gate(s);

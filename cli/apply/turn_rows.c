@@ -54,6 +54,14 @@ static const char *state_of(const struct turn_row *row)
     return has_state ? service_state_name(row->state) : "";
 }
 
+const char *turn_row_reason(struct arena *a, const struct turn_row *row)
+{
+    const char *state = state_of(row);
+    _cleanup_free_ char *text = xasprintf("%s%s%s", state, *state != '\0' ? ": " : "", row->reason);
+
+    return text_keep(a, text);
+}
+
 /* ---- text ---- */
 
 static bool is_of_canary(const struct turn_row *row)
@@ -75,7 +83,7 @@ static char *label_of(const struct turn_row *row)
     if (row->result == RESULT_PASSED) {
         return xasprintf("wave %u", row->wave);
     }
-    return xstrdup(is_failure(row) ? "failed" : turn_result_names[row->result]);
+    return xstrdup(report_result_names[row->shown]);
 }
 
 static void add_part(struct strbuf *line, const char *part)
@@ -92,10 +100,8 @@ static char *details_of(const struct turn_row *row)
 
     if (row->result == RESULT_GOING_BACK) {
         add_part(&line, "still rolling back");
-    } else if (row->result == RESULT_PASSED || is_of_canary(row)) {
-        add_part(&line, turn_result_names[row->result]);
-    } else if (row->role == CALL_WITNESS) {
-        add_part(&line, is_failure(row) ? "failed" : "skipped");
+    } else if (row->result == RESULT_PASSED || is_of_canary(row) || row->role == CALL_WITNESS) {
+        add_part(&line, report_result_names[row->shown]);
     }
     if (row->result != RESULT_PASSED) {
         add_part(&line, row->service);

@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_TURN_ROWS_H
 #define DECREE_CLI_TURN_ROWS_H
 
+#include "apply_report.h"
 #include "buf.h"
 #include "coordinator.h"
 
@@ -12,6 +13,7 @@ struct turn_row {
     unsigned wave;   /* of a follower, from 1 */
     size_t n_others; /* of a canary: the further hosts of its kind */
     enum turn_result result;
+    enum report_result shown; /* to people */
     uint64_t took_ms;
 
     /* Why it has not passed. Each text may be "". */
@@ -36,5 +38,7 @@ void turn_rows_show(struct turn_rows *rows, struct strbuf *text);
 json_t *turn_rows_json(const struct turn_rows *rows, enum call_role role);
 /* NULL if the host has not failed. */
 const struct turn_row *turn_rows_failure(const struct turn_rows *rows, const char *host);
+/* The state of the service with the reason. */
+const char *turn_row_reason(struct arena *a, const struct turn_row *row);
 
 #endif

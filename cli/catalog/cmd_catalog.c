@@ -66,7 +66,7 @@ static json_t *describe(const struct catalog_instance *x)
 
 static void print_table(const json_t *instances)
 {
-    _cleanup_table_ struct table *t = table_new("SERVICE|NODE|ADDRESS|PORT|HEALTH|TAGS|REASON");
+    _cleanup_table_ struct table *t = table_new("SERVICE|NODE|ADDRESS|PORT|HEALTH|TAGS?|REASON");
 
     v3_for_each (x, instances) {
         _cleanup_free_ char *tags = cmd_join(json_object_get(x, "tags"), ",");

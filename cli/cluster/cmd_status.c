@@ -7,7 +7,9 @@
 
 #include "backup_report.h"
 #include "buf.h"
+#include "hosts_table.h"
 #include "member.h"
+#include "site_words.h"
 #include "table.h"
 
 /* The answers so far. */
@@ -180,7 +182,7 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
 static int print_survey(const struct cli *cli, const struct survey *s)
 {
     _cleanup_table_ struct table *t =
-        table_new("ENDPOINT|NAME|ID|VERSION|SIZE|LEADER|TERM|INDEX|STATE");
+        table_new("ENDPOINT|NAME|ID?|VERSION?|SIZE|LEADER|TERM?|INDEX?|STATE");
     bool all_well = true, any_up = false;
 
     for (size_t i = 0; i < json_array_size(s->rows); i++) {
@@ -213,6 +215,28 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     return all_well ? EXIT_DONE : EXIT_SAID_NO;
 }
 
+/* Prints nothing in a cluster without a site and without troubled hosts, or without the rights. */
+static void print_site(struct cli *cli)
+{
+    enum { HOSTS_MAX = 10 };
+    _cleanup_err_ struct err e = {0};
+    _cleanup_(host_rows_deinit) struct host_rows all = {.states = UINT_MAX};
+    const int r = host_rows_read(&all, cli, &e);
+    const size_t n_troubled = all.n - all.counts[HOST_OK];
+
+    if (r != 0 || (all.site.n == 0 && n_troubled == 0)) {
+        return;
+    }
+    site_state_print(&all.site);
+    (void)fputs(all.site.n > 0 ? "\n" : "", stdout);
+    host_rows_sort_worst_first(&all);
+    hosts_table_print_first(&all, MIN(n_troubled, (size_t)HOSTS_MAX));
+    if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
+        (void)printf("For the output of failed commands, run: decree why\n");
+    }
+    (void)putchar('\n');
+}
+
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
     json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL;
@@ -224,14 +248,17 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     s.backups = backups = list != NULL ? backup_report_read(cli->rpc) : NULL;
     survey_ask_others(&s, cli);
     survey_mark_relays(&s);
+    if (list != NULL && cli->format != OUTPUT_JSON) {
+        print_site(cli);
+    }
     return print_survey(cli, &s);
 }
 
 const struct command cmd_status = {
     .name = "status",
-    .summary = "show the state of each member, and why a member is down",
-    .details = "Asks the endpoints and all members of their cluster. Exits with 1 when a member\n"
-               "is down or has a problem, and with 3 when no member answers. The age of the last\n"
-               "backup follows, and does not change the exit code.\n",
+    .summary = "show the live version, a running apply, troubled hosts, and each member",
+    .details = "Only the members decide the exit code, and -o json has only them: 1 when a member\n"
+               "is down or has a problem, and 3 when no member answers. For a script, decree hosts\n"
+               "judges the hosts. The age of the last backup comes last.\n",
     .run = run_status,
 };

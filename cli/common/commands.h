@@ -24,7 +24,7 @@ extern const struct command cmd_snapshot_save, cmd_snapshot_status, cmd_snapshot
 extern const struct command cmd_backup_save, cmd_backup_status, cmd_backup_restore,
     cmd_backup_accept;
 extern const struct command cmd_rollout, cmd_rollout_resume, cmd_rollout_retry, cmd_rollout_abort;
-extern const struct command cmd_hosts, cmd_hosts_forget, cmd_hosts_grant;
+extern const struct command cmd_hosts, cmd_hosts_show, cmd_hosts_forget, cmd_hosts_grant;
 extern const struct command cmd_agent_status, cmd_agent_render;
 extern const struct command cmd_auth_enable, cmd_auth_disable, cmd_auth_status, cmd_auth_explain,
     cmd_login;

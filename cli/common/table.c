@@ -7,6 +7,9 @@
 #include <stdarg.h>
 #include <sys/ioctl.h>
 #include <time.h>
+#include <unistd.h>
+
+#include "table_layout.h"
 
 struct table {
     size_t columns;
@@ -40,18 +43,6 @@ void table_freep(struct table **t)
     free(*t);
 }
 
-/* Counts characters, as the width in columns. A wide character counts as one, which only costs
- * alignment. */
-static size_t text_width(struct bytes b)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < b.len; i++) {
-        n += (b.data[i] & 0xc0) != 0x80;
-    }
-    return n;
-}
-
 void table_add(struct table *t, struct bytes cell, size_t width_max)
 {
     struct strbuf text = {0};
@@ -74,16 +65,21 @@ void table_add(struct table *t, struct bytes cell, size_t width_max)
     LIST_ADD(t->cells, t->n) = strbuf_take_cstr(&text);
 }
 
-void table_add_time(struct table *t, uint64_t time_ms)
+struct quantity text_time(uint64_t time_ms)
 {
     time_t seconds = (time_t)(time_ms / 1000);
-    char text[40] = "-";
+    struct quantity q = {"-"};
     struct tm tm;
 
     if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
-        (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &tm);
+        (void)strftime(q.text, sizeof(q.text), "%Y-%m-%dT%H:%M:%SZ", &tm);
     }
-    table_add(t, bytes_str(text), 0);
+    return q;
+}
+
+void table_add_time(struct table *t, uint64_t time_ms)
+{
+    table_add(t, bytes_str(text_time(time_ms).text), 0);
 }
 
 void table_addf(struct table *t, const char *fmt, ...)
@@ -97,22 +93,21 @@ void table_addf(struct table *t, const char *fmt, ...)
     table_add(t, bytes_str(text), 0);
 }
 
+static size_t width_of(FILE *out)
+{
+    return isatty(fileno(out)) == 1 ? text_terminal_width() : SIZE_MAX;
+}
+
 void table_print(const struct table *t, FILE *out)
 {
-    _cleanup_free_ size_t *widths = xcalloc(t->columns, sizeof(*widths));
+    table_layout_print(t->cells, t->n, t->columns, width_of(out), out);
+}
 
-    for (size_t i = 0; i < t->n; i++) {
-        widths[i % t->columns] = MAX(widths[i % t->columns], text_width(bytes_str(t->cells[i])));
-    }
-    for (size_t i = 0; i < t->n; i++) {
-        size_t gap = widths[i % t->columns] - text_width(bytes_str(t->cells[i])) + 2;
+void table_print_pair(const char *label, const char *text)
+{
+    _cleanup_free_ char *escaped = text_escaped(bytes_str(text));
 
-        if ((i + 1) % t->columns == 0) {
-            (void)fprintf(out, "%s\n", t->cells[i]);
-        } else {
-            (void)fprintf(out, "%s%*s", t->cells[i], (int)gap, "");
-        }
-    }
+    table_layout_print_pair(label, escaped, width_of(stdout), stdout);
 }
 
 static struct quantity quantity_of(double number, int decimals, const char *unit)
@@ -151,5 +146,5 @@ size_t text_terminal_width(void)
 {
     struct winsize size;
 
-    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col >= 20 ? size.ws_col : 100;
+    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col >= 20 ? size.ws_col : 80;
 }

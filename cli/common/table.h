@@ -12,7 +12,7 @@
 
 struct table;
 
-/* titles: "NAME|LAST CHANGE". */
+/* titles: "NAME|SIZE?|LAST CHANGE". A narrow terminal leaves out the columns with "?". */
 struct table *table_new(const char *titles);
 void table_freep(struct table **t);
 #define _cleanup_table_ _cleanup_(table_freep)
@@ -23,6 +23,8 @@ _printf_(2, 3) void table_addf(struct table *t, const char *fmt, ...);
 /* Adds milliseconds since 1970 as a time in UTC, or "-" for 0. */
 void table_add_time(struct table *t, uint64_t time_ms);
 void table_print(const struct table *t, FILE *out);
+/* Prints a short label on standard output, and a text that wraps beside it. Escapes the text. */
+void table_print_pair(const char *label, const char *text);
 
 /* Sets the error `"KEY": why`, with the key escaped. Returns -EINVAL. */
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
@@ -33,7 +35,9 @@ struct quantity {
 struct quantity text_size(uint64_t bytes);
 /* "0.3 s", "12 s", "5 min", "3 h", "9 d" */
 struct quantity text_age(int64_t ms);
-/* Columns of the terminal, 100 when unknown. */
+/* "2026-01-31T23:59:59Z", or "-" for 0 */
+struct quantity text_time(uint64_t time_ms);
+/* Columns of the terminal, 80 when unknown. */
 size_t text_terminal_width(void);
 
 #endif

@@ -96,7 +96,7 @@ static void print_long_reason(const struct host_record *host, const struct servi
 static void print_reports(const struct fleet *f)
 {
     _cleanup_table_ struct table *t =
-        table_new("HOST|SERVICE|STATE|SINCE|REVISION|FILE CHANGED|REASON");
+        table_new("HOST|SERVICE|STATE|SINCE|REVISION?|FILE CHANGED?|REASON");
     int64_t now_ms = (int64_t)clock_wall_ms();
 
     for (size_t i = 0; i < f->n; i++) {

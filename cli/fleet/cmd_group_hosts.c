@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "cmd_group.h"
+#include "colour.h"
 #include "fleet_pages.h"
 #include "grant.h"
 #include "groups.h"
@@ -223,7 +224,7 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
         json_object_set_new(report, "agreed", json_false());
     }
     if (c->cli->format != OUTPUT_JSON) {
-        text_print(strbuf_bytes(&diffs), true);
+        colour_print_diff(strbuf_bytes(&diffs));
         plan_answers_print(&answers, false, stdout);
         plan_answers_warnings(&answers, &warnings);
         text_print(strbuf_bytes(&warnings), true);

@@ -6,93 +6,7 @@
 #include "alloc.h"
 #include "commands.h"
 #include "fleet.h"
-#include "host_rows.h"
-#include "overview.h"
-#include "table.h"
-
-#define TITLES "HOST|STATE|SERVICES|REASON"
-
-enum {
-    /* Of a long reason, the table has the beginning with the cause, and the end with the remedy. */
-    REASON_HEAD_BYTES = 200,
-    REASON_TAIL_BYTES = 1000,
-    NOTES_MAX = 5, /* of a host in the table */
-};
-
-/* Leaves out the middle of a long text, and all lines between its first and its last. */
-static void append_shortened(struct strbuf *out, const char *text)
-{
-    size_t len = strlen(text), head = strcspn(text, "\n"), tail;
-
-    while (len > 0 && text[len - 1] == '\n') {
-        len--;
-    }
-    for (tail = len; tail > 0 && len - tail < REASON_TAIL_BYTES && text[tail - 1] != '\n'; tail--) {
-    }
-    head = MIN(MIN(head, tail), (size_t)REASON_HEAD_BYTES);
-    strbuf_printf(out, "%.*s%s%.*s", (int)head, text, head < tail ? " … " : "", (int)(len - tail),
-        text + tail);
-}
-
-static void add_reason(struct table *t, const struct host_row *row)
-{
-    const json_t *notes = row->notes;
-    _cleanup_strbuf_ struct strbuf cell = {0};
-
-    append_shortened(&cell, row->reason);
-    for (size_t i = 0; i < json_array_size(notes) && i <= NOTES_MAX; i++) {
-        strbuf_append_str(&cell, "; ");
-        append_shortened(&cell,
-            i < NOTES_MAX ? json_string_value(json_array_get(notes, i)) : "-o json has more notes");
-    }
-    table_add(t, strbuf_bytes(&cell), 0);
-}
-
-static void add_host(struct table *t, const struct host_row *row)
-{
-    table_add(t, bytes_str(row->name), 0);
-    table_add(t, bytes_str(host_state_names[row->state]), 0);
-    table_add(t, bytes_str(row->services), 0);
-    add_reason(t, row);
-}
-
-static void print_sums(const struct host_rows *all)
-{
-    (void)printf("\n%zu host%s", all->n, all->n == 1 ? "" : "s");
-    for (size_t i = 0; i < HOST_STATES; i++) {
-        if (all->counts[i] > 0) {
-            (void)printf(", %zu %s", all->counts[i], host_state_names[i]);
-        }
-    }
-    (void)printf("\n");
-}
-
-static void print_hosts(const struct host_rows *all)
-{
-    _cleanup_table_ struct table *t = table_new(TITLES);
-    _cleanup_overview_ struct overview o = overview_make(stdout, all->n);
-
-    for (const struct host_row *row = all->rows; row < all->rows + all->n; row++) {
-        if (overview_add(&o, host_state_names[row->state], row->reason[0] != '\0')) {
-            add_host(t, row);
-        }
-    }
-    overview_print(&o, t);
-    if (!o.is_brief) {
-        print_sums(all);
-    }
-}
-
-static void print_first_hosts(const struct host_rows *all, size_t n)
-{
-    _cleanup_table_ struct table *t = table_new(TITLES);
-
-    for (size_t i = 0; i < n; i++) {
-        add_host(t, &all->rows[i]);
-    }
-    table_print(t, stdout);
-    print_sums(all);
-}
+#include "hosts_table.h"
 
 static void print_json_counts(const struct host_rows *all)
 {
@@ -169,9 +83,9 @@ static int run_hosts(struct cli *cli, const struct args *args)
     } else {
         fleet_warn(&(struct fleet){.n = all.n, .has_majority = all.has_majority});
         if (all.n > 0 && has_limit) {
-            print_first_hosts(&all, n_shown);
+            hosts_table_print_first(&all, n_shown);
         } else if (all.n > 0) {
-            print_hosts(&all);
+            hosts_table_print(&all);
         }
     }
     return all.counts[HOST_OK] == all.n ? EXIT_DONE : EXIT_SAID_NO;
@@ -198,7 +112,11 @@ const struct command cmd_hosts = {
         "           or the cluster does not know the host, or it is a copy of another host\n"
         "  silent   no agent lives on the host; decree hosts forget NAME removes it\n"
         "\n"
-        "decree agent status has the details, and decree why the output of failed commands.\n"
+        "VERSION is the newest version of the site from which the host lacks nothing, and\n"
+        "RELEASE is Decree's own. 'no site': the host is in no group, or takes no services\n"
+        "from the store.\n"
+        "\n"
+        "decree hosts show has the details, and decree why the output of failed commands.\n"
         "Works without a majority, and says so.\n",
     .flags = {FLAG(STATE), FLAG(LIMIT)},
     .flag_texts = FLAG_TEXTS({FLAG_LIMIT, "show only the N worst hosts, the worst first"}),

@@ -1,6 +1,7 @@
 /* plan put, del, txn and import. Each turns its change into a proposal: a list of keys with their
  * new values. The hosts try the proposal (plan_ask.c). With --apply the change is then written,
  * under the condition that its keys are as they were before the plan. */
+#include "colour.h"
 #include "commands.h"
 
 #include <errno.h>
@@ -240,7 +241,7 @@ static void print_text(const struct plan *p, size_t against, bool was_sent)
     size_t n = p->answers.n;
 
     if (p->diffs.len > 0) {
-        text_print(strbuf_bytes(&p->diffs), true);
+        colour_print_diff(strbuf_bytes(&p->diffs));
         (void)printf("\n");
     }
     if (n > 0) {

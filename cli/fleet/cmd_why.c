@@ -5,6 +5,7 @@
 
 #include "commands.h"
 #include "fleet_pages.h"
+#include "site_words.h"
 #include "table.h"
 #include "why_ask.h"
 #include "why_keys.h"
@@ -13,6 +14,7 @@ enum { ASKED_MAX = 50 /* each answer is a write of up to 64 KiB */ };
 
 struct inquiry {
     bool is_of_plan;
+    int64_t apply; /* as in struct why_request */
     json_t *rows;
     json_t *questions; /* by a text of service and proofs: {"service", "proofs", "rows"} */
     size_t n_asked;
@@ -60,22 +62,16 @@ static void add_question(struct inquiry *x, json_t *row, json_t *proofs_consume)
     x->n_asked++;
 }
 
-static void add_row(struct inquiry *x, const struct host_record *host, const char *service)
+static void want_output(struct inquiry *x, json_t *row, const struct host_record *host)
 {
-    const struct service_line *line = host_record_service(host, service);
-    json_t *row = json_pack("{s:o, s:o, s:s}", "host", text_json(host->head.name), "service",
-        text_json(service), "state", x->is_of_plan ? "the last plan" : line->state_name);
+    const struct service_line *line = host_record_service(host, v3_text(row, "service"));
+    const bool is_too_old =
+        x->apply != 0 ? host_head_is_old(&host->head) : line != NULL && line->is_of_first_release;
     const char *note = NULL;
 
-    reason_write(x->is_of_plan ? &(struct reason){0} : &line->reason, row, "reason");
-    (void)json_array_append_new(x->rows, row);
-    /* The file of an earlier failure may still be there. A held host quotes another host. */
-    if (!x->is_of_plan && (line->reason.output_path[0] == '\0' || line->state == SERVICE_HELD)) {
-        return;
-    }
     if (!host->is_alive) {
         note = "no agent runs there, so the output is only on the host";
-    } else if (line != NULL && line->is_of_first_release) {
+    } else if (is_too_old) {
         note = "the agent is too old to send the output: upgrade it, or look on the host";
     } else if (x->n_asked == ASKED_MAX) {
         note = "too many hosts fail; name this host for its output";
@@ -83,6 +79,26 @@ static void add_row(struct inquiry *x, const struct host_record *host, const cha
         add_question(x, row, proofs_for(host, line));
     }
     field_set_text(row, "note", note);
+}
+
+/* The file of an earlier failure may still be there. A held host quotes another host. */
+static bool has_output(const struct service_line *line)
+{
+    return line->has_journal ||
+        (line->reason.output_path[0] != '\0' && line->state != SERVICE_HELD);
+}
+
+static void add_row(struct inquiry *x, const struct host_record *host, const char *service)
+{
+    const struct service_line *line = host_record_service(host, service);
+    json_t *row = json_pack("{s:o, s:o, s:s}", "host", text_json(host->head.name), "service",
+        text_json(service), "state", x->is_of_plan ? "the last plan" : line->state_name);
+
+    reason_write(x->is_of_plan ? &(struct reason){0} : &line->reason, row, "reason");
+    (void)json_array_append_new(x->rows, row);
+    if (x->is_of_plan || has_output(line)) {
+        want_output(x, row, host);
+    }
 }
 
 static void add_host(struct inquiry *x, const struct host_record *host, const struct args *args)
@@ -111,7 +127,7 @@ static int ask_all(const struct inquiry *x, struct rpc *rpc, struct err *reterr)
     for (void *it = json_object_iter(all); it != NULL && r != RPC_INTERRUPTED && r != CMD_SAID_NO;
          it = json_object_iter_next(all, it)) {
         const json_t *question = json_object_iter_value(it);
-        const struct why_question q = {v3_text(question, "service"), x->is_of_plan,
+        const struct why_question q = {v3_text(question, "service"), x->is_of_plan, x->apply,
             json_object_get(question, "proofs"), json_object_get(question, "rows")};
         bool is_of_site = json_object_size(q.proofs) > 0 &&
             strstr(json_object_iter_key(json_object_iter(q.proofs)), SITE_KEYS) != NULL;
@@ -156,9 +172,63 @@ static void print_rows(const json_t *rows)
         }
         previous = output;
     }
-    if (previous == NULL) {
-        (void)printf("No service has failed\n");
+}
+
+/* ---- the last failed apply ---- */
+
+static void add_failed_hosts(
+    struct inquiry *x, const struct report_row *failure, const struct fleet *fleet)
+{
+    json_auto_t *names = report_row_hosts(failure);
+
+    v3_for_each (name, names) {
+        const struct host_record *host = fleet_find(fleet, json_string_value(name));
+        json_t *row;
+
+        if (host == NULL) {
+            continue;
+        }
+        row = json_pack("{s:O, s:o, s:o}", "host", name, "service", text_json(failure->service),
+            "state", text_json(failure->reason));
+        (void)json_array_append_new(x->rows, row);
+        if (failure->service[0] != '\0' && x->apply != 0) {
+            want_output(x, row, host);
+        }
     }
+}
+
+/* Its hosts have rolled back, so their records show no failure. Scripts take each row of -o json
+ * for a present failure, so only people get this part. */
+static int show_failed_apply(
+    struct rpc *rpc, const struct fleet *fleet, const struct args *args, struct err *reterr)
+{
+    _cleanup_site_state_ struct site_state site = {0};
+    json_auto_t *rows = json_array(), *questions = json_object();
+    struct inquiry x = {.rows = rows, .questions = questions};
+    const struct apply_report *report;
+    int r;
+
+    if (site_state_read(rpc, &site, NULL) != 0 || site.failed == NULL) {
+        return 0;
+    }
+    report = &site.failed->report;
+    x.apply = report->plan;
+    for (const struct report_row *row = report->rows; row < report->rows + report->n_rows; row++) {
+        const bool is_selected = args->n_words < 2 || strcmp(row->service, args->words[1]) == 0;
+
+        if (row->result == REPORT_FAILED && is_selected) {
+            add_failed_hosts(&x, row, fleet);
+        }
+    }
+    if (json_array_size(rows) == 0 && args->n_words > 0) {
+        return 0;
+    }
+    r = ask_all(&x, rpc, reterr);
+    (void)putchar('\n');
+    site_entry_print_failure(site.failed, json_array_size(rows) == 0);
+    (void)fputs(json_array_size(rows) > 0 ? "\n" : "", stdout);
+    print_rows(rows);
+    return r;
 }
 
 static int run_why(struct cli *cli, const struct args *args)
@@ -166,7 +236,7 @@ static int run_why(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
     json_auto_t *rows = json_array(), *questions = json_object();
-    struct inquiry x = {args_has(args, FLAG_OF_PLAN), rows, questions, 0};
+    struct inquiry x = {args_has(args, FLAG_OF_PLAN), 0, rows, questions, 0};
     const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
     int r = x.is_of_plan && args->n_words < 2
         ? err_set(&e, -EINVAL, "--plan needs HOST and SERVICE, as the plan has named them")
@@ -190,6 +260,8 @@ static int run_why(struct cli *cli, const struct args *args)
         cmd_print_json(rows);
     } else {
         print_rows(rows);
+        (void)fputs(json_array_size(rows) == 0 ? "No service has failed\n" : "", stdout);
+        r = r != 0 || x.is_of_plan ? r : show_failed_apply(cli->rpc, &fleet, args, &e);
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
@@ -199,6 +271,8 @@ const struct command cmd_why = {
     .usage = "[HOST] [SERVICE]",
     .summary = "show why hosts refuse a change, with the output of the failed command",
     .details = "Without HOST it shows all failed services. HOST may be a pattern, as in 'web*'.\n"
+               "If the last apply or restart has failed, its failed hosts follow. A service with\n"
+               "a systemd: job also shows the state and the last journal lines of its unit.\n"
                "The output of a service from the store needs the role root or _deploy. That of a\n"
                "local service needs permission to read and write its keys. Secrets are masked.\n",
     .flags = {FLAG(OF_PLAN)},

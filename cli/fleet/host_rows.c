@@ -90,7 +90,7 @@ static struct host_row judge(const struct host_record *host)
     return row;
 }
 
-/* ---- hosts that knock in vain ---- */
+/* ---- hosts whose certificate the cluster rejects ---- */
 
 static char *denial_of(const char *name, const json_t *address)
 {
@@ -144,12 +144,15 @@ static char *json_of(const struct host_row *row, const struct host_record *host)
     (void)json_object_update_new(json,
         json_pack("{s:s, s:o, s:O}", "state", host_state_names[row->state], "reason",
             text_json(row->reason), "notes", row->notes));
+    field_set_count(json, "site_version", row->version.number);
+    field_set_flag(json, "testing", row->version.is_testing);
     return json_take_text(json);
 }
 
 static void row_deinit(struct host_row *row)
 {
     free(row->name);
+    free(row->release);
     free(row->services);
     free(row->reason);
     json_decref(row->notes);
@@ -169,6 +172,9 @@ static void add_row(struct reading *r, const struct host_record *host)
         row_deinit(&row);
         return;
     }
+    row.version = site_state_host_version(&r->all->site, host);
+    row.takes_site = host->head.takes_site && host->head.groups.n > 0;
+    row.release = xstrdup(host->head.version);
     row.services = services_of(host);
     row.json = r->wants_json ? json_of(&row, host) : NULL;
     if (json_array_size(row.notes) == 0) {
@@ -197,6 +203,8 @@ static int read_page(struct reading *r, struct fleet_pages *pages, struct err *r
 
     if (outcome == 0 && r->denied == NULL) { /* a store that hangs costs no second timeout */
         r->denied = fleet_read_denied(r->cli, r->all->pattern);
+        (void)site_state_read(r->cli->rpc, &r->all->site, NULL);
+        (void)site_state_read_groups(r->cli->rpc, &r->all->site, NULL);
     }
     for (size_t i = 0; i < page.n; i++) {
         lone_hosts_count(&r->lone, page.hosts[i]);
@@ -280,4 +288,5 @@ void host_rows_deinit(struct host_rows *all)
         row_deinit(&all->rows[i]);
     }
     free(all->rows);
+    site_state_deinit(&all->site);
 }

@@ -5,11 +5,15 @@
 
 #include "command_line.h"
 #include "service_state.h"
+#include "site_state.h"
 
 /* All owned. A row keeps no record, so a large fleet fits into little memory. */
 struct host_row {
     char *name;
     enum host_state state;
+    struct host_version version;
+    bool takes_site;
+    char *release;
     char *services; /* such as "3 of 3 ok, from lb, web" */
     char *reason;
     json_t *notes; /* NULL if there are none */
@@ -24,6 +28,7 @@ struct host_rows {
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
     size_t n, counts[HOST_STATES];
     bool has_majority;
+    struct site_state site; /* without entries, unless the user may read them */
 };
 
 /* Outcomes as rpc_call. */

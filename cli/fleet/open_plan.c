@@ -382,7 +382,7 @@ static int take_turn(
                 "cannot propose the change (it needs permission to write its keys and " PLAN_OPEN
                 ")");
         } else if (v3_bool(reply, "succeeded")) {
-            p->number = p->seen = v3_revision(reply);
+            p->number = p->last_number = p->seen = v3_revision(reply);
             return 0;
         } else {
             r = await_others(p, deadline_ms, reterr);

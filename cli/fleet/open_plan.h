@@ -21,6 +21,7 @@ struct open_plan {
     int lease_s; /* 0: PLAN_TTL_S */
     int64_t lease;
     int64_t number;        /* 0: it is not open */
+    int64_t last_number;   /* stays after its end */
     int64_t seen;          /* the watch goes on after this revision; the caller moves it on */
     bool has_ended_apply;  /* of another command ... */
     bool has_ended_checks; /* ... which was no revert, and had called no host yet */

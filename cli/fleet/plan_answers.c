@@ -260,8 +260,12 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
 
 /* ---- the table ---- */
 
+/* People get fewer words than -o json. The note below the table tells the rest. */
 static const char *result_name(enum plan_result result)
 {
+    if (result == PLAN_NO_ANSWER || result == PLAN_NOT_CHECKED) {
+        return plan_result_names[result == PLAN_NO_ANSWER ? PLAN_SILENT : PLAN_BROKEN];
+    }
     return result < PLAN_RESULTS ? plan_result_names[result] : "unchanged";
 }
 
@@ -291,8 +295,11 @@ static void add_row(struct table *t, const char *host, const struct plan_line *l
 static void add_note(struct strbuf *out, const char *host, const struct plan_line *line)
 {
     _cleanup_free_ char *note = plan_line_note(line, host);
-    _cleanup_free_ char *text = xasprintf("%s%s%.*s: %.*s", host,
-        line->service[0] != '\0' ? ", " : "", CELL_WIDTH_MAX, line->service, NOTE_BYTES_MAX, note);
+    const bool is_renamed = line->result == PLAN_NO_ANSWER || line->result == PLAN_NOT_CHECKED;
+    _cleanup_free_ char *text =
+        xasprintf("%s%s%.*s: %s%s%.*s", host, line->service[0] != '\0' ? ", " : "", CELL_WIDTH_MAX,
+            line->service, is_renamed ? plan_result_names[line->result] : "",
+            is_renamed ? ": " : "", NOTE_BYTES_MAX, note);
 
     if (note[0] != '\0') {
         text_escape(out, bytes_str(text));

@@ -7,6 +7,7 @@
 struct why_question {
     const char *service;
     bool is_of_plan;
+    int64_t apply;  /* as in struct why_request */
     json_t *proofs; /* an object with these keys */
     json_t *rows;   /* by host. An answer adds "output" (escaped lines) or "note" to its row */
 };

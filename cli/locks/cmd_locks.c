@@ -72,7 +72,7 @@ static void add_rows(json_t *rows, struct bytes name, const json_t *queue)
 static void print_rows(const json_t *rows)
 {
     static const char *const fields[] = {"lock", "state", "host", "pid", "lease", "token", "value"};
-    _cleanup_table_ struct table *t = table_new("LOCK|STATE|HOST|PID|LEASE|TOKEN|VALUE");
+    _cleanup_table_ struct table *t = table_new("LOCK|STATE|HOST|PID|LEASE?|TOKEN?|VALUE");
 
     v3_for_each (row, rows) {
         for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {

@@ -1,10 +1,10 @@
-/* site log, site diff and site export. They only read versions. */
+/* site diff and site export. They only read versions. */
 #include <errno.h>
 #include <inttypes.h>
 
 #include "cmd_site.h"
+#include "colour.h"
 #include "commands.h"
-#include "outcomes.h"
 #include "secret_marks.h"
 #include "site_diff.h"
 #include "table.h"
@@ -14,103 +14,6 @@
 static const char *word_or_null(const struct args *args, int i)
 {
     return i < args->n_words ? args->words[i] : NULL;
-}
-
-static void add_row(struct table *t, const struct version_record *v)
-{
-    const bool is_restart = v->restarted[0] != '\0';
-
-    if (v->number != 0) {
-        table_addf(t, "%" PRId64, v->number);
-    } else {
-        table_addf(t, "-");
-    }
-    table_add_time(t, (uint64_t)v->time_ms);
-    if (v->number != 0) {
-        table_addf(t, "%" PRId64, v->revision);
-    } else {
-        table_addf(t, "%s", is_restart ? "-" : "not written");
-    }
-    table_add(t, bytes_str(version_outcome_names[v->outcome]), 0);
-    table_add(t, bytes_str(v->author), 0);
-    if (is_restart) {
-        table_addf(
-            t, "restart of %s%s%s", v->restarted, v->message[0] != '\0' ? ": " : "", v->message);
-    } else {
-        table_add(t, bytes_str(v->message), 0);
-    }
-}
-
-/* A list of applies without a write, or of restarts. */
-struct further_rows {
-    struct versions list;
-    size_t next;
-};
-
-/* The next record, if it has come after this version. */
-static const struct version_record *next_after(const struct further_rows *rows, int64_t number)
-{
-    const struct version_record *v = rows->next < rows->list.n ? &rows->list.all[rows->next] : NULL;
-
-    return v != NULL && v->after >= number ? v : NULL;
-}
-
-static void add_rows_after(struct table *t, struct further_rows both[2], int64_t number)
-{
-    for (;;) {
-        const struct version_record *a = next_after(&both[0], number);
-        const struct version_record *b = next_after(&both[1], number);
-        const bool takes_b = a == NULL || (b != NULL && b->time_ms > a->time_ms);
-
-        if (a == NULL && b == NULL) {
-            return;
-        }
-        add_row(t, takes_b ? b : a);
-        both[takes_b].next++;
-    }
-}
-
-static void print_log(const struct versions *written, struct further_rows both[2])
-{
-    _cleanup_table_ struct table *t = table_new("VERSION|TIME|REVISION|OUTCOME|AUTHOR|MESSAGE");
-
-    for (size_t i = 0; i < written->n; i++) {
-        add_rows_after(t, both, written->all[i].number);
-        add_row(t, &written->all[i]);
-    }
-    add_rows_after(t, both, 0);
-    table_print(t, stdout);
-}
-
-static json_t *records_json(const struct versions *v)
-{
-    json_t *rows = json_array();
-
-    for (size_t i = 0; i < v->n; i++) {
-        json_array_append_new(rows, version_record_json(&v->all[i]));
-    }
-    return rows;
-}
-
-static int run_log(struct cli *cli, const struct args *args _unused_)
-{
-    _cleanup_err_ struct err e = {0};
-    _cleanup_versions_ struct versions written = {0}, unwritten = {0}, restarts = {0};
-    int r = versions_read(cli->rpc, &written, &e);
-
-    r = r != 0 ? r : outcomes_read(cli->rpc, &written, &e);
-    r = r != 0 ? r : unwritten_read(cli->rpc, &unwritten, &e);
-    r = r != 0 ? r : restarts_read(cli->rpc, &restarts, &e);
-    if (r != 0) {
-        return cmd_fail(r, &e);
-    }
-    if (cli->format != OUTPUT_JSON) {
-        print_log(&written, (struct further_rows[]){{unwritten, 0}, {restarts, 0}});
-    }
-    return cmd_say(cli,
-        json_pack("{s:o, s:o, s:o}", "versions", records_json(&written), "unwritten",
-            records_json(&unwritten), "restarts", records_json(&restarts)),
-        "%s", "");
 }
 
 static bool is_directory(const char *word)
@@ -215,7 +118,7 @@ static int diff_sites(struct cli *cli, const struct args *args)
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(all);
     } else {
-        text_print(strbuf_bytes(&text), true);
+        colour_print_report(strbuf_bytes(&text));
     }
     return text.len > 0 ? EXIT_SAID_NO : EXIT_DONE;
 }
@@ -288,12 +191,6 @@ static int run_export(struct cli *cli, const struct args *args)
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
-
-const struct command cmd_site_log = {
-    .name = "site log",
-    .summary = "list the last 20 versions of the site, with their outcomes",
-    .run = run_log,
-};
 
 static const struct flag_text diff_flag_texts[] = {
     {FLAG_HOSTS_FROM, "with --rendered: the hosts, as decree hosts -o json prints them"},

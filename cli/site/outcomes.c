@@ -3,13 +3,48 @@
 
 #include <inttypes.h>
 
+#include "commands.h"
 #include "tree_store.h"
 
-static void put(struct rpc *rpc, const char *key, const char *text)
+static int put(struct rpc *rpc, const char *key, const char *text)
 {
-    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+    return rpc_call(rpc, V3_WRITE, "/kv/txn",
         json_pack("{s:[o]}", "success", v3_put_operation(bytes_str(key), bytes_str(text), 0)), NULL,
         NULL);
+}
+
+/* ---- reports ---- */
+
+int report_write(struct rpc *rpc, int64_t time_ms, const char *part, const char *text)
+{
+    _cleanup_free_ char *key = report_key(time_ms, part);
+
+    return put(rpc, key, text);
+}
+
+static bool take_user(void *data, json_t *record)
+{
+    strbuf_append_str(data, v3_text(record, "user"));
+    return false;
+}
+
+char *report_read_writer(struct rpc *rpc, int64_t time_ms)
+{
+    _cleanup_free_ char *key = report_key(time_ms, VERSIONS_REPORT_DIFF);
+    json_auto_t *request = v3_keys(bytes_str(key), (struct bytes){0});
+    struct strbuf user = {0};
+
+    (void)log_walk(
+        rpc, request, &(struct log_walk){"/journal/log", 1, take_user, .data = &user}, NULL);
+    return strbuf_take_cstr(&user);
+}
+
+json_t *report_deletion(int64_t time_ms)
+{
+    _cleanup_free_ char *prefix = report_key(time_ms, "/");
+
+    return json_pack(
+        "{s:o}", "request_delete_range", selection_keys((struct selection){prefix, true}));
 }
 
 /* ---- written versions ---- */
@@ -95,6 +130,16 @@ static int read_list(struct rpc *rpc, const char *prefix, struct versions *ret, 
     return r;
 }
 
+static void forget(struct rpc *rpc, const json_t *kv)
+{
+    _cleanup_arena_ struct arena memory = {0};
+
+    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+        json_pack("{s:[{s:{s:O}}, o]}", "success", "request_delete_range", "key",
+            json_object_get(kv, "key"), report_deletion(record_of(&memory, kv).time_ms)),
+        NULL, NULL);
+}
+
 static void add_to_list(
     struct rpc *rpc, const char *prefix, int64_t time_ms, struct version_record record)
 {
@@ -109,12 +154,10 @@ static void add_to_list(
         record.after = strtoll(head, NULL, 10);
     }
     text = version_record_format(&record);
-    put(rpc, key, text);
+    (void)put(rpc, key, text);
     (void)read_pairs(rpc, prefix, V3_WRITE, &pairs, NULL);
     for (size_t i = VERSIONS_KEPT; i < json_array_size(pairs); i++) {
-        (void)rpc_call(rpc, V3_WRITE, "/kv/deleterange",
-            json_pack("{s:O}", "key", json_object_get(json_array_get(pairs, i), "key")), NULL,
-            NULL);
+        forget(rpc, json_array_get(pairs, i));
     }
 }
 
@@ -126,11 +169,6 @@ int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
 void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record)
 {
     add_to_list(rpc, VERSIONS_UNWRITTEN, time_ms, record);
-}
-
-int restarts_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
-{
-    return read_list(rpc, VERSIONS_RESTARTS, ret, reterr);
 }
 
 void restarts_write(struct rpc *rpc, struct version_record record)
@@ -154,7 +192,7 @@ bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
         (void)v3_bytes(json_array_get(pairs, 0), "key", &key);
         newest.is_spent = true;
         text = version_record_format(&newest);
-        put(rpc, key, text);
+        (void)put(rpc, key, text);
     }
     return true;
 }

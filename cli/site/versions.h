@@ -1,24 +1,11 @@
-/* The versions of the site in the store. Functions have the outcomes of rpc_call.
- *
- *     VERSIONS_HEAD              the number of the present version. Each apply compares it
- *     VERSIONS_LOG NUMBER        the record of each kept version
- *     VERSIONS_PARTS DIGEST/N    its packed files (site_pack.h), written before the version
- *     VERSIONS_UNDO              for the page: JSON with the "txn" that takes the head back
- *
- * fleet/version_record.h has the records, and outcomes.h what becomes known later. */
+/* Reads the versions of the site (version_keys.h). Functions have the outcomes of rpc_call. */
 #ifndef DECREE_CLI_VERSIONS_H
 #define DECREE_CLI_VERSIONS_H
 
 #include "rpc.h"
 #include "site.h"
+#include "version_keys.h"
 #include "version_record.h"
-
-#define VERSIONS_HEAD SITE_VERSIONS "head"
-#define VERSIONS_LOG SITE_VERSIONS "log/"
-#define VERSIONS_PARTS SITE_VERSIONS "parts/"
-#define VERSIONS_UNDO SITE_VERSIONS "undo"
-
-enum { VERSIONS_KEPT = 20 };
 
 /* Reads the records without their outcomes. *ret is the caller's in each case. */
 int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr);

@@ -2,6 +2,7 @@
  * them into a store. */
 #include "changes.h"
 
+#include "colour.h"
 #include "commands.h"
 #include "diff.h"
 #include "table.h"
@@ -125,6 +126,10 @@ void changes_print_diff(const struct changes *c, const struct cli *cli, struct s
         } else {
             diff_unified(before, after, &out);
         }
-        text_print(strbuf_bytes(&out), cli->terminal);
+        if (cli->terminal) {
+            colour_print_diff(strbuf_bytes(&out));
+        } else {
+            text_print(strbuf_bytes(&out), false);
+        }
     }
 }

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "clock.h"
+#include "colour.h"
 #include "commands.h"
 #include "fleet_keys.h"
 #include "host_watch.h"
@@ -138,7 +139,8 @@ static void print_row(void *data _unused_, const struct arrival_host *h)
 {
     _cleanup_free_ char *text = row_text(h);
 
-    (void)printf("%s\n", text);
+    colour_print_state(stdout, bytes_str(text));
+    (void)putchar('\n');
 }
 
 static void show_progress(struct waiting *w, uint64_t now)
@@ -214,7 +216,8 @@ static void print_arrived(const struct arrivals *all)
     }
     text = names_brief(names);
     if (text[0] != '\0') {
-        text_printf(stdout, "arrived  %s\n", text);
+        colour_print_state(stdout, BYTES_LITERAL("arrived"));
+        text_printf(stdout, "  %s\n", text);
     }
 }
 

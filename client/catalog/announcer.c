@@ -30,10 +30,12 @@ struct announcer {
     uv_loop_t *loop;
     uv_timer_t review;
     struct v3_client *client;
-    struct v3_http *http;          /* owned; NULL until it is needed */
-    struct catalog_writer *writer; /* owned */
-    char *node, *address;          /* owned */
-    struct list instances;         /* owned */
+    struct v3_http *http;            /* owned; NULL until it is needed */
+    struct catalog_writer *writer;   /* owned */
+    char *node, *address;            /* owned */
+    struct list instances;           /* owned */
+    announcer_failure_cb on_failure; /* or NULL */
+    void *data;
     enum v3_outcome logged;
     bool is_refused, has_ended_drains;
 };
@@ -122,11 +124,22 @@ static void publish(struct instance *x)
 static void on_result(void *data, enum catalog_status status, const char *output)
 {
     struct instance *x = data;
+    const struct announcer *a = x->announcer;
+    const bool has_passed = x->output != NULL && x->damper.result != CATALOG_CRITICAL;
 
+    if (has_passed && status == CATALOG_CRITICAL && a->on_failure != NULL) {
+        a->on_failure(a->data, &x->spec);
+    }
     free(x->output);
     x->output = xstrdup(output);
     flap_damper_add(&x->damper, status, uv_now(x->announcer->loop));
     publish(x);
+}
+
+void announcer_tell_failures(struct announcer *a, announcer_failure_cb on_failure, void *data)
+{
+    a->on_failure = on_failure;
+    a->data = data;
 }
 
 void announcer_vouch(struct announcer *a, const char *check_url)

@@ -22,6 +22,9 @@ struct announcer *announcer_free(struct announcer *a);
  * nothing. A spec without a service is ignored. */
 void announcer_want(struct announcer *a, const struct announce_spec *spec);
 void announcer_commit(struct announcer *a);
+/* The check of an instance has begun to fail. */
+typedef void (*announcer_failure_cb)(void *data, const struct announce_spec *spec);
+void announcer_tell_failures(struct announcer *a, announcer_failure_cb on_failure, void *data);
 /* A paused announcer writes nothing and renews no lease. Its checks go on. */
 void announcer_pause(struct announcer *a, bool is_paused);
 /* Removes all instances at once. Runs the loop meanwhile, for a few seconds at most. */

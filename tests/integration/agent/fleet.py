@@ -176,6 +176,7 @@ class Fleet(unittest.TestCase):
         self.wait_hosts(h1="ok", h2="ok")
         self.assertEqual(self.fleet_metrics(), {"decree_hosts": 2, "decree_hosts_silent": 0,
                                                 "decree_hosts_denied": 0, "decree_services_unhealthy": 0,
+                                                "decree_hosts_paused": 0, "decree_hosts_paused_since_timestamp_seconds": 0,
                                                 'decree_services{state="ok"}': 2})
         h2.stop()
         self.store.put("/app", "bad")

@@ -56,7 +56,7 @@ class Gates(CanaryCase):
         self.assertEqual((lab.files(), self.harmed("two")), (["v1 one"] * 3, ["z"]))
         lab.apply("--gate", gate)
         self.assertEqual(pathlib.Path(lab.folder, "gates").read_text().splitlines(),
-                         ["2 z v1 one v1 one v1 two"] * 2 + ["2 a v1 two v1 one v1 two"])
+                         ["2 z v1 one v1 one v1 two"] * 2 + ["2 a v1 two v1 one v1 two", "2 a v1 two v1 two v1 two"])
 
     def hold(self):
         """Runs an apply with a new service up to its gate."""

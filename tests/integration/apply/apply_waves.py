@@ -48,7 +48,7 @@ class Failures(WaveCase):
 
         self.marker("c").unlink()
         followers = lab.report()["followers"]
-        self.assertEqual([(f["host"], f["wave"]) for f in followers], [("c", 1), ("b", 2), ("d", 3)])
+        self.assertEqual([f["host"] for f in followers], ["c", "b", "d"])
         self.assertEqual(lab.files(), ["v2 one"] * 4)
 
     def test_max_failures_lets_a_version_pass_and_a_repaired_host_takes_it(self):

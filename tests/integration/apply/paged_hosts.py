@@ -63,7 +63,7 @@ class OnDecree(unittest.TestCase):
                          (1, worst, "1200 hosts, 1196 ok, 1 behind, 1 down, 1 refused, 1 silent"))
         report = json.loads(decree("hosts", "--limit=2", "-o", "json", endpoints=self.member.url).stdout)
         self.assertEqual([h["host"] for h in report["hosts"]], worst[:2])
-        self.assertEqual(report["counts"], {"ok": 1196, "behind": 1, "edited": 0, "held": 0, "down": 1, "refused": 1, "silent": 1})
+        self.assertEqual(report["counts"], {"ok": 1196, "behind": 1, "edited": 0, "held": 0, "paused": 0, "down": 1, "refused": 1, "silent": 1})
         self.assertEqual([h["host"] for h in self.hosts("h000[0-3]", "--limit=9")], ["h0003", "h0001", "h0000", "h0002"])
         self.assertEqual(decree("hosts", "h05*", "--limit=1", endpoints=self.member.url).returncode, 0)
         self.assertEqual(list(json.loads(decree("hosts", "-o", "json", endpoints=self.member.url).stdout)), ["majority", "hosts"])

@@ -19,7 +19,7 @@ struct fleet {
 
 static const char *letter(struct fleet *f, char c)
 {
-    return text_keep(&f->memory, (char[]){c == '-' ? '\0' : c, '\0'});
+    return c == '-' ? "" : text_keep(&f->memory, (char[]){c, '\0'});
 }
 
 static void add_host(struct fleet *f, char group, char zone, char order)
@@ -44,7 +44,7 @@ static void expect(const char *sizes, const char *hosts, const char *wanted)
         const struct bytes word = bytes_cut(&rest, ' ');
 
         add_host(
-            &f, (char)word.data[0], (char)word.data[1], word.len > 2 ? (char)word.data[2] : '-');
+            &f, (char)word.data[0], (char)word.data[1], (char)(word.len > 2 ? word.data[2] : '-'));
     }
     (void)wave_plan_make((struct host_table){f.hosts, f.n}, &f.rules);
     for (size_t i = 0; i < f.n; i++) {

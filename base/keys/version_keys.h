@@ -1,0 +1,42 @@
+/* The keys below SITE_VERSIONS. TIME is the time_ms of a record (fleet/version_record.h).
+ *
+ *     VERSIONS_HEAD              the number of the present version. Each apply compares it
+ *     VERSIONS_LOG NUMBER        the record of each kept version
+ *     VERSIONS_PARTS DIGEST/N    its packed files (cli/site/site_pack.h), written before the
+ * version VERSIONS_OUTCOMES NUMBER   the name of its outcome (fleet/version_outcome.h)
+ *     VERSIONS_UNWRITTEN TIME    the record of an apply that has written nothing, or still runs
+ *     VERSIONS_RESTARTS TIME     the same for `decree restart`
+ *     VERSIONS_REPORTS TIME …    for each record: the changes as the apply has printed them, and
+ * the result of each host (fleet/apply_report.h) VERSIONS_UNDO              the page of release
+ * 0.2.0 reverts with this transaction
+ *
+ * Earlier releases take the newest entry of VERSIONS_LOG for the present version, so all other
+ * records have lists of their own. */
+#ifndef DECREE_BASE_VERSION_KEYS_H
+#define DECREE_BASE_VERSION_KEYS_H
+
+#include <inttypes.h>
+
+#include "alloc.h"
+#include "site_keys.h"
+
+#define VERSIONS_HEAD SITE_VERSIONS "head"
+#define VERSIONS_LOG SITE_VERSIONS "log/"
+#define VERSIONS_PARTS SITE_VERSIONS "parts/"
+#define VERSIONS_OUTCOMES SITE_VERSIONS "outcomes/"
+#define VERSIONS_UNWRITTEN SITE_VERSIONS "unwritten/"
+#define VERSIONS_RESTARTS SITE_VERSIONS "restarts/"
+#define VERSIONS_REPORTS SITE_VERSIONS "reports/"
+#define VERSIONS_REPORT_DIFF "/diff"
+#define VERSIONS_REPORT_HOSTS "/hosts"
+#define VERSIONS_UNDO SITE_VERSIONS "undo"
+
+enum { VERSIONS_KEPT = 20 }; /* in each list */
+
+/* The caller's. */
+static inline char *report_key(int64_t time_ms, const char *part)
+{
+    return xasprintf(VERSIONS_REPORTS "%013" PRId64 "%s", time_ms, part);
+}
+
+#endif

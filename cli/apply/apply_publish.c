@@ -1,0 +1,260 @@
+/* Tells other people about this apply: its diff, and the result of each host (apply_report.h).
+ * These writes only inform, so a failure is silent. */
+#include "apply.h"
+#include "apply_report.h"
+#include "clock.h"
+#include "outcomes.h"
+
+enum {
+    DIFF_BYTES_MAX = 32 * 1024,
+    PUBLISH_MS = 1000, /* so a quick apply writes its results only at its end */
+    HOSTS_PER_MS = 2,
+};
+
+/* A row for each host. A later step knows more, and replaces the row of an earlier step. */
+struct results {
+    struct apply_report report;
+    json_t *positions; /* by the names of the hosts */
+    struct arena memory;
+};
+
+static struct report_row *row_of(struct results *all, const char *host, enum report_step step)
+{
+    const json_t *position = json_object_get(all->positions, host);
+    struct apply_report *r = &all->report;
+
+    if (position != NULL) {
+        return &r->rows[json_integer_value(position)];
+    }
+    json_object_set_new_nocheck(all->positions, host, json_integer((json_int_t)r->n_rows));
+    LIST_ADD(r->rows, r->n_rows) =
+        (struct report_row){.step = step, .result = REPORT_WAITING, .hosts = host};
+    return &r->rows[r->n_rows - 1];
+}
+
+static void set_result(
+    struct report_row *row, enum report_result result, const char *service, const char *reason)
+{
+    row->result = result;
+    row->service = service;
+    row->reason = reason;
+}
+
+/* ---- the steps ---- */
+
+static void add_plan(const struct apply *a, struct results *all)
+{
+    static const enum report_result results[] = {[PLAN_REFUSED] = REPORT_FAILED,
+        [PLAN_BROKEN] = REPORT_BROKEN,
+        [PLAN_SILENT] = REPORT_SILENT,
+        [PLAN_PAUSED] = REPORT_PAUSED,
+        [PLAN_NO_ANSWER] = REPORT_SILENT,
+        [PLAN_NOT_CHECKED] = REPORT_BROKEN};
+
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            const struct plan_line *line = &h->answer.lines[i];
+            struct report_row *row =
+                plan_result_agrees(line->result) ? NULL : row_of(all, h->name, STEP_PLAN);
+
+            if (row != NULL && results[line->result] < row->result) {
+                set_result(row, results[line->result], line->service,
+                    results[line->result] != REPORT_SILENT ? line->reason.cause : NULL);
+            }
+        }
+    }
+}
+
+static enum report_step step_of(const struct apply_host *h)
+{
+    if (!apply_host_changes(h)) {
+        return STEP_WITNESS;
+    }
+    return h->turn.state != TURN_WAITING && h->turn.call.role == CALL_CANARY ? STEP_CANARY
+                                                                             : STEP_WAVE;
+}
+
+static enum report_result result_of(const struct apply_host *h)
+{
+    static const enum report_result results[TURN_STATES] = {[TURN_WAITING] = REPORT_WAITING,
+        [TURN_CALLED] = REPORT_TESTING,
+        [TURN_WORKING] = REPORT_TESTING,
+        [TURN_HOLDING] = REPORT_PASSED,
+        [TURN_RETURNING] = REPORT_TESTING,
+        [TURN_BACK] = REPORT_BACK,
+        [TURN_FAILED] = REPORT_FAILED,
+        [TURN_SKIPPED] = REPORT_SILENT};
+
+    return results[h->turn.state];
+}
+
+/* The coordinator plans the waves only after the canaries and their bake. */
+static void add_foreseen_waves(const struct apply *a, struct results *all)
+{
+    v3_for_each (wave, a->result.waves) {
+        v3_for_each (host, json_object_get(wave, "hosts")) {
+            row_of(all, json_string_value(host), STEP_WAVE)->wave = v3_int(wave, "wave");
+        }
+    }
+}
+
+static void add_turns(const struct apply *a, struct results *all)
+{
+    const struct turn_rows *turns = &a->result.turns;
+
+    add_foreseen_waves(a, all);
+    host_table_for_each (h, a->turns.all) {
+        const bool is_idle_witness = h->turn.state == TURN_WAITING || h->turn.state == TURN_BACK;
+        struct report_row *row;
+
+        if (!apply_host_changes(h) && is_idle_witness) {
+            continue;
+        }
+        row = row_of(all, h->candidate.host, STEP_WAVE);
+        row->step = step_of(h);
+        row->wave = h->wave_number != 0 ? h->wave_number : row->wave;
+        row->wave = row->step == STEP_WAVE ? row->wave : 0;
+        row->zone = row->wave != 0 ? h->zone : NULL;
+        set_result(row, result_of(h), NULL, NULL);
+    }
+    for (const struct turn_row *turn = turns->all; turn < turns->all + turns->n; turn++) {
+        const enum turn_state state = apply_host_named(a, turn->host)->turn.state;
+
+        if ((state == TURN_FAILED || state == TURN_SKIPPED) && turn->shown < REPORT_WAITING) {
+            set_result(row_of(all, turn->host, STEP_WAVE), turn->shown, turn->service,
+                turn_row_reason(&all->memory, turn));
+        }
+    }
+}
+
+static void add_arrivals(const struct apply *a, struct results *all)
+{
+    v3_for_each (host, json_object_get(a->result.arrival, "hosts")) {
+        struct report_row *row = row_of(all, v3_text(host, "host"), STEP_WRITE);
+        const int result = names_find(report_result_names, REPORT_RESULTS, v3_text(host, "state"));
+
+        if (result < 0 && row->result == REPORT_FAILED) { /* its turn has the better reason */
+            continue;
+        }
+        set_result(row, result >= 0 ? (enum report_result)result : REPORT_FAILED,
+            v3_text(host, "service"), v3_text(host, "reason"));
+        if (row->result == REPORT_ARRIVED || row->result == REPORT_SILENT) {
+            row->service = row->reason = NULL;
+        }
+    }
+}
+
+/* ---- the apply as a whole ---- */
+
+static bool is_baking(const struct coordinator *c)
+{
+    const bool watches = c->phase == PHASE_GATE || c->phase == PHASE_BAKING;
+
+    return watches && c->rules.waves.bake_ms > 0 && c->watch.began_ms != 0;
+}
+
+static const char *phase_of(struct results *all, const struct coordinator *c)
+{
+    _cleanup_free_ char *step =
+        c->wave == 0 ? xstrdup("the canaries") : xasprintf("wave %u", c->wave);
+    _cleanup_free_ char *text = NULL;
+
+    if (c->phase == PHASE_ROLLING_BACK) {
+        return "rolling back";
+    }
+    if (c->phase >= PHASE_CONFIRMING) {
+        return "the witnesses";
+    }
+    if (c->phase == PHASE_GATE || c->phase == PHASE_BAKING) {
+        text = xasprintf("the %s after %s", is_baking(c) ? "bake" : "gate", step);
+    }
+    return text_keep(&all->memory, text != NULL ? text : step);
+}
+
+static int64_t bake_end_of(const struct apply *a)
+{
+    return is_baking(&a->turns) ? a->publisher.boot_time_ms + (int64_t)a->turns.watch.ends_ms : 0;
+}
+
+static const char *error_of(const struct apply *a)
+{
+    if (a->turns.stop == APPLY_GATE_FAILED) {
+        return "the gate has said no";
+    }
+    if (a->turns.stop == APPLY_LACKS_FIRST) {
+        return "no host of the group 'first' was fit to be a canary";
+    }
+    return a->result.error;
+}
+
+static void publish(struct apply *a, bool is_running)
+{
+    struct results all = {.positions = json_object()};
+    _cleanup_free_ char *text = NULL;
+
+    all.report = (struct apply_report){.plan = a->plan.last_number,
+        .phase = is_running ? phase_of(&all, &a->turns) : NULL,
+        .bake_ends_ms = is_running ? bake_end_of(a) : 0,
+        .error = error_of(a)};
+    add_plan(a, &all);
+    add_turns(a, &all);
+    add_arrivals(a, &all);
+    text = apply_report_format(&all.report);
+    if (bytes_hash(bytes_str(text)) != a->publisher.hash &&
+        report_write(a->cli->rpc, a->record.time_ms, VERSIONS_REPORT_HOSTS, text) == 0) {
+        a->publisher.hash = bytes_hash(bytes_str(text));
+    }
+    free(all.report.rows);
+    json_decref(all.positions);
+    arena_deinit(&all.memory);
+}
+
+void apply_keep_diff(struct apply *a)
+{
+    struct bytes diff = strbuf_bytes(&a->result.text);
+    _cleanup_strbuf_ struct strbuf kept = {0};
+
+    while (diff.len > 0) {
+        const struct bytes line = bytes_cut(&diff, '\n');
+
+        if (kept.len + line.len > DIFF_BYTES_MAX) {
+            strbuf_append_str(&kept, "(the rest is left out; decree site diff shows all)\n");
+            break;
+        }
+        strbuf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.data);
+    }
+    a->publisher.diff = text_keep(&a->memory, strbuf_cstr(&kept));
+}
+
+/* The journal knows as whom the store has taken this write. */
+void apply_publish_diff(struct apply *a)
+{
+    struct apply_publisher *p = &a->publisher;
+    _cleanup_free_ char *user = NULL;
+
+    if (p->due_ms != 0) {
+        return;
+    }
+    p->due_ms = clock_boot_ms() + PUBLISH_MS;
+    p->boot_time_ms = (int64_t)clock_wall_ms() - (int64_t)clock_boot_ms();
+    if (report_write(a->cli->rpc, a->record.time_ms, VERSIONS_REPORT_DIFF,
+            p->diff != NULL ? p->diff : "") == 0) {
+        user = report_read_writer(a->cli->rpc, a->record.time_ms);
+        a->record.user = text_keep(&a->memory, user);
+    }
+}
+
+void apply_publish_progress(struct apply *a)
+{
+    if (clock_boot_ms() >= a->publisher.due_ms) {
+        publish(a, true);
+        a->publisher.due_ms = clock_boot_ms() + PUBLISH_MS + a->turns.all.n / HOSTS_PER_MS;
+    }
+}
+
+void apply_publish_end(struct apply *a)
+{
+    if (a->publisher.due_ms != 0) {
+        publish(a, false);
+    }
+}

@@ -1,0 +1,145 @@
+#include "site_words.h"
+
+#include <inttypes.h>
+
+#include "clock.h"
+#include "progress.h"
+#include "table.h"
+
+const char *site_entry_user(const struct site_entry *e)
+{
+    return e->record.user[0] != '\0' ? e->record.user : e->record.author;
+}
+
+const char *site_entry_outcome(const struct site_entry *e)
+{
+    return e->is_running ? "running" : version_outcome_names[e->record.outcome];
+}
+
+char *site_entry_cell(const struct site_entry *e)
+{
+    if (site_entry_number(e) == 0) {
+        return xstrdup("-");
+    }
+    return e->record.number != 0 ? xasprintf("%" PRId64, e->record.number)
+                                 : xasprintf("(%" PRId64 ")", site_entry_number(e));
+}
+
+char *site_entry_sentence(const struct site_entry *e)
+{
+    const struct version_record *v = &e->record;
+    struct strbuf text = {0};
+
+    if (site_entry_number(e) != 0) {
+        strbuf_printf(&text, "version %" PRId64, site_entry_number(e));
+    } else {
+        strbuf_printf(&text, "restart of %s", v->restarted);
+    }
+    strbuf_printf(&text, " by %s", site_entry_user(e));
+    if (v->user[0] != '\0') {
+        strbuf_printf(&text, " (%s)", v->author);
+    }
+    strbuf_printf(&text, ", %s ago", text_age((int64_t)clock_wall_ms() - v->time_ms).text);
+    if (v->checkout.commit[0] != '\0') {
+        strbuf_printf(&text, ", from commit %.8s", v->checkout.commit);
+    }
+    if (v->message[0] != '\0') {
+        strbuf_printf(&text, ": %s", v->message);
+    }
+    return strbuf_take_cstr(&text);
+}
+
+char *report_row_step(const struct report_row *row)
+{
+    struct strbuf text = {0};
+
+    strbuf_append_str(&text, report_step_names[row->step]);
+    if (row->wave != 0) {
+        strbuf_printf(&text, " %" PRId64, row->wave);
+    }
+    if (row->zone[0] != '\0') {
+        strbuf_printf(&text, " (%s)", row->zone);
+    }
+    return strbuf_take_cstr(&text);
+}
+
+char *report_row_reason(const struct report_row *row)
+{
+    const bool has_both = row->service[0] != '\0' && row->reason[0] != '\0';
+
+    return xasprintf("%s%s%s", row->service, has_both ? ": " : "", row->reason);
+}
+
+char *site_entry_trouble(const struct site_entry *e)
+{
+    const struct report_row *row = apply_report_trouble(&e->report);
+    json_auto_t *names = row != NULL ? report_row_hosts(row) : texts_json(e->record.failed);
+    _cleanup_free_ char *hosts = names_brief(names), *reason = NULL;
+
+    if (row != NULL && row->result == REPORT_FAILED) {
+        reason = report_row_reason(row);
+        return xasprintf("failed on %s%s%s", hosts, reason[0] != '\0' ? ": " : "", reason);
+    }
+    if (e->report.error[0] != '\0' || hosts[0] == '\0') {
+        return xstrdup(e->report.error);
+    }
+    return row != NULL ? xasprintf("%s: %s", report_result_names[row->result], hosts)
+                       : xasprintf("failed on %s", hosts);
+}
+
+char *site_entry_progress(const struct site_entry *e)
+{
+    const struct apply_report *r = &e->report;
+    struct strbuf text = {0};
+    int64_t n_passed = 0, n = 0;
+
+    if (r->phase[0] == '\0') {
+        return xstrdup("the canaries");
+    }
+    for (const struct report_row *row = r->rows; row < r->rows + r->n_rows; row++) {
+        const bool counts = row->step == STEP_CANARY || row->step == STEP_WAVE;
+
+        n += counts ? row->n_hosts : 0;
+        n_passed += counts && row->result == REPORT_PASSED ? row->n_hosts : 0;
+    }
+    strbuf_append_str(&text, r->phase);
+    if (r->bake_ends_ms != 0) {
+        strbuf_printf(
+            &text, ", %s left", text_age(r->bake_ends_ms - (int64_t)clock_wall_ms()).text);
+    }
+    strbuf_printf(&text, "; %" PRId64 " of %" PRId64 " hosts have passed", n_passed, n);
+    return strbuf_take_cstr(&text);
+}
+
+void print_field(const char *label, char *text_consume)
+{
+    _cleanup_free_ char *text = text_consume;
+
+    if (text[0] != '\0') {
+        table_print_pair(label, text);
+    }
+}
+
+void site_entry_print_failure(const struct site_entry *e, bool has_cause)
+{
+    const bool is_interrupted = e->record.outcome == VERSION_INTERRUPTED;
+
+    print_field(is_interrupted ? "stopped" : "failed", site_entry_sentence(e));
+    if (has_cause) {
+        print_field("  cause", site_entry_trouble(e));
+    }
+}
+
+void site_state_print(const struct site_state *s)
+{
+    if (s->live != NULL) {
+        print_field("live", site_entry_sentence(s->live));
+    }
+    if (s->running != NULL) {
+        print_field("running", site_entry_sentence(s->running));
+        print_field("  now", site_entry_progress(s->running));
+    }
+    if (s->failed != NULL) {
+        site_entry_print_failure(s->failed, true);
+    }
+}

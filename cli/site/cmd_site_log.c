@@ -1,0 +1,254 @@
+/* site log: the applies and restarts as a table, or all that is known of a single version. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "colour.h"
+#include "commands.h"
+#include "secret_marks.h"
+#include "site_words.h"
+#include "table.h"
+#include "tree_store.h"
+#include "version_keys.h"
+
+enum { ACTION_COLUMNS = 9 }; /* before the key in a line of site_diff.h */
+
+/* ---- the list ---- */
+
+static char *notes_of(const struct site_entry *e)
+{
+    const struct version_record *v = &e->record;
+    _cleanup_free_ char *news = e->is_running ? site_entry_progress(e) : site_entry_trouble(e);
+    struct strbuf text = {0};
+
+    if (v->restarted[0] != '\0') {
+        strbuf_printf(&text, "restart of %s%s", v->restarted, v->message[0] != '\0' ? ": " : "");
+    }
+    strbuf_append_str(&text, v->message);
+    if (news[0] != '\0') {
+        strbuf_printf(&text, "%s[%s]", text.len > 0 ? " " : "", news);
+    }
+    return strbuf_take_cstr(&text);
+}
+
+static void add_row(struct table *t, const struct site_entry *e)
+{
+    const struct version_record *v = &e->record;
+    _cleanup_free_ char *number = site_entry_cell(e), *notes = notes_of(e);
+
+    table_addf(t, "%s", number);
+    table_add_time(t, (uint64_t)v->time_ms);
+    if (v->number != 0) {
+        table_addf(t, "%" PRId64, v->revision);
+    } else {
+        table_addf(t, "%s", site_entry_number(e) != 0 ? "not written" : "-");
+    }
+    table_addf(t, "%s", site_entry_outcome(e));
+    table_addf(t, "%s", site_entry_user(e));
+    table_addf(t, "%.8s", v->checkout.commit[0] != '\0' ? v->checkout.commit : "-");
+    table_addf(t, "%s", v->author);
+    table_addf(t, "%s", notes);
+}
+
+static void print_list(const struct cli *cli, const struct site_state *s)
+{
+    _cleanup_table_ struct table *t =
+        table_new("VERSION|TIME|REVISION?|OUTCOME|USER|COMMIT|AUTHOR?|MESSAGE");
+    bool has_unwritten = false;
+
+    for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
+        add_row(t, e);
+        has_unwritten = has_unwritten || site_entry_number(e) != e->record.number;
+    }
+    table_print(t, stdout);
+    if (has_unwritten && cli->terminal) {
+        (void)printf("\nA version in parentheses is not written. For details: decree site log "
+                     "VERSION\n");
+    }
+}
+
+/* ---- a single version ---- */
+
+/* A key may have become a secret since the apply. */
+static void mask_diff(struct bytes diff, struct bytes marks, struct strbuf *out)
+{
+    bool is_secret = false;
+
+    while (diff.len > 0) {
+        const struct bytes line = bytes_cut(&diff, '\n');
+        const struct bytes rest = bytes_skip(line, MIN(line.len, (size_t)ACTION_COLUMNS));
+        const bool is_indented = bytes_starts_with(line, BYTES_LITERAL(" "));
+
+        is_secret = is_indented ? is_secret : secret_is_marked(marks, rest);
+        if (!is_secret) {
+            strbuf_printf(out, "%.*s\n", (int)line.len, (const char *)line.data);
+        } else if (!is_indented) {
+            strbuf_printf(out, "%.*s  " SECRET_MASK "\n",
+                (int)bytes_find(line, BYTES_LITERAL("  "), ACTION_COLUMNS),
+                (const char *)line.data);
+        }
+    }
+}
+
+/* An apply of an earlier release has only the names of its changes. */
+static int read_diff(
+    struct rpc *rpc, const struct site_entry *e, struct strbuf *ret, struct err *reterr)
+{
+    _cleanup_free_ char *key = report_key(e->record.time_ms, VERSIONS_REPORT_DIFF);
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    _cleanup_tree_ struct tree stored = {0};
+    int r = tree_store_read(&stored, rpc, (struct selection){key, false}, 0, reterr);
+
+    r = r != 0 ? r : secret_marks_read(rpc, &marks, reterr);
+    if (r == 0 && stored.n > 0) {
+        mask_diff(stored.entries[0].value, strbuf_bytes(&marks), ret);
+    }
+    for (size_t i = 0; i < e->record.changes.n && stored.n == 0; i++) {
+        strbuf_printf(ret, "%s\n", e->record.changes.items[i]);
+    }
+    return r;
+}
+
+static void print_hosts(const struct apply_report *r)
+{
+    _cleanup_table_ struct table *t = table_new("STEP|RESULT|HOSTS");
+
+    for (const struct report_row *row = r->rows; row < r->rows + r->n_rows; row++) {
+        json_auto_t *names = report_row_hosts(row);
+        const int64_t n_unnamed = row->n_hosts - (int64_t)json_array_size(names);
+        _cleanup_free_ char *step = report_row_step(row), *reason = report_row_reason(row);
+        _cleanup_free_ char *hosts = cmd_join(names, ", ");
+        _cleanup_free_ char *more =
+            n_unnamed > 0 ? xasprintf(" and %" PRId64 " more", n_unnamed) : xstrdup("");
+
+        table_addf(t, "%s", step);
+        table_addf(t, "%s", report_result_names[row->result]);
+        table_addf(t, "%s%s%s%s", hosts, more, reason[0] != '\0' ? ": " : "", reason);
+    }
+    if (r->n_rows > 0) {
+        (void)putchar('\n');
+        table_print(t, stdout);
+    }
+}
+
+static void print_entry(const struct site_entry *e, struct bytes diff)
+{
+    const struct version_record *v = &e->record;
+
+    print_field("version",
+        xasprintf("%" PRId64 "%s", site_entry_number(e), v->number == 0 ? ", not written" : ""));
+    print_field("outcome", xstrdup(site_entry_outcome(e)));
+    print_field(e->is_running ? "now" : "trouble",
+        e->is_running ? site_entry_progress(e) : site_entry_trouble(e));
+    print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
+    print_field("user", xstrdup(v->user));
+    print_field("author", xstrdup(v->author));
+    print_field("commit", xstrdup(v->checkout.commit));
+    print_field("message", xstrdup(v->message));
+    if (v->left != 0) {
+        print_field("reverts", xasprintf("version %" PRId64, v->left));
+    }
+    if (diff.len > 0) {
+        (void)putchar('\n');
+        colour_print_report(diff);
+    }
+    print_hosts(&e->report);
+}
+
+/* ---- the command ---- */
+
+static const char *list_name(const struct site_entry *e)
+{
+    if (e->record.number != 0) {
+        return "versions";
+    }
+    return site_entry_number(e) != 0 ? "unwritten" : "restarts";
+}
+
+static json_t *add_json(json_t *lists, const struct site_entry *e)
+{
+    json_t *json = version_record_json(&e->record);
+    _cleanup_free_ char *trouble = site_entry_trouble(e);
+
+    field_set_flag(json, "running", e->is_running);
+    field_set_text(json, "trouble", trouble);
+    (void)json_array_append_new(json_object_get(lists, list_name(e)), json);
+    return json;
+}
+
+/* Failed applies may have tried to write this version too. */
+static int show_version(const struct cli *cli, const struct site_state *s, int64_t number,
+    json_t *lists, struct err *reterr)
+{
+    size_t n = 0;
+
+    for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
+        _cleanup_strbuf_ struct strbuf diff = {0};
+        int r;
+
+        if (site_entry_number(e) != number) {
+            continue;
+        }
+        r = read_diff(cli->rpc, e, &diff, reterr);
+        if (r != 0) {
+            return r;
+        }
+        (void)json_object_update_new(add_json(lists, e),
+            json_pack("{s:o, s:o}", "diff", text_json(strbuf_cstr(&diff)), "report",
+                apply_report_json(&e->report)));
+        if (cli->format != OUTPUT_JSON) {
+            (void)fputs(n > 0 ? "\n----\n\n" : "", stdout);
+            print_entry(e, strbuf_bytes(&diff));
+        }
+        n++;
+    }
+    if (n == 0) {
+        return err_set(reterr, CMD_SAID_NO,
+            "the store has no version %" PRId64 "; decree site log shows the last %d", number,
+            VERSIONS_KEPT);
+    }
+    return 0;
+}
+
+static int read_number(const struct args *args, int64_t *ret, struct err *reterr)
+{
+    if (args->n_words > 0 && (number_parse(args->words[0], 10, ret) < 0 || *ret <= 0)) {
+        return err_set(reterr, -EINVAL, "\"%s\" is no number of a version; see decree site log",
+            args->words[0]);
+    }
+    return 0;
+}
+
+static int run_log(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    _cleanup_site_state_ struct site_state s = {.is_linearizable = true};
+    json_auto_t *lists = json_pack("{s:[], s:[], s:[]}", "versions", "unwritten", "restarts");
+    int64_t number = 0;
+    int r = read_number(args, &number, &e);
+
+    r = r != 0 ? r : site_state_read(cli->rpc, &s, &e);
+    r = r != 0 ? r : site_state_read_reports(cli->rpc, &s, &e);
+    r = r != 0 || number == 0 ? r : show_version(cli, &s, number, lists, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    for (size_t i = 0; i < s.n && number == 0; i++) {
+        (void)add_json(lists, &s.entries[i]);
+    }
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(lists);
+    } else if (number == 0) {
+        print_list(cli, &s);
+    }
+    return EXIT_DONE;
+}
+
+const struct command cmd_site_log = {
+    .name = "site log",
+    .usage = "[VERSION]",
+    .summary = "list the last applies and restarts, or show all about one version",
+    .details = "The store keeps the last 20 versions, 20 failed applies and 20 restarts. With\n"
+               "VERSION it shows the changes and the result of each host, also for each failed\n"
+               "apply that would have written this version.\n",
+    .run = run_log,
+};
