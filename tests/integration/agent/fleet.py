@@ -184,7 +184,8 @@ class Fleet(unittest.TestCase):
         told = self.fleet_metrics()
         self.assertLess(told.pop('decree_service_last_success_seconds{host="h1",service="app",'
                                  'state="check-failed"}'), 60)
-        self.assertEqual(told, {"decree_hosts": 2, "decree_hosts_silent": 1,
+        self.assertEqual(told, {"decree_hosts": 2, "decree_hosts_silent": 1, "decree_hosts_paused": 0,
+                                "decree_hosts_paused_since_timestamp_seconds": 0,
                                 "decree_hosts_denied": 0, "decree_services_unhealthy": 0,
                                 'decree_services{state="check-failed"}': 1,
                                 'decree_services{state="ok"}': 1})
