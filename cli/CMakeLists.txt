@@ -15,7 +15,8 @@ decree_library(cli
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
         trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c
         locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
-        locks/cmd_once.c locks/guard.c locks/lock.c locks/session.c locks/slot.c
+        locks/cmd_once.c locks/guard.c locks/lock.c locks/output_tail.c
+        locks/session.c locks/slot.c
         catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c

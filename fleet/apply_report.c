@@ -10,7 +10,7 @@ enum {
 };
 
 const char *const report_result_names[REPORT_RESULTS] = {"failed", "held", "broken", "silent",
-    "paused", "waiting", "testing", "passed", "back", "arrived"};
+    "paused", "waiting", "untouched", "testing", "passed", "back", "arrived"};
 const char *const report_step_names[REPORT_STEPS] = {"plan", "canary", "wave", "witness", "write"};
 
 /* ---- reading ---- */

@@ -15,7 +15,8 @@ enum report_result {
     REPORT_SILENT,
     REPORT_PAUSED,
     REPORT_WAITING,
-    REPORT_TESTING, /* it installs or verifies the version */
+    REPORT_UNTOUCHED, /* the apply has ended before its turn */
+    REPORT_TESTING,   /* it installs or verifies the version */
     REPORT_PASSED,
     REPORT_BACK, /* it has had the version, and has its previous files */
     REPORT_ARRIVED,

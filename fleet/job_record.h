@@ -5,7 +5,8 @@
  *
  * A run has "host", "token", "every_ms", "slot_ms" and "started_ms"; later "took_ms"; and
  * "exit_code" unless it was cut short, or "start_error" if its command could not start. It may have
- * "max_missed", and "success_ms": the end of the last successful run before it. */
+ * "max_missed"; "success_ms": the end of the last successful run before it; and "output": the last
+ * lines of a failed run. */
 #ifndef DECREE_FLEET_JOB_RECORD_H
 #define DECREE_FLEET_JOB_RECORD_H
 

@@ -38,7 +38,7 @@ struct version_record {
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
-    int64_t left; /* of a revert: the reverted version; else 0 */
+    int64_t left;               /* of a revert: the reverted version; else 0 */
 
     /* Of an apply without a write. */
     int64_t after;         /* the current version at this time */

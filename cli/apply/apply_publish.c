@@ -198,6 +198,11 @@ static void publish(struct apply *a, bool is_running)
         .error = error_of(a)};
     add_plan(a, &all);
     add_turns(a, &all);
+    for (size_t i = 0; i < all.report.n_rows && !is_running; i++) {
+        struct report_row *row = &all.report.rows[i];
+
+        row->result = row->result == REPORT_WAITING ? REPORT_UNTOUCHED : row->result;
+    }
     add_arrivals(a, &all);
     text = apply_report_format(&all.report);
     if (bytes_hash(bytes_str(text)) != a->publisher.hash &&

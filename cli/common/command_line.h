@@ -142,6 +142,7 @@ enum exit_code {
     X(RELEASE, "release", 0, NULL, "give the lock of the group back, if the command succeeds")     \
     X(EVERY, "every", 0, "DURATION", "the length of a slot, like 5m or 24h")                       \
     X(AGAIN, "again", 0, NULL, "run also if this slot has had its run")                            \
+    X(REPORT_OUTPUT, "report-output", 0, NULL, "store the end of a failed run's output") \
     X(MAX_MISSED, "max-missed", 0, "N",                                                            \
         "slots without a result until decree jobs fails; 0: never [5]")                            \
     X(IDENTITY, "identity", 'i', "FILE", "the private key of age or SSH for an encrypted backup")  \

@@ -426,5 +426,6 @@ void open_plan_end(struct open_plan *p)
         (void)rpc_call(p->rpc, V3_WRITE, "/lease/revoke",
             json_pack("{s:o}", "ID", v3_from_int(p->lease)), NULL, NULL);
     }
-    *p = (struct open_plan){.rpc = p->rpc, .manner = p->manner, .lease_s = p->lease_s};
+    *p = (struct open_plan){
+        .rpc = p->rpc, .manner = p->manner, .lease_s = p->lease_s, .last_number = p->last_number};
 }

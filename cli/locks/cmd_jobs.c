@@ -80,6 +80,21 @@ static void add_result(struct table *t, const json_t *run)
     table_add(t, strbuf_bytes(&text), 0);
 }
 
+static void print_output(const json_t *run)
+{
+    struct bytes rest = bytes_str(v3_text(run, "output"));
+
+    if (rest.len > 0) {
+        text_printf(stdout, "\n%s at %s, on %s:\n", v3_text(run, "job"),
+            text_time(v3_uint(run, "started_ms")).text, v3_text(run, "host"));
+    }
+    while (rest.len > 0) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        text_printf(stdout, "    %.*s\n", (int)line.len, (const char *)line.data);
+    }
+}
+
 static void print_runs(const json_t *rows)
 {
     _cleanup_table_ struct table *t = table_new("JOB|EVERY|STARTED|HOST|TOOK|RESULT");
@@ -94,6 +109,9 @@ static void print_runs(const json_t *rows)
         add_result(t, run);
     }
     table_print(t, stdout);
+    v3_for_each (run, rows) {
+        print_output(run);
+    }
 }
 
 static int run_jobs(struct cli *cli, const struct args *args)
@@ -128,6 +146,7 @@ const struct command cmd_jobs = {
     .usage = "[NAME]",
     .summary = "show the latest run of each job, or 20 runs of a job",
     .details = "Exits with 1 if the latest run of a job has failed or is lost, or if five slots\n"
-               "in a row have no result. decree once --max-missed sets another number.\n",
+               "in a row have no result. decree once --max-missed sets another number, and\n"
+               "with its --report-output a failed run shows the end of its output.\n",
     .run = run_jobs,
 };

@@ -8,6 +8,7 @@
 #include "duration.h"
 #include "job_record.h"
 #include "lock.h"
+#include "output_tail.h"
 #include "slot.h"
 #include "table.h"
 
@@ -20,7 +21,8 @@ struct job {
     struct lock lock;
     const char *name;
     int64_t every_ms, max_missed;
-    bool runs_again;
+    bool runs_again, reports_output;
+    struct strbuf output; /* its last lines */
     uint64_t called_ms;   /* by clock_boot_ms */
     int64_t boot_time_ms; /* plus clock_boot_ms: the corrected time since 1970 */
     struct slot slot;
@@ -161,6 +163,9 @@ static void record_end(struct job *j, const struct guard_result *result)
     json_t *run = json_array_get(j->runs, 0);
 
     json_object_set_new(run, "took_ms", json_integer(job_now_ms(j) - v3_int(run, "started_ms")));
+    if (result->exit_code != 0) {
+        field_set_text(run, "output", strbuf_cstr(&j->output));
+    }
     /* After a shutdown of this host, or without the program, the next host takes over. */
     if (result->cannot_start) {
         json_object_set_new(run, "start_error", json_integer(result->exit_code));
@@ -222,6 +227,23 @@ static int take_turn(struct job *j, struct err *reterr)
     }
 }
 
+static int run_command(
+    struct job *j, char *const *argv, struct guard_result *ret, struct err *reterr)
+{
+    struct output_tail tail;
+    int r;
+
+    if (!j->reports_output) {
+        return lock_run(&j->lock, argv, ret, reterr);
+    }
+    r = output_tail_begin(&tail, reterr);
+    if (r == 0) {
+        r = lock_run(&j->lock, argv, ret, reterr);
+        output_tail_end(&tail, &j->output);
+    }
+    return r;
+}
+
 static int read_flags(const struct args *args, struct job *j, struct err *reterr)
 {
     uint64_t every_ms;
@@ -254,6 +276,7 @@ static int run_once(struct cli *cli, const struct args *args)
         .name = args->words[0],
         .max_missed = JOB_MISSED_MAX,
         .runs_again = args_has(args, FLAG_AGAIN),
+        .reports_output = args_has(args, FLAG_REPORT_OUTPUT),
         .called_ms = called_ms,
         .boot_time_ms = (int64_t)clock_wall_ms() - (int64_t)called_ms,
         .key = v3_from_bytes(bytes_str(key))};
@@ -262,7 +285,7 @@ static int run_once(struct cli *cli, const struct args *args)
     int r = read_flags(args, &j, &e);
 
     r = r != 0 ? r : take_turn(&j, &e);
-    r = r != 0 ? r : lock_run(&j.lock, args->rest, &result, &e);
+    r = r != 0 ? r : run_command(&j, args->rest, &result, &e);
     if (r == 0) {
         record_end(&j, &result);
     } else if (r == CMD_SAID_NO && !is_quiet) {
@@ -271,6 +294,7 @@ static int run_once(struct cli *cli, const struct args *args)
             j.name);
     }
     lock_deinit(&j.lock);
+    strbuf_deinit(&j.output);
     json_decref(j.key);
     json_decref(j.runs);
     return lock_exit_code(
@@ -284,8 +308,10 @@ const struct command cmd_once = {
     .details = "Put the same line into the crontab of all hosts. One host runs the command and\n"
                "exits with its code. The other hosts wait, take over if that host dies or\n"
                "lacks the program, and otherwise exit with 0. Slots count from 1970, in UTC.\n"
-               "A lost store is awaited for half a slot, and at most for ten minutes.\n",
-    .flags = {FLAG(EVERY), FLAG(LOCK_TTL), FLAG(AGAIN), FLAG(MAX_MISSED)},
+               "A lost store is awaited for half a slot, and at most for ten minutes.\n"
+               "With --report-output, each reader of decree jobs sees the last lines of a failed\n"
+               "run, and no secret in them is masked. The command then writes to pipes.\n",
+    .flags = {FLAG(EVERY), FLAG(LOCK_TTL), FLAG(AGAIN), FLAG(MAX_MISSED), FLAG(REPORT_OUTPUT)},
     .traits = COMMAND_TAKES_REST,
     .run = run_once,
 };

@@ -4,6 +4,7 @@
 
 #include "arena.h"
 #include "cmd_site.h"
+#include "colour.h"
 #include "commands.h"
 #include "escape.h"
 #include "groups.h"
@@ -191,7 +192,7 @@ int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
         v3_for_each (row, diffs) {
             append_diff(row, &text);
         }
-        text_print(strbuf_bytes(&text), true);
+        colour_print_report(strbuf_bytes(&text));
         (void)fflush(stdout);
         print_findings(&f, stderr);
     }

@@ -1,4 +1,5 @@
 /* Takes any bytes as each record of an apply. What is written of them must read the same again. */
+#include "apply_report.h"
 #include "fuzz.h"
 
 #include "host_call.h"
@@ -28,6 +29,24 @@ static void check_waves(struct arena *memory, struct bytes input)
     decree_assert(wave_spread_parse(text, &rules, NULL) < 0 || strcmp(rules.spread, text) == 0);
 }
 
+/* The writer takes each row for a host, and loses none. */
+static void check_report(struct arena *a, struct bytes text)
+{
+    const struct apply_report parsed = apply_report_parse(a, text);
+    _cleanup_free_ char *formatted = apply_report_format(&parsed);
+    const struct apply_report merged = apply_report_parse(a, bytes_str(formatted));
+    int64_t n = 0;
+
+    for (size_t i = 0; i < merged.n_rows; i++) {
+        n += merged.rows[i].n_hosts;
+    }
+    decree_assert(n == (int64_t)parsed.n_rows);
+    decree_assert(
+        (apply_report_trouble(&parsed) == NULL) == (apply_report_trouble(&merged) == NULL));
+    (void)apply_report_find(&merged, "a");
+    json_decref(apply_report_json(&merged));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct bytes text = bytes_make(data, size);
@@ -40,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK_ROUND_TRIP(struct version_record, version_record_parse, version_record_format);
     CHECK_ROUND_TRIP(struct version_proof, version_proof_parse, version_proof_format, 1);
     CHECK_ROUND_TRIP(struct operator_hold, operator_hold_parse, operator_hold_format);
+    check_report(&memory, text);
     check_waves(&memory, text);
     return 0;
 }

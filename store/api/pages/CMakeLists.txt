@@ -6,12 +6,12 @@ decree_library(api_pages
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.
 set(browser ${CMAKE_CURRENT_SOURCE_DIR}/browser)
-set(scripts text store differences editor changes keys hosts groups rollouts reverts site catalog jobs members main)
+set(scripts text store differences editor changes keys applies hosts groups rollouts reverts site host catalog jobs members main)
 list(TRANSFORM scripts REPLACE ".+" "${browser}/\\0.js")
-# The first script is the table of states: {"name": "HOST_COARSE", …}.
+# The first script is the table of states: {"name": "HOST_COARSE and its traits", …}.
 set(states ${CMAKE_SOURCE_DIR}/fleet/service_state.h)
 add_custom_command(OUTPUT status_page.inc
-    COMMAND sed -nE -e "1i const SERVICE_STATES = {" -e "s/^ +X\\([A-Z_]+, (\"[a-z-]+\"), (HOST_[A-Z]+),.*/\\1: \"\\2\",/p"
+    COMMAND sed -nE -e "1i const SERVICE_STATES = {" -e "s/^ +X\\([A-Z_]+, (\"[a-z-]+\"), (HOST_[A-Z]+),([A-Z0_| ]*).*/\\1: \"\\2\\3\",/p"
         -e "$a };" ${states}
         | cat - ${scripts}
         | sed -e "/^<style>/r ${browser}/style.css" -e "/^<script>/r /dev/stdin" ${browser}/page.html

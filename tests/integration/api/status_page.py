@@ -1,9 +1,6 @@
-"""The status page in Chromium, with real members and agents.
-
-With DECREE_PICTURES=DIRECTORY it also makes the pictures of docs/operations/status-page.md."""
+"""The status page in Chromium, with real members and agents."""
 
 import json
-import os
 import pathlib
 import re
 import unittest
@@ -103,11 +100,9 @@ class Secured(PageTest):
         browser.wait("all members report the same data", lambda: re.search(
             r"(Lag none Data \S+ \S+ of 2 GiB Disk) \S+ \S+ free(.*\1){2}", browser.text(".member")))
 
-        for name, width, height, scheme in ("page-phone", 390, 844, "dark"), ("page", 1100, 800, "light"):
+        for width, height, scheme in (390, 844, "dark"), (1100, 800, "light"):
             browser.screen(width, height, scheme)
             self.assertEqual(browser.run("return document.documentElement.scrollWidth"), width)
-            if "DECREE_PICTURES" in os.environ:
-                browser.picture(f"{os.environ['DECREE_PICTURES']}/{name}.png")
 
         browser.click("Revert")
         browser.click("Revert", "dialog")

@@ -27,6 +27,18 @@ class Watched(Scene):
             runs[0][field] -= n * DAY_MS
         self.decree("put", key, json.dumps(runs))
 
+    def test_a_failed_run_keeps_the_end_of_its_output_only_on_request(self):
+        script = "seq 100000; printf 'no \\033[2Jroom\\0\\377\\n' >&2; exit 3"
+        self.decree("once", "a", "--every", "24h", "--", "sh", "-c", "echo private; exit 3", code=3)
+        self.assertNotIn("output", self.job(1))
+        done = decree("once", "a", "--every", "24h", "--again", "--report-output", "--", "sh", "-c", script,
+                      endpoints=self.leader.url, errors="replace")
+        self.assertEqual((done.returncode, len(done.stdout.split()), done.stderr[:3]), (3, 100000, "no "))
+        self.assertRegex(self.decree("jobs", code=1), r"(?s):\n    99\d\d\d\n.*no \\x1b\[2Jroom")
+        self.assertLess(len(self.job(1)["output"]), 1100)
+        self.decree("once", "a", "--every", "24h", "--again", "--report-output", "--", "echo", "fine")
+        self.assertNotIn("output", self.job(0))
+
     def test_a_weekend_is_shown_and_five_slots_fail(self):
         self.decree("once", "a", "--every", "24h", "--", "true")
         self.let_days_pass(3)

@@ -2,7 +2,6 @@
 
 With DECREE_PICTURES=DIRECTORY it also makes pictures."""
 
-import concurrent.futures
 import json
 import os
 import pathlib
@@ -65,11 +64,11 @@ class Page(unittest.TestCase):
 
     def test_failed_and_missed_jobs_are_listed(self):
         self.addCleanup(member.root, "del", "--prefix", "_decree/locks/jobs/")
-        member.attempt("once", MARKUP, "--every", "24h", "--", "false")
+        member.attempt("once", MARKUP, "--every", "24h", "--report-output", "--", "sh", "-c", "echo no room; false")
         member.root("put", "_decree/locks/jobs/gone/runs", '[{"every_ms": 1000, "slot_ms": 1, "exit_code": 0}]')
         member.root("put", "_decree/locks/jobs/broken/runs", "[null]")
         log_in("bob")
-        for text in MARKUP, "exit code 1", "missed", "no run in the last":
+        for text in MARKUP, "exit code 1", "no room", "missed", "no run in the last":
             browser.sees(text)
         self.fits("jobs")
 
@@ -122,7 +121,7 @@ class Page(unittest.TestCase):
         until(LIMIT_S, "two hosts follow",
               lambda: sorted(read(a.dir, "a") for a in agents) == ["doubtful", "doubtful", "good"])
 
-    def test_groups_are_shown_and_a_deployer_reverts_an_apply(self):
+    def test_groups_are_shown_and_each_version_and_host_has_a_page(self):
         site = pathlib.Path(lab.folder, "site")
         for directory in "conf.d", "templates":
             (site / "lb" / directory).mkdir(parents=True)
@@ -152,28 +151,36 @@ class Page(unittest.TestCase):
         self.assertNotEqual(apply("broken", 81, "--write-first").returncode, 0)
         browser.sees("haproxy held", ".rollout")
         browser.click("Revert", ".rollout")
-        browser.sees("previous services and templates: lb /_group/lb/lb/port 81 80", "#question")
-        self.fits("undo")
-        confirm("Revert")
+        browser.sees("To take it back, run: decree site revert", "#question")
+        self.assertTrue(browser.run("return $('question-confirm').disabled"))
+        browser.click("Cancel", "#question")
+        member.root("site", "revert")
         browser.sees("ok 3")
-        self.assertEqual([read(lab.folder, f"lb{i}.cfg") for i in (1, 2)], ["listen 80"] * 2)
-        self.assertIn("back to version 1", member.root("site", "log"))
 
         self.assertEqual(apply("broken", 82, "-m", MARKUP).returncode, 6)
         browser.click("Site", "#nav")
-        browser.sees(f"Not written refused {MARKUP}")
-        browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 current unknown back to version 1")
-        browser.sees("Version 1 arrived")
-        gate = pathlib.Path(lab.folder, "gate")
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            done = pool.submit(apply, "listen", 83, "-m", "a new port", "--gate", f"until [ -e {gate} ]; do sleep 0.1; done")
-            try:
-                browser.sees("Version 4 under test It is written only if its hosts pass. lb2 passed")
-                self.fits("site")
-            finally:
-                gate.touch()
-        self.assertEqual(done.result().returncode, 0)
-        browser.sees("Version 4 current arrived a new port")
+        browser.sees(f"Version 4 not written refused {MARKUP}")
+        browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 live arrived")
+        self.fits("site")
+        browser.click("Version 4")
+        browser.sees("Canaries lb2 failed lb2: haproxy: reload-failed")
+        browser.sees('change /_group/lb/lb/port "80" -> "82"')
+        self.assertRegex(browser.text("del") + browser.text("ins"), "^listen .*broken")
+        self.fits("failed")
+        member.root("secret", "add", "/lb/port")
+        browser.sees("change /_group/lb/lb/port (secret)")
+        member.root("secret", "remove", "/lb/port")
+        browser.click("lb2")
+        browser.sees("Runs Version 3 root")
+        browser.sees(f"Files {lab.folder}/lb2.cfg")
+        browser.sees(f"Last applies Version 4 failed {MARKUP}")
+        self.fits("host")
+        browser.click("Version 1")
+        browser.sees("To go back to this version: decree site revert 1")
+        browser.click("Hosts", "#nav")
+        browser.type("db1" + ENTER, "#search")
+        browser.sees("no site: its decree.conf lacks services-from-store")
+        self.assertEqual(apply("listen", 83).returncode, 0)
         browser.click("Changes", "#nav")
         browser.sees("/_group/lb/lb/port changed")
         self.assertNotRegex(browser.text("#view .card"), "_decree|notice")

@@ -1,6 +1,6 @@
 // ---- groups: base/keys/site_keys.h has the keys ----
 
-const SITE_HOSTS = SITE + "hosts/", SITE_GROUPS = SITE + "groups/";
+const SITE_HOSTS = SITE + "hosts/";
 const groupOfCurrent = key => key.match(/^_decree\/site\/groups\/([^/]+)\/current$/)?.[1];
 
 // Maps each host to its groups.

@@ -8,8 +8,12 @@ const STATES = Object.keys(TONES); // the worst first
 const isKnown = name => Object.hasOwn(SERVICE_STATES, name);
 const conditionOf = s => isKnown(textOf(s.detail)) ? s.detail : clip(textOf(s.state));
 
+const tableRowOf = service => SERVICE_STATES[isKnown(service.condition) ? service.condition : "unknown"];
+const detailsOf = s => ({dests: textsOf([s.dest, ...listOf(s.more_dests)]), unlistedDests: integerOf(s.unlisted_dests),
+  changed: integerOf(s.file_changed_ms), reloaded: integerOf(s.reloaded_ms)});
+
 // A host may write anything into its record, and must not break the list of all hosts.
-function parseServices(record) {
+function parseServices(record, hasDetails) {
   const bothEnds = error => clip(error.slice(0, -LINE_BYTES_MAX), 3 * LINE_BYTES_MAX) +
     readable(error.slice(-LINE_BYTES_MAX)); // the remedy comes last
   try {
@@ -19,9 +23,10 @@ function parseServices(record) {
       error: bothEnds(textOf(s.error)), since: integerOf(s.since_ms), isRedefined: s.redefined === true,
       rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
       counts: s.key_counts && new Map(Object.entries(s.key_counts).map(([key, n]) => [textOf(key), integerOf(n)])),
-      scopes: textsOf(s.keys), unshared: [...textsOf(s.own), ...textsOf(s.live)], from: textOf(s.from)}));
+      scopes: textsOf(s.keys), unshared: [...textsOf(s.own), ...textsOf(s.live)], from: textOf(s.from),
+      ...hasDetails && detailsOf(s)}));
   } catch {
-    return [{name: "report", condition: "unreadable", error: "This is not the record of a host.", scopes: []}];
+    return [{name: "report", condition: "unreadable", error: "This is not the record of a host.", scopes: [], dests: []}];
   }
 }
 
@@ -53,7 +58,7 @@ function isBehind(service, newest) {
 }
 
 function serviceState(service, newest) {
-  const coarse = SERVICE_STATES[isKnown(service.condition) ? service.condition : "unknown"].slice(5).toLowerCase();
+  const coarse = tableRowOf(service).split(" ")[0].slice("HOST_".length).toLowerCase();
   return coarse === "ok" && (service.isRedefined || isBehind(service, newest)) ? "behind" : coarse;
 }
 
@@ -66,15 +71,21 @@ function pauseOf({pause}) {
   return `Paused by ${clip(textOf(pause.by))} since ${time(integerOf(pause.since_ms))}${until}: ${clip(textOf(pause.reason))}`;
 }
 
-function hostOf({key, value}) {
-  const head = recordOf(value.split("\n", 1)[0]);
-  return {name: key.slice(HOSTS.length), services: parseServices(value), takesSite: head.takes_site === true,
-    pause: pauseOf(head)};
+// A service that is down or edited has still taken its newest files.
+const hasNewestFiles = s => !s.isRedefined && s.condition !== "paused" && /CURRENT|WORKS/.test(tableRowOf(s));
+
+// Up to its "revision", a host has all changes of the site.
+function hostOf({key, value}, hasDetails) {
+  const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
+  const lagging = services.filter(s => s.from && !hasNewestFiles(s));
+  return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
+    revision: lagging.reduce((least, s) => Math.min(least, s.rendered), integerOf(head.site_revision)), pause: pauseOf(head),
+    ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
 
 // The hosts of a page of records, without what only the verdict needs.
-async function judgeHosts(records) {
-  const hosts = records.map(hostOf);
+async function judgeHosts(records, hasDetails = false) {
+  const hosts = records.map(kv => hostOf(kv, hasDetails));
   const [leases, newest] = await Promise.all([
     readAll({from: ALIVE + hosts[0].name, to: ALIVE + hosts.at(-1).name + "\0"}, {keys_only: true}),
     newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)))]);
@@ -94,26 +105,35 @@ async function readHosts() {
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 
-function hostRow({name, state, services, pause}) {
+function versionNote(site, host) {
+  if (site.testers.has(host.name)) return `testing version ${site.running.number}`;
+  const version = versionOfHost(site, host);
+  return version ? `version ${version.number}` : site.live && !(host.takesSite && host.groups.length) && "no site";
+}
+
+function hostRow(host, site) {
+  const {name, state, services, pause} = host, version = versionNote(site, host);
   const wrong = services.filter(s => s.state !== "ok" && s.state !== "paused");
   const fine = services.filter(s => s.state === "ok");
   const reason = s => s.condition === "ok" ? h("p", `${s.name} has not applied the newest change`) : [
     h("p", `${s.name}: ${s.condition} `, s.since && h("small", `since ${time(s.since)}`)),
     s.error && h(`pre.note.scroll.${TONES[s.state]}`, s.error)];
-  return h("div.host", h("b", keyText(name)), h(`span.state.${TONES[state]}`, state), h("div.stack",
+  return h("div.host", h("div", h("b", hostLink(name)), version && [" ", h("small", version)]), h(`span.state.${TONES[state]}`, state), h("div.stack",
     state === "silent" && h("p", "No agent reports from this host. Its last report:"),
     pause && h("p", pause),
     wrong.slice(0, ROWS).map(reason),
-    wrong.length > ROWS && h("p", `The command decree agent status shows ${number(wrong.length - ROWS)} more.`),
+    wrong.length > ROWS && h("p", `and ${number(wrong.length - ROWS)} more`),
     fine.length && h("p.quiet", fine.length > 5 ? count(fine.length, "service") : fine.map(s => s.name).join(", "),
       ": up to date"),
     fine.filter(s => s.error).slice(0, ROWS).map(s => h("pre.note.scroll.warn", `${s.name}: ${s.error}`)),
     !services.length && h("p.quiet", "no services")));
 }
 
-function hostsPanel() {
+// It begins with so many rows, or with all troubled hosts.
+function hostsPanel(rowsMin) {
   if (!mayReadHosts()) return notAllowed("Hosts", "the reports of hosts");
-  let hosts, rollouts, chosen = "all", wanted = ROWS;
+  let hosts, rollouts, site, chosen = "all", wanted = rowsMin;
+  const shown = () => Math.max(wanted, Math.min(ROWS, hosts.length - inState("ok").length));
   const inState = state => hosts.filter(host => state === "all" || host.state === state);
   const choose = (state, rows) => {
     [chosen, wanted] = [state, rows];
@@ -126,10 +146,10 @@ function hostsPanel() {
     rollouts.length && h("div.bar", h("h2", "Rollouts")),
     rollouts.length && card(rollouts.slice(0, ROWS).map(rolloutRow)),
     h("div.bar", h("h2", "Hosts"), hosts.length && h("div.bar.end", ["all", ...STATES].map(filter))),
-    card(inState(chosen).slice(0, wanted).map(hostRow), hosts.length ? "None." : "No agent has reported yet."),
-    inState(chosen).length > wanted && h("p", button("More hosts", () => choose(chosen, 2 * wanted)))];
+    card(inState(chosen).slice(0, shown()).map(host => hostRow(host, site)), hosts.length ? "None." : "No agent has reported yet."),
+    inState(chosen).length > shown() && h("p", button("More hosts", () => choose(chosen, shown() + ROWS)))];
   const panel = new Panel(below(""), async () => { // any change may leave a host behind
-    hosts = await readHosts();
+    [hosts, site] = await Promise.all([readHosts(), readSiteWithGroups()]);
     rollouts = await readRollouts(hosts);
     return content();
   });

@@ -20,7 +20,8 @@ function jobStatus(run, isHeld, now) {
 function jobRow({name, run, state, code, missed}) {
   return h("div.host", h("b", keyText(name)), h(`span.state.${JOB_TONES[state]}`, state), h("div.bar",
     `${time(integerOf(run.started_ms))} on ${clip(textOf(run.host))}`, code > 0 && h("small", `exit code ${code}`),
-    missed > 0 && h("small", `no run in the last ${count(missed, "slot")}`)));
+    missed > 0 && h("small", `no run in the last ${count(missed, "slot")}`),
+    textOf(run.output) && h("pre.note.bad.wide", clip(textOf(run.output), 2 * LINE_BYTES_MAX))));
 }
 
 // Shows nothing in a cluster without jobs.

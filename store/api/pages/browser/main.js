@@ -1,19 +1,22 @@
 // ---- views ----
 
+const OVERVIEW_HOSTS = 6, OVERVIEW_CHANGES = 3;
+const overviewView = () => [summaryPanel(), hostsPanel(OVERVIEW_HOSTS), jobsPanel(),
+  changesPanel("Latest changes", below(""), OVERVIEW_CHANGES), membersSection];
+
+// By the name behind #: [its tab, the function that makes it].
+const VIEWS = {overview: ["overview", overviewView], site: ["site", siteView], version: ["site", versionView],
+  hosts: ["hosts", hostsView], host: ["hosts", hostView], groups: ["groups", groupsView],
+  catalog: ["catalog", catalogView], changes: ["changes", changesView],
+  keys: ["keys", parameters => parameters.key ? keyView(parameters) : listView(parameters)]};
+
 function showView() {
   const [name, query] = location.hash.slice(1).split("?");
   const parameters = Object.fromEntries([...new URLSearchParams(query)].map(([k, v]) => [k, unquote(v)]));
-  const view = ["site", "groups", "catalog", "changes", "keys"].includes(name) ? name : "overview";
+  const [currentTab, view] = VIEWS[Object.hasOwn(VIEWS, name) ? name : "overview"];
   panels.splice(0).forEach(panel => panel.unwatch());
-  for (const tab of $("nav").children) tab.ariaCurrent = String(tab.hash === "#" + view);
-  $("view").replaceChildren(...(!cluster ? []
-    : view === "overview" ? [membersSection, canaryPanel(), hostsPanel(), jobsPanel(),
-      changesPanel("Latest changes", below(""), 5)]
-    : view === "site" ? siteView()
-    : view === "groups" ? groupsView()
-    : view === "catalog" ? catalogView(parameters)
-    : view === "changes" ? changesView(parameters)
-    : parameters.key ? keyView(parameters) : listView(parameters)));
+  for (const tab of $("nav").children) tab.ariaCurrent = String(tab.hash === "#" + currentTab);
+  $("view").replaceChildren(...cluster ? view(parameters) : []);
 }
 
 window.onhashchange = () => {

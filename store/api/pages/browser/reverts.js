@@ -1,8 +1,8 @@
 // ---- the revert of a rollout ----
-// After a put, the keys get their earlier values. After `decree apply`, its own txn brings the previous
-// version back. Hosts name the keys and the revision, so the user sees each key before it is written.
+// After a put, the keys get their earlier values. Hosts name the keys and the revision, so the user sees each
+// key before it is written. Only `decree site revert` can take a version back, since it tests the hosts.
 
-const SITE_HEAD = SITE + "versions/head", SITE_UNDO = SITE + "versions/undo";
+const SITE_HEAD = VERSIONS + "head";
 const REVERT_KEYS_MAX = 5000; // in a scope: the page reads them twice, with their values
 
 const belowScope = scope => below(scope.endsWith("/") ? scope : scope + "/");
@@ -33,8 +33,8 @@ async function readValues(scopes, atRevision) {
 }
 
 // Returns [{key, now, value}]. Live and leased keys stay: a revert would bring dead backends back.
-async function changesSince(parts, scopes, since) {
-  const then = await readValues(scopes, since), now = await readValues(scopes, 0);
+async function changesSince(parts, scopes, since, until = 0) {
+  const then = await readValues(scopes, since), now = await readValues(scopes, until);
   const unshared = [...new Set(parts.flatMap(s => s.unshared))];
   return [...new Set([...then.keys(), ...now.keys()])].sort()
     .filter(key => isValue(key) && then.get(key)?.value !== now.get(key)?.value && !then.get(key)?.lease &&
@@ -42,35 +42,8 @@ async function changesSince(parts, scopes, since) {
     .map(key => ({key, now: now.get(key), value: then.get(key)?.value}));
 }
 
-// Returns [{key, value}]. Throws unless the txn only writes single keys of values and of the site.
-function writesIn(txn) {
-  const hasOnly = (object, ...names) => object && Object.keys(object).every(name => names.includes(name));
-  const refusal = new Error("The page cannot undo this version. Run: decree site revert");
-  if (!hasOnly(txn, "compare", "success", "failure") || txn.failure?.length) throw refusal;
-  return (txn.success ?? []).flatMap(operation => {
-    if (hasOnly(operation, "request_txn")) return writesIn(operation.request_txn);
-    const write = operation.request_put ?? operation.request_delete_range, key = unpack(write?.key);
-    if (Object.keys(operation).length !== 1 || !hasOnly(write, "key", "value", "lease", "range_end") || write.range_end ||
-      Number(write.lease ?? 0) !== 0 || !["/", SITE_GROUPS, SITE + "versions/"].some(top => key.startsWith(top))) {
-      throw refusal;
-    }
-    return [{key, value: operation.request_put && unpack(write.value)}];
-  });
-}
-
 const revertRow = ({key, now, value}) => h("div",
   h("p", h("code", keyText(key)), value === undefined && h("small", " is deleted")), keyDifference(key, now?.value, value));
-
-async function undoOf(txn, applied) {
-  const writes = writesIn(txn), values = writes.filter(w => isValue(w.key)), shown = values.slice(0, ROWS);
-  const groups = writes.map(w => groupOfCurrent(w.key)).filter(Boolean);
-  for (const write of shown) write.now = await readIfAllowed(write.key);
-  await readMarks();
-  return {txn, body: [h("p", `The whole site goes back to its version before the apply at revision ${applied}. ` +
-      "Correct the site's directory too, or the next apply brings the change again."),
-    groups.length && h("p", "These groups get their previous services and templates: ", h("b", groups.map(keyText).join(", "))),
-    shown.map(revertRow), values.length > ROWS && h("pre", values.slice(ROWS).map(w => keyText(w.key)).join("\n"))]};
-}
 
 async function keysRevertOf(changes, since) {
   if (changes.length > TXN_OPERATIONS) {
@@ -90,11 +63,11 @@ async function revertOf({parts, base}) {
   if (applied > base) {
     const later = await changesSince(parts, scopes, applied);
     if (later.length) return keysRevertOf(later, applied);
-    const undo = recordOf((await readKey(SITE_UNDO))?.value);
-    const txn = Number(undo.revision) === applied ? undo.txn : undefined;
-    const concerns = ({key}) => isValue(key) ? scopes.some(scope => covers(scope, key) || covers(scope, settingOf(key)))
-      : parts.some(s => s.from && s.from === groupOfCurrent(key));
-    if (writesIn(txn).some(concerns)) return undoOf(txn, applied);
+    const groups = [...new Set(parts.map(s => s.from).filter(Boolean))];
+    const redefinedAt = await Promise.all(groups.map(group => revisionOf(`${SITE_GROUPS}${group}/current`)));
+    if (redefinedAt.includes(applied) || (await changesSince(parts, scopes, applied - 1, applied)).length) {
+      return {body: h("div.stack", h("p", "A version of the site has made this change. To take it back, run:"), revertCommand(""))};
+    }
   }
   const changes = base > 0 ? await changesSince(parts, scopes, base) : [];
   if (changes.length) return keysRevertOf(changes, base);

@@ -103,7 +103,7 @@ function rolloutRow(r) {
     {value: verb + r.group, title: `${keyText(r.group)}, as of revision ${r.kv?.mod_revision ?? revision}`});
   const maySteer = mayEdit(ROLLOUTS + r.group) && may("write", below(`${TURNS}${r.group}/`));
   const mayRevert = parts.some(s => s.scopes.some(scope => may("write", belowScope(scope))) ||
-    s.from && may("write", only(SITE_UNDO)));
+    s.from && may("write", only(SITE_HEAD)));
   return h("div.host.rollout", h("b", service), h(`span.state.${state === "held" ? "bad" : "warn"}`, state), h("div.stack",
     h("p", `Revision ${revision}, ${reason ? "refused by" : "first on"} ${host}. Waiting: ${count(behind, "host")}.`),
     parts.length && h("div.bar", firstOf(parts, CHIPS_MAX, partChip)),

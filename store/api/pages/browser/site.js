@@ -1,50 +1,122 @@
-// ---- the site: cli/site/versions.h and outcomes.h have its keys, plan_keys.h those of a running apply ----
+// ---- the site on the page: its summary, the list of its applies, and a single apply ----
 
-const VERSIONS = SITE + "versions/", PLAN_OPEN = "_decree/plan/open", PLAN_ANSWERS = "_decree/plan/answers/";
-const OUTCOME_TONES = {arrived: "good", refused: "bad", held: "bad", partial: "warn", timeout: "warn", interrupted: "warn"};
-const CANARY_STATES = {claimed: ["warn", "takes it"], passed: ["good", "passed"], refused: ["bad", "refused"]};
+const RESULT_TONES = {arrived: "good", passed: "good", restarted: "good", refused: "bad", failed: "bad", held: "bad",
+  broken: "bad", running: "warn", testing: "warn", back: "warn", silent: "warn", paused: "warn", partial: "warn",
+  timeout: "warn", interrupted: "warn"};
+const TROUBLES = ["failed", "held", "broken", "silent", "paused"]; // the worst first
+const STEP_NAMES = {plan: "Plan", canary: "Canaries", wave: "Wave", witness: "Witnesses", write: "After the write"};
+const SUMMARY_CHIPS_MAX = 12;
+const ACTION_COLUMNS = 9; // before the key in a line of cli/site/site_diff.h
 
-// The hosts that have claimed their turns in a running apply, or nothing.
-async function canaryCard() {
-  const plan = may("read", only(PLAN_OPEN)) && await readKey(PLAN_OPEN), question = recordOf(plan?.value);
-  if (!integerOf(question.version)) return null;
-  const answers = may("read", below(PLAN_ANSWERS)) ? (await readAll(below(PLAN_ANSWERS))).kvs : [];
-  const turns = answers.map(kv => ({...recordOf(kv.value), host: kv.key.slice(PLAN_ANSWERS.length)}))
-    .filter(a => String(a.plan) === String(plan.create_revision) && Object.hasOwn(CANARY_STATES, a.result));
-  const chips = turns.slice(0, ROWS).map(a => chip(a.host, ...CANARY_STATES[a.result]));
-  return h("div.card.canaries", h("div.host", h("b", `Version ${integerOf(question.version)}`),
-    h("span.state.warn", "under test"), h("div.stack", h("p", "It is written only if its hosts pass."), h("div.bar", chips))));
+const toneOf = word => Object.hasOwn(RESULT_TONES, word) ? RESULT_TONES[word] : "quiet";
+const stateOf = word => h(`span.state.${toneOf(word)}`, word);
+const titleOf = entry => entry.restarted ? `Restart of ${entry.restarted}` : `Version ${entry.number}`;
+const entryLink = entry => link(titleOf(entry), address("version", {id: entry.id}));
+
+const originOf = ({user, author, timeMs, commit}) => h("small",
+  [user ? `${user} (${author})` : author, timeMs && time(timeMs), commit && `commit ${commit.slice(0, 8)}`]
+    .filter(Boolean).join(" · "));
+
+function troubleOf({report}) {
+  const row = TROUBLES.map(result => report.rows.find(r => r.result === result)).find(Boolean);
+  if (report.error && row?.result !== "failed") return h("p.note.bad", report.error);
+  if (!row) return "";
+  const names = row.hosts.slice(0, 3).map((name, i) => [i > 0 && ", ", hostLink(name)]);
+  return h(`p.note.${toneOf(row.result)}`, row.result === "failed" ? "Failed on " : `${row.result}: `, names,
+    row.count > names.length && ` and ${number(row.count - names.length)} more`, row.reason && `: ${row.reason}`);
 }
 
-const canaryPanel = () => new Panel(below("_decree/plan/"), canaryCard).element;
-
-// The newest first. An apply that has written nothing stands above the version that stayed.
-async function readVersions() {
-  const list = async name => (await readAll(below(VERSIONS + name))).kvs;
-  const [log, outcomes, unwritten] = await Promise.all(["log/", "outcomes/", "unwritten/"].map(list));
-  const outcomeOf = kv => outcomes.find(o => o.key.slice(-10) === kv.key.slice(-10))?.value ?? "unknown";
-  return [...log.map(kv => ({...recordOf(kv.value), outcome: outcomeOf(kv), isWritten: true, at: Number(kv.create_revision)})),
-    ...unwritten.map(kv => ({...recordOf(kv.value), isWritten: false, at: Number(kv.create_revision)}))].sort((a, b) => b.at - a.at);
+function stepRow(rows, chipsMax) {
+  const [{step, wave, zone}] = rows;
+  const name = Object.hasOwn(STEP_NAMES, step) ? STEP_NAMES[step] : step;
+  const chipsOf = row => {
+    const shown = row.hosts.slice(0, chipsMax);
+    return [shown.map(host => chip(host, toneOf(row.result), row.result)),
+      row.count > shown.length && h("small", `and ${number(row.count - shown.length)} more ${row.result}`)];
+  };
+  return h("div.step", h("div", step === "wave" && !wave ? "Other hosts" : name, wave && ` ${wave}`, zone && h("small", ` ${zone}`)),
+    h("div.stack", h("div.bar", rows.map(chipsOf)), rows.filter(row => row.reason).slice(0, ROWS).map(row =>
+      h(`p.note.${toneOf(row.result)}`, keyText(row.hosts[0] ?? ""), row.count > 1 && " and others", `: ${row.reason}`))));
 }
 
-function versionRow(v, isCurrent) {
-  const outcome = clip(textOf(v.outcome)), changes = textsOf(v.changes);
-  const tone = Object.hasOwn(OUTCOME_TONES, outcome) ? OUTCOME_TONES[outcome] : "quiet";
-  return h("div.host.version",
-    h("div", h(v.isWritten ? "b" : "span.quiet", v.isWritten ? `Version ${integerOf(v.version)}` : "Not written"), isCurrent && h("small", " current")),
-    h(`span.state.${tone}`, outcome),
-    h("div.stack",
-      textOf(v.message) && h("p", clip(textOf(v.message))),
-      h("small", clip(textOf(v.author)), integerOf(v.time_ms) && ` · ${time(v.time_ms)}`),
-      changes.length && h("pre.scroll", changes.slice(0, ROWS).map(line => clip(line)).join("\n"))));
+// A row for the canaries, and for each wave.
+function stepRows(reportRows, chipsMax) {
+  const steps = new Map();
+  for (const row of reportRows) {
+    const id = `${row.step} ${row.wave}`;
+    steps.set(id, [...steps.get(id) ?? [], row]);
+  }
+  return firstOf([...steps.values()], ROWS, rows => stepRow(rows, chipsMax));
 }
+
+const progressOf = ({report, restarted}) => h("p", `Now: ${report.phase || "the canaries"}`,
+  report.bakeEndsMs && `, until ${time(report.bakeEndsMs)}`, ".", !restarted && " It is written only if its hosts pass.");
+
+function entryRow(entry, site, ...more) {
+  const note = entry === site.live ? "live" : entry.number && !entry.isWritten && "not written";
+  return h("div.host.version", h("div", h("b", entryLink(entry)), note && [" ", h("small", note)]), stateOf(entry.outcome),
+    h("div.stack", entry.message && h("p", entry.message), originOf(entry),
+      entry === site.running ? progressOf(entry) : troubleOf(entry), more));
+}
+
+// Shows nothing in a cluster without a site.
+const summaryPanel = () => new Panel(below("_decree/"), async () => {
+  const site = await readSite(), {live, running, failed} = site, newest = running || failed;
+  const waves = running ? running.report.rows.filter(row => row.step !== "plan") : [];
+  return site.entries.length > 0 && [h("div.bar", h("h2", "Site"), h("span.end", link("All versions", "#site"))),
+    live && card([entryRow(live, site)]),
+    newest && card([entryRow(newest, site), ...stepRows(waves, SUMMARY_CHIPS_MAX)])];
+}).element;
 
 function siteView() {
-  if (!may("read", below(VERSIONS))) return [notAllowed("Site", "the versions of the site")];
-  return [h("h1", "Site"), canaryPanel(), new Panel(below("_decree/"), async () => {
-    const isRunning = Boolean(await canaryCard());
-    const versions = (await readVersions()).filter((v, i) => !(isRunning && i === 0 && v.outcome === "interrupted"));
-    const current = versions.find(v => v.isWritten);
-    return card(versions.map(v => versionRow(v, v === current)), ["There is no site yet. Begin with: ", h("code", "decree apply DIRECTORY")]);
+  if (!mayReadSite()) return [notAllowed("Site", "the versions of the site")];
+  const changesOf = ({changes}) => changes.length && h("pre.quiet.scroll", changes.slice(0, ROWS).map(line => clip(line)).join("\n"));
+  return [h("h1", "Site"), new Panel(below("_decree/"), async () => {
+    const site = await readSite();
+    return card(site.entries.map(entry => entryRow(entry, site, changesOf(entry))),
+      ["There is no site yet. Begin with: ", h("code", "decree apply DIRECTORY")]);
+  }).element];
+}
+
+// ---- a single apply ----
+
+// The lines that the apply has printed. A key may have become a secret since.
+function diffOf(text) {
+  const lines = [];
+  let isMasked = false;
+  for (const line of text.split("\n").filter(Boolean)) {
+    const rest = line.slice(ACTION_COLUMNS), sign = line.match(/^ {4}([-+])/)?.[1];
+    if (!line.startsWith(" ")) {
+      isMasked = isSecret(rest);
+      lines.push(h("b", clip(isMasked ? `${line.slice(0, ACTION_COLUMNS)}${rest.split("  ")[0]}  (secret)` : line), "\n"));
+    } else if (!isMasked) {
+      lines.push(h({"-": "del.bad", "+": "ins.good"}[sign] ?? "span.quiet", clip(line.replace(/^ {4}[-+ ]?/, "")), "\n"));
+    }
+  }
+  return lines.length ? h("pre.diff", lines) : h("p.quiet", "No file and no value changes.");
+}
+
+const revertCommand = number => h("pre.note", `decree site revert ${number}`.trim());
+
+function revertAdvice(entry, {live, running}) {
+  if (entry === running && entry.number) return [h("p", "To stop it, and roll its hosts back:"), revertCommand("")];
+  if (!entry.isWritten) return [];
+  return entry === live ? [h("p", "To go back from it to the last version that worked:"), revertCommand("")]
+    : [h("p", "To go back to this version:"), revertCommand(entry.number)];
+}
+
+function versionView({id = ""}) {
+  if (!mayReadSite()) return [notAllowed("Site", "the versions of the site")];
+  return [new Panel(below("_decree/"), async () => {
+    const site = await readSite(), entry = site.entries.find(e => e.id === id);
+    if (!entry) return card([], "The store no longer keeps this apply.");
+    const [diff] = await Promise.all([readKey(reportKey(entry, "diff")), readReport(entry)]);
+    await readMarks();
+    const hasFailure = entry === site.failed && entry.report.rows.some(row => row.result === "failed");
+    return [h("h1", titleOf(entry)),
+      card([entryRow(entry, site, revertAdvice(entry, site),
+        hasFailure && [h("p", "For the output of the failed command:"), h("pre.note", "decree why")])]),
+      h("div.bar", h("h2", "Hosts")), card(stepRows(entry.report.rows, CHIPS_MAX), "No results are stored."),
+      !entry.restarted && [h("div.bar", h("h2", "Changes")), diffOf(diff?.value ?? entry.changes.join("\n"))]];
   }).element];
 }

@@ -101,7 +101,8 @@ const set = Object.assign;
 const button = (label, onclick) => set(h("button", label), {type: "button", onclick});
 const link = (label, href) => set(h("a", label), {href});
 const card = (rows, ifEmpty) => h("div.card", rows.length ? rows : h("p.quiet", ifEmpty));
-const chip = (name, tone, state) => h(`span.chip.${tone}`, keyText(name), " ", h("span.state", state));
+const hostLink = name => link(keyText(name), address("host", {name}));
+const chip = (host, tone, state) => h(`span.chip.${tone}`, hostLink(host), " ", h("span.state", state));
 const notAllowed = (title, what) => h("section.stack", h("h2", title), card([],
   [`You may not read ${what}. Root can allow it: `, h("code", "decree role grant-permission ROLE read --prefix _decree/")]));
 
