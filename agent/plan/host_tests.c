@@ -102,7 +102,7 @@ static void take_result(struct host_test *x, bool ok, const struct reason *why)
         t->failed_service = x->service;
         finding_setf(&t->failure, SERVICE_VERIFY_FAILED, why, "%s: %s",
             is_connection(x) ? "no new connection reaches the store"
-                             : "it has worked, and fails with the version in place",
+                             : "verify passed earlier in this apply, and fails now",
             why->cause);
     }
     wake(t, 0);

@@ -336,6 +336,7 @@ static void finish(struct turn_shell *t)
             t->now.is_committed ? "the version is written" : "it has its previous files",
             t->link.call.plan);
         site_follower_offer(set->runners.feeds->site, &(struct host_site){0});
+        set->journal_since_ms = t->now.is_committed ? t->now.began_ms : clock_wall_ms();
     }
     if (t->now.is_committed) {
         service_set_keep_conditions(set);

@@ -272,13 +272,17 @@ static void on_journal(struct unit_journal *journal, struct bytes lines)
 static void add_journal(struct question *q)
 {
     const struct service_entry *e = asked_entry(q);
+    struct journal_span span;
 
     if (!has_journal(q)) {
         answer(q, NULL);
         return;
     }
     q->journal = (struct unit_journal){q->owner->set->runners.command.loop, .done = on_journal};
-    unit_journal_start(&q->journal, e->feed->s, runner_journal_span(e->runner));
+    span = runner_journal_span(e->runner);
+    span.since_ms = MAX(span.since_ms, q->owner->set->journal_since_ms);
+    span.until_ms = span.until_ms != 0 ? MAX(span.until_ms, span.since_ms) : 0;
+    unit_journal_start(&q->journal, e->feed->s, span);
 }
 
 static void read_proof(struct question *q);

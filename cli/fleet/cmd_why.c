@@ -197,32 +197,37 @@ static void add_failed_hosts(
     }
 }
 
+/* service NULL: all. */
+static void add_failures(struct inquiry *x, const struct apply_report *report,
+    const struct fleet *fleet, const char *service)
+{
+    x->apply = report->plan;
+    for (const struct report_row *row = report->rows; row < report->rows + report->n_rows; row++) {
+        if (row->result == REPORT_FAILED &&
+            (service == NULL || strcmp(row->service, service) == 0)) {
+            add_failed_hosts(x, row, fleet);
+        }
+    }
+}
+
 /* Its hosts have rolled back, so their records show no failure. Scripts take each row of -o json
  * for a present failure, so only people get this part. */
-static int show_failed_apply(
-    struct rpc *rpc, const struct fleet *fleet, const struct args *args, struct err *reterr)
+static int show_failed_apply(struct rpc *rpc, const struct fleet *fleet, const struct args *args,
+    bool is_well, struct err *reterr)
 {
     _cleanup_site_state_ struct site_state site = {0};
     json_auto_t *rows = json_array(), *questions = json_object();
     struct inquiry x = {.rows = rows, .questions = questions};
-    const struct apply_report *report;
     int r;
 
-    if (site_state_read(rpc, &site, NULL) != 0 || site.failed == NULL) {
+    if (site_state_read(rpc, &site, NULL) == 0 && site.failed != NULL) {
+        add_failures(&x, &site.failed->report, fleet, args->n_words > 1 ? args->words[1] : NULL);
+    }
+    if (site.failed == NULL || (json_array_size(rows) == 0 && args->n_words > 0)) {
+        (void)fputs(is_well ? "No service has failed\n" : "", stdout);
         return 0;
     }
-    report = &site.failed->report;
-    x.apply = report->plan;
-    for (const struct report_row *row = report->rows; row < report->rows + report->n_rows; row++) {
-        const bool is_selected = args->n_words < 2 || strcmp(row->service, args->words[1]) == 0;
-
-        if (row->result == REPORT_FAILED && is_selected) {
-            add_failed_hosts(&x, row, fleet);
-        }
-    }
-    if (json_array_size(rows) == 0 && args->n_words > 0) {
-        return 0;
-    }
+    (void)fputs(is_well ? "No service is failing now.\n" : "", stdout);
     r = ask_all(&x, rpc, reterr);
     (void)putchar('\n');
     site_entry_print_failure(site.failed, json_array_size(rows) == 0);
@@ -260,8 +265,9 @@ static int run_why(struct cli *cli, const struct args *args)
         cmd_print_json(rows);
     } else {
         print_rows(rows);
-        (void)fputs(json_array_size(rows) == 0 ? "No service has failed\n" : "", stdout);
-        r = r != 0 || x.is_of_plan ? r : show_failed_apply(cli->rpc, &fleet, args, &e);
+        if (r == 0 && !x.is_of_plan) {
+            r = show_failed_apply(cli->rpc, &fleet, args, json_array_size(rows) == 0, &e);
+        }
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }

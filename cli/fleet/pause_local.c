@@ -109,6 +109,6 @@ int pause_this_host(const struct cli *cli, const char *state_dir, struct pause_r
         return code;
     }
     return cmd_say(cli, json_pack("{s:o}", "pause", operator_hold_json(&q.order)),
-        "This host is %s.%s\n", q.order.is_set ? "paused" : "not paused",
+        "This host is %s.%s\n", q.order.is_set ? "paused" : "unpaused",
         is_pending(dir_fd) ? " Its agent does not run, and will heed this at its start." : "");
 }

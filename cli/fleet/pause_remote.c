@@ -173,7 +173,7 @@ static void print_names(const json_t *names, enum delivery delivery, bool is_set
         return;
     }
     if (delivery == DELIVERY_DONE) {
-        text_printf(stdout, "%s: %s\n", text, is_set ? "paused" : "not paused");
+        text_printf(stdout, "%s: %s\n", text, is_set ? "paused" : "unpaused");
     } else {
         text_printf(stdout, "%s: %s\n", text, notes[delivery]);
     }

@@ -8,7 +8,7 @@
 #include "selection.h"
 #include "version_keys.h"
 
-enum part { LOG, UNWRITTEN, RESTARTS, OUTCOMES, OPEN_PLAN, PARTS };
+enum part { LOG, UNWRITTEN, RESTARTS, OUTCOMES, OPEN_PLAN, FREEZE, PARTS };
 
 static json_t *range_of(const struct site_state *s, const char *key)
 {
@@ -137,8 +137,8 @@ static void find_testers(struct site_state *s)
 
 int site_state_read(struct rpc *rpc, struct site_state *ret, struct err *reterr)
 {
-    static const char *const keys[PARTS] = {
-        VERSIONS_LOG, VERSIONS_UNWRITTEN, VERSIONS_RESTARTS, VERSIONS_OUTCOMES, PLAN_OPEN};
+    static const char *const keys[PARTS] = {VERSIONS_LOG, VERSIONS_UNWRITTEN, VERSIONS_RESTARTS,
+        VERSIONS_OUTCOMES, PLAN_OPEN, SITE_FREEZE};
     json_t *ranges = json_array();
     json_auto_t *reply = NULL;
     int r;
@@ -154,6 +154,8 @@ int site_state_read(struct rpc *rpc, struct site_state *ret, struct err *reterr)
     for (enum part part = LOG; part <= RESTARTS; part++) {
         add_entries(ret, part_of(reply, part));
     }
+    ret->freeze = operator_hold_parse(
+        &ret->memory, value_of(&ret->memory, json_array_get(part_of(reply, FREEZE), 0)));
     if (ret->n == 0) {
         return r;
     }

@@ -23,6 +23,7 @@ struct site_state {
     size_t n;
     const struct site_entry *live, *running; /* or NULL */
     const struct site_entry *failed; /* the last apply or restart, if it has failed; or NULL */
+    struct operator_hold freeze;
 
     /* Private. */
     json_t *changed_at; /* {GROUP: the revision of its last version} */

@@ -70,21 +70,50 @@ char *report_row_reason(const struct report_row *row)
     return xasprintf("%s%s%s", row->service, has_both ? ": " : "", row->reason);
 }
 
+/* The caller's. */
+static char *hosts_with(const struct apply_report *r, enum report_result result)
+{
+    json_auto_t *names = json_array();
+
+    for (const struct report_row *row = r->rows; row < r->rows + r->n_rows; row++) {
+        json_auto_t *more = row->result == result ? report_row_hosts(row) : NULL;
+
+        (void)json_array_extend(names, more);
+    }
+    return names_brief(names);
+}
+
+static char *describe_failure(const struct apply_report *r, const struct report_row *first)
+{
+    _cleanup_free_ char *hosts = hosts_with(r, REPORT_FAILED), *reason = report_row_reason(first);
+
+    return xasprintf("failed on %s%s%s", hosts, reason[0] != '\0' ? ": " : "", reason);
+}
+
+/* "silent: web4; paused: web5" */
+static char *describe_absences(const struct apply_report *r)
+{
+    struct strbuf text = {0};
+
+    for (enum report_result result = REPORT_HELD; result < REPORT_WAITING; result++) {
+        _cleanup_free_ char *hosts = hosts_with(r, result);
+
+        if (hosts[0] != '\0') {
+            strbuf_printf(
+                &text, "%s%s: %s", text.len > 0 ? "; " : "", report_result_names[result], hosts);
+        }
+    }
+    return strbuf_take_cstr(&text);
+}
+
 char *site_entry_trouble(const struct site_entry *e)
 {
-    const struct report_row *row = apply_report_trouble(&e->report);
-    json_auto_t *names = row != NULL ? report_row_hosts(row) : texts_json(e->record.failed);
-    _cleanup_free_ char *hosts = names_brief(names), *reason = NULL;
+    const struct report_row *worst = apply_report_trouble(&e->report);
 
-    if (row != NULL && row->result == REPORT_FAILED) {
-        reason = report_row_reason(row);
-        return xasprintf("failed on %s%s%s", hosts, reason[0] != '\0' ? ": " : "", reason);
+    if (worst != NULL && worst->result == REPORT_FAILED) {
+        return describe_failure(&e->report, worst);
     }
-    if (e->report.error[0] != '\0' || hosts[0] == '\0') {
-        return xstrdup(e->report.error);
-    }
-    return row != NULL ? xasprintf("%s: %s", report_result_names[row->result], hosts)
-                       : xasprintf("failed on %s", hosts);
+    return e->report.error[0] != '\0' ? xstrdup(e->report.error) : describe_absences(&e->report);
 }
 
 char *site_entry_progress(const struct site_entry *e)
@@ -134,6 +163,9 @@ void site_state_print(const struct site_state *s)
 {
     if (s->live != NULL) {
         print_field("live", site_entry_sentence(s->live));
+    }
+    if (operator_hold_is_active(&s->freeze, (int64_t)clock_wall_ms())) {
+        print_field("frozen", operator_hold_sentence(&s->freeze));
     }
     if (s->running != NULL) {
         print_field("running", site_entry_sentence(s->running));

@@ -79,8 +79,9 @@ static int run_unfreeze(struct cli *cli, const struct args *args _unused_)
     json_auto_t *reply = NULL;
     const int r = change(cli, "/kv/deleterange", freeze_key(), &reply, &e);
 
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_say(cli, json_pack("{s:b}", "active", 0), "The site is not frozen.\n");
+    return r != 0
+        ? cmd_fail(r, &e)
+        : cmd_say(cli, json_pack("{s:b}", "active", 0), "The site takes applies again.\n");
 }
 
 const struct command cmd_site_freeze = {

@@ -101,7 +101,7 @@ class Plans(Case):
                 f.write("[nonsense\n")
             h.start()
             until(LIMIT_S, "the host reports", lambda: "config-error" in run(h, "hosts").stdout)
-            self.says(run(h, "plan", "put", "/web/a", "2"), 1, "h1 +- +not checked.*broken.conf")
+            self.says(run(h, "plan", "put", "/web/a", "2"), 1, "h1 +- +broken.*not checked.*broken.conf")
 
     @needs_trials
     @unittest.skipUnless(NGINX, "nginx is not installed")
@@ -211,7 +211,7 @@ class Plans(Case):
             words = "put", "/app/v", "two", "--apply"
             self.says(run(h, "plan", *words), 1, "web +- +silent.*0 of 1")
             h.put("_decree/alive/web", "")
-            self.says(run(h, "plan", *words, "--wait", "100ms"), 1, "web +- +no answer")
+            self.says(run(h, "plan", *words, "--wait", "100ms"), 1, "web +- +silent(?s:.*)web: no answer")
             h.put("/secret", "hidden")
             with background(h, *words, "--diff", "web") as p:
                 kv, = until(LIMIT_S, "the plan", lambda: h.client.range(OPEN).get("kvs"))

@@ -35,7 +35,7 @@ class Canaries(CanaryCase):
         before = lab.snapshot()
         lab.write({"values.yaml": "web: {a: one, key: hunter2-hunter2}", "web/templates/app": 'deadly {{getv "/web/key"}}\n'})
         told = lab.apply(code=REFUSED)
-        self.assertRegex(told, r"canary +a: refused: app: reload-failed.*\n +deadly \(secret\)\n.*Nothing is written")
+        self.assertRegex(told, r"canary +a: failed: app: reload-failed.*\n +deadly \(secret\)\n.*Nothing is written")
         self.assertNotIn("hunter2", told + lab.root("get", "--prefix", "_decree/plan/answers/"))
         self.assertEqual((lab.snapshot(), lab.versions(), lab.value("/web/key"), self.harmed("deadly")), (before, [1], None, ["a"]))
         lab.run("hosts")
@@ -82,7 +82,7 @@ class Canaries(CanaryCase):
         lab.apply()
         before = lab.snapshot()
         lab.write({"web/conf.d/new.conf": lab.service("new"), "web/templates/new": "x\n"})
-        self.assertIn("app: verify-failed: it has worked", lab.apply(code=REFUSED))
+        self.assertIn("app: verify-failed: verify passed earlier", lab.apply(code=REFUSED))
         self.assertEqual((lab.snapshot(), self.harmed("x", "new")), (before, ["a"]))
 
     def test_two_services_of_a_program_have_their_controls_before_any_swap(self):

@@ -3,7 +3,6 @@ own message. The page shows the same without the message."""
 
 import contextlib
 import ctypes
-import os
 import unittest
 
 from booted import Host, connect
@@ -63,11 +62,10 @@ class BrokenNginx(unittest.TestCase):
         self.assertRegex(told, status)
         why = self.first.run("decree why").stdout
         self.assertRegex(why, r"web1, nginx: (?s:.*)nginx.service is now (?s:.*)" + message)
+        self.assertNotIn("hunter2", why)
         for text in on_page:
             self.browser.sees(text)
         self.assertNotRegex(self.browser.text(), message)
-        if "DECREE_PICTURES" in os.environ:
-            print(told, why)
 
     def expect_down(self, message):
         wait(self.first, "decree hosts | grep unhealthy")
@@ -89,7 +87,7 @@ class BrokenNginx(unittest.TestCase):
         first.write("/root/site/values.yaml", "")
         told = first.run(APPLY + " --secrets /root/secrets", check=False).stdout + first.run("decree why").stdout
         self.assertIn("unknown directive", told)
-        self.assertNotIn("hunter2hunter2 on;", told)
+        self.assertNotIn("hunter2", told)
 
         web.run("cp /etc/nginx/conf.d/decree.conf /root; echo 'by_hand on;' >>/etc/nginx/conf.d/decree.conf; "
                 "! systemctl restart nginx")

@@ -116,7 +116,7 @@ class Pauses(BakeCase):
         self.assertEqual(lab.files()[0], "v1 one")
         self.wait_for_files(["v1 one", "v1 two", "v1 one"])
         process.terminate()
-        self.assertRegex(self.end_of(process)[0], "a: skipped: it is paused")
+        self.assertRegex(self.end_of(process)[0], "a: paused: it is paused")
 
     def test_other_users_and_hosts_cannot_pause_a_host(self):
         lab = self.lab

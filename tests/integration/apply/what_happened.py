@@ -49,7 +49,7 @@ class Answers(BakeCase):
         self.assertRegex(table, r"\na +ok +3 +0\.3\.0 +1 of 1 ok")
         self.assertRegex(table, r"\nlocal +ok +no site ")
         self.assertRegex(lab.run("site", "log"), r"\n3 .* partial .*\[failed on failing: app: verify-failed")
-        self.assertRegex(lab.run("site", "log"), r"\n2 .* arrived .*\[silent: away\]")
+        self.assertRegex(lab.run("site", "log"), r"\n2 .* arrived .*\[silent: away; paused: paused\]")
         self.assertIn("lacks services-from-store", lab.run("hosts", "show", "local"))
         lab.run("unpause", "paused")
         away.start("--services-from-store")
@@ -73,7 +73,7 @@ class Answers(BakeCase):
         self.assertRegex(lab.run("site", "log"), rf"\n\(2\) .* refused +ci +{commit[:8]} .*a risk \[{cause}")
         self.assertRegex(lab.run("site", "log", "2"),
                          rf'(?s)2, not written.*commit +{commit}.*/web/a  "one" -> "deadly".*canary +failed +a: app: reload')
-        self.assertRegex(lab.run("why"), r"(?s)^No service has failed.*version 2 by ci.*a, app: reload-failed.*\n    v1 deadly\n")
+        self.assertRegex(lab.run("why"), r"(?s)^No service is failing now.*version 2 by ci.*a, app: reload-failed.*\n    v1 deadly\n")
         self.assertEqual(json.loads(lab.run("why", "-o", "json")), [])
         self.assertRegex(lab.run("hosts", "show", "a"),
                          r"(?s)runs +version 1 by root.*files +\S+/a/app\n.*\(2\) +\S+ +ci +failed +app: reload.*\n1 +\S+ +root +arrived")
@@ -102,6 +102,8 @@ class Answers(BakeCase):
         self.end_of(process)
         self.assertRegex(lab.run("status"), r"stopped +version 2 by root.*\n +cause +interrupted")
         self.assertNotIn("testing", lab.run("hosts"))
+        lab.run("site", "freeze", "-m", "a sale")
+        self.assertRegex(lab.run("status"), r"\nfrozen +by .*: a sale\n")
 
     def test_a_later_secret_is_masked_and_reports_go_with_their_records(self):
         lab = self.lab
@@ -163,7 +165,8 @@ class Terminal(BakeCase):
             with self.subTest(words):
                 shown = self.on_terminal(*words.split())
                 plain = self.on_terminal(*words.split(), NO_COLOR="1")
-                self.assertLessEqual(max(map(len, ESCAPE.sub("", shown).splitlines())), 80, shown)
+                lines = [line for line in ESCAPE.sub("", shown).splitlines() if "decree why" not in line]  # to be copied
+                self.assertLessEqual(max(map(len, lines)), 80, shown)
                 self.assertNotIn("\x1b", plain + lab.store.attempt(*words.split()).stdout)
         self.assertRegex(self.on_terminal("hosts"), "(?s)\x1b\\[32mok\x1b.*\x1b\\[31mdown\x1b")
         self.assertNotIn("\x1b", self.on_terminal("hosts", TERM="dumb"))

@@ -5,6 +5,7 @@ With DECREE_PICTURES=DIRECTORY it also makes pictures."""
 import json
 import os
 import pathlib
+import re
 import unittest
 
 from browser import CONTROL, ENTER, LIMIT_S, TAB, Browser, leave_host_network
@@ -163,16 +164,17 @@ class Page(unittest.TestCase):
         browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 live arrived")
         self.fits("site")
         browser.click("Version 4")
-        browser.sees("Canaries lb2 failed lb2: haproxy: reload-failed")
+        browser.sees("haproxy: reload-failed: exited with status 1 Other hosts")
+        canary = re.search(r"Canaries (lb\d) failed", browser.text())[1]
         browser.sees('change /_group/lb/lb/port "80" -> "82"')
         self.assertRegex(browser.text("del") + browser.text("ins"), "^listen .*broken")
         self.fits("failed")
         member.root("secret", "add", "/lb/port")
         browser.sees("change /_group/lb/lb/port (secret)")
         member.root("secret", "remove", "/lb/port")
-        browser.click("lb2")
+        browser.click(canary)
         browser.sees("Runs Version 3 root")
-        browser.sees(f"Files {lab.folder}/lb2.cfg")
+        browser.sees(f"Files {lab.folder}/{canary}.cfg")
         browser.sees(f"Last applies Version 4 failed {MARKUP}")
         self.fits("host")
         browser.click("Version 1")

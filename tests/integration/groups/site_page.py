@@ -54,6 +54,8 @@ class Overview(BakeCase):
         self.end_of(process)
         browser.sees(f"Failed on {holder.name}: app: verify-failed")
         self.fits(browser, "stopped")
+        lab.run("site", "freeze", "-m", "an incident", "--for", "1h")
+        browser.sees("Frozen by")
         browser.click("Version 3")
         browser.sees("untouched")
         self.fits(browser, "version")

@@ -64,11 +64,11 @@ function serviceState(service, newest) {
 
 const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE));
 
-// See fleet/operator_hold.h. Empty unless the host is paused.
-function pauseOf({pause}) {
-  if (pause?.active !== true) return "";
-  const until = integerOf(pause.until_ms) ? ` until ${time(integerOf(pause.until_ms))}` : "";
-  return `Paused by ${clip(textOf(pause.by))} since ${time(integerOf(pause.since_ms))}${until}: ${clip(textOf(pause.reason))}`;
+// See fleet/operator_hold.h. Empty unless the pause or the freeze is active.
+function holdText(verb, hold) {
+  if (hold?.active !== true) return "";
+  const until = integerOf(hold.until_ms) ? ` until ${time(integerOf(hold.until_ms))}` : "";
+  return `${verb} by ${clip(textOf(hold.by))} since ${time(integerOf(hold.since_ms))}${until}: ${clip(textOf(hold.reason))}`;
 }
 
 // A service that is down or edited has still taken its newest files.
@@ -79,7 +79,8 @@ function hostOf({key, value}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
   const lagging = services.filter(s => s.from && !hasNewestFiles(s));
   return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
-    revision: lagging.reduce((least, s) => Math.min(least, s.rendered), integerOf(head.site_revision)), pause: pauseOf(head),
+    revision: lagging.reduce((least, s) => Math.min(least, s.rendered), integerOf(head.site_revision)),
+    pause: holdText("Paused", head.pause),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
 

@@ -63,7 +63,10 @@ function entryRow(entry, site, ...more) {
 const summaryPanel = () => new Panel(below("_decree/"), async () => {
   const site = await readSite(), {live, running, failed} = site, newest = running || failed;
   const waves = running ? running.report.rows.filter(row => row.step !== "plan") : [];
+  const freeze = site.live && recordOf((await readKey(SITE + "freeze"))?.value);
+  const isOver = integerOf(freeze?.until_ms) > 0 && freeze.until_ms <= Date.now();
   return site.entries.length > 0 && [h("div.bar", h("h2", "Site"), h("span.end", link("All versions", "#site"))),
+    !isOver && h("p.note.warn", holdText("Frozen", freeze)),
     live && card([entryRow(live, site)]),
     newest && card([entryRow(newest, site), ...stepRows(waves, SUMMARY_CHIPS_MAX)])];
 }).element;
