@@ -2,6 +2,7 @@
 #include "plan_files.h"
 
 #include "diff.h"
+#include "mask.h"
 #include "secret_keys.h"
 
 enum {
@@ -81,6 +82,7 @@ static void append_diff(
 {
     struct diff_side before = {f->kind == CHANGE_CREATE ? "/dev/null" : f->dest, present};
     struct diff_side after = {f->kind == CHANGE_REMOVE ? "/dev/null" : f->dest, wanted};
+    _cleanup_strbuf_ struct strbuf diff = {0};
 
     if (MAX(present.len, wanted.len) > DIFF_INPUT_MAX) {
         strbuf_printf(out, "# %s is too large for a diff\n", f->dest);
@@ -91,7 +93,8 @@ static void append_diff(
         (secret_has_private_key(present) || secret_has_private_key(wanted))) {
         strbuf_printf(out, "# %s has a private key, so its lines are hidden\n", f->dest);
     } else {
-        diff_unified(before, after, out);
+        diff_unified(before, after, &diff);
+        mask_private_keys(strbuf_bytes(&diff), present, wanted, out);
     }
     if (out->len > DIFF_BYTES_MAX) {
         out->len = DIFF_BYTES_MAX;

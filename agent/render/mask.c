@@ -227,3 +227,42 @@ void mask_apply(struct mask *m, struct bytes text, struct strbuf *out)
         }
     }
 }
+
+/* ---- private keys in a diff ---- */
+
+static void add_key_lines(struct tree *lines, struct bytes text)
+{
+    bool is_within = false; /* between the first and the last line of a key */
+
+    for (size_t len; text.len > 0; text = bytes_skip(text, len)) {
+        struct bytes line;
+
+        len = MIN(bytes_find(text, BYTES_LITERAL("\n"), 0) + 1, text.len);
+        line = bytes_make(text.data, len);
+        if (is_within || secret_has_private_key(line)) {
+            add_lines(lines, line, 1);
+            is_within = is_within || contains(line, BYTES_LITERAL("-----BEGIN "));
+            is_within = is_within && !contains(line, BYTES_LITERAL("-----END "));
+        }
+    }
+}
+
+void mask_private_keys(
+    struct bytes diff, struct bytes before, struct bytes after, struct strbuf *out)
+{
+    _cleanup_tree_ struct tree lines = {0};
+
+    add_key_lines(&lines, before);
+    add_key_lines(&lines, after);
+    (void)tree_sort(&lines);
+    while (diff.len > 0) {
+        const struct bytes line = bytes_cut(&diff, '\n');
+
+        if (line.len > 0 && tree_find(&lines, trimmed(bytes_skip(line, 1))) != NULL) {
+            strbuf_printf(out, "%c" SECRET_MASK, line.data[0]);
+        } else {
+            strbuf_append_bytes(out, line);
+        }
+        strbuf_append_char(out, '\n');
+    }
+}

@@ -24,5 +24,9 @@ void mask_add_service(
     struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall);
 /* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);
+/* Appends a diff of these two files, with SECRET_MASK in place of each line of a private key. No
+ * mark names a key that stands in a template, or that somebody has put into a host's file. */
+void mask_private_keys(
+    struct bytes diff, struct bytes before, struct bytes after, struct strbuf *out);
 
 #endif

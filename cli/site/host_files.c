@@ -124,7 +124,7 @@ static void append_lines(struct host_file before, struct host_file after, struct
     lines = strbuf_bytes(&diff);
     (void)bytes_cut(&lines, '\n'); /* the labels */
     (void)bytes_cut(&lines, '\n');
-    strbuf_append_bytes(out, lines);
+    mask_private_keys(lines, contents_of(before), contents_of(after), out);
 }
 
 void host_file_diff(struct host_file before, struct host_file after, struct strbuf *out)

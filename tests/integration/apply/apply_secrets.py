@@ -152,6 +152,15 @@ class Secrets(unittest.TestCase):
             self.assertNotIn("IGEga2V5", lab.apply("--diff", "a"))
         self.assertNotIn("IGEga2V5", lab.run("site", "diff", code=1))
 
+    def test_a_private_key_from_an_edit_on_the_host_is_never_printed(self):
+        lab = self.lab
+        lab.write({"web/templates/app": '{{value "/web/pw"}}port 80\n'})
+        self.supply(KEY)
+        pathlib.Path(lab.agents[0].dir, "app").write_text(KEY.replace("bm90", "aGFu") + "port 90\n")
+        told = self.supply(KEY.replace("bm90", "b3Ro"), "--dry-run", "--diff", "a")
+        self.assertIn("-port 90\n+port 80\n", told)
+        self.assertNotIn("IGEga2V5", told)
+
     def test_only_the_text_of_the_site_is_rendered_and_its_secret_is_masked(self):
         lab = self.lab
         lab.write({"defaults.d/app.yaml": "web:\n  url: !template 'db://{{value \"/web/pw\" | urlquery}}@{{value \"/web/a\"}}'\n"})

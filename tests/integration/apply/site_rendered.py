@@ -55,6 +55,13 @@ class Rendered(unittest.TestCase):
         self.assertIn("private key", told)
         self.assertNotRegex(told, "hunter|IGEga2V5")
 
+    def test_a_private_key_beside_a_secret_is_masked(self):
+        template = '{{value "/db/pw"}}\n' + KEY + "port 80\n"
+        self.begin(template, "", {"site.conf": "secret = /db/pw\n"})
+        told = self.diff({"web/templates/t": template.replace("bm90", "b3Ro").replace("80", "90")})
+        self.assertIn("-(secret)\n+(secret)\n (secret)\n-port 80\n+port 90\n", told)
+        self.assertNotIn("IGEga2V5", told)
+
     def test_a_mistake_names_its_hosts(self):
         self.begin('{{value "/port" | atoi}}', "port: 80\n")
         self.assertRegex(self.diff({"hosts/web2.yaml": "port: eighty\n"}, *self.hosts, code=MISTAKE), r"mistake: .*t:1.*\(web2\)")
