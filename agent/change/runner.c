@@ -360,7 +360,8 @@ static void note_condition(struct runner *r, bool is_off)
     }
 }
 
-/* A paused agent renders nothing, so the condition stays as it was for the present files. */
+/* During a pause, or while it cannot be rendered, the condition stays as it was for the present
+ * files. */
 static void load_condition(struct runner *r)
 {
     _cleanup_(service_record_deinit) struct service_record record = {0};
@@ -424,7 +425,11 @@ static bool render(struct runner *r, const struct cycle_action *a, struct cycle_
         r->renderer.forgives = true;
         is_done = renderer_start(&r->renderer, &q, ret);
     }
-    note_condition(r, r->renderer.files.is_off);
+    if (r->renderer.files.is_undecided) {
+        load_condition(r);
+    } else {
+        note_condition(r, r->renderer.files.is_off);
+    }
     if (is_done && ret->ok && q.is_shown) {
         r->env->preview(r->data, &r->renderer.files);
     }

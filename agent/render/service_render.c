@@ -347,6 +347,7 @@ int service_render(const struct service *s, struct render_source from, struct re
         .reads = reads,
         .hides_time = s->has_stamp || from.hides_time,
         .result = ret};
+    bool is_undecided;
     int rc;
 
     *ret = (struct rendered){0};
@@ -354,6 +355,7 @@ int service_render(const struct service *s, struct render_source from, struct re
         readset_clear(reads);
     }
     rc = s->when != NULL ? test_service(v, reterr) : 0;
+    is_undecided = rc < 0;
     if (rc == 0 && ret->is_off) {
         return 0;
     }
@@ -379,6 +381,7 @@ int service_render(const struct service *s, struct render_source from, struct re
 
         rendered_deinit(ret);
         ret->n_stand_ins = n_stand_ins;
+        ret->is_undecided = is_undecided;
     }
     return rc;
 }

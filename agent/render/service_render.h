@@ -45,6 +45,7 @@ struct rendered {
     char **warnings; /* owned: "NAME:LINE: text", the first few */
     size_t n_warnings;
     bool is_off;          /* the condition of the service is false, so it has no files */
+    bool is_undecided;    /* the render has failed at this condition */
     struct tree off_sets; /* owned: the names of the sets and trees whose condition is false */
     size_t n_stand_ins; /* of a service that is_elsewhere: secrets and live keys */
 };

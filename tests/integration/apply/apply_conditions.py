@@ -89,6 +89,28 @@ class OnHosts(unittest.TestCase):
         self.assertEqual(lab.files(), ["v1 three"] * 2)
         lab.run("hosts")
 
+    def test_a_condition_with_an_error_stays_as_it_was(self):
+        def is_refused_everywhere():
+            return lab.store.attempt("hosts").stdout.count("render-error") == 2
+
+        def announcements():
+            return [agent.log().count("announces app as passing") for agent in lab.agents]
+
+        lab = self.lab
+        more = f"when = /web/on\nannounce = app\nannounce_port = {lab.store.client_port}\nannounce_address = 127.0.0.1"
+        lab.write({"web/conf.d/app.conf": lab.service("app", more=more), "hosts/a.yaml": "web: {n: 1}\n",
+                   "values.yaml": """web: {a: one, n: 0, min: 0, on: !template '{{gt (value "/web/n") (value "/web/min")}}'}\n"""})
+        lab.apply("--strict")
+        until(LIMIT_S, "only a is announced", lambda: announcements() == [1, 0])
+        lab.root("del", "/web/min")
+        until(LIMIT_S, "both report the error", is_refused_everywhere, 0.1)
+        for agent in reversed(lab.agents):
+            agent.stop()
+            agent.start("--services-from-store")
+        until(LIMIT_S, "a announces again", lambda: announcements()[0] == 2)
+        until(LIMIT_S, "both report the error again", is_refused_everywhere, 0.1)
+        self.assertEqual(announcements(), [2, 0])
+
     def test_a_reload_gets_each_changed_file_as_one_word(self):
         lab, names = self.lab, ["plain", "a b", "it's \"so\"", "$(touch hacked); *"]
         log = pathlib.Path(lab.folder, "log.sh")
