@@ -111,12 +111,17 @@ static struct states states_of(struct apply *a, struct bytes key)
     return s;
 }
 
-static bool replaces_secret(const struct apply *a, struct key_change k)
+/* A revert may also bring back a secret that has been deleted, or that has given way to a default.
+ */
+static bool may_be_older_secret(const struct apply *a, struct key_change k)
 {
-    if (k.before == NULL || k.after == NULL || site_is_default(tree_find(&a->last.values, k.key))) {
+    if (k.after == NULL || !secret_is_marked(strbuf_bytes(&a->marks), k.key)) {
         return false;
     }
-    return secret_is_marked(strbuf_bytes(&a->marks), k.key);
+    if (a->options.is_revert && !site_is_default(k.after)) {
+        return true;
+    }
+    return k.before != NULL && !site_is_default(tree_find(&a->last.values, k.key));
 }
 
 static void compare_key(struct apply *a, struct bytes key, struct list_diff *rows)
@@ -127,7 +132,7 @@ static void compare_key(struct apply *a, struct bytes key, struct list_diff *row
     if (tree_find(&a->secrets.supplied.values, key) != NULL) {
         secret_record_add(a, s, is_written);
     }
-    if (is_written && replaces_secret(a, s.k)) {
+    if (is_written && may_be_older_secret(a, s.k)) {
         secret_record_warn_of_older(a, s);
     }
 }

@@ -22,7 +22,7 @@ bool secret_record_is_new(struct apply *a, const struct tree_entry *recorded, st
 void secret_record_add(struct apply *a, struct states s, bool is_written);
 /* Adds a secret that the apply leaves alone. */
 void secret_record_keep(struct apply *a, struct bytes key);
-/* For a write that replaces a secret. */
+/* For a write that replaces or restores a secret. */
 void secret_record_warn_of_older(struct apply *a, struct states s);
 
 #endif

@@ -110,6 +110,12 @@ class Secrets(unittest.TestCase):
         self.assertRegex(told, "older value of the secret /web/pw.*--keep-secrets")
         self.assertEqual((self.live(), "hunter" in told, lab.run("site", "diff", "1", "4")), ("hunter-one", False, ""))
 
+    def test_a_revert_names_a_deleted_secret_that_it_brings_back(self):
+        self.supply([OWNER, GUEST])
+        self.supply([OWNER])
+        self.assertIn("older value of the secret /web/pw/1/pin", self.lab.run("site", "revert"))
+        self.assertEqual(self.live(), [OWNER, GUEST])
+
     def test_keep_secrets_also_keeps_a_marked_value_of_the_site(self):
         for word in "one", "two":
             self.lab.write({"values.yaml": f"web: {{a: {word}, pw: hunter-{word}}}\n"})
