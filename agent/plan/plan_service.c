@@ -372,12 +372,13 @@ static void check_present_files(struct plan_service *t)
     const struct service_file *only = s->files[0].check.argv != NULL ? &s->files[0] : NULL;
     const struct command *check = only != NULL ? &only->check : &s->check;
     const char *dest = only != NULL ? only->dest : NULL;
+    const bool is_file_off = only != NULL && only->when != NULL && access(dest, F_OK) < 0;
 
     end_try(t);
     t->line.canary = canary_of(t, &(struct readset){0});
     if (s->restart.argv == NULL) {
         finish_restart(t, PLAN_REFUSED, "its definition on this host has no restart command");
-    } else if (check->argv == NULL) {
+    } else if (check->argv == NULL || is_file_off) {
         finish_restart(t, PLAN_NO_CHECK, "");
     } else {
         service_command_start(&t->checks.command, s, check, dest, dest, NULL, on_present_check);

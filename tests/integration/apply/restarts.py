@@ -55,6 +55,17 @@ class Restarts(CanaryCase):
         self.assertEqual((self.steps(), lab.files()[3]), (("ab", 1), "a good edit"))
         self.assertRegex(lab.run("site", "log"), r"failed +\S+ +restart of app")
 
+    def test_a_file_that_is_switched_off_needs_no_check(self):
+        lab = self.lab
+        lab.join("a", "b")
+        lab.write({"hosts/a.yaml": "web: {on: yes}\n", "web/conf.d/app.conf": (
+            "[service]\ncheck = test -s {{.src}}\nrestart = true\n"
+            f"[file main]\nsrc = app\ndest = {lab.folder}/{{{{.host}}}}/app\nkeys = /web\nwhen = /web/on\n")})
+        lab.apply()
+        self.assertIn("restarted on 2 of 2 hosts", lab.run("restart", "app", "--strict"))
+        pathlib.Path(lab.folder, "a/app").write_text("")
+        lab.run("restart", "app", code=REFUSED)
+
     def test_silent_and_paused_hosts_do_not_restart_later(self):
         lab = self.lab
         self.begin("abc")
