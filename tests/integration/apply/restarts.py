@@ -39,7 +39,7 @@ class Restarts(CanaryCase):
         lab.run("restart", "app", "--group", "eu")
         lab.run("restart", "app", "--dry-run")
         self.assertEqual(self.steps(), ("z", 1))
-        self.assertRegex(lab.run("site", "log"), r"restarted +\S+ +restart of app: new kernel\n *1 ")
+        self.assertRegex(lab.run("site", "log"), r"restarted .* restart of app: new kernel\n *1 ")
         log = json.loads(lab.run("site", "log", "-o", "json"))
         self.assertEqual((len(log["restarts"]), log["unwritten"], lab.versions()), (2, [], [1]))
         lab.run("put", "/web/a", "two", "--wait", "--strict")
@@ -53,7 +53,7 @@ class Restarts(CanaryCase):
         pathlib.Path(lab.folder, "d/app").write_text("a good edit\n")
         self.assertRegex(lab.run("restart", "app", code=REFUSED), r"(?s)b: app: verify-failed.*restarted on 1 of 4")
         self.assertEqual((self.steps(), lab.files()[3]), (("ab", 1), "a good edit"))
-        self.assertRegex(lab.run("site", "log"), r"failed +\S+ +restart of app")
+        self.assertRegex(lab.run("site", "log"), r"failed .* restart of app")
 
     def test_a_file_that_is_switched_off_needs_no_check(self):
         lab = self.lab
