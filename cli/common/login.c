@@ -224,7 +224,7 @@ static void find_on_host(struct cli *cli, const struct args *args)
     bool is_member = this_host_member_files(cli->host, cli->endpoints, &member);
 
     if (find_in(cli, home) && belongs_to_cluster(cli, member.ca)) {
-        if (cli->endpoints_given && address_is_tls(cli->endpoints)) {
+        if (cli->endpoints_given && login_reach_is_all_tls(cli->endpoints)) {
             prefer_endpoints(c, cli->endpoints);
         }
         (void)credentials_refresh(c, NULL); /* the command reports failures */

@@ -7,13 +7,25 @@
 #include "file.h"
 #include "rpc.h"
 
+bool login_reach_is_all_tls(const char *endpoints)
+{
+    _cleanup_str_list_ struct str_list all = str_list_split(endpoints);
+
+    for (size_t i = 0; i < all.n; i++) {
+        if (!address_is_tls(all.items[i])) {
+            return false;
+        }
+    }
+    return all.n > 0;
+}
+
 bool login_reach_ca_fits(const char *endpoints, const char *ca)
 {
     _cleanup_err_ struct err e = {0};
     struct rpc *rpc = NULL;
     int r;
 
-    if (!address_is_tls(endpoints) ||
+    if (!login_reach_is_all_tls(endpoints) ||
         rpc_new(&(struct v3_options){.endpoints = endpoints, .tls.ca = ca}, &rpc, &e) < 0) {
         return false;
     }

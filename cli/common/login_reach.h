@@ -4,6 +4,8 @@
 
 #include "command_line.h"
 
+/* A server without TLS proves nothing, and any endpoint of a list may give the answer. */
+bool login_reach_is_all_tls(const char *endpoints);
 /* Does any of the endpoints have a certificate of the CA in this file? Blocks, and sends nothing
  * secret. */
 bool login_reach_ca_fits(const char *endpoints, const char *ca);

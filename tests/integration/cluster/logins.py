@@ -1,10 +1,12 @@
 """Logins of people and of CI: at later members, in a variable, and with few permissions."""
 
+import http.server
 import json
 import os
 import pathlib
 import signal
 import subprocess
+import threading
 import unittest
 
 from cluster import Cluster, environment, program, until
@@ -47,6 +49,27 @@ class Logins(unittest.TestCase):
         self.user("--endpoints", later.url, "put", "/a", "c")
         with Lab() as other:
             self.assertIn("known CA", self.user("--endpoints", other.found()[0].url, "get", "/a", code=3))
+
+    def test_a_server_without_tls_cannot_replace_the_ca_of_a_login(self):
+        self.user("login", self.token_for("ann", "root"))
+        kept = self.home / ".config/decree/credentials"
+        own_ca = (kept / "ca.crt").read_text()
+        with Lab() as other:
+            answer = json.dumps({"header": {}, "cas": pathlib.Path(other.found()[0].file("ca.crt")).read_text()}).encode()
+
+        class Plain(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
+                                 % (len(answer), answer))
+
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Plain))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        self.lab.store.stop()
+        os.utime(kept / "endpoints", (0, 0))  # the next command asks for a new CA
+        self.user("--endpoints", f"{self.lab.store.url},http://127.0.0.1:{server.server_port}", "put", "/a", "b")
+        self.assertEqual((kept / "ca.crt").read_text(), own_ca)
 
     def test_a_password_works_at_a_later_member_and_at_no_other_cluster(self):
         lab = self.lab
