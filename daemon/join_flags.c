@@ -85,6 +85,9 @@ bool join_flags_change(const struct join_flags *f, enum option_id id)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
     _cleanup_free_ char *lines = NULL;
+    /* A file without this option refuses the services too. */
+    bool needs_line = id != OPT_SERVICES_FROM_STORE || option_flag(f->o, id);
+    bool differs = false;
 
     if (!is_wanted(f, id)) {
         return false;
@@ -92,11 +95,14 @@ bool join_flags_change(const struct join_flags *f, enum option_id id)
     (void)read_text(f->o, &text, NULL);
     lines = strbuf_take_cstr(&text);
     for (char *rest = lines; rest != NULL;) {
-        if (compare(f->o, strsep(&rest, "\n"), id) == LINE_SAME) {
+        enum line_kind kind = compare(f->o, strsep(&rest, "\n"), id);
+
+        if (kind == LINE_SAME) {
             return false;
         }
+        differs = differs || kind == LINE_DIFFERS;
     }
-    return true;
+    return differs || needs_line;
 }
 
 bool join_flags_change_any(const struct join_flags *f)

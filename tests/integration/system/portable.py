@@ -89,12 +89,12 @@ class Portable(unittest.TestCase):
         for first, second in zip((self.rpm, self.deb), self.build("1", "again")):
             must("cmp", first, second)
 
-    def play(self, host, token, check=True, flags=""):
+    def play(self, host, token, check=True, flags="", **variables):
         """Returns the output of Ansible."""
         host.write("/tmp/play.yml", json.dumps([{"hosts": "localhost", "roles": ["decree"], "vars": {
             "decree_packages": [f"/tmp/{pathlib.Path(self.deb).name}"], "decree_token": token,
-            "decree_flags": ["--labels", "zone=a"], "ansible_python_interpreter": "/usr/bin/python3"}}]))
-        return host.run(f"ANSIBLE_ROLES_PATH=/tmp/roles ansible-playbook {flags} /tmp/play.yml", check=check).stdout
+            "decree_flags": ["--labels", "zone=a"], "ansible_python_interpreter": "/usr/bin/python3", **variables}}]))
+        return host.run(f"umask 077; ANSIBLE_ROLES_PATH=/tmp/roles ansible-playbook {flags} /tmp/play.yml", check=check).stdout
 
     def test_the_role_turns_a_bare_host_into_an_agent_and_then_into_a_member(self):
         with Host("a") as a, Host("b") as b, Host("c") as c:
@@ -118,6 +118,9 @@ class Portable(unittest.TestCase):
             pid = b.show("decreed-agent", "MainPID")
             self.assertIn("changed=0", self.play(b, token))
             self.assertEqual(b.show("decreed-agent", "MainPID"), pid)
+            self.assertIn("were not saved", self.play(b, token, decree_services_from_store=False))
+            self.play(b, join_command(a, "--agent").split()[-1], decree_services_from_store=False)
+            b.run("grep -x 'services-from-store = no' /etc/decree/decree.conf")
 
             self.assertIn("has not joined", self.play(c, token, check=False))
             member = join_command(a, "--group web").split()[-1]

@@ -88,6 +88,7 @@ class RepeatedJoins(unittest.TestCase):
 
         for command in member, self.agent, expired:
             self.assertIn("has joined before", b.run(command).stdout)
+        self.assertIn("has joined before", a.run(join_command(a, "--agent") + " --services-from-store=no").stdout)
         done = b.run(join_command(a, "--agent --group lb"), check=False)
         self.assertEqual((done.returncode, re.findall("decree group add.*", done.stderr)), (2, ["decree group add lb b"]))
 

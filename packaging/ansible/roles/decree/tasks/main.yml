@@ -9,10 +9,11 @@
       output of decree token create.
     quiet: true
 
+# The store's user must reach its options under any umask. An existing directory keeps its mode.
 - name: Create the directories
-  ansible.builtin.file:
-    path: "{{ item }}"
-    state: directory
+  ansible.builtin.command:
+    cmd: mkdir -m 755 {{ item }}
+    creates: "{{ item }}"
   loop: [/etc/decree, /var/cache/decree]
 
 # Without this file, the package would found a cluster. A token for members changes the role.
@@ -55,7 +56,7 @@
     cmd: >-
       DECREE_JOIN=$(cat) /usr/sbin/decreed
       {{ '--role=agent' if decree_token is match('decree-agent-') else '' }}
-      {{ '--services-from-store' if decree_services_from_store | bool else '' }}
+      --services-from-store={{ 'yes' if decree_services_from_store | bool else 'no' }}
       {{ decree_flags | map('string') | map('quote') | join(' ') }}
     stdin: "{{ decree_token }}"
   no_log: true
@@ -67,3 +68,9 @@
   ansible.builtin.fail:
     msg: "{{ decree_join.stderr }}"
   when: decree_join.rc | default(0) != 0
+
+# A member, or an agent with an expired token, keeps its options.
+- name: Show what the join has left undone
+  ansible.builtin.debug:
+    msg: "{{ decree_join.stderr }}"
+  when: "'decreed: ' in decree_join.stderr | default('')"
