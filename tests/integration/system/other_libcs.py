@@ -121,7 +121,8 @@ class Source(unittest.TestCase):
         root = sysroot("2.34")
         multiarch = must("cc", "-print-multiarch")
         of_debian = set(must("dpkg-query", "-L", "libc6-dev", "linux-libc-dev").split())
-        units = json.loads(pathlib.Path(os.environ["DECREE_RELEASE_BIN"], "../compile_commands.json").read_text())
+        build = os.path.dirname(os.environ["DECREE_RELEASE_BIN"])
+        units = json.loads(pathlib.Path(build, "compile_commands.json").read_text())
 
         def check(unit):
             words = shlex.split(unit["command"])
@@ -131,7 +132,8 @@ class Source(unittest.TestCase):
             return [(unit["file"], line) for line in done.stderr.splitlines()
                     if "error" in line and line[0] != "." and ": " in line or line.lstrip(". ") in of_debian]
 
-        own = [unit for unit in units if unit["file"].startswith(TOP) and not unit["file"].startswith(f"{TOP}/tests/")]
+        of_tests = f"{TOP}/tests/", f"{build}/tests/"
+        own = [unit for unit in units if unit["file"].startswith(TOP) and not unit["file"].startswith(of_tests)]
         self.assertGreater(len(own), 300)
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             self.assertEqual([problem for problems in pool.map(check, own) for problem in problems], [])
