@@ -60,7 +60,7 @@ class UnderLoad(unittest.TestCase):
 
         def count(host):
             page = visit(host)
-            counts[host, 200 if page in ("good", "bad") else 503] += 1
+            counts[host, 200 if page in ("good", "bad", "fine") else 503] += 1
             return page
 
         class Metrics(http.server.BaseHTTPRequestHandler):
