@@ -217,6 +217,14 @@ static int test_service(struct view given, struct err *reterr)
     return rc;
 }
 
+/* A host on which something is off cannot be the canary of hosts on which it is on. */
+static void note_branch_off(struct readset *reads, const char *name)
+{
+    if (reads != NULL) {
+        reads->branches += bytes_hash(bytes_str(name));
+    }
+}
+
 static void note_off(const struct service_file *f, struct rendered *r)
 {
     if (service_file_set(f) != NULL) {
@@ -236,6 +244,7 @@ static int render_section(struct view *v, struct rendered *ret)
     }
     if (!is_on) {
         note_off(f, ret);
+        note_branch_off(v->reads, f->name);
         return 0;
     }
     return f->each != NULL ? render_set(v, ret)
@@ -357,6 +366,7 @@ int service_render(const struct service *s, struct render_source from, struct re
     rc = s->when != NULL ? test_service(v, reterr) : 0;
     is_undecided = rc < 0;
     if (rc == 0 && ret->is_off) {
+        note_branch_off(reads, s->name);
         return 0;
     }
     if (rc == 0 && !s->parts.grows) { /* it needs all scopes */

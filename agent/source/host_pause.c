@@ -88,6 +88,8 @@ static void step(uv_timer_t *timer)
     if (adopt_file(p, STATE_PAUSE_ORDER)) {
         keep_order(p);
         p->on_change(p);
+        step_after(p, 0); /* a newer order may have come meanwhile, and must not be removed */
+        return;
     }
     if (p->order.is_set && !operator_hold_is_active(&p->order, (int64_t)clock_wall_ms())) {
         p->order.is_set = p->is_pausing = false;

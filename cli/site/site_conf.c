@@ -102,6 +102,9 @@ static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
 {
     struct suggestion near = {0};
 
+    if (is_pair && ini_name_is(ini, "gate")) {
+        return err_set(reterr, -EINVAL, "a gate runs on your machine, so it is a flag: --gate");
+    }
     for (size_t i = 0; i < ARRAY_SIZE(options) && is_pair; i++) {
         suggestion_offer(&near, ini->name, options[i].name);
     }

@@ -5,6 +5,7 @@
 #include "shape.h"
 #include "site.h"
 #include "survey.h"
+#include "unit_job.h"
 #include "v3.h"
 
 static void note(struct site_news *news, bool is_misread, char *text_consume)
@@ -56,6 +57,12 @@ static void note_services(struct site_news *news, const struct site_group *g)
 
         if (service_has_conditions(s)) {
             note(news, false, xasprintf("when (%s/conf.d/%s.conf)", s->group, s->name));
+        }
+        if (s->announce.drain_ms != 0) {
+            note(news, false, xasprintf("drain (%s/conf.d/%s.conf)", s->group, s->name));
+        }
+        if (s->restart.argv != NULL && !unit_job_is_named(s->restart.argv[0])) {
+            note(news, false, xasprintf("restart (%s/conf.d/%s.conf)", s->group, s->name));
         }
         for (size_t k = 0; k < s->n_files; k++) {
             note_file(news, s, &s->files[k]);

@@ -32,6 +32,14 @@ class OnHosts(unittest.TestCase):
         self.a, self.b = (pathlib.Path(agent.dir) for agent in self.lab.join("a", "b"))
         self.top = f"{self.lab.folder}/{{{{.host}}}}"
 
+    def test_a_file_has_a_canary_on_which_it_is_on(self):
+        lab = self.lab
+        lab.apply()
+        lab.write({"values.yaml": """web: {a: two, on: !template '{{eq hostname "b"}}'}\n""", "web/conf.d/app.conf": (
+            lab.service("app") + f"[file more]\nwhen = /web/on\nsrc = app\ndest = {self.top}/more\nkeys = /web\n")})
+        self.assertEqual(sorted(row["host"] for row in lab.report()["canaries"]), ["a", "b"])
+        self.assertEqual(lab.files("more"), ["", "v1 two"])
+
     def test_a_file_that_is_switched_off_stays_and_a_revert_removes_it(self):
         lab = self.lab
         lab.write({"values.yaml": "web: {a: one, l: [x, y]}\n", "web/conf.d/app.conf": lab.service("app") + (

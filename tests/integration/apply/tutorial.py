@@ -128,5 +128,5 @@ class Tutorial(unittest.TestCase):
         applies = {output.strip() for _, command, output in transcript("docs/tutorial.md", r"web\d#")
                    if command.startswith("decree apply")}
         shown = [output.strip() for _, _, output in transcript("README.md", r"\$")]
-        self.assertEqual(len(shown), 2)
+        self.assertEqual(len(shown), 1)
         self.assertLessEqual(set(shown), applies)
