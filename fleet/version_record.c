@@ -33,6 +33,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .left = field_count(json, "left"),
         .after = field_count(json, "after"),
         .restarted = field_text(a, json, "restarted"),
+        .is_resolved = field_flag(json, "resolved"),
         .is_spent = field_flag(json, "spent")};
 
     read_secrets(a, json_object_get(json, "secrets"), &v);
@@ -66,6 +67,7 @@ static json_t *common_json(const struct version_record *v)
     field_set_texts(json, "failed", v->failed);
     if (v->number == 0) {
         field_set_text(json, "restarted", v->restarted);
+        field_set_flag(json, "resolved", v->is_resolved);
         (void)json_object_update_new(json,
             json_pack("{s:I, s:s, s:b}", "after", (json_int_t)v->after, "outcome",
                 version_outcome_names[v->outcome], "spent", v->is_spent));

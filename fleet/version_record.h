@@ -43,6 +43,7 @@ struct version_record {
     /* Of an apply without a write. */
     int64_t after;         /* the current version at this time */
     bool is_spent;         /* a revert has heeded this failure */
+    bool is_resolved;      /* the current version has been applied since, with success */
     const char *restarted; /* the service of `decree restart` */
 };
 

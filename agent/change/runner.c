@@ -1309,6 +1309,11 @@ bool runner_has_waiting_put(const struct runner *r)
     return r->has_other_key;
 }
 
+void runner_skip_journal(struct runner *r, uint64_t since_ms)
+{
+    r->times.tried_ms = since_ms;
+}
+
 void runner_note_taken(struct runner *r)
 {
     const struct cycle_facts facts = facts_of(r);
@@ -1326,8 +1331,10 @@ bool runner_is_rechecking(const struct runner *r)
 /* After a refusal, later lines are those of the previous files. */
 struct journal_span runner_journal_span(const struct runner *r)
 {
-    return (struct journal_span){
-        r->times.tried_ms, service_state_has(r->shown, TRAIT_REFUSAL) ? r->times.since_ms : 0};
+    const struct times *t = &r->times;
+    const bool is_refusal = service_state_has(r->shown, TRAIT_REFUSAL);
+
+    return (struct journal_span){t->tried_ms, is_refusal ? MAX(t->since_ms, t->tried_ms) : 0};
 }
 
 bool runner_is_changing(const struct runner *r)

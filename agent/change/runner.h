@@ -94,6 +94,8 @@ bool runner_take_live_news(struct runner *r);
 int64_t runner_put_revision(const struct runner *r);
 /* Whether keys other than live keys have changed since it had values. */
 bool runner_has_waiting_put(const struct runner *r);
+/* `decree why` shows no earlier line of its journal. since_ms: since 1970. */
+void runner_skip_journal(struct runner *r, uint64_t since_ms);
 /* The files of the proposal stay. */
 void runner_note_taken(struct runner *r);
 

@@ -37,10 +37,7 @@ struct service_set {
     struct service_fault *faults; /* owned; wrong files of the configuration */
     size_t n_faults;
     uint64_t faults_since_ms; /* wall time */
-    /* Wall time. Older lines of the journal may quote the secrets of a version that was not
-     * written, and no mask knows these any more. */
-    uint64_t journal_since_ms;
-    int preview_outcome; /* the worst */
+    int preview_outcome;      /* the worst */
 
     const struct service *const *held; /* see service_set_hold */
     size_t n_held;

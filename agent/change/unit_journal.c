@@ -37,6 +37,17 @@ bool unit_journal_explains(const struct service *s, enum service_state state)
     return (has_run || service_state_coarse(state) == HOST_DOWN) && unit_of(s) != NULL;
 }
 
+bool unit_journal_is_shared(const struct service *a, const struct service *b)
+{
+    const char *unit = unit_of(a), *other = unit_of(b);
+
+    if (unit == NULL || other == NULL) {
+        return false;
+    }
+    /* "nginx" is short for "nginx.service". */
+    return strncmp(unit, other, MIN(strlen(unit), strlen(other))) == 0;
+}
+
 /* The further lines of an entry begin with a blank. */
 static void append_oldest_first(struct bytes entries, struct strbuf *out)
 {
@@ -65,7 +76,8 @@ static void on_helper(void *data, const struct hook_result *r)
     if (r->output_cut || r->outcome != HOOK_EXITED) {
         strbuf_append_str(&lines, "(too slow or too long to read; run journalctl on the host)\n");
     } else if (entries.len == 0 && hook_ok(r)) {
-        strbuf_append_str(&lines, "(no lines since the reload)\n");
+        strbuf_append_str(
+            &lines, "(no lines since the last change; journalctl has the earlier lines)\n");
     } else {
         append_oldest_first(entries, &lines);
     }

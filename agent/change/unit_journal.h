@@ -24,6 +24,8 @@ struct unit_journal {
 
 /* Whether the service has a unit, and its program may be the cause of this state. */
 bool unit_journal_explains(const struct service *s, enum service_state state);
+/* Whether both have the same unit. */
+bool unit_journal_is_shared(const struct service *a, const struct service *b);
 /* Only for a service with a unit. `done` follows within seconds, and never inside this call. */
 void unit_journal_start(struct unit_journal *j, const struct service *s, struct journal_span span);
 bool unit_journal_is_running(const struct unit_journal *j);

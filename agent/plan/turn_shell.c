@@ -327,6 +327,21 @@ static void begin_end(struct turn_shell *t)
     t->now.trouble = CHANGES_NONE;
 }
 
+/* The lines of a version that is not written may quote secrets, which no mask knows after the turn.
+ * Several services may have the same unit. */
+static void skip_journals(const struct turn_shell *t)
+{
+    const uint64_t since_ms = t->now.is_committed ? t->now.began_ms : clock_wall_ms();
+
+    service_set_for_each (e, t->env.set) {
+        for (size_t i = 0; i < t->runners.n; i++) {
+            if (unit_journal_is_shared(e->feed->s, t->runners.services[i])) {
+                runner_skip_journal(e->runner, since_ms);
+            }
+        }
+    }
+}
+
 static void finish(struct turn_shell *t)
 {
     struct service_set *set = t->env.set;
@@ -336,7 +351,7 @@ static void finish(struct turn_shell *t)
             t->now.is_committed ? "the version is written" : "it has its previous files",
             t->link.call.plan);
         site_follower_offer(set->runners.feeds->site, &(struct host_site){0});
-        set->journal_since_ms = t->now.is_committed ? t->now.began_ms : clock_wall_ms();
+        skip_journals(t);
     }
     if (t->now.is_committed) {
         service_set_keep_conditions(set);

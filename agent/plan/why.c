@@ -256,7 +256,16 @@ static bool has_journal(const struct question *q)
 {
     const struct service_entry *e = asked_entry(q);
 
-    return e != NULL && unit_journal_explains(e->feed->s, runner_status(e->runner).state);
+    if (e == NULL || !unit_journal_explains(e->feed->s, runner_status(e->runner).state)) {
+        return false;
+    }
+    /* Only the running apply can mask the secrets of its version. */
+    service_set_for_each (other, q->owner->set) {
+        if (feed_is_lent(other->feed) && unit_journal_is_shared(e->feed->s, other->feed->s)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static void on_journal(struct unit_journal *journal, struct bytes lines)
@@ -272,17 +281,13 @@ static void on_journal(struct unit_journal *journal, struct bytes lines)
 static void add_journal(struct question *q)
 {
     const struct service_entry *e = asked_entry(q);
-    struct journal_span span;
 
     if (!has_journal(q)) {
         answer(q, NULL);
         return;
     }
     q->journal = (struct unit_journal){q->owner->set->runners.command.loop, .done = on_journal};
-    span = runner_journal_span(e->runner);
-    span.since_ms = MAX(span.since_ms, q->owner->set->journal_since_ms);
-    span.until_ms = span.until_ms != 0 ? MAX(span.until_ms, span.since_ms) : 0;
-    unit_journal_start(&q->journal, e->feed->s, span);
+    unit_journal_start(&q->journal, e->feed->s, runner_journal_span(e->runner));
 }
 
 static void read_proof(struct question *q);

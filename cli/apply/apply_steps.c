@@ -437,7 +437,7 @@ static int run_apply(struct run *run)
     } else if (run->wants_revert) {
         go_back(a);
     } else if (code == EXIT_DONE && !a->result.is_changed && !a->options.is_dry_run) {
-        (void)unwritten_take(a->cli->rpc, a->head->number, true);
+        unwritten_resolve(a->cli->rpc, a->head->number);
     }
     return code;
 }

@@ -211,29 +211,31 @@ static void add_failures(struct inquiry *x, const struct apply_report *report,
 }
 
 /* Its hosts have rolled back, so their records show no failure. Scripts take each row of -o json
- * for a present failure, so only people get this part. */
-static int show_failed_apply(struct rpc *rpc, const struct fleet *fleet, const struct args *args,
-    bool is_well, struct err *reterr)
+ * for a present failure, so only people get this part, and it leaves the exit code alone. */
+static void show_failed_apply(
+    struct rpc *rpc, const struct fleet *fleet, const struct args *args, bool is_well)
 {
     _cleanup_site_state_ struct site_state site = {0};
     json_auto_t *rows = json_array(), *questions = json_object();
     struct inquiry x = {.rows = rows, .questions = questions};
-    int r;
+    _cleanup_err_ struct err e = {0};
 
     if (site_state_read(rpc, &site, NULL) == 0 && site.failed != NULL) {
         add_failures(&x, &site.failed->report, fleet, args->n_words > 1 ? args->words[1] : NULL);
     }
     if (site.failed == NULL || (json_array_size(rows) == 0 && args->n_words > 0)) {
         (void)fputs(is_well ? "No service has failed\n" : "", stdout);
-        return 0;
+        return;
     }
     (void)fputs(is_well ? "No service is failing now.\n" : "", stdout);
-    r = ask_all(&x, rpc, reterr);
+    (void)ask_all(&x, rpc, &e);
     (void)putchar('\n');
     site_entry_print_failure(site.failed, json_array_size(rows) == 0);
     (void)fputs(json_array_size(rows) > 0 ? "\n" : "", stdout);
     print_rows(rows);
-    return r;
+    if (e.text != NULL) {
+        text_printf(stdout, "    (%s)\n", e.text);
+    }
 }
 
 static int run_why(struct cli *cli, const struct args *args)
@@ -266,7 +268,7 @@ static int run_why(struct cli *cli, const struct args *args)
     } else {
         print_rows(rows);
         if (r == 0 && !x.is_of_plan) {
-            r = show_failed_apply(cli->rpc, &fleet, args, json_array_size(rows) == 0, &e);
+            show_failed_apply(cli->rpc, &fleet, args, json_array_size(rows) == 0);
         }
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;

@@ -85,7 +85,7 @@ static void find_newest(struct site_state *s, const json_t *open_plan)
             s->running = e;
         } else if (!has_ended) {
             has_ended = true;
-            s->failed = v->outcome != VERSION_RESTARTED ? e : NULL;
+            s->failed = v->outcome != VERSION_RESTARTED && !v->is_resolved ? e : NULL;
         }
     }
 }
@@ -232,7 +232,7 @@ int site_state_read_groups(struct rpc *rpc, struct site_state *s, struct err *re
 /* A service that is down or edited has still taken its newest files. */
 static bool has_newest_files(const struct service_line *s)
 {
-    if (s->is_redefined || s->state == SERVICE_PAUSED) {
+    if (s->is_behind || s->is_redefined || s->state == SERVICE_PAUSED) {
         return false;
     }
     return service_state_has(s->state, TRAIT_CURRENT) || service_state_has(s->state, TRAIT_WORKS);

@@ -14,6 +14,8 @@
 
 enum { PATIENCE_MS_MAX = 10 * 60 * 1000 /* for a lost store; at most half a slot */ };
 
+enum { OUTPUT_LOOK_MS = 10 };
+
 static const struct duration_rule every_rule = {
     .min_ms = 1000, .max_ms = UINT64_C(366) * 24 * 60 * 60 * 1000};
 
@@ -237,10 +239,14 @@ static int run_command(
         return lock_run(&j->lock, argv, ret, reterr);
     }
     r = output_tail_begin(&tail, reterr);
-    if (r == 0) {
-        r = lock_run(&j->lock, argv, ret, reterr);
-        output_tail_end(&tail, &j->output);
+    if (r != 0) {
+        return r;
     }
+    r = lock_run(&j->lock, argv, ret, reterr);
+    output_tail_close(&tail);
+    /* The reader may be slow. If the lock ended meanwhile, another host would run the job again. */
+    while (!tail.is_passed_on && rpc_idle(j->lock.rpc, OUTPUT_LOOK_MS) == 0) {}
+    output_tail_end(&tail, &j->output);
     return r;
 }
 

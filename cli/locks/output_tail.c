@@ -10,7 +10,7 @@
 
 static const int streams[OUTPUT_TAIL_STREAMS] = {STDOUT_FILENO, STDERR_FILENO};
 
-static void keep(struct output_tail *t, const char *data, size_t len)
+static void keep(struct stream_tail *t, const char *data, size_t len)
 {
     const size_t n_new = MIN(len, sizeof(t->last)), n_old = MIN(t->len, sizeof(t->last) - n_new);
 
@@ -51,16 +51,17 @@ static void copy(void *data)
             const ssize_t n = fds[i].revents != 0 ? read(fds[i].fd, chunk, sizeof(chunk)) : -1;
 
             if (n > 0) {
-                keep(t, chunk, (size_t)n);
+                keep(&t->tails[i], chunk, (size_t)n);
                 pass_on(t->originals[i], chunk, (size_t)n);
             } else if (n == 0) {
                 fds[i].fd = -1;
             }
         }
     }
+    t->is_passed_on = true;
 }
 
-static void restore_streams(const struct output_tail *t)
+void output_tail_close(struct output_tail *t)
 {
     for (size_t i = 0; i < OUTPUT_TAIL_STREAMS; i++) {
         (void)dup2(t->originals[i], streams[i]);
@@ -111,25 +112,33 @@ int output_tail_begin(struct output_tail *t, struct err *reterr)
     r = r != 0 ? r : redirect(t, 1);
     r = r != 0 ? r : start_thread(t);
     if (r != 0) {
-        restore_streams(t);
+        output_tail_close(t);
         close_all(t);
         return err_because(reterr, r, "cannot keep the output for --report-output");
     }
     return 0;
 }
 
-void output_tail_end(struct output_tail *t, struct strbuf *ret)
+static void append_lines(const struct stream_tail *t, struct strbuf *out)
 {
-    struct bytes last;
+    struct bytes last = bytes_make(t->last, t->len);
 
-    restore_streams(t);
-    (void)uv_thread_join(&t->thread);
-    close_all(t);
-    last = bytes_make(t->last, t->len);
     if (t->is_cut && memchr(last.data, '\n', last.len - 1) != NULL) {
         (void)bytes_cut(&last, '\n');
     }
     for (size_t i = 0; i < last.len; i++) {
-        strbuf_append_char(ret, (char)(last.data[i] != '\0' ? last.data[i] : '?'));
+        strbuf_append_char(out, (char)(last.data[i] != '\0' ? last.data[i] : '?'));
+    }
+    if (last.len > 0 && last.data[last.len - 1] != '\n') {
+        strbuf_append_char(out, '\n');
+    }
+}
+
+void output_tail_end(struct output_tail *t, struct strbuf *ret)
+{
+    (void)uv_thread_join(&t->thread);
+    close_all(t);
+    for (size_t i = 0; i < OUTPUT_TAIL_STREAMS; i++) {
+        append_lines(&t->tails[i], ret);
     }
 }

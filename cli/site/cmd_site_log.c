@@ -77,8 +77,11 @@ static void mask_diff(struct bytes diff, struct bytes marks, struct strbuf *out)
         const struct bytes line = bytes_cut(&diff, '\n');
         const struct bytes rest = bytes_skip(line, MIN(line.len, (size_t)ACTION_COLUMNS));
         const bool is_indented = bytes_starts_with(line, BYTES_LITERAL(" "));
+        const struct bytes key = bytes_make(rest.data, bytes_find(rest, BYTES_LITERAL("  "), 0));
 
-        is_secret = is_indented ? is_secret : secret_is_marked(marks, rest);
+        if (!is_indented) { /* a key may have two blanks too */
+            is_secret = secret_is_marked(marks, key) || secret_is_marked(marks, rest);
+        }
         if (!is_secret) {
             strbuf_printf(out, "%.*s\n", (int)line.len, (const char *)line.data);
         } else if (!is_indented) {

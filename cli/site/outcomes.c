@@ -176,23 +176,57 @@ void restarts_write(struct rpc *rpc, struct version_record record)
     add_to_list(rpc, VERSIONS_RESTARTS, record.time_ms, record);
 }
 
-bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
+/* A record of an earlier release may have another time than its key. */
+struct newest {
+    struct version_record record;
+    char *key; /* owned */
+    struct arena memory;
+};
+
+static void newest_deinit(struct newest *n)
 {
-    _cleanup_arena_ struct arena memory = {0};
-    _cleanup_free_ char *key = NULL, *text = NULL;
+    free(n->key);
+    arena_deinit(&n->memory);
+}
+
+/* Returns false unless an apply has failed since this version. */
+static bool newest_read(struct rpc *rpc, int64_t version, struct newest *ret)
+{
     json_auto_t *pairs = NULL;
-    struct version_record newest;
 
     (void)read_pairs(rpc, VERSIONS_UNWRITTEN, V3_READ, &pairs, NULL);
-    newest = record_of(&memory, json_array_get(pairs, 0));
-    if (json_array_size(pairs) == 0 || newest.after != version || newest.is_spent) {
+    ret->record = record_of(&ret->memory, json_array_get(pairs, 0));
+    (void)v3_bytes(json_array_get(pairs, 0), "key", &ret->key);
+    return json_array_size(pairs) > 0 && ret->record.after == version;
+}
+
+static void newest_write(struct rpc *rpc, const struct newest *n)
+{
+    _cleanup_free_ char *text = version_record_format(&n->record);
+
+    (void)put(rpc, n->key, text);
+}
+
+bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
+{
+    _cleanup_(newest_deinit) struct newest n = {0};
+
+    if (!newest_read(rpc, version, &n) || n.record.is_spent) {
         return false;
     }
     if (spends) {
-        (void)v3_bytes(json_array_get(pairs, 0), "key", &key);
-        newest.is_spent = true;
-        text = version_record_format(&newest);
-        (void)put(rpc, key, text);
+        n.record.is_spent = true;
+        newest_write(rpc, &n);
     }
     return true;
+}
+
+void unwritten_resolve(struct rpc *rpc, int64_t version)
+{
+    _cleanup_(newest_deinit) struct newest n = {0};
+
+    if (newest_read(rpc, version, &n) && !n.record.is_resolved) {
+        n.record.is_spent = n.record.is_resolved = true;
+        newest_write(rpc, &n);
+    }
 }

@@ -22,6 +22,8 @@ void restarts_write(struct rpc *rpc, struct version_record record);
 /* Whether an apply has failed since this version, and no revert has heeded the failure. spends: the
  * caller heeds it now. */
 bool unwritten_take(struct rpc *rpc, int64_t version, bool spends);
+/* This version has been applied again with success, so the last failure is history. */
+void unwritten_resolve(struct rpc *rpc, int64_t version);
 
 /* part: VERSIONS_REPORT_DIFF or VERSIONS_REPORT_HOSTS. Outcomes as rpc_call. */
 int report_write(struct rpc *rpc, int64_t time_ms, const char *part, const char *text);

@@ -117,7 +117,7 @@ class Canaries(CanaryCase):
         told, code = answer(b"y\n")
         a.process.send_signal(signal.SIGCONT)
         self.assertEqual((re.findall(r"canary +(\w+): (\w+)", told), code),
-                         ([("a", "skipped"), ("c", "refused")], REFUSED))
+                         ([("a", "silent"), ("c", "failed")], REFUSED))
         lab.run("plan", "put", "/web/a", "x")
         self.assertEqual(self.harmed("deadly"), ["c"])
 
@@ -170,4 +170,4 @@ class Canaries(CanaryCase):
         lines = re.findall(r"\033\[\?7l(.*?)\033", screen.decode())
         self.assertEqual((process.wait(LIMIT_S), [line for line in lines if len(line) > 79]), (0, []))
         self.assertIn("version 1: canary 1 of 1: a tests it", "\n".join(lines))
-        self.assertIn(b"arrived  a, b", screen)
+        self.assertIn(b"\x1b[32marrived\x1b[m  a, b", screen)

@@ -7,6 +7,7 @@ import os
 import pathlib
 import pty
 import re
+import signal
 import socket
 import struct
 import subprocess
@@ -82,8 +83,11 @@ class Answers(BakeCase):
         lab.apply(code=REFUSED)
         self.assertRegex(lab.run("why", "a"), r"a, app: the check .*\n    v1 bad\n")
         self.assertEqual(len(json.loads(lab.run("site", "log", "2", "-o", "json"))["unwritten"]), 2)
-        lab.write({"values.yaml": "web/a: two"})
-        lab.apply()
+        lab.agents[0].process.send_signal(signal.SIGSTOP)
+        self.assertIn("does not answer", lab.run("why"))
+        lab.agents[0].process.send_signal(signal.SIGCONT)
+        lab.write({"values.yaml": "web:\n  a: one\n"})
+        self.assertIn("is unchanged", lab.apply())
         self.assertEqual(lab.run("why"), "No service has failed\n")
         self.assertIn("no version 9", lab.run("site", "log", "9", code=SAID_NO))
         self.assertIn("no number", lab.run("site", "log", "x", code=USAGE))
@@ -110,7 +114,7 @@ class Answers(BakeCase):
         self.begin("a")
         lab.write({"values.yaml": "web/a: hunter2"})
         lab.apply()
-        lab.run("secret", "add", "/web/a")
+        lab.run("secret", "add", "/web/a/")
         self.assertIn("change   /web/a  (secret)\n", lab.run("site", "log", "2"))
         self.assertNotIn("hunter2", lab.run("site", "log", "2", "-o", "json"))
         lab.agents[0].stop()

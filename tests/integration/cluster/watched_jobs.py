@@ -4,10 +4,11 @@ import json
 import pathlib
 import re
 import shlex
+import subprocess
 import unittest
 
 from cli_locks import HOLD, WAIT_S, YEARLY, Scene
-from cluster import decree, environment, until
+from cluster import decree, environment, program, until
 from site_lab import SiteLab
 
 DAY_MS = 86400000
@@ -38,6 +39,11 @@ class Watched(Scene):
         self.assertLess(len(self.job(1)["output"]), 1100)
         self.decree("once", "a", "--every", "24h", "--again", "--report-output", "--", "echo", "fine")
         self.assertNotIn("output", self.job(0))
+
+    def test_a_slow_reader_of_the_output_costs_no_lock(self):
+        subprocess.run(f"{program('decree')} once a --every 24h --ttl 2s --report-output -- head -c 100000 /dev/zero | sleep 6",
+                       shell=True, check=True, env=environment(DECREE_ENDPOINTS=self.leader.url))
+        self.assertEqual(self.job(0)["state"], "ok")
 
     def test_a_weekend_is_shown_and_five_slots_fail(self):
         self.decree("once", "a", "--every", "24h", "--", "true")

@@ -13,7 +13,7 @@ function entryOf(kv) {
     number: restarted ? 0 : written || integerOf(r.after) + 1, revision: Number(kv.create_revision),
     timeMs: integerOf(r.time_ms), user: clip(textOf(r.user)), author: clip(textOf(r.author)),
     commit: clip(textOf(r.commit)), message: clip(textOf(r.message)), changes: textsOf(r.changes),
-    outcome: clip(textOf(r.outcome)) || "unknown", report: {rows: []}};
+    outcome: clip(textOf(r.outcome)) || "unknown", isResolved: r.resolved === true, report: {rows: []}};
 }
 
 // See fleet/apply_report.h.
@@ -40,7 +40,7 @@ async function readSite() {
   const live = entries.find(e => e.isWritten), later = entries.filter(e => e.revision > (live?.revision ?? 0));
   // An apply notes itself as interrupted before it calls a host, since it may be killed.
   const running = integerOf(recordOf(plan?.value).version) > 0 && later.find(e => e.outcome === "interrupted");
-  const last = later.find(e => e !== running), failed = last?.outcome !== "restarted" && last;
+  const last = later.find(e => e !== running), failed = last?.outcome !== "restarted" && !last?.isResolved && last;
   if (running) running.outcome = "running";
   await Promise.all([live, running, failed].filter(Boolean).map(readReport));
   const testing = running?.number ? running.report.rows.filter(row =>

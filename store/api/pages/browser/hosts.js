@@ -72,14 +72,16 @@ function holdText(verb, hold) {
 }
 
 // A service that is down or edited has still taken its newest files.
-const hasNewestFiles = s => !s.isRedefined && s.condition !== "paused" && /CURRENT|WORKS/.test(tableRowOf(s));
+function hasNewestFiles(s) {
+  if (s.condition === "ok") return s.state === "ok";
+  return !s.isRedefined && s.condition !== "paused" && /CURRENT|WORKS/.test(tableRowOf(s));
+}
 
 // Up to its "revision", a host has all changes of the site.
 function hostOf({key, value}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
-  const lagging = services.filter(s => s.from && !hasNewestFiles(s));
   return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
-    revision: lagging.reduce((least, s) => Math.min(least, s.rendered), integerOf(head.site_revision)),
+    revision: integerOf(head.site_revision),
     pause: holdText("Paused", head.pause),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
@@ -93,6 +95,8 @@ async function judgeHosts(records, hasDetails = false) {
   const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
   for (const host of hosts) {
     for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
+    host.revision = host.services.filter(s => s.from && !hasNewestFiles(s))
+      .reduce((least, s) => Math.min(least, s.rendered), host.revision);
     const worst = STATES.find(state =>
       host.services.some(s => s.state === state) || (state === "paused" && host.pause)) ?? "ok";
     host.state = alive.has(host.name) ? worst : "silent";

@@ -90,7 +90,7 @@ function diffOf(text) {
   for (const line of text.split("\n").filter(Boolean)) {
     const rest = line.slice(ACTION_COLUMNS), sign = line.match(/^ {4}([-+])/)?.[1];
     if (!line.startsWith(" ")) {
-      isMasked = isSecret(rest);
+      isMasked = isSecret(rest) || isSecret(rest.split("  ")[0] + "/");
       lines.push(h("b", clip(isMasked ? `${line.slice(0, ACTION_COLUMNS)}${rest.split("  ")[0]}  (secret)` : line), "\n"));
     } else if (!isMasked) {
       lines.push(h({"-": "del.bad", "+": "ins.good"}[sign] ?? "span.quiet", clip(line.replace(/^ {4}[-+ ]?/, "")), "\n"));
