@@ -49,14 +49,14 @@ endfunction()
 # tests judges a time.
 file(GLOB main_job CONFIGURE_DEPENDS integration/agent/*.py)
 list(TRANSFORM main_job REPLACE ".*/(.*)[.]py" "\\1")
-foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli_trees cli_watch decreed_refuses
-        journal kill9_cluster linters newer_formats relays saved_files secure)
+foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli_watch decreed_refuses
+        journal newer_formats saved_files)
     decree_integration_test(${name})
 endforeach()
 
 foreach(name auth cli_locks decreed_starts history_bounded large_values lock_service many_rights
         member_changes monitoring moved_members peer_tls reboots snapshot_restore txn_cost under_systemd
-        v2_diff_etcd v2_programs v2_view)
+        v2_diff_etcd v2_programs v2_view cli_trees kill9_cluster linters relays secure)
     decree_integration_test(${name} LONG)
 endforeach()
 foreach(name api_budgets api_diff_etcd api_grpc api_hostile api_on_decreed api_tls api_websocket)
@@ -68,7 +68,7 @@ endforeach()
 foreach(name as_in_etcd program_logins relay_faults)
     decree_integration_test(${name} LONG)
 endforeach()
-decree_integration_test(builds NEEDS ${gateways})
+decree_integration_test(builds LONG NEEDS ${gateways})
 decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
 decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}

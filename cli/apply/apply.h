@@ -226,7 +226,7 @@ void apply_show_waves(struct apply *a);
 
 /* ---- apply_plan.c ---- */
 
-/* Before the plan opens: a bake needs a long lease. */
+/* Before the plan opens: a bake or a huge change needs a long lease. */
 void apply_set_lease(struct apply *a);
 /* Asks the hosts, and leaves the plan open. Appends the diffs. */
 int apply_plan(struct apply *a, struct strbuf *ret_diffs);

@@ -15,6 +15,7 @@
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "tree_pack.h"
+#include "values_txn.h"
 #include "verdict.h"
 
 static bool is_proposed(const struct apply *a, const struct site_group *g)
@@ -155,11 +156,18 @@ static struct plan_question question_of(struct apply *a)
         .running.author = a->record.author};
 }
 
+/* The command renews nothing while it builds and sends a transaction, and a huge one takes seconds.
+ */
 void apply_set_lease(struct apply *a)
 {
+    enum { HUGE_LEASE_S = 60 };
     const bool has_bakes = apply_wave_rules(a).bake_ms > 0 && !a->options.is_dry_run;
 
-    a->plan.lease_s = has_bakes ? BAKE_LEASE_S : 0;
+    if (has_bakes) {
+        a->plan.lease_s = BAKE_LEASE_S;
+    } else if (a->writes.n > VALUES_TXN_USUAL_MAX) {
+        a->plan.lease_s = HUGE_LEASE_S;
+    }
 }
 
 int apply_plan(struct apply *a, struct strbuf *ret_diffs)

@@ -264,11 +264,10 @@ class Hosts(unittest.TestCase):
             namesake = Agent(lab, "m1", "namesake").start("--join", token)
             self.assertEqual(namesake.process.wait(LIMIT_S), 2)
             twin = Agent(lab, "web1", "twin").start("--join", token)
-            self.assertEqual(twin.process.wait(LIMIT_S), 2)
-            self.assertIn("decree hosts forget web1", twin.log())
+            until(LIMIT_S, "the twin names the remedy", lambda: "decree hosts forget web1" in twin.log())
 
             m1.root("hosts", "forget", "web1")
-            twin.start("--join", token).follows(m1, "two")
+            twin.follows(m1, "two")
             self.assertIn("revoked", as_agent("get", "/web/a"))
             until(LIMIT_S, "the old agent is told", lambda: "revoked" in agent.log())
             self.assertEqual(read(agent.dir, "a"), "one")

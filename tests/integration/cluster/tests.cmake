@@ -1,4 +1,4 @@
-decree_integration_test(backups)
+decree_integration_test(backups LONG)
 foreach(name comings_and_goings restored_sites watched_jobs wide_grants)
     decree_integration_test(${name} LONG)
 endforeach()
