@@ -18,6 +18,7 @@ from cluster import TOP, until
 from packages import LIMIT_S, build
 
 QUESTION = b"[y/N] "
+COLOUR = r"\x1b\[\d*m"
 DURATION = r"(?<=passed in )[\d.]+ m?s"
 
 
@@ -29,6 +30,7 @@ def transcript(page, prompt):
 
 
 def comparable(text):
+    text = re.sub(COLOUR, "", text)
     return "".join(re.sub(DURATION, "N", line).rstrip() + "\n" for line in text.strip("\n").splitlines())
 
 
