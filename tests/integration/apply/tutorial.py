@@ -35,7 +35,7 @@ def comparable(text):
 
 
 def matches(expected, shown):
-    pattern = "".join("(?:.*\n)*" if line == "…\n" else ".*".join(map(re.escape, line.split("…")))
+    pattern = "".join("(?:.*\n)*" if line.strip() == "…" else ".*".join(map(re.escape, line.split("…")))
                       for line in comparable(expected).splitlines(keepends=True))
     return re.fullmatch(pattern, comparable(shown)) is not None
 
