@@ -7,11 +7,6 @@ import shlex
 import subprocess
 import unittest
 
-import yaml
-from ansible.errors import AnsibleError
-from ansible.parsing.dataloader import DataLoader
-from ansible.template import Templar
-
 from cluster import TOP, environment
 from site_folder import SiteFolder
 
@@ -19,6 +14,35 @@ ABSENT = object()
 EDGES = [True, False, 0, "", [], ABSENT]
 USUAL = [5, " Two words ", "10.11", ["b", "a", "C", "d"], [10, 9, 100], {"B": 1, "a": 2}, [{"user": "u"}, {"user": "v"}]]
 FAILED = "(fails)"
+# Only Debian's own Python has its Ansible. Each line is the JSON of a call, or of its result.
+SERVER = f"""
+import json, sys, yaml
+from ansible.errors import AnsibleError
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+
+def render(form, variables):
+    try:
+        return Templar(DataLoader(), variables=variables).template("<" + form + ">", convert_data=False)[1:-1]
+    except (AnsibleError, TypeError, AttributeError):
+        return "{FAILED}"
+
+for line in sys.stdin:
+    name, *arguments = json.loads(line)
+    print(json.dumps((render if name == "render" else yaml.safe_load)(*arguments)), flush=True)
+"""
+server = None
+
+
+def setUpModule():
+    global server
+    server = unittest.enterModuleContext(subprocess.Popen(
+        ["/usr/bin/python3", "-c", SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+
+
+def ask(*call):
+    print(json.dumps(call), file=server.stdin, flush=True)
+    return json.loads(server.stdout.readline())
 
 
 def tables():
@@ -34,16 +58,13 @@ def tables():
 
 
 def by_ansible(form, variables):
-    try:
-        return Templar(DataLoader(), variables=variables).template(f"<{form}>", convert_data=False)[1:-1]
-    except (AnsibleError, TypeError, AttributeError):
-        return FAILED
+    return ask("render", form, variables)
 
 
 def meaning(form, text):
     """The page names these differences: the case of a boolean, and the white space of JSON and YAML."""
     if text != FAILED and re.search("to_json|to_nice_yaml", form):
-        return json.dumps(yaml.safe_load(text), sort_keys=True)
+        return json.dumps(ask("load", text), sort_keys=True)
     return text.replace("True", "true").replace("False", "false")
 
 

@@ -48,7 +48,8 @@ class Returns(unittest.TestCase):
 
             lose()
             stranger = Agent(lab, "web1", "stranger").start("--join", token)
-            self.assertNotEqual(stranger.process.wait(LIMIT_S), 0)
+            until(LIMIT_S, "the stranger is refused", lambda: "decree hosts forget web1" in stranger.log())
+            stranger.stop()
             web1.start().follows(m1, "back without a token on its command line")
             self.assertIn("web1", m1.root("group", "show", "web"))
             lose()
