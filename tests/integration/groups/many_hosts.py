@@ -76,10 +76,10 @@ class ManyHosts(unittest.TestCase):
                 client.put(f"_decree/hosts/{name}", json.dumps({"host": name}) + "\n" + json.dumps(service))
                 if name >= "h20":
                     client.put(f"_decree/alive/{name}", "1")
-        for line, sums in (("hosts", "39 ok, 1 refused"), ("group show web", "39 ok, 1 not ok"),
-                           ("plan put /a 1 --wait 1s", "39 silent, 1 broken")):
+        for line, sums in (("hosts", "20 silent, 39 ok, 1 refused"), ("group show web", "20 silent, 39 ok, 1 not ok"),
+                           ("plan put /a 1 --wait 1s", "59 silent, 1 broken")):
             shown, piped = on_terminal(m1, *line.split()), m1.attempt(*line.split()).stdout
-            self.assertRegex(shown, f"(?s)60 hosts, 20 silent, {sums}.*h09.*h59.*hosts are not listed")
+            self.assertRegex(shown, f"(?s)60 hosts, {sums}.*h09.*h59.*hosts are not listed")
             self.assertNotRegex(shown, "h10|h40")
             self.assertEqual([name for name in names if name not in piped], [])
 
