@@ -2,13 +2,12 @@
  *
  *     VERSIONS_HEAD              the number of the present version. Each apply compares it
  *     VERSIONS_LOG NUMBER        the record of each kept version
- *     VERSIONS_PARTS DIGEST/N    its packed files (cli/site/site_pack.h), written before the
- * version VERSIONS_OUTCOMES NUMBER   the name of its outcome (fleet/version_outcome.h)
+ *     VERSIONS_PARTS DIGEST/N    its packed files (cli/site/site_pack.h), written before it
+ *     VERSIONS_OUTCOMES NUMBER   the name of its outcome (fleet/version_outcome.h)
  *     VERSIONS_UNWRITTEN TIME    the record of an apply that has written nothing, or still runs
  *     VERSIONS_RESTARTS TIME     the same for `decree restart`
- *     VERSIONS_REPORTS TIME …    for each record: the changes as the apply has printed them, and
- * the result of each host (fleet/apply_report.h) VERSIONS_UNDO              the page of release
- * 0.2.0 reverts with this transaction
+ *     VERSIONS_REPORTS TIME …    the diff of each record, and its results (fleet/apply_report.h)
+ *     VERSIONS_UNDO              the page of release 0.2.0 reverts with this transaction
  *
  * Earlier releases take the newest entry of VERSIONS_LOG for the present version, so all other
  * records have lists of their own. */

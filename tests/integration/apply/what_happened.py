@@ -128,17 +128,20 @@ class Answers(BakeCase):
         lab = self.lab
         lab.join("a")
         server = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=1000))
-        seen = pathlib.Path(lab.folder, "verified")
-        lab.write({"web/conf.d/app.conf": lab.service("app", more=(
-            f"verify = echo >>{seen}; test ! -e {lab.folder}/dead\nverify_timeout = 1s\nverify_interval = 1h\nannounce = app\n"
-            f"announce_address = 127.0.0.1\nannounce_port = {server.getsockname()[1]}\nannounce_interval = 1s"))})
+        runs = pathlib.Path(lab.folder, "control.runs")
+        verify = f"test ! -e {lab.folder}/dead\nverify_timeout = 1s\nverify_interval = 1h\n"
+        lab.write({"web/templates/control": "x", "web/conf.d/control.conf": lab.service("control", more=f"verify = echo >>{runs}; {verify}"),
+                   "web/conf.d/app.conf": lab.service("app", more=(
+                       f"verify = {verify}announce = app\nannounce_address = 127.0.0.1\n"
+                       f"announce_port = {server.getsockname()[1]}\nannounce_interval = 1s"))})
         lab.apply()
-        # The intervals double from 2 s, so the next one has 16 s.
-        n = len(seen.read_text())
-        until(LIMIT_S, "three more runs", lambda: len(seen.read_text()) >= n + 3)
+        # Both services double their intervals. Only the announced one has a reason to hurry.
+        n = len(runs.read_text()) + 3
+        until(LIMIT_S, "three more runs", lambda: len(runs.read_text()) >= n)
         pathlib.Path(lab.folder, "dead").touch()
         server.close()
-        until(12, "the host is down", lambda: "unhealthy" in lab.store.attempt("hosts").stdout, 0.2)
+        until(LIMIT_S, "the host is down", lambda: "app: unhealthy" in lab.store.attempt("hosts").stdout, 0.2)
+        self.assertEqual(len(runs.read_text()), n)
 
 
 class Terminal(BakeCase):
