@@ -2,6 +2,7 @@
  * up to date again. */
 #include "kept_values.h"
 
+#include "codec.h"
 #include "log.h"
 #include "scope.h"
 
@@ -63,6 +64,26 @@ void kept_recall_save(const struct state_dir *dir, const char *service, const st
         recall_encode(r, &bytes);
     }
     save(dir, "..", service, strbuf_bytes(&bytes));
+}
+
+uint64_t kept_journal_start_load(const struct state_dir *dir, const char *service)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    if (!load(dir, "...", service, &bytes) || bytes.len != sizeof(uint64_t)) {
+        return 0;
+    }
+    return get_u64(strbuf_bytes(&bytes).data);
+}
+
+void kept_journal_start_save(const struct state_dir *dir, const char *service, uint64_t time_ms)
+{
+    _cleanup_strbuf_ struct strbuf bytes = {0};
+
+    if (time_ms != 0) {
+        enc_u64(&bytes, time_ms);
+    }
+    save(dir, "...", service, strbuf_bytes(&bytes));
 }
 
 bool kept_templates_fit(const struct service *old, const struct service *s)

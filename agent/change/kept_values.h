@@ -16,6 +16,9 @@ void kept_values_save(
 /* The same for the service's memory of the catalog. */
 void kept_recall_load(const struct state_dir *dir, const char *service, struct recall *ret);
 void kept_recall_save(const struct state_dir *dir, const char *service, const struct recall *r);
+/* The same for the time before which `decree why` shows no journal. Since 1970; 0: none. */
+uint64_t kept_journal_start_load(const struct state_dir *dir, const char *service);
+void kept_journal_start_save(const struct state_dir *dir, const char *service, uint64_t time_ms);
 /* Whether the templates of `old` can still make their files for s. */
 bool kept_templates_fit(const struct service *old, const struct service *s);
 

@@ -1183,6 +1183,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
     feed_init(&r->feed, env->feeds, r->s, &handler);
     renderer_init(&r->renderer, loop);
     kept_recall_load(env->dir, r->s->name, &r->renderer.recall);
+    r->times.tried_ms = kept_journal_start_load(env->dir, r->s->name);
     (void)uv_timer_init(loop, &r->timer);
     r->timer.data = r;
     configure(r);
@@ -1312,6 +1313,7 @@ bool runner_has_waiting_put(const struct runner *r)
 void runner_skip_journal(struct runner *r, uint64_t since_ms)
 {
     r->times.tried_ms = since_ms;
+    kept_journal_start_save(r->env->dir, r->s->name, since_ms);
 }
 
 void runner_note_taken(struct runner *r)

@@ -126,6 +126,7 @@ static void on_stopped(void *data)
         (void)unlinkat(dir->output_fd, e->name, 0);
         kept_values_save(dir, e->name, NULL);
         kept_recall_save(dir, e->name, NULL);
+        kept_journal_start_save(dir, e->name, 0);
     }
     service_line_memo_deinit(&e->memo);
     free(e->name);

@@ -19,7 +19,7 @@ struct state_dir {
     int replaced_fd; /* copies of files that the agent had not written */
     int undo_fd;     /* undo_log.h */
     int output_fd;   /* of failed commands */
-    int groups_fd;   /* NAME has the last cohort of a service, .NAME its kept values */
+    int groups_fd;   /* NAME has the last cohort of a service; kept_values.h has the hidden files */
     /* Keys the stamps of this host, so that a visitor cannot test guesses of a secret against a
      * stamp. Empty if it is unknown. */
     char stamp_key[STAMP_KEY_DIGITS + 1];

@@ -88,6 +88,7 @@ class BrokenNginx(unittest.TestCase):
         told = first.run(APPLY + " --secrets /root/secrets", check=False).stdout + first.run("decree why").stdout
         self.assertIn("unknown directive", told)
         self.assertNotIn("hunter2", told)
+        web.run("systemctl restart decreed-agent")  # its journal still has the secret
 
         web.run("cp /etc/nginx/conf.d/decree.conf /root; echo 'by_hand on;' >>/etc/nginx/conf.d/decree.conf; "
                 "! systemctl restart nginx")
