@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """What the commands cost in a large fleet. Each host has five services from a site.
 
-    hosts   `decree hosts`, for copies of a real agent's record on a single member
+    hosts   `decree hosts`, `decree status` and the page, for copies of a real agent's record on a single member
     apply   a new template, with plan and canary, on three members with TLS. Real agents are the canaries.
             The other hosts are simulated in a single thread (site_swarm.py)
 
-Needs: packaging/install-dependencies test bench"""
+Needs: packaging/install-dependencies test long bench"""
 
 import argparse
 import contextlib
@@ -21,6 +21,7 @@ import tempfile
 import time
 
 import sides  # finds the modules below
+from browser import ENTER, TAB, Browser
 from cluster import b64, environment, program, until
 from host_keys import join_hosts
 from host_swarm import Swarm
@@ -90,17 +91,33 @@ def add_records(lab, names):
                                    (f"_decree/alive/{name}", "x"), (f"/_host/{name}/.notice", "x"))]})
 
 
+def page_s(lab, n):
+    """From the login until the overview counts all hosts."""
+    with Browser(lab.root("ca", "show")) as browser:
+        browser.open(lab.store.url)
+        browser.sees("Log in", "#login")
+        began = time.monotonic()
+        browser.type("ann" + TAB + "secret" + ENTER, "#login-user")
+        browser.sees(f"ok {n}")
+        return time.monotonic() - began
+
+
 def measure_hosts(given):
     print("| | time | CPU | memory |\n|---|---|---|---|")
     with site_on(1) as lab:
+        lab.root("user", "add", "ann:secret")
+        lab.root("user", "grant-role", "ann", "root")
         before = CANARIES
         for n in given.hosts or [10_000, 50_000]:
             add_records(lab, [f"h{i}" for i in range(before, n)])
             before = n
             for command in program("decree"), *given.beside:
-                for words, expected in ([], f"{n} hosts, {n} ok"), (["-o", "json"], f'"h{n - 1}"'):
-                    row(f"{n} hosts, {command} hosts {' '.join(words)}",
-                        [run(lab, command, expected, "hosts", *words) for _ in range(given.rounds)])
+                for line, expected in (("hosts", f"{n} hosts, {n} ok"), ("hosts -o json", f'"h{n - 1}"'),
+                                       ("status", f"{n} ok")):
+                    row(f"{n} hosts, {command} {line}",
+                        [run(lab, command, expected, *line.split()) for _ in range(given.rounds)])
+            took = statistics.median(page_s(lab, n) for _ in range(given.rounds))
+            print(f"| {n} hosts, the page | {took:.2f} s | | |", flush=True)
 
 
 def host_tls(*files):
