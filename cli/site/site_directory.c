@@ -71,6 +71,8 @@ struct reading {
     size_t top_len; /* of the directory's path, with a slash */
     uint64_t bytes, text_bytes;
     unsigned mentions;
+    bool has_service;
+    char *inner_site; /* owned; a directory below the top that has a group with a service */
 };
 
 static const struct rule *rule_of(const char *path)
@@ -127,6 +129,20 @@ static int take_file(struct reading *r, const FTSENT *e, struct err *reterr)
     return 0;
 }
 
+static void note_service(struct reading *r, const FTSENT *e, const char *path, enum use use)
+{
+    const FTSENT *site;
+
+    if (fnmatch("*/conf.d/*.conf", path, FNM_PATHNAME) == 0) {
+        r->has_service = true;
+    }
+    if (r->inner_site != NULL || use != USE_MENTION || fnmatch("*/*/conf.d/*.conf", path, 0) != 0) {
+        return;
+    }
+    site = e->fts_parent->fts_parent->fts_parent;
+    r->inner_site = xstrndup(e->fts_path, site->fts_pathlen);
+}
+
 static int read_file(struct reading *r, const FTSENT *e, const char *path, struct err *reterr)
 {
     const struct rule *rule = rule_of(path);
@@ -137,6 +153,7 @@ static int read_file(struct reading *r, const FTSENT *e, const char *path, struc
     if (rule->use == USE_REFUSE) {
         return err_set(reterr, -EINVAL, "%s: %s", e->fts_path, rule->remedy);
     }
+    note_service(r, e, path, rule->use);
     if (rule->use != USE_TAKE && !hides_files(e)) {
         if (rule->use == USE_MENTION && r->mentions++ < MENTIONS_MAX) {
             text_printf(stderr, "decree: %s is no part of the site\n", e->fts_path);
@@ -214,6 +231,23 @@ static int read_named(struct reading *r, char *top, struct err *reterr)
     return rc;
 }
 
+/* From the directory above a site, its values.yaml would pass for the values of a group. */
+static int check_is_site(const struct reading *r, const char *path, struct err *reterr)
+{
+    if (!r->has_service && r->inner_site != NULL) {
+        return err_set(reterr, -EINVAL,
+            "%s is no site: it has no GROUP/conf.d/NAME.conf. Did you mean %s?", path,
+            r->inner_site);
+    }
+    if (r->site->files.n == 0) {
+        return err_set(reterr, -EINVAL,
+            "%s is no site: it has neither GROUP/conf.d/NAME.conf nor " SITE_VALUES_FILE
+            "; decree site init DIR writes a small site",
+            path);
+    }
+    return 0;
+}
+
 int site_read_directory(struct site *s, const char *path, struct err *reterr)
 {
     _cleanup_free_ char *top =
@@ -236,10 +270,7 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr)
     }
     (void)fts_close(walk);
     rc = rc != 0 ? rc : read_named(&r, top, reterr);
-    return rc != 0 || s->files.n > 0
-        ? rc
-        : err_set(reterr, -EINVAL,
-              "%s is no site: it has neither GROUP/conf.d/NAME.conf nor " SITE_VALUES_FILE
-              "; decree site init DIR writes a small site",
-              path);
+    rc = rc != 0 ? rc : check_is_site(&r, path, reterr);
+    free(r.inner_site);
+    return rc;
 }

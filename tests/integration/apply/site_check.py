@@ -85,6 +85,13 @@ class Mistakes(unittest.TestCase):
         site = SiteFolder(self, '{{value "/port" | atoi}}', "port: 80\n").write({"hosts/h7.yaml": "port: eighty\n"})
         self.assertIn("h7", site.run("check", code=MISTAKE))
 
+    def test_the_directory_above_a_site_is_no_site(self):
+        site = SiteFolder(self, values="a: 1\n")
+        inner, site.site = site.site, site.folder
+        self.assertIn(f"Did you mean {inner}?", site.run("check", code=MISTAKE))
+        site.write({"web/conf.d/app.conf": "[file a]\nsrc = t\ndest = /a\nkeys = /a\n", "web/templates/t": "x"})
+        site.run("check")
+
     def test_only_named_files_are_read_and_no_link_is_followed(self):
         site = SiteFolder(self).write({"web/files/big": bytes(9 << 20)})
         (site.site / "web/files/link").symlink_to("/etc/passwd")
