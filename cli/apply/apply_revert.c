@@ -170,17 +170,23 @@ static bool repeats_all_changes(struct apply *a, const struct version_record *re
     return undone.n > 0 && undone.n_repeated == undone.n;
 }
 
+/* Several reverts in a row have each left a version. */
 bool apply_warn_of_return(struct apply *a)
 {
-    const struct version_record *reverted = versions_get(&a->versions, a->head->left);
+    const struct version_record *revert = a->head;
+    const struct version_record *reverted = versions_get(&a->versions, revert->left);
     _cleanup_free_ char *text = NULL;
 
-    if (reverted == NULL || (reverted != a->revert.target && !repeats_all_changes(a, reverted))) {
+    while (reverted != NULL && reverted != a->revert.target && !repeats_all_changes(a, reverted)) {
+        revert = reverted;
+        reverted = revert->left < revert->number ? versions_get(&a->versions, revert->left) : NULL;
+    }
+    if (reverted == NULL) {
         return false;
     }
     text = xasprintf("this brings back version %" PRId64
                      ", which %s has reverted; see decree site log",
-        reverted->number, a->head->author);
+        reverted->number, revert->user[0] != '\0' ? revert->user : revert->author);
     apply_warn(a, bytes_str(text));
     return true;
 }

@@ -269,6 +269,11 @@ class Reverts(WaveCase):
         self.assertIn("brings back version 2", lab.run("site", "revert", "--dry-run"))
         lab.write({"web/templates/app": "v3\n"})
         self.assertNotIn("brings back", lab.apply())
+        lab.write({"web/templates/app": "v4\n"})
+        lab.apply()
+        lab.run("site", "revert")
+        lab.run("site", "revert", "1")
+        self.assertIn("brings back version 5, which root has reverted", lab.apply("--dry-run"))
 
     def test_a_later_host_does_not_stop_a_revert(self):
         lab = self.lab
