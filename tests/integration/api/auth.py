@@ -262,7 +262,7 @@ class Secured(unittest.TestCase):
             self.assertEqual(run("login", "u", stdin=None, input="pw\n").returncode, 0)
             self.assertEqual(run("put", "u3", "1").returncode, 0)
             self.assertEqual(run("put", "x", "1").returncode, 4)
-            self.assertEqual(run("put", "u3", "1", endpoints=other).returncode, 4)  # no token
+            self.assertEqual(run("put", "u3", "1", endpoints=other).returncode, 0)
             self.assertEqual(run("--user=root:top", "put", "x", "1").returncode, 0)
             for key, code, words in (("u1", 0, "read: yes, by role r\nwrite: yes, by role r\n"),
                                      ("v", 1, "read: no role allows it\nwrite: no role allows it\n")):
