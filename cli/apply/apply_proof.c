@@ -103,14 +103,21 @@ static void name_services(struct apply *a)
 /* They may be of any kind. */
 static void name_silent_hosts(struct apply *a)
 {
-    json_auto_t *hosts = json_array(), *paused = json_array();
+    json_auto_t *hosts = json_array(), *paused = json_array(), *unasked = json_array();
 
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        if (h->answer.n_lines > 0 && h->answer.lines->result == PLAN_PAUSED) {
+        const struct plan_line *line = h->answer.n_lines > 0 ? h->answer.lines : NULL;
+
+        if (line != NULL && line->result == PLAN_PAUSED) {
             json_array_append_new(paused, text_json(h->name));
-        } else if (h->answer.n_lines > 0 && h->answer.lines->service[0] == '\0') {
-            json_array_append_new(hosts, text_json(h->name));
+        } else if (line != NULL && line->service[0] == '\0') {
+            json_array_append_new(
+                line->result == PLAN_NOT_CHECKED ? unasked : hosts, text_json(h->name));
         }
+    }
+    if (json_array_size(unasked) > 0) {
+        apply_result_add_untested(
+            &a->result, json_incref(unasked), json_array(), "see the note below the plan");
     }
     if (json_array_size(paused) > 0) {
         apply_result_add_untested(&a->result, json_incref(paused), json_array(), "paused");

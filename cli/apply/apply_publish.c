@@ -49,7 +49,7 @@ static void add_plan(const struct apply *a, struct results *all)
         [PLAN_SILENT] = REPORT_SILENT,
         [PLAN_PAUSED] = REPORT_PAUSED,
         [PLAN_NO_ANSWER] = REPORT_SILENT,
-        [PLAN_NOT_CHECKED] = REPORT_BROKEN};
+        [PLAN_NOT_CHECKED] = REPORT_WAITING};
 
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         for (size_t i = 0; i < h->answer.n_lines; i++) {
@@ -57,7 +57,8 @@ static void add_plan(const struct apply *a, struct results *all)
             struct report_row *row =
                 plan_result_agrees(line->result) ? NULL : row_of(all, h->name, STEP_PLAN);
 
-            if (row != NULL && results[line->result] < row->result) {
+            if (row != NULL &&
+                (results[line->result] < row->result || row->result == REPORT_WAITING)) {
                 set_result(row, results[line->result], line->service,
                     results[line->result] != REPORT_SILENT ? line->reason.cause : NULL);
             }

@@ -182,7 +182,7 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
 static int print_survey(const struct cli *cli, const struct survey *s)
 {
     _cleanup_table_ struct table *t =
-        table_new("ENDPOINT|NAME|ID?|VERSION?|SIZE|LEADER|TERM?|INDEX?|STATE");
+        table_new("ENDPOINT|NAME|ID?|API?|SIZE|LEADER|TERM?|INDEX?|STATE");
     bool all_well = true, any_up = false;
 
     for (size_t i = 0; i < json_array_size(s->rows); i++) {
@@ -206,8 +206,8 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     if (!any_up) {
         (void)fflush(stdout);
         if (cli->standing == CLI_OTHER) {
-            (void)fputs("decree: no decreed answers; is it running? Start decreed, or name it with "
-                        "--endpoints\n",
+            (void)fputs("decree: no decreed answers; is it running? Start decreed, name it with "
+                        "--endpoints, or run decree login\n",
                 stderr);
         }
         return EXIT_UNREACHABLE;

@@ -213,7 +213,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
         after = "; decree status shows whether there is a leader";
     } else if (!reply->answered) {
         before = "no decreed answers at ";
-        after = "; is it running? Start decreed, or name it with --endpoints";
+        after = "; is it running? Start decreed, name it with --endpoints, or run decree login";
     }
     err_set(&a->error, (int)reply->outcome, "%s%s%s", before, reply->error, after);
 }

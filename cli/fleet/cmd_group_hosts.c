@@ -298,6 +298,17 @@ static bool try_hosts(
     return v3_bool(report, "agreed");
 }
 
+/* It may be a typo. */
+static void mention_new_group(struct rpc *rpc, const char *group)
+{
+    json_auto_t *names = NULL;
+
+    if (groups_read_names(rpc, &names, NULL) == 0 && json_array_size(names) > 0 &&
+        groups_index(names, group) < 0) {
+        text_printf(stderr, "The group %s is new.\n", group);
+    }
+}
+
 static int run_add(struct cli *cli, const struct args *args)
 {
     const char *group = args->words[0];
@@ -324,7 +335,10 @@ static int run_add(struct cli *cli, const struct args *args)
             return agrees ? EXIT_DONE : EXIT_HOST_REFUSED;
         }
     }
-    g->outcome = g->outcome != 0 ? g->outcome : groups_ensure(cli->rpc, group, &g->err);
+    if (g->outcome == 0) {
+        mention_new_group(cli->rpc, group);
+        g->outcome = groups_ensure(cli->rpc, group, &g->err);
+    }
     v3_for_each (name, hosts) {
         const char *host = json_string_value(name);
 

@@ -43,8 +43,8 @@ static int select_hosts(struct cli *cli, const struct args *args, json_t *ret, s
     for (int i = 0; i < args->n_words && r == 0; i++) {
         if (json_object_set(ret, args->words[i], json_object_get(all, args->words[i])) < 0) {
             r = err_set(reterr, -EINVAL,
-                "no group has a host \"%s\"; see decree group. For a host without a group, run the "
-                "command on the host itself, without a name",
+                "no group has a host \"%s\"; see decree group. For a whole group, add --group. For "
+                "a host without a group, run the command on the host itself, without a name",
                 args->words[i]);
         }
     }

@@ -238,6 +238,19 @@ static void show_failed_apply(
     }
 }
 
+static void name_silent_hosts(const struct fleet *fleet)
+{
+    for (size_t i = 0; i < fleet->n; i++) {
+        const struct host_record *host = fleet->hosts[i];
+
+        if (!host->is_alive) {
+            _cleanup_free_ char *remedy = fleet_silence_remedy(host->head.name, host);
+
+            text_printf(stdout, "%s is silent: %s\n", host->head.name, remedy);
+        }
+    }
+}
+
 static int run_why(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -266,6 +279,9 @@ static int run_why(struct cli *cli, const struct args *args)
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(rows);
     } else {
+        if (pattern != NULL) {
+            name_silent_hosts(&fleet);
+        }
         print_rows(rows);
         if (r == 0 && !x.is_of_plan) {
             show_failed_apply(cli->rpc, &fleet, args, json_array_size(rows) == 0);

@@ -28,10 +28,13 @@ const struct host_record *fleet_find(const struct fleet *f, const char *name)
     return found != NULL ? *found : NULL;
 }
 
-char *fleet_silence_remedy(const char *name)
+char *fleet_silence_remedy(const char *name, const struct host_record *record)
 {
     _cleanup_free_ char *word = shell_word(name);
 
+    if (record != NULL && record->head.is_beside_member) {
+        return xstrdup("start its agent, and also its store, through which this agent reads");
+    }
     return xasprintf(
         "start its agent, or run decree hosts forget %s%s", name[0] == '-' ? "-- " : "", word);
 }

@@ -76,7 +76,8 @@ static struct host_row judge(const struct host_record *host)
         (void)json_array_remove(row.notes, 0);
     }
     if (!host->is_alive) {
-        _cleanup_free_ char *remedy = fleet_silence_remedy(host->head.name), *before = row.reason;
+        _cleanup_free_ char *remedy = fleet_silence_remedy(host->head.name, host);
+        _cleanup_free_ char *before = row.reason;
 
         (void)json_array_clear(row.notes);
         (void)json_array_append_new(row.notes, json_string(remedy));

@@ -42,7 +42,8 @@ static int open_directory(const char *path, int *ret_fd, struct err *reterr)
         return err_set(reterr, V3_REFUSED, "only root can pause this host; use sudo");
     }
     return err_set(reterr, -EINVAL,
-        "no agent has its state in %s: name its directory with --state-dir, or name other hosts",
+        "name the hosts: no agent has its state in %s on this machine. If its directory is "
+        "another, add --state-dir",
         path);
 }
 

@@ -47,14 +47,17 @@ static void set_result(
 
 static void await_host(struct plan_answers *a, const struct host_record *host, const char *advice)
 {
-    set_result(
-        a, host->head.name, PLAN_NO_ANSWER, advice != NULL ? advice : "read the log of its agent");
+    if (advice == NULL) {
+        advice = host->head.is_beside_member ? "check that its store and its agent run"
+                                             : "read the log of its agent";
+    }
+    set_result(a, host->head.name, PLAN_NO_ANSWER, advice);
     set_awaited(a, plan_answers_find(a, host->head.name), true, host_head_is_old(&host->head));
 }
 
-static void set_silent(struct plan_answers *a, const char *name)
+static void set_silent(struct plan_answers *a, const char *name, const struct host_record *record)
 {
-    _cleanup_free_ char *remedy = fleet_silence_remedy(name);
+    _cleanup_free_ char *remedy = fleet_silence_remedy(name, record);
 
     set_result(a, name, PLAN_SILENT, remedy);
 }
@@ -113,7 +116,7 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
         }
     }
     if (is_concerned && !host->is_alive) {
-        set_silent(a, host->head.name);
+        set_silent(a, host->head.name, host);
     } else if (is_concerned && host->head.pause.is_set) {
         set_paused(a, host);
     } else if (unable != NULL) { /* an agent without any permission has no watch */
@@ -139,7 +142,7 @@ void plan_answers_expect_site(
     struct plan_answers *a, const char *name, const struct host_record *record)
 {
     if (record == NULL || !record->is_alive) {
-        set_silent(a, name);
+        set_silent(a, name, record);
     } else if (record->head.pause.is_set) {
         set_paused(a, record);
     } else if (record->head.takes_site) {
@@ -263,8 +266,11 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
 /* People get fewer words than -o json. The note below the table tells the rest. */
 static const char *result_name(enum plan_result result)
 {
-    if (result == PLAN_NO_ANSWER || result == PLAN_NOT_CHECKED) {
-        return plan_result_names[result == PLAN_NO_ANSWER ? PLAN_SILENT : PLAN_BROKEN];
+    if (result == PLAN_NO_ANSWER) {
+        return plan_result_names[PLAN_SILENT];
+    }
+    if (result == PLAN_NOT_CHECKED) {
+        return "untested";
     }
     return result < PLAN_RESULTS ? plan_result_names[result] : "unchanged";
 }

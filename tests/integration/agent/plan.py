@@ -101,7 +101,7 @@ class Plans(Case):
                 f.write("[nonsense\n")
             h.start()
             until(LIMIT_S, "the host reports", lambda: "config-error" in run(h, "hosts").stdout)
-            self.says(run(h, "plan", "put", "/web/a", "2"), 1, "h1 +- +broken.*not checked.*broken.conf")
+            self.says(run(h, "plan", "put", "/web/a", "2"), 1, "h1 +- +untested.*not checked.*broken.conf")
 
     @needs_trials
     @unittest.skipUnless(NGINX, "nginx is not installed")

@@ -142,7 +142,7 @@ class NoServer(unittest.TestCase):
         done = decree("get", "/a", endpoints=url)
         self.assertEqual(done.returncode, 3)
         self.assertIn(f"no decreed answers at {url}: Connection refused; is it running? "
-                      "Start decreed, or name it with --endpoints", done.stderr)
+                      "Start decreed, name it with --endpoints, or run decree login", done.stderr)
 
     def test_every_endpoint_is_named_with_its_reason(self):
         a, b = free_ports(2)
