@@ -142,6 +142,8 @@ class Secured(Case):
         self.root("group", "delete", "web")
         self.assertEqual(self.groups(), {"lb": []})
         self.refused(self.m.attempt("token", "revoke", token), "token")
+        self.assertIn("The group bl is new", self.allowed(self.m.attempt("group", "add", "bl", "old")).stderr)
+        self.assertNotIn("is new", self.allowed(self.m.attempt("group", "add", "bl", "m1")).stderr)
 
     def test_a_name_with_values_or_further_groups_waits_for_root(self):
         token = self.m.token("--agent", "--group", "web", "--forget-after", "3s")
