@@ -233,7 +233,7 @@ static enum participant_work go_on(struct participant *p, const struct participa
     case PARTICIPANT_HOLDING:
         return step_holding(p, f);
     default:
-        decree_fatal("a turn cannot go on in the state %s", participant_state_names[p->state]);
+        decree_fatal("a turn cannot go on in the state %d", (int)p->state);
     }
 }
 
