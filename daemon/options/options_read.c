@@ -332,8 +332,8 @@ static int read_file(struct options *o, struct err *reterr)
 static int check_token(const struct options *o, struct err *reterr)
 {
     static const char *const uses[JOIN_KIND_END] = {
-        "for a member: leave out --role=agent, or get another token with decree token create "
-        "--agent",
+        ("for a member: leave out --role=agent, or get another token with decree token create "
+         "--agent"),
         "for an agent: add --role=agent", "for a user: run decree login TOKEN",
         "for a relay: leave out --role=agent"};
     _cleanup_join_token_ struct join_token t = {0};
