@@ -100,10 +100,18 @@ static void name_services(struct apply *a)
     }
 }
 
+static void name_hosts(struct apply *a, json_t *hosts, const char *why)
+{
+    if (json_array_size(hosts) > 0) {
+        apply_result_add_untested(&a->result, json_incref(hosts), json_array(), why);
+    }
+}
+
 /* They may be of any kind. */
 static void name_silent_hosts(struct apply *a)
 {
     json_auto_t *hosts = json_array(), *paused = json_array(), *unasked = json_array();
+    bool is_all;
 
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         const struct plan_line *line = h->answer.n_lines > 0 ? h->answer.lines : NULL;
@@ -115,19 +123,13 @@ static void name_silent_hosts(struct apply *a)
                 line->result == PLAN_NOT_CHECKED ? unasked : hosts, text_json(h->name));
         }
     }
-    if (json_array_size(unasked) > 0) {
-        apply_result_add_untested(
-            &a->result, json_incref(unasked), json_array(), "see the note below the plan");
-    }
-    if (json_array_size(paused) > 0) {
-        apply_result_add_untested(&a->result, json_incref(paused), json_array(), "paused");
-    }
-    if (json_array_size(hosts) > 0) {
-        apply_result_add_untested(&a->result, json_incref(hosts), json_array(),
-            json_array_size(hosts) == a->answers.n
-                ? "no agent has answered, so nobody has tested this version"
-                : "no agent has answered");
-    }
+    is_all = json_array_size(unasked) + json_array_size(hosts) == a->answers.n;
+    name_hosts(a, paused, "paused");
+    name_hosts(
+        a, unasked, is_all ? "not checked, so nobody has tested this version" : "not checked");
+    name_hosts(a, hosts,
+        is_all ? "no agent has answered, so nobody has tested this version"
+               : "no agent has answered");
 }
 
 static void name_uncalled_hosts(struct apply *a, bool is_old, const char *why)
@@ -141,9 +143,7 @@ static void name_uncalled_hosts(struct apply *a, bool is_old, const char *why)
             json_array_append_new(hosts, text_json(h->candidate.host));
         }
     }
-    if (json_array_size(hosts) > 0) {
-        apply_result_add_untested(&a->result, json_incref(hosts), json_array(), why);
-    }
+    name_hosts(a, hosts, why);
 }
 
 void apply_name_untested(struct apply *a)
