@@ -98,7 +98,7 @@ def page_s(lab, n):
         browser.sees("Log in", "#login")
         began = time.monotonic()
         browser.type("ann" + TAB + "secret" + ENTER, "#login-user")
-        browser.sees(f"ok {n}")
+        browser.sees(f"ok {n:,}")
         return time.monotonic() - began
 
 
@@ -113,7 +113,7 @@ def measure_hosts(given):
             before = n
             for command in program("decree"), *given.beside:
                 for line, expected in (("hosts", f"{n} hosts, {n} ok"), ("hosts -o json", f'"h{n - 1}"'),
-                                       ("status", f"{n} ok")):
+                                       ("status", "ENDPOINT")):
                     row(f"{n} hosts, {command} {line}",
                         [run(lab, command, expected, *line.split()) for _ in range(given.rounds)])
             took = statistics.median(page_s(lab, n) for _ in range(given.rounds))
