@@ -226,7 +226,9 @@ static _noreturn_ void report(const struct job *j, char *const *options)
 
     (void)fprintf(stderr, "%s is now ", j->unit);
     print_state(j);
-    (void)fputs(is_active(j) ? ". It may have its own log besides this journal:\n" : ". Its journal:\n", stderr);
+    (void)fputs(
+        is_active(j) ? ". It may have its own log besides this journal:\n" : ". Its journal:\n",
+        stderr);
     LIST_ADD(argv, n) = xstrdup("journalctl");
     LIST_ADD(argv, n) = xasprintf("--unit=%s", j->unit);
     for (; *options != NULL; options++) {

@@ -30,13 +30,11 @@ const struct host_record *fleet_find(const struct fleet *f, const char *name)
 
 char *fleet_silence_remedy(const char *name, const struct host_record *record)
 {
+    const bool needs_store = record != NULL && record->head.is_beside_member;
     _cleanup_free_ char *word = shell_word(name);
 
-    if (record != NULL && record->head.is_beside_member) {
-        return xstrdup("start its agent, and also its store, through which this agent reads");
-    }
-    return xasprintf(
-        "start its agent, or run decree hosts forget %s%s", name[0] == '-' ? "-- " : "", word);
+    return xasprintf("start its agent%s, or run decree hosts forget %s%s",
+        needs_store ? " and its store" : "", name[0] == '-' ? "-- " : "", word);
 }
 
 void fleet_warn(const struct fleet *f)

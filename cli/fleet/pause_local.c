@@ -42,9 +42,7 @@ static int open_directory(const char *path, int *ret_fd, struct err *reterr)
         return err_set(reterr, V3_REFUSED, "only root can pause this host; use sudo");
     }
     return err_set(reterr, -EINVAL,
-        "name the hosts: no agent has its state in %s on this machine. If its directory is "
-        "another, add --state-dir",
-        path);
+        "no agent has its state in %s on this machine: name the hosts, or add --state-dir", path);
 }
 
 /* The agent may run as another user. */

@@ -245,7 +245,7 @@ static int run_revert(struct cli *cli, const struct args *args)
     int r = read_revision(args, FLAG_REV, &revision, &e);
 
     if (r == 0 && revision == 0) {
-        r = err_set(&e, -EINVAL, 
+        r = err_set(&e, -EINVAL,
             "revert is for keys, and needs --rev REVISION; decree log KEY shows the revisions. "
             "For a version of the site, run decree site revert");
     }

@@ -77,7 +77,7 @@ class ManyHosts(unittest.TestCase):
                 if name >= "h20":
                     client.put(f"_decree/alive/{name}", "1")
         for line, sums in (("hosts", "20 silent, 39 ok, 1 refused"), ("group show web", "20 silent, 39 ok, 1 not ok"),
-                           ("plan put /a 1 --wait 1s", "59 silent, 1 broken")):
+                           ("plan put /a 1 --wait 1s", "59 silent, 1 untested")):
             shown, piped = on_terminal(m1, *line.split()), m1.attempt(*line.split()).stdout
             self.assertRegex(shown, f"(?s)60 hosts, {sums}.*h09.*h59.*hosts are not listed")
             self.assertNotRegex(shown, "h10|h40")
