@@ -175,14 +175,14 @@ class Large(unittest.TestCase):
 
     def test_one_version_changes_very_many_values_at_once(self):
         """The reload notes the letters of its file, so it would show half a version."""
-        lab, n = self.lab, 12000
+        lab, n = self.lab, 5100  # a change puts n values and deletes n: more than TXN_OPS_CEILING
         lab.join("a", "b")
         file = f"{lab.folder}/{{{{.host}}}}/list"
         lab.write({"web/templates/list": '{{range gets "/list/*"}}{{.Value}}\n{{end}}', "web/conf.d/list.conf":
                    f"[service]\nshell = yes\nreload = cut -c1 {file} | uniq -c >>{file}.seen\n"
                    f"[file l]\nsrc = list\ndest = {file}\nkeys = /list\n"})
         for letter in "ab":
-            lab.write({"values.yaml": "web/a: one\nlist:\n" + "".join(f"  {letter}{i}: {letter * 150}\n" for i in range(n))})
+            lab.write({"values.yaml": "web/a: one\nlist:\n" + "".join(f"  {letter}{i}: {letter * 350}\n" for i in range(n))})
             lab.apply("--strict")
         lab.run("site", "revert", "--strict")
         self.assertEqual([seen.split() for seen in lab.files("list.seen")], [f"{n} a {n} b {n} a".split()] * 2)
