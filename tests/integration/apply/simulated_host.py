@@ -16,13 +16,16 @@ import large_fleet  # noqa: E402
 
 LIMIT_S = 60
 JOINS_COHORT = r"put\(key=_decree/turns/_group/web/s0@COHORT/hosts/"
+# The first host of a cohort writes its record when it joins. If two hosts try, the second joins again.
+FOUNDS_COHORT = r"put\(key=_decree/rollouts/"
 # A timer sends these requests, or only the last host of a cohort does.
 IGNORED = re.compile(
     r"MemberList|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
     r"Txn\(success\(request_range\(key=_decree/plan/open\)\)|"
     r"Txn\(compare.*request_delete_range\(key=_decree/rollouts/")
-# A slow host sends more of these requests: an agent collects its news for a moment, and uses a lease for seconds.
-UNCOUNTED = re.compile(r"LeaseGrant|.*request_put\(key=_decree/hosts/")
+# A slow host sends more of these requests: an agent collects its news for a moment, uses a lease for seconds,
+# and may join twice.
+UNCOUNTED = re.compile(rf"LeaseGrant|.*request_put\(key=_decree/hosts/|.*{JOINS_COHORT}")
 
 
 def text_of(name, value):
@@ -85,7 +88,10 @@ class Follower(unittest.TestCase):
 
         report = self.change_template(lab, taps, "a new template\n")
         self.assertLessEqual(set(taps), {row["host"] for row in report["followers"]})
-        ours, real = (count(forms_of(tap, host)) for host, tap in taps.items())
+        sent = [forms_of(tap, host) for host, tap in taps.items()]
+        if re.search(FOUNDS_COHORT, "".join(sent[1])):  # the agent has overtaken the canary
+            sent = [[form for form in forms if not re.search(JOINS_COHORT, form)] for forms in sent]
+        ours, real = map(count, sent)
         self.assertTrue(ours == real, "adapt tests/bench/site_swarm.py:" + listing("only the agent sends", real - ours) +
                         listing("only the simulated host sends", ours - real))
 
