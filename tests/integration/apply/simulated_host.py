@@ -39,8 +39,9 @@ def text_of(name, value):
 def form_of(request, host):
     """A line without the parts that differ between hosts."""
     text = text_of(*request)
-    for pattern, form in ((host, "HOST"), (r'value=\{"host".*\\n', "value=RECORD"), (r"@[0-9a-f]{8}", "@COHORT"),
-                          (r'(?<=":)\d+', "N")):
+    # The random name of the lab's folder may contain that of a host.
+    for pattern, form in ((r"decree-it-\w+", "LAB"), (host, "HOST"), (r'value=\{"host".*\\n', "value=RECORD"),
+                          (r"@[0-9a-f]{8}", "@COHORT"), (r'(?<=":)\d+', "N")):
         text = re.sub(pattern, form, text)
     return text
 
