@@ -23,9 +23,8 @@ IGNORED = re.compile(
     r"MemberList|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
     r"Txn\(success\(request_range\(key=_decree/plan/open\)\)|"
     r"Txn\(compare.*request_delete_range\(key=_decree/rollouts/")
-# A slow host sends more of these requests: an agent collects its news for a moment, uses a lease for seconds,
-# and may join twice.
-UNCOUNTED = re.compile(rf"LeaseGrant|.*request_put\(key=_decree/hosts/|.*{JOINS_COHORT}")
+# A slow host sends more of these requests: an agent collects its news for a moment, and uses a lease for seconds.
+UNCOUNTED = re.compile(r"LeaseGrant|.*request_put\(key=_decree/hosts/")
 
 
 def text_of(name, value):
@@ -86,11 +85,12 @@ class Follower(unittest.TestCase):
         until(LIMIT_S, "the agent is back", lambda: re.search(JOINS_COHORT, "".join(forms_of(taps[agent.name], agent.name))))
         self.enterContext(large_fleet.swarm_of(lab, {simulated: tls}, [taps[simulated].port]))
         self.change_template(lab, taps, "the requests of the start end here\n")
+        earlier = forms_of(taps[agent.name], agent.name)  # their second join may come late
 
         report = self.change_template(lab, taps, "a new template\n")
         self.assertLessEqual(set(taps), {row["host"] for row in report["followers"]})
         sent = [forms_of(tap, host) for host, tap in taps.items()]
-        if re.search(FOUNDS_COHORT, "".join(sent[1])):  # the agent has overtaken the canary
+        if re.search(FOUNDS_COHORT, "".join(earlier + sent[1])):  # the agent has overtaken the canary
             sent = [[form for form in forms if not re.search(JOINS_COHORT, form)] for forms in sent]
         ours, real = map(count, sent)
         self.assertTrue(ours == real, "adapt tests/bench/site_swarm.py:" + listing("only the agent sends", real - ours) +
