@@ -2,7 +2,7 @@
  * files, as under agent/change/runner.c. */
 #include "apply_sim.h"
 
-enum { RESTART_MS = 600, LATE_MS_MAX = 6000 };
+enum { WORK_MS = 20, SLOW_WORK_MS = 200, RESTART_MS = 600, LATE_MS_MAX = 6000 };
 
 const char *const sim_service_names[SIM_SERVICES] = {"a", "b"};
 
@@ -97,9 +97,12 @@ static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned
 
 static void begin_work(struct sim *sim, struct sim_service *s, struct cycle_action action)
 {
+    /* A swap waits for the disk. It must span several ticks, or no news would arrive during it. */
+    const bool is_slow = action.work == WORK_CHECK || action.work == WORK_SWAP;
+
     s->work = action;
     s->is_canceled = false;
-    s->done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, action.work == WORK_CHECK ? 200 : 20);
+    s->done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, is_slow ? SLOW_WORK_MS : WORK_MS);
     if (action.work == WORK_RELOAD) {
         begin_reload(sim, s);
         s->done_ms = MAX(s->done_ms, s->starts_at_ms);
