@@ -2,6 +2,7 @@
 Incomplete or damaged backups are refused, and nothing is overwritten. And --force-new-cluster: a
 member which has lost all other members continues alone."""
 
+import contextlib
 import hashlib
 import glob
 import json
@@ -78,6 +79,16 @@ class Cutter(threading.Thread):
             left -= len(data)
         for s in (client, server, self.listener):
             s.close()
+
+
+def open_bytes(pid, folder):
+    """The size of a process's open files in `folder`. At its start, libraries are open too."""
+    size = 0
+    for fd in glob.glob(f"/proc/{pid}/fd/*"):
+        with contextlib.suppress(FileNotFoundError):  # it is closed by now
+            if os.readlink(fd).startswith(os.path.realpath(folder) + "/"):
+                size += os.path.getsize(fd)
+    return size
 
 
 class Endless(threading.Thread):
@@ -289,8 +300,7 @@ class SnapshotRestore(unittest.TestCase):
                                   stderr=subprocess.STDOUT, text=True) as save:
                 try:
                     until(20, "a megabyte has arrived",
-                          lambda: any(os.path.getsize(fd) > 1 << 20 for fd in
-                                      glob.glob(f"/proc/{save.pid}/fd/*") if os.path.isfile(fd)))
+                          lambda: open_bytes(save.pid, self.cluster.folder) > 1 << 20)
                     save.send_signal(sig)
                     said = save.communicate(timeout=20)[0]
                 except BaseException:
