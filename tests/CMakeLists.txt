@@ -14,7 +14,8 @@ decree_unit_test(saved_forms LIBS decree_agent decree_cli)
 decree_test(tidy COMMAND ${here}/tidy)
 decree_test(layout DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${here}/layout base fleet store client templates hooks agent cli daemon gateways)
-decree_test(lint NEEDS decree_proto COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
+# clang-tidy reads one file after another, which can take over ten minutes on a busy machine.
+decree_test(lint NEEDS decree_proto TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
 # which a preloaded library must not be.
