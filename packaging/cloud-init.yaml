@@ -17,7 +17,7 @@ write_files:
     permissions: "0600"
     content: decree-agent-TOKEN
 runcmd:
-  - curl -fsS --retry 5 -o /var/tmp/decree.deb https://files.example.org/decree-0.3.0-linux-amd64.deb
+  - curl -fsS --retry 5 -o /var/tmp/decree.deb https://files.example.org/decree-0.4.0-linux-amd64.deb
   # For the RPM: dnf install -y /var/tmp/decree.rpm
   - DEBIAN_FRONTEND=noninteractive apt-get install -y /var/tmp/decree.deb
   - DECREE_JOIN=$(cat /run/decree-token) decreed
