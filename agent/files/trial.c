@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <sched.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 
 #include "codec.h"
 #include "place.h"
@@ -192,11 +194,24 @@ static int enter_user_namespace(void)
     return rc == 0 ? write_text("/proc/self/gid_map", gids) : rc;
 }
 
+static bool has_capabilities(void)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
+
+    if (syscall(SYS_capget, &header, sets) < 0) {
+        return geteuid() == 0;
+    }
+    return sets[0].effective != 0 || sets[1].effective != 0;
+}
+
 static int enter_namespace(struct plan *p)
 {
     int rc = unshare(CLONE_NEWNS) == 0 ? 0 : -errno;
 
-    if (rc == -EPERM) {
+    /* In a user namespace a process loses its capabilities over the host (user_namespaces(7)).
+     * `nginx -t` could then neither chown a directory nor bind port 80, and would fail a good file. */
+    if (rc == -EPERM && !has_capabilities()) {
         p->in_user_namespace = true;
         rc = enter_user_namespace();
     }
