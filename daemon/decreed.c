@@ -48,8 +48,8 @@ static bool unit_is_unwanted(const struct options *o)
     return role_of(o) != ROLE_BOTH && role_of(o) != role_of_process(o);
 }
 
-/* For ExecCondition=: 1 leaves the unit inactive. After a mistake in the options the unit starts,
- * so that it fails with the reason. */
+/* For ExecCondition= in copies of older units: 1 leaves the unit inactive. After a mistake in the
+ * options the unit starts, so that it fails with the reason. */
 static int unit_condition(char **argv)
 {
     _cleanup_(options_deinit) struct options o = {0};
@@ -207,7 +207,7 @@ static int run_both(struct options *o)
 
 static int run(struct options *o)
 {
-    /* Before version 243, systemd ignores ExecCondition=. Without READY=1 the unit would fail. */
+    /* ExecCondition= would hide a sandbox that fails. Without READY=1 the unit would fail. */
     if (unit_is_unwanted(o)) {
         notify_ready();
         return 0;

@@ -115,6 +115,11 @@ static bool host_fact(struct render *r, const struct call *c, struct value *ret)
             "addresses");
     }
     if (r->env->fact == NULL || !r->env->fact(r->env->data, names[i], &r->scratch)) {
+        if (r->env->fact != NULL && strcmp(names[i], "addresses") == 0) {
+            return call_fail(r,
+                "cannot list the addresses of this host; add AF_NETLINK to "
+                "RestrictAddressFamilies= in the agent's unit");
+        }
         return call_fail(r, "this host does not tell this fact; give it as a value or a label");
     }
     if (strcmp(names[i], "addresses") == 0) {

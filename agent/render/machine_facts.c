@@ -1,4 +1,4 @@
-/* The agent's unit hides most of /proc, so the facts come from system calls and os-release(5). */
+/* Reads the facts for hostFact from system calls, hosts(5) and os-release(5). */
 #include "machine_facts.h"
 
 #include <sys/socket.h>
@@ -89,16 +89,20 @@ static int by_number(const void *a, const void *b)
 }
 
 /* Sorted, since the order of the interfaces may change with a reboot. */
-static void append_addresses(int family, struct strbuf *out)
+static bool append_addresses(int family, struct strbuf *out)
 {
-    _cleanup_str_list_ struct str_list all = address_list_own(family, true);
+    _cleanup_str_list_ struct str_list all = {0};
 
+    if (address_read_own(family, true, &all) < 0) {
+        return false;
+    }
     if (all.n > 1) {
         qsort((void *)all.items, all.n, sizeof(*all.items), by_number);
     }
     for (size_t i = 0; i < all.n; i++) {
         strbuf_printf(out, "%s ", all.items[i]);
     }
+    return true;
 }
 
 bool machine_fact(const char *name, struct strbuf *out)
@@ -117,8 +121,7 @@ bool machine_fact(const char *name, struct strbuf *out)
     } else if (strcmp(name, "fqdn") == 0) {
         append_fqdn(out);
     } else if (strcmp(name, "addresses") == 0) {
-        append_addresses(AF_INET, out);
-        append_addresses(AF_INET6, out);
+        return append_addresses(AF_INET, out) && append_addresses(AF_INET6, out);
     } else if (strcmp(name, "os") == 0) {
         return append_release("ID", out);
     } else if (strcmp(name, "os_version") == 0) {

@@ -3,6 +3,7 @@
 #include "address.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -179,14 +180,16 @@ const char *address_host_name(void)
     return system.nodename;
 }
 
-struct str_list address_list_own(int family, bool only_external)
+int address_read_own(int family, bool only_external, struct str_list *ret)
 {
     socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
     struct ifaddrs *all = NULL;
     char text[NI_MAXHOST];
     struct str_list own = {0};
 
-    (void)getifaddrs(&all);
+    if (getifaddrs(&all) < 0) {
+        return -errno;
+    }
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         if (i->ifa_addr != NULL && i->ifa_addr->sa_family == family &&
             (!only_external || (i->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP) &&
@@ -196,6 +199,15 @@ struct str_list address_list_own(int family, bool only_external)
         }
     }
     freeifaddrs(all);
+    *ret = own;
+    return 0;
+}
+
+struct str_list address_list_own(int family, bool only_external)
+{
+    struct str_list own = {0};
+
+    (void)address_read_own(family, only_external, &own);
     return own;
 }
 

@@ -60,7 +60,9 @@ bool address_is_any(const struct address *a);
  * caller's. */
 char *address_url(const struct address *a);
 /* This host's IP addresses of a family, without link-local IPv6 addresses; the caller's.
- * only_external: also without loopback, and without interfaces that are down. */
+ * only_external: also without loopback, and without interfaces that are down. Returns 0 or -errno. */
+int address_read_own(int family, bool only_external, struct str_list *ret);
+/* The same, but the list is empty after a failure. */
 struct str_list address_list_own(int family, bool only_external);
 /* The name of this host. Static, for each thread. */
 const char *address_host_name(void);
