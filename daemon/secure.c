@@ -471,9 +471,11 @@ int secure_enrol(const struct options *o, const char *dir, const char *name,
     if (rc == JOIN_EXIT_NAME_TAKEN) {
         return err_set(reterr, -EADDRINUSE, "this host has not joined");
     }
-    return rc > 0
-        ? err_set(reterr, rc == EX_TEMPFAIL ? -EHOSTUNREACH : -EACCES, "this host has not joined")
-        : rc;
+    if (rc == EX_TEMPFAIL) {
+        return err_set(
+            reterr, -EHOSTUNREACH, "this host has not joined, since it cannot reach the store");
+    }
+    return rc > 0 ? err_set(reterr, -EACCES, "this host has not joined") : rc;
 }
 
 /* The option may stay in a unit file. But a token of another cluster is a mistake. */

@@ -17,7 +17,18 @@ write_files:
     permissions: "0600"
     content: decree-agent-TOKEN
 runcmd:
-  - curl -fsS --retry 5 -o /var/tmp/decree.deb https://files.example.org/decree-0.4.0-linux-amd64.deb
-  # For the RPM: dnf install -y /var/tmp/decree.rpm
-  - DEBIAN_FRONTEND=noninteractive apt-get install -y /var/tmp/decree.deb
-  - DECREE_JOIN=$(cat /run/decree-token) decreed
+  # cloud-init runs these commands only once. So each step is repeated for an hour, while the network
+  # or the store is away, or while another program installs packages.
+  - |
+    retry() {
+      deadline=$(($(cut -d. -f1 /proc/uptime) + 3600))
+      until "$@"; do
+        [ "$(cut -d. -f1 /proc/uptime)" -lt $deadline ] || { echo "Decree: giving up on: $*" >&2; exit 1; }
+        sleep 5
+      done
+    }
+    join_cluster() { DECREE_JOIN=$(cat /run/decree-token) decreed; }
+  - retry curl -fsS --connect-timeout 20 --speed-time 60 -o /var/tmp/decree.deb https://files.example.org/decree-0.4.0-linux-amd64.deb
+  # For the RPM: retry dnf install -y /var/tmp/decree.rpm
+  - retry env DEBIAN_FRONTEND=noninteractive apt-get install -y /var/tmp/decree.deb
+  - retry join_cluster

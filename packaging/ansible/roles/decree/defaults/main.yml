@@ -6,3 +6,5 @@ decree_token: ""
 decree_services_from_store: true
 # Further flags of decreed, as in ["--labels", "zone=a"].
 decree_flags: []
+# How often to try again, after 5 s, while the package manager is busy or the store cannot be reached.
+decree_retries: 120

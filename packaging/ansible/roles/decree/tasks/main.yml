@@ -36,17 +36,22 @@
   loop: "{{ decree_packages }}"
   register: decree_copies
 
-# In check mode a new package is not on the host.
+# In check mode a new package is not on the host. With "deb", the module does not wait for the lock of dpkg.
 - name: Install the Debian packages
   ansible.builtin.apt:
     deb: /var/cache/decree/{{ item | basename }}
   loop: "{{ decree_packages | select('search', '[.]deb$') | list }}"
+  register: decree_install
+  until: decree_install is succeeded or decree_install | string is not search('(?i)[^a-z]lock')
+  retries: "{{ decree_retries }}"
+  delay: 5
   when: not (ansible_check_mode and decree_copies is changed)
 
 - name: Install the RPM
   ansible.builtin.dnf:
     name: /var/cache/decree/{{ item | basename }}
     disable_gpg_check: true
+    lock_timeout: "{{ decree_retries | int * 5 }}"
   loop: "{{ decree_packages | select('search', '[.]rpm$') | list }}"
   when: not (ansible_check_mode and decree_copies is changed)
 
@@ -63,6 +68,10 @@
   register: decree_join
   changed_when: decree_join.rc == 0 and 'has joined before' not in decree_join.stdout
   failed_when: false
+  until: "'cannot reach the store' not in decree_join.stderr | default('')"
+  retries: "{{ decree_retries }}"
+  delay: 5
+  ignore_errors: true # after the last try, the next task shows the reason
 
 - name: Show why the host has not joined
   ansible.builtin.fail:
