@@ -20,12 +20,18 @@
 #module ": " #claim, module##__##claim, NULL, NULL, NULL                                   \
     }
 
+/* tests/run counts the reasons. */
+#define SKIP(reason)                                                                               \
+    do {                                                                                           \
+        print_message("skipped: %s\n", reason);                                                    \
+        skip();                                                                                    \
+    } while (0)
+
 /* For a claim that qemu cannot show. tests/other-build sets the variable. */
 #define SKIP_IF_EMULATED(reason)                                                                   \
     do {                                                                                           \
         if (getenv("DECREE_EMULATED") != NULL) {                                                   \
-            print_message("skipped: %s\n", reason);                                                \
-            skip();                                                                                \
+            SKIP(reason);                                                                          \
         }                                                                                          \
     } while (0)
 

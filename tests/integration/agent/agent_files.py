@@ -6,6 +6,7 @@ import subprocess
 import sys
 import unittest
 
+import machine
 from agent_host import Host
 from cluster import environment
 
@@ -51,8 +52,7 @@ class Files(unittest.TestCase):
 
     def try_nested_files(self, prepare):
         h = self.h
-        if subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
-            self.skipTest("needs a mount namespace")
+        machine.require("mounts")
         for level in *LEVELS, "out/run":
             os.makedirs(h.path(level), exist_ok=True)
             os.chown(h.path(level), 33, 34)

@@ -11,6 +11,7 @@ import subprocess
 import unittest
 import unittest.mock
 
+import machine
 from agent_host import STORE, Host, Proxy
 from cluster import b64, decree, environment, program, until
 
@@ -26,6 +27,7 @@ def gone(pid):
 
 def forbid(h, limit):
     """Runs the agent in a user namespace where this limit of /proc/sys/user is 0."""
+    machine.require("user_namespaces")
     start, script = h.arguments, f'echo 0 >/proc/sys/user/{limit} && exec "$@"'
     h.arguments = lambda *more: ["unshare", "-Ur", "sh", "-c", script, "sh", *start(*more)]
 
@@ -421,7 +423,7 @@ class Files(unittest.TestCase):
             os.chmod(h.out, 0o777)
             self.assert_refused(h, "everybody may write in the directory")
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can give files away")
+    @machine.needs("root")
     def test_a_file_of_its_owner_in_a_shared_directory_is_left_alone(self):
         with Host() as h:
             os.chown(h.out, 0, 65534)
@@ -652,6 +654,7 @@ class Commands(unittest.TestCase):
             h.write("conf/conf.d/app.toml", f'[template]\nsrc = "app.tmpl"\ndest = "{h.dest()}"\n'
                                             'keys = ["/app"]\n')
             h.write("conf/templates/app.tmpl", '{{getv "/app/v"}}\n')
+            machine.require("user_namespaces")
             cover = ("mount -t tmpfs x /dev/shm && mount -t tmpfs -o ro x /tmp && "
                      "mount -t tmpfs -o ro x /var/lib && exec \"$@\"")
             done = subprocess.run(
@@ -663,6 +666,7 @@ class Commands(unittest.TestCase):
     def test_each_confdir_has_its_own_state(self):
         with Host(store=False) as h:
             shutil.copy(program("decreed-agent"), h.path("confd"))
+            machine.require("user_namespaces")
             script = ("mount -t tmpfs x /var/lib && for d in a b ./a; do mkdir -p $d/conf.d && "
                       "./confd -onetime=True -backend env -confdir $d; done && ls /var/lib")
             done = subprocess.run(["unshare", "-Urm", "sh", "-c", script], cwd=h.folder, timeout=30,

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import unittest
 
+import machine
 from agent_host import Host
 from cluster import program, until
 
@@ -74,10 +75,8 @@ class Container(unittest.TestCase):
             service = h.script("service", f"(setsid sh -c 'echo $$ >{ended}' &)\n")
             h.service(reload=service)
             h.put("/app/v", "one")
-            try:
-                h.start(before=["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"])
-            except AssertionError:
-                self.skipTest("no process namespaces here")
+            machine.require("processes")
+            h.start(before=["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"])
             until(10, "the service has ended", lambda: h.read(ended))
             (first,) = children(h.agent.pid)
             until(10, "it is no zombie", lambda: "Z" not in children(first).values())

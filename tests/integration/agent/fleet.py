@@ -2,11 +2,11 @@
 
 import json
 import os
-import shutil
 import signal
 import subprocess
 import unittest
 
+import machine
 from cluster import Cluster, b64, decree, end_process, environment, program, unb64, until
 from member_changes import Growing, start_replace
 
@@ -148,7 +148,7 @@ class Fleet(unittest.TestCase):
         self.wait_hosts(h1="ok")
         self.assertNotIn("in use", h1.read("log"))
 
-    @unittest.skipIf(os.geteuid() != 0 or not shutil.which("unshare"), "needs root and unshare")
+    @machine.needs("mounts")
     def test_a_name_belongs_to_a_single_machine(self):
         h1 = self.agent("h1")
         self.wait_hosts(h1="ok")

@@ -8,14 +8,14 @@ import signal
 import subprocess
 import unittest
 
+import machine
 from agent_host import Host
 from cluster import b64, decree, environment, program, unb64, until
 from secure import LIMIT_S, Agent, Lab, flags, read
 
 OPEN, ANSWERS, SECRET = (f"_decree/plan/{name}" for name in ("open", "answers/", "secret/"))
 NGINX = shutil.which("nginx", path="/usr/sbin:/usr/bin")
-needs_trials = unittest.skipIf(subprocess.run(["unshare", "-rm", "true"], check=False).returncode,
-                               "mount namespaces are not allowed here")
+needs_trials = machine.needs("trials")
 
 
 def run(h, *words, text=""):
@@ -183,6 +183,7 @@ class Plans(Case):
         with Host() as h:
             h.service(check="true")
             h.put("/app/v", "one")
+            machine.require("user_namespaces")
             h.start(before=["unshare", "-r", "sh", "-c",
                             'echo 0 >/proc/sys/user/max_mnt_namespaces && exec "$@"', "-"])
             h.wait_status("ok")

@@ -5,6 +5,7 @@ import subprocess
 import sys
 import unittest
 
+import machine
 from agent_host import Host, Proxy
 from certificates import Authority
 from cluster import b64, decree, etcdctl, until
@@ -108,8 +109,7 @@ class BadLinks(Linked):
 
     def test_a_dead_name_server_stops_nothing(self):
         apart = ["unshare", "--map-root-user", "--mount", "--net"]
-        if subprocess.run([*apart, "true"], check=False).returncode != 0:
-            self.skipTest("no namespaces")
+        machine.require("user_namespaces")
         subprocess.run([*apart, sys.executable, "-Bc", "import store_links; store_links.dead_name_server()"],
                        check=True)
 

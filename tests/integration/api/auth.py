@@ -14,6 +14,7 @@ import tempfile
 import time
 import unittest
 
+import machine
 import api_server
 from api_tls import Lab
 from cluster import NO_ANSWER, TOP, Cluster, EtcdMember, b64, decree, environment, etcdctl, until
@@ -323,13 +324,13 @@ class Secured(unittest.TestCase):
             for page in ("/health", "/metrics", "/readyz"):
                 self.assertEqual(api_server.call(m.client_port, "GET", page)[0], 200)
 
-    @unittest.skipUnless(os.getuid() == 0, "needs root")
+    @machine.needs("root")
     def test_root_of_the_host_is_root_on_the_members_own_socket(self):
         socket_path = "unix://" + os.path.join(self.members[0].data_dir, "agent.sock")
         self.assertEqual(decree("put", "x", "1", endpoints=socket_path).returncode, 0)
         self.assertNotEqual(decree("put", "x", "1", endpoints=self.members[0].url).returncode, 0)
 
-    @unittest.skipUnless(os.getuid() == 0, "needs root")
+    @machine.needs("root")
     def test_the_overflow_uid_has_no_right_on_a_socket(self):
         """In a user namespace each foreign user appears as 65534."""
         with Cluster(1, [CHEAP]) as cluster:

@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import unittest
 
+import machine
 from cluster import TOP, environment
 from site_folder import SiteFolder
 
@@ -106,8 +107,7 @@ class Forms(unittest.TestCase):
             self.assertGreater(n_same, 0, jinja)
 
     def test_the_facts_of_a_host(self):
-        if subprocess.run(["unshare", "-Urmnu", "true"], check=False).returncode != 0:
-            self.skipTest("it needs namespaces")
+        machine.require("user_namespaces")
         pairs = list(tables())[2]
         site = SiteFolder(self, "|".join(decree for _, decree in pairs))
         (site.folder / "hosts").write_text("127.0.0.1 localhost\n# 10.0.0.1 old.example.org box\n127.0.1.1\tbox.example.org box\n")

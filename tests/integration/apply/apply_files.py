@@ -12,6 +12,7 @@ import struct
 import subprocess
 import unittest
 
+import machine
 from cluster import until
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -55,8 +56,8 @@ def fill(directory):
 def setUpModule():
     """The mounts of these tests stay in a namespace of this process."""
     clone_newns = 0x20000
-    if os.geteuid() != 0 or ctypes.CDLL(None).unshare(clone_newns) != 0:
-        raise unittest.SkipTest("needs root, and the permission to mount")
+    machine.require("root", "mounts")
+    assert ctypes.CDLL(None).unshare(clone_newns) == 0
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
 

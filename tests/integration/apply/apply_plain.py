@@ -8,6 +8,7 @@ import resource
 import subprocess
 import unittest
 
+import machine
 from cluster import end_process, until
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -149,7 +150,7 @@ class Plain(unittest.TestCase):
         self.lab.run("site", "export", f"{self.lab.folder}/copy")
         self.assertTrue(contents(pathlib.Path(self.lab.folder, "copy/web/files")) == versions[0])
 
-    @unittest.skipUnless(os.getuid() == 0, "needs root")
+    @machine.needs("root")
     def test_the_owner_of_a_directory_cannot_lead_the_agent_elsewhere(self):
         lab, (top,), nobody = self.lab, self.join("a"), pwd.getpwnam("nobody").pw_uid
         self.service("[files keys]\neach = /web/users\nsrc = key\ndest = TOP/{{.name}}/.ssh/keys\n"

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import threading
 
+import machine
 from certificates import Authority
 from cli_store import CliTest
 from cluster import (Cluster, EtcdMember, b64, environment, etcdctl, free_ports, program, unb64,
@@ -113,8 +114,7 @@ class Trees(TreeTest):
 
     def test_the_file_backend_of_confd_reads_an_export(self):
         private = ["unshare", "-Urm", "sh", "-c", 'mount -t tmpfs x /var/lib && exec "$@"', "sh"]
-        if subprocess.run([*private, "true"], check=False).returncode != 0:
-            self.skipTest("confd keeps its state in /var/lib, and no namespace can cover it")
+        machine.require("user_namespaces")
         (self.dir / "confd").symlink_to(program("decreed-agent"))
         self.put("/confd/", {b"a": b"on", b"a/b": b"\xff"})
         for name, text in (

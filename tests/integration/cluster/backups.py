@@ -9,6 +9,7 @@ import signal
 import subprocess
 import unittest
 
+import machine
 from cluster import Cluster, decree, environment, program, until
 from relay_faults import metrics
 from relays import add_relay, ca_key, rotate
@@ -78,8 +79,7 @@ class BackupCase(unittest.TestCase):
 
     def after_mounts(self, script):
         """A prefix for `run`: the command has its own mounts."""
-        if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
-            self.skipTest("needs a mount namespace")
+        machine.require("mounts")
         return ["unshare", "-m", "sh", "-ec", script, "sh"]
 
 

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import unittest
 
+import machine
 from cluster import decree, environment, program, until
 from restored_sites import await_states, hosts
 from secure import LIMIT_S, Agent, Lab, read
@@ -15,8 +16,9 @@ from site_lab import SiteLab
 
 def start_copy(lab, original, name, *words):
     """A machine with the disk of a host, and with a machine id of its own."""
-    if os.geteuid() != 0 or not read("/etc/machine-id"):
-        raise unittest.SkipTest("needs root and a machine id")
+    machine.require("mounts")
+    if not read("/etc/machine-id"):
+        raise unittest.SkipTest("needs a machine id")
     copy = Agent(lab, name, "copy")
     shutil.copytree(f"{original.dir}/state/credentials", copy.credentials)
     os.chmod(f"{copy.dir}/state", 0o700)

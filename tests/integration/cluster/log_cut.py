@@ -5,6 +5,7 @@ import os
 import subprocess
 import unittest
 
+import machine
 from cluster import Cluster, program, unb64
 
 
@@ -42,7 +43,7 @@ class LogCut(unittest.TestCase):
             cluster.start()
             self.assertEqual([unb64(kv["value"]) for kv in member.contents()["kvs"]], [b"kept"])
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can give a directory away")
+    @machine.needs("root")
     def test_root_learns_how_to_become_the_user_of_the_store(self):
         with Cluster(1) as cluster:
             member = cluster.start()

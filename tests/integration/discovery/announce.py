@@ -1,13 +1,13 @@
 """decree announce, announcements in service files, decree catalog, and their names in DNS."""
 
 import json
-import os
 import pathlib
 import signal
 import subprocess
 import tempfile
 import unittest
 
+import machine
 from agent_host import Host
 from cluster import Cluster, b64, decree, end_process, free_ports, program, until
 from gateway_process import LIMIT_S, Backend, Gateway, query, running
@@ -79,7 +79,7 @@ class Command(unittest.TestCase):
         self.dns.await_answer("flaps.service.d", ["127.0.0.1"])
         self.assertLessEqual(int(key_of(self.member, "flaps")["version"]), 5)
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs root for a network namespace")
+    @machine.needs("networks")
     def test_a_host_without_an_address_says_so_and_takes_the_address_that_comes(self):
         def addresses():
             return [x["address"] for x in instances(self.member.url, "late")]

@@ -1,7 +1,6 @@
 """The checks of decree-consul, as today's clients of Consul register them."""
 
 import contextlib
-import os
 import pathlib
 import shutil
 import socket
@@ -11,8 +10,8 @@ import subprocess
 import tempfile
 import threading
 import time
-import unittest
 
+import machine
 from certificates import Authority
 from cluster import until
 from consul_gateway import REGISTER, Lab
@@ -148,7 +147,7 @@ class Checks(Lab):
         for (check, status, text), (found, output) in zip(rows, self.results(*(row[0] for row in rows))):
             self.assertEqual((found, text in output), (status, True), (check, output))
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs root for a mount namespace")
+    @machine.needs("mounts")
     def test_a_ca_of_the_host_counts_in_its_bundle_and_in_its_directory(self):
         certs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         cas = [self.authority(name) for name in ("bundle", "directory", "unknown")]

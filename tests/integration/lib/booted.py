@@ -20,6 +20,7 @@ import subprocess
 import tempfile
 import unittest
 
+import machine
 from cluster import until
 
 SYSTEMD = "/lib/systemd/systemd"
@@ -98,8 +99,9 @@ class Host:
         self.cgroup = self.process = self.pid = None
 
     def __enter__(self):
-        if os.geteuid() != 0 or not os.path.exists(SYSTEMD):
-            raise unittest.SkipTest("needs root and systemd")
+        machine.require("root", "mounts", "networks", "processes")
+        if not os.path.exists(SYSTEMD):
+            raise unittest.SkipTest("needs systemd")
         self.cgroup = tempfile.mkdtemp(prefix="decree-host-", dir=own_cgroup())
         try:
             os.chmod(self.cgroup, 0o755)

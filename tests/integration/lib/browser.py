@@ -34,7 +34,7 @@ class Browser:
 
     def __init__(self, ca):
         if not all(map(shutil.which, ("chromium", "chromedriver", "certutil"))):
-            raise unittest.SkipTest("needs Chromium: packaging/install-dependencies test")
+            raise unittest.SkipTest("needs Chromium: packaging/install-dependencies long")
         self.port, self.session = free_ports(1)[0], ""
         with contextlib.ExitStack() as stack:
             self.home = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))

@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+import machine
 from cluster import Cluster, Member, environment, free_ports, program, until
 
 
@@ -158,7 +159,7 @@ class DecreedRefuses(unittest.TestCase):
                            "--initial-cluster=m1=http://127.0.0.1:1,m2=http://127.0.0.1:2",
                            "--initial-cluster-state=existing")
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can give up root")
+    @machine.needs("root")
     def test_a_parent_that_is_closed_to_the_user(self):
         with tempfile.TemporaryDirectory() as folder:
             self.store_refused(["nobody may not enter a parent"], "--user=nobody",

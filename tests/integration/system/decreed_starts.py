@@ -8,6 +8,7 @@ import time
 import unittest
 import urllib.request
 
+import machine
 from cluster import (Client, Cluster, Refused, b64, decree, environment, free_ports, program,
                      until)
 
@@ -46,7 +47,7 @@ class DecreedStarts(unittest.TestCase):
             # What a client does that got the URL with the slash from elsewhere.
             self.assertIn("header", member.call("//v3/kv/range", {"key": "YQ=="}))
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can stay root")
+    @machine.needs("root")
     def test_root_as_the_named_user_is_warned_of(self):
         with Cluster(1) as cluster:
             self.assertIn("the store runs as root", self.alone(cluster, "--user=root").log())
@@ -69,7 +70,7 @@ class DecreedStarts(unittest.TestCase):
                 self.assertEqual(done.returncode, 0, done.stderr)
                 self.assertEqual(member.stop(), 0)
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can prepare such a volume")
+    @machine.needs("root")
     def test_a_volume_of_root_for_a_group(self):
         with Cluster(1) as cluster:
             member = cluster.members[0]
@@ -83,7 +84,7 @@ class DecreedStarts(unittest.TestCase):
                 status = os.stat(os.path.join(member.data_dir, name))
                 self.assertEqual((status.st_uid, status.st_mode & 0o777), (NOBODY, 0o700))
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can give up root")
+    @machine.needs("root")
     def test_a_store_gives_up_root_and_keeps_its_keys(self):
         with Cluster(1) as cluster:
             member = cluster.members[0]
@@ -112,7 +113,7 @@ class DecreedStarts(unittest.TestCase):
             member.kill9()  # the store must die with its supervisor
             until(10, "the store has ended", lambda: not os.path.exists(f"/proc/{store['Pid']}"))
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can give up root")
+    @machine.needs("root")
     def test_the_new_user_can_use_directories_made_by_root(self):
         with Cluster(1) as cluster:
             member = cluster.members[0]
@@ -125,7 +126,7 @@ class DecreedStarts(unittest.TestCase):
                 self.assertEqual((status.st_uid, status.st_mode & 0o777), (NOBODY, 0o700))
                 self.assertEqual(member.stop(), 0)
 
-    @unittest.skipIf(os.geteuid() != 0, "only root can give up root")
+    @machine.needs("root")
     def test_the_new_user_replaces_the_socket_of_a_killed_root(self):
         with Cluster(1) as cluster:
             os.chmod(cluster.folder, 0o755)

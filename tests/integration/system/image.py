@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
+import machine
 import packages
 from cluster import TOP, program, until
 from outputs import must, run
@@ -35,8 +36,7 @@ CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_
 class Image(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if run("unshare", "--mount", "--net", "true").returncode != 0:
-            raise unittest.SkipTest("needs root")
+        machine.require("mounts", "networks")
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         debs = os.environ.get("DECREE_PACKAGES") or packages.build(cls.folder)[0].parent
         must("unshare", "--mount", f"{TOP}/packaging/build-image", "--packages", debs,

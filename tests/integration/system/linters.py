@@ -1,6 +1,7 @@
 """tests/lint/run on a small repository: each linter can fail, and only on new files."""
 
 import json
+import os
 import pathlib
 import shutil
 import subprocess
@@ -19,7 +20,7 @@ MISTAKES = {
 }
 
 
-def lint(path, text, released=None, exempt=""):
+def lint(path, text, released=None, exempt="", **variables):
     """released: the path that the text had in the release."""
     with tempfile.TemporaryDirectory() as name:
         top = pathlib.Path(name)
@@ -36,7 +37,8 @@ def lint(path, text, released=None, exempt=""):
         if released:
             (top / released).unlink()
         (top / path).write_text(text)
-        return subprocess.run([top / "tests/lint/run", top], capture_output=True, text=True, check=False)
+        return subprocess.run([top / "tests/lint/run", top], capture_output=True, text=True, check=False,
+                              env={**os.environ, **variables})
 
 
 class Linters(unittest.TestCase):
@@ -44,6 +46,8 @@ class Linters(unittest.TestCase):
         for linter, (path, text) in MISTAKES.items():
             with self.subTest(linter):
                 done = lint(path, text)
+                if f"skipped: needs {linter}" in done.stdout:
+                    self.skipTest(f"needs {linter} 14")
                 self.assertEqual(done.returncode, 1)
                 self.assertIn(f"{linter} objects", done.stdout)
                 self.assertEqual(lint(path, text, path, exempt=path).returncode, 0)
@@ -53,3 +57,13 @@ class Linters(unittest.TestCase):
         self.assertEqual(lint("b.py", text, "a.py", exempt="b.py a.py").returncode, 0)
         for line in "b.py", "b.py .clang-format":
             self.assertIn("b.py is new", lint("b.py", text, exempt=line).stdout)
+
+    def test_another_version_is_named_and_skipped_but_fails_in_ci(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        newer = pathlib.Path(folder, "clang-format")
+        newer.write_text('#!/bin/sh\necho clang-format version 19.1.7; test "$1" = --version\n')
+        newer.chmod(0o755)
+        for ci, code in ("", 0), ("true", 1):
+            done = lint("a.c", "\n", CI=ci, PATH=f"{folder}:{os.environ['PATH']}")
+            self.assertEqual(done.returncode, code, done.stdout)
+            self.assertIn("needs clang-format 14, and this machine has version 19.1.7", done.stdout)

@@ -14,10 +14,19 @@ from outputs import must, run
 from packages import APT, LIMIT_S, UNITS, join_command
 from repeated_joins import await_app
 from tarball import APPLY, INSTALL, REMOVE, SITE
+from shipped_units import wait
 
 # Debian's rpm has an empty database, which lacks even /bin/sh.
 RPM = "rpm --nodeps --force-debian"
 LEFTOVERS = "find /usr/bin /usr/sbin /usr/lib /usr/share /etc/systemd -maxdepth 4 -name '*decree*'"
+
+
+def hold_package_lock(host):
+    """As unattended-upgrades does, until the unit `upgrades` is stopped."""
+    host.write("/tmp/hold", "import fcntl, signal\nlock = open('/var/lib/dpkg/lock-frontend', 'w')\n"
+                            "fcntl.lockf(lock, fcntl.LOCK_EX)\nopen('/tmp/held', 'w')\nsignal.pause()\n")
+    host.run("systemd-run --unit=upgrades /usr/bin/python3 /tmp/hold")
+    wait(host, "test -e /tmp/held")
 
 
 class Portable(unittest.TestCase):
@@ -111,6 +120,12 @@ class Portable(unittest.TestCase):
 
             self.assertIn("Set decree_packages", self.play(b, "", check=False))
             self.assertIn("failed=0", self.play(b, token, flags="--check"))
+            a.run("systemctl stop decreed")
+            hold_package_lock(b)
+            self.assertIn("RETRYING: [localhost]: Install", self.play(b, token, check=False, decree_retries=1))
+            b.run("systemctl stop upgrades")
+            self.assertRegex(self.play(b, token, check=False, decree_retries=1), "(?s)RETRYING.*Join.*cannot reach the store")
+            a.run("systemctl start decreed")
             self.assertNotIn(token, self.play(b, token, flags="-v") + b.journal())
             await_app(b, "hello")
             self.assertEqual(b.run("find /var/lib/decree -name wal").stdout, "")
@@ -143,7 +158,15 @@ class Portable(unittest.TestCase):
             a.run(SITE + APPLY % "hello")
             for file in example["write_files"]:
                 b.write(file["path"], file["content"].replace("decree-agent-TOKEN", token))
-            b.run(re.sub(r"https://\S+", "file:///tmp/decree.deb", "\n".join(example["runcmd"])))
+            b.write("/tmp/runcmd", re.sub(r"https://\S+", "file:///tmp/late.deb", "\n".join(example["runcmd"])))
+            a.run("systemctl stop decreed")
+            hold_package_lock(b)
+            b.run("sh /tmp/runcmd >/tmp/log 2>&1 &")
+            for obstacle, host, remedy in (("curl:", b, "mv /tmp/decree.deb /tmp/late.deb"),
+                                           ("Could not get lock", b, "systemctl stop upgrades"),
+                                           ("cannot reach the store", a, "systemctl start decreed")):
+                wait(b, f"grep '{obstacle}' /tmp/log")
+                host.run(remedy)
             await_app(b, "hello")
             self.assertEqual(b.run("find /var/lib/decree -name wal").stdout, "")
 

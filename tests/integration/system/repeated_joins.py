@@ -103,9 +103,8 @@ class RepeatedJoins(unittest.TestCase):
         await_app(rebuilt, "hello")
         self.assertEqual(rebuilt.run("grep -rl decree-agent- /etc/decree /var/lib/decree-agent", check=False).stdout, "")
 
-    def test_an_agent_runs_no_store_where_systemd_knows_no_conditions(self):
+    def test_an_agent_runs_no_store_even_if_its_unit_is_started(self):
         b = self.join("b")
-        b.write("/etc/systemd/system/decreed.service.d/old.conf", "[Service]\nExecCondition=\n")
-        b.run("systemctl daemon-reload; systemctl start decreed")
+        b.run("systemctl start decreed")
         until(LIMIT_S, "the unit ends", lambda: b.show("decreed", "ActiveState") == "inactive", 0.1)
         b.run("test ! -e /var/lib/decree/wal")

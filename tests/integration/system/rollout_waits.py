@@ -3,6 +3,7 @@
 import os
 import unittest.mock
 
+import machine
 import unequal_hosts
 from cluster import until
 from releases import SECOND, programs_of
@@ -42,6 +43,7 @@ class Waits(unequal_hosts.Balancers):
         host.write("templates/app.tmpl", self.template)
         host.write("hosts", "192.0.2.1 db.test\n")
         self.addCleanup(host.stop)
+        machine.require("user_namespaces")
         host.start("unshare", "-Urm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', host.top + "/hosts")
         host.has("192.0.2.1")
         host.write("hosts", "192.0.2.2 db.test\n")

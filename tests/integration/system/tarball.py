@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import unittest
 
+import machine
 import packages
 from booted import ENVIRONMENT, Host, connect
 from cluster import TOP, program, until
@@ -50,8 +51,7 @@ def bare_root(suite):
 
 def build(test_class):
     """Sets the attributes folder, debs and tarball."""
-    if run("unshare", "--mount", "--net", "true").returncode != 0:
-        raise unittest.SkipTest("needs root")
+    machine.require("mounts", "networks")
     folder = test_class.folder = pathlib.Path(test_class.enterClassContext(tempfile.TemporaryDirectory()))
     test_class.debs = os.environ.get("DECREE_PACKAGES") or packages.build(folder)[0].parent
     test_class.tarball = pathlib.Path(must(f"{TOP}/packaging/build-tarball", test_class.debs, folder).split("\n")[-1])

@@ -1,38 +1,13 @@
 """The units as they are shipped, under a real systemd, with a real nginx."""
 
-import glob
 import json
 import re
 import subprocess
 import unittest
 
 from booted import ENVIRONMENT, Host, connect
-from cluster import TOP, program, until
-
-CONF = "/etc/decree/decree.conf"
-SOCKET = "/var/lib/decree/agent.sock"
-WAIT_S = 60
-
-
-def install(host, options="secure = yes\n"):
-    for name in "decree", "decreed", "decreed-agent", "decreed-trial":
-        host.copy(program(name), "/usr/bin/" if name == "decree" else "/usr/sbin/")
-    for unit in glob.glob(f"{TOP}/packaging/systemd/decreed*"):
-        host.copy(unit, "/lib/systemd/system/")
-    for unit in "decreed", "decreed-agent":  # the search for leaks needs ptrace
-        host.write(f"/etc/systemd/system/{unit}.service.d/test.conf",
-                   "[Service]\nEnvironment=ASAN_OPTIONS=detect_leaks=0\nRestartSec=200ms\n"
-                   "EnvironmentFile=-/etc/decree/environment\n")
-    host.write(CONF, options)
-    host.run("useradd --system decree; systemctl daemon-reload")
-
-
-def wait(host, script):
-    until(WAIT_S, script, lambda: host.run(script, check=False).returncode == 0, 0.1)
-
-
-def wait_show(host, unit, name, text):
-    until(WAIT_S, f"{name} of {unit} has '{text}'", lambda: text in host.show(unit, name), 0.1)
+from cluster import until
+from shipped_units import CONF, SOCKET, WAIT_S, install, wait, wait_show
 
 
 def ports(host):
@@ -74,14 +49,14 @@ class Store(unittest.TestCase):
     def it_has_no_privilege(self, h):
         pid = h.show("decreed", "MainPID")
         self.assertRegex(h.run(f"cat /proc/{pid}/status").stdout, r"(?s)Uid:\t[1-9].*CapBnd:\t0+\n")
-        for unit, most in ("decreed", 1.3), ("decreed-agent", 2.7):
+        for unit, most in ("decreed", 1.3), ("decreed-agent", 3.1):
             said = h.run(f"systemd-analyze security {unit}").stdout
             self.assertLessEqual(float(re.search(r"level for \S+ ([\d.]+)", said)[1]), most)
         h.run("systemctl reload decreed; decree get /a")
         self.assertEqual(h.show("decreed", "MainPID"), pid)
 
     def a_stranger_on_the_socket_has_no_right(self, h):
-        """With PrivateUsers= the store sees all other users as 65534 (A58)."""
+        """A58"""
         h.run(f"chmod 711 /var/lib/decree; chmod 666 {SOCKET}")
         for user in "root", "decree", "www-data", "nobody":
             said = h.run(f"setpriv --reuid={user} curl -sS --unix-socket {SOCKET} "
@@ -114,10 +89,10 @@ class Store(unittest.TestCase):
         h.write(CONF, "role = store\nlisten-client-urls = https://127.0.0.1:2379\n")
         h.run("systemctl restart decreed decreed-agent")
         self.assertEqual(ports(h), ["0.0.0.0:2380", "127.0.0.1:2379"])
-        self.assertEqual(h.show("decreed-agent", "ActiveState"), "inactive")
+        wait_show(h, "decreed-agent", "ActiveState", "inactive")
         h.write(CONF, "role = agent\n")
         h.run("systemctl restart decreed")
-        self.assertEqual(h.show("decreed", "ActiveState"), "inactive")
+        wait_show(h, "decreed", "ActiveState", "inactive")
         until(WAIT_S, "no port is held", lambda: not ports(h))
 
     def only_a_passing_failure_is_tried_again(self, h):

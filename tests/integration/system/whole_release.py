@@ -4,6 +4,7 @@ import pathlib
 import tempfile
 import unittest
 
+import machine
 from cluster import TOP
 from outputs import must, run
 
@@ -23,8 +24,7 @@ class WholeRelease(unittest.TestCase):
         self.assertFalse((self.clone / "build").exists())
 
     def test_all_files_come_from_the_commit(self):
-        if run("unshare", "--mount", "true").returncode != 0:
-            self.skipTest("needs root")
+        machine.require("mounts")
         (self.clone / "docs/untracked").touch()
         out = self.folder / "out"
         must("unshare", "--mount", self.clone / "packaging/release", out)

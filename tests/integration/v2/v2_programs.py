@@ -4,6 +4,7 @@ import pathlib
 import subprocess
 import unittest
 
+import machine
 from agent_host import Proxy
 from cluster import Cluster, EtcdMember, end_process, environment, program, until
 from v2_client import V2
@@ -85,8 +86,7 @@ class Programs(unittest.TestCase):
     def confd(self, member):
         """The command line. Under the name confd the agent writes to /var/lib, so it gets its own."""
         alone = ["unshare", "-Urm", "sh", "-c", 'mount -t tmpfs none /var/lib && exec "$@"', "sh"]
-        if run(*alone, "true").returncode != 0:
-            self.skipTest("needs a mount namespace")
+        machine.require("user_namespaces")
         for name, text in (
                 ("templates/t", '{{range gets "/app/*"}}{{base .Key}}={{.Value}};{{end}}'),
                 ("conf.d/t.toml", f'[template]\nsrc="t"\ndest="{self.top}/out"\nkeys=["/app"]\n')):

@@ -510,7 +510,7 @@ TEST(change, mode_and_attributes_of_a_file_survive_a_change)
     path = path_of(&h, "a");
     assert_int_equal(chmod(path, 0600), 0);
     if (setxattr(path, "user.note", "kept", 4, 0) < 0) {
-        skip();
+        SKIP("needs extended attributes");
     }
     accept_texts(&h, (wanted){"2\n", NULL, NULL});
     assert_int_equal(stat(path, &st), 0);
@@ -525,7 +525,7 @@ TEST(change, secret_of_a_stranger_does_not_become_readable)
     struct stat st;
 
     if (geteuid() != 0) {
-        skip();
+        SKIP("needs root");
     }
     set_up(&h);
     write_live(&h, "a", "1\n");

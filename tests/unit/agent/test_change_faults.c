@@ -483,7 +483,7 @@ static void enter_private_mounts(void)
     log_set_level(LOG_LEVEL_ERROR);
     SKIP_IF_EMULATED("qemu has no ptrace");
     if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0) {
-        skip();
+        SKIP("needs the permission to mount");
     }
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
     assert_int_equal(mount("top", "/mnt", "tmpfs", 0, "mode=755"), 0);

@@ -292,7 +292,7 @@ TEST(config, the_group_of_root_may_write)
     struct services_config c;
 
     if (geteuid() != 0) {
-        skip();
+        SKIP("needs root");
     }
     make_root();
     put_ini("a.conf", "a");
@@ -324,7 +324,7 @@ TEST(config, a_user_of_an_access_list_may_not_write)
     put_ini("a.conf", "a");
     path = xasprintf("%s/conf.d/a.conf", root);
     if (setxattr(path, "system.posix_acl_access", &access_list, sizeof(access_list), 0) < 0) {
-        skip();
+        SKIP("needs access lists");
     }
     assert_unsafe("/conf.d/a.conf", "chmod go-w");
     assert_int_equal(chmod(path, 0644), 0); /* takes the right from the user, too */

@@ -119,8 +119,7 @@ static void skip_without_mounts(void)
 
     set_up(&h);
     if (run_trial(&h, "new", NULL, "true") != 0) {
-        print_message("mounts are not allowed here\n");
-        skip();
+        SKIP("needs a mount namespace for the agent's checks");
     }
 }
 
@@ -178,13 +177,13 @@ TEST(trial, mounts_below_a_covered_directory_stay_visible)
 
     skip_without_mounts();
     if (geteuid() != 0) {
-        skip();
+        SKIP("needs root");
     }
     set_up(&h);
     place = xasprintf("%s/old", h.dir);
     staged = xasprintf("%s/gone", h.dir);
     if (mount(staged, place, NULL, MS_BIND, NULL) < 0) {
-        skip();
+        SKIP("needs the permission to mount");
     }
     (void)run_trial(&h, "new", NULL, "cat new old");
     assert_int_equal(umount(place), 0);

@@ -168,7 +168,7 @@ TEST(disk, a_directory_of_another_user_is_refused)
     struct data_dir f;
 
     if (geteuid() != 0) {
-        skip(); /* only root can give a directory away */
+        SKIP("needs root"); /* only root can give a directory away */
     }
     init(&f);
     assert_int_equal(chown(f.path, 12345, (gid_t)-1), 0);
