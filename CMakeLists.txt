@@ -1,10 +1,10 @@
-# Build types: Release; Test (address and undefined-behaviour sanitizers); Tsan; Fuzz (libFuzzer, needs
-# clang); Sim (the simulator, fast); Coverage (gcov, see tests/coverage). Test, Sim and Coverage define
-# DECREE_SIM, see base/os/buggify.h.
+# Build types: Release; Quick (compiles fastest, for the quickstart and tests/run); Test (address and
+# undefined-behaviour sanitizers); Tsan; Fuzz (libFuzzer, needs clang); Sim (the simulator, fast); Coverage
+# (gcov, see tests/coverage). Quick, Test, Sim and Coverage define DECREE_SIM, see base/os/buggify.h.
 cmake_minimum_required(VERSION 3.25)
 project(decree VERSION 0.4.0 LANGUAGES C)
 
-set(build_types Release Test Tsan Fuzz Sim Coverage)
+set(build_types Release Quick Test Tsan Fuzz Sim Coverage)
 if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE Release)
 endif()
@@ -53,6 +53,7 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2")
+set(CMAKE_C_FLAGS_QUICK "-O0 -pipe -DDECREE_SIM -Wno-maybe-uninitialized")
 set(CMAKE_C_FLAGS_TEST "-O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=all -DDECREE_SIM")
 set(CMAKE_C_FLAGS_TSAN "-O1 -g -fno-omit-frame-pointer -fsanitize=thread")
 set(CMAKE_C_FLAGS_SIM "-O2 -g -DDECREE_SIM")
@@ -62,7 +63,7 @@ set(CMAKE_C_FLAGS_COVERAGE "-O0 -g --coverage -fprofile-update=atomic -DDECREE_S
 set(CMAKE_C_FLAGS_FUZZ "-O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all")
 
 set(warnings -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wformat=2 -Wvla)
-option(DECREE_WERROR "Warnings are errors, as in tests/run" OFF)
+option(DECREE_WERROR "Warnings are errors, as in tests/run --ci" OFF)
 if(DECREE_WERROR)
     list(APPEND warnings -Werror)
 endif()
@@ -92,9 +93,9 @@ if(DECREE_GATEWAYS)
     set(gateway_folders gateways/common gateways/dns gateways/consul gateways/zookeeper)
 endif()
 
-# Without -DDECREE_TESTS=ON or OFF, a release build has tests if cmocka is installed. The other build
+# Without -DDECREE_TESTS=ON or OFF, Release and Quick have tests if cmocka is installed. The other build
 # types exist only for tests. The choice is not cached: cmocka may be installed later.
-if(NOT DEFINED DECREE_TESTS AND CMAKE_BUILD_TYPE STREQUAL "Release")
+if(NOT DEFINED DECREE_TESTS AND CMAKE_BUILD_TYPE MATCHES "^(Release|Quick)$")
     pkg_check_modules(CMOCKA QUIET cmocka>=1.1)
     set(DECREE_TESTS "${CMOCKA_FOUND}")
 elseif(NOT DEFINED DECREE_TESTS)
@@ -151,19 +152,25 @@ function(decree_executable name)
 endfunction()
 
 # Each test is added here. tests/run chooses tests by their labels, and builds what the labels name.
-#   LONG     only in `tests/run --long`     ALONE    judges a time, so nothing runs beside it
+# A test has one level, quick, ci or long, and also runs in the higher levels.
+#   QUICK    already in `tests/run`         LONG     only in `tests/run --long`
 #   NEEDS    targets of this build          RELEASE  targets of the release build
-# A test that ends with 77 is skipped.
+#   ALONE    judges a time, so nothing runs beside it
+# A test that ends with 77 is skipped, and prints "skipped: REASON".
 function(decree_test name)
     if(NOT DECREE_TESTS)
         return()
     endif()
-    cmake_parse_arguments(PARSE_ARGV 1 arg "LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;RELEASE;ENV;COMMAND")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;RELEASE;ENV;COMMAND")
     list(TRANSFORM arg_NEEDS PREPEND test:)
     list(TRANSFORM arg_RELEASE PREPEND release:)
     set(labels ${arg_NEEDS} ${arg_RELEASE})
     if(arg_LONG OR arg_ALONE OR arg_RELEASE)
         list(APPEND labels long)
+    elseif(arg_QUICK)
+        list(APPEND labels quick)
+    else()
+        list(APPEND labels ci)
     endif()
     if(NOT arg_TIMEOUT)
         set(arg_TIMEOUT 600)
@@ -187,7 +194,7 @@ function(decree_unit_test name)
         target_include_directories(test_${name} PRIVATE ${test_support})
         target_compile_options(test_${name} PRIVATE ${warnings})
         target_link_libraries(test_${name} PRIVATE ${arg_LIBS} PkgConfig::CMOCKA)
-        decree_test(unit/${name} NEEDS test_${name} DIRECTORY ${directory} COMMAND test_${name} ${arg_ARGS})
+        decree_test(unit/${name} QUICK NEEDS test_${name} DIRECTORY ${directory} COMMAND test_${name} ${arg_ARGS})
         if(CMAKE_BUILD_TYPE STREQUAL "Tsan")
             target_sources(test_${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/tsan_close.c)
         endif()

@@ -11,7 +11,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release") # sanitizers bring their own malloc
     target_compile_definitions(decreed PRIVATE DECREE_JEMALLOC)
     target_link_libraries(decreed PRIVATE PkgConfig::JEMALLOC)
 endif()
-if(DECREE_TESTS AND CMAKE_BUILD_TYPE STREQUAL "Test")
+if(DECREE_TESTS AND CMAKE_BUILD_TYPE MATCHES "^(Quick|Test)$")
     # Without sanitizers, so without base: the linker drops the code that logs.
     decree_unit_test(heap LIBS PkgConfig::JEMALLOC)
     target_sources(test_heap PRIVATE heap.c)

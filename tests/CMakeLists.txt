@@ -16,6 +16,7 @@ decree_test(layout DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${here}/layout base fleet store client templates hooks agent cli daemon gateways)
 # clang-tidy reads one file after another, which can take over ten minutes on a busy machine.
 decree_test(lint NEEDS decree_proto TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
+set_tests_properties(lint PROPERTIES COST 100) # so it begins first
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
 # which a preloaded library must not be.
@@ -39,12 +40,16 @@ decree_executable(unreadable_entry SOURCES integration/lib/unreadable_entry.c LI
 # for modules. Further arguments go to decree_test.
 file(GLOB python_path ${here}/integration/*)
 list(JOIN python_path ":" python_path)
-function(decree_integration_test name)
-    decree_test(integration/${name} ${ARGN} NEEDS ${programs}
+function(decree_python_test name cases)
+    decree_test(${name} ${ARGN} NEEDS ${programs}
         ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin DECREE_RELEASE_BIN=${release_bin} PYTHONPATH=${python_path}
-        COMMAND ${python} ${here}/integration/lib/run_cases.py ${name} ${CMAKE_BINARY_DIR}/skipped)
-    set_tests_properties(integration/${name} PROPERTIES COST 10) # they take longest, so they begin first
+        COMMAND ${python} ${here}/integration/lib/run_cases.py ${cases})
+    set_tests_properties(${name} PROPERTIES COST 10) # they take longest, so they begin early
 endfunction()
+function(decree_integration_test name)
+    decree_python_test(integration/${name} ${name} ${ARGN})
+endfunction()
+include(quick.cmake)
 
 # The main job: from the command line through the store to the files of the hosts. None of these
 # tests judges a time.
@@ -97,8 +102,10 @@ foreach(list ${own_lists})
 endforeach()
 
 # What packaging/quickstart shows on real nginx.
-decree_test(quickstart NEEDS ${programs} COMMAND ${python} ${CMAKE_SOURCE_DIR}/packaging/demo/demo.py
-    --once --bin ${CMAKE_BINARY_DIR}/bin --folder ${CMAKE_BINARY_DIR}/quickstart)
+decree_test(quickstart QUICK NEEDS ${programs}
+    COMMAND ${python} ${CMAKE_SOURCE_DIR}/packaging/demo/tour.py --once --bin ${CMAKE_BINARY_DIR}/bin)
+decree_integration_test(demo_faults)
+decree_integration_test(guest)
 
 decree_test(integration/upgrade LONG NEEDS ${programs} TIMEOUT 1800
     COMMAND ${python} ${here}/upgrade --writes 60 --new ${CMAKE_BINARY_DIR}/bin)

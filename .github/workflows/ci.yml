@@ -28,7 +28,7 @@ jobs:
           apt-get -qq update
           apt-get -qq -y --no-install-recommends install ca-certificates git
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The linters compare their exemptions with an earlier release, and upgrade tests build it.
           fetch-depth: 0

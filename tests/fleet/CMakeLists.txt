@@ -7,10 +7,13 @@ target_include_directories(decree_fleet_model PRIVATE ../sim)
 decree_executable(fleet_sim SOURCES $<TARGET_OBJECTS:decree_fleet_model> LIBS decree_agent m)
 
 if(CMAKE_BUILD_TYPE STREQUAL "Sim")
-    decree_test(fleet/seeds NEEDS fleet_sim COMMAND fleet_sim 20000)
+    set(seeds 20000)
+elseif(CMAKE_BUILD_TYPE STREQUAL "Quick")
+    set(seeds 200)
 else()
-    decree_test(fleet/seeds NEEDS fleet_sim COMMAND fleet_sim 1000)
+    set(seeds 1000)
 endif()
+decree_test(fleet/seeds QUICK NEEDS fleet_sim COMMAND fleet_sim ${seeds})
 
 # A copy of a source file with a bug: `edit` is a script of sed. The simulator must find it.
 # A further argument is the first seed.

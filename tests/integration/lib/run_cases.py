@@ -1,11 +1,10 @@
-"""Runs the cases of a module for ctest. It notes each skipped case for the end of tests/run, and
-exits with 77 if no case has run.
+"""Runs modules, classes or single cases for ctest. It prints the reason of each skipped case for the
+end of tests/run, and exits with 77 if no case has run.
 
-    run_cases.py MODULE DIRECTORY_FOR_NOTES
+    run_cases.py NAME…
 """
 
 import os
-import pathlib
 import sys
 import unittest
 
@@ -24,11 +23,11 @@ class Runner(unittest.TextTestRunner):
     resultclass = Result
 
 
-def main(module, notes):
+def main(*names):
     choice = ["-k", os.environ["DECREE_CASE"]] if os.environ.get("DECREE_CASE") else []
-    result = unittest.main(None, argv=["unittest", "-v", module, *choice], testRunner=Runner, exit=False).result
-    os.makedirs(notes, exist_ok=True)
-    pathlib.Path(notes, module).write_text("".join(f"{test.id()}: {why}\n" for test, why in result.skipped))
+    result = unittest.main(None, argv=["unittest", "-v", *names, *choice], testRunner=Runner, exit=False).result
+    for _, reason in result.skipped:
+        print(f"skipped: {reason}")
     if not result.wasSuccessful():
         return 1
     return 0 if result.n_passed else SKIPPED

@@ -1,0 +1,31 @@
+# Runs all tests each night, on a fresh Debian 12.
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: debian:12
+      # The tests make mount and network namespaces, and need a first process that reaps orphans.
+      options: --privileged --init
+    steps:
+      - name: Install git, without which the checkout has no history
+        run: |
+          apt-get -qq update
+          apt-get -qq -y --no-install-recommends install ca-certificates git
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v5
+        with:
+          # The linters compare their exemptions with an earlier release, and upgrade tests build it.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: tests/run --long
