@@ -35,6 +35,7 @@ struct sim_service {
 
     bool has_new_files, is_swapped; /* is_swapped: the change is undecided */
     bool runs_new_files;
+    unsigned backend, rendered_backend, saved_backend, running_backend; /* values of a live key */
     uint64_t starts_at_ms; /* it restarts until then */
     uint64_t dies_at_ms;
 
@@ -113,6 +114,7 @@ struct sim_command {
 struct apply_totals {
     unsigned written, partial, stopped_by_canary, stopped_by_follower, stopped_by_witness;
     unsigned killed, outdated, lost, stopped_in_bake, paused;
+    unsigned old_backends;
 };
 
 /* What the seed has chosen, apart from the hosts. */
@@ -144,6 +146,7 @@ struct sim {
     uint64_t plan_ends_ms;
     bool is_written;
     int64_t revision;
+    unsigned backend; /* the live key */
 };
 
 #define sim_for_each_host(h, sim)                                                                  \

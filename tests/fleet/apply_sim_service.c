@@ -49,6 +49,8 @@ bool sim_changes(const struct sim_host *h)
 
 static void begin_reload(struct sim *sim, struct sim_service *s)
 {
+    sim->totals->old_backends += s->has_cycle && s->backend < s->running_backend;
+    s->running_backend = s->backend;
     s->runs_new_files = s->has_new_files;
     s->starts_at_ms = sim->scene.restarts ? sim->now_ms + RESTART_MS : 0;
     s->dies_at_ms = sim->now_ms + chance_below(&sim->chance, LATE_MS_MAX);
@@ -56,6 +58,7 @@ static void begin_reload(struct sim *sim, struct sim_service *s)
 
 static void exchange(struct sim_service *s)
 {
+    s->backend = s->is_swapped ? s->saved_backend : s->rendered_backend;
     s->has_new_files = !s->has_new_files;
     s->is_swapped = !s->is_swapped;
 }
@@ -141,6 +144,7 @@ static void step(struct sim *sim, struct sim_host *h, unsigned service, struct c
 
     do {
         a = cycle_step(&s->cycle, &f, &e);
+        s->rendered_backend = a.work == WORK_READ ? sim->backend : s->rendered_backend;
         s->is_canceled = s->is_canceled || (a.notices & NOTICE_CANCEL) != 0;
         e = (struct cycle_event){.kind = EVENT_DONE, .ok = true, .read.revision = SIM_PLAN};
     } while (a.work == WORK_READ || a.work == WORK_RENDER || a.work == WORK_YIELD);

@@ -183,6 +183,7 @@ static void happen(struct sim *sim)
     if (sim->command.has_ended) {
         return;
     }
+    sim->backend += sim->seed % 2 == 0 && sim->now_ms % 3000 == 0;
     if (sim->now_ms >= scene->kill_at_ms) {
         const unsigned lease_s =
             scene->rules.waves.bake_ms > 0 ? (unsigned)BAKE_LEASE_S : PLAN_TTL_S;

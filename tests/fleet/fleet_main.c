@@ -23,6 +23,7 @@ static void print_totals(const struct apply_totals *t)
                  "%u paused; %u stopped in a bake\n",
         t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower, t->stopped_by_witness,
         t->killed, t->outdated, t->lost, t->paused, t->stopped_in_bake);
+    (void)printf("%u rollbacks have brought a replaced backend back\n", t->old_backends);
 }
 
 static bool has_all_events(const struct apply_totals *t)
