@@ -71,7 +71,8 @@ TEST(acceptor, a_crowd_comes_in_over_several_iterations)
         size_t before = s.n;
 
         (void)uv_run(&s.loop, UV_RUN_ONCE);
-        assert_in_range(s.n - before, 1, CLIENTS / 3);
+        /* With the libuv of Debian 13, an iteration may only begin the pause. */
+        assert_in_range(s.n - before, 0, CLIENTS / 3);
     }
     stop(&s);
 }
