@@ -68,13 +68,37 @@ unsigned place_count_missing(const char *dest)
     return n;
 }
 
+/* Even root cannot replace such a file, or rename within such a directory (ioctl_iflags(2)). */
+static bool is_protected(int dir_fd, const char *name)
+{
+    struct statx st;
+
+    return statx(dir_fd, name, AT_SYMLINK_NOFOLLOW, 0, &st) == 0 &&
+        (st.stx_attributes & (STATX_ATTR_IMMUTABLE | STATX_ATTR_APPEND)) != 0;
+}
+
+/* As with a read-only mount, the cause lies with this host. */
+static int refuse_protected(const char *dest, const char *path, struct err *reterr)
+{
+    return err_set(reterr, -EROFS,
+        "cannot write %s: this host protects it with chattr. To allow the change, run: chattr -ia "
+        "%s",
+        dest, path);
+}
+
 int place_check_writable(
     const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr)
 {
     _cleanup_(place_dir_close) struct place_dir nearest = {.fd = -1};
     int rc = d->fd < 0 ? place_dir_open_nearest(dest, &nearest, reterr) : 0;
 
+    if (d->fd >= 0 && is_protected(d->fd, place_name(dest))) {
+        return refuse_protected(dest, dest, reterr);
+    }
     d = d->fd < 0 ? &nearest : d;
+    if (rc == 0 && is_protected(d->fd, ".")) {
+        return refuse_protected(dest, d->path, reterr);
+    }
     if (rc == 0 && faccessat(d->fd, ".", W_OK, 0) < 0 && (errno == EROFS || errno == EACCES)) {
         return errno == EACCES
             ? err_set(reterr, -EACCES, "cannot write %s: the agent's user may not write in %s",
