@@ -305,9 +305,18 @@ static int compare(struct change *c, struct err *reterr)
 
 int change_compare(struct change *c, struct err *reterr)
 {
+    const bool was_changing = undo_log_exists(c->dir->undo_fd, c->s->name);
     int rc = service_record_load(c->dir->services_fd, c->s->name, &c->record, reterr);
 
-    return rc == 0 ? compare(c, reterr) : rc;
+    rc = rc == 0 ? compare(c, reterr) : rc;
+    /* During a real change the record lags behind the files, so a difference is no edit. */
+    if (was_changing || undo_log_exists(c->dir->undo_fd, c->s->name)) {
+        c->only_drift = false;
+        for (size_t i = 0; i < c->n; i++) {
+            c->files[i].is_edited = false;
+        }
+    }
+    return rc;
 }
 
 int change_check_places(const struct change *c, struct err *reterr)
