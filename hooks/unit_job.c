@@ -64,7 +64,7 @@ bool unit_job_is_named(const char *text)
     return strncmp(text, PREFIX, strlen(PREFIX)) == 0;
 }
 
-static bool is_unit_name(const char *name)
+bool unit_job_is_unit_name(const char *name)
 {
     size_t len =
         strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_.\\@");
@@ -83,7 +83,7 @@ int unit_job_check(char *const *words, struct err *reterr)
         return err_set(reterr, -EINVAL, "unknown command '%s'; " PREFIX " knows %s", words[0],
             strbuf_cstr(&known));
     }
-    if (words[1] == NULL || words[2] != NULL || !is_unit_name(words[1])) {
+    if (words[1] == NULL || words[2] != NULL || !unit_job_is_unit_name(words[1])) {
         return err_set(
             reterr, -EINVAL, "%s takes the name of one unit, such as nginx.service", words[0]);
     }
@@ -389,7 +389,7 @@ static void load_changed_unit(const struct job *j)
 }
 
 /* php8.2-fpm means php8.2-fpm.service, as for systemctl. */
-static char *full_name(const char *name)
+char *unit_job_full_name(const char *name)
 {
     static const char *const kinds[] = {".service", ".socket", ".target", ".timer", ".path",
         ".mount", ".automount", ".swap", ".slice"};
@@ -412,7 +412,7 @@ void unit_job_main(char *const *words)
     if (!reports && unit_job_check(words, &e) < 0) {
         manager_give_up("%s", e.text);
     }
-    j.unit = full_name(words[1]);
+    j.unit = unit_job_full_name(words[1]);
     (void)sd_bus_path_encode(MANAGER_PATH "/unit", j.unit, &j.unit_path);
     if (reports) {
         report(&j, words + 2);

@@ -17,6 +17,9 @@
 
 /* Does this command line, or first word, begin with "systemd:"? */
 bool unit_job_is_named(const char *text);
+bool unit_job_is_unit_name(const char *name);
+/* With its suffix, such as ".service". The caller's. */
+char *unit_job_full_name(const char *name);
 /* Returns 0 if the words are a known verb and a unit, or -EINVAL with a text. */
 int unit_job_check(char *const *words, struct err *reterr);
 /* Returns the command that verifies such a job, the caller's (argv_free). */

@@ -3,6 +3,7 @@
 
 #include "argv.h"
 #include "replace.h"
+#include "unit_command.h"
 
 static void add(struct reloads *r, const struct command *command, bool may_fail)
 {
@@ -95,6 +96,34 @@ void reloads_choose(
     if (n_own == 0 || n_own < c->n_changed) {
         add(r, &judge->reload, false);
     }
+}
+
+static bool has_restart(const struct change *c, const struct service *judge, bool is_back)
+{
+    _cleanup_(reloads_deinit) struct reloads r = {0};
+
+    reloads_choose(&r, c, judge, is_back);
+    for (size_t i = 0; i < r.n; i++) {
+        if (unit_command_restarts(r.list[i].command->argv)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool reloads_restart(const struct change *c, const struct service *previous)
+{
+    return has_restart(c, c->s, false) || (previous != NULL && has_restart(c, previous, true));
+}
+
+struct amount reloads_pace(const struct service *s, bool restarts)
+{
+    const struct rollout_policy *policy = &s->rollout;
+
+    if (policy->mode == ROLLOUT_COUNT || policy->mode == ROLLOUT_PERCENT) {
+        return (struct amount){policy->width, policy->mode == ROLLOUT_PERCENT};
+    }
+    return restarts && !policy->is_chosen ? RELOADS_RESTART_PACE : (struct amount){0};
 }
 
 char *reloads_describe(const struct reloads *r)

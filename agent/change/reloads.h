@@ -3,7 +3,10 @@
 #ifndef DECREE_AGENT_RELOADS_H
 #define DECREE_AGENT_RELOADS_H
 
+#include "amount.h"
 #include "change.h"
+
+#define RELOADS_RESTART_PACE ((struct amount){25, true})
 
 struct reload {
     const struct command *command; /* borrowed from a definition */
@@ -23,6 +26,10 @@ struct reloads {
  * is_back: the previous files are in their places again. */
 void reloads_choose(
     struct reloads *r, const struct change *c, const struct service *judge, bool is_back);
+/* Whether the change or its rollback restarts a program. previous may be NULL. */
+bool reloads_restart(const struct change *c, const struct service *previous);
+/* So many hosts take a version of the service at a time; 0: all. */
+struct amount reloads_pace(const struct service *s, bool restarts);
 /* For people; the caller's. */
 char *reloads_describe(const struct reloads *r);
 void reloads_deinit(struct reloads *r);

@@ -4,9 +4,9 @@
 #include "check_run.h"
 #include "unit_job.h"
 
-/* Whether the command starts the service anew. `systemctl reload-or-restart` only reloads a service
- * that runs, and a job follows the real limit of its unit. */
-static bool restarts(const struct command *c)
+/* A generous guess, for systemd's start limit alone: a wrong guess only delays the fifth reload
+ * within ten seconds. A job follows the real limit of its unit. */
+static bool may_use_start(const struct command *c)
 {
     static const char word[] = "restart", either[] = "reload-or-";
 
@@ -26,28 +26,14 @@ static bool restarts(const struct command *c)
     return false;
 }
 
-static bool may_restart(const struct service *s)
+static bool may_use_starts(const struct service *s)
 {
-    bool ret = restarts(&s->reload);
+    bool ret = may_use_start(&s->reload);
 
     for (size_t i = 0; i < s->n_files && !ret; i++) {
-        ret = restarts(&s->files[i].reload);
+        ret = may_use_start(&s->files[i].reload);
     }
     return ret;
-}
-
-static bool is_restart_job(const struct command *c)
-{
-    if (c == NULL || c->argv == NULL) {
-        return false;
-    }
-    return strcmp(c->argv[0], "systemd:restart") == 0 ||
-        strcmp(c->argv[0], "systemd:try-restart") == 0;
-}
-
-bool service_restarts(const struct service *s)
-{
-    return may_restart(s) || is_restart_job(service_first_reload(s));
 }
 
 bool service_verifies_stamp(const struct service *s)
@@ -82,7 +68,7 @@ struct cycle_facts service_facts(
         .former_has_reload = former != NULL && service_first_reload(former) != NULL,
         .former_has_instance = former != NULL && former->announce.texts[ANNOUNCE_SERVICE] != NULL,
         .is_redefined = newest != s,
-        .restarts = may_restart(newest),
+        .restarts = may_use_starts(newest),
         .quiet_min_ms = newest->quiet_min_ms,
         .quiet_max_ms = newest->quiet_max_ms};
 }

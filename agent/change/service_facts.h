@@ -11,7 +11,5 @@ struct cycle_facts service_facts(
     const struct service *s, const struct service *newest, const struct service *former);
 /* Whether its verify asks for the stamp. */
 bool service_verifies_stamp(const struct service *s);
-/* Whether a reload of it starts the program anew. */
-bool service_restarts(const struct service *s);
 
 #endif

@@ -10,6 +10,7 @@
 #include "argv.h"
 #include "scope.h"
 #include "service_ini.h"
+#include "unit_command.h"
 #include "unit_job.h"
 
 enum { DRAIN_PERCENT = 25 }; /* of the hosts, at a time */
@@ -348,6 +349,16 @@ static int check_drain(struct parser *p)
     return fail(p, "drain takes the instance out of the catalog, so it needs announce = NAME");
 }
 
+static bool may_restart(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (unit_command_restarts(s->files[i].reload.argv)) {
+            return true;
+        }
+    }
+    return unit_command_restarts(s->reload.argv);
+}
+
 static int complete(struct parser *p)
 {
     struct service *s = &p->s;
@@ -375,8 +386,7 @@ static int complete(struct parser *p)
     }
     if (!p->has_rollout && reload != NULL) {
         s->rollout.mode = ROLLOUT_CANARY;
-        s->rollout.is_paced = strcmp(reload->argv[0], "systemd:restart") == 0 ||
-            strcmp(reload->argv[0], "systemd:try-restart") == 0;
+        s->rollout.is_paced = may_restart(s);
     }
     if (!p->has_rollout && reload != NULL && s->announce.drain_ms != 0) {
         s->rollout = (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = DRAIN_PERCENT};

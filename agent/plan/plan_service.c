@@ -14,7 +14,6 @@
 #include "reloads.h"
 #include "scope.h"
 #include "secret_keys.h"
-#include "service_facts.h"
 #include "service_inputs.h"
 
 enum {
@@ -184,16 +183,6 @@ static void compare(struct plan_service *t)
     start_job(t, TRY_COMPARING);
 }
 
-static struct amount pace_of(const struct rollout_policy *policy, bool is_restart)
-{
-    enum { RESTART_PERCENT = 25 };
-
-    if (policy->mode == ROLLOUT_COUNT || policy->mode == ROLLOUT_PERCENT) {
-        return (struct amount){policy->width, policy->mode == ROLLOUT_PERCENT};
-    }
-    return policy->is_paced || is_restart ? (struct amount){RESTART_PERCENT, true} : (struct amount){0};
-}
-
 /* The version that a revert leaves may have brought the order that its own undoing needs too. */
 static const char *order_of(const struct plan_service *t)
 {
@@ -211,8 +200,7 @@ static struct plan_canary canary_of(const struct plan_service *t, const struct r
         .branches = (int64_t)(reads->branches >> 16),
         .settle_ms = (int64_t)s->delays.settle_ms,
         .drain_ms = (int64_t)s->announce.drain_ms,
-        .pace = pace_of(&s->rollout, t->env.is_restart),
-        .restarts = service_restarts(s),
+        .pace = reloads_pace(s, false),
         .is_exempt = !t->env.is_restart && s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
 }
 
@@ -278,6 +266,8 @@ static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
 
+    t->line.canary.restarts = reloads_restart(c, t->present);
+    t->line.canary.pace = reloads_pace(t->s, t->line.canary.restarts);
     t->line.is_edit =
         t->job_rc == 0 && c->only_drift && t->question.wants_edits && t->s->group != NULL;
     if (t->job_rc == 0) {
@@ -376,6 +366,9 @@ static void check_present_files(struct plan_service *t)
 
     end_try(t);
     t->line.canary = canary_of(t, &(struct readset){0});
+    if (t->line.canary.pace.n == 0) {
+        t->line.canary.pace = RELOADS_RESTART_PACE;
+    }
     if (s->restart.argv == NULL) {
         finish_restart(t, PLAN_REFUSED, "its definition on this host has no restart command");
     } else if (check->argv == NULL || is_file_off) {

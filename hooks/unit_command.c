@@ -1,0 +1,116 @@
+/* Cuts a command line into simple commands at the operators of a shell, and finds the verb and the
+ * units in each of them. This is no parser of a shell: quotes only separate words. */
+#include "unit_command.h"
+
+#include "argv.h"
+#include "buf.h"
+#include "unit_job.h"
+
+#define OPERATORS ";&|()`\n"
+#define BLANKS " \t'\""
+
+enum verb { VERB_NONE, VERB_USES, VERB_RESTARTS };
+
+struct findings {
+    bool restarts;
+    struct str_list *units; /* or NULL */
+};
+
+static enum verb verb_of(const char *word)
+{
+    static const char *const restarts[] = {"restart", "try-restart", "condrestart"};
+    static const char *const uses[] = {"start", "reload", "force-reload", "reload-or-restart",
+        "try-reload-or-restart", "kill", "is-active", "is-active-or-stopped", "status"};
+
+    if (names_find(restarts, ARRAY_SIZE(restarts), word) >= 0) {
+        return VERB_RESTARTS;
+    }
+    return names_find(uses, ARRAY_SIZE(uses), word) >= 0 ? VERB_USES : VERB_NONE;
+}
+
+static void note_unit(struct findings *f, enum verb verb, const char *name)
+{
+    _cleanup_free_ char *unit = unit_job_full_name(name);
+    const char *kind = strrchr(unit, '.');
+
+    if (verb == VERB_RESTARTS && strcmp(kind, ".timer") != 0) {
+        f->restarts = true;
+    }
+    if (verb == VERB_NONE || f->units == NULL) {
+        return;
+    }
+    if (strcmp(kind, ".service") == 0 && unit_job_is_unit_name(name)) {
+        LIST_ADD(f->units->items, f->units->n) = TAKE_PTR(unit);
+    }
+}
+
+/* The units follow the verb, up to a redirection or a comment. */
+static void read_systemctl(struct findings *f, char *const *words, size_t n)
+{
+    enum verb verb = VERB_NONE;
+
+    for (size_t i = 0; i < n && strpbrk(words[i], "<>#") == NULL; i++) {
+        if (verb == VERB_NONE) {
+            verb = verb_of(words[i]);
+        } else if (words[i][0] != '-') {
+            note_unit(f, verb, words[i]);
+        }
+    }
+}
+
+static void read_simple_command(struct findings *f, char *text)
+{
+    _cleanup_free_ char **words = NULL;
+    char *rest = NULL;
+    size_t n = 0;
+
+    for (char *w = strtok_r(text, BLANKS, &rest); w != NULL; w = strtok_r(NULL, BLANKS, &rest)) {
+        LIST_ADD(words, n) = w;
+    }
+    for (size_t i = 0; i < n; i++) {
+        const char *slash = strrchr(words[i], '/');
+        const char *program = slash != NULL ? slash + 1 : words[i];
+
+        if (strcmp(program, "systemctl") == 0) {
+            read_systemctl(f, words + i + 1, n - i - 1);
+            return;
+        }
+        if (strcmp(program, "service") == 0 && i + 2 < n) {
+            note_unit(f, verb_of(words[i + 2]), words[i + 1]);
+        }
+    }
+}
+
+static void read_command(struct findings *f, char *const *argv)
+{
+    struct strbuf line = {0};
+    _cleanup_free_ char *text = NULL;
+
+    if (argv == NULL) {
+        return;
+    }
+    if (unit_job_is_named(argv[0]) && argv[1] != NULL) {
+        note_unit(f, verb_of(strchr(argv[0], ':') + 1), argv[1]);
+        return;
+    }
+    for (; *argv != NULL; argv++) {
+        strbuf_printf(&line, "%s ", *argv);
+    }
+    text = strbuf_take_cstr(&line);
+    for (char *rest = text; rest != NULL;) {
+        read_simple_command(f, strsep(&rest, OPERATORS));
+    }
+}
+
+bool unit_command_restarts(char *const *argv)
+{
+    struct findings f = {0};
+
+    read_command(&f, argv);
+    return f.restarts;
+}
+
+void unit_command_list_services(char *const *argv, struct str_list *units)
+{
+    read_command(&(struct findings){.units = units}, argv);
+}

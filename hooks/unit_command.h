@@ -1,0 +1,17 @@
+/* What a command does to the units of systemd. Pure. It knows `systemd:VERB UNIT`, `systemctl VERB
+ * UNIT…` and `service NAME VERB`, also behind sudo and within the script of a shell. It does not
+ * look into other programs. */
+#ifndef DECREE_HOOKS_UNIT_COMMAND_H
+#define DECREE_HOOKS_UNIT_COMMAND_H
+
+#include <stdbool.h>
+
+#include "str_list.h"
+
+/* The only rule for restarts: `restart` or `try-restart` of anything but a timer. In both functions
+ * argv may be NULL. */
+bool unit_command_restarts(char *const *argv);
+/* Appends the full name of each service unit that the command starts, reloads or asks for. */
+void unit_command_list_services(char *const *argv, struct str_list *units);
+
+#endif

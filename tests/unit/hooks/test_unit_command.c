@@ -1,0 +1,80 @@
+#include "unit.h"
+
+#include "buf.h"
+#include "splitmix.h"
+#include "unit_command.h"
+
+static const struct {
+    const char *line;
+    bool restarts;
+    const char *units;
+} rows[] = {
+    {"systemctl restart nginx", true, "nginx.service "},
+    {"sudo /bin/systemctl -q try-restart --no-block a php8.2-fpm", true,
+        "a.service php8.2-fpm.service "},
+    {"service nginx restart", true, "nginx.service "},
+    {"sh -c \"nginx -t&&systemctl restart 'app@1' 2>/dev/null; echo done\"", true,
+        "app@1.service "},
+    {"systemctl restart $UNIT", true, ""},
+    {"systemctl restart a.timer b.socket", true, ""},
+    {"systemctl restart a.timer >/dev/null", false, ""},
+    {"systemctl reload-or-restart nginx", false, "nginx.service "},
+    {"systemctl reload restart", false, "restart.service "},
+    {"systemctl daemon-reload; touch restart now", false, ""},
+    {"service nginx reload", false, "nginx.service "},
+    {"touch /run/restart-needed", false, ""},
+    {"service restart", false, ""},
+    {"systemd:restart app", true, "app.service "},
+    {"systemd:try-restart app.timer", false, ""},
+    {"systemd:try-reload-or-restart app", false, "app.service "},
+};
+enum { JOBS = 3 }; /* the last rows cannot be a part of a script */
+
+static void expect(char **argv, bool restarts, const char *wanted)
+{
+    _cleanup_str_list_ struct str_list units = {0};
+    _cleanup_strbuf_ struct strbuf found = {0};
+
+    unit_command_list_services(argv, &units);
+    for (size_t i = 0; i < units.n; i++) {
+        strbuf_printf(&found, "%s ", units.items[i]);
+    }
+    assert_string_equal(strbuf_cstr(&found), wanted);
+    assert_int_equal(unit_command_restarts(argv), restarts);
+}
+
+TEST(unit_command, finds_restarts_and_units)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        _cleanup_str_list_ struct str_list words = str_list_split(rows[i].line);
+
+        LIST_ADD(words.items, words.n) = NULL;
+        expect((char **)words.items, rows[i].restarts, rows[i].units);
+    }
+}
+
+TEST(unit_command, a_script_does_what_its_commands_do)
+{
+    static const char *const operators[] = {";", " && ", "||", "\n", " | "};
+
+    for (uint64_t seed = 0; seed < 500; seed++) {
+        _cleanup_strbuf_ struct strbuf script = {0}, units = {0};
+        _cleanup_free_ char *text = NULL;
+        uint64_t chance = seed;
+        bool restarts = false;
+
+        for (uint64_t n = 0; n <= seed % 4; n++) {
+            const size_t i = splitmix_next(&chance) % (ARRAY_SIZE(rows) - JOBS);
+
+            strbuf_printf(&script, "%s%s", rows[i].line,
+                operators[splitmix_next(&chance) % ARRAY_SIZE(operators)]);
+            strbuf_append_str(&units, rows[i].units);
+            restarts = restarts || rows[i].restarts;
+        }
+        text = strbuf_take_cstr(&script);
+        expect((char *[]){text, NULL}, restarts, strbuf_cstr(&units));
+    }
+}
+
+TEST_MAIN(UNIT(unit_command, finds_restarts_and_units),
+    UNIT(unit_command, a_script_does_what_its_commands_do))
