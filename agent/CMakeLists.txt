@@ -24,7 +24,7 @@ decree_library(render
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
-        files/drift.c files/file_put.c files/old_stages.c files/relabel.c files/rollback.c
+        files/checkpoint.c files/drift.c files/file_put.c files/old_stages.c files/relabel.c files/rollback.c
         files/state_dir.c files/undo_log.c
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
@@ -37,7 +37,7 @@ decree_library(agent
         source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
-        change/change_tests.c change/check_run.c change/check_source.c
+        change/change_tests.c change/change_undo.c change/check_run.c change/check_source.c
         change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
         change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c

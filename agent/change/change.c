@@ -162,6 +162,10 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
         return 0;
     }
     f->digest = S_ISLNK(f->attrs.mode) ? digest_of_link(f->contents) : digest_of(f->contents);
+    if (c->spares_edits && f->is_edited && f->digest == left->digest) {
+        f->is_left_out = true;
+        return 0;
+    }
     f->kind = !f->now.exists ? CHANGE_CREATE
         : f->now.is_trusted && f->now.digest == f->digest &&
             bytes_eq(strbuf_bytes(&bytes), f->contents)
@@ -390,7 +394,9 @@ static bool has_new_contents(const struct change *c)
 
 int change_stage(struct change *c, struct err *reterr)
 {
-    int rc = change_recover(c->dir, c->s->name, &c->record, reterr);
+    int rc = checkpoint_is_open(c->checkpoint)
+        ? checkpoint_load_record(c->checkpoint, &c->record, reterr)
+        : change_recover(c->dir, c->s->name, &c->record, reterr);
 
     rc = rc == 0 ? compare(c, reterr) : rc;
     if (rc < 0) {

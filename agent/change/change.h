@@ -19,6 +19,7 @@
 #ifndef DECREE_AGENT_CHANGE_H
 #define DECREE_AGENT_CHANGE_H
 
+#include "checkpoint.h"
 #include "place.h"
 #include "service.h"
 #include "service_record.h"
@@ -97,6 +98,8 @@ struct change {
     bool is_off;           /* both as in struct rendered */
     const struct tree *off_sets; /* borrowed, or NULL */
     bool is_tentative;     /* the swap may have to be undone much later, also after a power cut */
+    struct checkpoint *checkpoint; /* borrowed; the change stays only if this is committed. Or NULL */
+    bool spares_edits;             /* an edited file stays, unless its own contents change */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
                      shows the time */
     uint64_t taken_ms; /* wall time at which the service took the files that stay */

@@ -12,14 +12,11 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 
 #include "file_origin.h"
 #include "log.h"
 #include "old_stages.h"
 #include "rollback.h"
-
-static const char reserved_name[] = "record";
 
 /* ---- the record ---- */
 
@@ -68,7 +65,7 @@ int change_reserve_record(const struct change *c)
 {
     _cleanup_(service_record_deinit) struct service_record next = next_record(c, false);
 
-    return service_record_overwrite(c->log.fd, reserved_name, &next, false);
+    return service_record_overwrite(c->log.fd, UNDO_RECORD, &next, false);
 }
 
 static int save_record(const struct change *c, const struct service_record *r, struct err *reterr)
@@ -79,29 +76,50 @@ static int save_record(const struct change *c, const struct service_record *r, s
     if (!c->log.is_synced) {
         return service_record_save(services_fd, c->s->name, r, reterr);
     }
-    rc = service_record_overwrite(c->log.fd, reserved_name, r, true);
-    if (rc == 0 && renameat(c->log.fd, reserved_name, services_fd, c->s->name) < 0) {
-        rc = -errno;
-    }
-    rc = rc == 0 ? dir_sync_fd(services_fd) : rc;
+    rc = undo_log_decide(&c->log, services_fd, r);
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot write the record of %s", c->s->name);
 }
 
 /* ---- the ends ---- */
 
-static void finish_log(struct undo_log *log)
+static void note_origins(const struct change *c, const struct service_record *next)
 {
-    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
-        place_prune(e->dest, e->n_emptied);
+    for (size_t i = 0; i < c->n; i++) {
+        file_origin_note(c, &c->files[i], service_record_find(next, c->files[i].dest));
     }
-    undo_log_remove(log);
+}
+
+/* The log of the first change becomes the checkpoint. */
+static int settle_behind_checkpoint(
+    struct change *c, const struct service_record *next, struct err *reterr)
+{
+    const bool is_inner = checkpoint_is_open(c->checkpoint);
+    int rc = checkpoint_cover(c->checkpoint, &c->log, service_record_fingerprint(&c->record));
+
+    rc = rc == 0 ? file_origin_keep_all(c, NULL) : rc;
+    rc = rc == 0 ? checkpoint_save_record(c->checkpoint, next) : rc;
+    if (rc < 0) {
+        if (!is_inner) { /* without its originals, it must not be committed */
+            checkpoint_close(c->checkpoint);
+        }
+        return err_because(reterr, rc, "cannot write the checkpoint in %s", c->dir->path);
+    }
+    note_origins(c, next);
+    if (is_inner) {
+        undo_log_remove(&c->log);
+    }
+    return 0;
 }
 
 int change_settle(struct change *c, bool is_owed, struct err *reterr)
 {
     _cleanup_(service_record_deinit) struct service_record next = next_record(c, is_owed);
-    int rc = file_origin_keep_all(c, reterr);
+    int rc;
 
+    if (c->checkpoint != NULL) {
+        return settle_behind_checkpoint(c, &next, reterr);
+    }
+    rc = file_origin_keep_all(c, reterr);
     if (rc < 0) {
         return rc;
     }
@@ -111,10 +129,8 @@ int change_settle(struct change *c, bool is_owed, struct err *reterr)
     if (rc < 0 && c->log.is_synced) {
         return rc;
     }
-    for (size_t i = 0; i < c->n; i++) {
-        file_origin_note(c, &c->files[i], service_record_find(&next, c->files[i].dest));
-    }
-    finish_log(&c->log);
+    note_origins(c, &next);
+    undo_log_finish(&c->log);
     return rc;
 }
 
@@ -134,12 +150,17 @@ int change_refuse(struct change *c, struct err *reterr)
     struct service_record *r = &c->record;
     int rc;
 
+    if (c->checkpoint != NULL && !checkpoint_is_open(c->checkpoint)) {
+        undo_log_remove(&c->log); /* the record stays as it was */
+        return 0;
+    }
     r->refused = c->why != NULL ? c->digest : 0;
     free(r->refusal);
     r->refusal = xstrdup(c->why != NULL ? c->why : "");
     r->taken_ms = MAX(r->taken_ms, c->taken_ms);
     r->is_owed = c->stays_down;
-    rc = service_record_save(c->dir->services_fd, c->s->name, r, reterr);
+    rc = c->checkpoint != NULL ? checkpoint_save_record(c->checkpoint, r)
+                               : service_record_save(c->dir->services_fd, c->s->name, r, reterr);
     if (rc == 0 || !c->stays_down) { /* else the log must stay, to record the owed reload */
         undo_log_remove(&c->log);
     }
@@ -170,9 +191,14 @@ static int end_log(
     int rc;
 
     if (is_decided(log, r)) {
-        finish_log(log);
+        undo_log_finish(log);
         return 0;
     }
+    rc = checkpoint_unwind(dir, log, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    r->is_owed = r->is_owed || rc > 0;
     rc = rollback_run(log, dir->replaced_fd, &e);
     if (rc < 0 && rc != -EBADMSG) {
         return err_set(reterr, rc, "%s", e.text);

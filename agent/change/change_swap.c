@@ -133,7 +133,7 @@ static int save_file(
  * from the record then says that a reload is owed. */
 static bool needs_sync(const struct change *c)
 {
-    if (c->log.n > 1 || c->is_tentative) {
+    if (c->log.n > 1 || c->is_tentative || c->checkpoint != NULL) {
         return true;
     }
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
@@ -154,8 +154,10 @@ static int sync_log(struct change *c, struct err *reterr)
 
 static int begin_log(struct change *c, struct err *reterr)
 {
-    const int rc = undo_log_begin(
-        &c->log, c->dir->undo_fd, c->s->name, service_record_fingerprint(&c->record));
+    const int parent_fd =
+        checkpoint_is_open(c->checkpoint) ? c->dir->inner_undo_fd : c->dir->undo_fd;
+    const int rc =
+        undo_log_begin(&c->log, parent_fd, c->s->name, service_record_fingerprint(&c->record));
 
     return rc == 0 ? 0 : cannot_save(c, "the previous files", rc, reterr);
 }

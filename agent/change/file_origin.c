@@ -43,7 +43,11 @@ static void remove_kept(const struct change *c, const struct change_file *f, con
 {
     _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
 
-    (void)unlinkat(c->dir->replaced_fd, name, 0);
+    if (c->checkpoint != NULL) {
+        (void)checkpoint_note(c->checkpoint, name, BYTES_LITERAL(""));
+    } else {
+        (void)unlinkat(c->dir->replaced_fd, name, 0);
+    }
 }
 
 /* Sets f->earlier, and returns the digest of that file; or DIGEST_OF_NO_FILE. */
@@ -73,7 +77,11 @@ static void save_past(const struct change *c, const struct record_file *left)
         json_pack("[I, i, i, I, I, I]", (json_int_t)left->digest, p->origin, p->set_attrs,
             (json_int_t)p->attrs.mode, (json_int_t)p->attrs.uid, (json_int_t)p->attrs.gid));
 
-    (void)file_write_at(c->dir->replaced_fd, name, bytes_str(text));
+    if (c->checkpoint != NULL) {
+        (void)checkpoint_note(c->checkpoint, name, bytes_str(text));
+    } else {
+        (void)file_write_at(c->dir->replaced_fd, name, bytes_str(text));
+    }
 }
 
 /* Returns whether the agent has left these contents. */
@@ -249,7 +257,12 @@ static int keep(
     const struct change *c, const struct change_file *f, const char *in_log, const char *suffix)
 {
     _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
+    /* A rollback would not bring back an edit that is newer than the checkpoint. */
+    const bool is_later_edit = suffix[0] == '\0' && c->log.parent_fd == c->dir->inner_undo_fd;
 
+    if (c->checkpoint != NULL && !is_later_edit) {
+        return checkpoint_keep(c->checkpoint, &c->log, in_log, name);
+    }
     return file_copy_link(c->log.fd, in_log, c->dir->replaced_fd, name);
 }
 

@@ -15,7 +15,7 @@ void state_dir_init(struct state_dir *d, const char *path)
 {
     _cleanup_free_ char *key = path != NULL ? file_load(path, key_name) : NULL;
 
-    *d = (struct state_dir){path, -1, -1, -1, -1, -1, -1, -1, ""};
+    *d = (struct state_dir){path, -1, -1, -1, -1, -1, -1, -1, -1, ""};
     if (key != NULL && strlen(key) == STAMP_KEY_DIGITS) {
         memcpy(d->stamp_key, key, STAMP_KEY_DIGITS);
     }
@@ -94,6 +94,7 @@ int state_dir_open(struct state_dir *d, struct err *reterr)
     rc = rc == 0 ? open_below(d, "services", &d->services_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "replaced", &d->replaced_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "undo", &d->undo_fd, reterr) : rc;
+    rc = rc == 0 ? open_below(d, "undo-inner", &d->inner_undo_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "groups", &d->groups_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "output", &d->output_fd, reterr) : rc;
     return rc == 0 && d->stamp_key[0] == '\0' ? make_stamp_key(d, reterr) : rc;
@@ -101,8 +102,8 @@ int state_dir_open(struct state_dir *d, struct err *reterr)
 
 void state_dir_close(struct state_dir *d)
 {
-    int *all[] = {&d->groups_fd, &d->output_fd, &d->undo_fd, &d->replaced_fd, &d->services_fd,
-        &d->lock_fd, &d->fd};
+    int *all[] = {&d->groups_fd, &d->output_fd, &d->undo_fd, &d->inner_undo_fd, &d->replaced_fd,
+        &d->services_fd, &d->lock_fd, &d->fd};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         cleanup_close_(all[i]);

@@ -15,11 +15,12 @@ enum { STAMP_KEY_DIGITS = 32 };
 struct state_dir {
     const char *path; /* borrowed */
     int fd, lock_fd;
-    int services_fd; /* service_record.h */
-    int replaced_fd; /* copies of files that the agent had not written */
-    int undo_fd;     /* undo_log.h */
-    int output_fd;   /* of failed commands */
-    int groups_fd;   /* NAME has the last cohort of a service; kept_values.h has the hidden files */
+    int services_fd;   /* service_record.h */
+    int replaced_fd;   /* copies of files that the agent had not written */
+    int undo_fd;       /* undo_log.h */
+    int inner_undo_fd; /* the undo logs of changes behind a checkpoint (checkpoint.h) */
+    int output_fd;     /* of failed commands */
+    int groups_fd; /* NAME has the last cohort of a service; kept_values.h has the hidden files */
     /* Keys the stamps of this host, so that a visitor cannot test guesses of a secret against a
      * stamp. Empty if it is unknown. */
     char stamp_key[STAMP_KEY_DIGITS + 1];

@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 
 #include "crc32c.h"
 
@@ -92,18 +93,34 @@ bool undo_log_decode(struct undo_log *log, struct bytes list)
     return !d.bad;
 }
 
+static void encode_list(const struct undo_log *log, struct strbuf *b)
+{
+    strbuf_append(b, magic, sizeof(magic));
+    enc_u32(b, 0);
+    enc_u64(b, log->base);
+    for (size_t i = 0; i < log->n; i++) {
+        encode_entry(&log->entries[i], b);
+    }
+    put_u32(b->data + sizeof(magic), crc32c(0, b->data + HEADER_BYTES, b->len - HEADER_BYTES));
+}
+
 int undo_log_write(struct undo_log *log)
 {
     _cleanup_strbuf_ struct strbuf b = {0};
 
-    strbuf_append(&b, magic, sizeof(magic));
-    enc_u32(&b, 0);
-    enc_u64(&b, log->base);
-    for (size_t i = 0; i < log->n; i++) {
-        encode_entry(&log->entries[i], &b);
-    }
-    put_u32(b.data + sizeof(magic), crc32c(0, b.data + HEADER_BYTES, b.len - HEADER_BYTES));
+    encode_list(log, &b);
     return file_write_at(log->fd, list_name, strbuf_bytes(&b));
+}
+
+int undo_log_rewrite(struct undo_log *log)
+{
+    _cleanup_strbuf_ struct strbuf b = {0};
+    const int rc = dir_sync_fd(log->fd); /* the names of new copies */
+
+    encode_list(log, &b);
+    return rc < 0
+        ? rc
+        : file_replace_at(log->fd, list_name, strbuf_bytes(&b), &file_attrs_private, NULL);
 }
 
 /* ---- the directory ---- */
@@ -130,7 +147,9 @@ static int for_each_file(const struct undo_log *log, int (*visit)(int dir_fd, co
         return -errno;
     }
     while (rc == 0 && (entry = readdir(dir)) != NULL) {
-        rc = entry->d_name[0] != '.' ? visit(log->fd, entry->d_name) : 0;
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
+            rc = visit(log->fd, entry->d_name);
+        }
     }
     (void)closedir(dir);
     return rc;
@@ -212,6 +231,27 @@ int undo_log_load(struct undo_log *ret, int parent_fd, const char *service)
 bool undo_log_exists(int parent_fd, const char *service)
 {
     return faccessat(parent_fd, service, F_OK, 0) == 0;
+}
+
+int undo_log_decide(const struct undo_log *log, int services_fd, const struct service_record *r)
+{
+    const int rc = service_record_overwrite(log->fd, UNDO_RECORD, r, true);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (renameat(log->fd, UNDO_RECORD, services_fd, log->service) < 0) {
+        return -errno;
+    }
+    return dir_sync_fd(services_fd);
+}
+
+void undo_log_finish(struct undo_log *log)
+{
+    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
+        place_prune(e->dest, e->n_emptied);
+    }
+    undo_log_remove(log);
 }
 
 void undo_log_remove(struct undo_log *log)

@@ -9,6 +9,10 @@
 #define DECREE_AGENT_UNDO_LOG_H
 
 #include "file_copy.h"
+#include "service_record.h"
+
+/* Beside the list: the next record of the service, which takes its room before any file changes. */
+#define UNDO_RECORD "record"
 
 enum undo_kind {
     UNDO_NOTHING, /* the live file stays; at most a hidden file appears beside it */
@@ -43,6 +47,8 @@ int undo_log_begin(struct undo_log *ret, int parent_fd, const char *service, uin
 struct undo_entry *undo_log_add(struct undo_log *log, const char *dest);
 /* Writes the list. From now on the log survives a crash of the agent. Returns 0 or -errno. */
 int undo_log_write(struct undo_log *log);
+/* Replaces the list of a log whose files have changed already. Atomic and synced. */
+int undo_log_rewrite(struct undo_log *log);
 /* After undo_log_write: the log, with all files in its directory, survives a power cut too. */
 int undo_log_sync(struct undo_log *log);
 
@@ -53,6 +59,10 @@ bool undo_log_exists(int parent_fd, const char *service);
 /* Reads a list into an empty log. Returns false if the list is corrupt. */
 bool undo_log_decode(struct undo_log *log, struct bytes list);
 
+/* Makes r the record of the service, in the room of UNDO_RECORD. Returns 0 or -errno. */
+int undo_log_decide(const struct undo_log *log, int services_fd, const struct service_record *r);
+/* The change stays: removes the directories that it has emptied, and the log. */
+void undo_log_finish(struct undo_log *log);
 /* Removes the log from the disk, and closes it. */
 void undo_log_remove(struct undo_log *log);
 /* The log stays on the disk. */

@@ -20,6 +20,7 @@
 
 #include "change_end.h"
 #include "change_swap.h"
+#include "change_undo.h"
 #include "log.h"
 #include "splitmix.h"
 
@@ -27,7 +28,7 @@
 #define STATE "/mnt/state"
 
 enum fault { KILL, FILL_FILES, FILL_STATE, NO_FAULT };
-enum ending { ACCEPT, REFUSE, REVERT };
+enum ending { ACCEPT, REFUSE, REVERT, COMMIT, UNDO, UNDO_REVERT };
 enum shape { MISSING, REGULAR, LINK, ABSENT };
 enum { BYTES_MAX = 14000, MOUNTED = 1, FIRST_OF_TREE = 4 };
 
@@ -45,7 +46,8 @@ struct version {
 struct world {
     uint64_t chance;
     struct state_dir dir;
-    struct version first, second;
+    struct version first, second, between;
+    struct checkpoint *checkpoint;
     char *originals; /* a listing */
 };
 
@@ -220,7 +222,7 @@ static struct change make_change(const struct world *w, const struct version *v)
         .s = &web,
         .files = xcalloc(FILES, sizeof(*c.files)),
         .revision = v != NULL ? v->revision : 9,
-        .is_tentative = true,
+        .checkpoint = w->checkpoint,
         .is_retired = v == NULL,
         .given_up = v == NULL ? buf_copy(BYTES_LITERAL("file " ETC "/\n")) : NULL};
 
@@ -260,6 +262,26 @@ static const struct version *last_version(const struct world *w, enum ending end
     return ending == REVERT ? NULL : &w->second;
 }
 
+/* Two changes behind a checkpoint, as when a live key moves in a bake. Returns as run_change. */
+static bool run_behind_checkpoint(struct world w, enum ending ending)
+{
+    _cleanup_(checkpoint_close) struct checkpoint p = {.dir = &w.dir, .service = "web"};
+    _cleanup_(change_deinit) struct change undone = make_change(&w, NULL);
+
+    w.checkpoint = &p;
+    if (!run_change(&w, ending == UNDO_REVERT ? NULL : &w.between, true)) {
+        return false;
+    }
+    if (ending != UNDO_REVERT && !run_change(&w, &w.second, true)) {
+        return false;
+    }
+    if (ending == COMMIT) {
+        return checkpoint_commit(&p, 3, NULL) == 0;
+    }
+    checkpoint_close(&p);
+    return change_undo(&undone, NULL) == 0 && change_undo_finish(&undone, NULL) == 0;
+}
+
 static void set_up(struct world *w, uint64_t seed)
 {
     *w = (struct world){.chance = seed};
@@ -270,6 +292,7 @@ static void set_up(struct world *w, uint64_t seed)
     make_originals(w);
     w->first = pick_version(w, 1);
     w->second = pick_version(w, 2);
+    w->between = pick_version(w, 2);
 }
 
 static void tear_down(struct world *w)
@@ -338,6 +361,9 @@ static pid_t start_child(const struct world *w, enum ending ending)
     if (pid == 0) {
         (void)ptrace(PTRACE_TRACEME, 0, NULL, NULL);
         (void)raise(SIGSTOP);
+        if (ending >= COMMIT) {
+            _exit(run_behind_checkpoint(*w, ending) ? 0 : 1);
+        }
         _exit(run_change(w, last_version(w, ending), ending != REFUSE) ? 0 : 1);
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -428,9 +454,10 @@ static struct expected run_without_fault(uint64_t seed, enum ending ending)
 
     begin(&w, seed);
     e.before = list(ETC, true);
-    assert_true(run_change(&w, last_version(&w, ending), true));
+    assert_true(ending >= COMMIT ? run_behind_checkpoint(w, ending)
+                                 : run_change(&w, last_version(&w, ending), true));
     e.swapped = list(ETC, true);
-    e.after = xstrdup(ending == REFUSE ? e.before : e.swapped);
+    e.after = xstrdup(ending == REFUSE || ending >= UNDO ? e.before : e.swapped);
     tear_down(&w);
     return e;
 }
@@ -446,8 +473,10 @@ static bool try_fault(
         xasprintf("seed %" PRIu64 ", ending %d, fault %d, step %u", seed, ending, fault, step);
     begin(&w, seed);
     is_reached = run_with_fault(&w, ending, fault, step);
-    if (fault != KILL) {
+    if (fault != KILL && ending < COMMIT) {
         assert_each_file_is_whole(e);
+    }
+    if (fault != KILL) {
         (void)unlink(fault == FILL_FILES ? ETC "/filler" : STATE "/filler");
     }
     assert_next_start_is_clean(&w, e);
@@ -539,6 +568,24 @@ TEST(change_faults, revert_loses_nothing)
     try_all_steps(REVERT, 3001);
 }
 
-TEST_MAIN(UNIT(change_faults, takeover_of_originals_loses_nothing),
+TEST(change_faults, committed_checkpoint_loses_nothing)
+{
+    try_all_steps(COMMIT, 4000);
+}
+
+TEST(change_faults, rollback_to_a_checkpoint_loses_nothing)
+{
+    try_all_steps(UNDO, 5001);
+}
+
+TEST(change_faults, rollback_of_a_revert_keeps_the_originals)
+{
+    try_all_steps(UNDO_REVERT, 6001);
+}
+
+TEST_MAIN(UNIT(change_faults, committed_checkpoint_loses_nothing),
+    UNIT(change_faults, rollback_to_a_checkpoint_loses_nothing),
+    UNIT(change_faults, rollback_of_a_revert_keeps_the_originals),
+    UNIT(change_faults, takeover_of_originals_loses_nothing),
     UNIT(change_faults, accepted_change_loses_nothing),
     UNIT(change_faults, refused_change_loses_nothing), UNIT(change_faults, revert_loses_nothing))

@@ -1,0 +1,68 @@
+/* The rollback itself is the recovery after a crash, so both take the same way. This file only
+ * reads the undo logs beforehand, since a file may have a reload of its own. */
+#include "change_undo.h"
+
+#include "change_end.h"
+
+/* The record of `undone` owns the names. Only the records know to which set a file belongs. */
+static void list_files(struct change *undone, int logs_fd, const struct service_record *before)
+{
+    _cleanup_(undo_log_close) struct undo_log log = {0};
+    _cleanup_(service_record_deinit) struct service_record after = {0};
+
+    if (undo_log_load(&log, logs_fd, undone->s->name) < 0) {
+        return;
+    }
+    (void)service_record_load(log.fd, UNDO_RECORD, &after, NULL);
+    for (size_t i = 0; i < log.n; i++) {
+        const struct undo_entry *e = &log.entries[i];
+        const struct record_file *known = service_record_find(before, e->dest);
+        const struct record_file *own;
+
+        if (e->kind == UNDO_NOTHING) {
+            continue;
+        }
+        known = known != NULL ? known : service_record_find(&after, e->dest);
+        service_record_add_file(&undone->record, e->dest, known != NULL ? known->set : NULL, 0, 0);
+        own = &undone->record.files[undone->n];
+        LIST_ADD(undone->files, undone->n) =
+            (struct change_file){.dest = own->dest, .set = own->set, .kind = CHANGE_REPLACE};
+    }
+}
+
+int change_undo(struct change *undone, struct err *reterr)
+{
+    const struct state_dir *dir = undone->dir;
+    _cleanup_(service_record_deinit) struct service_record before = {0}, after = {0};
+    struct stat st;
+    int rc;
+
+    (void)service_record_load(dir->services_fd, undone->s->name, &before, NULL);
+    list_files(undone, dir->undo_fd, &before);
+    list_files(undone, dir->inner_undo_fd, &before);
+    undone->n_changed = undone->n;
+    undone->is_owed = before.is_owed;
+    rc = change_recover(dir, undone->s->name, &after, reterr);
+    for (size_t i = 0; i < undone->n; i++) {
+        undone->files[i].now.exists = lstat(undone->files[i].dest, &st) == 0;
+    }
+    return rc;
+}
+
+int change_undo_finish(const struct change *undone, struct err *reterr)
+{
+    const struct state_dir *dir = undone->dir;
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_(undo_log_close) struct undo_log log = {0};
+    const int rc = change_recover(dir, undone->s->name, &record, reterr);
+
+    if (rc < 0 || !record.is_owed) {
+        return rc;
+    }
+    /* On a full disk, the log has stayed in place of the note in the record. */
+    if (undo_log_load(&log, dir->undo_fd, undone->s->name) == 0) {
+        undo_log_remove(&log);
+    }
+    record.is_owed = false;
+    return service_record_save(dir->services_fd, undone->s->name, &record, reterr);
+}

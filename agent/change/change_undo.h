@@ -1,0 +1,14 @@
+/* Takes a service back to its checkpoint (checkpoint.h), and notes what a reload must know of this.
+ * All calls block. */
+#ifndef DECREE_AGENT_CHANGE_UNDO_H
+#define DECREE_AGENT_CHANGE_UNDO_H
+
+#include "change.h"
+
+/* `undone` begins with its `dir`, and with the definition that has made the files. It gets the
+ * files that come back, as a single change for reloads.h. A reload is owed afterwards. */
+int change_undo(struct change *undone, struct err *reterr);
+/* The program runs with the files that have come back, so no reload is owed. */
+int change_undo_finish(const struct change *undone, struct err *reterr);
+
+#endif

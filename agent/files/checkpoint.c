@@ -1,0 +1,235 @@
+/* Extends, commits and unwinds the checkpoint of a service.
+ *
+ * An inner log goes only after the checkpoint covers all its files. So after a crash the inner log
+ * and then the checkpoint bring back each file. The commit has the steps of any other change
+ * (change_end.c), and the rename of the record decides it. */
+#include "checkpoint.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "rollback.h"
+
+enum { MARK_COPY = '+', MARK_NOTE = '=' };
+
+int checkpoint_reopen(struct checkpoint *p)
+{
+    decree_assert(!checkpoint_is_open(p));
+    return undo_log_load(&p->log, p->dir->undo_fd, p->service);
+}
+
+void checkpoint_close(struct checkpoint *p)
+{
+    undo_log_close(&p->log);
+}
+
+/* ---- inner changes ---- */
+
+/* Returns 1 if there was a change. */
+static int undo_inner(const struct state_dir *dir, const char *service, struct err *reterr)
+{
+    _cleanup_(undo_log_close) struct undo_log inner = {0};
+    _cleanup_err_ struct err e = {0};
+    int rc = undo_log_load(&inner, dir->inner_undo_fd, service);
+
+    if (rc < 0) {
+        return rc == -ENOENT ? 0
+                             : err_because(reterr, rc, "cannot read an undo log in %s", dir->path);
+    }
+    rc = rollback_run(&inner, dir->replaced_fd, &e);
+    if (rc < 0 && rc != -EBADMSG) { /* a lost copy would block the checkpoint for ever */
+        return err_set(reterr, rc, "%s", e.text);
+    }
+    undo_log_remove(&inner);
+    return 1;
+}
+
+int checkpoint_load_record(
+    const struct checkpoint *p, struct service_record *ret, struct err *reterr)
+{
+    const int n_undone = undo_inner(p->dir, p->service, reterr);
+    const int rc =
+        n_undone < 0 ? n_undone : service_record_load(p->log.fd, UNDO_RECORD, ret, reterr);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (ret->revision == 0) {
+        return err_set(
+            reterr, -EIO, "the checkpoint in %s/undo/%s is corrupt", p->dir->path, p->service);
+    }
+    ret->is_owed = ret->is_owed || n_undone > 0;
+    return 0;
+}
+
+static struct undo_entry *find_entry(const struct undo_log *log, const char *dest)
+{
+    for (size_t i = 0; i < log->n; i++) {
+        if (strcmp(log->entries[i].dest, dest) == 0) {
+            return &log->entries[i];
+        }
+    }
+    return NULL;
+}
+
+static int add_entry(struct checkpoint *p, const struct undo_log *inner, const struct undo_entry *e)
+{
+    struct undo_entry *own = undo_log_add(&p->log, e->dest);
+
+    own->kind = e->kind;
+    own->meta = file_meta_copy(&e->meta);
+    own->old_digest = e->old_digest;
+    own->new_digest = e->new_digest;
+    own->n_made = e->n_made;
+    own->n_emptied = e->n_emptied;
+    own->may_skip = e->may_skip;
+    if (e->old_digest == DIGEST_OF_NO_FILE) {
+        return 0;
+    }
+    return file_copy_link(inner->fd, e->copy, p->log.fd, own->copy);
+}
+
+/* Returns whether the list on the disk must follow. */
+static bool update_entry(struct undo_entry *own, const struct undo_entry *e)
+{
+    const bool was_only_adopted = own->kind == UNDO_NOTHING && e->kind != UNDO_NOTHING;
+
+    own->n_emptied = MAX(own->n_emptied, e->n_emptied);
+    if (was_only_adopted) {
+        own->kind = own->old_digest != DIGEST_OF_NO_FILE ? UNDO_RESTORE : UNDO_REMOVE;
+    }
+    return was_only_adopted;
+}
+
+static int merge(struct checkpoint *p, const struct undo_log *inner)
+{
+    bool has_grown = false;
+    int rc = 0;
+
+    for (size_t i = 0; i < inner->n && rc == 0; i++) {
+        struct undo_entry *own = find_entry(&p->log, inner->entries[i].dest);
+
+        if (own == NULL) {
+            rc = add_entry(p, inner, &inner->entries[i]);
+        }
+        if (own == NULL || update_entry(own, &inner->entries[i])) {
+            has_grown = true;
+        }
+    }
+    if (rc == 0 && has_grown) {
+        rc = undo_log_rewrite(&p->log);
+    }
+    if (rc < 0) { /* the next change must not trust entries that the disk lacks */
+        checkpoint_close(p);
+        (void)checkpoint_reopen(p);
+    }
+    return rc;
+}
+
+int checkpoint_cover(struct checkpoint *p, const struct undo_log *log, uint64_t base)
+{
+    int rc;
+
+    if (checkpoint_is_open(p)) {
+        return merge(p, log);
+    }
+    if (log->service != NULL) {
+        decree_assert(log->is_synced && log->base == base);
+        return checkpoint_reopen(p);
+    }
+    rc = undo_log_begin(&p->log, p->dir->undo_fd, p->service, base);
+    rc = rc == 0 ? undo_log_write(&p->log) : rc;
+    return rc == 0 ? undo_log_sync(&p->log) : rc;
+}
+
+int checkpoint_save_record(const struct checkpoint *p, const struct service_record *r)
+{
+    return service_record_overwrite(p->log.fd, UNDO_RECORD, r, false);
+}
+
+int checkpoint_keep(
+    const struct checkpoint *p, const struct undo_log *log, const char *in_log, const char *name)
+{
+    _cleanup_free_ char *marked = xasprintf("%c%s", MARK_COPY, name);
+
+    return file_copy_link(log->fd, in_log, p->log.fd, marked);
+}
+
+int checkpoint_note(const struct checkpoint *p, const char *name, struct bytes contents)
+{
+    _cleanup_free_ char *marked = xasprintf("%c%s", MARK_NOTE, name);
+
+    return file_write_at(p->log.fd, marked, contents);
+}
+
+/* ---- the ends ---- */
+
+static int move_file(const struct checkpoint *p, const char *marked)
+{
+    struct stat st;
+
+    if (marked[0] == MARK_NOTE && fstatat(p->log.fd, marked, &st, 0) == 0 && st.st_size == 0) {
+        (void)unlinkat(p->dir->replaced_fd, marked + 1, 0);
+        return 0;
+    }
+    return renameat(p->log.fd, marked, p->dir->replaced_fd, marked + 1) == 0 ? 0 : -errno;
+}
+
+/* Returns the number of files with this mark, or -errno. */
+static int move_files(const struct checkpoint *p, char mark)
+{
+    struct dirent **entries = NULL;
+    const int n = scandirat(p->log.fd, ".", &entries, NULL, NULL);
+    int n_moved = 0, rc = n < 0 ? -errno : 0;
+
+    for (int i = 0; i < n; i++) {
+        if (rc == 0 && entries[i]->d_name[0] == mark) {
+            rc = move_file(p, entries[i]->d_name);
+            n_moved++;
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+    return rc < 0 ? rc : n_moved;
+}
+
+int checkpoint_commit(struct checkpoint *p, int64_t revision, struct err *reterr)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+    int rc;
+
+    if (!checkpoint_is_open(p)) {
+        return 0;
+    }
+    rc = checkpoint_load_record(p, &record, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    record.revision = revision;
+    rc = move_files(p, MARK_COPY);
+    rc = rc > 0 ? dir_sync_fd(p->dir->replaced_fd) : rc;
+    rc = rc == 0 ? undo_log_decide(&p->log, p->dir->services_fd, &record) : rc;
+    if (rc < 0) {
+        return err_because(reterr, rc, "cannot write the record of %s", p->service);
+    }
+    (void)move_files(p, MARK_NOTE);
+    undo_log_finish(&p->log);
+    return 0;
+}
+
+int checkpoint_unwind(const struct state_dir *dir, struct undo_log *log, struct err *reterr)
+{
+    _cleanup_(service_record_deinit) struct service_record last = {0};
+
+    (void)service_record_load(log->fd, UNDO_RECORD, &last, NULL);
+    for (size_t i = 0; i < log->n; i++) {
+        const struct record_file *left = service_record_find(&last, log->entries[i].dest);
+
+        if (left != NULL) {
+            log->entries[i].new_digest = left->digest;
+        }
+    }
+    return undo_inner(dir, log->service, reterr);
+}
