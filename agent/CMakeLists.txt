@@ -1,4 +1,4 @@
-set(layers files config rollout cycle render site source change report plan .)
+set(layers files config rollout health cycle render site source change report plan .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
@@ -29,7 +29,8 @@ decree_library(agent
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c
-        cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c cycle/finding.c
+        health/finding.c health/judge.c health/sign.c
+        cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c
         cycle/recheck.c cycle/turn.c
         render/local_values.c render/marks.c
         render/preview.c
