@@ -120,6 +120,9 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
     if (wave_is_paced(h) && !c->rules.is_restart) {
         h->turn.call.back = c->back;
     }
+    if (h->turn.call.has_baseline && !c->rules.is_revert) {
+        h->turn.call.doubted = h->doubted;
+    }
     if (role == CALL_FOLLOWER) {
         h->turn.call.tested_revision = c->kinds[h->candidate.kind_index].tested_revision;
     }
@@ -226,12 +229,29 @@ static bool can_nobody_write(
     return is_awaited_canary(c, h) && apply_host_is_broken(h);
 }
 
+static struct texts without(struct coordinator *c, struct texts all, struct texts gone)
+{
+    struct texts rest = {0};
+
+    for (size_t i = 0; i < all.n; i++) {
+        if (!texts_have(gone, all.items[i])) {
+            texts_add(&c->memory, &rest, all.items[i]);
+        }
+    }
+    return rest;
+}
+
+static void add_service(struct coordinator *c, struct texts *list, const char *service)
+{
+    *list = without(c, *list, (struct texts){0}); /* a copy that can grow */
+    texts_add(&c->memory, list, service);
+}
+
 /* If a canary finds itself broken, it still takes the version later, since it may be the fix. */
 static void take_unfit(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
     const bool has_failing_service = answer->state != SERVICE_UNKNOWN;
-    struct texts failing = {0};
 
     if (can_nobody_write(c, h, answer)) {
         fail(c, h, RESULT_REFUSED, *answer);
@@ -243,11 +263,10 @@ static void take_unfit(
         skip(c, h, is_broken ? RESULT_BROKEN : RESULT_SKIPPED, *answer);
         return;
     }
-    for (size_t i = 0; i < h->health.failing.n; i++) {
-        texts_add(&c->memory, &failing, h->health.failing.items[i]);
+    add_service(c, &h->health.failing, answer->service);
+    if (answer->is_unhealthy) {
+        add_service(c, &h->doubted, answer->service);
     }
-    texts_add(&c->memory, &failing, answer->service);
-    h->health.failing = failing;
     canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_FAILING);
     move(c, h, TURN_WAITING);
     report(c, h, RESULT_SKIPPED, *answer);
@@ -334,6 +353,31 @@ static void take_outdated(
     move(c, h, TURN_WAITING);
 }
 
+/* The host has touched no file. Its next call has no excuse for these services, and keeps the pace.
+ */
+static void take_recovery(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    const struct texts doubted = without(c, h->doubted, answer->recovered);
+    size_t n_working;
+
+    if (doubted.n == h->doubted.n) { /* no honest agent says this */
+        fail(c, h, RESULT_REFUSED, *answer);
+        return;
+    }
+    h->doubted = doubted;
+    h->health.failing = without(c, h->health.failing, answer->recovered);
+    n_working = without(c, h->services, h->health.failing).n;
+    h->is_down = n_working == 0;
+    if (is_awaited_canary(c, h)) {
+        c->choice.kinds[h->candidate.kind_index].is_under_way = false;
+    }
+    if (n_working == h->services.n) {
+        h->candidate.state = CANDIDATE_HEALTHY;
+    }
+    move(c, h, TURN_WAITING);
+}
+
 static void take_while_returning(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
@@ -378,6 +422,9 @@ void coordinator_take_answer(
         break;
     case CALL_OUTDATED:
         take_outdated(c, h, answer);
+        break;
+    case CALL_RECOVERED:
+        take_recovery(c, h, answer);
         break;
     default:
         break;

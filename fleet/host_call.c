@@ -6,7 +6,7 @@
 #include "site_keys.h"
 
 const char *const call_result_names[CALL_RESULTS] = {
-    "claimed", "passed", "refused", "unfit", "back", "outdated"};
+    "claimed", "passed", "refused", "unfit", "back", "outdated", "recovered"};
 
 static const char *const role_names[CALL_ROLES] = {"canary", "follower", "witness"};
 
@@ -45,6 +45,7 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .insists = field_flag(json, "insists"),
         .has_baseline = baseline != NULL,
         .baseline = host_health_read(a, baseline),
+        .doubted = field_texts(a, json, "doubted"),
         .tested_revision = field_count(json, "tested"),
         .back = {field_count(json, "back_wave"), field_count(json, "back_ms")},
         .round = field_count(json, "round"),
@@ -72,6 +73,7 @@ char *host_call_format(const struct host_call *call)
         host_health_write(&call->baseline, baseline);
         (void)json_object_set_new(json, "baseline", baseline);
     }
+    field_set_texts(json, "doubted", call->doubted);
     field_set_count(json, "tested", call->tested_revision);
     field_set_count(json, "back_wave", call->back.wave);
     field_set_count(json, "back_ms", call->back.ms);
@@ -95,6 +97,8 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .service = field_text(a, json, "service"),
         .state = service_state_find(field_text(a, json, "state")),
         .reason = reason_read(a, json, "note"),
+        .is_unhealthy = field_flag(json, "unhealthy"),
+        .recovered = field_texts(a, json, "recovered"),
         .output = field_bytes(a, json, "output")};
 }
 
@@ -106,6 +110,8 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_count(json, "round", answer->round);
     field_set_count(json, "revision", answer->revision);
     if (answer->result > CALL_PASSED) {
+        field_set_flag(json, "unhealthy", answer->is_unhealthy);
+        field_set_texts(json, "recovered", answer->recovered);
         field_set_text(json, "service", answer->service);
         field_set_text(json, "state", service_state_name(answer->state));
         (void)json_object_set_new(json, "output", bytes_json(answer->output));

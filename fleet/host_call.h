@@ -36,6 +36,7 @@ struct host_call {
     bool insists;      /* a failing service also takes the version */
     bool has_baseline; /* false: the host tests its health itself, before it changes a file */
     struct host_health baseline;
+    struct texts doubted; /* failing services of the baseline, which the host judges again first */
     int64_t tested_revision; /* a canary has seen all puts up to here; 0: this is not needed */
     struct back_delay back;
 
@@ -54,9 +55,10 @@ enum call_result {
     CALL_CLAIMED, /* also after CALL_PASSED, while a test fails and is repeated */
     CALL_PASSED,
     CALL_REFUSED,
-    CALL_UNFIT,    /* it cannot judge the version, or is paused */
-    CALL_BACK,     /* it was called off, or its agent stops */
-    CALL_OUTDATED, /* it has a put, and no canary has seen this put with the version */
+    CALL_UNFIT,     /* it cannot judge the version, or is paused */
+    CALL_BACK,      /* it was called off, or its agent stops */
+    CALL_OUTDATED,  /* it has a put, and no canary has seen this put with the version */
+    CALL_RECOVERED, /* doubted services work again, so it needs a call without their excuse */
     CALL_RESULTS
 };
 extern const char *const call_result_names[CALL_RESULTS];
@@ -68,6 +70,8 @@ struct call_answer {
     const char *service;     /* "": the next three members say nothing, or concern the host */
     enum service_state state;
     struct reason reason;
+    bool is_unhealthy; /* CALL_UNFIT: the service fails its baseline, and may recover */
+    struct texts recovered;
     struct bytes output; /* sealed; may be empty */
 };
 

@@ -73,6 +73,19 @@ static bool has_service_down(const struct host_record *record)
     return false;
 }
 
+/* These excuses hold even if the service works. */
+static bool cannot_take_files(const struct plan_answer *answer, const char *service)
+{
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        const struct plan_line *line = &answer->lines[i];
+
+        if (strcmp(line->service, service) == 0) {
+            return line->result == PLAN_BROKEN || line->canary.is_unstarted;
+        }
+    }
+    return false;
+}
+
 /* ---- hosts ---- */
 
 static void add_service(struct apply *a, struct apply_host *h, const struct plan_line *line)
@@ -115,6 +128,11 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
             add_health(a, h, line);
         } else if (is_unproven(line)) {
             json_object_set_new(a->unproven, h->candidate.host, json_true());
+        }
+    }
+    for (size_t i = 0; i < h->health.failing.n; i++) {
+        if (!cannot_take_files(answer, h->health.failing.items[i])) {
+            texts_add(&a->memory, &h->doubted, h->health.failing.items[i]);
         }
     }
     /* One working service is enough for a pace. */

@@ -105,7 +105,9 @@ bool site_group_can_restart(const struct site_group *g, const char *service)
 bool site_group_verifies(const struct site_group *g)
 {
     for (size_t i = 0; g->config != NULL && i < g->config->n; i++) {
-        if (g->config->services[i]->verify.argv != NULL) {
+        const struct service *s = g->config->services[i];
+
+        if (s->verify.argv != NULL || s->announce.texts[ANNOUNCE_SERVICE] != NULL) {
             return true;
         }
     }
