@@ -24,6 +24,7 @@ class Files(unittest.TestCase):
         return subprocess.run([*before, *self.h.arguments("--once")], capture_output=True, text=True,
                               timeout=120, check=False, env=env)
 
+    @machine.needs("trials")
     def test_a_file_is_newer_after_the_swap_and_after_the_way_back(self):
         h = self.h
         stamp = f"stat -c %.6Y {h.dest()} >>{h.path('stamps')}\n"

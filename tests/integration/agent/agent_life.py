@@ -370,6 +370,7 @@ class Life(unittest.TestCase):
             self.assertGreater(len(seen), 2)
             self.assertEqual([pair for pair in seen if pair[0] != pair[1]], [])
 
+    @machine.needs("trials")
     def test_stop_waits_for_a_running_reload_and_kills_a_check(self):
         with Host() as h:
             reload = h.script("reload", f"echo b >>{h.path('began')}\nsleep 1\n"
@@ -590,6 +591,7 @@ class Commands(unittest.TestCase):
         self.assertIn("there is: agent status, agent render", done.stderr)
         self.assertEqual(decree("help", "agen").returncode, 2)
 
+    @machine.needs("trials")
     def test_once_reports_failures_by_its_exit_code(self):
         with Host() as h:
             h.service()

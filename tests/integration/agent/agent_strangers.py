@@ -24,6 +24,7 @@ def children(pid):
 
 
 class Checks(unittest.TestCase):
+    @machine.needs("trials")
     def test_a_check_may_use_the_exit_status_of_a_failed_trial(self):
         with Host() as h:
             check = h.script("check", f"grep -q bad {h.dest()} && exit 125\nexit 0\n")

@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 import agent_rights
+import machine
 from agent_host import Host
 from cluster import environment, program
 from secure import Lab
@@ -43,6 +44,7 @@ class Files(unittest.TestCase):
             self.assertIn("such as zone=a,rack=7", h.run("--render", "--labels", "zone")[2])
             self.assertIn("without a port", h.run("--render", "--address", "127.0.0.9:80")[2])
 
+    @machine.needs("trials")
     def test_neither_a_refusal_nor_a_plan_leaves_a_directory(self):
         with Host() as h:
             configure(h, '{{getv "/app/v"}}', "keys = /app\nmkdir = yes",
@@ -58,6 +60,7 @@ class Files(unittest.TestCase):
             h.put("/app/v", "good")
             h.wait_file("good", "a/b/f")
 
+    @machine.needs("trials")
     def test_a_failed_member_keeps_its_file_and_the_rest_goes_on(self):
         with Host() as h:
             check = h.script("check", f"! grep -qs 666 {h.out}/*\n")

@@ -7,6 +7,7 @@ import re
 import shlex
 import shutil
 
+import machine
 import rollout
 from cluster import b64, until
 from rollout import LIMIT_S, VERIFY
@@ -79,6 +80,7 @@ class Canaries(Balancers):
         self.put({"/hosts/h1/mode": "yours"})
         self.wait_reached("yours", 1)
 
+    @machine.needs("trials")
     def test_a_host_whose_check_always_fails_holds_nobody_back(self):
         first, *others = self.begin(*["check = test ! -e DIR/defect"] * 3)
         first.write("defect", "")

@@ -5,11 +5,13 @@ import signal
 import subprocess
 import unittest
 
+import machine
 from cluster import environment, program, until
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 class Adoption(unittest.TestCase):
+    @machine.needs("trials")
     def test_a_host_is_tried_before_it_joins_a_group(self):
         with SiteLab() as lab:
             lab.join("a")
@@ -30,6 +32,7 @@ class Adoption(unittest.TestCase):
             self.assertEqual((lab.root("role", "list"), lab.root("user", "get", "host:old")), before)
             self.assertEqual(file.read_text(), "by hand\n")
 
+    @machine.needs("trials")
     def test_a_host_without_any_group_is_tried_too(self):
         with SiteLab() as lab:
             lab.join("a")
@@ -52,6 +55,7 @@ class Adoption(unittest.TestCase):
             lab.write({"web/conf.d/app.conf": lab.service("app") + "mode = 0666\n"})
             self.assertRegex(lab.apply(*words), r"mode 0600 and owner \S+ become 0666")
 
+    @machine.needs("trials")
     def test_edits_are_named_and_repaired(self):
         with SiteLab() as lab:
             agents = lab.join("a", "b", "c")
@@ -67,6 +71,7 @@ class Adoption(unittest.TestCase):
 
 
 class Secrets(unittest.TestCase):
+    @machine.needs("trials")
     def test_a_readable_file_that_gains_a_secret_is_named_and_no_form_of_it_is_shown(self):
         with SiteLab() as lab:
             file = pathlib.Path(lab.join("a")[0].dir, "app")

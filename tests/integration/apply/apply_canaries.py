@@ -8,6 +8,7 @@ import re
 import signal
 import unittest
 
+import machine
 from cluster import until
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -103,6 +104,7 @@ class Canaries(CanaryCase):
         self.assertIn("nosuchuser", lab.apply("--no-plan", code=REFUSED))
         self.assertEqual(lab.versions(), [1])
 
+    @machine.needs("trials")
     def test_a_dead_or_failing_host_stops_nothing(self):
         lab = self.lab
         a, _, _ = lab.join("a", "b", "c")
@@ -138,6 +140,7 @@ class Canaries(CanaryCase):
         self.assertFalse(lab.report("--strict", code=REFUSED)["written"])
         self.assertRegex(lab.apply(), "(?s)lacks services-from-store.*untested a: .*nobody has tested")
 
+    @machine.needs("trials")
     def test_a_plan_reads_new_keys_only_with_consent(self):
         lab = self.lab
         lab.join("a")

@@ -3,6 +3,7 @@
 import functools
 import unittest
 
+import machine
 from cluster import until
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -20,6 +21,7 @@ class Definitions(unittest.TestCase):
     def harmed(self, word):
         return sum(word in seen for seen in self.lab.files("app.seen"))
 
+    @machine.needs("trials")
     def test_a_new_verify_does_not_judge_the_previous_files(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": self.verifying("v1"), "web/templates/app": 'v1 {{getv "/web/live/a"}}\n'})
@@ -34,6 +36,7 @@ class Definitions(unittest.TestCase):
         lab.apply("--strict")
         self.assertEqual(lab.files(), ["v2"] * 3)
 
+    @machine.needs("trials")
     def test_a_first_verify_and_a_wrong_reload_are_refused(self):
         lab = self.lab
         lab.root("put", "/web/live/a", "one")
@@ -63,6 +66,7 @@ class Definitions(unittest.TestCase):
         lab.write({"values.yaml": "web/a: two"})
         lab.apply("--no-plan", code=REFUSED)
 
+    @machine.needs("trials")
     def test_a_held_template_reaches_no_new_or_restarted_host(self):
         lab = self.lab
         lab.apply()

@@ -4,6 +4,7 @@ import json
 import pathlib
 import unittest
 
+import machine
 from cluster import until
 from site_folder import MISTAKE, SiteFolder
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -40,6 +41,7 @@ class OnHosts(unittest.TestCase):
         self.assertEqual(sorted(row["host"] for row in lab.report()["canaries"]), ["a", "b"])
         self.assertEqual(lab.files("more"), ["", "v1 two"])
 
+    @machine.needs("trials")
     def test_a_file_that_is_switched_off_stays_and_a_revert_removes_it(self):
         lab = self.lab
         lab.write({"values.yaml": "web: {a: one, l: [x, y]}\n", "web/conf.d/app.conf": lab.service("app") + (
@@ -56,6 +58,7 @@ class OnHosts(unittest.TestCase):
         lab.apply("--strict")
         self.assertEqual((lab.files(), lab.files("more"), (self.a / "x").is_symlink()), (["v1 two", "v1 one"], ["v1 one", ""], True))
 
+    @machine.needs("trials")
     def test_a_service_that_is_off_runs_no_command_and_is_not_announced(self):
         def announced():
             return [name for name in "ab" if "passing" in lab.store.attempt("get", "--prefix", f"_decree/catalog/services/app/{name}/").stdout]
@@ -97,6 +100,7 @@ class OnHosts(unittest.TestCase):
         self.assertEqual(lab.files(), ["v1 three"] * 2)
         lab.run("hosts")
 
+    @machine.needs("trials")
     def test_a_condition_with_an_error_stays_as_it_was(self):
         def is_refused_everywhere():
             return lab.store.attempt("hosts").stdout.count("render-error") == 2
@@ -119,6 +123,7 @@ class OnHosts(unittest.TestCase):
         until(LIMIT_S, "both report the error again", is_refused_everywhere, 0.1)
         self.assertEqual(announcements(), [2, 0])
 
+    @machine.needs("trials")
     def test_a_reload_gets_each_changed_file_as_one_word(self):
         lab, names = self.lab, ["plain", "a b", "it's \"so\"", "$(touch hacked); *"]
         log = pathlib.Path(lab.folder, "log.sh")

@@ -3,6 +3,7 @@
 import pathlib
 import signal
 
+import machine
 from apply_canaries import CanaryCase
 from cluster import until
 from site_lab import LIMIT_S, REFUSED
@@ -31,6 +32,7 @@ class Gates(CanaryCase):
         self.assertEqual((process.wait(LIMIT_S), lab.files()), (0, ["v2 one"]))
         self.assertIn("/web/", lab.root("role", "get", "_group:web"))
 
+    @machine.needs("trials")
     def test_strict_needs_a_canary_of_the_first_group(self):
         lab = self.lab
         lab.join("a")

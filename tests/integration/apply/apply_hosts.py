@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import unittest
 
+import machine
 from cluster import environment, program, until
 from secure import flags
 from site_lab import LIMIT_S, REFUSED, TIME_IS_OVER, SiteLab
@@ -15,6 +16,7 @@ class Hosts(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(SiteLab())
 
+    @machine.needs("trials")
     def test_mistakes_reach_no_host_or_a_single_host(self):
         lab = self.lab
         lab.join("a", "b", "c")
@@ -45,6 +47,7 @@ class Hosts(unittest.TestCase):
             lab.apply(*["--no-plan"][:n % 2])
         self.assertEqual(lab.files("app.seen"), ["\n".join(f"{n}={n}" for n in range(6))] * 2)
 
+    @machine.needs("trials")
     def test_values_and_rights_follow_host_and_groups(self):
         lab = self.lab
         a, _ = lab.join("a", "b", groups="web,eu")
@@ -74,6 +77,7 @@ class Hosts(unittest.TestCase):
         self.assertEqual(lab.files(), ["v1 mine"] + ["v1 one"] * 3)
         self.assertNotIn("app", lab.store.attempt("agent", "status").stdout)
 
+    @machine.needs("trials")
     def test_silent_and_broken_hosts_block_only_with_strict(self):
         lab = self.lab
         a, _, c = lab.join("a", "b", "c")
@@ -154,6 +158,7 @@ class Hosts(unittest.TestCase):
         lab.run("site", "export", f"{lab.folder}/all", "--with-secrets")
         self.assertEqual(pathlib.Path(lab.folder, "all/values.yaml").read_text().count("hunter2"), 2)
 
+    @machine.needs("trials")
     def test_the_largest_change_of_a_usual_request_is_planned_and_written_at_once(self):
         lab = self.lab
         lab.join("a")

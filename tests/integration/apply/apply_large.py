@@ -10,6 +10,7 @@ import re
 import ssl
 import unittest
 
+import machine
 from backups import restore, save
 from cluster import until
 from secure import flags
@@ -62,6 +63,7 @@ class Large(unittest.TestCase):
             found = {f"web/files/www/{p.name}": p.read_bytes() for p in pathlib.Path(agent.dir, "www").iterdir()}
             self.assertTrue(found == files, agent.name)
 
+    @machine.needs("trials")
     def test_unchanged_files_are_neither_stored_nor_sent_again(self):
         lab, files = self.lab, {**pages(200, 3000), "web/files/www/big": random.Random(1).randbytes(2 * MIB)}
         a, _ = lab.join("a", "b")
@@ -78,6 +80,7 @@ class Large(unittest.TestCase):
         self.assertEqual((lab.files(), self.pieces()), (["v2"] * 2, stored))
         self.assert_hosts_have(files)
 
+    @machine.needs("trials")
     def test_a_host_fetches_a_new_file_once(self):
         lab = self.lab
         lab.join("a")
@@ -94,6 +97,7 @@ class Large(unittest.TestCase):
         self.assertLess(self.sent_bytes(three_applies), 3 * MIB)
         self.assert_hosts_have(pages(1, 2 * MIB))
 
+    @machine.needs("trials")
     def test_versions_of_both_kinds_are_compared_exported_and_reverted_to(self):
         lab = self.lab
         lab.join("a")
@@ -173,6 +177,7 @@ class Large(unittest.TestCase):
         lab.write({"site.conf": "\nlarge_files = perhaps\n", "g0/templates/t": None, "g1/templates/t": None})
         refuse("site.conf:2: large_files is yes or no")
 
+    @machine.needs("trials")
     def test_one_version_changes_very_many_values_at_once(self):
         """The reload notes the letters of its file, so it would show half a version."""
         lab, n = self.lab, 5100  # a change puts n values and deletes n: more than TXN_OPS_CEILING
@@ -205,6 +210,7 @@ class Large(unittest.TestCase):
         self.assertIn("one apply or revert changes at most 9.5 MiB", lab.run("site", "check", str(lab.site), "--strict", code=1))
         self.assertIn("a version changes at most 9.5 MiB", lab.apply(code=2))
 
+    @machine.needs("trials")
     def test_a_plan_reads_no_unchanged_value(self):
         lab = self.lab
         lab.join("a")

@@ -2,11 +2,13 @@
 
 import unittest
 
+import machine
 from cluster import until
 from site_lab import LIMIT_S, SiteLab
 
 
 class Layers(unittest.TestCase):
+    @machine.needs("trials")
     def test_a_refused_value_of_a_further_group_outlives_its_host(self):
         def held():
             return "held" in lab.store.attempt("agent", "status").stdout

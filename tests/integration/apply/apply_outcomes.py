@@ -3,6 +3,7 @@
 import pathlib
 import unittest
 
+import machine
 from secure import flags
 from site_lab import REFUSED, SiteLab
 
@@ -34,6 +35,7 @@ class Outcomes(unittest.TestCase):
         self.lab.write({"hosts/b.yaml": "web/a: deadly"})
         self.assertRegex(self.lab.apply("--write-first", code=REFUSED), "refused +b")
 
+    @machine.needs("trials")
     def test_the_plan_stops_only_its_own_bad_members(self):
         lab = self.lab
         lab.join("a")

@@ -38,6 +38,7 @@ class Plain(unittest.TestCase):
                         f"reload = echo main >>{self.top}.seen; ! grep -Rs deadly {self.top}\n" +
                         sections.replace("TOP", self.top), **{f"web/files/{k}": v for k, v in (files or {}).items()}})
 
+    @machine.needs("trials")
     def test_all_kinds_have_check_canary_and_revert(self):
         lab, tops = self.lab, self.join("a", "b")
         for top in tops:
@@ -66,6 +67,7 @@ class Plain(unittest.TestCase):
         lab.run("site", "revert", "1", "--strict")
         self.assertEqual([contents(top) for top in tops], [first] * 2)
 
+    @machine.needs("trials")
     def test_a_file_may_have_its_own_reload(self):
         self.join("a")
         for files, seen in (({"a": "1", "b": "1"}, "own main"), ({"a": "2"}, "main"), ({"b": "2"}, "own")):
@@ -84,6 +86,7 @@ class Plain(unittest.TestCase):
             self.lab.apply("--strict")
         self.assertEqual(((top / "a").read_text(), len(list(top.glob("reload*")))), ("2", 1))
 
+    @machine.needs("trials")
     def test_a_tree_moves_with_or_without_its_files(self):
         top, = self.join("a")
         for name, words, wanted in (("x", (), "x"), ("y", ("--keep-files",), "xy"), ("z", (), "xz")):
@@ -91,6 +94,7 @@ class Plain(unittest.TestCase):
             self.lab.apply("--strict", *words)
             self.assertEqual(sorted(contents(top)), [f"{n}/f" for n in wanted])
 
+    @machine.needs("trials")
     def test_a_directory_gets_its_mode_whichever_file_comes_first(self):
         top, = self.join("a")
         sections = "[file a]\ncopy = c\ndest = TOP/d/conf/a\nmkdir = yes\n[file k]\ncopy = c\ndest = TOP/d/key\ndir_mode = 0700\n"
@@ -128,6 +132,7 @@ class Plain(unittest.TestCase):
         self.lab.apply("--strict")
         self.assertEqual(len(contents(top)), 150)
 
+    @machine.needs("trials")
     def test_copies_up_to_their_limit_are_checked_and_more_are_refused(self):
         top, = self.join("a")
         sections = [f"[file f{i}]\ncopy = big\ndest = TOP/f{i}\n" for i in range(16)]
@@ -151,6 +156,7 @@ class Plain(unittest.TestCase):
         self.assertTrue(contents(pathlib.Path(self.lab.folder, "copy/web/files")) == versions[0])
 
     @machine.needs("root")
+    @machine.needs("trials")
     def test_the_owner_of_a_directory_cannot_lead_the_agent_elsewhere(self):
         lab, (top,), nobody = self.lab, self.join("a"), pwd.getpwnam("nobody").pw_uid
         self.service("[files keys]\neach = /web/users\nsrc = key\ndest = TOP/{{.name}}/.ssh/keys\n"
@@ -170,6 +176,7 @@ class Plain(unittest.TestCase):
             lab.store.attempt("apply", str(lab.site), "--yes", "--repair", "--wait-timeout=5s")
             self.assertEqual((contents(victim), (victim / "keys").stat().st_uid), ({"keys": b"of root"}, 0))
 
+    @machine.needs("trials")
     def test_a_dest_that_cannot_be_written_fails_the_plan(self):
         top, = self.join("a")
         (top / "directory").mkdir()

@@ -4,11 +4,13 @@ import json
 import subprocess
 import unittest
 
+import machine
 from cluster import until
 from site_lab import LIMIT_S, SiteLab
 
 
 class Values(unittest.TestCase):
+    @machine.needs("trials")
     def test_a_long_list_changes_as_a_whole(self):
         def rules(first):
             return [{"on": i % 2 == 0, **{name: f"{name}{i}" for name in "abcde"}} for i in range(first, 500)]
@@ -37,6 +39,7 @@ class Values(unittest.TestCase):
                 lab.apply()
                 self.assertEqual(lab.value(f"/web/{n - 1}"), str(n % 7))
 
+    @machine.needs("trials")
     def test_a_change_of_the_type_alone_arrives(self):
         with SiteLab() as lab:
             lab.join("a")
@@ -45,6 +48,7 @@ class Values(unittest.TestCase):
                 lab.apply("--strict")
                 self.assertEqual(lab.files(), [wanted])
 
+    @machine.needs("trials")
     def test_the_hosts_of_a_group_change_with_an_apply(self):
         with SiteLab() as lab:
             lab.join("a", allows=("--services-from-store", "--address", "10.0.0.1", "--labels", "zone=x"))
@@ -56,6 +60,7 @@ class Values(unittest.TestCase):
             lab.apply("--strict")
             self.assertEqual(lab.files(), ["a,10.0.0.1,x b,10.0.0.2,y true"] * 2)
 
+    @machine.needs("trials")
     def test_the_time_alone_causes_no_reload(self):
         with SiteLab() as lab:
             lab.join("a", "b")

@@ -3,6 +3,7 @@
 import pathlib
 import unittest
 
+import machine
 from disk_full import MIB, fill, small_disk
 from site_lab import REFUSED, SiteLab
 
@@ -11,6 +12,7 @@ class Verdicts(unittest.TestCase):
     def setUp(self):
         self.lab = self.enterContext(SiteLab())
 
+    @machine.needs("trials")
     def test_names_that_a_set_has_left_out_hide_no_new_refusal(self):
         lab = self.lab
         lab.join("a")

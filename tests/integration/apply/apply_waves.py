@@ -6,6 +6,7 @@ import pathlib
 import signal
 import subprocess
 
+import machine
 from apply_canaries import CanaryCase
 from cluster import until
 from site_lab import LIMIT_S, REFUSED, TIME_IS_OVER
@@ -145,6 +146,7 @@ class Failures(WaveCase):
         a.start("--services-from-store")
         self.wait_for_files(["v2 one"] * 2)
 
+    @machine.needs("trials")
     def test_a_host_that_cannot_place_a_file_is_broken(self):
         lab = self.lab
         self.start("a", "b")

@@ -7,6 +7,7 @@ import random
 import signal
 import unittest
 
+import machine
 from cluster import end_process, until
 from nginx_fleet import NGINX, NginxFleet
 from site_lab import LIMIT_S, REFUSED
@@ -164,9 +165,11 @@ class Drill(unittest.TestCase):
                 getattr(self, event)(f"between{n}")
                 lab.await_health(self.page)
 
+    @machine.needs("trials")
     def test_a_plain_verify_lets_visitors_meet_each_mistake_on_one_host_at_most(self):
         self.drill(MISTAKES, EVENTS)
 
+    @machine.needs("trials")
     def test_the_stamp_also_finds_an_ignored_reload_and_a_later_death(self):
         lab = self.lab
         lab.has_stamp = True

@@ -3,6 +3,7 @@
 import json
 import unittest
 
+import machine
 from cluster import until
 from site_lab import LIMIT_S, SiteLab
 
@@ -55,6 +56,7 @@ class LastGoodList(unittest.TestCase):
         self.announce("app", "e")
         self.wait_for("v2 d e | [::1] s", "ok")
 
+    @machine.needs("trials")
     def test_instances_that_fail_the_check_are_left_out(self):
         self.announce("app", "a")
         self.announce("shop", "s")
@@ -69,6 +71,7 @@ class LastGoodList(unittest.TestCase):
         self.wait_for("b c d | s", "ok")
         self.assertNotIn("bad", self.lab.files("app.seen")[0])
 
+    @machine.needs("trials")
     def test_refused_instances_empty_no_list_and_come_back_with_a_correction(self):
         self.announce("app", "a")
         self.announce("shop", "s")

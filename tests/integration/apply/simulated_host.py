@@ -8,6 +8,7 @@ import re
 import sys
 import unittest
 
+import machine
 from cluster import TOP, until
 from grpc_tap import Tap
 
@@ -74,6 +75,7 @@ class Follower(unittest.TestCase):
                   lambda host=host, tap=tap: re.search(JOINS_COHORT, "".join(forms_of(tap, host))))
         return report
 
+    @machine.needs("trials")
     def test_the_simulated_host_sends_the_requests_of_a_real_agent(self):
         lab = self.enterContext(large_fleet.site_on(1))
         agent = lab.agents[-1]

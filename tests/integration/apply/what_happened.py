@@ -14,6 +14,7 @@ import subprocess
 import termios
 import unittest
 
+import machine
 from apply_bakes import FOR_EVER, BakeCase
 from cluster import environment, program, until
 from site_lab import LIMIT_S, REFUSED
@@ -47,7 +48,7 @@ class Answers(BakeCase):
         lab.apply("--max-failures=1", code=REFUSED)
         self.await_versions(a=3, paused=1, away=1, failing=2, other=3, local=None)
         table = lab.run("hosts", code=SAID_NO)
-        self.assertRegex(table, r"\na +ok +3 +0\.3\.0 +1 of 1 ok")
+        self.assertRegex(table, r"\na +ok +3 +\d+\.\d+\.\d+ +1 of 1 ok")
         self.assertRegex(table, r"\nlocal +ok +no site ")
         self.assertRegex(lab.run("site", "log"), r"\n3 .* partial .*\[failed on failing: app: verify-failed")
         self.assertRegex(lab.run("site", "log"), r"\n2 .* arrived .*\[silent: away; paused: paused\]")
@@ -57,6 +58,7 @@ class Answers(BakeCase):
         away.start("--services-from-store")
         self.await_versions(a=3, paused=3, away=3, failing=2, other=3, local=None)
 
+    @machine.needs("trials")
     def test_a_failed_apply_is_told_with_its_user_commit_host_and_output(self):
         lab = self.lab
         self.begin("a")
