@@ -1,4 +1,4 @@
-set(layers files config rollout health cycle render site source change report plan .)
+set(layers files config rollout health cycle render site source change runner report plan turn .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
@@ -40,13 +40,13 @@ decree_library(agent
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/check_run.c change/check_source.c
         change/file_job.c change/file_origin.c
-        change/instance_check.c change/kept_values.c change/renderer.c change/runner.c
-        change/service_command.c change/service_facts.c change/service_set.c change/shrink_guard.c
+        change/instance_check.c change/kept_values.c change/renderer.c runner/runner.c
+        change/service_command.c change/service_facts.c runner/service_set.c change/shrink_guard.c
         change/instance_sieve.c change/reloads.c change/sieve.c change/unit_journal.c
         report/host_status.c report/pace.c report/reporter.c
-        plan/answer_key.c plan/call_link.c plan/host_tests.c plan/plan_desk.c plan/plan_files.c
+        plan/answer_key.c turn/call_link.c plan/host_tests.c turn/plan_desk.c plan/plan_files.c
         plan/plan_service.c plan/plan_watch.c plan/planner.c plan/proposal.c plan/proposed_cycle.c plan/proposed_runners.c
-        plan/restart_run.c plan/turn_shell.c plan/why.c
+        plan/restart_run.c turn/turn_shell.c plan/why.c
         agent_life.c readiness.c signals.c
     LIBS decree_notify decree_render
     PRIVATE_LIBS decree_cert)

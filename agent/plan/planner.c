@@ -419,7 +419,7 @@ static void step(struct planner *p)
 
     if (host == NULL) {
         step_later(p, r->state, RETRY_MS);
-    } else if (r->state == PLANNER_WAITING && turn_shell_is_busy(p->env.turn)) {
+    } else if (r->state == PLANNER_WAITING && p->env.must_wait(p->env.data)) {
         step_later(p, r->state, TURN_LOOK_MS); /* its files are on their way back */
     } else if (r->state == PLANNER_WAITING) {
         read_proposal(p);

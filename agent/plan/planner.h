@@ -2,7 +2,8 @@
 #ifndef DECREE_AGENT_PLANNER_H
 #define DECREE_AGENT_PLANNER_H
 
-#include "turn_shell.h"
+#include "plan_watch.h"
+#include "proposal.h"
 #include "why.h"
 
 struct planner;
@@ -13,8 +14,9 @@ struct planner_env {
     const struct reporter *reporter;
     const struct plan_watch *watch;
     struct answer_lease *lease;
-    const struct turn_shell *turn;
     struct why *why;
+    bool (*must_wait)(const void *data); /* the files of another version may be live */
+    const void *data;
 };
 
 struct planner *planner_new(const struct planner_env *env);

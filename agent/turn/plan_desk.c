@@ -3,6 +3,7 @@
 #include "plan_desk.h"
 
 #include "planner.h"
+#include "turn_shell.h"
 
 struct plan_desk {
     struct plan_watch watch;
@@ -43,6 +44,11 @@ static void on_failure(void *data, const struct service *s, int64_t plan, struct
     }
 }
 
+static bool is_busy(const void *data)
+{
+    return plan_desk_is_busy(data);
+}
+
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter)
 {
     struct plan_desk *d = xmalloc(sizeof(*d));
@@ -54,7 +60,7 @@ struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *
     d->turn = turn_shell_new(
         &(struct turn_env){set, reporter, &d->watch, &d->lease, take_proposal, on_failure, d});
     d->planner =
-        planner_new(&(struct planner_env){set, reporter, &d->watch, &d->lease, d->turn, d->why});
+        planner_new(&(struct planner_env){set, reporter, &d->watch, &d->lease, d->why, is_busy, d});
     return d;
 }
 
