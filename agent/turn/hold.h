@@ -1,0 +1,102 @@
+/* One service during the turn of its host. Pure: held_service.c does the work on a host, and
+ * tests/fleet in a simulation. The participant sets the goal for all services together.
+ *
+ *     HALTING -> HALTED -> INSTALLING -> HOLDING -> ENDING -> COMMITTING ---------------> ENDED
+ *                              |                     ^  |                                   ^
+ *                              +---------------------+  v                                   |
+ *                                          RESTORING -> RESTORED -> REFRESHING -> RELOADING ->
+ * CLOSING
+ *
+ * The service's own cycle installs the version behind a checkpoint, and then follows the live keys
+ * with ordinary rounds. The commit drops the checkpoint.
+ *
+ * A rollback restores the checkpoint. If live keys have moved, a round with the previous definition
+ * renews their files, and reloads. Otherwise, or if that round ends before its reload, the program
+ * is reloaded with the checkpoint alone.
+ *
+ * A restart is an installation without files, and has no way back. */
+#ifndef DECREE_AGENT_HOLD_H
+#define DECREE_AGENT_HOLD_H
+
+#include "cycle.h"
+
+enum hold_role {
+    HOLD_CHANGES,
+    HOLD_RESTARTS,
+    HOLD_RESTS, /* the version lacks this service, and may give its files to another */
+};
+
+enum hold_goal {
+    GOAL_HALT,
+    GOAL_PREPARE,
+    GOAL_SWAP,
+    GOAL_COMMIT,
+    GOAL_ROLL_BACK,
+    GOAL_LEAVE,   /* the checkpoint stays for the next agent */
+    GOAL_ABANDON, /* the same, without a wait for any command */
+};
+
+enum hold_state {
+    HOLD_HALTING,
+    HOLD_HALTED,
+    HOLD_INSTALLING,
+    HOLD_HOLDING,
+    HOLD_ENDING, /* the cycle comes to a halt */
+    HOLD_RESTORING,
+    HOLD_RESTORED,
+    HOLD_REFRESHING,
+    HOLD_RELOADING,
+    HOLD_CLOSING,
+    HOLD_COMMITTING,
+    HOLD_ENDED,
+};
+
+enum hold_work {
+    HOLD_WAIT,
+    HOLD_GO_ON,   /* only the state has changed */
+    HOLD_RECALL,  /* find out whether the service has previous files */
+    HOLD_INSTALL, /* this work and the next three resume the cycle with hold_policy */
+    HOLD_FOLLOW,
+    HOLD_REFRESH,
+    HOLD_RELOAD,
+    HOLD_SWAP, /* this work and the next two are events of the cycle */
+    HOLD_HALT,
+    HOLD_INTERRUPT,
+    HOLD_COMMIT, /* the last three are jobs on the checkpoint */
+    HOLD_RESTORE,
+    HOLD_CLOSE, /* no reload is owed any more */
+};
+
+struct hold_facts {
+    enum hold_goal goal;
+    const struct host_call *call; /* for GOAL_PREPARE and GOAL_SWAP */
+    enum hold_state slowest;      /* of all held services */
+    struct monitor_facts signs;
+    bool has_previous; /* it runs with files of a known definition */
+    bool has_undone;   /* HOLD_RESTORE has brought files back */
+    bool has_moved;    /* in HOLD_RESTORED: these files lack newer live keys */
+};
+
+/* Begin with the first three members, and halt the cycle. */
+struct hold {
+    struct cycle *cycle;
+    enum hold_role role;
+    bool has_checkpoint; /* or may have one */
+
+    enum hold_state state;
+    bool was_up, was_broken; /* before the version; a new service was neither */
+    enum baseline instance;
+    bool is_canary, is_abandoned;
+    bool must_settle;           /* a program runs with the new files */
+    enum changes_state verdict; /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */
+    struct finding failure;     /* of the verdict; the caller clears it */
+    const char *aftermath;      /* static; what is still wrong after the rollback, or NULL */
+};
+
+/* Call it after all news, and each time until it returns HOLD_WAIT; but not during a job. */
+enum hold_work hold_step(struct hold *h, const struct hold_facts *f);
+struct attempt_policy hold_policy(const struct hold *h);
+/* For the participant. */
+enum changes_state hold_changes(const struct hold *h, enum hold_goal goal);
+
+#endif
