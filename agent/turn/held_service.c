@@ -1,0 +1,242 @@
+/* Turns each work of a hold into terms and an event for the runner, or into a job on a worker
+ * thread. The runner is halted during a job, so only one thread uses the checkpoint at a time.
+ *
+ * A failed job leaves an undecided change on the disk, which the next ordinary round rolls back. */
+#include "held_service.h"
+
+#include "change_undo.h"
+#include "log.h"
+
+/* ---- jobs ---- */
+
+static void run_job(uv_work_t *request)
+{
+    struct held_service *x = container_of(request, struct held_service, job.request);
+
+    if (x->job.work == HOLD_COMMIT) {
+        (void)checkpoint_commit(&x->checkpoint, x->job.revision, &x->job.error);
+    } else if (x->job.work == HOLD_RESTORE) {
+        checkpoint_close(&x->checkpoint);
+        (void)change_undo(&x->undone, &x->job.error);
+    } else {
+        (void)change_undo_finish(&x->undone, &x->job.error);
+    }
+}
+
+static void on_job(uv_work_t *request, int status _unused_)
+{
+    struct held_service *x = container_of(request, struct held_service, job.request);
+    const struct service_set_listener *listener = &x->entry->set->listener;
+
+    if (x->job.error.text != NULL) {
+        log_warn("cannot %s, and tries again: %s service=%s",
+            x->job.work == HOLD_COMMIT ? "record the new files" : "put the previous files back",
+            x->job.error.text, x->name);
+    } else if (x->job.work == HOLD_COMMIT) {
+        runner_keep_files(x->entry->runner, x->job.revision);
+    }
+    if (x->job.error.text != NULL && x->job.work == HOLD_RESTORE) {
+        x->machine.aftermath = "it cannot put the previous files back yet";
+    }
+    x->job.work = HOLD_WAIT;
+    listener->on_step(listener->data);
+}
+
+static void start_job(struct held_service *x, enum hold_work work, int64_t revision)
+{
+    int rc;
+
+    x->job.work = work;
+    x->job.revision = revision;
+    x->undone.s = x->version.s;
+    rc = uv_queue_work(x->entry->set->runners.command.loop, &x->job.request, run_job, on_job);
+    decree_assert(rc == 0);
+}
+
+/* ---- terms ---- */
+
+/* Where the service was off, it is as new: its verify cannot judge the previous state. */
+static const struct service *previous_of(const struct held_service *x)
+{
+    const struct service *s = runner_installed(x->entry->runner);
+
+    return s != NULL && !s->is_off ? s : NULL;
+}
+
+static void tell(const struct held_service *x, enum cycle_event_kind kind)
+{
+    runner_tell(
+        x->entry->runner, (struct cycle_event){.kind = kind, .abandons = x->machine.is_abandoned});
+}
+
+static struct runner_terms terms_of_version(struct held_service *x)
+{
+    return (struct runner_terms){.s = x->version.s,
+        .values = x->version.values,
+        .policy = hold_policy(&x->machine),
+        .checkpoint = &x->checkpoint,
+        .is_retired = x->version.is_retired,
+        .given_up = x->version.given_up};
+}
+
+/* A new service gets only a reload without its files, which may well fail. */
+static struct runner_terms terms_of_rollback(struct held_service *x)
+{
+    const struct service *previous = previous_of(x);
+
+    return (struct runner_terms){.s = previous != NULL ? previous : x->version.s,
+        .values = x->moved,
+        .policy = hold_policy(&x->machine),
+        .undone = &x->undone,
+        .is_retired = previous == NULL};
+}
+
+static void start(struct held_service *x, struct runner_terms terms, enum cycle_event_kind kind)
+{
+    runner_set_terms(x->entry->runner, &terms);
+    tell(x, kind);
+}
+
+static void install(struct held_service *x, const struct host_call *call)
+{
+    const struct service *previous = previous_of(x);
+    struct runner_terms terms = terms_of_version(x);
+
+    terms.is_new_version = true;
+    terms.repairs = call->repairs;
+    if (!checkpoint_is_open(&x->checkpoint)) { /* else the last agent has tried the commands */
+        terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);
+        terms.has_new_commands = previous == NULL || !service_acts_alike(previous, terms.s);
+    }
+    start(x, terms, EVENT_WAKE);
+}
+
+/* Live keys may have moved during the installation. */
+static void follow(struct held_service *x)
+{
+    const struct runner_terms terms = terms_of_version(x);
+    const struct cycle *c = x->machine.cycle;
+
+    runner_set_terms(x->entry->runner, &terms);
+    if (c->values.newest != terms.values || c->lacks_values) {
+        tell(x, EVENT_WAKE);
+    }
+}
+
+static void work(struct held_service *x, enum hold_work what, const struct hold_orders *orders)
+{
+    switch (what) {
+    case HOLD_WAIT:
+    case HOLD_GO_ON:
+        break;
+    case HOLD_RECALL:
+        runner_recall_files(x->entry->runner, x->entry->is_guest || x->entry->is_retiring);
+        break;
+    case HOLD_INSTALL:
+        install(x, orders->call);
+        break;
+    case HOLD_FOLLOW:
+        follow(x);
+        break;
+    case HOLD_REFRESH:
+        start(x, terms_of_rollback(x), EVENT_WAKE);
+        break;
+    case HOLD_RELOAD:
+        start(x, x->machine.role == HOLD_RESTARTS ? terms_of_version(x) : terms_of_rollback(x),
+            EVENT_RELOAD);
+        break;
+    case HOLD_SWAP:
+        tell(x, EVENT_SWAP);
+        break;
+    case HOLD_HALT:
+        tell(x, EVENT_HALT);
+        break;
+    case HOLD_INTERRUPT:
+        tell(x, EVENT_INTERRUPT);
+        break;
+    case HOLD_COMMIT:
+    case HOLD_RESTORE:
+    case HOLD_CLOSE:
+        start_job(x, what, orders->written_revision);
+        break;
+    }
+}
+
+bool held_service_step(struct held_service *x, const struct hold_orders *orders)
+{
+    const enum hold_state before = x->machine.state;
+    enum hold_work what;
+
+    if (before == HOLD_ENDED || x->job.work != HOLD_WAIT) {
+        return false;
+    }
+    if (before == HOLD_RESTORED && previous_of(x) != NULL) {
+        inputs_replace(&x->moved, runner_moved_values(x->entry->runner));
+    }
+    what = hold_step(&x->machine,
+        &(struct hold_facts){.goal = orders->goal,
+            .call = orders->call,
+            .slowest = orders->slowest,
+            .signs = runner_monitor_facts(x->entry->runner),
+            .has_previous = previous_of(x) != NULL,
+            .has_undone = x->undone.n > 0 && x->job.error.text == NULL,
+            .has_moved = x->moved != NULL});
+    if (before == HOLD_REFRESHING && x->machine.state != before && x->moved != NULL) {
+        runner_keep_files(x->entry->runner, 0);
+    }
+    work(x, what, orders);
+    return what != HOLD_WAIT;
+}
+
+/* ---- life ---- */
+
+struct held_service *held_service_new(
+    struct service_set *set, const struct service *s, enum hold_role role)
+{
+    struct held_service *x = xcalloc(1, sizeof(*x));
+
+    x->name = xstrdup(s->name);
+    x->version.s = service_ref(s);
+    x->entry = service_set_hold(set, s);
+    x->machine = (struct hold){.cycle = runner_held_cycle(x->entry->runner), .role = role};
+    x->checkpoint = (struct checkpoint){.dir = set->runners.dir, .service = x->name};
+    x->undone.dir = set->runners.dir;
+    return x;
+}
+
+void held_service_reopen(struct held_service *x)
+{
+    x->machine.has_checkpoint = checkpoint_reopen(&x->checkpoint) == 0;
+}
+
+void held_service_set_version(struct held_service *x, const struct service_version *version)
+{
+    decree_assert(x->machine.state <= HOLD_HALTED && x->version.given_up == NULL);
+    service_replace(&x->version.s, version->s);
+    inputs_replace(&x->version.values, inputs_ref(version->values));
+    x->version.is_retired = version->is_retired;
+    x->version.given_up = version->given_up != NULL ? buf_ref(version->given_up) : NULL;
+}
+
+void held_service_set_values(struct held_service *x, struct inputs *values_consume)
+{
+    inputs_replace(&x->version.values, values_consume);
+    if (x->machine.state == HOLD_HOLDING) {
+        runner_set_values(x->entry->runner, x->version.values);
+    }
+}
+
+void held_service_free(struct held_service *x)
+{
+    decree_assert(x->entry == NULL);
+    checkpoint_close(&x->checkpoint);
+    change_deinit(&x->undone);
+    finding_clear(&x->machine.failure);
+    err_clear(&x->job.error);
+    (void)inputs_unref(x->moved);
+    (void)inputs_unref(x->version.values);
+    (void)buf_unref(x->version.given_up);
+    (void)service_free(x->version.s);
+    free(x->name);
+    free(x);
+}

@@ -1,0 +1,62 @@
+/* Does the work that hold.h decides, with the service's own runner and its checkpoint. */
+#ifndef DECREE_AGENT_HELD_SERVICE_H
+#define DECREE_AGENT_HELD_SERVICE_H
+
+#include "hold.h"
+#include "service_set.h"
+
+/* What a version has for a service. All are references. */
+struct service_version {
+    struct service *s;
+    struct inputs *values; /* NULL if nothing is rendered */
+    bool is_retired;       /* the version lacks the service, and gives files up */
+    struct buf *given_up;  /* or NULL */
+};
+
+/* The same for all services of a turn. */
+struct hold_orders {
+    enum hold_goal goal;
+    const struct host_call *call;
+    int64_t written_revision; /* for GOAL_COMMIT */
+    enum hold_state slowest;
+};
+
+struct checkpoint_job {
+    uv_work_t request;
+    enum hold_work work; /* HOLD_WAIT: none is under way */
+    int64_t revision;
+    struct err error;
+};
+
+struct held_service {
+    /* For its owner. */
+    struct list link;
+    bool is_told; /* of its failure */
+
+    struct service_entry *entry; /* NULL after the release */
+    struct hold machine;
+    struct service_version version;
+
+    /* Private. */
+    char *name;           /* owned */
+    struct inputs *moved; /* a reference, or NULL */
+    struct checkpoint checkpoint;
+    struct change undone;
+    struct checkpoint_job job;
+};
+
+/* Halts the service. The set's listener hears of all its news. */
+struct held_service *held_service_new(
+    struct service_set *set, const struct service *s, enum hold_role role);
+/* Takes over the checkpoint that the last agent has left. */
+void held_service_reopen(struct held_service *x);
+/* Before the installation. Takes references. */
+void held_service_set_version(struct held_service *x, const struct service_version *version);
+/* The version's values have newer live keys. */
+void held_service_set_values(struct held_service *x, struct inputs *values_consume);
+/* Returns whether it has made a step. */
+bool held_service_step(struct held_service *x, const struct hold_orders *orders);
+/* After the release. */
+void held_service_free(struct held_service *x);
+
+#endif

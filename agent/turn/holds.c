@@ -1,0 +1,252 @@
+/* Steps the held services together, and gives each back to its feed when it has ended.
+ *
+ * A version may read live keys that the agent's mirror lacks, so the turn follows them itself. */
+#include "holds.h"
+
+#include "clock.h"
+#include "service_facts.h"
+#include "service_inputs.h"
+
+/* ---- live keys ---- */
+
+static bool follows_live_keys(const struct held_service *x)
+{
+    return x->version.values != NULL && x->version.s->live.n > 0 && x->version.s->n_scopes > 0;
+}
+
+static bool is_followed(const struct holds *h, const struct input *input)
+{
+    return input->kind == INPUT_LIVE &&
+        (h->fixed_keys == NULL || tree_find(h->fixed_keys, input->key) == NULL);
+}
+
+static void renew(const struct holds *h, struct held_service *x)
+{
+    const struct inputs *held = x->version.values;
+    _cleanup_inputs_ struct inputs *stored = service_inputs(x->version.s, h->live.mirror, 0);
+    _cleanup_inputs_ struct inputs *both = inputs_new(held);
+
+    for (struct input_pair p = {0}; inputs_next(held, stored, &p);) {
+        const struct input *input = is_followed(h, input_of(&p)) ? p.after : p.before;
+
+        if (input != NULL) {
+            inputs_add(both, *input);
+        }
+    }
+    if (inputs_differ(held, both) != 0) {
+        held_service_set_values(x, TAKE_PTR(both));
+    }
+}
+
+static void on_live_keys(void *data)
+{
+    const struct holds *h = data;
+
+    holds_for_each (x, h) {
+        if (h->live.is_loaded && follows_live_keys(x)) {
+            renew(h, x);
+        }
+    }
+}
+
+/* ---- goals ---- */
+
+void holds_init(struct holds *h, struct service_set *set)
+{
+    *h = (struct holds){.set = set, .live = {set->source, on_live_keys, .data = h}};
+    list_init(&h->all);
+}
+
+struct held_service *holds_find(const struct holds *h, const char *name)
+{
+    holds_for_each (x, h) {
+        if (strcmp(x->name, name) == 0) {
+            return x;
+        }
+    }
+    return NULL;
+}
+
+struct held_service *holds_add(struct holds *h, const struct service *s, enum hold_role role)
+{
+    struct held_service *x = holds_find(h, s->name);
+
+    decree_assert(h->orders.goal == GOAL_HALT);
+    h->began_ms = clock_wall_ms();
+    if (x == NULL) {
+        x = held_service_new(h->set, s, role);
+        list_add_tail(&h->all, &x->link);
+    }
+    return x;
+}
+
+void holds_prepare(struct holds *h, const struct host_call *call, const struct tree *fixed_keys)
+{
+    h->orders = (struct hold_orders){.goal = GOAL_PREPARE, .call = call};
+    h->fixed_keys = fixed_keys;
+    holds_for_each (x, h) {
+        if (x->machine.role == HOLD_CHANGES && x->version.values == NULL &&
+            !x->version.is_retired) {
+            x->machine.role = HOLD_RESTS; /* only the last agent's call had this service */
+        }
+        if (follows_live_keys(x)) {
+            (void)key_view_add(&h->live, x->version.s->n_scopes, x->version.s->scopes);
+        }
+    }
+    if (h->live.mirror != NULL) {
+        key_view_start(&h->live, 0);
+    }
+}
+
+void holds_swap(struct holds *h)
+{
+    h->orders.goal = GOAL_SWAP;
+}
+
+static void announce(const struct holds *h, bool has_version)
+{
+    holds_for_each (x, h) {
+        if (x->entry != NULL && x->machine.role == HOLD_CHANGES) {
+            x->entry->announced = has_version ? x->version.s : NULL;
+        }
+    }
+    service_set_announce(h->set);
+}
+
+void holds_announce(struct holds *h)
+{
+    announce(h, true);
+}
+
+void holds_end(struct holds *h, enum hold_goal goal, int64_t written_revision)
+{
+    decree_assert(goal > GOAL_SWAP);
+    key_view_stop(&h->live);
+    if (h->orders.goal != GOAL_ABANDON) {
+        h->orders = (struct hold_orders){.goal = goal, .written_revision = written_revision};
+    }
+    if (goal == GOAL_ROLL_BACK) {
+        announce(h, false);
+    }
+}
+
+/* ---- steps ---- */
+
+/* The lines of a version that is not written may quote secrets, which no mask knows after the turn.
+ * Several services may have the same unit. */
+static void skip_journals(const struct holds *h, const struct held_service *x)
+{
+    const uint64_t since_ms = h->orders.goal == GOAL_COMMIT ? h->began_ms : clock_wall_ms();
+
+    service_set_for_each (e, h->set) {
+        if (unit_journal_is_shared(e->feed->s, x->version.s)) {
+            runner_skip_journal(e->runner, since_ms);
+        }
+    }
+}
+
+static void release_ended(const struct holds *h)
+{
+    bool has_news = false;
+
+    holds_for_each (x, h) {
+        if (x->entry == NULL || x->machine.state != HOLD_ENDED) {
+            continue;
+        }
+        if (x->machine.has_checkpoint) {
+            skip_journals(h, x);
+        }
+        service_set_release(TAKE_PTR(x->entry), h->orders.goal == GOAL_COMMIT);
+        has_news = true;
+    }
+    if (has_news) {
+        service_set_announce(h->set);
+        source_settle(h->set->source);
+    }
+}
+
+static bool step_all(struct holds *h)
+{
+    bool has_moved = false;
+
+    h->orders.slowest = HOLD_ENDED;
+    holds_for_each (x, h) {
+        h->orders.slowest = MIN(h->orders.slowest, x->machine.state);
+    }
+    holds_for_each (x, h) {
+        has_moved = held_service_step(x, &h->orders) || has_moved;
+    }
+    return has_moved;
+}
+
+enum changes_state holds_step(struct holds *h)
+{
+    enum changes_state all = CHANGES_NONE;
+
+    while (step_all(h)) {}
+    /* After a commit the feeds may still have the previous version, so that waits for the finish.
+     */
+    if (h->orders.goal != GOAL_COMMIT && h->orders.slowest > HOLD_RESTORED) {
+        release_ended(h);
+    }
+    holds_for_each (x, h) {
+        all = MAX(all, hold_changes(&x->machine, h->orders.goal));
+    }
+    return all;
+}
+
+void holds_finish(struct holds *h)
+{
+    bool was_undone = false;
+
+    release_ended(h);
+    list_for_each_safe (link, &h->all) {
+        struct held_service *x = list_entry(link, struct held_service, link);
+
+        was_undone = was_undone || x->undone.n > 0;
+        held_service_free(x);
+    }
+    if (was_undone) { /* the version may have harmed any service */
+        service_set_for_each (e, h->set) {
+            runner_forgive(e->runner);
+        }
+    }
+    holds_init(h, h->set);
+}
+
+/* ---- questions ---- */
+
+/* The files of a leaving service may belong to the version. */
+bool holds_are_at_rest(const struct holds *h)
+{
+    return h->orders.slowest > HOLD_HALTING && h->set->runners.feeds->n_leaving == 0;
+}
+
+/* The second verify guards against an answer of the old process, which the stamp excludes. */
+static uint64_t settle_ms(const struct service *s, const struct host_call *call)
+{
+    const struct sign_facts signs = service_signs(s);
+
+    if (call->is_restart) {
+        return MAX(s->delays.settle_ms, s->delays.second_verify_ms);
+    }
+    if (s->delays.settle_ms != 0 && !call->is_revert) {
+        return s->delays.settle_ms;
+    }
+    if (s->delays.settle_ms == 0 && call->role == CALL_FOLLOWER && service_verifies_stamp(s)) {
+        return 0;
+    }
+    return signs.has_verify || signs.has_instance ? s->delays.second_verify_ms : 0;
+}
+
+uint64_t holds_settle_ms(const struct holds *h)
+{
+    uint64_t ms = 0;
+
+    holds_for_each (x, h) {
+        if (h->orders.goal == GOAL_SWAP && x->machine.must_settle && !x->version.is_retired) {
+            ms = MAX(ms, settle_ms(x->version.s, h->orders.call));
+        }
+    }
+    return ms;
+}
