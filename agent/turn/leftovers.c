@@ -1,0 +1,139 @@
+/* An upgrade may restart all agents during a bake. If each rolled back and took the version again,
+ * all programs would restart together, twice. So the files stay, and the next agent claims the same
+ * call and finds them right. Without a call it rolls back, after the earlier waves. */
+#include "leftovers.h"
+
+#include "log.h"
+#include "saver.h"
+
+/* Both names are a part of the state directory's format. */
+static const char site_file[] = "canary", call_file[] = "held";
+
+enum { CLAIM_MS = 2000 };
+
+/* ---- the end of a turn ---- */
+
+int leftovers_save_site(const struct holds *h, const struct host_site *proposed, struct err *reterr)
+{
+    holds_for_each (x, h) {
+        if (x->entry->is_guest || x->entry->is_retiring) {
+            _cleanup_strbuf_ struct strbuf saved = {0};
+
+            host_site_encode(proposed, &saved);
+            return file_replace_at(h->set->runners.dir->fd, site_file, strbuf_bytes(&saved),
+                &file_attrs_private, reterr);
+        }
+    }
+    return 0;
+}
+
+static void save_call(const struct state_dir *dir, const struct host_call *call)
+{
+    _cleanup_free_ char *text = host_call_format(&(struct host_call){.plan = call->plan,
+        .host = call->host,
+        .marks = "",
+        .has_bakes = call->has_bakes,
+        .services = call->services,
+        .back = call->back});
+    _cleanup_err_ struct err e = {0};
+
+    log_info("leaves the files of the running apply in place until its next start");
+    if (file_replace_at(dir->fd, call_file, bytes_str(text), &file_attrs_private, &e) < 0) {
+        log_warn("the next start will roll them back at once: %s", e.text);
+    }
+}
+
+void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct host_call *call)
+{
+    if (goal == GOAL_COMMIT) {
+        (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
+    } else if (goal == GOAL_LEAVE) {
+        save_call(h->set->runners.dir, call);
+    }
+}
+
+/* A stop may have left a change undecided. */
+void leftovers_note_finish(const struct holds *h)
+{
+    if (h->set->stop == STOP_NONE && !list_empty(&h->all)) {
+        (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
+    }
+}
+
+/* ---- the next start ---- */
+
+void leftovers_load(struct leftovers *l, const struct state_dir *dir)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    if (file_read_at(dir->fd, call_file, SAVER_BYTES_MAX, &text, NULL) == 0) {
+        l->call = host_call_parse(&l->memory, strbuf_bytes(&text));
+        (void)unlinkat(dir->fd, call_file, 0);
+    }
+    if (l->call.plan == 0) {
+        leftovers_clear(l);
+    }
+}
+
+static void load_guests(const struct service_set *set, struct services_config *ret)
+{
+    _cleanup_strbuf_ struct strbuf saved = {0};
+    _cleanup_(host_site_deinit) struct host_site site = {0};
+
+    if (file_read_at(set->runners.dir->fd, site_file, SAVER_BYTES_MAX, &saved, NULL) == 0 &&
+        host_site_decode(strbuf_bytes(&saved), &site)) {
+        (void)source_load_config(set->source, &site, ret, NULL);
+    }
+}
+
+void leftovers_recover(const struct leftovers *l, struct holds *h)
+{
+    _cleanup_(services_config_deinit) struct services_config proposed = {0};
+
+    load_guests(h->set, &proposed);
+    for (size_t i = 0; i < proposed.n; i++) {
+        const struct service *s = proposed.services[i];
+
+        if (texts_have(l->call.services, s->name)) {
+            held_service_reopen(holds_add(h, s, HOLD_CHANGES));
+        } else if (service_set_find(h->set, s->name) == NULL) {
+            service_set_take_back(h->set, s);
+        }
+    }
+    service_set_for_each (e, h->set) {
+        if (texts_have(l->call.services, e->name) && !e->feed->is_held) {
+            held_service_reopen(holds_add(h, e->feed->s, HOLD_CHANGES));
+        }
+    }
+    if (l->call.plan == 0) {
+        (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
+    }
+}
+
+enum hold_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f)
+{
+    if (l->given_up_ms == 0) {
+        l->given_up_ms = f->now_ms + (uint64_t)turn_lease_s(&l->call) * 1000;
+    }
+    if (f->knows_calls) {
+        l->given_up_ms = MIN(l->given_up_ms, f->now_ms + CLAIM_MS);
+    }
+    if (f->is_written) {
+        return GOAL_COMMIT;
+    }
+    if (f->is_paused || f->now_ms >= leftovers_deadline_ms(l)) {
+        return GOAL_ROLL_BACK;
+    }
+    return f->is_stopping ? GOAL_LEAVE : GOAL_HALT;
+}
+
+uint64_t leftovers_deadline_ms(const struct leftovers *l)
+{
+    return l->given_up_ms + (uint64_t)l->call.back.ms;
+}
+
+void leftovers_clear(struct leftovers *l)
+{
+    arena_deinit(&l->memory);
+    *l = (struct leftovers){0};
+}

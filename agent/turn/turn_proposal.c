@@ -1,0 +1,69 @@
+/* The values of a held version are fixed here. Only live keys change them later, so a put during
+ * the apply waits for its end. */
+#include "turn_proposal.h"
+
+#include "service_inputs.h"
+
+/* A mirror does not know when a key was deleted, but the runner has seen it. */
+static int64_t put_revision_of(const struct held_service *x, int64_t revision)
+{
+    const struct inputs *all = x->version.values;
+    int64_t newest = MIN(runner_put_revision(x->entry->runner), revision);
+
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->list[i].kind == INPUT_SHARED && all->list[i].mod_revision <= revision) {
+            newest = MAX(newest, all->list[i].mod_revision);
+        }
+    }
+    return newest;
+}
+
+static int64_t hold_service(
+    struct holds *h, const struct proposal *p, const struct proposed_service *y)
+{
+    struct held_service *x = holds_add(h, y->s, HOLD_CHANGES);
+    _cleanup_inputs_ struct inputs *values =
+        y->is_retired ? NULL : service_inputs(y->s, p->values, p->revision);
+
+    held_service_set_version(
+        x, &(struct service_version){y->s, values, y->is_retired, p->given_up});
+    return values != NULL ? put_revision_of(x, p->revision) : 0;
+}
+
+int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct host_call *call)
+{
+    int64_t newest = 0;
+
+    for (size_t i = 0; i < p->n; i++) {
+        const struct proposed_service *y = &p->services[i];
+
+        if (y->s->group != NULL && texts_have(call->services, y->s->name)) {
+            const int64_t put_revision = hold_service(h, p, y);
+
+            newest = MAX(newest, put_revision);
+        }
+    }
+    for (size_t i = 0; i < p->n_leaving; i++) {
+        const struct service_entry *e = service_set_find(h->set, p->leaving[i]);
+
+        if (e != NULL) {
+            (void)holds_add(h, e->feed->s, HOLD_RESTS);
+        }
+    }
+    p->values = mirror_free(p->values);
+    return newest;
+}
+
+bool turn_proposal_hold_for_restart(struct holds *h, const char *service)
+{
+    const struct service_entry *e = service_set_find(h->set, service);
+
+    if (e == NULL || e->feed->s->group == NULL) {
+        return false;
+    }
+    if (e->feed->s->restart.argv == NULL || e->feed->s->is_off) {
+        return false;
+    }
+    (void)holds_add(h, e->feed->s, HOLD_RESTARTS);
+    return true;
+}

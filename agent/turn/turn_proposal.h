@@ -1,0 +1,13 @@
+/* Holds the services that a call names, each with what the proposal has for it. */
+#ifndef DECREE_AGENT_TURN_PROPOSAL_H
+#define DECREE_AGENT_TURN_PROPOSAL_H
+
+#include "holds.h"
+#include "proposal.h"
+
+/* Takes the values out of the proposal. Returns put_revision of struct participant_facts. */
+int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct host_call *call);
+/* Returns false if the host has no such service with a restart command. */
+bool turn_proposal_hold_for_restart(struct holds *h, const char *service);
+
+#endif
