@@ -68,6 +68,14 @@ static inline bool fleet_grant_is_wide(const char *prefix)
 #define FLEET_TURNS "_decree/turns"
 /* After FLEET_TURNS GROUP: a put of this key accepts a shrunk change (agent/rollout/consent.h). */
 #define FLEET_CONSENT "/consent"
+/* After FLEET_TURNS "/_group/GROUP": the hosts that take a tested version after its write. Each key
+ * has the lease of a host. No service has such a name.
+ *
+ *     /.late/hosts/NAME   it waits for its turn, or has it
+ *     /.late/passed       the revision of the version that a late host has passed */
+#define FLEET_LATE "/.late/"
+#define FLEET_LATE_HOSTS "hosts/"
+#define FLEET_LATE_PASSED "passed"
 /* A record begins with this text and a revision, which automatic compaction spares; 0: none. */
 #define FLEET_KEEP "{\"keep\":"
 
