@@ -1,0 +1,232 @@
+/* The store may have a put by now that no host has tested, or that a canary has refused. So the
+ * turn takes the version's values, and the rules for puts bring the rest afterwards.
+ *
+ * A service that cannot judge the version is waived: it takes its files by the rules for puts,
+ * which know how to wait for a program that is down. The turn is repeated without it. */
+#include "late_host.h"
+
+#include "late_rules.h"
+#include "reloads.h"
+#include "service_inputs.h"
+
+#define late_for_each(e, l)                                                                        \
+    service_set_for_each (e, (l)->gate.set)                                                        \
+        if (late_gate_has_stopped(&(l)->gate, e))
+
+static const struct host_site *site_of(const struct late_host *l)
+{
+    return site_follower_site(l->gate.set->runners.feeds->site);
+}
+
+static const struct version_proof *proof_of(
+    const struct late_host *l, const struct service_entry *e)
+{
+    return host_site_group_proof(site_of(l), e->feed->s->group);
+}
+
+static const struct cycle_values *values_of(const struct service_entry *e)
+{
+    return cycle_own_values(runner_cycle(e->runner));
+}
+
+/* ---- values ---- */
+
+static bool has_current_values(struct late_host *l)
+{
+    late_for_each (e, l) {
+        struct feed_values v;
+
+        if (!feed_values(e->feed, &v) || v.is_stale) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The caller's. */
+static struct inputs *newest_values(const struct service_entry *e)
+{
+    return service_inputs(e->feed->s, e->feed->feeds->mirror, feed_revision(e->feed));
+}
+
+/* A put that the shrink guard would hold is no reason for a try. */
+static bool has_put_after(const struct service_entry *e, int64_t revision)
+{
+    const struct cycle *c = runner_cycle(e->runner);
+    const struct inputs *all = c->values.newest;
+
+    if (c->state != CYCLE_ASKING || c->news.is_dirty || c->attempt.staged.is_shrunk) {
+        return false;
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->list[i].kind != INPUT_LIVE && all->list[i].mod_revision > revision) {
+            return true;
+        }
+    }
+    return runner_put_revision(e->runner) > revision;
+}
+
+/* The caller's; NULL if they must be read first. */
+static struct inputs *version_values(const struct late_host *l, const struct service_entry *e)
+{
+    _cleanup_inputs_ struct inputs *newest = newest_values(e), *written = NULL;
+
+    if (l->takes_puts || cycle_values_are_proven(values_of(e), proof_of(l, e), newest)) {
+        return TAKE_PTR(newest);
+    }
+    if (l->written.is_loaded) {
+        written = service_inputs(e->feed->s, l->written.mirror, l->version_revision);
+    } else if (!l->written.has_failed) {
+        return NULL;
+    }
+    return late_values(proof_of(l, e), values_of(e)->kept, written, newest);
+}
+
+static void read_written(struct late_host *l)
+{
+    service_set_for_each (e, l->gate.set) {
+        if (late_gate_of(&l->gate, e) != NULL && e->feed->group != FEED_NO_GROUP) {
+            (void)key_view_add(&l->written, e->feed->s->n_scopes, e->feed->s->scopes);
+        }
+    }
+    key_view_start(&l->written, l->version_revision);
+}
+
+static bool has_values_already(const struct service_entry *e, const struct inputs *values)
+{
+    const struct inputs *kept = values_of(e)->kept;
+
+    if (kept == NULL || kept->definition != values->definition) {
+        return false;
+    }
+    return (inputs_differ(kept, values) & (INPUT_SHARED | INPUT_OWN)) == 0;
+}
+
+/* Returns whether each waiting service has its values. */
+static bool find_values(struct late_host *l)
+{
+    bool has_all = true;
+
+    late_for_each (e, l) {
+        _cleanup_inputs_ struct inputs *values = version_values(l, e);
+
+        if (values != NULL && !has_values_already(e, values)) {
+            continue;
+        }
+        has_all = false;
+        if (values != NULL) {
+            late_gate_waive(&l->gate, e);
+        } else if (l->written.sync == NULL) {
+            read_written(l);
+        }
+    }
+    return has_all;
+}
+
+/* ---- before the turn ---- */
+
+static bool has_failed(struct late_host *l)
+{
+    const struct late_record *r = &l->gate.record;
+
+    late_for_each (e, l) {
+        if (finding_is_set(&r->failure) && has_put_after(e, r->failed_revision)) {
+            l->takes_puts = true;
+            late_gate_forget_failure(&l->gate);
+        }
+    }
+    return finding_is_set(&r->failure);
+}
+
+/* The files are not compared yet, so each command of the service counts. */
+static struct amount pace_of(const struct service_entry *e)
+{
+    const struct change any = {.s = e->feed->s};
+
+    return reloads_pace(any.s, reloads_restart(&any, runner_installed(e->runner)));
+}
+
+bool late_host_is_outdated(const struct late_host *l)
+{
+    return l->version_revision != site_of(l)->written_revision;
+}
+
+void late_host_stand_back(struct late_host *l)
+{
+    late_slot_leave(&l->slot, 0);
+    key_view_stop(&l->written);
+}
+
+bool late_host_step(struct late_host *l)
+{
+    if (late_host_is_outdated(l)) {
+        late_host_stand_back(l);
+        l->version_revision = site_of(l)->written_revision;
+        l->takes_puts = false;
+    }
+    if (!late_gate_step(&l->gate) || !has_current_values(l) || has_failed(l)) {
+        late_host_stand_back(l);
+        return false;
+    }
+    if (!find_values(l)) {
+        return false;
+    }
+    if (l->slot.n_groups == 0) {
+        late_for_each (e, l) {
+            late_slot_want(&l->slot, e->feed->s->group, proof_of(l, e), pace_of(e));
+        }
+    }
+    return late_slot_step(&l->slot, l->standing);
+}
+
+/* ---- the turn ---- */
+
+void late_host_begin(struct late_host *l, struct holds *holds)
+{
+    l->revision = l->version_revision;
+    late_for_each (e, l) {
+        _cleanup_inputs_ struct inputs *values = version_values(l, e);
+        struct held_service *x;
+
+        l->call = late_call(proof_of(l, e), l->gate.set->o->name);
+        if (l->takes_puts) {
+            l->revision = MAX(l->revision, feed_revision(e->feed));
+        }
+        x = holds_add(holds, e->feed->s, HOLD_CHANGES);
+        held_service_set_version(x, &(struct service_version){.s = x->version.s, .values = values});
+    }
+    key_view_stop(&l->written);
+    key_view_stop(&l->slot.view);
+}
+
+void late_host_end(struct late_host *l, enum call_result result, const struct turn_failure *failure)
+{
+    struct service_entry *e;
+
+    late_slot_leave(&l->slot, result == CALL_PASSED ? l->standing.lease : 0);
+    if (!finding_is_set(&failure->finding) || result == CALL_BACK || late_host_is_outdated(l)) {
+        return;
+    }
+    e = service_set_find(l->gate.set, failure->service);
+    if (e != NULL && (result == CALL_UNFIT || failure->was_broken)) {
+        late_gate_waive(&l->gate, e);
+    } else {
+        late_gate_fail(&l->gate, failure->service, &failure->finding, l->revision);
+    }
+}
+
+/* ---- life ---- */
+
+void late_host_init(
+    struct late_host *l, struct service_set *set, void (*on_news)(void *data), void *data)
+{
+    *l = (struct late_host){.gate.set = set, .written = {set->source, on_news, .data = data}};
+    late_slot_init(&l->slot, set->source, on_news, data);
+}
+
+void late_host_close(struct late_host *l)
+{
+    key_view_stop(&l->written);
+    late_slot_close(&l->slot);
+    late_gate_deinit(&l->gate);
+}
