@@ -24,6 +24,10 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
         .repairs = field_flag(json, "repair"),
         .services = field_texts(a, json, "services"),
         .except = field_texts(a, json, "except"),
+        /* A command of 0.3.0 does not tell absent hosts from the others. */
+        .unfit = field_texts(a, json, field_count(json, "hosts") != 0 ? "unfit" : "except"),
+        .settled = field_texts(a, json, "settled"),
+        .n_hosts = field_count(json, "hosts"),
         .failed = field_texts(a, json, "failed"),
         .deleted = deleted,
         .n_deleted = json_array_size(ids)};
@@ -39,6 +43,9 @@ char *version_proof_format(const struct version_proof *p)
     for (size_t i = 0; i < p->n_deleted; i++) {
         (void)json_array_append_new(ids, json_integer(p->deleted[i]));
     }
+    field_set_texts(json, "unfit", p->unfit);
+    field_set_texts(json, "settled", p->settled);
+    field_set_count(json, "hosts", p->n_hosts);
     field_set_texts(json, "failed", p->failed);
     return json_take_text(json);
 }
@@ -46,6 +53,14 @@ char *version_proof_format(const struct version_proof *p)
 bool version_proof_names(const struct version_proof *p, const char *service, const char *host)
 {
     return texts_have(p->services, service) && !texts_have(p->except, host);
+}
+
+bool version_proof_vouches(const struct version_proof *p, const char *service, const char *host)
+{
+    if (p->is_newcomer || texts_have(p->unfit, host)) {
+        return false;
+    }
+    return texts_have(p->services, service) || texts_have(p->settled, service);
 }
 
 bool version_proof_covers(const struct version_proof *p, struct bytes key, int64_t mod_revision)

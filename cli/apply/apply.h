@@ -94,7 +94,7 @@ struct apply {
     struct plan_answers answers;
     struct coordinator turns;
     json_t *positions; /* in turns.all, by the names of the hosts */
-    json_t *unproven;  /* {HOST: true}: no canary stands for it */
+    json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     unsigned n_write_tries;
     bool is_write_unsure; /* its reply is lost */
     bool is_noted;        /* among the unwritten applies */

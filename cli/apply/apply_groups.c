@@ -100,6 +100,13 @@ int apply_read_groups(struct apply *a)
     {
         take_group(a, &stored, group);
     }
+    for (size_t i = 0; i < a->fleet.n; i++) { /* late hosts */
+        const struct host_head *head = &a->fleet.hosts[i]->head;
+
+        if (head->has_failed_version && !texts_have(a->reach.failed, head->name)) {
+            texts_add(&a->memory, &a->reach.failed, head->name);
+        }
+    }
     if (a->versions.n > 0) {
         settle_head(a);
     }

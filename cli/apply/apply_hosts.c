@@ -28,6 +28,12 @@ static bool is_unproven(const struct plan_line *line)
         (!plan_result_agrees(line->result) && line->canary.group == NULL);
 }
 
+static bool is_absent(const struct plan_line *line)
+{
+    return line->result == PLAN_SILENT || line->result == PLAN_PAUSED ||
+        line->result == PLAN_NO_ANSWER;
+}
+
 /* ---- health ---- */
 
 static bool is_failing(const struct service_line *s, const struct plan_line *line)
@@ -127,7 +133,7 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
             add_service(a, h, line);
             add_health(a, h, line);
         } else if (is_unproven(line)) {
-            json_object_set_new(a->unproven, h->candidate.host, json_true());
+            json_object_set_new(a->unproven, h->candidate.host, json_boolean(is_absent(line)));
         }
     }
     for (size_t i = 0; i < h->health.failing.n; i++) {

@@ -1,7 +1,8 @@
 /* Names the untested parts of a version, and writes the proof of the tested parts.
  *
- * A host for which no canary stands is unproven. After the write it keeps the rules for puts
- * (agent/rollout), and so do the hosts that have not answered. */
+ * A host that lacks a tested version takes it as a late host (agent/turn). A host whose plan was
+ * incomplete keeps the rules for puts (agent/rollout). Agents of 0.3.0 also keep these rules if
+ * they have not answered, or if no canary stands for them. */
 #include "apply.h"
 #include "groups.h"
 #include "site_derived.h"
@@ -194,16 +195,55 @@ static bool is_proven(const struct apply *a, const char *group, const char *serv
     return json_object_get(a->turns.choice.passed, name) != NULL;
 }
 
+/* It works on a running host, and no put for it waits or is refused. */
+static bool is_settled(const struct apply *a, const char *group, const char *service)
+{
+    bool works = false;
+
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        const struct host_record *r = a->fleet.hosts[i];
+        const struct service_line *s;
+
+        if (!r->is_alive || r->head.has_failed_version || !texts_have(r->head.groups, group)) {
+            continue;
+        }
+        s = host_record_service_if_troubled(r, service);
+        if (s != NULL &&
+            (s->state == SERVICE_HELD || service_state_coarse(s->state) == HOST_REFUSED)) {
+            return false;
+        }
+        works = works || s == NULL || s->state == SERVICE_OK;
+    }
+    return works && !is_changed_anywhere(a, group, service);
+}
+
+static int64_t count_hosts(const struct apply *a, const char *group)
+{
+    const json_t *groups;
+    const char *name;
+    int64_t n = 0;
+
+    json_object_foreach(a->hosts, name, groups)
+    {
+        n += groups_index(groups, group) >= 0;
+    }
+    return n;
+}
+
 static void list_hosts(
     const struct apply *a, const char *group, struct arena *memory, struct version_proof *p)
 {
-    const json_t *unused;
+    const json_t *is_absent;
     const char *name;
 
-    json_object_foreach(a->unproven, name, unused)
+    json_object_foreach(a->unproven, name, is_absent)
     {
-        if (groups_index(json_object_get(a->hosts, name), group) >= 0) {
-            texts_add(memory, &p->except, name);
+        if (groups_index(json_object_get(a->hosts, name), group) < 0) {
+            continue;
+        }
+        texts_add(memory, &p->except, name);
+        if (!json_is_true(is_absent)) {
+            texts_add(memory, &p->unfit, name);
         }
     }
     host_table_for_each (h, a->turns.all) {
@@ -225,7 +265,8 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
     _cleanup_free_ int64_t *deleted = NULL;
     struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.number,
         .is_revert = a->options.is_revert,
-        .repairs = a->options.repairs};
+        .repairs = a->options.repairs,
+        .n_hosts = count_hosts(a, g->name)};
     const json_t *unused;
     const char *service;
 
@@ -236,6 +277,13 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
             texts_add(&memory, &p.services, service);
         }
     }
+    json_object_foreach(g->keys, service, unused)
+    {
+        if (p.services.n > 0 && !texts_have(p.services, service) &&
+            is_settled(a, g->name, service)) {
+            texts_add(&memory, &p.settled, service);
+        }
+    }
     for (size_t i = 0; i < a->writes.n && p.services.n > 0; i++) {
         const struct bytes key = a->writes.entries[i].key;
         const bool is_deleted = a->writes.entries[i].is_deleted;
@@ -244,7 +292,9 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
             LIST_ADD(deleted, p.n_deleted) = version_proof_id(key);
         }
     }
-    p.except.n = p.services.n > 0 ? p.except.n : 0;
+    if (p.services.n == 0) {
+        p.except.n = p.unfit.n = 0;
+    }
     p.deleted = deleted;
     return version_proof_format(&p);
 }

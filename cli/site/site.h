@@ -116,7 +116,7 @@ bool site_is_own_file(const char *path);
 /* The meaning of the site stays as it is, until the next site_parse. */
 void site_drop_own_files(struct site *s);
 const struct site_group *site_find_group(const struct site *s, const char *name);
-/* Whether any service of the group has a verify command. */
+/* Whether any service of the group has a verify command, or announces a check. */
 bool site_group_verifies(const struct site_group *g);
 /* Whether the group has this service, with a restart command. */
 bool site_group_can_restart(const struct site_group *g, const char *service);
