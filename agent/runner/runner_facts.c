@@ -1,0 +1,94 @@
+/* Describes the world to the cycle: the definition in use, and either the stored surroundings or
+ * the terms of a turn. */
+#include "clock.h"
+#include "runner_impl.h"
+#include "service_facts.h"
+
+const struct service *runner_judged(const struct runner *r)
+{
+    if (runner_is_retired(r)) {
+        return NULL;
+    }
+    if (runner_has_terms(r)) {
+        return r->s;
+    }
+    return r->installed != NULL || r->feed.is_held ? r->installed : r->s;
+}
+
+static struct cycle_facts facts_by_store(const struct runner *r)
+{
+    const struct runner_env *env = r->env;
+    const struct host_site *site = site_follower_site(env->feeds->site);
+    struct cycle_facts f = service_facts(r->s, r->feed.s, r->former);
+
+    f.is_paused = env->feeds->is_paused;
+    f.has_rollout = r->rollout != NULL;
+    f.is_awaited = r->rollout != NULL && rollout_is_awaited(r->rollout);
+    f.has_kept_templates = r->kept != NULL;
+    f.is_redefined = r->next != NULL;
+    f.proof = host_site_proof(site, r->s, env->host);
+    f.defined_at = r->s->group != NULL ? site->written_revision : 0;
+    f.awaits_version = env->awaits_version(r->data);
+    if (r->cycle.values.wish.is_revert) {
+        f.settle_ms = 0;
+    }
+    /* As in consul-template, first files do not wait. */
+    if (env->is_once || (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
+        f.quiet_min_ms = 0;
+    }
+    return f;
+}
+
+/* The turn itself waits for the second verify, so that live keys need not. */
+static struct cycle_facts facts_by_terms(const struct runner *r)
+{
+    const struct runner_terms *t = &r->terms;
+    struct cycle_facts f = service_facts(r->s, r->s, NULL);
+
+    f.policy = t->policy;
+    f.settle_ms = f.second_verify_ms = 0;
+    if (t->policy.is_single) {
+        f.quiet_min_ms = 0;
+        f.restarts = false;
+    }
+    if (t->policy.is_restart) {
+        f.has_reload = true;
+        f.drains = r->s->announce.drain_ms != 0;
+    }
+    if (t->undone != NULL && service_first_reload(t->undone->s) != NULL) {
+        f.has_reload = true;
+    }
+    return f;
+}
+
+struct cycle_facts runner_facts(const struct runner *r)
+{
+    const struct runner_env *env = r->env;
+    struct cycle_facts f = runner_has_terms(r) ? facts_by_terms(r) : facts_by_store(r);
+
+    f.now_ms = clock_boot_ms();
+    f.host = env->host;
+    f.cohort = r->cohort;
+    f.uses_lookups = r->renderer.lookups != NULL && lookups_are_used(r->renderer.lookups);
+    f.reads_paths = r->renderer.reads.paths.len > 0;
+    f.is_once = env->is_once;
+    f.leftover = &r->renderer.leftover;
+    if (runner_judged(r) != NULL && !env->is_once) {
+        f.signs = service_signs(runner_judged(r));
+    }
+    if (env->announcer == NULL) {
+        f.has_instance = f.signs.has_instance = f.drains = false;
+    }
+    if (runner_is_retired(r)) {
+        f.is_retired = true;
+        f.has_check = f.has_verify = f.has_instance = f.has_live_keys = f.drains = false;
+    }
+    return f;
+}
+
+struct monitor_facts runner_monitor_facts(const struct runner *r)
+{
+    const struct cycle_facts f = runner_facts(r);
+
+    return cycle_monitor_facts(&r->cycle, &f);
+}

@@ -1,0 +1,177 @@
+/* Starts the file jobs of a cycle, and notes what each has done: times, stamp and log lines. */
+#include <inttypes.h>
+
+#include "clock.h"
+#include "log.h"
+#include "runner_impl.h"
+
+static void add_terms(const struct runner_terms *t, struct change *c)
+{
+    c->checkpoint = t->checkpoint;
+    c->spares_edits = t->undone != NULL;
+    c->retries_refused = t->is_new_version;
+    c->is_proposed = t->is_proposed;
+    c->has_new_commands = t->has_new_commands;
+    c->repairs_drift = c->repairs_drift || t->repairs;
+    c->stays_staged = true;
+    if (t->is_retired) {
+        change_retire(c, t->given_up);
+    }
+}
+
+/* Without a step before the swap, the job does both at once. */
+static bool stays_staged(const struct runner *r)
+{
+    if (r->rollout != NULL || r->is_retired) {
+        return true;
+    }
+    return runner_facts(r).has_instance || service_command_is_running(&r->signs.verify);
+}
+
+static void add_stored(struct runner *r, const struct cycle_action *a, struct change *c)
+{
+    const struct host_site *site = site_follower_site(r->env->feeds->site);
+    const int64_t reverted_at = host_site_reverted_at(site, r->s);
+    const bool is_revert = reverted_at != 0 && r->feed.revision <= reverted_at;
+
+    c->retries_refused = a->retries_refused;
+    c->renews_time = r->s->is_confd || r->env->is_once || a->retries_refused;
+    c->repair_revision = host_site_repaired_at(site, r->s);
+    c->stays_staged = stays_staged(r);
+    if (r->is_retired) {
+        change_retire(c, r->given_up);
+    }
+    r->job.is_guarded =
+        a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, &r->renderer.files);
+}
+
+void runner_stage(struct runner *r, const struct cycle_action *a)
+{
+    struct change *c = &r->job.change;
+
+    change_deinit(c);
+    *c = change_of(r->s, &r->renderer.files, r->env->dir);
+    c->revision = r->cycle.revision;
+    c->is_stale = r->values.is_stale;
+    c->needs_turn = a->needs_turn;
+    c->is_look = a->is_look;
+    c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
+    r->job.is_guarded = false;
+    if (runner_has_terms(r)) {
+        add_terms(&r->terms, c);
+    } else {
+        add_stored(r, a, c);
+    }
+    file_job_start(&r->job, WORK_STAGE);
+}
+
+void runner_start_job(struct runner *r, const struct cycle_action *a)
+{
+    struct change *c = &r->job.change;
+
+    free(r->refusal);
+    c->why = r->refusal = a->refusal != NULL ? reason_sentence(a->refusal, NULL) : NULL;
+    c->stays_down = a->stays_down;
+    c->taken_ms = r->times.reloaded_ms;
+    file_job_start(&r->job, a->work);
+}
+
+static void after_stage(struct runner *r)
+{
+    const struct change *c = &r->job.change;
+    const struct inputs *newest = r->cycle.values.newest;
+
+    if (r->times.file_changed_ms == 0 || c->record.taken_ms > r->times.reloaded_ms) {
+        for (size_t i = 0; i < c->n; i++) {
+            r->times.file_changed_ms =
+                MAX(r->times.file_changed_ms, (uint64_t)c->files[i].now.st.st_mtim.tv_sec * 1000);
+        }
+        r->times.reloaded_ms = c->record.taken_ms;
+    }
+    if (r->job.staged.is_shrunk) {
+        shrink_guard_hold(&r->shrink, &r->renderer.files, r->cohort,
+            newest != NULL ? newest->version.revision : r->cycle.revision, &r->job.error);
+    }
+    change_note_left_out(c, &r->renderer.files);
+    renderer_note_left_out(&r->renderer, NULL);
+    r->stamp = r->job.staged.as == STAGED_SAME ? c->stamp : c->record.stamp;
+}
+
+static void log_files(const struct runner *r, bool has_swapped)
+{
+    const struct change *c = &r->job.change;
+    _cleanup_free_ char *kept = r->job.work == WORK_STAGE ? change_describe_kept(c) : NULL;
+
+    if (kept != NULL) {
+        log_warn("%s service=%s", kept, r->s->name);
+    }
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (has_swapped && f->kind != CHANGE_NONE) {
+            log_info("%s file=%s service=%s rev=%" PRId64,
+                f->kind == CHANGE_REMOVE ? "removed" : "wrote", f->dest, r->s->name, c->revision);
+        }
+        if (f->kept_as != NULL) {
+            log_warn("replaced a file that the agent had not written, and kept a copy file=%s "
+                     "copy=%s/replaced/%s service=%s",
+                f->dest, r->env->dir->path, f->kept_as, r->s->name);
+        }
+    }
+}
+
+static void accept_instances(struct runner *r)
+{
+    if (recall_accept(&r->renderer.recall)) {
+        r->renderer.forgives = true;
+        runner_take(r, (struct cycle_event){.kind = EVENT_WAKE, .has_live = true, .is_live = true});
+    }
+}
+
+static void on_job(struct file_job *job)
+{
+    struct runner *r = container_of(job, struct runner, job);
+    _cleanup_arena_ struct arena memory = {0};
+    bool is_stage = job->work == WORK_STAGE && job->rc >= 0;
+    bool has_swapped =
+        is_stage ? job->staged.as >= STAGED_SWAPPED : job->work == WORK_SWAP && job->rc >= 0;
+
+    if (is_stage) {
+        after_stage(r);
+    }
+    log_files(r, has_swapped);
+    if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
+        (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {
+        accept_instances(r);
+    }
+    for (size_t i = 0; i < job->change.n; i++) {
+        if (job->change.files[i].set != NULL && !job->change.files[i].is_lost) {
+            r->env->on_file(r->data, job->change.files[i].dest);
+        }
+    }
+    if (has_swapped || ((job->work == WORK_RESTORE || job->work == WORK_REAPPLY) && job->rc >= 0)) {
+        r->stamp = job->work == WORK_RESTORE ? job->change.record.stamp : job->change.stamp;
+        r->times.file_changed_ms = clock_wall_ms();
+    }
+    /* The verdict stands. The next start reloads the service once more. */
+    if (job->error.text != NULL &&
+        (job->work == WORK_ACCEPT || job->work == WORK_REFUSE || has_swapped)) {
+        log_warn("cannot remember that the service has %s: %s service=%s",
+            job->work == WORK_REFUSE ? "refused its new files" : "taken its files", job->error.text,
+            r->s->name);
+    }
+    if (job->work == WORK_ACCEPT && job->change.checkpoint == NULL) {
+        job->rc = 0;
+    }
+    runner_take(r, file_job_event(job, &memory));
+}
+
+static void on_consent(struct shrink_guard *g)
+{
+    runner_wake(container_of(g, struct runner, shrink), EVENT_WAKE);
+}
+
+void runner_init_files(struct runner *r)
+{
+    r->job = (struct file_job){
+        .loop = r->env->command.loop, .done = on_job, .rendered = &r->renderer.files};
+    r->shrink = (struct shrink_guard){.rollouts = r->env->rollouts, .on_consent = on_consent};
+}

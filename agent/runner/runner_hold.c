@@ -1,0 +1,131 @@
+/* The runner's side of a hold. The cycle puts its status and its kept values aside, so after a
+ * rollback the service is where it was, and after a commit only the kept values move on. */
+#include "drain.h"
+#include "kept_values.h"
+#include "runner_impl.h"
+#include "service_inputs.h"
+
+void runner_hold(struct runner *r)
+{
+    r->feed.is_held = true;
+    runner_take_kind(r, EVENT_HALT);
+}
+
+struct cycle *runner_held_cycle(struct runner *r)
+{
+    decree_assert(r->feed.is_held);
+    return &r->cycle;
+}
+
+void runner_recall_files(struct runner *r, bool is_new)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+
+    decree_assert(cycle_is_halted(&r->cycle));
+    (void)service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL);
+    r->stamp = record.stamp;
+    if (is_new || record.revision == 0) {
+        service_replace(&r->installed, NULL);
+    } else if (r->installed != NULL) {
+        r->installed->is_off = record.is_off;
+    }
+    if (runner_has_terms(r)) { /* their templates may have read other parts of the catalog */
+        recall_deinit(&r->renderer.recall);
+        r->renderer.recall = (struct recall){0};
+        kept_recall_load(r->env->dir, r->s->name, &r->renderer.recall);
+    }
+}
+
+void runner_set_terms(struct runner *r, const struct runner_terms *terms)
+{
+    const struct inputs *kept = cycle_own_values(&r->cycle)->kept;
+
+    decree_assert(r->feed.is_held && terms->s != NULL);
+    cycle_put_aside(&r->cycle);
+    if (terms->policy.is_single) {
+        cycle_adopt_values(
+            &r->cycle, kept != NULL ? service_adopt_inputs(terms->s, kept) : NULL, true);
+    }
+    inputs_replace(&r->terms.values, inputs_ref(terms->values));
+    r->terms = *terms;
+    service_replace(&r->s, terms->s);
+    cycle_resume(&r->cycle);
+}
+
+void runner_set_values(struct runner *r, struct inputs *values)
+{
+    if (values != r->terms.values) {
+        inputs_replace(&r->terms.values, inputs_ref(values));
+        runner_take(r, (struct cycle_event){.kind = EVENT_WAKE, .has_live = true, .is_live = true});
+    }
+}
+
+void runner_keep_files(struct runner *r, int64_t revision)
+{
+    cycle_keep_values(&r->cycle, revision);
+    kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
+    if (revision != 0) {
+        service_replace(&r->installed, r->terms.s);
+        service_replace(&r->kept, r->terms.s);
+        service_replace(&r->former, NULL);
+    }
+}
+
+void runner_release(struct runner *r)
+{
+    decree_assert(r->feed.is_held);
+    if (runner_has_terms(r)) {
+        decree_assert(cycle_is_halted(&r->cycle));
+        r->drain = drain_end(r->drain);
+    }
+    inputs_replace(&r->terms.values, NULL);
+    r->terms = (struct runner_terms){0};
+    service_replace(&r->s, r->stored);
+    if (r->installed != NULL) { /* so a service that a version has switched on stays announced */
+        runner_set_off(r, r->installed->is_off);
+    }
+    cycle_take_back(&r->cycle);
+    cycle_resume(&r->cycle);
+    r->feed.is_held = false;
+    r->feed.is_dirty = r->has_other_key = true;
+    runner_wake_monitor(r);
+}
+
+/* ---- live keys ---- */
+
+/* The caller's; NULL unless the mirror is known to have them. */
+static struct inputs *stored_values(const struct runner *r)
+{
+    const int64_t revision = feed_revision(&r->feed);
+
+    if (r->next != NULL || revision == 0 || r->feed.origin == ORIGIN_NO_KEYS) {
+        return NULL;
+    }
+    return service_inputs(r->stored, r->env->feeds->mirror, revision);
+}
+
+struct inputs *runner_moved_values(const struct runner *r)
+{
+    const struct inputs *kept = cycle_own_values(&r->cycle)->kept;
+    _cleanup_inputs_ struct inputs *newest = NULL;
+
+    if (kept == NULL || kept->version.revision == 0 || r->kept == NULL) {
+        return NULL;
+    }
+    newest = r->kept->live.n > 0 ? stored_values(r) : NULL;
+    if (newest == NULL || (inputs_differ(kept, newest) & INPUT_LIVE) == 0) {
+        return NULL;
+    }
+    return inputs_blend(newest, INPUT_LIVE, kept);
+}
+
+bool runner_has_live_keys(const struct runner *r)
+{
+    _cleanup_inputs_ struct inputs *newest = NULL;
+
+    if (!runner_has_terms(r) || r->s->live.n == 0 || !cycle_is_current(&r->cycle)) {
+        return false;
+    }
+    newest = stored_values(r);
+    return newest != NULL && (inputs_differ(r->cycle.values.kept, newest) & INPUT_LIVE) == 0;
+}

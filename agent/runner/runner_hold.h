@@ -1,0 +1,48 @@
+/* How a turn (agent/turn) gives a runner other inputs than the stored definition and values. The
+ * runner goes on with ordinary cycles, but its status and its rollout stay as they were. */
+#ifndef DECREE_AGENT_RUNNER_HOLD_H
+#define DECREE_AGENT_RUNNER_HOLD_H
+
+#include "change.h"
+#include "runner.h"
+
+/* All is borrowed until the next terms, or until runner_release. */
+struct runner_terms {
+    const struct service *s;
+    struct inputs *values; /* NULL if nothing is to be rendered */
+    struct attempt_policy policy;
+    struct checkpoint *checkpoint; /* or NULL */
+    struct change *undone; /* files that have just come back, for the next reload; or NULL */
+    bool is_retired;
+    struct buf *given_up;
+    bool is_new_version; /* it gets a fresh try with refused files and instances, as a whole */
+    bool is_proposed, has_new_commands, repairs; /* as in struct change */
+};
+
+/* It ends its round, and halts. Until the release it takes no new definition, and must not stop. */
+void runner_hold(struct runner *r);
+/* For the machine of its hold. */
+struct cycle *runner_held_cycle(struct runner *r);
+/* It has the stored inputs again. source_settle wakes it. Under terms it must be halted. */
+void runner_release(struct runner *r);
+/* Under terms: the live keys have moved. */
+void runner_set_values(struct runner *r, struct inputs *values);
+
+/* ---- while it is halted ---- */
+
+/* Reads what the state directory knows of its files. is_new: they are from no known definition. */
+void runner_recall_files(struct runner *r, bool is_new);
+/* It goes on with the next event. */
+void runner_set_terms(struct runner *r, const struct runner_terms *terms);
+/* The files of the last terms stay for good. revision: of their version; 0: it is the same. */
+void runner_keep_files(struct runner *r, int64_t revision);
+/* The kept values with the newest live keys, the caller's. NULL if these keys have not moved, or
+ * cannot be rendered with the previous templates. */
+struct inputs *runner_moved_values(const struct runner *r);
+
+/* ---- questions ---- */
+
+/* The files of its terms have the newest live keys. */
+bool runner_has_live_keys(const struct runner *r);
+
+#endif

@@ -1,0 +1,152 @@
+/* The parts of a runner. Each file below does one kind of the cycle's work, and owns the members
+ * under its name. A part hands its results to the loop as events. */
+#ifndef DECREE_AGENT_RUNNER_IMPL_H
+#define DECREE_AGENT_RUNNER_IMPL_H
+
+#include "check_run.h"
+#include "file_job.h"
+#include "instance_check.h"
+#include "instance_sieve.h"
+#include "reloads.h"
+#include "renderer.h"
+#include "runner_hold.h"
+#include "shrink_guard.h"
+
+/* Wall times; 0: unknown. */
+struct runner_times {
+    uint64_t since_ms; /* of the shown state */
+    uint64_t success_ms, file_changed_ms, reloaded_ms;
+    uint64_t tried_ms; /* when the last reload with new files began */
+};
+
+/* The runs of the monitor, beside the work of the cycle. */
+struct runner_signs {
+    struct service_command verify;
+    struct instance_check instance;
+    struct cycle_action deferred; /* a verify or a swap that waits for the end of the run */
+};
+
+struct runner {
+    /* runner.c */
+    const struct runner_env *env;
+    void *data;
+    struct cycle cycle;
+    uv_timer_t timer;
+    void (*step)(struct runner *r, struct cycle_event e);
+
+    /* runner_status.c */
+    struct finding config_error, no_trial;
+    enum service_state shown;
+    struct runner_times times;
+
+    /* runner_definitions.c. All are references, and all but the first two may be NULL. */
+    struct service *s;         /* in use: `stored`, or that of the terms */
+    struct service *stored;    /* by the configuration */
+    struct service *next;      /* likewise, for the next round */
+    struct service *installed; /* of the files that have last stayed for good */
+    struct service *former;    /* replaced from the store, until the new verify has passed */
+    struct service *kept;      /* has the templates of the kept values */
+    struct buf *given_up;      /* for a retirement */
+    bool is_retired, will_retire;
+    char *cohort; /* owned */
+    struct rollout *rollout;
+
+    /* runner_values.c */
+    struct feed feed;
+    struct feed_values values;        /* of the last read */
+    bool has_live_key, has_other_key; /* among the changes since the last wake */
+    int64_t put_revision;
+    struct renderer renderer;
+
+    /* runner_files.c */
+    struct file_job job;
+    struct shrink_guard shrink;
+    char *refusal;          /* owned; for the job */
+    struct digest_id stamp; /* of the live files */
+
+    /* runner_checks.c */
+    struct check_run checks;
+    struct instance_sieve sieve;
+
+    /* runner_commands.c */
+    struct service_command command;
+    struct reloads reloads;
+    struct instance_check instance;
+    struct drain *drain; /* NULL while the instance is in the catalog */
+    struct runner_signs signs;
+
+    /* runner_hold.c. It has a reference to the values. */
+    struct runner_terms terms; /* {0}: the configuration and the feed are its inputs */
+};
+
+static inline void runner_take(struct runner *r, struct cycle_event e)
+{
+    r->step(r, e);
+}
+
+static inline void runner_take_kind(struct runner *r, enum cycle_event_kind kind)
+{
+    r->step(r, (struct cycle_event){.kind = kind});
+}
+
+static inline bool runner_has_terms(const struct runner *r)
+{
+    return r->terms.s != NULL;
+}
+
+static inline bool runner_is_retired(const struct runner *r)
+{
+    return runner_has_terms(r) ? r->terms.is_retired : r->is_retired;
+}
+
+/* A function with `ret` returns true if its work has ended at once, with that event. */
+
+/* ---- runner_facts.c ---- */
+
+struct cycle_facts runner_facts(const struct runner *r);
+/* The definition whose signs tell whether the present files work; or NULL. */
+const struct service *runner_judged(const struct runner *r);
+
+/* ---- runner_status.c ---- */
+
+void runner_show_status(struct runner *r);
+
+/* ---- runner_definitions.c ---- */
+
+void runner_begin_round(struct runner *r);
+bool runner_keeps_values(const struct runner *r);
+/* Heeds the notices about the stored definition and its values. */
+void runner_note_stored(struct runner *r, unsigned notices);
+
+/* ---- runner_values.c ---- */
+
+void runner_init_values(struct runner *r);
+/* *ret_newest is the caller's. */
+bool runner_read(struct runner *r, struct cycle_event *ret, struct inputs **ret_newest);
+bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_event *ret);
+bool runner_has_other_files(struct runner *r);
+
+/* ---- runner_files.c ---- */
+
+void runner_init_files(struct runner *r);
+void runner_stage(struct runner *r, const struct cycle_action *a);
+void runner_start_job(struct runner *r, const struct cycle_action *a);
+
+/* ---- runner_checks.c ---- */
+
+void runner_init_checks(struct runner *r);
+bool runner_check(struct runner *r, const struct cycle_action *a, struct cycle_event *ret);
+
+/* ---- runner_commands.c ---- */
+
+void runner_init_commands(struct runner *r);
+struct cycle_event runner_command_event(const struct service_command *c);
+/* Returns whether the reload must wait. */
+bool runner_start_drain(struct runner *r);
+/* Returns false if the changed files need no reload. */
+bool runner_start_reload(struct runner *r, const struct cycle_action *a);
+/* WORK_VERIFY or WORK_SWAP. */
+void runner_start_alone(struct runner *r, const struct cycle_action *a);
+void runner_start_sign(struct runner *r);
+
+#endif

@@ -1,0 +1,115 @@
+/* What a runner shows of its service. A wrong configuration comes first, then a lack of values, and
+ * then the outcome of the cycle. */
+#include "clock.h"
+#include "kept_values.h"
+#include "runner_impl.h"
+#include "service_inputs.h"
+
+static const struct finding *shown_finding(const struct runner *r)
+{
+    const struct finding *trouble = feed_trouble(&r->feed);
+
+    if (finding_is_set(&r->config_error)) {
+        return &r->config_error;
+    }
+    return trouble != NULL ? trouble : cycle_finding(&r->cycle);
+}
+
+static const char *rollout_denial_of(const struct runner *r)
+{
+    return r->rollout != NULL && shown_finding(r)->state == SERVICE_OK ? rollout_denial(r->rollout)
+                                                                       : NULL;
+}
+
+void runner_show_status(struct runner *r)
+{
+    enum service_state state = shown_finding(r)->state;
+
+    if (state != r->shown) {
+        r->times.since_ms = clock_wall_ms();
+        r->times.success_ms = r->shown == SERVICE_OK ? r->times.since_ms
+            : state == SERVICE_OK                    ? 0
+                                                     : r->times.success_ms;
+        r->shown = state;
+        if (state == SERVICE_OK) { /* the output of failed commands is history */
+            (void)unlinkat(r->env->dir->output_fd, r->s->name, 0);
+        }
+    }
+    r->env->on_status(r->data);
+}
+
+struct service_line runner_status(const struct runner *r)
+{
+    const struct cycle *c = &r->cycle;
+    const struct cycle_status *status = cycle_own_status(c);
+    const struct finding *f = shown_finding(r);
+    const struct cycle_facts facts = {.is_redefined = r->next != NULL};
+    enum service_state whole = status->whole.state;
+    struct service_line line = {.state = f->state,
+        .reason = f->reason,
+        .cohort = r->rollout != NULL || r->shrink.consent != NULL ? r->cohort : NULL,
+        .waits_for =
+            whole == SERVICE_HELD || whole == SERVICE_QUEUED ? status->waits_for.text : NULL,
+        .rendered_revision = status->rendered_revision,
+        .tried_revision = status->tried_revision,
+        .is_settled = cycle_is_settled(c, &facts),
+        .is_redefined = status->is_redefined,
+        .is_stale = r->values.is_stale && f->state != SERVICE_DENIED,
+        .since_ms = (int64_t)r->times.since_ms,
+        .success_ms = (int64_t)r->times.success_ms,
+        .file_changed_ms = (int64_t)r->times.file_changed_ms,
+        .reloaded_ms = (int64_t)r->times.reloaded_ms};
+
+    if (rollout_denial_of(r) != NULL) {
+        line.reason.cause = rollout_denial_of(r);
+    } else if (f->state == SERVICE_OK && finding_is_set(&r->no_trial)) {
+        line.reason.cause = r->no_trial.reason.cause;
+    }
+    return line;
+}
+
+void runner_set_config_error(struct runner *r, const char *text)
+{
+    if (text != NULL) {
+        finding_set(&r->config_error, SERVICE_CONFIG_ERROR, &(struct reason){.cause = text});
+    } else {
+        finding_clear(&r->config_error);
+    }
+    runner_show_status(r);
+}
+
+bool runner_lacks_rights(const struct runner *r)
+{
+    return shown_finding(r)->state == SERVICE_DENIED || rollout_denial_of(r) != NULL;
+}
+
+void runner_fill_mask(struct runner *r, struct mask *mask)
+{
+    const struct cycle_values *v = cycle_own_values(&r->cycle);
+    const struct inputs *all[] = {v->kept, v->refused};
+
+    mask_add_service(mask, r->feed.s, r->env->feeds->mirror, &r->renderer.recall);
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        if (all[i] != NULL && mask->marks.len > 0) {
+            struct mirror *values = service_mirror(r->stored, all[i]);
+
+            mask_add_service(mask, r->stored, values, &r->renderer.recall);
+            (void)mirror_free(values);
+        }
+    }
+}
+
+/* After a refusal, later lines are those of the previous files. */
+struct journal_span runner_journal_span(const struct runner *r)
+{
+    const struct runner_times *t = &r->times;
+    const bool is_refusal = service_state_has(r->shown, TRAIT_REFUSAL);
+
+    return (struct journal_span){t->tried_ms, is_refusal ? MAX(t->since_ms, t->tried_ms) : 0};
+}
+
+void runner_skip_journal(struct runner *r, uint64_t since_ms)
+{
+    r->times.tried_ms = since_ms;
+    kept_journal_start_save(r->env->dir, r->s->name, since_ms);
+}

@@ -1,0 +1,258 @@
+/* Reads and renders the values of a service, and turns the news of its feed into events. A changed
+ * key wakes the cycle only if the last render has read it. */
+#include "clock.h"
+#include "kept_values.h"
+#include "log.h"
+#include "runner_impl.h"
+#include "scope.h"
+#include "service_inputs.h"
+
+/* ---- reading and rendering ---- */
+
+static void note_condition(struct runner *r, bool is_off)
+{
+    if (r->s->is_off == is_off) {
+        return;
+    }
+    runner_set_off(r, is_off);
+    if (r->s->is_off) {
+        log_info("its condition is false, so its files stay as they are service=%s", r->s->name);
+    }
+    r->env->on_condition(r->data);
+}
+
+/* During a pause, or while it cannot be rendered, the condition stays as it was for the present
+ * files. */
+static void load_condition(struct runner *r)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+
+    if (r->s->is_off &&
+        service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL) == 0) {
+        note_condition(r, record.revision == 0 || record.is_off);
+    }
+}
+
+/* A paused agent stages nothing, but its verify needs the stamp of the present files. */
+static void load_stamp(struct runner *r)
+{
+    _cleanup_(service_record_deinit) struct service_record record = {0};
+
+    if (r->stamp.text[0] == '\0' && r->s->has_stamp &&
+        service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL) == 0) {
+        r->stamp = record.stamp;
+    }
+}
+
+bool runner_read(struct runner *r, struct cycle_event *ret, struct inputs **ret_newest)
+{
+    if (r->cycle.halt != HALT_NONE) {
+        return true;
+    }
+    if (r->env->feeds->is_paused && !runner_has_terms(r)) {
+        load_stamp(r);
+        load_condition(r);
+        return true;
+    }
+    if (runner_is_retired(r) || runner_has_terms(r)) {
+        r->values = (struct feed_values){.mirror = r->env->feeds->mirror};
+        ret->ok = true;
+        ret->read.revision = MAX(r->cycle.revision, INT64_C(1));
+        ret->read.newest = r->terms.values;
+        return true;
+    }
+    ret->ok = feed_values(&r->feed, &r->values);
+    if (!ret->ok) {
+        return !renderer_narrow(&r->renderer, r->s, clock_boot_ms(), &ret->read.again_ms);
+    }
+    ret->read.revision = r->values.revision;
+    if (runner_keeps_values(r)) {
+        ret->read.newest = *ret_newest = service_inputs(r->s, r->values.mirror, r->values.revision);
+    }
+    return true;
+}
+
+bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_event *ret)
+{
+    const struct cycle_values *v = &r->cycle.values;
+    struct render_request q = {r->s, r->kept, r->values, a->wanted, v->newest, v->kept, a->is_local,
+        r->env->preview != NULL};
+    bool is_done;
+
+    if (runner_is_retired(r)) {
+        renderer_release(&r->renderer);
+        return ret->ok = true;
+    }
+    if (runner_has_terms(r)) {
+        q.newest = NULL;                             /* the mirror has other values */
+        q.values.is_stale = r->terms.undone != NULL; /* a rollback asks the store for nothing */
+    }
+    is_done = renderer_start(&r->renderer, &q, ret);
+    /* A version may be the correction with which the refused instances pass. */
+    if (is_done && r->terms.is_new_version && !ret->ok && ret->failure == SERVICE_TOO_FEW) {
+        r->renderer.forgives = true;
+        is_done = renderer_start(&r->renderer, &q, ret);
+    }
+    if (r->renderer.files.is_undecided) {
+        load_condition(r);
+    } else {
+        note_condition(r, r->renderer.files.is_off);
+    }
+    if (is_done && ret->ok && q.is_shown) {
+        r->env->preview(r->data, &r->renderer.files);
+    }
+    return is_done;
+}
+
+static void on_render_event(struct renderer *renderer, const struct cycle_event *e)
+{
+    runner_take(container_of(renderer, struct runner, renderer), *e);
+}
+
+bool runner_has_other_files(struct runner *r)
+{
+    _cleanup_(rendered_deinit) struct rendered newest = {0};
+
+    if (runner_has_terms(r)) {
+        return false;
+    }
+    return r->next != NULL ||
+        (renderer_newest(&r->renderer, r->s, &newest) &&
+            !rendered_equal(&newest, &r->renderer.files));
+}
+
+/* ---- the feed ---- */
+
+static bool has_current_files(const struct cycle *c)
+{
+    if (c->news.is_dirty || c->status.whole.state != SERVICE_OK) {
+        return false;
+    }
+    return c->state == CYCLE_IDLE || (c->state == CYCLE_STAGING && c->round.is_look);
+}
+
+static bool on_key(struct feed *feed, struct bytes key)
+{
+    struct runner *r = container_of(feed, struct runner, feed);
+    const struct cycle *c = &r->cycle;
+    const struct service_parts *parts = &r->stored->parts;
+    /* The last render may have left keys out, or a canary may have these newer values. */
+    bool is_apart = c->status.whole.state == SERVICE_TOO_FEW ||
+        (c->values.newest != NULL &&
+            (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
+
+    if (service_kind_of(r->stored, key) == INPUT_SHARED) {
+        r->put_revision = feed_revision(feed);
+    }
+    if (!service_render_reads(&r->renderer.reads, key) &&
+        !(is_apart &&
+            (scopes_cover(parts->values.scopes, parts->values.n, key) ||
+                scopes_cover(parts->catalog.scopes, parts->catalog.n, key)))) {
+        return false;
+    }
+    *(service_kind_of(r->stored, key) == INPUT_LIVE ? &r->has_live_key : &r->has_other_key) = true;
+    if (r->rollout != NULL && !feed->is_held && has_current_files(c)) {
+        rollout_note_change(r->rollout, feed_revision(feed));
+    }
+    return true;
+}
+
+void runner_wake(struct runner *r, enum cycle_event_kind kind)
+{
+    struct cycle_event e = {
+        .kind = kind, .has_live = r->has_live_key, .is_live = r->has_live_key && !r->has_other_key};
+
+    if (r->feed.is_held) { /* its release is a wake */
+        return;
+    }
+    r->renderer.forgives = r->renderer.forgives || r->has_other_key;
+    r->has_live_key = r->has_other_key = false;
+    runner_take(r, e);
+}
+
+static void touch(struct runner *r)
+{
+    if (r->feed.is_held || !cycle_is_current(&r->cycle) || !feed_values(&r->feed, &r->values)) {
+        return;
+    }
+    if (r->cycle.lacks_values) { /* the last news have not reached the files */
+        runner_wake(r, EVENT_WAKE);
+    } else {
+        cycle_touch(&r->cycle, r->values.revision);
+    }
+}
+
+static void forget_history(struct runner *r)
+{
+    r->has_other_key = true;
+    if (r->rollout != NULL) {
+        rollout_note_change(r->rollout, 0);
+    }
+}
+
+static void on_news(struct feed *feed, enum feed_news news)
+{
+    struct runner *r = container_of(feed, struct runner, feed);
+
+    switch (news) {
+    case FEED_WAKE:
+    case FEED_RETRY:
+        runner_wake(r, news == FEED_WAKE ? EVENT_WAKE : EVENT_RETRY);
+        break;
+    case FEED_LOOK:
+        if (!feed->is_held) {
+            runner_take_kind(r, EVENT_LOOK);
+        }
+        break;
+    case FEED_TOUCH:
+        touch(r);
+        break;
+    case FEED_OTHER_STORE:
+        cycle_forget_store(&r->cycle);
+        if (cycle_own_values(&r->cycle)->kept != NULL) {
+            kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
+        }
+        shrink_guard_end(&r->shrink);
+        r->shrink.used_revision = r->put_revision = 0;
+        forget_history(r);
+        break;
+    case FEED_REREAD:
+        forget_history(r);
+        break;
+    case FEED_REPLANNED:
+        if (r->cycle.state != CYCLE_STOPPED && !runner_has_terms(r)) {
+            runner_configure(r); /* earlier values that the rollout has read lack the new scopes */
+            runner_take_kind(r, EVENT_RESTART);
+        }
+        break;
+    case FEED_TROUBLE:
+        runner_show_status(r);
+        break;
+    }
+}
+
+void runner_init_values(struct runner *r)
+{
+    static const struct feed_handler handler = {on_key, on_news};
+
+    feed_init(&r->feed, r->env->feeds, r->s, &handler);
+    r->renderer =
+        (struct renderer){.feed = &r->feed, .marks = r->env->marks, .on_event = on_render_event};
+    renderer_init(&r->renderer, r->env->command.loop);
+    kept_recall_load(r->env->dir, r->s->name, &r->renderer.recall);
+}
+
+struct feed *runner_feed(struct runner *r)
+{
+    return &r->feed;
+}
+
+int64_t runner_put_revision(const struct runner *r)
+{
+    return r->put_revision;
+}
+
+bool runner_has_waiting_put(const struct runner *r)
+{
+    return r->has_other_key;
+}
