@@ -29,9 +29,8 @@ decree_library(agent
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c
-        health/finding.c health/judge.c health/sign.c
-        cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c
-        cycle/recheck.c cycle/turn.c
+        health/finding.c health/judge.c health/monitor.c health/sign.c
+        cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c cycle/turn.c
         render/local_values.c render/marks.c
         render/preview.c
         site/host_site.c site/site_read.c
@@ -40,13 +39,18 @@ decree_library(agent
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/check_run.c change/check_source.c
         change/file_job.c change/file_origin.c
-        change/instance_check.c change/kept_values.c change/renderer.c runner/runner.c
-        change/service_command.c change/service_facts.c runner/service_set.c change/shrink_guard.c
+        change/instance_check.c change/kept_values.c change/renderer.c
+        change/service_command.c change/service_facts.c change/shrink_guard.c
         change/instance_sieve.c change/reloads.c change/sieve.c change/unit_journal.c
+        runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
+        runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
+        runner/runner_values.c runner/service_set.c
         report/host_status.c report/pace.c report/reporter.c
-        plan/answer_key.c turn/call_link.c plan/host_tests.c turn/plan_desk.c plan/plan_files.c
-        plan/plan_service.c plan/plan_watch.c plan/planner.c plan/proposal.c plan/proposed_cycle.c plan/proposed_runners.c
-        plan/restart_run.c turn/turn_shell.c plan/why.c
+        plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_watch.c
+        plan/planner.c plan/proposal.c plan/why.c
+        turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
+        turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
+        turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c turn/turn_shell.c
         agent_life.c readiness.c signals.c
     LIBS decree_notify decree_render
     PRIVATE_LIBS decree_cert)
@@ -55,7 +59,11 @@ decree_unit_test(agent_mirror LIBS decree_agent)
 decree_unit_test(bundles LIBS decree_agent)
 decree_unit_test(change LIBS decree_agent)
 decree_unit_test(change_faults LIBS decree_agent)
+if(TARGET test_change_faults AND CMAKE_BUILD_TYPE STREQUAL "Quick")
+    target_compile_definitions(test_change_faults PRIVATE STRIDE=5)
+endif()
 decree_unit_test(mask LIBS decree_agent)
+decree_unit_test(monitor LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)
 decree_unit_test(service_config LIBS decree_services)

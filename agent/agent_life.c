@@ -192,6 +192,7 @@ static void on_signal(struct signals *signals, enum signal_meaning meaning, int 
         if (a->program != NULL) {
             program_configure(a->program, a->o->program);
         }
+        plan_desk_retry(a->plans);
         log_info("configuration read again wrong=%zu", a->services.n_faults);
     }
 }
@@ -249,7 +250,7 @@ static const struct inputs *kept_values(void *data, const struct service *s)
 {
     const struct service_entry *e = service_set_find(&((struct agent *)data)->services, s->name);
 
-    return e != NULL ? runner_cycle(e->runner)->values.kept : NULL;
+    return e != NULL ? cycle_own_values(runner_cycle(e->runner))->kept : NULL;
 }
 
 static void on_interval(uv_timer_t *timer)
@@ -346,6 +347,7 @@ static void on_standing(void *data, struct standing standing)
 {
     const struct runner_env *env = &((struct agent *)data)->services.runners;
 
+    plan_desk_set_standing(((struct agent *)data)->plans, standing);
     rollouts_set_host(env->rollouts, standing.name, standing.lease, standing.is_displaced);
     if (standing.name != NULL || standing.is_displaced) {
         announcer_pause(env->announcer, standing.is_displaced);
@@ -410,10 +412,21 @@ static void start_services(struct agent *a)
     }
 }
 
+/* Only an agent that takes part in applies can hold the files that its predecessor has left. */
+static void recover_files(const struct agent *a, struct leftovers *ret)
+{
+    leftovers_load(ret, &a->dir);
+    if (a->o->once || !a->o->takes_site) {
+        leftovers_clear(ret);
+    }
+    change_recover_all(&a->dir, ret->call.services);
+}
+
 /* Local files are read before anything is touched. A site is in the state directory. */
 static int start(struct agent *a, struct err *reterr)
 {
     _cleanup_(services_config_deinit) struct services_config c = {0};
+    _cleanup_(leftovers_clear) struct leftovers leftovers = {0};
     int rc = 0;
 
     if (strchr(a->o->name, '/') != NULL || a->o->name[0] == '\0') {
@@ -423,7 +436,7 @@ static int start(struct agent *a, struct err *reterr)
     rc = a->o->takes_site ? 0 : source_load_config(a->source, NULL, &c, reterr);
     rc = rc == 0 && a->o->preview == PREVIEW_NONE ? state_dir_open(&a->dir, reterr) : rc;
     if (rc == 0 && a->o->preview == PREVIEW_NONE) {
-        change_recover_all(&a->dir);
+        recover_files(a, &leftovers);
         rc = load_pause(a, reterr);
     }
     rc = rc == 0 ? source_connect(a->source, reterr) : rc;
@@ -440,7 +453,7 @@ static int start(struct agent *a, struct err *reterr)
         c.n_faults, a->o->conf_dir, v3_client_endpoint(source_client(a->source)));
     notify_ready();
     service_set_configure(&a->services, &c);
-    plan_desk_recover(a->plans);
+    plan_desk_recover(a->plans, &leftovers);
     return 0;
 }
 

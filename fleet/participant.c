@@ -13,7 +13,7 @@ enum {
 };
 
 const char *const participant_state_names[PARTICIPANT_STATES] = {"idle", "reading", "borrowing",
-    "preparing", "installing", "testing", "holding", "committing", "returning"};
+    "preparing", "installing", "settling", "testing", "holding", "committing", "returning"};
 
 #define TO(state) (1U << PARTICIPANT_##state)
 
@@ -22,7 +22,8 @@ static const unsigned moves[PARTICIPANT_STATES] = {
     [PARTICIPANT_READING] = TO(BORROWING) | TO(RETURNING),
     [PARTICIPANT_BORROWING] = TO(PREPARING) | TO(HOLDING) | TO(RETURNING),
     [PARTICIPANT_PREPARING] = TO(INSTALLING) | TO(RETURNING),
-    [PARTICIPANT_INSTALLING] = TO(TESTING) | TO(RETURNING),
+    [PARTICIPANT_INSTALLING] = TO(SETTLING) | TO(RETURNING),
+    [PARTICIPANT_SETTLING] = TO(TESTING) | TO(RETURNING),
     [PARTICIPANT_TESTING] = TO(HOLDING) | TO(COMMITTING) | TO(RETURNING),
     [PARTICIPANT_HOLDING] = TO(TESTING) | TO(COMMITTING) | TO(RETURNING),
     [PARTICIPANT_COMMITTING] = TO(IDLE),
@@ -85,6 +86,24 @@ static bool has_untested_put(const struct participant_facts *f)
         f->put_revision > f->call->tested_revision;
 }
 
+/* A baseline has its own time limits. */
+static bool awaits_rest(const struct participant *p, const struct participant_facts *f)
+{
+    return p->state == PARTICIPANT_READING || (p->state == PARTICIPANT_BORROWING && !f->is_at_rest);
+}
+
+/* All agents may stop together, as in an upgrade. Only the first wave can then restart at once. */
+static bool must_leave_files(const struct participant *p, const struct participant_facts *f)
+{
+    if (!f->is_stopping || f->call->back.wave <= 1 || p->state < PARTICIPANT_SETTLING) {
+        return false;
+    }
+    if (f->call->is_called_off || f->is_paused || f->fate == FATE_WRITTEN) {
+        return false;
+    }
+    return f->changes == CHANGES_HOLDING && f->health < HEALTH_FAILING;
+}
+
 /* Sets the result if the turn ends without the version. */
 static bool must_return(struct participant *p, const struct participant_facts *f)
 {
@@ -118,7 +137,7 @@ static bool must_return(struct participant *p, const struct participant_facts *f
     if (has_untested_put(f)) {
         return give_up(p, CALL_OUTDATED, "a put has come since the canary");
     }
-    if (p->state <= PARTICIPANT_BORROWING && f->now_ms - p->began_ms >= BORROW_MS) {
+    if (awaits_rest(p, f) && f->now_ms - p->began_ms >= BORROW_MS) {
         return give_up(p, CALL_UNFIT, "it is busy with another change");
     }
     return false;
@@ -154,14 +173,14 @@ static enum participant_work hold(struct participant *p, const struct participan
 {
     p->result = CALL_PASSED;
     p->sweep_interval_ms = MAX(p->sweep_interval_ms, (uint64_t)SWEEP_FIRST_MS);
-    p->sweep_at_ms = f->call->role != CALL_WITNESS ? f->now_ms + p->sweep_interval_ms : 0;
+    p->test_at_ms = f->call->role != CALL_WITNESS ? f->now_ms + p->sweep_interval_ms : 0;
     return move(p, PARTICIPANT_HOLDING, PARTICIPANT_ANSWER);
 }
 
 static enum participant_work test(struct participant *p, const struct participant_facts *f)
 {
     p->round = f->call->round;
-    p->sweep_at_ms = 0;
+    p->test_at_ms = 0;
     return move(p, PARTICIPANT_TESTING, PARTICIPANT_TEST);
 }
 
@@ -189,11 +208,11 @@ static enum participant_work step_holding(struct participant *p, const struct pa
     if (f->call->round != p->round) {
         return test(p, f);
     }
-    if (p->sweep_at_ms == 0 || f->now_ms < p->sweep_at_ms) {
+    if (p->test_at_ms == 0 || f->now_ms < p->test_at_ms) {
         return PARTICIPANT_WAIT;
     }
     p->sweep_interval_ms = MIN(2 * p->sweep_interval_ms, longest_sweep_interval_ms(p, f));
-    p->sweep_at_ms = f->now_ms + p->sweep_interval_ms;
+    p->test_at_ms = f->now_ms + p->sweep_interval_ms;
     return PARTICIPANT_SWEEP;
 }
 
@@ -202,6 +221,10 @@ static enum participant_work step_borrowing(
 {
     if (!f->is_at_rest || f->health != HEALTH_WELL) {
         return PARTICIPANT_WAIT;
+    }
+    if (f->has_recovered) {
+        (void)give_up(p, CALL_RECOVERED, "it works again");
+        return move(p, PARTICIPANT_RETURNING, PARTICIPANT_ROLL_BACK);
     }
     return f->call->role == CALL_WITNESS ? hold(p, f)
                                          : move(p, PARTICIPANT_PREPARING, PARTICIPANT_PREPARE);
@@ -215,7 +238,7 @@ static enum participant_work go_on(struct participant *p, const struct participa
     case PARTICIPANT_BORROWING:
         return step_borrowing(p, f);
     case PARTICIPANT_PREPARING:
-        /* Services may share a program, so the swap of a service would spoil the control of the
+        /* Services may share a program, so the swap of a service would spoil the check of the
          * next. */
         if (f->changes == CHANGES_PREPARING) {
             return PARTICIPANT_WAIT;
@@ -227,7 +250,10 @@ static enum participant_work go_on(struct participant *p, const struct participa
             return PARTICIPANT_WAIT;
         }
         p->install_ms = f->now_ms - p->began_ms;
-        return test(p, f);
+        p->test_at_ms = f->now_ms + f->settle_ms;
+        return move(p, PARTICIPANT_SETTLING, PARTICIPANT_JUDGE);
+    case PARTICIPANT_SETTLING:
+        return f->now_ms >= p->test_at_ms ? test(p, f) : PARTICIPANT_WAIT;
     case PARTICIPANT_TESTING:
         return f->health == HEALTH_WELL ? hold(p, f) : PARTICIPANT_WAIT;
     case PARTICIPANT_HOLDING:
@@ -253,6 +279,15 @@ enum participant_work participant_step(struct participant *p, const struct parti
 
         return f->changes == CHANGES_NONE && may_take_over ? finish(p) : PARTICIPANT_WAIT;
     }
+    /* A crash gives no warning, and the rollback takes time. Nothing may be written meanwhile. */
+    if (p->result == CALL_PASSED && (f->changes >= CHANGES_UNFIT || f->health == HEALTH_FAILED)) {
+        p->result = CALL_CLAIMED;
+        return PARTICIPANT_ANSWER;
+    }
+    if (must_leave_files(p, f)) {
+        (void)give_up(p, CALL_BACK, "its agent stops; the new files stay until it starts again");
+        return move(p, PARTICIPANT_RETURNING, PARTICIPANT_LEAVE);
+    }
     if (must_return(p, f)) {
         return move(p, PARTICIPANT_RETURNING, PARTICIPANT_ROLL_BACK);
     }
@@ -262,31 +297,16 @@ enum participant_work participant_step(struct participant *p, const struct parti
     return go_on(p, f);
 }
 
-uint64_t participant_deadline_ms(const struct participant *p)
+uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f)
 {
     if (p->state == PARTICIPANT_IDLE || p->state >= PARTICIPANT_COMMITTING) {
         return 0;
     }
-    if (p->state <= PARTICIPANT_BORROWING) {
+    if (awaits_rest(p, f)) {
         return p->began_ms + BORROW_MS;
     }
-    if (p->back_at_ms == 0 || p->sweep_at_ms == 0) {
-        return p->back_at_ms + p->sweep_at_ms;
+    if (p->back_at_ms == 0 || p->test_at_ms == 0) {
+        return p->back_at_ms + p->test_at_ms;
     }
-    return MIN(p->back_at_ms, p->sweep_at_ms);
-}
-
-enum changes_state participant_judge(
-    const struct host_call *call, enum service_state state, const struct reason *reason)
-{
-    if (state == SERVICE_OK || state == SERVICE_PARTIAL) {
-        return CHANGES_HOLDING;
-    }
-    if (state == SERVICE_EDITED || state == SERVICE_WAITING || reason->is_host_defect) {
-        return CHANGES_UNFIT;
-    }
-    if (state == SERVICE_BROKEN || state == SERVICE_DOWN) {
-        return call->insists ? CHANGES_FAILED : CHANGES_UNFIT;
-    }
-    return CHANGES_FAILED;
+    return MIN(p->back_at_ms, p->test_at_ms);
 }

@@ -1,24 +1,26 @@
-/* A host's part in an apply. Pure: facts go in, and work comes out. agent/plan/turn_shell.c does
- * the work on a host, and tests/fleet in a simulation. coordinator.h is the other side.
+/* A host's part in an apply. Pure: facts go in, and work comes out. agent/turn does the work on a
+ * host, and tests/fleet in a simulation. coordinator.h is the other side.
  *
- *     IDLE -> READING -> BORROWING -> PREPARING -> INSTALLING -> TESTING <-> HOLDING -> COMMITTING
- *                |           |            |             |           |           |
- *                +-----------+------------+-------------+-----------+-----------+-----> RETURNING
+ *     IDLE -> READING -> BORROWING -> PREPARING -> INSTALLING -> SETTLING -> TESTING <-> HOLDING
+ *                |           |            |             |           |           |         |   |
+ *                +-----------+------------+-------------+-----------+---> RETURNING <-----+   v
+ *                                                                                     COMMITTING
  *
- * The host has claimed its call. It reads the proposal, and takes the changed services away from
- * their own cycles. All of them stage and check their files, and only then all swap, reload and
- * verify. Then the host tests its other services and a new connection to the store, and answers
- * CALL_PASSED. It holds the version, and keeps testing, until the version is written.
+ * The host has claimed its call. It reads the proposal, and halts the changed services. All of them
+ * stage and check their files, and only then all swap, reload and verify. After a pause, the host
+ * tests all its services and a new connection to the store, and answers CALL_PASSED. It holds the
+ * version, and keeps testing, until the version is written.
  *
  * In each other case all services get their previous files back. They do so at once after a
  * failure, a call-off, a pause or a stop of the agent. Without the command or the store, a host
- * with a pace first waits for the earlier waves.
+ * with a pace first waits for the earlier waves. A stopping agent cannot wait, so it leaves such
+ * files to its successor.
  *
- * Canaries and the hosts of waves differ only in their calls. A witness has no changed service. */
+ * Canaries, the hosts of waves and late hosts differ only in their calls. A witness has no changed
+ * service. */
 #ifndef DECREE_FLEET_PARTICIPANT_H
 #define DECREE_FLEET_PARTICIPANT_H
 
-#include "health_test.h"
 #include "host_call.h"
 
 enum {
@@ -45,6 +47,7 @@ enum participant_state {
     PARTICIPANT_BORROWING,
     PARTICIPANT_PREPARING,
     PARTICIPANT_INSTALLING,
+    PARTICIPANT_SETTLING,
     PARTICIPANT_TESTING,
     PARTICIPANT_HOLDING,
     PARTICIPANT_COMMITTING,
@@ -72,6 +75,14 @@ enum changes_state {
     CHANGES_FAILED,
 };
 
+/* The tests of a host as a whole: the highest of their states. */
+enum health_state {
+    HEALTH_WELL,
+    HEALTH_PENDING, /* a result is still to come */
+    HEALTH_FAILING, /* a test has failed, and is repeated */
+    HEALTH_FAILED,
+};
+
 /* The host at the moment of a step. */
 struct participant_facts {
     uint64_t now_ms;
@@ -83,7 +94,9 @@ struct participant_facts {
     bool is_at_rest;      /* the borrowed services have no work of their own */
     enum changes_state changes;
     enum health_state health;
-    bool has_version; /* the agent has read the written version, so its services can take over */
+    bool has_recovered; /* a doubted service of the call has a passing baseline */
+    uint64_t settle_ms; /* between the first success of the changed services and their next test */
+    bool has_version;   /* the agent has read the written version, so its services can take over */
 };
 
 enum participant_work {
@@ -92,11 +105,13 @@ enum participant_work {
     PARTICIPANT_BORROW, /* and take a baseline, unless the call brings it */
     PARTICIPANT_PREPARE,
     PARTICIPANT_SWAP,
+    PARTICIPANT_JUDGE,  /* from now on, a failing service fails the version */
     PARTICIPANT_TEST,   /* all services and the connection */
     PARTICIPANT_SWEEP,  /* all services */
     PARTICIPANT_ANSWER, /* with `result` and `round` */
-    PARTICIPANT_COMMIT, /* this work and the next lead to CHANGES_NONE */
+    PARTICIPANT_COMMIT, /* this work and the next two lead to CHANGES_NONE */
     PARTICIPANT_ROLL_BACK,
+    PARTICIPANT_LEAVE,  /* the files and their checkpoints stay for the next agent */
     PARTICIPANT_FINISH, /* give the services back, and forget the call */
 };
 
@@ -110,16 +125,14 @@ struct participant {
 
     uint64_t began_ms;   /* of the turn; from the swap on, of the swap */
     uint64_t install_ms; /* from the swap until the changed services had passed */
-    uint64_t sweep_at_ms, sweep_interval_ms;
+    uint64_t test_at_ms; /* the end of the settling, or the next sweep; 0: none */
+    uint64_t sweep_interval_ms;
     uint64_t back_at_ms; /* 0: no rollback is planned */
 };
 
 /* Call it after all news and at the deadline, and each time until it returns PARTICIPANT_WAIT. */
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f);
 /* 0: none. */
-uint64_t participant_deadline_ms(const struct participant *p);
-/* Judges a changed service after its cycle has ended in this state, without new files. */
-enum changes_state participant_judge(
-    const struct host_call *call, enum service_state state, const struct reason *reason);
+uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f);
 
 #endif

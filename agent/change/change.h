@@ -97,7 +97,6 @@ struct change {
     bool is_retired;       /* the service has no sets any more */
     bool is_off;           /* both as in struct rendered */
     const struct tree *off_sets; /* borrowed, or NULL */
-    bool is_tentative;     /* the swap may have to be undone much later, also after a power cut */
     struct checkpoint *checkpoint; /* borrowed; the change stays only if this is committed. Or NULL */
     bool spares_edits;             /* an edited file stays, unless its own contents change */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that

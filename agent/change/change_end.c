@@ -277,14 +277,14 @@ static void recover(const struct state_dir *dir, const char *service)
     }
 }
 
-static void for_each_service(const struct state_dir *dir, int names_fd,
+static void for_each_service(const struct state_dir *dir, int names_fd, struct texts spared,
     void (*visit)(const struct state_dir *dir, const char *service))
 {
     struct dirent **entries = NULL;
     const int n = scandirat(names_fd, ".", &entries, NULL, NULL);
 
     for (int i = 0; i < n; i++) {
-        if (entries[i]->d_name[0] != '.') {
+        if (entries[i]->d_name[0] != '.' && !texts_have(spared, entries[i]->d_name)) {
             visit(dir, entries[i]->d_name);
         }
         free(entries[i]);
@@ -292,12 +292,12 @@ static void for_each_service(const struct state_dir *dir, int names_fd,
     free((void *)entries);
 }
 
-void change_recover_all(const struct state_dir *dir)
+void change_recover_all(const struct state_dir *dir, struct texts spared)
 {
     /* The search for hidden files would also take those of another service in the same directory.
      */
-    for_each_service(dir, dir->services_fd, undo_old_moves);
+    for_each_service(dir, dir->services_fd, spared, undo_old_moves);
     /* A new service has a log, but no record yet. */
-    for_each_service(dir, dir->undo_fd, recover);
-    for_each_service(dir, dir->services_fd, recover);
+    for_each_service(dir, dir->undo_fd, spared, recover);
+    for_each_service(dir, dir->services_fd, spared, recover);
 }

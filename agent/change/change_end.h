@@ -4,6 +4,7 @@
 #define DECREE_AGENT_CHANGE_END_H
 
 #include "change.h"
+#include "fleet_json.h"
 
 /* The service has taken the live files. */
 int change_accept(struct change *c, struct err *reterr);
@@ -23,6 +24,6 @@ int change_reserve_record(const struct change *c);
 int change_recover(const struct state_dir *dir, const char *service, struct service_record *ret,
     struct err *reterr);
 /* The same for all services, when the agent starts. It logs errors; change_stage tries again. */
-void change_recover_all(const struct state_dir *dir);
+void change_recover_all(const struct state_dir *dir, struct texts spared);
 
 #endif

@@ -133,7 +133,7 @@ static int save_file(
  * from the record then says that a reload is owed. */
 static bool needs_sync(const struct change *c)
 {
-    if (c->log.n > 1 || c->is_tentative || c->checkpoint != NULL) {
+    if (c->log.n > 1 || c->checkpoint != NULL) {
         return true;
     }
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {

@@ -4,7 +4,37 @@
 
 #include "change_end.h"
 
-/* The record of `undone` owns the names. Only the records know to which set a file belongs. */
+/* The record of `undone` owns the names. */
+static struct change_file *add_file(struct change *undone, const char *dest, const char *set)
+{
+    const struct record_file *own;
+
+    for (size_t i = 0; i < undone->n; i++) {
+        if (strcmp(undone->files[i].dest, dest) == 0) {
+            return &undone->files[i];
+        }
+    }
+    service_record_add_file(&undone->record, dest, set, 0, 0);
+    own = &undone->record.files[undone->n];
+    LIST_ADD(undone->files, undone->n) =
+        (struct change_file){.dest = own->dest, .set = own->set, .kind = CHANGE_REPLACE};
+    undone->n_changed = undone->n;
+    return &undone->files[undone->n - 1];
+}
+
+void change_undo_add(struct change *undone, const struct change *later, bool is_back)
+{
+    for (size_t i = 0; i < later->n; i++) {
+        const struct change_file *f = &later->files[i];
+
+        if (f->kind != CHANGE_NONE) {
+            add_file(undone, f->dest, f->set)->now.exists =
+                is_back ? f->now.exists : f->kind != CHANGE_REMOVE;
+        }
+    }
+}
+
+/* Only the records know to which set a file belongs. */
 static void list_files(struct change *undone, int logs_fd, const struct service_record *before)
 {
     _cleanup_(undo_log_close) struct undo_log log = {0};
@@ -17,16 +47,12 @@ static void list_files(struct change *undone, int logs_fd, const struct service_
     for (size_t i = 0; i < log.n; i++) {
         const struct undo_entry *e = &log.entries[i];
         const struct record_file *known = service_record_find(before, e->dest);
-        const struct record_file *own;
 
         if (e->kind == UNDO_NOTHING) {
             continue;
         }
         known = known != NULL ? known : service_record_find(&after, e->dest);
-        service_record_add_file(&undone->record, e->dest, known != NULL ? known->set : NULL, 0, 0);
-        own = &undone->record.files[undone->n];
-        LIST_ADD(undone->files, undone->n) =
-            (struct change_file){.dest = own->dest, .set = own->set, .kind = CHANGE_REPLACE};
+        (void)add_file(undone, e->dest, known != NULL ? known->set : NULL);
     }
 }
 
@@ -40,7 +66,6 @@ int change_undo(struct change *undone, struct err *reterr)
     (void)service_record_load(dir->services_fd, undone->s->name, &before, NULL);
     list_files(undone, dir->undo_fd, &before);
     list_files(undone, dir->inner_undo_fd, &before);
-    undone->n_changed = undone->n;
     undone->is_owed = before.is_owed;
     rc = change_recover(dir, undone->s->name, &after, reterr);
     for (size_t i = 0; i < undone->n; i++) {

@@ -38,12 +38,6 @@ static enum staged_as judge(struct file_job *job, int outcome)
             i < c->n ? c->files[i].dest : "a file");
         return leave(job, SERVICE_EDITED);
     }
-    if (job->keeps_previous) {
-        (void)err_set(&job->error, -ECANCELED,
-            "this host has failed the current version, and keeps its previous files. Fix the "
-            "cause, and run decree apply again");
-        return leave(job, SERVICE_VERIFY_FAILED);
-    }
     job->staged.is_shrunk = job->is_guarded && change_is_shrunk(c, job->rendered, &job->error);
     if (outcome == CHANGE_WAITS) {
         return STAGED_COMPARED;

@@ -13,8 +13,7 @@ struct file_job {
     void (*done)(struct file_job *job);
     struct change change;
     const struct rendered *rendered; /* borrowed */
-    bool keeps_previous; /* the host has failed the version from which the new files come */
-    bool is_guarded;     /* against shrinking */
+    bool is_guarded;                 /* against shrinking */
 
     /* Found. */
     enum cycle_work work;

@@ -2,22 +2,31 @@
  * not a pass. */
 #include "instance_check.h"
 
+#include "clock.h"
+
+enum { CLOCK_SLACK_MS = 50 }; /* the probe measures its timeout by another clock */
+
 static void on_result(void *data, enum catalog_status status, const char *output)
 {
     struct instance_check *c = data;
-    _cleanup_free_ char *cause =
-        status != CATALOG_PASSING ? xasprintf("the announced check fails: %s", output) : NULL;
+    _cleanup_free_ char *cause = xstrdup(output != NULL ? output : "");
+    const bool ok = status == CATALOG_PASSING;
 
     (void)instance_check_cancel(c);
-    if (cause == NULL) {
+    if (ok && c->vouches) {
         announcer_vouch(c->announcer, c->url);
     }
-    c->done(c, cause);
+    c->done(c,
+        (struct cycle_event){.kind = EVENT_DONE,
+            .ok = ok,
+            .reason.cause = cause,
+            .command.timed_out = !ok && clock_boot_ms() >= c->hung_at_ms});
 }
 
 bool instance_check_start(
     struct instance_check *c, const struct announce_spec *spec, uint64_t timeout_ms)
 {
+    c->hung_at_ms = clock_boot_ms() + timeout_ms - CLOCK_SLACK_MS;
     free(c->url);
     c->url = announcer_check_url(c->announcer, spec);
     if (c->url != NULL) {

@@ -3,14 +3,17 @@
 #define DECREE_AGENT_INSTANCE_CHECK_H
 
 #include "announcer.h"
+#include "cycle_io.h"
 #include "health_probe.h"
 
 struct instance_check {
-    /* Given. cause: why it has failed; NULL if it has passed. */
+    /* Given. `done` gets an EVENT_DONE. */
     struct announcer *announcer;
-    void (*done)(struct instance_check *c, const char *cause);
+    void (*done)(struct instance_check *c, struct cycle_event result);
+    bool vouches; /* see announcer_vouch */
 
     char *url; /* owned */
+    uint64_t hung_at_ms;
     struct health_probe *probe;
 };
 

@@ -153,7 +153,7 @@ static bool grow(struct renderer *r, const struct render_request *q)
 {
     const struct service_scopes *wanted = &r->reads.wanted;
 
-    if (r->feed->feeds->given != NULL) {
+    if (r->feed->is_held) {
         finding_setf(&r->failure, SERVICE_WAITING, NULL, "its templates name further keys");
         return false;
     }

@@ -2,6 +2,7 @@
 #include "service_facts.h"
 
 #include "check_run.h"
+#include "unit_command.h"
 #include "unit_job.h"
 
 /* A generous guess, for systemd's start limit alone: a wrong guess only delays the fifth reload
@@ -46,14 +47,37 @@ bool service_verifies_stamp(const struct service *s)
     return false;
 }
 
+struct str_list service_units(const struct service *s)
+{
+    struct str_list units = {0};
+
+    unit_command_list_services(s->reload.argv, &units);
+    unit_command_list_services(s->verify.argv, &units);
+    unit_command_list_services(s->restart.argv, &units);
+    for (size_t i = 0; i < s->n_files; i++) {
+        unit_command_list_services(s->files[i].reload.argv, &units);
+    }
+    return units;
+}
+
+struct sign_facts service_signs(const struct service *s)
+{
+    return (struct sign_facts){.has_verify = s->verify.argv != NULL && !s->is_off,
+        .has_instance = s->announce.texts[ANNOUNCE_SERVICE] != NULL && !s->is_off,
+        .timeout_ms = s->verify.timeout_ms,
+        .interval_ms = s->delays.verify_interval_ms};
+}
+
 struct cycle_facts service_facts(
     const struct service *s, const struct service *newest, const struct service *former)
 {
+    const struct sign_facts signs = service_signs(s);
+
     return (struct cycle_facts){.service = s->name,
         .has_check = service_has_check(s),
         .has_reload = service_first_reload(s) != NULL,
-        .has_verify = s->verify.argv != NULL && !s->is_off,
-        .has_instance = s->announce.texts[ANNOUNCE_SERVICE] != NULL && !s->is_off,
+        .has_verify = signs.has_verify,
+        .has_instance = signs.has_instance,
         .is_retired = s->is_off,
         .has_live_keys = s->live.n > 0,
         .drains = s->announce.drain_ms != 0 && service_first_reload(s) != NULL && !s->is_off,
@@ -61,12 +85,9 @@ struct cycle_facts service_facts(
         .verify_timeout_ms = s->verify.timeout_ms,
         .settle_ms = s->delays.settle_ms,
         .second_verify_ms = s->delays.second_verify_ms,
-        .recheck_ms = s->delays.verify_interval_ms,
         .has_former = former != NULL,
         .former_verify_timeout_ms =
             former != NULL && former->verify.argv != NULL ? former->verify.timeout_ms : 0,
-        .former_has_reload = former != NULL && service_first_reload(former) != NULL,
-        .former_has_instance = former != NULL && former->announce.texts[ANNOUNCE_SERVICE] != NULL,
         .is_redefined = newest != s,
         .restarts = may_use_starts(newest),
         .quiet_min_ms = newest->quiet_min_ms,

@@ -257,6 +257,14 @@ bool service_calls(const struct service *s, const char *function);
 struct service *service_ref(const struct service *s);
 /* NULL is accepted; returns NULL. */
 struct service *service_free(struct service *s);
+/* Gives *slot a reference to s in place of its present reference. Both may be NULL. */
+static inline void service_replace(struct service **slot, const struct service *s)
+{
+    struct service *old = *slot;
+
+    *slot = s != NULL ? service_ref(s) : NULL;
+    (void)service_free(old);
+}
 /* Whether both come from the same configuration and templates, byte for byte. */
 bool service_equal(const struct service *a, const struct service *b);
 /* Whether both have the same commands, and announce the same instance. */

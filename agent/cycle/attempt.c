@@ -1,6 +1,6 @@
 /* A host that has failed before a change cannot judge the change. So it first runs a control:
- * verify before the swap, and a failed check again with the present files. The policy says whether
- * a control runs, and what follows from it.
+ * verify before the swap, and a failed check again with the present files. In an apply, the
+ * policy brings the result of that control.
  *
  * A reload often returns while the old process still answers, so the first success of verify proves
  * nothing. The previous files stay at hand until a second success. */
@@ -29,7 +29,7 @@ static const struct backoff verify_pauses = {10, 250};
 #define TO_PROBE (TO(PROBING) | TO(READY) | TO(SWAPPING))
 #define TO_TELL (TO(DRAINING) | TO(YIELDING))
 #define TO_SWAP (TO(SAMPLING) | TO_PROBE | TO_TELL)
-#define TO_SUCCESS (TO(SETTLING) | TO(HOLDING) | TO(ACCEPTING))
+#define TO_SUCCESS (TO(SETTLING) | TO(ACCEPTING))
 #define TO_VERIFY (TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(REFUSING))
 #define TO_UNDO (TO(RESTORING) | TO(REAPPLYING))
 #define TO_FAILURE (TO_UNDO | TO(REFUSING))
@@ -47,16 +47,15 @@ static const struct {
     [ATTEMPT_SAMPLING] = {"sampling", TO_PROBE},
     [ATTEMPT_PROBING] = {"probing", TO_PROBE},
     [ATTEMPT_READY] = {"ready", TO(SWAPPING)},
-    [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO_TELL | TO(RESTORING)},
-    [ATTEMPT_DRAINING] = {"draining", TO(YIELDING) | TO(RESTORING)},
-    [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO(RESTORING)},
+    [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO_TELL},
+    [ATTEMPT_DRAINING] = {"draining", TO(YIELDING)},
+    [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO_UNDO},
     [ATTEMPT_RELOADING] = {"reloading", TO_VERIFY | TO(DIAGNOSING) | TO_UNDO},
     [ATTEMPT_VERIFYING] = {"verifying", TO_VERIFY | TO_RETRY | TO_UNDO},
     [ATTEMPT_CONFIRMING] = {"confirming", TO_SUCCESS | TO_RETRY | TO_FAILURE},
-    [ATTEMPT_PAUSING] = {"pausing", TO(VERIFYING) | TO(CONFIRMING) | TO(RESTORING)},
-    [ATTEMPT_SETTLING] = {"settling", TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO(RESTORING)},
+    [ATTEMPT_PAUSING] = {"pausing", TO(VERIFYING) | TO(CONFIRMING) | TO_FAILURE},
+    [ATTEMPT_SETTLING] = {"settling", TO(VERIFYING) | TO(CONFIRMING) | TO_SUCCESS | TO_UNDO},
     [ATTEMPT_DIAGNOSING] = {"diagnosing", TO(REFUSING) | TO(REAPPLYING)},
-    [ATTEMPT_HOLDING] = {"holding", TO(ACCEPTING) | TO(RESTORING)},
     [ATTEMPT_ACCEPTING] = {"accepting", 0},
     [ATTEMPT_RESTORING] = {"restoring", TO_TELL | TO(CONTROLLING) | TO(REFUSING)},
     [ATTEMPT_REFUSING] = {"refusing", 0},
@@ -94,9 +93,9 @@ static void fail(const struct attempt_step *s, enum service_state state, const c
     end(s, END_FAILED);
 }
 
-static bool is_tentative(const struct attempt_step *s)
+static bool has_files(const struct attempt *a)
 {
-    return s->facts->policy.is_tentative;
+    return a->staged.as != STAGED_NONE;
 }
 
 static void keep_failure(const struct attempt_step *s, enum service_state state)
@@ -126,28 +125,31 @@ static bool is_proof(const struct attempt_step *s)
     if (a->check.has_failed) {
         return a->failure.state == SERVICE_CHECK_FAILED && !a->check.is_obsolete;
     }
-    return a->health == HEALTH_UP ||
-        (!a->staged.is_owed && (a->staged.was_taken || !s->facts->has_reload));
+    if (a->health == HEALTH_UP || s->facts->policy.is_single) {
+        return true;
+    }
+    return !a->staged.is_owed && (a->staged.was_taken || !s->facts->has_reload);
 }
 
 static void refuse(const struct attempt_step *s, bool is_final, bool stays_down)
 {
     move(s, ATTEMPT_REFUSING, WORK_REFUSE);
     s->a->is_final = is_final;
-    s->action->refusal = is_final && !is_tentative(s) ? &s->a->failure.reason : NULL;
+    s->action->refusal = is_final ? &s->a->failure.reason : NULL;
     s->action->stays_down = s->a->stays_down = stays_down;
 }
 
 static void conclude_working(const struct attempt_step *s)
 {
+    if (!s->a->check.has_failed) {
+        s->memory->told = s->a->is_unproven ? TOLD_STOPPED : TOLD_WORKS;
+    }
     if (s->a->files == FILES_BACK) {
         refuse(s, is_proof(s), false);
-    } else if (s->a->files == FILES_NEW && is_tentative(s)) {
-        move(s, ATTEMPT_HOLDING, WORK_NONE);
-        s->memory->has_held = true;
-        s->action->notices |= NOTICE_STATUS;
-    } else {
+    } else if (has_files(s->a)) {
         move(s, ATTEMPT_ACCEPTING, WORK_ACCEPT);
+    } else {
+        end(s, END_TAKEN);
     }
 }
 
@@ -157,14 +159,9 @@ static void conclude_down(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
 
-    if (is_tentative(s)) {
-        finding_setf(&a->failure, a->is_withdrawn ? SERVICE_DOWN : a->failure.state,
-            &a->failure.reason, "%s; %s", a->failure.reason.cause,
-            a->health == HEALTH_DEAF ? "the reload with the previous files fails too"
-                : a->health == HEALTH_UP
-                ? "the service is still down with its previous files: start it"
-                : "the service fails with its previous files too");
-        refuse(s, false, true);
+    s->memory->told = a->health == HEALTH_DEAF ? TOLD_DEAF : TOLD_FAILS;
+    if (!has_files(a)) {
+        end(s, END_REFUSED);
     } else if (blames_change(a)) {
         finding_setf(&a->failure, a->failure.state, &a->failure.reason,
             "the service went down with %s change. Correct or revert the keys, then start it on "
@@ -200,11 +197,13 @@ static void conclude_failing(const struct attempt_step *s, bool is_judged)
     /* A service cannot start without its first files, so they stay. */
     bool has_previous = !a->staged.is_first || blames_change(a);
 
-    if (a->files == FILES_PRESENT) {
-        fail(s, SERVICE_DOWN, "the service has still not taken its files");
-    } else if (a->files == FILES_BACK) {
+    if (a->files == FILES_BACK || !has_files(a)) {
         conclude_down(s);
-    } else if (is_tentative(s) || (has_previous && (is_judged || blames_change(a)))) {
+    } else if (a->files == FILES_PRESENT) {
+        fail(s, SERVICE_DOWN, "the service has still not taken its files");
+    } else if (s->facts->policy.leaves_failure) {
+        end(s, END_REFUSED);
+    } else if (has_previous && (is_judged || blames_change(a))) {
         roll_back(s);
     } else {
         move(s, ATTEMPT_REAPPLYING, WORK_KEEP);
@@ -215,9 +214,7 @@ static void after_refuse(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    if (is_tentative(s)) {
-        end(s, a->is_renewed && !a->is_withdrawn ? END_AGAIN : END_REFUSED);
-    } else if (a->is_final) {
+    if (a->is_final) {
         log_warn("%s, and the new ones are not tried again before something changes service=%s "
                  "rev=%" PRId64,
             a->stays_down
@@ -265,6 +262,47 @@ static void start_test(const struct attempt_step *s, enum attempt_state state, u
     move(s, state, is_instance ? WORK_CHECK_INSTANCE : WORK_VERIFY);
     s->action->timeout_ms = timeout_ms;
     s->action->is_former = uses_former(s->a);
+    s->a->verify.run_began_ms = s->facts->now_ms;
+}
+
+/* Live keys are not to blame for an old trouble, and must not be kept out by it. A version that is
+ * given to a broken host has its excuse from the coordinator. */
+static unsigned crashes_max(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+    const struct attempt_policy *policy = &s->facts->policy;
+
+    if (a->is_live_only || s->facts->is_retired) {
+        return 0;
+    }
+    if (a->was_crashing && !policy->knows_health) {
+        return 0;
+    }
+    if (a->files != FILES_BACK && (policy->is_canary || a->role == ROLE_CANARY)) {
+        return JUDGE_CRASHES_OF_CANARY;
+    }
+    return JUDGE_CRASHES;
+}
+
+/* Asks the judge about crashes, and about this sign unless it is SIGNS. Returns whether the live
+ * files have failed, and the attempt has moved on. */
+static bool fails_judge(const struct attempt_step *s, enum sign_id id)
+{
+    struct attempt *a = s->a;
+    struct judge_question q = {.occasion = OCCASION_CHANGE,
+        .now_ms = s->facts->now_ms,
+        .timeout_ms = s->event->command.is_final ? 0 : verify_timeout_ms(s),
+        .excuses_flaps = a->is_live_only,
+        .crashes = crashes_max(s)};
+
+    if (id != SIGNS) {
+        q.heeds[id] = true;
+    }
+    if (!judge_finds_failure(&s->monitor->judge, &q, a->files != FILES_BACK ? &a->failure : NULL)) {
+        return false;
+    }
+    conclude_failing(s, true);
+    return true;
 }
 
 /* A stop cuts the verification short. Files that have failed so far do not stay live, and no host
@@ -286,8 +324,7 @@ static void after_success(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     bool is_tested = has_verify(s) || a->needs_instance;
-    bool is_long = s->facts->settle_ms != 0 && a->turn == TURN_GIVEN && s->facts->is_awaited &&
-        !s->memory->has_held;
+    bool is_long = s->facts->settle_ms != 0 && a->turn == TURN_GIVEN && s->facts->is_awaited;
     uint64_t ms = is_long               ? s->facts->settle_ms
         : is_tested && !a->is_live_only ? s->facts->second_verify_ms
                                         : 0;
@@ -299,7 +336,7 @@ static void after_success(const struct attempt_step *s)
         return;
     }
     a->verify.is_second = true;
-    a->verify.deadline_ms = a->verify.n_failed = 0;
+    a->verify.run_began_ms = a->verify.n_failed = 0;
     if (a->stop != STOP_NONE) {
         stop_verifying(s);
         return;
@@ -310,43 +347,35 @@ static void after_success(const struct attempt_step *s)
     }
 }
 
-static uint64_t time_left_ms(const struct attempt_step *s)
+static bool may_reload_again(const struct attempt_step *s)
 {
-    uint64_t deadline_ms = s->a->verify.deadline_ms;
-
-    return deadline_ms > s->facts->now_ms ? deadline_ms - s->facts->now_ms : 1;
+    return s->a->is_told && !s->a->verify.is_second && !s->facts->policy.is_restart;
 }
 
-/* A service may need a moment until it answers, so verify is repeated until its timeout. */
+/* A service may need a moment until it answers, so verify is repeated until the judge gives up. */
 static void verify(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
-    uint64_t now = s->facts->now_ms;
 
+    if (fails_judge(s, SIGNS)) {
+        return;
+    }
     if (!has_verify(s) && !a->needs_instance) {
         after_success(s);
         return;
     }
-    if (a->verify.deadline_ms == 0) {
-        a->verify.deadline_ms = now + verify_timeout_ms(s);
+    if (a->verify.run_began_ms == 0) {
         a->verify.n_failed = 0;
         a->verify.reload_again_ms =
-            a->is_told && !a->verify.is_second ? now + verify_timeout_ms(s) / 2 : 0;
+            may_reload_again(s) ? s->facts->now_ms + verify_timeout_ms(s) / 2 : 0;
     }
-    start_test(s, has_verify(s) ? ATTEMPT_VERIFYING : ATTEMPT_CONFIRMING, time_left_ms(s));
-}
-
-/* The way back must not depend on a command that is only proposed. */
-static bool reloads_by_former(const struct attempt_step *s)
-{
-    return is_tentative(s) && s->a->files == FILES_BACK && s->facts->former_has_reload;
+    start_test(s, has_verify(s) ? ATTEMPT_VERIFYING : ATTEMPT_CONFIRMING, verify_timeout_ms(s));
 }
 
 /* Without its files, a service may well fail to reload. */
 static bool ignores_reload(const struct attempt_step *s)
 {
-    return s->a->files == FILES_BACK ? is_tentative(s) && !reloads_by_former(s)
-                                     : s->facts->is_retired;
+    return s->facts->is_retired && s->a->files != FILES_BACK;
 }
 
 static void reload(const struct attempt_step *s)
@@ -355,45 +384,49 @@ static void reload(const struct attempt_step *s)
 
     move(s, ATTEMPT_RELOADING, WORK_RELOAD);
     s->action->is_back = s->a->files == FILES_BACK;
-    s->action->is_former = reloads_by_former(s);
     s->a->is_told = true;
     s->a->deadline_ms = s->facts->now_ms + RELOAD_LONG_MS;
     m->reloads_ms[m->n_reloads++ % ATTEMPT_RESTARTS_MAX] = s->facts->now_ms;
 }
 
-static void after_failed_verify(const struct attempt_step *s, const struct reason *why)
+static void retry_verify(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
-    uint64_t now = s->facts->now_ms;
+    const bool is_due =
+        a->verify.reload_again_ms != 0 && s->facts->now_ms >= a->verify.reload_again_ms;
 
-    /* The last try gets less time than it needs, so an earlier try has the better reason. */
-    if (a->files != FILES_BACK &&
-        (a->verify.n_failed == 0 ||
-            (!s->event->command.timed_out && now < a->verify.deadline_ms))) {
-        finding_set(&a->failure, SERVICE_VERIFY_FAILED, why);
-    }
-    if (a->stop != STOP_NONE) {
-        stop_verifying(s);
-    } else if (!s->event->command.is_final && a->verify.reload_again_ms != 0 &&
-        now >= a->verify.reload_again_ms) {
+    if (is_due && !s->event->command.timed_out) {
         a->verify.reload_again_ms = 0;
         reload(s); /* HAProxy misses a signal while it still handles the previous signal */
-    } else if (!s->event->command.is_final && now < a->verify.deadline_ms) {
-        wait_in(s, ATTEMPT_PAUSING,
-            attempt_backoff_ms(s->memory, &verify_pauses, ++a->verify.n_failed));
-    } else {
-        conclude_failing(s, true);
+        return;
     }
+    if (a->verify.n_failed == 0 && a->files != FILES_BACK) { /* a stop may cut the retries short */
+        keep_failure(s, SERVICE_VERIFY_FAILED);
+    }
+    wait_in(
+        s, ATTEMPT_PAUSING, attempt_backoff_ms(s->memory, &verify_pauses, ++a->verify.n_failed));
 }
 
 static void after_verify(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     const struct cycle_event *e = s->event;
-
+    const enum sign_id id = a->state == ATTEMPT_CONFIRMING ? SIGN_INSTANCE : SIGN_VERIFY;
     /* A program that rejects its files may exit with 0. Its unit then looks stopped on purpose. */
-    if (!e->ok || (e->command.found_stopped && blames_change(a))) {
-        after_failed_verify(s, &e->reason);
+    const bool ok = e->ok && !(e->command.found_stopped && blames_change(a));
+
+    if (!ok && a->stop != STOP_NONE) { /* the stop has ended this run */
+        stop_verifying(s);
+        return;
+    }
+    monitor_take_run_of_change(s->monitor, id,
+        (struct sign_run){ok, e->command.timed_out, a->verify.run_began_ms, s->facts->now_ms},
+        &e->reason);
+    if (fails_judge(s, id)) {
+        return;
+    }
+    if (!ok) {
+        retry_verify(s);
         return;
     }
     a->is_unproven = a->is_unproven || e->command.found_stopped;
@@ -402,7 +435,24 @@ static void after_verify(const struct attempt_step *s)
     } else if (a->stop != STOP_NONE) {
         stop_verifying(s);
     } else {
-        start_test(s, ATTEMPT_CONFIRMING, time_left_ms(s));
+        start_test(s, ATTEMPT_CONFIRMING, verify_timeout_ms(s));
+    }
+}
+
+static void after_failed_reload(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+    const struct cycle_event *e = s->event;
+
+    if (a->files != FILES_BACK) {
+        keep_failure(s, SERVICE_RELOAD_FAILED);
+    }
+    if (a->files != FILES_BACK && has_files(a)) {
+        conclude_failing(s, !e->command.timed_out && !e->command.has_no_result);
+    } else if (a->health == HEALTH_UP && has_verify(s) && a->stop == STOP_NONE) {
+        start_test(s, ATTEMPT_DIAGNOSING, verify_timeout_ms(s));
+    } else {
+        conclude_down(s);
     }
 }
 
@@ -412,17 +462,17 @@ static void after_reload(const struct attempt_step *s)
     const struct cycle_event *e = s->event;
 
     a->is_unproven = e->command.found_stopped;
-    if (e->ok && a->stop != STOP_NONE && (has_verify(s) || a->needs_instance)) {
+    if (a->was_crashing && !a->is_live_only) { /* the previous process has lived until now */
+        judge_forget_crashes(&s->monitor->judge);
+    }
+    if (!e->ok && !ignores_reload(s)) {
+        after_failed_reload(s);
+    } else if (a->is_unproven && s->facts->policy.is_restart) {
+        conclude_working(s);
+    } else if (a->stop != STOP_NONE && (has_verify(s) || a->needs_instance)) {
         stop_verifying(s);
-    } else if (e->ok || ignores_reload(s)) {
-        verify(s);
-    } else if (a->files != FILES_BACK) {
-        keep_failure(s, SERVICE_RELOAD_FAILED);
-        conclude_failing(s, !e->command.timed_out && !e->command.has_no_result);
-    } else if (a->health == HEALTH_UP && has_verify(s) && a->stop == STOP_NONE) {
-        start_test(s, ATTEMPT_DIAGNOSING, verify_timeout_ms(s));
     } else {
-        conclude_down(s);
+        verify(s);
     }
 }
 
@@ -444,16 +494,14 @@ static void yield(const struct attempt_step *s)
 /* Live keys reach all hosts at once, and must not wait. */
 static bool needs_drain(const struct attempt_step *s)
 {
-    if (!s->facts->drains || s->a->stop != STOP_NONE) {
-        return false;
-    }
-    return !s->a->is_live_only || s->a->is_withdrawn;
+    return s->facts->drains && s->a->stop == STOP_NONE && !s->a->is_live_only;
 }
 
 /* Tells the service of its live files. */
 static void tell(const struct attempt_step *s)
 {
-    s->a->verify.deadline_ms = 0;
+    s->memory->told = TOLD_FAILS;
+    s->a->verify.run_began_ms = 0;
     s->a->verify.is_second = false;
     if (needs_drain(s)) {
         move(s, ATTEMPT_DRAINING, WORK_DRAIN);
@@ -464,9 +512,13 @@ static void tell(const struct attempt_step *s)
 
 static void after_yield(const struct attempt_step *s)
 {
+    const struct judge_question crashes = {.now_ms = s->facts->now_ms, .crashes = JUDGE_CRASHES};
+
+    s->a->was_crashing = judge_finds_failure(&s->monitor->judge, &crashes, NULL);
+    monitor_expect_reload(s->monitor, s->a->is_live_only);
     if (stops_before_reload(s)) {
         end(s, END_STOPPED);
-    } else if (s->facts->has_reload || reloads_by_former(s)) {
+    } else if (s->facts->has_reload) {
         reload(s);
     } else {
         verify(s);
@@ -477,7 +529,7 @@ static void after_yield(const struct attempt_step *s)
 static void report_long_reload(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
-    _cleanup_free_ char *cohort = shell_word(s->facts->cohort), *text = NULL;
+    _cleanup_free_ char *text = NULL;
 
     a->deadline_ms = 0;
     if (a->files == FILES_BACK) {
@@ -487,6 +539,8 @@ static void report_long_reload(const struct attempt_step *s)
         return;
     }
     if (a->turn == TURN_GIVEN && s->facts->is_awaited) {
+        _cleanup_free_ char *cohort = shell_word(s->facts->cohort);
+
         text = xasprintf("the reload is still running, and the other hosts wait. To give them the "
                          "change, run: decree rollout resume %s",
             cohort);
@@ -504,24 +558,10 @@ static uint64_t probe_timeout_ms(const struct attempt_step *s)
 
 static void swap(const struct attempt_step *s)
 {
-    if (s->facts->policy.waits_before_swap && !s->memory->has_held) {
+    if (s->facts->policy.waits_before_swap) {
         move(s, ATTEMPT_READY, WORK_NONE);
-        s->action->notices |= NOTICE_STATUS;
     } else {
         move(s, ATTEMPT_SWAPPING, WORK_SWAP);
-    }
-}
-
-static void swap_by_policy(const struct attempt_step *s, bool is_up)
-{
-    struct attempt *a = s->a;
-
-    if (is_up || s->facts->policy.control != CONTROL_DECIDES) {
-        a->health = is_up ? HEALTH_UP : HEALTH_UNKNOWN;
-        swap(s);
-    } else {
-        finding_setf(&a->failure, SERVICE_BROKEN, NULL, "the service fails already");
-        end(s, END_REFUSED);
     }
 }
 
@@ -530,10 +570,6 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     struct attempt *a = s->a;
 
     s->memory->is_broken = !is_up;
-    if (s->facts->policy.control != CONTROL_BY_ROLLOUT) {
-        swap_by_policy(s, is_up);
-        return;
-    }
     s->action->notices |= NOTICE_HEALTH;
     if (is_up ? a->role == ROLE_UNJUDGED : a->role == ROLE_CANARY && !a->is_unstarted) {
         end(s, END_AGAIN); /* the turn was given to a host with the other health */
@@ -570,23 +606,15 @@ static bool runs_untested_files(const struct attempt_step *s)
 
 static bool needs_control(const struct attempt_step *s)
 {
-    const struct cycle_facts *f = s->facts;
-
-    if (f->policy.control == CONTROL_BY_ROLLOUT) {
-        return f->has_rollout && (!s->a->is_unstarted || f->has_verify);
-    }
-    return f->has_former && !s->memory->has_held;
+    return s->facts->has_rollout && (!s->a->is_unstarted || s->facts->has_verify);
 }
 
 static void probe(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
-    const enum control control = s->facts->policy.control;
 
     if (!needs_control(s)) {
         swap(s);
-    } else if (control == CONTROL_HAS_PASSED || control == CONTROL_HAS_FAILED) {
-        swap_by_policy(s, control == CONTROL_HAS_PASSED);
     } else if (has_verify(s)) {
         start_test(s, ATTEMPT_PROBING, probe_timeout_ms(s));
     } else {
@@ -668,10 +696,11 @@ static void before_swap(const struct attempt_step *s)
         tell(s);
     } else if (a->check.is_empty) {
         end(s, END_TAKEN);
-    } else if (s->facts->has_instance && (!is_tentative(s) || s->facts->former_has_instance)) {
+    } else if (s->facts->policy.knows_health) {
+        swap(s);
+    } else if (s->facts->has_instance) {
         start_test(s, ATTEMPT_SAMPLING, probe_timeout_ms(s));
     } else {
-        s->a->needs_instance = s->facts->has_instance; /* a proposed instance must pass */
         probe(s);
     }
 }
@@ -723,12 +752,9 @@ static void after_swap(const struct attempt_step *s)
 static void after_restore(const struct attempt_step *s)
 {
     s->a->files = FILES_BACK;
-    s->a->needs_instance = s->a->had_instance;
     s->a->asks_former = s->a->asks_former || s->a->staged.lacks_stamp;
     if (s->a->check.has_failed) {
         control_check(s);
-    } else if (s->a->is_renewed && !s->a->is_withdrawn) {
-        refuse(s, false, true); /* the service keeps the proposal until the next reload */
     } else {
         tell(s);
     }
@@ -768,8 +794,7 @@ static void after_work(const struct attempt_step *s)
         refuse_by_check(s);
         break;
     case ATTEMPT_SAMPLING:
-        a->had_instance = e->ok || runs_untested_files(s);
-        a->needs_instance = a->had_instance;
+        a->needs_instance = e->ok || runs_untested_files(s);
         probe(s);
         break;
     case ATTEMPT_PROBING:
@@ -798,8 +823,10 @@ static void after_work(const struct attempt_step *s)
         conclude_down(s);
         break;
     case ATTEMPT_ACCEPTING:
-        s->action->notices |= uses_former(a) ? 0 : NOTICE_NO_FORMER;
-        end(s, END_TAKEN);
+        if (!fails_to_write(s, "cannot record the new files")) {
+            s->action->notices |= uses_former(a) ? 0 : NOTICE_NO_FORMER;
+            end(s, END_TAKEN);
+        }
         break;
     case ATTEMPT_RESTORING:
         if (!fails_to_write(s, "cannot put the previous files back")) {
@@ -824,7 +851,6 @@ static void after_work(const struct attempt_step *s)
     case ATTEMPT_READY:
     case ATTEMPT_PAUSING:
     case ATTEMPT_SETTLING:
-    case ATTEMPT_HOLDING:
     case ATTEMPT_DONE:
         decree_fatal("an attempt has no work in the state %s", states[a->state].name);
     }
@@ -845,9 +871,6 @@ static void on_stop(const struct attempt_step *s)
         before_swap(s);
     } else if (state == ATTEMPT_YIELDING) {
         after_yield(s);
-    } else if (is_tentative(s) && (state == ATTEMPT_RELOADING || state == ATTEMPT_HOLDING)) {
-        s->action->notices |= NOTICE_ABANDON;
-        end(s, END_STOPPED); /* the next start takes the undecided change back */
     } else if (state == ATTEMPT_RELOADING && s->a->stop == STOP_ABANDONS) {
         /* A reload that restarts the agent would be repeated for ever otherwise. */
         s->action->notices |= NOTICE_ABANDON;
@@ -868,29 +891,23 @@ static void on_timer(const struct attempt_step *s)
     }
 }
 
-/* ---- the end of a proposal ---- */
-
-static void go_back(const struct attempt_step *s)
+static bool only_waits(const struct attempt *a)
 {
-    finding_setf(&s->a->failure, SERVICE_WAITING, NULL, "the proposal is withdrawn");
-    if (s->a->files == FILES_NEW || s->a->state == ATTEMPT_SWAPPING) {
-        move(s, ATTEMPT_RESTORING, WORK_RESTORE);
-    } else {
-        end(s, END_REFUSED);
-    }
+    return ((TO(READY) | TO(YIELDING) | TO(PAUSING) | TO(SETTLING)) >> a->state & 1) != 0;
 }
 
-/* Ends the running command, and goes back after it. A reload gets some time. */
-static void step_withdrawn(const struct attempt_step *s, enum cycle_event_kind kind)
+/* Ends the running command, and then the attempt. A reload gets some time. */
+static void step_interrupted(const struct attempt_step *s)
 {
-    const unsigned waits = TO(READY) | TO(PAUSING) | TO(SETTLING) | TO(HOLDING);
-    struct attempt *a = s->a;
+    const struct attempt *a = s->a;
+    const bool is_patient = a->deadline_ms != 0 || s->facts->policy.is_restart;
 
-    if (kind == EVENT_DONE && a->state == ATTEMPT_SWAPPING && !s->event->ok) {
-        after_work(s);
-    } else if (kind == EVENT_DONE || (waits >> a->state & 1) != 0) {
-        go_back(s);
-    } else if (a->state != ATTEMPT_RELOADING || a->deadline_ms == 0) {
+    if (s->event->kind == EVENT_DONE || only_waits(a)) {
+        end(s, END_AGAIN);
+    } else if (a->state == ATTEMPT_RELOADING && s->event->abandons) {
+        s->action->notices |= NOTICE_ABANDON;
+        end(s, END_AGAIN);
+    } else if (a->state != ATTEMPT_RELOADING || !is_patient) {
         s->action->notices |= NOTICE_CANCEL;
     }
 }
@@ -899,18 +916,13 @@ void attempt_step(const struct attempt_step *s, bool has_news)
 {
     struct attempt *a = s->a;
     enum cycle_event_kind kind = s->event->kind;
-    bool is_ending = a->files == FILES_BACK || a->state >= ATTEMPT_ACCEPTING;
 
-    a->is_withdrawn = a->is_withdrawn || (kind == EVENT_WITHDRAW && (!is_ending || a->is_renewed));
-    if (a->is_withdrawn && !is_ending && a->stop == STOP_NONE) {
-        step_withdrawn(s, kind);
+    if (a->is_interrupted) {
+        step_interrupted(s);
     } else if (kind == EVENT_SWAP && a->state == ATTEMPT_READY) {
         move(s, ATTEMPT_SWAPPING, WORK_SWAP);
-    } else if (kind == EVENT_COMMIT && a->state == ATTEMPT_HOLDING) {
-        move(s, ATTEMPT_ACCEPTING, WORK_ACCEPT);
-    } else if (kind == EVENT_RENEW && a->state == ATTEMPT_HOLDING) {
-        a->is_renewed = true;
-        go_back(s);
+    } else if (kind == EVENT_CRASH && a->state == ATTEMPT_SETTLING) {
+        (void)fails_judge(s, SIGNS);
     } else if (kind == EVENT_DONE) {
         after_work(s);
     } else if (kind == EVENT_STOP || kind == EVENT_ABANDON) {
@@ -936,14 +948,18 @@ void attempt_step(const struct attempt_step *s, bool has_news)
 void attempt_start(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
+    const struct attempt_policy *policy = &s->facts->policy;
 
     a->check.began_ms = s->facts->now_ms;
-    if (is_tentative(s)) {
+    if (policy->knows_health) {
         a->turn = TURN_GIVEN;
-        a->asks_former = true;
-        a->is_live_only = s->memory->has_held;
+        a->health = policy->is_up ? HEALTH_UP : HEALTH_UNKNOWN;
+        a->needs_instance = policy->needs_instance && s->facts->has_instance;
+        a->is_live_only = policy->is_live_only;
     }
-    if (a->staged.as == STAGED_SAME) {
+    if (a->is_interrupted) {
+        end(s, END_AGAIN);
+    } else if (a->staged.as == STAGED_SAME || !has_files(a)) {
         tell(s);
     } else if (a->staged.as == STAGED_SWAPPED) {
         after_swap(s);

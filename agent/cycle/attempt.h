@@ -11,8 +11,8 @@
  * the service works with the previous files, or if it has worked just before the swap. Otherwise
  * they stay, since their check has passed, and later cycles repeat only the reload.
  *
- * struct attempt_policy changes some steps: a tentative attempt never keeps failing files, and
- * waits in HOLDING before it accepts. */
+ * The judge (agent/health) says when verify has failed. struct attempt_policy leaves some steps to
+ * the caller. */
 #ifndef DECREE_AGENT_ATTEMPT_H
 #define DECREE_AGENT_ATTEMPT_H
 
@@ -36,7 +36,6 @@ enum attempt_state {
     ATTEMPT_PAUSING,    /* between two tries of verify */
     ATTEMPT_SETTLING,   /* between the first success and the second verify */
     ATTEMPT_DIAGNOSING, /* the reload fails with all files: does the service still work? */
-    ATTEMPT_HOLDING,
     ATTEMPT_ACCEPTING,
     ATTEMPT_RESTORING,
     ATTEMPT_REFUSING,
@@ -67,6 +66,15 @@ enum live_files { FILES_PRESENT, FILES_NEW, FILES_BACK };
 
 enum stop { STOP_NONE, STOP_ASKED, STOP_ABANDONS };
 
+/* How the program has taken the last files of which it was told. */
+enum told {
+    TOLD_NOTHING,
+    TOLD_WORKS,
+    TOLD_STOPPED, /* its unit does not run */
+    TOLD_DEAF,    /* the reload fails, but verify passes */
+    TOLD_FAILS,
+};
+
 /* systemd refuses the sixth start of a unit within 10 s. So a change waits when four restarts have
  * begun in this time; the fifth is for the rollback. */
 enum { ATTEMPT_RESTARTS_MAX = 4, ATTEMPT_RESTARTS_WINDOW_MS = 10 * 1000 };
@@ -77,7 +85,7 @@ struct attempt_memory {
     uint64_t check_took_ms;
     uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
     size_t n_reloads;
-    bool has_held;          /* the service runs with the files of a proposal */
+    enum told told;         /* since cycle_resume */
     bool was_turn_cut;      /* the owed reload has run, but the old process may still answer */
     bool is_broken;         /* the host cannot judge a change */
     struct finding unsound; /* why, if a control has said so */
@@ -88,6 +96,7 @@ struct attempt {
     enum turn turn;
     enum rollout_role role; /* of TURN_GIVEN */
     enum stop stop;
+    bool is_interrupted;
     struct staged staged;
     bool is_unstarted;  /* the service cannot have run yet */
     bool is_newcomer;   /* also as a follower, it may get values that no canary has proven */
@@ -103,19 +112,18 @@ struct attempt {
 
     enum live_files files;
     enum health health;
-    bool is_told;      /* a reload has begun */
-    bool is_unproven;  /* the unit is stopped, and has not read the live files */
-    bool stays_down;   /* the previous files are back, and fail too */
-    bool asks_former;  /* the new verify cannot judge the previous files */
-    bool had_instance; /* it has passed before the swap, or before a cut turn */
-    bool needs_instance;
-    bool is_withdrawn, is_renewed;
+    bool is_told;        /* a reload has begun */
+    bool is_unproven;    /* the unit is stopped, and has not read the live files */
+    bool stays_down;     /* the previous files are back, and fail too */
+    bool asks_former;    /* the new verify cannot judge the previous files */
+    bool needs_instance; /* it has passed before the swap, or before a cut turn */
+    bool was_crashing;   /* before the last reload */
     struct {
         uint64_t began_ms;
         bool has_failed, is_obsolete, has_late, is_empty;
     } check;
     struct {
-        uint64_t deadline_ms;     /* 0: it has not begun */
+        uint64_t run_began_ms;    /* 0: no run has begun since the reload or the settling */
         uint64_t reload_again_ms; /* 0: a failure does not repeat the reload */
         unsigned n_failed;
         bool is_second;
@@ -127,6 +135,7 @@ struct attempt {
 struct attempt_step {
     struct attempt *a;
     struct attempt_memory *memory;
+    struct monitor *monitor;
     const struct cycle_facts *facts;
     const struct cycle_event *event;
     struct cycle_action *action;

@@ -22,12 +22,12 @@ static const struct {
     const char *name;
     unsigned moves;
 } states[] = {
-    [CYCLE_IDLE] = {"idle", TO(BACKOFF) | TO(QUIET) | TO(READING)},
-    [CYCLE_BACKOFF] = {"backoff", TO(QUIET) | TO(READING)},
-    [CYCLE_QUIET] = {"quiet", TO(READING)},
+    [CYCLE_IDLE] = {"idle", TO(BACKOFF) | TO(QUIET) | TO(READING) | TO(ATTEMPTING)},
+    [CYCLE_BACKOFF] = {"backoff", TO(QUIET) | TO(READING) | TO(ATTEMPTING)},
+    [CYCLE_QUIET] = {"quiet", TO(READING) | TO(ATTEMPTING)},
     [CYCLE_READING] = {"reading", TO(RENDERING) | TO(READING) | TO(IDLE)},
     [CYCLE_RENDERING] = {"rendering", TO(STAGING) | TO(RENDERING) | TO(READING) | TO(IDLE)},
-    [CYCLE_STAGING] = {"staging", TO(ASKING) | TO(ATTEMPTING) | TO(IDLE)},
+    [CYCLE_STAGING] = {"staging", TO(READING) | TO(ASKING) | TO(ATTEMPTING) | TO(IDLE)},
     [CYCLE_ASKING] = {"asking", TO(STAGING) | TO(RENDERING) | TO(READING)},
     [CYCLE_ATTEMPTING] = {"attempting", TO(READING) | TO(IDLE)},
     [CYCLE_STOPPED] = {"stopped", 0},
@@ -64,6 +64,14 @@ static void show(struct step *s, enum service_state state, const struct reason *
     s->action.notices |= NOTICE_STATUS;
 }
 
+static void tell_monitor(
+    struct step *s, void (*tell)(struct monitor *m, const struct monitor_facts *f))
+{
+    const struct monitor_facts f = cycle_monitor_facts(s->c, s->facts);
+
+    tell(&s->c->monitor, &f);
+}
+
 /* ---- the beginning of a round ---- */
 
 static void release(struct step *s)
@@ -82,8 +90,8 @@ static void begin(struct step *s)
 {
     s->c->quiet_deadline_ms = 0;
     s->action.notices |= NOTICE_BEGIN;
-    if (s->facts->is_redefined && s->c->recheck.due_ms != 0) {
-        recheck_hurry(&s->c->recheck, s->facts);
+    if (s->facts->is_redefined && s->c->monitor.due_ms != 0) {
+        tell_monitor(s, monitor_hurry);
     }
     move(s, CYCLE_READING, WORK_READ);
 }
@@ -127,6 +135,8 @@ static void wait_quiet(struct step *s)
     ms = MAX(ms, attempt_restart_wait_ms(&c->memory, f));
     if (ms != 0) {
         set_timer(s, ms);
+    } else if (c->state == CYCLE_ASKING && c->status.awaits_version) {
+        begin_again(s);
     } else if (c->state == CYCLE_ASKING) { /* its wish gets an answer first, or it might get none */
         c->quiet_deadline_ms = 0;
         s->action.notices |= NOTICE_NUDGE;
@@ -177,6 +187,7 @@ static void show_outcome(struct step *s, const struct finding *outcome)
         finding_clear(&c->status.local);
     } else if (omits == 0 || outcome->state != SERVICE_OK) {
         finding_clear(&c->status.local);
+        c->status.awaits_version = false;
         c->status.tried_revision = s->facts->is_redefined ? 0 : c->revision;
         show(s, outcome->state, &outcome->reason);
     }
@@ -190,8 +201,8 @@ static void end_round(struct step *s, const struct finding *outcome)
     bool was_partial = c->round.omits != 0 || c->round.past != NULL;
 
     show_outcome(s, outcome);
-    if (c->recheck.due_ms == 0 && service_state_has(outcome->state, TRAIT_WORKS)) {
-        recheck_hurry(&c->recheck, s->facts);
+    if (c->monitor.due_ms == 0 && service_state_has(outcome->state, TRAIT_WORKS)) {
+        tell_monitor(s, monitor_hurry);
     }
     if (c->stop != STOP_NONE) {
         stop(s);
@@ -199,6 +210,10 @@ static void end_round(struct step *s, const struct finding *outcome)
     }
     release(s);
     move(s, CYCLE_IDLE, WORK_NONE);
+    tell_monitor(s, monitor_review);
+    if (s->facts->policy.is_single && c->halt == HALT_NONE) {
+        c->halt = HALT_AFTER_ROUND;
+    }
     if (c->values.to_try == 0 && (c->news.is_dirty || s->facts->is_redefined)) {
         c->failures = 0;
         wait_quiet(s);
@@ -277,7 +292,7 @@ static void show_pause(struct step *s)
         return;
     }
     show(s, s->facts->is_paused ? SERVICE_PAUSED : SERVICE_WAITING, NULL);
-    recheck_hurry(&s->c->recheck, s->facts);
+    tell_monitor(s, monitor_hurry);
 }
 
 static void after_read(struct step *s)
@@ -285,18 +300,16 @@ static void after_read(struct step *s)
     struct cycle *c = s->c;
     struct cycle_values *v = &c->values;
     const struct cycle_event *e = s->event;
+    const bool has_values = e->ok && c->halt == HALT_NONE;
 
-    if (!s->facts->has_verify || s->facts->recheck_ms == 0) { /* a new definition may say so */
-        finding_clear(&c->recheck.unhealthy);
-    }
     show_pause(s);
-    c->lacks_values = !e->ok;
-    v->tried = c->news.is_dirty && e->ok ? 0 : v->tried;
+    c->lacks_values = !has_values;
+    v->tried = c->news.is_dirty && has_values ? 0 : v->tried;
     if (c->news.is_dirty) { /* only a guess; kept values know better */
         c->round.is_live_only = !c->news.has_other;
     }
     c->news.is_dirty = false;
-    if (!e->ok) {
+    if (!has_values) {
         wait_for_values(s);
         return;
     }
@@ -351,6 +364,20 @@ static void take_change(struct step *s)
     r->is_guarded = r->is_guarded && !r->is_live_only;
 }
 
+/* A version may change only the values of this host. */
+static bool needs_turn(const struct step *s)
+{
+    const struct cycle_round *r = &s->c->round;
+
+    if (!s->facts->has_rollout || r->past != NULL) {
+        return false;
+    }
+    if (!rollout_change_is_empty(&r->change)) {
+        return true;
+    }
+    return s->facts->awaits_version != NULL && !omits_shared(r->omits) && !r->is_live_only;
+}
+
 static void after_render(struct step *s)
 {
     struct cycle *c = s->c;
@@ -358,8 +385,7 @@ static void after_render(struct step *s)
     const struct cycle_event *e = s->event;
 
     /* The guard does not count live keys, and never judges values that the cohort has accepted. */
-    r->is_guarded = r->past == NULL && !s->facts->policy.is_tentative &&
-        (!s->facts->has_live_keys || c->values.kept != NULL);
+    r->is_guarded = r->past == NULL && (!s->facts->has_live_keys || c->values.kept != NULL);
     if (r->wanted != NULL) {
         take_change(s);
     }
@@ -369,7 +395,7 @@ static void after_render(struct step *s)
     } else if (e->render.is_shown) {
         rest(s, &(struct finding){.state = SERVICE_OK});
     } else {
-        stage(s, s->facts->has_rollout && r->past == NULL && !rollout_change_is_empty(&r->change));
+        stage(s, needs_turn(s));
     }
 }
 
@@ -378,8 +404,9 @@ static void after_render(struct step *s)
 static struct attempt_step attempt_step_of(struct step *s)
 {
     s->c->attempt.stop = s->c->stop;
-    return (struct attempt_step){
-        &s->c->attempt, &s->c->memory, s->facts, s->event, &s->action, s->c->revision};
+    s->c->attempt.is_interrupted = s->c->halt == HALT_AT_ONCE;
+    return (struct attempt_step){&s->c->attempt, &s->c->memory, &s->c->monitor, s->facts, s->event,
+        &s->action, s->c->revision};
 }
 
 static void after_attempt_step(struct step *s)
@@ -391,7 +418,7 @@ static void after_attempt_step(struct step *s)
         show(s, a->progress.state, &a->progress.reason);
     }
     if (a->files != FILES_PRESENT || a->is_told) {
-        recheck_reset(&c->recheck, s->facts);
+        tell_monitor(s, monitor_hurry);
     }
     if (a->state != ATTEMPT_DONE) {
         return;
@@ -437,6 +464,47 @@ static void start_attempt(struct step *s)
 
 /* ---- the turn ---- */
 
+static bool needs_local_round(const struct step *s)
+{
+    const struct staged *staged = &s->c->attempt.staged;
+
+    if (staged->is_owed || staged->is_first || staged->needs_repair) {
+        return true;
+    }
+    return s->c->round.retries_refused || s->facts->uses_lookups;
+}
+
+static void wait_for_news(struct step *s)
+{
+    if (s->c->news.is_dirty) {
+        wait_quiet(s);
+    } else {
+        set_timer(s, again_ms(s));
+    }
+}
+
+/* The rollout hears of no values, so this host neither competes nor holds other hosts back. */
+static void await_version(struct step *s)
+{
+    struct cycle *c = s->c;
+    const struct finding *why = s->facts->awaits_version;
+    const unsigned kinds =
+        needs_local_round(s) ? INPUT_LIVE : cycle_values_apart(&c->values, s->facts) & INPUT_LIVE;
+
+    move(s, CYCLE_ASKING, WORK_NONE);
+    c->has_values = false;
+    c->round.is_held = why->state != SERVICE_QUEUED;
+    c->status.tried_revision = c->round.is_held ? c->revision : 0;
+    c->status.waits_for.text[0] = '\0';
+    s->action.notices |= NOTICE_REST;
+    show(s, why->state, &why->reason);
+    if (cycle_values_split(&c->values, s->facts, kinds)) {
+        begin_again(s);
+    } else {
+        wait_for_news(s);
+    }
+}
+
 static void ask(struct step *s)
 {
     struct cycle *c = s->c;
@@ -449,6 +517,8 @@ static void ask(struct step *s)
     wish->is_owed = staged->is_owed;
     wish->is_shrunk = staged->is_shrunk;
     wish->is_proven = cycle_values_are_proven(&c->values, s->facts->proof, c->round.wanted);
+    /* No canary has seen the groups of a newcomer, but without files it has nothing to lose. */
+    wish->is_proven = wish->is_proven && (wish->is_first || !s->facts->proof->is_newcomer);
     wish->is_revert = wish->is_proven && s->facts->proof->is_revert;
     wish->defined_at = s->facts->defined_at;
     /* A restart may have brought other commands. */
@@ -457,10 +527,20 @@ static void ask(struct step *s)
     finding_set(&c->round.shrunk, SERVICE_SHRUNK, &s->event->reason);
     move(s, CYCLE_ASKING, WORK_NONE);
     s->action.notices |= NOTICE_ASK;
-    if (c->news.is_dirty) {
-        wait_quiet(s);
+    wait_for_news(s);
+}
+
+static void after_comparison(struct step *s)
+{
+    struct cycle *c = s->c;
+
+    c->status.awaits_version = s->facts->awaits_version != NULL;
+    if (c->stop != STOP_NONE || c->halt != HALT_NONE) {
+        begin_again(s);
+    } else if (c->status.awaits_version) {
+        await_version(s);
     } else {
-        set_timer(s, again_ms(s));
+        ask(s);
     }
 }
 
@@ -557,7 +637,6 @@ static void on_wait(struct step *s)
 {
     struct cycle *c = s->c;
     const struct rollout_wait *wait = s->event->wait;
-    const struct staged *staged = &c->attempt.staged;
     unsigned kinds = cycle_values_apart(&c->values, s->facts) &
         (wait != NULL ? INPUT_LIVE | INPUT_OWN : INPUT_LIVE);
     bool is_held =
@@ -566,8 +645,7 @@ static void on_wait(struct step *s)
     s->action.notices |= is_held != c->round.is_held ? NOTICE_STATUS : 0;
     c->round.is_held = is_held;
     if (wait != NULL) {
-        if (staged->is_owed || staged->is_first || staged->needs_repair ||
-            c->round.retries_refused || s->facts->uses_lookups) {
+        if (needs_local_round(s)) {
             kinds |= INPUT_LIVE;
         }
         if (kinds == 0 && finding_is_set(&c->status.local)) { /* the failed keys are reverted */
@@ -611,7 +689,7 @@ static void after_stage(struct step *s)
             c->last_refusal == SERVICE_VERIFY_FAILED ? SERVICE_VERIFY_FAILED
                                                      : SERVICE_RELOAD_FAILED);
     } else if (as == STAGED_COMPARED) {
-        (c->stop != STOP_NONE ? stop : ask)(s);
+        after_comparison(s);
     } else if (as == STAGED_SAME && !e->staged.is_owed) {
         succeed(s);
     } else {
@@ -634,6 +712,9 @@ static void step_at_rest(struct step *s, enum cycle_event_kind kind)
     } else if (kind == EVENT_WAKE) {
         c->failures = 0;
         wait_quiet(s);
+    } else if (kind == EVENT_RELOAD) {
+        c->attempt.staged.as = STAGED_NONE;
+        start_attempt(s);
     } else if (kind == EVENT_TIMER && s->event->ok && c->state == CYCLE_IDLE && !c->lacks_values) {
         set_timer(s, PATHS_MS); /* a needless render would change a file that shows the time */
     } else if (kind == EVENT_TIMER || (kind == EVENT_LOOK && c->state == CYCLE_IDLE)) {
@@ -654,7 +735,7 @@ static void step_rendering(struct step *s, enum cycle_event_kind kind)
         render(s);
     } else if (kind == EVENT_RESOLVED) {
         move(s, CYCLE_READING, WORK_READ);
-    } else if (kind == EVENT_RESTART) {
+    } else if (kind == EVENT_RESTART || kind == EVENT_INTERRUPT) {
         c->values.tried = 0;
         begin_again(s);
     }
@@ -666,7 +747,7 @@ static void step_asking(struct step *s, enum cycle_event_kind kind)
 
     if (kind == EVENT_STOP) {
         stop(s);
-    } else if (kind == EVENT_WAKE && s->facts->is_paused) {
+    } else if (kind == EVENT_HALT || (kind == EVENT_WAKE && s->facts->is_paused)) {
         begin_again(s);
     } else if (kind == EVENT_WAKE) {
         wait_quiet(s);
@@ -732,8 +813,13 @@ static enum cycle_event_kind note(struct step *s)
         c->stop = kind == EVENT_STOP ? STOP_ASKED : STOP_ABANDONS;
         return EVENT_STOP;
     }
-    if (kind == EVENT_RETRY && c->recheck.due_ms != 0) {
-        recheck_hurry(&c->recheck, s->facts);
+    if (kind == EVENT_INTERRUPT) {
+        c->halt = HALT_AT_ONCE;
+    } else if (kind == EVENT_HALT && c->halt == HALT_NONE) {
+        c->halt = HALT_AFTER_ROUND;
+    }
+    if (kind == EVENT_RETRY && c->monitor.due_ms != 0) {
+        tell_monitor(s, monitor_hurry);
     }
     if (kind == EVENT_WAKE || kind == EVENT_RETRY ||
         (kind == EVENT_LOOK && s->facts->is_redefined)) {
@@ -751,45 +837,35 @@ static uint64_t own_deadline_ms(const struct cycle *c)
     return c->state == CYCLE_ATTEMPTING ? c->attempt.deadline_ms : c->deadline_ms;
 }
 
-/* In other states, the cycle has a failure to show, and retries by itself. */
-static uint64_t next_recheck_ms(const struct cycle *c, const struct cycle_facts *f)
+static void step_monitor(struct step *s)
 {
-    return c->state != CYCLE_ATTEMPTING && c->stop == STOP_NONE && !f->is_lent &&
-            service_state_has(c->status.whole.state, TRAIT_WORKS)
-        ? recheck_deadline_ms(&c->recheck, f)
-        : 0;
+    struct monitor *m = &s->c->monitor;
+    const struct monitor_facts f = cycle_monitor_facts(s->c, s->facts);
+    const struct cycle_event *e = s->event;
+
+    if (e->kind == EVENT_DOUBT) {
+        monitor_doubt(m, &f);
+    } else if (e->kind == EVENT_CRASH) {
+        monitor_take_crash(m, &f, e->unit);
+    } else if (e->kind == EVENT_RECHECKED) {
+        monitor_end_run(m, &f,
+            &(struct monitor_result){
+                e->ok, e->command.timed_out, e->command.found_stopped, e->reason});
+    } else if (e->kind == EVENT_TIMER && monitor_begin_run(m, &f)) {
+        s->action.notices |= NOTICE_RECHECK;
+    }
 }
 
-static bool is_due(uint64_t deadline_ms, const struct cycle_facts *f)
+static void step_round(struct step *s, enum cycle_event_kind kind)
 {
-    return deadline_ms != 0 && deadline_ms <= f->now_ms;
-}
+    struct cycle *c = s->c;
 
-struct cycle_action cycle_step(
-    struct cycle *c, const struct cycle_facts *facts, const struct cycle_event *event)
-{
-    struct step s = {.c = c, .facts = facts, .event = event};
-    enum cycle_event_kind kind;
-
-    if (c->state == CYCLE_STOPPED) {
-        return s.action;
-    }
-    kind = note(&s);
-    if (kind == EVENT_DOUBT) {
-        recheck_doubt(&c->recheck, facts);
-        return s.action;
-    }
-    if (kind == EVENT_RECHECKED) {
-        s.action.notices |= recheck_take(&c->recheck, facts, event) ? NOTICE_STATUS : 0;
-        return s.action;
+    if (kind == EVENT_DOUBT || kind == EVENT_RECHECKED) {
+        return;
     }
     if (kind == EVENT_TIMER) {
-        if (is_due(next_recheck_ms(c, facts), facts)) {
-            c->recheck.is_running = true;
-            s.action.notices |= NOTICE_RECHECK;
-        }
-        if (!is_due(own_deadline_ms(c), facts)) {
-            return s.action;
+        if (own_deadline_ms(c) == 0 || own_deadline_ms(c) > s->facts->now_ms) {
+            return;
         }
         c->deadline_ms = c->attempt.deadline_ms = 0;
     }
@@ -797,28 +873,48 @@ struct cycle_action cycle_step(
     case CYCLE_IDLE:
     case CYCLE_BACKOFF:
     case CYCLE_QUIET:
-        step_at_rest(&s, kind);
+        step_at_rest(s, kind);
         break;
     case CYCLE_READING:
     case CYCLE_RENDERING:
-        step_rendering(&s, kind);
+        step_rendering(s, kind);
         break;
     case CYCLE_ASKING:
-        step_asking(&s, kind);
+        step_asking(s, kind);
         break;
     case CYCLE_STAGING:
     case CYCLE_ATTEMPTING:
-        step_working(&s, kind);
+        step_working(s, kind);
         break;
     case CYCLE_STOPPED:
         break;
+    }
+}
+
+struct cycle_action cycle_step(
+    struct cycle *c, const struct cycle_facts *facts, const struct cycle_event *event)
+{
+    struct step s = {.c = c, .facts = facts, .event = event};
+    const bool was_unhealthy = finding_is_set(&c->monitor.unhealthy);
+
+    if (c->state == CYCLE_STOPPED) {
+        return s.action;
+    }
+    step_monitor(&s);
+    step_round(&s, note(&s));
+    if (s.action.work == WORK_SWAP || s.action.work == WORK_VERIFY) { /* the shell ends the run */
+        monitor_void_run(&c->monitor);
+    }
+    if (was_unhealthy != finding_is_set(&c->monitor.unhealthy)) {
+        s.action.notices |= NOTICE_STATUS;
     }
     return s.action;
 }
 
 uint64_t cycle_deadline_ms(const struct cycle *c, const struct cycle_facts *facts)
 {
-    uint64_t own = own_deadline_ms(c), recheck = next_recheck_ms(c, facts);
+    const struct monitor_facts f = cycle_monitor_facts(c, facts);
+    const uint64_t own = own_deadline_ms(c), monitor = monitor_deadline_ms(&c->monitor, &f);
 
-    return own == 0 || recheck == 0 ? own + recheck : MIN(own, recheck);
+    return own == 0 || monitor == 0 ? own + monitor : MIN(own, monitor);
 }

@@ -1,5 +1,5 @@
 /* Keeps the files of a service as the store wants them. Pure: events and facts go in, an action
- * comes out. agent/change/runner.c does the work on a host, and tests/fleet in a simulation.
+ * comes out. agent/runner does the work on a host, and tests/fleet in a simulation.
  *
  *     IDLE -> QUIET -> READING -> RENDERING -> STAGING -> ATTEMPTING -> IDLE, or BACKOFF
  *                                               |   ^     (attempt.h)
@@ -8,13 +8,15 @@
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host. The
  * rendered files wait in memory, so the host takes exactly the values for which it has asked. All
- * news during a cycle cause a single further cycle. */
+ * news during a cycle cause a single further cycle.
+ *
+ * An apply halts the cycle, puts its status and values aside, and lets it go on with other inputs
+ * (agent/turn/hold.h). */
 #ifndef DECREE_AGENT_CYCLE_H
 #define DECREE_AGENT_CYCLE_H
 
 #include "attempt.h"
 #include "cycle_values.h"
-#include "recheck.h"
 
 enum cycle_state {
     CYCLE_IDLE,
@@ -57,12 +59,23 @@ struct cycle_status {
     int64_t rendered_revision; /* the files have the values of this revision; 0: unknown */
     int64_t tried_revision;    /* of the last cycle that has ended; 0: none */
     bool is_redefined;         /* the files are not yet those of the newest definition */
+    bool awaits_version; /* the last round for all keys has found a change that must wait for it */
+};
+
+enum halt { HALT_NONE, HALT_AFTER_ROUND, HALT_AT_ONCE };
+
+/* What the cycle had for the stored values, while it runs with other values. */
+struct cycle_aside {
+    bool is_set;
+    struct cycle_status status;
+    struct cycle_values values;
 };
 
 /* The shell reads the members, and changes them only through the functions below. */
 struct cycle {
     enum cycle_state state;
     enum stop stop;
+    enum halt halt;
     struct cycle_news news;
     bool lacks_values; /* at the last read */
     int64_t revision;  /* of the values in the round */
@@ -74,8 +87,9 @@ struct cycle {
     struct cycle_round round;
     struct attempt attempt;
     struct attempt_memory memory;
-    struct recheck recheck;
+    struct monitor monitor; /* the shell also begins and ends its watch */
     struct cycle_status status;
+    struct cycle_aside aside;
 
     /* For NOTICE_TELL and NOTICE_REST. */
     struct rollout_verdict verdict;
@@ -104,13 +118,26 @@ void cycle_adopt_values(struct cycle *c, struct inputs *kept_consume, bool forge
 void cycle_drop_values(struct cycle *c);
 /* The files were made from another store. Their revisions mean nothing any more. */
 void cycle_forget_store(struct cycle *c);
-/* Another cycle has taken new files for this service. */
-void cycle_note_taken(struct cycle *c, const struct cycle_facts *facts);
 /* The store has reached this revision without a change for the service. Needs cycle_is_current. */
 void cycle_touch(struct cycle *c, int64_t revision);
 
+/* ---- for a halted cycle ---- */
+
+/* It goes on with the next event. */
+void cycle_resume(struct cycle *c);
+/* Its next rounds have other inputs, and do not show. A second call does nothing. */
+void cycle_put_aside(struct cycle *c);
+/* The present files stay, so their values replace the kept values that lie aside. revision: of
+ * their version; 0: as it is. */
+void cycle_keep_values(struct cycle *c, int64_t revision);
+/* Undoes cycle_put_aside, if it was called. */
+void cycle_take_back(struct cycle *c);
+
 /* ---- questions ---- */
 
+/* These three are about the stored values, also while they lie aside. */
+const struct cycle_status *cycle_own_status(const struct cycle *c);
+const struct cycle_values *cycle_own_values(const struct cycle *c);
 const struct finding *cycle_finding(const struct cycle *c);
 /* It is idle, and its files were right at the last read. */
 bool cycle_is_current(const struct cycle *c);
@@ -118,14 +145,9 @@ bool cycle_is_current(const struct cycle *c);
 bool cycle_is_settled(const struct cycle *c, const struct cycle_facts *facts);
 /* A cycle has ended, and the next waits for a timer or a change. */
 bool cycle_is_at_rest(const struct cycle *c);
-/* It is at work, and has not ended the tests before its swap. */
-bool cycle_is_preparing(const struct cycle *c);
-/* The files of a proposal have passed, and wait for EVENT_COMMIT. */
-bool cycle_is_holding(const struct cycle *c);
-/* It has its files staged and checked, and waits for EVENT_SWAP. */
-bool cycle_is_ready(const struct cycle *c);
-/* The new files have failed, and the previous files are on their way back. */
-bool cycle_is_failing(const struct cycle *c);
+/* It has no work, and begins none before cycle_resume. */
+bool cycle_is_halted(const struct cycle *c);
+struct monitor_facts cycle_monitor_facts(const struct cycle *c, const struct cycle_facts *f);
 /* Files are on their way to their places. */
 bool cycle_is_writing(const struct cycle *c);
 /* New files are live, and the service has not judged them yet. */

@@ -2,28 +2,31 @@
 #ifndef DECREE_AGENT_CYCLE_IO_H
 #define DECREE_AGENT_CYCLE_IO_H
 
-#include "finding.h"
+#include "monitor.h"
 #include "rollout_rules.h"
 #include "version_proof.h"
 
 /* ---- in ---- */
 
-/* Whether the service works before the swap. */
-enum control {
-    CONTROL_BY_ROLLOUT, /* a service with a rollout finds out, and tells its cohort */
-    CONTROL_DECIDES,    /* the attempt finds out, and swaps only if the service works */
-    CONTROL_INFORMS,    /* the attempt finds out, and swaps in any case */
-    CONTROL_HAS_PASSED, /* it is known: the service works */
-    CONTROL_HAS_FAILED,
+/* How a round treats new files. {0} is for values and definitions that are stored. */
+struct attempt_policy {
+    /* The health before the change is given, so no control runs and no turn is needed. */
+    bool knows_health;
+    bool is_up, needs_instance;
+
+    bool waits_before_swap; /* for EVENT_SWAP */
+    bool leaves_failure;    /* files that fail their reload stay undecided, for the caller */
+    bool is_single;         /* the cycle halts after this round */
+    bool is_canary;         /* a single crash fails the change */
+    bool is_live_only;
+    bool is_restart; /* its reload is neither repeated nor ended */
 };
 
-/* How an attempt treats new files. {0} is for values and definitions that are stored. */
-struct attempt_policy {
-    enum control control;
-    bool waits_before_swap; /* for EVENT_SWAP */
-    /* The files wait for EVENT_COMMIT, and until then nothing of them lasts: failing files never
-     * stay, no refusal is remembered, and the way back uses the commands of `former`. */
-    bool is_tentative;
+/* The signs of the definition from which the present files come. */
+struct sign_facts {
+    bool has_verify, has_instance;
+    uint64_t timeout_ms;
+    uint64_t interval_ms; /* the longest time between two runs at rest; 0: there are none */
 };
 
 /* The world at the moment of an event. The machine keeps no copy. */
@@ -38,20 +41,21 @@ struct cycle_facts {
     uint64_t verify_timeout_ms;
     uint64_t settle_ms; /* for a host in its turn while other hosts wait; 0: as other hosts */
     uint64_t second_verify_ms; /* for all other hosts; 0: no second verify */
-    uint64_t recheck_ms;       /* the longest time between two rechecks; 0: none */
     /* The previous definition from the store, until the new verify has passed. */
     bool has_former;
     uint64_t former_verify_timeout_ms; /* 0: it has no verify */
-    bool former_has_reload, former_has_instance;
-    bool is_retired; /* it only removes its files, whatever its reload says */
+    bool is_retired;                   /* it only removes its files, whatever its reload says */
 
     struct attempt_policy policy;
-    bool is_lent;   /* another cycle has the files of this service */
+    struct sign_facts signs;
     bool is_paused; /* the host gets no values, and only verifies */
 
     /* Of a service from the store. */
     const struct version_proof *proof; /* or NULL */
     int64_t defined_at;
+    /* The host lacks a tested version, which it takes as a whole. Until then only live keys reach
+     * the files, and a change shows this state. Or NULL. */
+    const struct finding *awaits_version;
 
     /* The newest definition, which the next cycle takes. */
     bool is_redefined; /* it differs from the definition in use */
@@ -85,16 +89,18 @@ enum cycle_event_kind {
     EVENT_LOST,
     EVENT_PAST,
     EVENT_WAIT,
-    EVENT_SWAP,     /* for an attempt that waits before its swap */
-    EVENT_COMMIT,   /* for a tentative attempt that holds its files: they stay */
-    EVENT_RENEW,    /* likewise: it takes the same change with newer live keys */
-    EVENT_WITHDRAW, /* for a tentative attempt: the previous files come back */
+    EVENT_SWAP,      /* for an attempt that waits before its swap */
+    EVENT_HALT,      /* no round follows the present one, until cycle_resume */
+    EVENT_INTERRUPT, /* the same, and the present round leaves its files undecided */
+    EVENT_RELOAD,    /* right after cycle_resume: an attempt without files */
+    EVENT_CRASH,     /* of a unit of the service */
     EVENT_STOP,
     EVENT_ABANDON, /* after EVENT_STOP: a running reload counts as done */
 };
 
 enum staged_as {
     STAGED_SAME,     /* nothing to write */
+    STAGED_NONE,     /* no files were compared, and only the reload is wanted */
     STAGED_LEFT,     /* the files stay as they are; the event has the reason */
     STAGED_REFUSED,  /* likewise: the service has refused exactly these files before */
     STAGED_COMPARED, /* the change needs a turn first */
@@ -127,6 +133,8 @@ struct cycle_event {
     struct reason reason;       /* of any failure */
     bool is_live;               /* WAKE: only live keys have changed */
     bool has_live;              /* WAKE: some live keys have changed */
+    bool abandons;              /* INTERRUPT: a running reload is left to itself */
+    const char *unit;           /* CRASH */
 
     struct {
         struct inputs *newest; /* NULL for a service without a rollout and without live keys */
@@ -175,7 +183,7 @@ enum cycle_notice {
     NOTICE_ASK = 1 << 11,      /* rollout_ask */
     NOTICE_NUDGE = 1 << 12,    /* rollout_wake */
     NOTICE_STATUS = 1 << 13,   /* cycle_status has changed */
-    NOTICE_RECHECK = 1 << 14,  /* run verify, beside any work */
+    NOTICE_RECHECK = 1 << 14,  /* run the monitor's sign, beside any work */
     NOTICE_REVIEW = 1 << 15,  /* would the newest values give other files than the checked files? */
     NOTICE_UNDRAIN = 1 << 16, /* the instance may return to the catalog; also at NOTICE_RELEASE */
 };
@@ -214,7 +222,7 @@ struct cycle_action {
     bool needs_turn, is_guarded, is_look, retries_refused; /* STAGE */
 
     uint64_t timeout_ms; /* VERIFY, CHECK_INSTANCE */
-    bool is_former;      /* VERIFY, CHECK_INSTANCE, RELOAD: of the previous definition */
+    bool is_former;      /* VERIFY: of the previous definition */
     bool is_back;        /* RELOAD: with the previous files */
 
     const struct reason *refusal; /* REFUSE; NULL: the files may be tried again */

@@ -10,9 +10,10 @@ void cycle_init(struct cycle *c, uint64_t seed)
 void cycle_deinit(struct cycle *c)
 {
     cycle_release_round(c);
+    cycle_take_back(c);
     cycle_values_deinit(&c->values);
     finding_clear(&c->memory.unsound);
-    finding_clear(&c->recheck.unhealthy);
+    monitor_deinit(&c->monitor);
     finding_clear(&c->status.whole);
     finding_clear(&c->status.local);
 }
@@ -29,10 +30,15 @@ void cycle_release_round(struct cycle *c)
 
 /* ---- news ---- */
 
+static struct cycle_status *own_status(struct cycle *c)
+{
+    return c->aside.is_set ? &c->aside.status : &c->status;
+}
+
 void cycle_redefine(struct cycle *c, bool retries_refused)
 {
-    c->status.is_redefined = true;
-    c->status.tried_revision = 0;
+    own_status(c)->is_redefined = true;
+    own_status(c)->tried_revision = 0;
     c->news.retries_refused = c->news.retries_refused || retries_refused;
 }
 
@@ -58,7 +64,7 @@ void cycle_drop_values(struct cycle *c)
 
 void cycle_forget_store(struct cycle *c)
 {
-    struct inputs *all[] = {c->values.kept, c->round.next};
+    struct inputs *all[] = {c->values.kept, c->round.next, c->aside.values.kept};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         if (all[i] != NULL) {
@@ -67,14 +73,9 @@ void cycle_forget_store(struct cycle *c)
         }
     }
     inputs_replace(&c->values.refused, NULL);
+    inputs_replace(&c->aside.values.refused, NULL);
     c->values.to_try = 0;
-    c->status.rendered_revision = c->status.tried_revision = 0;
-}
-
-void cycle_note_taken(struct cycle *c, const struct cycle_facts *facts)
-{
-    recheck_reset(&c->recheck, facts);
-    inputs_replace(&c->values.refused, NULL);
+    own_status(c)->rendered_revision = own_status(c)->tried_revision = 0;
 }
 
 void cycle_touch(struct cycle *c, int64_t revision)
@@ -84,19 +85,81 @@ void cycle_touch(struct cycle *c, int64_t revision)
     }
 }
 
+/* ---- a halted cycle ---- */
+
+void cycle_resume(struct cycle *c)
+{
+    c->halt = HALT_NONE;
+    c->values.to_try = c->values.tried = 0;
+    c->memory.told = TOLD_NOTHING;
+}
+
+void cycle_put_aside(struct cycle *c)
+{
+    decree_assert(cycle_is_halted(c));
+    if (c->aside.is_set) {
+        return;
+    }
+    c->aside = (struct cycle_aside){true, c->status, c->values};
+    c->status = (struct cycle_status){0};
+    c->values = (struct cycle_values){0};
+    finding_set(&c->status.whole, SERVICE_WAITING, NULL);
+}
+
+/* With this revision, no rollout sends the host back to a put that came during the apply. */
+void cycle_keep_values(struct cycle *c, int64_t revision)
+{
+    struct cycle_values *own = &c->aside.values;
+
+    cycle_put_aside(c);
+    inputs_replace(&own->kept, inputs_ref(c->values.kept));
+    if (revision == 0) {
+        return;
+    }
+    inputs_replace(&own->refused, NULL);
+    c->aside.status.awaits_version = false;
+    if (own->kept != NULL) {
+        own->kept->version.revision = revision;
+    }
+}
+
+void cycle_take_back(struct cycle *c)
+{
+    if (!c->aside.is_set) {
+        return;
+    }
+    cycle_values_deinit(&c->values);
+    finding_clear(&c->status.whole);
+    finding_clear(&c->status.local);
+    c->status = c->aside.status;
+    c->values = c->aside.values;
+    c->aside = (struct cycle_aside){0};
+}
+
 /* ---- questions ---- */
+
+const struct cycle_status *cycle_own_status(const struct cycle *c)
+{
+    return c->aside.is_set ? &c->aside.status : &c->status;
+}
+
+const struct cycle_values *cycle_own_values(const struct cycle *c)
+{
+    return c->aside.is_set ? &c->aside.values : &c->values;
+}
 
 const struct finding *cycle_finding(const struct cycle *c)
 {
-    const struct finding *whole = &c->status.whole;
+    const struct cycle_status *s = cycle_own_status(c);
+    const enum service_state state = s->whole.state;
 
-    if (finding_is_set(&c->status.local) &&
-        (whole->state == SERVICE_HELD || whole->state == SERVICE_QUEUED)) {
-        return &c->status.local;
+    if (finding_is_set(&s->local) && (state == SERVICE_HELD || state == SERVICE_QUEUED)) {
+        return &s->local;
     }
-    return finding_is_set(&c->recheck.unhealthy) && service_state_has(whole->state, TRAIT_WORKS)
-        ? &c->recheck.unhealthy
-        : whole;
+    if (finding_is_set(&c->monitor.unhealthy) && service_state_has(state, TRAIT_WORKS)) {
+        return &c->monitor.unhealthy;
+    }
+    return &s->whole;
 }
 
 bool cycle_is_current(const struct cycle *c)
@@ -117,29 +180,24 @@ bool cycle_is_at_rest(const struct cycle *c)
         c->state == CYCLE_ASKING || c->state == CYCLE_STOPPED;
 }
 
-bool cycle_is_preparing(const struct cycle *c)
+bool cycle_is_halted(const struct cycle *c)
 {
-    return !cycle_is_at_rest(c) && c->attempt.state < ATTEMPT_READY;
+    return c->halt != HALT_NONE && c->state <= CYCLE_QUIET;
 }
 
-bool cycle_is_holding(const struct cycle *c)
+struct monitor_facts cycle_monitor_facts(const struct cycle *c, const struct cycle_facts *f)
 {
-    return c->attempt.state == ATTEMPT_HOLDING;
-}
+    const bool is_changing = c->state == CYCLE_ATTEMPTING || c->stop != STOP_NONE;
+    /* In other states, the cycle has a failure to show, and retries by itself. */
+    const bool works = !c->aside.is_set && service_state_has(c->status.whole.state, TRAIT_WORKS);
 
-bool cycle_is_ready(const struct cycle *c)
-{
-    return c->attempt.state == ATTEMPT_READY;
-}
-
-bool cycle_is_failing(const struct cycle *c)
-{
-    const struct attempt *a = &c->attempt;
-
-    if (a->is_withdrawn || a->is_renewed) {
-        return false;
-    }
-    return a->state == ATTEMPT_RESTORING || a->files == FILES_BACK;
+    return (struct monitor_facts){.now_ms = f->now_ms,
+        .service = f->service,
+        .has_sign = {f->signs.has_verify, f->signs.has_instance},
+        .timeout_ms = f->signs.timeout_ms,
+        .interval_ms = f->signs.interval_ms,
+        .is_changing = is_changing,
+        .is_at_rest = works && !is_changing};
 }
 
 bool cycle_is_writing(const struct cycle *c)

@@ -1,44 +1,47 @@
-/* Runs the tests of a host during an apply (health_test.h): the verify of each service, and a new
- * connection to the store. A change may harm what it does not name. */
+/* The tests of a host during an apply: it watches each service (monitor.h), and tries a new
+ * connection to the store. A change may harm what it does not name. A host has one set of tests at
+ * a time. */
 #ifndef DECREE_AGENT_HOST_TESTS_H
 #define DECREE_AGENT_HOST_TESTS_H
 
-#include "health_test.h"
-#include "plan_answer.h"
+#include "host_call.h"
 #include "service_set.h"
 
 struct host_tests;
 
 struct host_tests_env {
     const struct service_set *set;
-    /* Returns the runner that has the service in place of the set's runner, or NULL. May be NULL.
-     */
-    const struct runner *(*find_proposed)(void *data, const char *name);
-    void (*on_news)(void *data); /* the state may have changed */
+    const struct host_call *call; /* NULL in a plan */
+    void (*on_news)(void *data);  /* of the connection; the set's listener hears of the services */
     void *data;
-    bool keeps_output; /* of a failed verify, for `decree why` */
 };
 
-/* Has a test for the connection, and for each service that is not lent. baseline NULL: the tests
- * run at once, to find it. */
-struct host_tests *host_tests_new(
-    const struct host_tests_env *env, const struct host_health *baseline);
+enum host_test_part {
+    TEST_UNCHANGED = 1 << 0, /* the services that no turn holds */
+    TEST_CHANGED = 1 << 1,
+    TEST_CONNECTION = 1 << 2,
+    TEST_ALL = TEST_UNCHANGED | TEST_CHANGED | TEST_CONNECTION,
+};
+
+/* Begins to find the baselines that the call does not bring. */
+struct host_tests *host_tests_new(const struct host_tests_env *env);
 /* Ends the commands. No callback follows. NULL is accepted; returns NULL. */
 struct host_tests *host_tests_free(struct host_tests *t);
 
-/* Adds a service that has just passed its verify. It is first tested with the next host_tests_ask.
- */
-void host_tests_add(struct host_tests *t, const char *service);
-/* All services are tested once more, and the connection if it is wanted. */
-void host_tests_ask(struct host_tests *t, bool tests_connection);
+/* From now on, the failure of a test with a passing baseline counts. */
+void host_tests_judge(struct host_tests *t);
+/* These parts are tested once more. */
+void host_tests_ask(struct host_tests *t, unsigned parts);
+/* Call it after all news: it also begins the tests that have waited. t may be NULL. */
+enum health_state host_tests_step(struct host_tests *t);
 
-/* t may be NULL. */
-enum health_state host_tests_state(const struct host_tests *t);
-/* After the tests have found it. The names lie in the arena. */
+/* After the tests have found it. The names lie in the arena, here and in the next function. */
 struct host_health host_tests_baseline(const struct host_tests *t, struct arena *a);
-/* There are tests of services, and none has a passing baseline. */
+/* The doubted services of the call that work again. */
+struct texts host_tests_recovered(const struct host_tests *t, struct arena *a);
+/* There are signs of services, and each has failed its baseline. */
 bool host_tests_are_useless(const struct host_tests *t);
-/* In HEALTH_FAILED: the first failure, and its service; "" for the connection. */
+/* A failure and its service, which is "" for the connection; or NULL. */
 const struct finding *host_tests_failure(const struct host_tests *t, const char **ret_service);
 
 #endif

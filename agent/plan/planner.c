@@ -19,7 +19,6 @@
 
 enum {
     RETRY_MS = 1000,
-    TURN_LOOK_MS = 20,
     /* With these, an answer fits into a request. */
     DIFFS_MAX = 10,
     MASKED_DIFF_BYTES_MAX = 96 * 1024,
@@ -94,6 +93,7 @@ static void end_round(struct planner *p)
     tree_deinit(&r->diffs);
     arena_deinit(&r->memory);
     *r = (struct round){0};
+    p->env.on_idle(p->env.data);
 }
 
 /* ---- services ---- */
@@ -195,10 +195,9 @@ static bool sees_changes(const struct proposal *r, const struct service *s)
 
 static bool is_retried(const struct planner *p, const struct service *s)
 {
-    const struct service_set *set = p->env.set;
+    const struct service_entry *e = p->round.question.retries ? service_set_find(p->env.set, s->name) : NULL;
 
-    return p->round.question.retries &&
-        host_site_failed_at(site_follower_site(set->runners.feeds->site), s, set->o->name) != 0;
+    return e != NULL && service_set_awaits_version(e) != NULL;
 }
 
 static enum plan_sight sight_of(const struct proposal *proposal)
@@ -261,6 +260,7 @@ static void on_sent(struct answer_sender *sender, const struct v3_reply *reply)
     struct round *r = &p->round;
 
     if (r->state != PLANNER_ANSWERING) { /* it has said that it is working */
+        planner_wake(p);
         return;
     }
     if (reply->outcome == V3_OK) {
@@ -293,6 +293,7 @@ static void conclude(struct planner *p, const char *host)
 
     if (r->tests != NULL) {
         r->answer.health = host_tests_baseline(r->tests, &r->memory);
+        r->tests = host_tests_free(r->tests);
         p->kept = TAKE_PTR(r->proposal);
     }
     send_answer(p, host);
@@ -347,13 +348,21 @@ static bool is_asked(void *data, const struct service *s, bool is_new)
     return (s->group != NULL && q->wants_edits) || has_asked_scope(q, s);
 }
 
+void planner_wake(struct planner *p)
+{
+    if (p->round.state == PLANNER_WAITING || p->round.state == PLANNER_TRYING) {
+        step_later(p, p->round.state, 0);
+    }
+}
+
+bool planner_is_busy(const struct planner *p)
+{
+    return p->round.state != PLANNER_IDLE;
+}
+
 static void on_tests(void *data)
 {
-    struct planner *p = data;
-
-    if (p->round.state == PLANNER_TRYING) {
-        step_later(p, PLANNER_TRYING, 0);
-    }
+    planner_wake(data);
 }
 
 static void on_read(void *data, const char *failure)
@@ -369,7 +378,7 @@ static void on_read(void *data, const char *failure)
     }
     if (r->question.has_calls) {
         r->tests = host_tests_new(
-            &(struct host_tests_env){.set = p->env.set, .on_news = on_tests, .data = p}, NULL);
+            &(struct host_tests_env){.set = p->env.set, .on_news = on_tests, .data = p});
     }
     step_later(p, PLANNER_TRYING, 0);
 }
@@ -399,15 +408,13 @@ static void read_proposal(struct planner *p)
 
 static void step_trying(struct planner *p, const char *host)
 {
+    const enum health_state health = host_tests_step(p->round.tests);
+
     if (p->trying != NULL || try_next(p, host)) {
         return;
     }
-    if (host_tests_state(p->round.tests) != HEALTH_WELL) {
-        return;
-    }
-    if (answer_is_under_way(&p->sender)) { /* "working" must not overtake the answer */
-        step_later(p, PLANNER_TRYING, TURN_LOOK_MS);
-    } else {
+    /* "working" must not overtake the answer. */
+    if (health == HEALTH_WELL && !answer_is_under_way(&p->sender)) {
         conclude(p, host);
     }
 }
@@ -419,9 +426,7 @@ static void step(struct planner *p)
 
     if (host == NULL) {
         step_later(p, r->state, RETRY_MS);
-    } else if (r->state == PLANNER_WAITING && p->env.must_wait(p->env.data)) {
-        step_later(p, r->state, TURN_LOOK_MS); /* its files are on their way back */
-    } else if (r->state == PLANNER_WAITING) {
+    } else if (r->state == PLANNER_WAITING && !p->env.must_wait(p->env.data)) {
         read_proposal(p);
     } else if (r->state == PLANNER_TRYING) {
         step_trying(p, host);

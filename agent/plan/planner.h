@@ -16,12 +16,17 @@ struct planner_env {
     struct answer_lease *lease;
     struct why *why;
     bool (*must_wait)(const void *data); /* the files of another version may be live */
-    const void *data;
+    void (*on_idle)(void *data);         /* planner_is_busy has ended */
+    void *data;
 };
 
 struct planner *planner_new(const struct planner_env *env);
 /* The watch has a new question, or none. */
 void planner_see(struct planner *p);
+/* A runner has had an event, or must_wait may have ended. */
+void planner_wake(struct planner *p);
+/* It has a question to answer. */
+bool planner_is_busy(const struct planner *p);
 /* The proposal that it has read for this plan, the caller's; or NULL. */
 struct proposal *planner_take_proposal(struct planner *p, int64_t plan);
 /* The loop must run until a check has ended. NULL is accepted; returns NULL. */

@@ -261,7 +261,7 @@ static bool has_journal(const struct question *q)
     }
     /* Only the running apply can mask the secrets of its version. */
     service_set_for_each (other, q->owner->set) {
-        if (feed_is_lent(other->feed) && unit_journal_is_shared(e->feed->s, other->feed->s)) {
+        if (other->feed->is_held && unit_journal_is_shared(e->feed->s, other->feed->s)) {
             return false;
         }
     }

@@ -72,7 +72,7 @@ static struct tally *count_keys(
 static void add_progress(const struct service_entry *e, struct service_line *line)
 {
     const struct feed *f = e->feed;
-    const struct cycle_values *v = &runner_cycle(e->runner)->values;
+    const struct cycle_values *v = cycle_own_values(runner_cycle(e->runner));
     unsigned differ;
 
     line->revision = f->revision != 0 ? f->revision : feed_revision(f);
@@ -101,6 +101,27 @@ static void mark_ahead(const struct feed *f, struct service_line *line)
     line->revision = MAX(line->revision, feed_revision(f));
     line->rendered_revision = site_follower_site(f->feeds->site)->written_revision;
     line->is_settled = line->is_settled || is_withheld;
+}
+
+static void mark_held(const struct service_entry *e, struct service_line *line)
+{
+    if (runner_has_waiting_put(e->runner)) {
+        line->state = SERVICE_QUEUED;
+        line->reason = (struct reason){
+            .cause =
+                "this host holds the version of a running apply, and takes the change after it"};
+    }
+    if (e->feed->has_news && runner_has_live_keys(e->runner)) {
+        line->has_live = true;
+        line->revision = feed_revision(e->feed);
+    }
+}
+
+static bool has_failed_version(const struct service_entry *e)
+{
+    const struct finding *why = service_set_awaits_version(e);
+
+    return why != NULL && why->state != SERVICE_QUEUED;
 }
 
 /* The line borrows `dests`. */
@@ -135,11 +156,8 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.own = (struct texts){s->own.scopes, s->own.n};
     line.has_journal = unit_journal_explains(s, line.state);
     add_progress(e, &line);
-    if (feed_is_lent(f) && line.state == SERVICE_OK && runner_has_waiting_put(e->runner)) {
-        line.state = SERVICE_QUEUED;
-        line.reason = (struct reason){
-            .cause =
-                "this host holds the version of a running apply, and takes the change after it"};
+    if (f->is_held && line.state == SERVICE_OK) {
+        mark_held(e, &line);
     }
     if (feed_is_ahead(f) && (line.state == SERVICE_OK || line.state == SERVICE_WAITING)) {
         mark_ahead(f, &line);
@@ -213,7 +231,7 @@ char *host_status_describe(
     _cleanup_free_ char *user = NULL;
     _cleanup_free_ char *found =
         set->o->address == NULL || set->o->address[0] == '\0' ? address_of_host() : NULL;
-    bool lacks_rights = false;
+    bool lacks_rights = false, has_failed = false;
 
     for (size_t i = 0; i < set->n_faults; i++) {
         const struct service_fault *f = &set->faults[i];
@@ -232,6 +250,7 @@ char *host_status_describe(
         if (!e->is_leaving) {
             add_service(&w, e, known);
             lacks_rights = lacks_rights || runner_lacks_rights(e->runner);
+            has_failed = has_failed || has_failed_version(e);
         }
     }
     user = lacks_rights ? user_of(set->o) : NULL;
@@ -245,6 +264,7 @@ char *host_status_describe(
             .is_beside_member = set->o->takes_site && is_beside_member(set),
             .groups = {site->groups, site->n},
             .site_revision = site_follower_read_revision(set->runners.feeds->site),
+            .has_failed_version = has_failed,
             .pause = pause->order,
             .is_pausing = pause->is_pausing});
 }

@@ -55,8 +55,10 @@ static bool may_follow(const struct rollout_record *r, const struct rollout_host
     bool is_stale =
         w->change.has_new_templates && h->kept != NULL && r->accepted.revision < w->defined_at;
 
-    return (w->is_proven && !rollout_turn_exists(&r->hold)) ||
-        (is_stale ? is_resumed(r, &w->change) : is_covered(r, &w->change));
+    if (w->is_proven && (w->is_first || !rollout_turn_exists(&r->hold))) {
+        return true;
+    }
+    return is_stale ? is_resumed(r, &w->change) : is_covered(r, &w->change);
 }
 
 /* With a width, a follower needs a slot. */
@@ -66,7 +68,7 @@ static void follow(const struct rollout_view *v, const struct rollout_host *h,
     const struct rollout_policy policy = rollout_host_policy(h);
 
     s->action = go;
-    if (policy.mode == ROLLOUT_CANARY || (h->wish.is_first && !h->wish.is_proven) ||
+    if (policy.mode == ROLLOUT_CANARY || h->wish.is_first ||
         (h->wish.is_revert && (h->is_broken || h->wish.is_owed))) {
         return;
     }

@@ -30,14 +30,18 @@ struct runner_env {
 
     /* Shows the files, which are not written then. Or NULL. */
     void (*preview)(void *data, const struct rendered *rendered);
-    /* While it returns true, a reload waits a moment for runner_go_on. Or NULL. */
+    /* While it returns true, a reload waits a moment for runner_go_on. */
     bool (*others_write)(void *data);
-    void (*on_written)(void *data); /* cycle_is_writing has ended; only with others_write */
+    const struct finding *(*awaits_version)(void *data); /* as in struct cycle_facts */
+    /* The definition whose instance is in the catalog; or NULL. */
+    const struct service *(*announced)(void *data);
+    /* The cycle has had an event. has_written: cycle_is_writing has ended. */
+    void (*on_step)(void *data, bool has_written);
     void (*on_status)(void *data);
-    /* A file of a tree or of a set, whose directory may be new. Or NULL. */
+    /* A file of a tree or of a set, whose directory may be new. */
     void (*on_file)(void *data, const char *dest);
-    void (*on_condition)(void *data); /* is_off of the service has changed. Or NULL */
-    void (*on_retired)(void *data);   /* runner_retire is complete; not for a proposal */
+    void (*on_condition)(void *data); /* is_off of the service has changed */
+    void (*on_retired)(void *data);   /* runner_retire is complete */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
 };
@@ -46,8 +50,10 @@ struct runner_env {
 struct runner *runner_new(const struct runner_env *env, struct service *s_consume, void *data);
 /* Ends checks and verifications, and waits for a reload. on_stopped follows, later. */
 void runner_stop(struct runner *r);
-/* After runner_stop: leaves a reload running, and counts it as done. */
-void runner_abandon(struct runner *r);
+/* The host has this service for good: it loads its kept values, and joins its rollout. */
+void runner_configure(struct runner *r);
+/* Right after that: the files may come from this earlier definition. */
+void runner_offer_previous(struct runner *r, const struct service *s);
 
 /* A new definition of the same service, for the next cycle. */
 void runner_set_service(struct runner *r, struct service *s_consume);
@@ -55,10 +61,12 @@ void runner_set_service(struct runner *r, struct service *s_consume);
 void runner_set_config_error(struct runner *r, const char *text);
 /* Whether the condition of the service is false, until the next render. */
 void runner_set_off(struct runner *r, bool is_off);
-/* A file in a directory of the service has changed. */
-void runner_look_for_edits(struct runner *r);
-/* Its announced check has failed, so verify runs again soon. */
-void runner_doubt_health(struct runner *r);
+/* Hands an event to its cycle. */
+void runner_tell(struct runner *r, struct cycle_event e);
+/* EVENT_WAKE or EVENT_RETRY, unless it is held. */
+void runner_wake(struct runner *r, enum cycle_event_kind kind);
+/* Ignores the units of other services. */
+void runner_take_crash(struct runner *r, const char *unit);
 /* Another service has written its files. */
 void runner_go_on(struct runner *r);
 
@@ -66,50 +74,32 @@ void runner_go_on(struct runner *r);
  * next runner_set_service. given_up may be NULL. */
 void runner_retire(struct runner *r, struct buf *given_up);
 
-/* ---- the runner of a proposal (agent/plan/proposed_runners.c) ---- */
-
-struct runner_terms {
-    struct attempt_policy policy;
-    bool settles;      /* it waits for `settle` before its second verify */
-    bool trusts_stamp; /* a verify with the stamp needs no second run, unless `settle` is set */
-    bool repairs;      /* edited files are written again */
-};
-
-/* Before its first news. present: the definition on the host, or NULL. */
-void runner_set_terms(struct runner *r, const struct service *present, struct runner_terms terms);
-/* No service of the proposal is still preparing. */
-void runner_swap(struct runner *r);
-/* Its values have newer live keys. */
-void runner_renew(struct runner *r);
-/* Leads to its stop; call it until then. revision: of the written version; 0: it goes back. */
-void runner_conclude(struct runner *r, int64_t revision);
-
-/* ---- a runner whose files are lent ---- */
-
-/* Returns whether it is at rest. If not, it comes there. */
+/* For a pause: returns whether it is at rest. If not, it comes there. */
 bool runner_yield(struct runner *r);
-/* Whether live keys have changed since the last call. */
-bool runner_take_live_news(struct runner *r);
+/* `decree why` shows no earlier line of its journal. since_ms: since 1970. */
+void runner_skip_journal(struct runner *r, uint64_t since_ms);
+
+/* ---- its health ---- */
+
+/* For the watch of an apply. runner_wake_monitor must follow a question. */
+struct monitor *runner_monitor(struct runner *r);
+struct monitor_facts runner_monitor_facts(const struct runner *r);
+void runner_wake_monitor(struct runner *r);
+/* As monitor_forgive. */
+void runner_forgive(struct runner *r);
+/* As monitor_unwatch, and ends the run for which the watch has asked. */
+void runner_unwatch(struct runner *r);
+
+/* ---- questions ---- */
+
 /* The revision of the last change of a shared key in its scopes; 0: none since its start. */
 int64_t runner_put_revision(const struct runner *r);
 /* Whether keys other than live keys have changed since it had values. */
 bool runner_has_waiting_put(const struct runner *r);
-/* `decree why` shows no earlier line of its journal. since_ms: since 1970. */
-void runner_skip_journal(struct runner *r, uint64_t since_ms);
-/* The files of the proposal stay. */
-void runner_note_taken(struct runner *r);
-
-/* ---- questions ---- */
-
+/* The definition of the files that have last stayed for good; or NULL. */
+const struct service *runner_installed(const struct runner *r);
 /* The time in which the journal explains its state. */
 struct journal_span runner_journal_span(const struct runner *r);
-/* Its periodic verify runs. */
-bool runner_is_rechecking(const struct runner *r);
-/* Its files may be between two states, so no other verify can judge it. */
-bool runner_is_changing(const struct runner *r);
-/* Starts its verify in c, and returns the timeout; or 0 if it has none, or is in a change. */
-uint64_t runner_verify(
-    const struct runner *r, struct service_command *c, void (*done)(struct service_command *c));
 /* feed->s is the newest definition. */
 struct feed *runner_feed(struct runner *r);
 const struct cycle *runner_cycle(const struct runner *r);

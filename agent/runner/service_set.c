@@ -7,11 +7,12 @@
 #include "kept_values.h"
 #include "log.h"
 #include "preview.h"
+#include "service_facts.h"
 #include "service_record.h"
 
-struct service_entry *service_set_find(const struct service_set *set, const char *name)
+static struct service_entry *find_with_guests(const struct service_set *set, const char *name)
 {
-    service_set_for_each (e, set) {
+    service_set_for_each_with_guests (e, set) {
         if (!e->is_leaving && strcmp(e->name, name) == 0) {
             return e;
         }
@@ -19,9 +20,16 @@ struct service_entry *service_set_find(const struct service_set *set, const char
     return NULL;
 }
 
+struct service_entry *service_set_find(const struct service_set *set, const char *name)
+{
+    struct service_entry *e = find_with_guests(set, name);
+
+    return e != NULL && !e->is_guest ? e : NULL;
+}
+
 bool service_set_any(const struct service_set *set, bool (*is)(const struct cycle *c))
 {
-    service_set_for_each (e, set) {
+    service_set_for_each_with_guests (e, set) {
         if (is(runner_cycle(e->runner))) {
             return true;
         }
@@ -114,6 +122,13 @@ static void on_retired(void *data)
     }
 }
 
+static void tell_listener(const struct service_set *set)
+{
+    if (set->listener.on_step != NULL) {
+        set->listener.on_step(set->listener.data);
+    }
+}
+
 static void on_stopped(void *data)
 {
     struct service_entry *e = data;
@@ -121,7 +136,7 @@ static void on_stopped(void *data)
     const struct state_dir *dir = set->runners.dir;
 
     list_del(&e->link);
-    if (e->is_leaving) {
+    if (e->is_leaving && !e->is_guest) {
         service_record_remove(dir->services_fd, e->name);
         (void)unlinkat(dir->output_fd, e->name, 0);
         kept_values_save(dir, e->name, NULL);
@@ -131,9 +146,10 @@ static void on_stopped(void *data)
     service_line_memo_deinit(&e->memo);
     free(e->name);
     free(e);
-    if (!set->is_stopping) { /* all services have waited for this end */
+    if (set->stop == STOP_NONE) { /* all services have waited for this end */
         feeds_tell(set->runners.feeds, FEED_WAKE);
     }
+    tell_listener(set);
     set->on_status(set->data, true);
 }
 
@@ -147,17 +163,66 @@ static void preview(void *data, const struct rendered *rendered)
     set->preview_outcome = MAX(set->preview_outcome, outcome);
 }
 
-static bool others_write(void *data)
+/* A single program reads the files of all services. The services of a version may share one too. */
+static bool may_share_program(const struct service_entry *e)
 {
-    return service_set_any(((struct service_entry *)data)->set, cycle_is_writing);
+    return e->set->o->ct != NULL || e->set->o->program != NULL || e->feed->is_held;
 }
 
-static void on_written(void *data)
+static bool others_write(void *data)
 {
-    if (!others_write(data)) {
-        service_set_for_each (e, ((struct service_entry *)data)->set) {
+    const struct service_entry *own = data;
+
+    if (!may_share_program(own)) {
+        return false;
+    }
+    service_set_for_each_with_guests (e, own->set) {
+        if (may_share_program(e) && cycle_is_writing(runner_cycle(e->runner))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_step(void *data, bool has_written)
+{
+    const struct service_entry *own = data;
+
+    if (has_written && may_share_program(own) && !others_write(data)) {
+        service_set_for_each_with_guests (e, own->set) {
             runner_go_on(e->runner);
         }
+    }
+    tell_listener(own->set);
+}
+
+const struct finding *service_set_awaits_version(const struct service_entry *e)
+{
+    const struct service_set_listener *l = &e->set->listener;
+
+    return l->awaits_version != NULL ? l->awaits_version(l->data, e) : NULL;
+}
+
+static const struct finding *awaits_version(void *data)
+{
+    return service_set_awaits_version(data);
+}
+
+/* ---- crashes ---- */
+
+static void on_crash(void *data, const char *unit)
+{
+    service_set_for_each_with_guests (e, (struct service_set *)data) {
+        runner_take_crash(e->runner, unit);
+    }
+}
+
+static void watch_units(const struct service_set *set, const struct service *s)
+{
+    _cleanup_str_list_ struct str_list units = service_units(s);
+
+    for (size_t i = 0; i < units.n; i++) {
+        crash_watch_add(set->crashes, units.items[i]);
     }
 }
 
@@ -193,9 +258,10 @@ static bool on_files_settled(void *data)
     bool all = true;
 
     service_set_for_each (e, (struct service_set *)data) {
+        e->is_touched = e->is_touched && !e->feed->is_held; /* a cycle follows the release */
         if (e->is_touched && cycle_is_at_rest(runner_cycle(e->runner))) {
             e->is_touched = false;
-            runner_look_for_edits(e->runner);
+            runner_tell(e->runner, (struct cycle_event){.kind = EVENT_EDIT});
         }
         all = all && !e->is_touched;
     }
@@ -245,7 +311,10 @@ static void drop_services(struct service_set *set, const struct services_config 
             runner_retire(e->runner, c->given_up);
         } else {
             log_info("no longer configured, the files stay as they are service=%s", e->name);
-            leave(e);
+            e->is_dropped = true;
+            if (!e->feed->is_held) {
+                leave(e);
+            }
         }
     }
 }
@@ -279,25 +348,32 @@ static struct service_entry *add_entry(struct service_set *set, struct service *
     return e;
 }
 
-void service_set_take_back(struct service_set *set, const struct service *s)
+static void take_back(struct service_entry *e)
 {
-    struct service_entry *e = add_entry(set, service_ref(s));
-
     e->is_retiring = true;
     runner_retire(e->runner, NULL);
 }
 
+void service_set_take_back(struct service_set *set, const struct service *s)
+{
+    take_back(add_entry(set, service_ref(s)));
+}
+
 static void take_service(struct service_set *set, struct service **s)
 {
-    struct service_entry *e = service_set_find(set, (*s)->name);
+    struct service_entry *e = find_with_guests(set, (*s)->name);
 
     apply_options(set->o, *s);
+    watch_units(set, *s);
     if (e == NULL) {
-        (void)add_entry(set, TAKE_PTR(*s));
-    } else if (!e->is_retiring && service_equal(e->feed->s, *s)) {
+        runner_configure(add_entry(set, TAKE_PTR(*s))->runner);
+        return;
+    }
+    e->is_dropped = false;
+    if (!e->is_retiring && !e->is_guest && service_equal(e->feed->s, *s)) {
         runner_set_config_error(e->runner, NULL);
     } else {
-        e->is_retiring = false;
+        e->is_retiring = e->is_guest = false;
         runner_set_service(e->runner, TAKE_PTR(*s));
     }
 }
@@ -327,7 +403,7 @@ static bool has_service(const void *data, const char *name)
 {
     const struct service_set *set = data;
 
-    service_set_for_each (e, set) {
+    service_set_for_each_with_guests (e, set) {
         if (strcmp(e->name, name) == 0) {
             return true;
         }
@@ -337,29 +413,34 @@ static bool has_service(const void *data, const char *name)
             return true;
         }
     }
-    return texts_have(set->runners.feeds->lent, name);
-}
-
-static bool is_held(const struct service_set *set, const char *name)
-{
-    for (size_t i = 0; i < set->n_held; i++) {
-        if (strcmp(set->held[i]->name, name) == 0) {
-            return true;
-        }
-    }
     return false;
 }
 
-static void announce(const struct service_set *set)
+/* ---- instances ---- */
+
+static const struct service *announced(void *data)
 {
-    service_set_for_each (e, set) {
-        if (!e->is_leaving && !e->is_retiring && !e->feed->s->is_off && !is_held(set, e->name)) {
-            announcer_want(set->runners.announcer, &e->feed->s->announce);
-        }
+    const struct service_entry *e = data;
+
+    if (e->announced != NULL) {
+        return e->announced;
     }
-    for (size_t i = 0; i < set->n_held; i++) {
-        if (!set->held[i]->is_off) {
-            announcer_want(set->runners.announcer, &set->held[i]->announce);
+    if (e->is_guest || e->is_leaving || e->is_retiring) {
+        return NULL;
+    }
+    return service_set_awaits_version(e) != NULL ? runner_installed(e->runner) : e->feed->s;
+}
+
+void service_set_announce(const struct service_set *set)
+{
+    if (set->runners.announcer == NULL || set->stop != STOP_NONE) {
+        return;
+    }
+    service_set_for_each_with_guests (e, set) {
+        const struct service *s = announced(e);
+
+        if (s != NULL && !s->is_off) {
+            announcer_want(set->runners.announcer, &s->announce);
         }
     }
     announcer_commit(set->runners.announcer);
@@ -367,21 +448,10 @@ static void announce(const struct service_set *set)
 
 static void on_condition(void *data)
 {
-    const struct service_set *set = ((struct service_entry *)data)->set;
+    const struct service_entry *e = data;
 
-    if (set->runners.announcer != NULL && !set->is_stopping) {
-        announce(set);
-    }
-}
-
-void service_set_keep_conditions(struct service_set *set)
-{
-    for (size_t i = 0; i < set->n_held; i++) {
-        const struct service_entry *e = service_set_find(set, set->held[i]->name);
-
-        if (e != NULL) {
-            runner_set_off(e->runner, set->held[i]->is_off);
-        }
+    if (!e->feed->is_held) {
+        service_set_announce(e->set);
     }
 }
 
@@ -389,21 +459,65 @@ void service_set_doubt(void *set, const struct announce_spec *spec)
 {
     service_set_for_each (e, (struct service_set *)set) {
         if (announce_spec_equal(&e->feed->s->announce, spec)) {
-            runner_doubt_health(e->runner);
+            runner_tell(e->runner, (struct cycle_event){.kind = EVENT_DOUBT});
         }
     }
 }
 
-void service_set_hold(struct service_set *set, const struct service *const *held, size_t n)
-{
-    const bool is_news = set->n_held + n > 0;
+/* ---- turns ---- */
 
-    set->held = held;
-    set->n_held = n;
-    if (is_news && !set->is_stopping) {
-        announce(set);
+struct service_entry *service_set_hold(struct service_set *set, const struct service *s)
+{
+    struct service_entry *e = find_with_guests(set, s->name);
+
+    if (e == NULL) {
+        e = add_entry(set, service_ref(s));
+        e->is_guest = true;
+    }
+    watch_units(set, s);
+    runner_hold(e->runner);
+    return e;
+}
+
+static void stop_entry(const struct service_entry *e)
+{
+    if (e->feed->is_held) { /* its turn ends first */
+        return;
+    }
+    runner_stop(e->runner);
+    if (e->set->stop == STOP_ABANDONS && runner_cycle(e->runner)->state != CYCLE_STOPPED) {
+        log_warn("stopping: a reload is still running and is left to finish service=%s", e->name);
+        runner_tell(e->runner, (struct cycle_event){.kind = EVENT_ABANDON});
     }
 }
+
+/* A guest with files keeps its record for the configuration that is still to come. */
+static void end_guest(struct service_entry *e, bool has_files)
+{
+    e->is_guest = has_files;
+    if (!has_files && undo_log_exists(e->set->runners.dir->undo_fd, e->name)) {
+        take_back(e); /* the rollback has failed, and is repeated */
+    } else {
+        leave(e);
+    }
+}
+
+void service_set_release(struct service_entry *e, bool has_files)
+{
+    e->announced = NULL;
+    runner_release(e->runner);
+    if (e->set->stop != STOP_NONE) {
+        stop_entry(e);
+    } else if (e->is_guest) {
+        end_guest(e, has_files);
+    } else if (e->is_dropped) {
+        leave(e);
+    } else if (e->is_retiring || e->feed->feeds->is_paused) { /* no values will wake it */
+        runner_wake(e->runner, EVENT_WAKE);
+    }
+}
+
+/* ---- life ---- */
 
 void service_set_configure(struct service_set *set, struct services_config *c_consume)
 {
@@ -413,9 +527,7 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
     }
     take_faults(set, c_consume);
     services_config_deinit(c_consume);
-    if (set->runners.announcer != NULL) {
-        announce(set);
-    }
+    service_set_announce(set);
     set->on_status(set->data, true);
     /* A single run may use another configuration with the same state. */
     if (!set->o->once && !site_follower_is_unread(set->runners.feeds->site)) {
@@ -423,8 +535,6 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
         service_record_remove_unused(set->runners.dir->groups_fd, has_service, set);
     }
 }
-
-/* ---- life ---- */
 
 void service_set_init(struct service_set *set)
 {
@@ -434,36 +544,39 @@ void service_set_init(struct service_set *set)
 
     list_init(&set->entries);
     env->preview = o->preview != PREVIEW_NONE ? preview : NULL;
-    /* A single program reads the files of all services. */
-    env->others_write = o->ct != NULL || o->program != NULL ? others_write : NULL;
-    env->on_written = on_written;
+    env->others_write = others_write;
+    env->awaits_version = awaits_version;
+    env->announced = announced;
+    env->on_step = on_step;
     env->on_status = on_status;
     env->on_file = on_file;
     env->on_condition = on_condition;
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;
     set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
+    set->crashes = !o->once ? crash_watch_new(env->command.loop, on_crash, set) : NULL;
 }
 
 void service_set_stop(struct service_set *set)
 {
-    set->is_stopping = true;
+    set->stop = STOP_ASKED;
     set->drift = drift_free(set->drift);
     service_set_for_each (e, set) {
-        runner_stop(e->runner);
+        stop_entry(e);
     }
 }
 
 void service_set_abandon(struct service_set *set)
 {
+    set->stop = STOP_ABANDONS;
     service_set_for_each (e, set) {
-        log_warn("stopping: a reload is still running and is left to finish service=%s", e->name);
-        runner_abandon(e->runner);
+        stop_entry(e);
     }
 }
 
 void service_set_deinit(struct service_set *set)
 {
     set->drift = drift_free(set->drift);
+    set->crashes = crash_watch_free(set->crashes);
     service_faults_free(set->faults, set->n_faults);
 }

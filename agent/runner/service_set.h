@@ -3,8 +3,9 @@
 #ifndef DECREE_AGENT_SERVICE_SET_H
 #define DECREE_AGENT_SERVICE_SET_H
 
+#include "crash_watch.h"
 #include "drift.h"
-#include "runner.h"
+#include "runner_hold.h"
 #include "source.h"
 
 struct service_set;
@@ -21,6 +22,21 @@ struct service_entry {
     bool was_redefining;      /* a new definition had no outcome at the last report */
     enum service_state state; /* as it was last reported */
     struct service_line_memo memo;
+
+    /* While a turn holds it. */
+    bool is_guest;                   /* only the turn's version has this service */
+    bool is_dropped;                 /* no longer configured: it leaves after the turn */
+    const struct service *announced; /* in place of its own definition; borrowed, or NULL */
+
+    bool is_test_due;        /* see host_tests.c */
+    int64_t waived_revision; /* see late_host.c */
+};
+
+/* For the applies of a host; {0} on other hosts. */
+struct service_set_listener {
+    void (*on_step)(void *data); /* of any runner */
+    const struct finding *(*awaits_version)(void *data, const struct service_entry *e);
+    void *data;
 };
 
 struct service_set {
@@ -39,21 +55,24 @@ struct service_set {
     uint64_t faults_since_ms; /* wall time */
     int preview_outcome;      /* the worst */
 
-    const struct service *const *held; /* see service_set_hold */
-    size_t n_held;
+    struct service_set_listener listener;
+    struct crash_watch *crashes; /* or NULL */
     struct drift *drift;
-    bool is_stopping;
+    enum stop stop;
 };
 
 /* After the given members. */
 void service_set_init(struct service_set *set);
 /* Unchanged services do not notice. */
 void service_set_configure(struct service_set *set, struct services_config *c_consume);
-/* The host runs these proposed services, so it announces them in place of its own services of the
- * same names. The list is borrowed until the next call. */
-void service_set_hold(struct service_set *set, const struct service *const *held, size_t n);
-/* The held version is written. So a service that it has switched on stays announced. */
-void service_set_keep_conditions(struct service_set *set);
+/* Renews the instances in the catalog. */
+void service_set_announce(const struct service_set *set);
+/* As runner_hold. If the host lacks the service, it gets a guest entry. */
+struct service_entry *service_set_hold(struct service_set *set, const struct service *s);
+/* As runner_release. The entry may end. has_files: the files of the turn have stayed. */
+void service_set_release(struct service_entry *e, bool has_files);
+/* As in struct cycle_facts. */
+const struct finding *service_set_awaits_version(const struct service_entry *e);
 /* A crash or a full disk has cut the change of this new service short: undoes what is left of its
  * change. */
 void service_set_take_back(struct service_set *set, const struct service *s);
@@ -78,7 +97,12 @@ void service_set_mask_proposed(const struct service_set *set, const struct servi
 /* Whether a change has got an outcome since the last call, for which a command may wait. */
 bool service_set_take_outcomes(struct service_set *set);
 
-#define service_set_for_each(e, set) list_for_each_entry (e, &(set)->entries, service_entry)
+#define service_set_for_each_with_guests(e, set)                                                   \
+    list_for_each_entry (e, &(set)->entries, service_entry)
+#define service_set_for_each(e, set)                                                               \
+    service_set_for_each_with_guests (e, set)                                                      \
+        if (!(e)->is_guest)
+
 /* For announcer_tell_failures: hurries the verify of the service with this instance. */
 void service_set_doubt(void *set, const struct announce_spec *spec);
 

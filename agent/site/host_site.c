@@ -45,7 +45,7 @@ bool host_site_equal(const struct host_site *a, const struct host_site *b)
     return ret;
 }
 
-static const struct version_proof *proof_of_group(const struct host_site *s, const char *group)
+const struct version_proof *host_site_group_proof(const struct host_site *s, const char *group)
 {
     int i = group != NULL ? names_find((const char *const *)s->groups, s->n, group) : -1;
 
@@ -55,31 +55,30 @@ static const struct version_proof *proof_of_group(const struct host_site *s, con
 const struct version_proof *host_site_proof(
     const struct host_site *s, const struct service *service, const char *host)
 {
-    const struct version_proof *p = proof_of_group(s, service->group);
+    const struct version_proof *p = host_site_group_proof(s, service->group);
 
     return p != NULL && version_proof_names(p, service->name, host) ? p : NULL;
 }
 
 int64_t host_site_repaired_at(const struct host_site *s, const struct service *service)
 {
-    const struct version_proof *p = proof_of_group(s, service->group);
+    const struct version_proof *p = host_site_group_proof(s, service->group);
 
     return p != NULL && p->repairs ? p->revision : 0;
 }
 
 int64_t host_site_reverted_at(const struct host_site *s, const struct service *service)
 {
-    const struct version_proof *p = proof_of_group(s, service->group);
+    const struct version_proof *p = host_site_group_proof(s, service->group);
 
     return p != NULL && p->is_revert ? p->revision : 0;
 }
 
-int64_t host_site_failed_at(
-    const struct host_site *s, const struct service *service, const char *host)
+bool host_site_has_services(const struct host_site *s, const char *group)
 {
-    const struct version_proof *p = host_site_proof(s, service, host);
+    const int i = names_find((const char *const *)s->groups, s->n, group);
 
-    return p != NULL && texts_have(p->failed, host) ? p->revision : 0;
+    return i >= 0 && s->bundles[i] != NULL;
 }
 
 int64_t host_site_written_at(const struct host_site *s, int64_t plan)

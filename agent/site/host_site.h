@@ -27,6 +27,9 @@ void host_site_deinit(struct host_site *s);
 void host_site_share(struct host_site *to, const struct host_site *from);
 /* The same groups with the same bundles? */
 bool host_site_equal(const struct host_site *a, const struct host_site *b);
+bool host_site_has_services(const struct host_site *s, const char *group);
+/* NULL unless the host is in this group, which may be NULL. */
+const struct version_proof *host_site_group_proof(const struct host_site *s, const char *group);
 /* The proof that spares this service a further canary, or NULL. */
 const struct version_proof *host_site_proof(
     const struct host_site *s, const struct service *service, const char *host);
@@ -34,9 +37,6 @@ const struct version_proof *host_site_proof(
 int64_t host_site_repaired_at(const struct host_site *s, const struct service *service);
 /* The same if that version is a revert. */
 int64_t host_site_reverted_at(const struct host_site *s, const struct service *service);
-/* The same if that version changes the service, and this host has failed it before the write. */
-int64_t host_site_failed_at(
-    const struct host_site *s, const struct service *service, const char *host);
 /* The revision at which the proposal of this plan was written, or 0. */
 int64_t host_site_written_at(const struct host_site *s, int64_t plan);
 

@@ -291,8 +291,9 @@ static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
 
     *p =
         version_proof_parse(&s->memory, v3_bytes(kv, "value", &memory), v3_int(kv, "mod_revision"));
-    if (bundle_revision > p->revision || r->membership_revision > p->plan) {
-        p->services.n = 0;
+    p->is_newcomer = r->membership_revision > p->plan;
+    if (bundle_revision > p->revision) {
+        p->services.n = p->settled.n = 0;
     }
     s->written_revision = MAX(s->written_revision, MAX(bundle_revision, p->revision));
     r->result.restored_revision =

@@ -40,11 +40,6 @@ int64_t feed_revision(const struct feed *f)
     return f->group != FEED_NO_GROUP ? mirror_revision(f->feeds->mirror, f->group) : 0;
 }
 
-bool feed_is_lent(const struct feed *f)
-{
-    return texts_have(f->feeds->lent, f->s->name);
-}
-
 bool feed_is_ahead(const struct feed *f)
 {
     return f->s->group != NULL && site_follower_is_ahead(f->feeds->site);
@@ -55,7 +50,7 @@ bool feed_is_withheld(const struct feed *f)
     if (f->feeds->is_paused) {
         return true;
     }
-    return feed_is_lent(f) || (feed_is_ahead(f) && f->blend == NULL) ||
+    return f->is_held || (feed_is_ahead(f) && f->blend == NULL) ||
         (f->s->group != NULL && !site_follower_fits(f->feeds->site, feed_revision(f)));
 }
 
@@ -107,13 +102,8 @@ bool feed_values(const struct feed *f, struct feed_values *ret)
     bool is_current =
         all->consul != NULL ? all->is_online : all->sync != NULL && sync_current(all->sync);
 
-    if (all->given != NULL) {
-        *ret = *all->given;
-        ret->mirror = f->blend != NULL ? f->blend : ret->mirror;
-        return true;
-    }
     *ret = (struct feed_values){f->blend != NULL ? f->blend : all->mirror, 1, false};
-    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || feed_is_lent(f) ||
+    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || f->is_held ||
         consul_is_asked_by(all->mirror, f->s->name)) {
         return false;
     }

@@ -28,9 +28,7 @@ struct feeds {
     bool has_followed; /* the store has answered since the start of this process */
     bool allows_stale; /* the store did not answer: the saved values have to do */
     size_t n_leaving;
-    struct texts lent;               /* the services whose files a proposal has; borrowed */
-    const struct feed_values *given; /* of a proposal: all other members are unused; or NULL */
-    uv_timer_t plan_timer;           /* runs when a service has other scopes */
+    uv_timer_t plan_timer; /* runs when a service has other scopes */
     uv_timer_cb on_plan_timer;
 };
 
@@ -60,6 +58,7 @@ enum origin_state { ORIGIN_UNJUDGED, ORIGIN_SAVED, ORIGIN_ACCEPTED, ORIGIN_NO_KE
 
 struct feed {
     const struct service *s; /* borrowed: the newest definition. The service keeps it up to date */
+    bool is_held;            /* a turn gives the service its values (agent/turn/hold.h) */
 
     /* Written within agent/source. */
     struct list link;
@@ -74,7 +73,7 @@ struct feed {
     int64_t revision; /* of the last such change */
     int64_t awaited;  /* of a rare change (pace.h) without a reported outcome; 0: none */
     struct finding denial, no_keys;
-    /* Owned; while it is ahead, or holds a proposal: the values of its files with new live keys. */
+    /* Owned; while it is ahead: the values of its files with new live keys. */
     struct mirror *blend;
 };
 
@@ -95,10 +94,9 @@ bool feed_values(const struct feed *f, struct feed_values *ret);
 const struct finding *feed_trouble(const struct feed *f);
 /* Of the mirror; 0 while it has no values for the service. */
 int64_t feed_revision(const struct feed *f);
-bool feed_is_lent(const struct feed *f);
 /* The host keeps this service as it is, since a restored store has an older version of the site. */
 bool feed_is_ahead(const struct feed *f);
-/* It is lent or paused, or its definition and the mirror are of different versions of the site. */
+/* It is held or paused, or its definition and the mirror are of different versions of the site. */
 bool feed_is_withheld(const struct feed *f);
 /* The service has other scopes. After a turn of the loop, the mirror is planned once for all. */
 void feed_ask_plan(struct feed *f);

@@ -159,7 +159,7 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     is_new = !host_site_equal(&former, &result->site);
     /* A canary that was ahead may have tried its own bundle in place of the store's. */
     for (size_t i = 0; i < result->site.n && (is_ahead || (s->is_ahead && is_new)); i++) {
-        result->site.proofs[i].services.n = 0;
+        result->site.proofs[i].services.n = result->site.proofs[i].settled.n = 0;
     }
     if (is_new && s->env.load(s->env.data, &result->site, config, reterr) < 0) {
         return false;

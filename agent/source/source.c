@@ -414,12 +414,8 @@ void source_drop(struct source *s, struct feed *f)
     feed_leave(f);
 }
 
-void source_lend(struct source *s, struct texts names)
+void source_settle(struct source *s)
 {
-    feeds_for_each (f, &s->feeds) {
-        f->is_dirty = f->is_dirty || feed_is_lent(f);
-    }
-    s->feeds.lent = names;
     if (s->feeds.sync != NULL) {
         settle(s);
     }
@@ -433,9 +429,7 @@ void source_pause(struct source *s, bool is_paused)
     s->feeds.is_paused = is_paused;
     site_follower_pause(s->feeds.site, is_paused);
     feeds_tell(&s->feeds, FEED_WAKE);
-    if (s->feeds.sync != NULL) {
-        settle(s);
-    }
+    source_settle(s);
 }
 
 /* ---- life ---- */
@@ -558,6 +552,11 @@ void source_free(struct source *s)
 struct feeds *source_feeds(struct source *s)
 {
     return &s->feeds;
+}
+
+uv_loop_t *source_loop(const struct source *s)
+{
+    return s->loop;
 }
 
 struct v3_client *source_client(const struct source *s)

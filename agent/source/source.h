@@ -48,12 +48,13 @@ int source_load_config(const struct source *s, const struct host_site *site,
 bool source_reload(struct source *s, enum feed_news news);
 /* As feed_leave. */
 void source_drop(struct source *s, struct feed *f);
-/* These services get no values until the next call. The names are borrowed until then. */
-void source_lend(struct source *s, struct texts names);
+/* Feeds that are no longer held get their news. */
+void source_settle(struct source *s);
 /* While the host is paused, no service gets values, and the site stays as it is. */
 void source_pause(struct source *s, bool is_paused);
 
 struct feeds *source_feeds(struct source *s);
+uv_loop_t *source_loop(const struct source *s);
 struct v3_client *source_client(const struct source *s);
 /* The key with the calls of an apply for this host, borrowed; NULL if it has no group. */
 const char *source_call_key(const struct source *s);

@@ -11,6 +11,7 @@ struct plan_desk {
     struct turn_shell *turn;
     struct planner *planner; /* NULL after the stop, as is `why` */
     struct why *why;
+    char *host; /* owned; the name in the standing, or NULL */
 };
 
 static void on_question(struct plan_watch *w)
@@ -49,6 +50,38 @@ static bool is_busy(const void *data)
     return plan_desk_is_busy(data);
 }
 
+static bool has_question(void *data)
+{
+    const struct plan_desk *d = data;
+
+    return d->planner != NULL && planner_is_busy(d->planner);
+}
+
+static void wake_planner(void *data)
+{
+    const struct plan_desk *d = data;
+
+    if (d->planner != NULL) {
+        planner_wake(d->planner);
+    }
+}
+
+static void wake_turn(void *data)
+{
+    turn_shell_wake(((struct plan_desk *)data)->turn);
+}
+
+static void on_step(void *data)
+{
+    wake_turn(data);
+    wake_planner(data);
+}
+
+static const struct finding *awaits_version(void *data, const struct service_entry *e)
+{
+    return late_gate_of(&turn_shell_late_host(((struct plan_desk *)data)->turn)->gate, e);
+}
+
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter)
 {
     struct plan_desk *d = xmalloc(sizeof(*d));
@@ -57,17 +90,35 @@ struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *
         .lease.client = source_client(set->source)};
     plan_watch_init(&d->watch, set->runners.command.loop);
     d->why = why_new(set, reporter, &d->lease);
-    d->turn = turn_shell_new(
-        &(struct turn_env){set, reporter, &d->watch, &d->lease, take_proposal, on_failure, d});
-    d->planner =
-        planner_new(&(struct planner_env){set, reporter, &d->watch, &d->lease, d->why, is_busy, d});
+    d->turn = turn_shell_new(&(struct turn_env){set, reporter, &d->watch, &d->lease, take_proposal,
+        on_failure, has_question, wake_planner, d});
+    d->planner = planner_new(
+        &(struct planner_env){set, reporter, &d->watch, &d->lease, d->why, is_busy, wake_turn, d});
+    set->listener = (struct service_set_listener){on_step, awaits_version, d};
     return d;
 }
 
-void plan_desk_recover(struct plan_desk *d)
+void plan_desk_recover(struct plan_desk *d, struct leftovers *leftovers)
 {
     if (d != NULL) {
-        turn_shell_recover(d->turn);
+        turn_shell_recover(d->turn, leftovers);
+    }
+}
+
+void plan_desk_set_standing(struct plan_desk *d, struct standing standing)
+{
+    if (d != NULL) {
+        free(d->host);
+        standing.name = d->host = standing.name != NULL ? xstrdup(standing.name) : NULL;
+        turn_shell_late_host(d->turn)->standing = standing;
+        turn_shell_wake(d->turn);
+    }
+}
+
+void plan_desk_retry(struct plan_desk *d)
+{
+    if (d != NULL) {
+        late_gate_forget_failure(&turn_shell_late_host(d->turn)->gate);
     }
 }
 
@@ -82,6 +133,8 @@ void plan_desk_wake(struct plan_desk *d)
 {
     if (plan_desk_is_busy(d)) {
         turn_shell_see(d->turn);
+    } else if (d != NULL) {
+        turn_shell_wake(d->turn);
     }
 }
 
@@ -119,6 +172,7 @@ void plan_desk_free(struct plan_desk *d)
     if (d != NULL) {
         turn_shell_free(d->turn);
         plan_watch_deinit(&d->watch);
+        free(d->host);
         free(d);
     }
 }

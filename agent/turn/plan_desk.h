@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_PLAN_DESK_H
 #define DECREE_AGENT_PLAN_DESK_H
 
+#include "leftovers.h"
 #include "reporter.h"
 #include "service_set.h"
 
@@ -10,8 +11,11 @@ struct plan_desk;
 
 /* The set must outlive the desk, and the reporter its plan_desk_stop. */
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter);
-/* After the first configuration: takes back the new services that a crashed agent has held. */
-void plan_desk_recover(struct plan_desk *d);
+/* As turn_shell_recover. */
+void plan_desk_recover(struct plan_desk *d, struct leftovers *leftovers);
+void plan_desk_set_standing(struct plan_desk *d, struct standing standing);
+/* An operator asks the host to try the version again that it has failed. */
+void plan_desk_retry(struct plan_desk *d);
 /* As on_plan of struct sync_handler. */
 void plan_desk_take_event(struct plan_desk *d, const struct v3_event *event);
 /* The site or the values have news. */

@@ -1,128 +1,68 @@
-/* Each callback only wakes `step`, which gathers the facts and does the machine's work. Beside
- * that, the shell keeps the details of the first failure for the answer, and lets live keys reach
- * the services while the host holds the version. */
+/* Each callback only wakes `step`, which gathers the facts and does the machine's work. A host has
+ * one turn at a time. Its call comes from a command, or from the host itself if it is late. Files
+ * that the last agent has left come first. */
 #include "turn_shell.h"
 
 #include <inttypes.h>
 
 #include "clock.h"
 #include "host_tests.h"
+#include "late_rules.h"
 #include "log.h"
-#include "proposed_runners.h"
-#include "restart_run.h"
 #include "seal.h"
-#include "why_keys.h"
+#include "turn_proposal.h"
 
-enum { TICK_MS = 20 }; /* runners do not tell of each step that the machine waits for */
+enum { LATE_PATIENCE_MS = 5000 }; /* a command waits so long for the settling of a late host */
 
-/* All owned. */
 struct current_turn {
-    struct proposal *proposal;
-    bool is_read, is_renewing;
-    int64_t put_revision;
-    struct restart_run *restart; /* in place of a proposal */
+    const struct host_call *call; /* of the link or of the late host; NULL: there is no turn */
+    struct proposal *proposal;    /* owned, as are the tests */
     struct host_tests *tests;
-    enum changes_state trouble; /* found before any runner starts; else CHANGES_NONE */
-    bool is_committed;
-    bool has_failure;
-    struct call_answer failure; /* only its details */
-    struct strbuf output;       /* of the failure; masked */
-    uint64_t began_ms;          /* since 1970 */
-    struct arena memory;        /* of the failure */
+    bool is_read;
+    int64_t revision, put_revision; /* of the values */
+    enum changes_state trouble;     /* found outside the held services; else CHANGES_NONE */
+    enum call_result result;        /* at its end */
+    struct texts recovered;
+    struct arena memory;
 };
 
 struct turn_shell {
     struct turn_env env;
     struct participant machine;
     struct call_link link;
-    struct proposed_runners runners;
+    struct late_host late;
+    struct leftovers leftovers;
+    struct holds holds;
     struct current_turn now;
-    struct unit_journal journal; /* of the failure; it is read during the rollback */
+    struct turn_failure failure;
     uv_timer_t timer;
     bool is_stopping;
 };
 
 static void step(uv_timer_t *timer);
 
-static void wake(struct turn_shell *t)
+static void wake(void *data)
 {
-    (void)uv_timer_start(&t->timer, step, 0, 0);
+    (void)uv_timer_start(&((struct turn_shell *)data)->timer, step, 0, 0);
 }
 
-/* ---- the first failure ---- */
-
-/* The proposed definition, else the present one; or NULL. */
-static const struct service *find_service(const struct turn_shell *t, const char *name)
+static void wake_at(struct turn_shell *t, uint64_t deadline_ms)
 {
-    const struct service_entry *e = service_set_find(t->env.set, name);
+    const uint64_t now_ms = clock_boot_ms();
 
-    for (size_t i = 0; i < t->runners.n; i++) {
-        if (strcmp(t->runners.services[i]->name, name) == 0) {
-            return t->runners.services[i];
-        }
+    if (deadline_ms != 0 && !uv_is_active((uv_handle_t *)&t->timer)) {
+        (void)uv_timer_start(&t->timer, step, deadline_ms - MIN(deadline_ms, now_ms) + 1, 0);
     }
-    return e != NULL ? e->feed->s : NULL;
 }
 
-static void fill_mask(const struct turn_shell *t, struct mask *mask)
+static const struct feeds *feeds_of(const struct turn_shell *t)
 {
-    mask->marks = bytes_str(t->link.call.marks);
-    for (size_t i = 0; i < t->runners.n; i++) {
-        service_set_mask_proposed(
-            t->env.set, t->runners.services[i], t->runners.values.mirror, mask);
-    }
-    service_set_fill_mask(t->env.set, mask);
+    return t->env.set->runners.feeds;
 }
 
-static void read_output(
-    struct turn_shell *t, const char *service, struct bytes quoted, struct strbuf *ret_masked)
+static bool is_late(const struct turn_shell *t)
 {
-    const int output_fd = t->env.set->runners.dir->output_fd;
-    _cleanup_mask_ struct mask mask = {0};
-    _cleanup_strbuf_ struct strbuf raw = {0};
-
-    if (quoted.len == 0) {
-        (void)file_read_at(output_fd, service, WHY_OUTPUT_BYTES_MAX, &raw, NULL);
-        (void)unlinkat(output_fd, service, 0); /* it may quote proposed secrets */
-    }
-    fill_mask(t, &mask);
-    mask_apply(&mask, quoted.len > 0 ? quoted : strbuf_bytes(&raw), ret_masked);
-    ret_masked->len = MIN(ret_masked->len, (size_t)WHY_OUTPUT_BYTES_MAX);
-}
-
-static void on_journal(struct unit_journal *journal, struct bytes lines)
-{
-    struct turn_shell *t = container_of(journal, struct turn_shell, journal);
-    _cleanup_mask_ struct mask mask = {0};
-
-    fill_mask(t, &mask);
-    unit_journal_append(&mask, lines, &t->now.output);
-    wake(t);
-}
-
-/* quotes: the cause may have the output of a command. */
-static void note_failure(
-    struct turn_shell *t, const char *service, const struct finding *f, bool quotes)
-{
-    _cleanup_strbuf_ struct strbuf output = {0};
-    struct arena *memory = &t->now.memory;
-    const struct service *s = find_service(t, service);
-    const char *path = f->reason.output_path;
-
-    if (quotes || (path != NULL && path[0] != '\0')) {
-        read_output(t, service, bytes_str(quotes ? f->reason.cause : ""), &output);
-    }
-    if (t->now.has_failure) {
-        return;
-    }
-    t->now.has_failure = true;
-    t->now.failure = (struct call_answer){.service = text_keep(memory, service),
-        .state = f->state,
-        .reason.cause = quotes ? "see its output" : text_keep(memory, f->reason.cause)};
-    strbuf_append_bytes(&t->now.output, strbuf_bytes(&output));
-    if (s != NULL && unit_journal_explains(s, f->state) && !t->is_stopping) {
-        unit_journal_start(&t->journal, s, (struct journal_span){t->now.began_ms, 0});
-    }
+    return t->now.call == &t->late.call;
 }
 
 static void note_trouble(
@@ -132,23 +72,9 @@ static void note_trouble(
         trouble == CHANGES_FAILED ? SERVICE_CONFIG_ERROR : SERVICE_UNKNOWN;
 
     t->now.trouble = t->now.trouble != CHANGES_NONE ? t->now.trouble : trouble;
-    note_failure(t, service, &(struct finding){.state = state, .reason.cause = cause}, false);
+    turn_failure_note(
+        &t->failure, service, &(struct finding){.state = state, .reason.cause = cause});
     wake(t);
-}
-
-static void on_runner_failure(
-    struct proposed_runners *r, const struct service *s, const struct finding *f)
-{
-    note_failure(container_of(r, struct turn_shell, runners), s->name, f, s->reports_output);
-}
-
-static void note_failed_test(struct turn_shell *t)
-{
-    const char *service;
-    const struct finding *f = host_tests_failure(t->now.tests, &service);
-    const struct service *s = find_service(t, service);
-
-    note_failure(t, service, f, s != NULL && s->reports_output);
 }
 
 /* ---- the proposal ---- */
@@ -183,10 +109,10 @@ static struct proposal_handler handler_of(struct turn_shell *t)
 /* The stored values are always read anew, since a put may have come since the plan. */
 static void read_proposal(struct turn_shell *t)
 {
-    const struct host_call *call = &t->link.call;
+    const struct host_call *call = t->now.call;
 
-    t->now.began_ms = clock_wall_ms();
-    if (call->role == CALL_WITNESS || call->is_restart) {
+    turn_failure_begin(&t->failure, &t->holds, call->marks);
+    if (call->role == CALL_WITNESS || call->is_restart || is_late(t)) {
         t->now.is_read = true;
         return;
     }
@@ -202,169 +128,137 @@ static void read_proposal(struct turn_shell *t)
         .handler = handler_of(t)});
 }
 
-/* A dead backend must leave the files, however long the apply takes. */
-static void renew_live_keys(struct turn_shell *t)
-{
-    if (t->now.is_renewing && t->now.is_read) {
-        t->now.is_renewing = false;
-        proposed_runners_renew(&t->runners, t->now.proposal);
-    } else if (!t->now.is_renewing && proposed_runners_take_live_news(&t->runners)) {
-        t->now.is_renewing = true;
-        t->now.is_read = false;
-        proposal_read_again(t->now.proposal, handler_of(t));
-    }
-}
-
 /* ---- the machine's work ---- */
-
-static const struct runner *find_proposed(void *data, const char *name)
-{
-    return proposed_runners_find(&((struct turn_shell *)data)->runners, name);
-}
-
-static void on_tests(void *data)
-{
-    wake(data);
-}
-
-static void on_restart_failure(void *data, const struct service *s, const struct finding *f)
-{
-    note_failure(data, s->name, f, s->reports_output);
-}
-
-static void borrow_for_restart(struct turn_shell *t, const char *service)
-{
-    t->now.restart = restart_run_new(
-        &(struct restart_run_env){t->env.set, service, on_tests, on_restart_failure, t});
-    if (t->now.restart == NULL) {
-        note_trouble(t, CHANGES_UNFIT, service, "the host has no restart command for it");
-    }
-}
 
 static void borrow(struct turn_shell *t)
 {
-    const struct host_call *call = &t->link.call;
+    const struct host_call *call = t->now.call;
+    const char *restarted =
+        call->is_restart && call->services.n > 0 ? call->services.items[0] : NULL;
 
     if (t->now.proposal != NULL) {
-        proposed_runners_borrow(&t->runners, t->now.proposal, call);
-        t->now.put_revision = proposed_runners_put_revision(&t->runners);
-    } else if (call->is_restart && call->services.n > 0) {
-        borrow_for_restart(t, call->services.items[0]);
+        t->now.revision = t->now.proposal->revision;
+        t->now.put_revision = turn_proposal_hold(&t->holds, t->now.proposal, call);
+    } else if (restarted != NULL && !turn_proposal_hold_for_restart(&t->holds, restarted)) {
+        note_trouble(t, CHANGES_UNFIT, restarted, "the host has no restart command for it");
     }
-    t->now.tests =
-        host_tests_new(&(struct host_tests_env){t->env.set, find_proposed, on_tests, t, true},
-            call->has_baseline ? &call->baseline : NULL);
 }
 
 static void prepare(struct turn_shell *t)
 {
+    const struct host_call *call = t->now.call;
+    const struct proposal *p = t->now.proposal;
     _cleanup_err_ struct err e = {0};
 
-    if (t->now.restart != NULL) {
-        restart_run_start(t->now.restart);
+    if (!call->is_restart) {
+        log_info("takes a %s version%s plan=%" PRId64 " services=%zu",
+            is_late(t) ? "missed" : "proposed", call->role == CALL_CANARY ? " as its canary" : "",
+            call->plan, list_count(&t->holds.all));
     }
-    if (t->link.call.is_restart) {
-        return;
-    }
-    log_info("takes a proposed version%s plan=%" PRId64 " services=%zu",
-        t->link.call.role == CALL_CANARY ? " as its canary" : "", t->link.call.plan, t->runners.n);
-    if (proposed_runners_start(&t->runners, t->now.proposal, &e) < 0) {
+    if (p != NULL && leftovers_save_site(&t->holds, &p->site, &e) < 0) {
         note_trouble(t, CHANGES_UNFIT, "", e.text);
+    } else {
+        holds_prepare(&t->holds, call, p != NULL ? &p->changed : NULL);
     }
 }
 
-/* The changed services have just verified, so their tests begin with the next round. */
-static void test(struct turn_shell *t, enum participant_state before)
+/* Without a pause, the changed services have only just verified. */
+static void test(struct turn_shell *t, bool is_first)
 {
-    host_tests_ask(t->now.tests, true);
-    if (before == PARTICIPANT_INSTALLING && t->now.restart != NULL) {
-        host_tests_add(t->now.tests, t->link.call.services.items[0]);
+    const bool is_fresh = is_first && holds_settle_ms(&t->holds) == 0;
+
+    host_tests_judge(t->now.tests);
+    host_tests_ask(t->now.tests, is_fresh ? TEST_UNCHANGED | TEST_CONNECTION : TEST_ALL);
+    if (is_first) {
+        holds_announce(&t->holds);
     }
-    if (before != PARTICIPANT_INSTALLING || t->link.call.is_restart) {
-        return;
+    if (is_first && t->now.proposal != NULL) {
+        site_follower_offer(feeds_of(t)->site, &t->now.proposal->site);
     }
-    for (size_t i = 0; i < t->runners.n; i++) {
-        host_tests_add(t->now.tests, t->runners.services[i]->name);
+}
+
+static void add_failure(struct turn_shell *t, struct call_answer *a, struct strbuf *sealed)
+{
+    const struct turn_failure *f = &t->failure;
+    const struct service *s = turn_failure_service(f);
+
+    a->service = f->service;
+    a->state = f->finding.state;
+    a->reason.cause = f->finding.reason.cause;
+    a->is_unhealthy = f->was_broken;
+    if (f->output.len > 0 && s != NULL) {
+        (void)seal_close(t->link.call.seal_key, strbuf_bytes(&f->output), sealed);
+        a->output = strbuf_bytes(sealed);
+        t->env.on_failure(t->env.data, s, t->link.call.plan, strbuf_bytes(&f->output));
     }
-    service_set_hold(t->env.set, t->runners.services, t->runners.n);
-    site_follower_offer(t->env.set->runners.feeds->site, &t->now.proposal->site);
 }
 
 static void answer(struct turn_shell *t)
 {
     const struct participant *m = &t->machine;
-    const bool is_paused = t->env.set->runners.feeds->is_paused;
     _cleanup_strbuf_ struct strbuf sealed = {0};
-    struct call_answer a = t->now.failure;
+    struct call_answer a = {.result = m->result,
+        .round = m->round,
+        .revision = t->now.revision,
+        .state = feeds_of(t)->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN,
+        .reason.cause = m->cause,
+        .recovered = t->now.recovered};
 
-    /* Only after a call-off is a service that stays down more important than the cause. */
-    if (!t->now.has_failure || (m->cause != NULL && m->result != CALL_BACK)) {
-        a = (struct call_answer){
-            .state = is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN, .reason.cause = m->cause};
-    } else if (t->now.output.len > 0) {
-        const struct service *s = find_service(t, a.service);
-
-        (void)seal_close(t->link.call.seal_key, strbuf_bytes(&t->now.output), &sealed);
-        a.output = strbuf_bytes(&sealed);
-        if (s != NULL) {
-            t->env.on_failure(t->env.data, s, t->link.call.plan, strbuf_bytes(&t->now.output));
-        }
+    if (is_late(t)) {
+        return;
     }
-    a.result = m->result;
-    a.round = m->round;
-    a.revision = t->runners.values.revision;
+    /* Only after a call-off is a service that stays down more important than the cause. */
+    if (finding_is_set(&t->failure.finding) && (m->cause == NULL || m->result == CALL_BACK)) {
+        add_failure(t, &a, &sealed);
+    }
     call_link_answer(&t->link, a);
 }
 
-static void begin_end(struct turn_shell *t)
+static void begin_end(struct turn_shell *t, enum hold_goal goal)
 {
-    if (host_tests_state(t->now.tests) == HEALTH_FAILED) {
-        note_failed_test(t);
+    const char *service = NULL;
+    const struct finding *f =
+        t->now.tests != NULL ? host_tests_failure(t->now.tests, &service) : NULL;
+
+    if (f != NULL) {
+        turn_failure_note(&t->failure, service, f);
     }
-    restart_run_end(t->now.restart);
-    t->now.tests = host_tests_free(t->now.tests);
-    t->now.proposal = proposal_free(t->now.proposal);
+    t->now.result = t->machine.result;
     t->now.trouble = CHANGES_NONE;
+    t->now.tests = host_tests_free(t->now.tests);
+    leftovers_note_end(&t->holds, goal, t->now.call);
+    holds_end(&t->holds, goal, is_late(t) ? t->late.revision : t->link.written_revision);
+    t->now.proposal = proposal_free(t->now.proposal);
 }
 
-/* The lines of a version that is not written may quote secrets, which no mask knows after the turn.
- * Several services may have the same unit. */
-static void skip_journals(const struct turn_shell *t)
+static void finish_holds(struct turn_shell *t)
 {
-    const uint64_t since_ms = t->now.is_committed ? t->now.began_ms : clock_wall_ms();
-
-    service_set_for_each (e, t->env.set) {
-        for (size_t i = 0; i < t->runners.n; i++) {
-            if (unit_journal_is_shared(e->feed->s, t->runners.services[i])) {
-                runner_skip_journal(e->runner, since_ms);
-            }
-        }
-    }
+    leftovers_note_finish(&t->holds);
+    holds_finish(&t->holds);
+    t->env.set->on_status(t->env.set->data, true);
+    wake(t);
 }
 
 static void finish(struct turn_shell *t)
 {
-    struct service_set *set = t->env.set;
+    const struct host_call *call = t->now.call;
+    const enum hold_goal goal = t->holds.orders.goal;
 
-    if (t->link.call.role != CALL_WITNESS && !t->link.call.is_restart) {
+    if (call->role != CALL_WITNESS && !call->is_restart && goal < GOAL_LEAVE) {
         log_info("its turn has ended: %s plan=%" PRId64,
-            t->now.is_committed ? "the version is written" : "it has its previous files",
-            t->link.call.plan);
-        site_follower_offer(set->runners.feeds->site, &(struct host_site){0});
-        skip_journals(t);
+            goal == GOAL_COMMIT ? "the version is written" : "it has its previous files",
+            call->plan);
+        site_follower_offer(feeds_of(t)->site, &(struct host_site){0});
     }
-    if (t->now.is_committed) {
-        service_set_keep_conditions(set);
+    finish_holds(t);
+    if (is_late(t)) {
+        late_host_end(&t->late, t->now.result, &t->failure);
+    } else {
+        call_link_end(&t->link);
     }
-    service_set_hold(set, NULL, 0);
-    proposed_runners_end(&t->runners, t->now.is_committed);
-    (void)restart_run_free(t->now.restart);
-    unit_journal_cancel(&t->journal);
-    strbuf_deinit(&t->now.output);
+    turn_failure_end(&t->failure);
     arena_deinit(&t->now.memory);
     t->now = (struct current_turn){0};
-    call_link_end(&t->link);
-    set->on_status(set->data, true);
 }
 
 static void work(struct turn_shell *t, enum participant_work what, enum participant_state before)
@@ -382,24 +276,28 @@ static void work(struct turn_shell *t, enum participant_work what, enum particip
         prepare(t);
         break;
     case PARTICIPANT_SWAP:
-        proposed_runners_swap(&t->runners);
+        holds_swap(&t->holds);
+        break;
+    case PARTICIPANT_JUDGE:
+        host_tests_judge(t->now.tests);
         break;
     case PARTICIPANT_TEST:
-        test(t, before);
+        test(t, before == PARTICIPANT_SETTLING);
         break;
     case PARTICIPANT_SWEEP:
-        host_tests_ask(t->now.tests, false);
+        host_tests_ask(t->now.tests, TEST_UNCHANGED | TEST_CHANGED);
         break;
     case PARTICIPANT_ANSWER:
         answer(t);
         break;
     case PARTICIPANT_COMMIT:
-        t->now.is_committed = true;
-        begin_end(t);
+        begin_end(t, GOAL_COMMIT);
         break;
     case PARTICIPANT_ROLL_BACK:
-        service_set_hold(t->env.set, NULL, 0);
-        begin_end(t);
+        begin_end(t, GOAL_ROLL_BACK);
+        break;
+    case PARTICIPANT_LEAVE:
+        begin_end(t, GOAL_LEAVE);
         break;
     case PARTICIPANT_FINISH:
         finish(t);
@@ -407,76 +305,150 @@ static void work(struct turn_shell *t, enum participant_work what, enum particip
     }
 }
 
-/* ---- steps ---- */
+/* ---- the facts ---- */
+
+/* The baselines are found when the changed services have come to rest. */
+static void look_at_baselines(struct turn_shell *t)
+{
+    if (t->now.tests == NULL) {
+        t->now.tests = host_tests_new(&(struct host_tests_env){t->env.set, t->now.call, wake, t});
+    }
+    t->now.recovered = host_tests_recovered(t->now.tests, &t->now.memory);
+    if (t->now.call->role == CALL_WITNESS && host_tests_are_useless(t->now.tests)) {
+        note_trouble(t, CHANGES_UNFIT, "", "its services fail already");
+    }
+}
 
 static enum changes_state look_at_changes(struct turn_shell *t)
 {
-    const bool is_witness = t->link.call.role == CALL_WITNESS;
-    enum changes_state state;
+    enum changes_state state = holds_step(&t->holds);
 
-    if (t->machine.state >= PARTICIPANT_COMMITTING) {
-        proposed_runners_conclude(&t->runners, t->now.is_committed ? t->link.written_revision : 0);
-    } else if (is_witness && t->now.tests != NULL && host_tests_are_useless(t->now.tests)) {
-        note_trouble(t, CHANGES_UNFIT, "", "its services fail already");
+    if (t->machine.state == PARTICIPANT_IDLE) {
+        return state;
     }
-    state = t->now.restart != NULL ? restart_run_state(t->now.restart)
-                                   : proposed_runners_look(&t->runners);
-    if (unit_journal_is_running(&t->journal) && !t->is_stopping) { /* the answer waits for it */
+    turn_failure_look(&t->failure);
+    if (t->machine.state == PARTICIPANT_BORROWING && holds_are_at_rest(&t->holds)) {
+        look_at_baselines(t);
+    }
+    if (turn_failure_is_reading(&t->failure) && !t->is_stopping) { /* the answer waits for it */
         state = MAX(state, CHANGES_INSTALLING);
     }
     return MAX(t->now.trouble, state);
 }
 
-static struct participant_facts facts_of(struct turn_shell *t)
+static bool is_wanted_by_command(const struct turn_shell *t)
 {
-    const struct host_site *site = site_follower_site(t->env.set->runners.feeds->site);
-    const bool is_borrowing = t->machine.state == PARTICIPANT_BORROWING;
-
-    return (struct participant_facts){.now_ms = clock_boot_ms(),
-        .call = t->link.state == LINK_CLAIMED ? &t->link.call : NULL,
-        .fate = t->link.fate,
-        .is_stopping = t->is_stopping,
-        .is_paused = t->env.set->runners.feeds->is_paused,
-        .is_read = t->now.is_read,
-        .put_revision = t->now.put_revision,
-        .is_at_rest = is_borrowing && proposed_runners_are_free(&t->runners),
-        .changes = look_at_changes(t),
-        .health = host_tests_state(t->now.tests),
-        .has_version = site->read_revision >= t->link.written_revision};
+    return t->link.state != LINK_IDLE || t->env.has_question(t->env.data);
 }
 
-static void set_timer(struct turn_shell *t, const struct participant_facts *f)
+static bool must_end_late_turn(const struct turn_shell *t)
 {
-    const enum participant_state state = t->machine.state;
-    const uint64_t deadline_ms = participant_deadline_ms(&t->machine);
+    const bool is_long = t->machine.state == PARTICIPANT_SETTLING &&
+        t->machine.test_at_ms > clock_boot_ms() + LATE_PATIENCE_MS;
+    const bool is_of_apply = t->link.state != LINK_IDLE || t->env.watch->question.has_calls;
 
-    if (state == PARTICIPANT_IDLE || uv_is_active((uv_handle_t *)&t->timer)) {
+    return late_host_is_outdated(&t->late) || (is_long && is_of_apply && is_wanted_by_command(t));
+}
+
+static struct participant_facts facts_of(struct turn_shell *t)
+{
+    const enum changes_state changes = look_at_changes(t);
+    struct participant_facts f = {.now_ms = clock_boot_ms(),
+        .call = t->now.call,
+        .fate = t->link.fate,
+        .is_stopping = t->is_stopping,
+        .is_paused = feeds_of(t)->is_paused,
+        .is_read = t->now.is_read,
+        .put_revision = t->now.put_revision,
+        .is_at_rest = t->now.tests != NULL,
+        .changes = changes,
+        .health = host_tests_step(t->now.tests),
+        .has_recovered = t->now.recovered.n > 0,
+        .settle_ms = holds_settle_ms(&t->holds),
+        .has_version =
+            site_follower_site(feeds_of(t)->site)->read_revision >= t->link.written_revision};
+
+    if (is_late(t)) {
+        t->late.call.is_called_off = must_end_late_turn(t);
+        f.fate = late_fate(&t->machine);
+        f.has_version = true;
+    }
+    return f;
+}
+
+/* ---- steps ---- */
+
+static void decide_leftovers(struct turn_shell *t)
+{
+    const struct site_follower *site = feeds_of(t)->site;
+    const int64_t written = host_site_written_at(site_follower_site(site), t->leftovers.call.plan);
+    const enum hold_goal goal = leftovers_goal(&t->leftovers,
+        &(struct leftover_facts){.now_ms = clock_boot_ms(),
+            .is_written = written != 0,
+            .is_paused = feeds_of(t)->is_paused,
+            .is_stopping = t->is_stopping,
+            .knows_calls = !site_follower_is_unread(site) && t->late.standing.name != NULL});
+
+    if (goal == GOAL_HALT) {
+        wake_at(t, leftovers_deadline_ms(&t->leftovers));
         return;
     }
-    if (state != PARTICIPANT_HOLDING || f->changes > CHANGES_HOLDING) {
-        (void)uv_timer_start(&t->timer, step, TICK_MS, 0);
-    } else if (deadline_ms != 0) {
-        (void)uv_timer_start(&t->timer, step, deadline_ms - MIN(deadline_ms, f->now_ms) + 1, 0);
+    leftovers_note_end(&t->holds, goal, &t->leftovers.call);
+    holds_end(&t->holds, goal, written);
+    wake(t);
+}
+
+static void step_leftovers(struct turn_shell *t)
+{
+    const enum changes_state changes = holds_step(&t->holds);
+
+    if (t->holds.orders.goal != GOAL_HALT) {
+        if (changes == CHANGES_NONE) {
+            leftovers_clear(&t->leftovers);
+            finish_holds(t);
+        }
+    } else if (t->link.state == LINK_CLAIMED && t->link.call.plan == t->leftovers.call.plan) {
+        leftovers_clear(&t->leftovers); /* this turn takes the held services over */
+        t->now.call = &t->link.call;
+    } else {
+        decide_leftovers(t);
+    }
+}
+
+static void look_for_turn(struct turn_shell *t)
+{
+    if (t->leftovers.call.plan != 0) {
+        step_leftovers(t);
+    } else if (t->link.state == LINK_CLAIMED) {
+        late_host_stand_back(&t->late);
+        t->now.call = &t->link.call;
+    } else if (t->is_stopping || feeds_of(t)->is_paused) {
+        late_host_stand_back(&t->late);
+    } else if (late_host_step(&t->late) && !is_wanted_by_command(t)) {
+        late_host_begin(&t->late, &t->holds);
+        t->now.call = &t->late.call;
     }
 }
 
 static void step(uv_timer_t *timer)
 {
     struct turn_shell *t = timer->data;
-    struct participant_facts f;
-    enum participant_work what;
 
-    do {
-        const enum participant_state before = t->machine.state;
-
-        f = facts_of(t);
-        what = participant_step(&t->machine, &f);
-        work(t, what, before);
-    } while (what != PARTICIPANT_WAIT);
-    if (t->machine.state == PARTICIPANT_HOLDING && f.changes == CHANGES_HOLDING) {
-        renew_live_keys(t);
+    if (t->now.call == NULL) {
+        look_for_turn(t);
     }
-    set_timer(t, &f);
+    while (t->now.call != NULL) {
+        const enum participant_state before = t->machine.state;
+        const struct participant_facts f = facts_of(t);
+        const enum participant_work what = participant_step(&t->machine, &f);
+
+        if (what == PARTICIPANT_WAIT) {
+            wake_at(t, participant_deadline_ms(&t->machine, &f));
+            return;
+        }
+        work(t, what, before);
+    }
+    t->env.on_free(t->env.data);
     if (t->is_stopping && !turn_shell_is_busy(t)) {
         t->env.set->on_status(t->env.set->data, true);
     }
@@ -487,44 +459,50 @@ static void on_link(struct call_link *l)
     wake(container_of(l, struct turn_shell, link));
 }
 
-static void on_runners(struct proposed_runners *r)
-{
-    wake(container_of(r, struct turn_shell, runners));
-}
-
 /* ---- life ---- */
 
 struct turn_shell *turn_shell_new(const struct turn_env *env)
 {
     struct turn_shell *t = xmalloc(sizeof(*t));
 
-    *t = (struct turn_shell){.env = *env,
-        .link = {env->set, env->reporter, env->watch, env->lease, .on_news = on_link},
-        .runners = {env->set, on_runners, .on_failure = on_runner_failure},
-        .journal = {env->set->runners.command.loop, .done = on_journal}};
+    *t = (struct turn_shell){
+        .env = *env, .link = {env->set, env->reporter, env->watch, env->lease, .on_news = on_link}};
     call_link_init(&t->link);
-    proposed_runners_init(&t->runners);
+    late_host_init(&t->late, env->set, wake, t);
+    holds_init(&t->holds, env->set);
     (void)uv_timer_init(env->set->runners.command.loop, &t->timer);
     t->timer.data = t;
     return t;
 }
 
-void turn_shell_recover(struct turn_shell *t)
+void turn_shell_recover(struct turn_shell *t, struct leftovers *leftovers)
 {
-    proposed_runners_recover(&t->runners);
+    t->leftovers = *leftovers;
+    *leftovers = (struct leftovers){0};
+    late_gate_load(&t->late.gate);
+    leftovers_recover(&t->leftovers, &t->holds);
+    wake(t);
+}
+
+void turn_shell_wake(struct turn_shell *t)
+{
+    wake(t);
+}
+
+struct late_host *turn_shell_late_host(struct turn_shell *t)
+{
+    return &t->late;
 }
 
 void turn_shell_see(struct turn_shell *t)
 {
     call_link_see(&t->link);
-    if (t->machine.state != PARTICIPANT_IDLE) {
-        wake(t);
-    }
+    wake(t);
 }
 
 bool turn_shell_is_busy(const struct turn_shell *t)
 {
-    return t->link.state != LINK_IDLE;
+    return t->link.state != LINK_IDLE || t->now.call != NULL || t->leftovers.call.plan != 0;
 }
 
 void turn_shell_stop(struct turn_shell *t)
@@ -536,20 +514,21 @@ void turn_shell_stop(struct turn_shell *t)
 
 void turn_shell_abandon(struct turn_shell *t)
 {
-    proposed_runners_abandon(&t->runners);
-    restart_run_abandon(t->now.restart);
+    if (!list_empty(&t->holds.all)) {
+        holds_end(&t->holds, GOAL_ABANDON, 0);
+        wake(t);
+    }
 }
 
 void turn_shell_close(struct turn_shell *t)
 {
-    unit_journal_cancel(&t->journal);
+    late_host_close(&t->late);
     call_link_close(&t->link);
     uv_close((uv_handle_t *)&t->timer, NULL);
 }
 
 void turn_shell_free(struct turn_shell *t)
 {
-    strbuf_deinit(&t->now.output);
     call_link_deinit(&t->link);
     free(t);
 }

@@ -3,6 +3,8 @@
 #define DECREE_AGENT_TURN_SHELL_H
 
 #include "call_link.h"
+#include "late_host.h"
+#include "leftovers.h"
 #include "proposal.h"
 
 struct turn_shell;
@@ -17,13 +19,19 @@ struct turn_env {
     struct proposal *(*take_proposal)(void *data, int64_t plan);
     /* Gets the masked output of a failure in this plan. */
     void (*on_failure)(void *data, const struct service *s, int64_t plan, struct bytes output);
+    bool (*has_question)(void *data); /* a plan waits for this host's answer */
+    void (*on_free)(void *data);      /* turn_shell_is_busy may have ended */
     void *data;
 };
 
 struct turn_shell *turn_shell_new(const struct turn_env *env);
-/* After the first configuration: takes back the new services that a crashed agent has held. */
-void turn_shell_recover(struct turn_shell *t);
-/* The watch, the site or the values may have news. */
+/* After the first configuration: takes over what the last agent has left, and empties it. */
+void turn_shell_recover(struct turn_shell *t, struct leftovers *leftovers);
+/* A runner, the site or the values have news. */
+void turn_shell_wake(struct turn_shell *t);
+/* For the turns of a late host. */
+struct late_host *turn_shell_late_host(struct turn_shell *t);
+/* The watch or the site may have news for the call. */
 void turn_shell_see(struct turn_shell *t);
 /* Files of a proposal may be live, or the last answer is not sent. */
 bool turn_shell_is_busy(const struct turn_shell *t);

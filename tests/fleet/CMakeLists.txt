@@ -1,7 +1,7 @@
 # The simulator for fleets (fleet.h and apply_sim.h).
 decree_library(fleet_model
-    SOURCES apply_sim_command.c apply_sim_host.c apply_sim_judge.c apply_sim_service.c apply_sim_world.c
-        fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c fleet_world.c
+    SOURCES apply_sim_command.c apply_sim_hold.c apply_sim_host.c apply_sim_judge.c apply_sim_service.c
+        apply_sim_world.c fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c fleet_world.c
     LIBS decree_agent m)
 target_include_directories(decree_fleet_model PRIVATE ../sim)
 decree_executable(fleet_sim SOURCES $<TARGET_OBJECTS:decree_fleet_model> LIBS decree_agent m)
@@ -38,20 +38,26 @@ planted_bug(override_proves_a_key harm agent/rollout/rollout_change.c "s/if (ren
 planted_bug(template_needs_no_canary harm agent/rollout/rollout_change.c "s/kept->definition != wanted->definition/false/")
 
 planted_bug(first_success_counts harm agent/cycle/attempt.c "s/if (ms == 0 || a->verify.is_second/if (true/")
-planted_bug(instance_is_not_heeded harm agent/cycle/attempt.c "s/a->had_instance = e->ok/a->had_instance = false/")
+planted_bug(instance_is_not_heeded harm agent/cycle/attempt.c "s/a->needs_instance = e->ok/a->needs_instance = false/")
 planted_bug(cut_turn_is_forgotten harm agent/cycle/attempt.c "s/s->memory->was_turn_cut/false/" 8000)
 planted_bug(newcomer_verifies_early harm agent/cycle/attempt.c "s/!a->is_newcomer/true/" 6000)
 planted_bug(lost_claim_goes_on progress agent/cycle/cycle.c "s/c->attempt.turn = TURN_LOST/c->attempt.turn = TURN_GIVEN/")
 planted_bug(refusal_is_not_told harm agent/cycle/turn.c "s/v.outcome = ROLLOUT_REFUSED/v.outcome = ROLLOUT_NO_VERDICT/")
 planted_bug(live_keys_wait_in_a_hold progress agent/cycle/cycle_values.c "s/? kinds & ~v->tried : 0/? kinds \\& ~v->tried \\& INPUT_SHARED : 0/")
-planted_bug(recheck_runs_once truth agent/cycle/recheck.c "s/r->is_running = r->is_void = false/r->is_void = false/")
+planted_bug(recheck_runs_once truth agent/health/monitor.c "s/FAILING_MS : 2 . m->interval_ms);/FAILING_MS : 0); m->due_ms = 0;/")
 
 planted_bug(proof_covers_later_puts harm agent/cycle/cycle_values.c "s/kind == INPUT_SHARED &&$/kind == INPUT_SHARED \\&\\& false \\&\\&/")
 
-planted_bug(canary_accepts_at_once whole agent/cycle/attempt.c "s/FILES_NEW && is_tentative(s)/FILES_NEW \\&\\& false/")
-planted_bug(withdrawn_canary_keeps_files whole agent/cycle/attempt.c "s/FILES_NEW || s->a->state == ATTEMPT_SWAPPING/FILES_NEW/")
+planted_bug(rollback_commits whole agent/turn/hold.c "s/f->goal == GOAL_COMMIT/f->goal >= GOAL_COMMIT/")
+planted_bug(rollback_forgets_its_reload whole agent/turn/hold.c "s/h->cycle->memory.told = TOLD_NOTHING;//")
+planted_bug(rollback_keeps_old_backends live agent/turn/hold.c "s/f->has_moved ?/false ?/")
+planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/")
+planted_bug(rollback_does_not_drain drain agent/turn/hold.c "s/is_live_only = is_holding/is_live_only = h->state >= HOLD_HOLDING/")
+planted_bug(bake_ignores_the_instance write agent/turn/hold.c "s/needs_instance(h) ? BASELINE/false ? BASELINE/")
+planted_bug(crashes_do_not_count write agent/health/judge.c "s/n >= q->crashes/false/")
+planted_bug(late_host_commits_untested late agent/turn/late_rules.c "s/== PARTICIPANT_HOLDING/>= PARTICIPANT_TESTING/")
+planted_bug(stopping_agents_roll_back restart fleet/participant.c "s/f->call->back.wave <= 1/true/")
 planted_bug(write_during_a_rollback write fleet/participant.c "s/f->health == HEALTH_FAILING/false/")
-planted_bug(swap_before_another_control veto fleet/participant.c "s/f->changes == CHANGES_PREPARING/false/")
 planted_bug(hosts_roll_back_together pace fleet/participant.c "s/wave == 0 || !has_swapped(p)/true/")
 planted_bug(put_needs_no_canary harm fleet/participant.c "s/if (has_untested_put(f))/if (has_untested_put(f) \\&\\& false)/")
 planted_bug(untested_host_in_the_proof proof fleet/coordinator.c "s/kind_index].has_passed) {/kind_index].n > 0) {/")

@@ -1,16 +1,18 @@
-/* A simulator for `decree apply`. The real coordinator calls up to 12 hosts, and each host runs the
- * real participant, the real cycle for each changed service, and the real health tests. The store,
- * the links and the services are models, and time is virtual. A seed chooses the fleet, the fault
- * of the version, and the troubles. apply_sim_judge.c has the promises.
+/* A simulator for `decree apply` and `decree restart`. The real coordinator calls up to 12 hosts.
+ * Each host runs the real participant, and for each service the real cycle, judge and hold. The
+ * store, the links and the services are models, and time is virtual. A seed chooses the fleet, the
+ * fault of the version, and the troubles. apply_sim_judge.c has the promises.
  *
- * apply_sim_service.c has the services and the shell of their cycles, apply_sim_host.c the shell of
- * the participant, apply_sim_command.c that of the coordinator, and apply_sim_world.c the seed. */
+ * apply_sim_service.c has the services and the shell of their cycles, apply_sim_hold.c the shell of
+ * their holds, apply_sim_host.c that of the participant, apply_sim_command.c that of the
+ * coordinator, and apply_sim_world.c the seed. */
 #ifndef DECREE_TESTS_APPLY_SIM_H
 #define DECREE_TESTS_APPLY_SIM_H
 
 #include "chance.h"
 #include "coordinator.h"
-#include "proposed_cycle.h"
+#include "late_rules.h"
+#include "leftovers.h"
 
 enum {
     SIM_HOSTS_MAX = 12,
@@ -26,30 +28,54 @@ enum {
 #define SIM_NEVER UINT64_MAX
 
 /* What the new files do to a service. */
-enum sim_fault { FAULT_NONE, FAULT_LATE, FAULT_WRONG, FAULT_RELOAD, FAULT_CHECK, SIM_FAULTS };
+enum sim_fault {
+    FAULT_NONE,
+    FAULT_LATE,     /* it dies after some seconds */
+    FAULT_INSTANCE, /* likewise, but only its announced check shows it */
+    FAULT_CRASH,    /* its unit crashes again and again, and verify passes */
+    FAULT_WRONG,
+    FAULT_RELOAD,
+    FAULT_CHECK,
+    SIM_FAULTS
+};
+
+struct sim_files {
+    bool is_new;
+    unsigned backend; /* the value of the live key */
+};
+
+/* What an agent has in memory for a service. */
+struct sim_runner {
+    struct cycle cycle;
+    struct cycle_action work;
+    bool is_canceled, is_drained;
+    uint64_t done_ms, sign_done_ms; /* of the work, and of the monitor's run; 0: none */
+    struct sim_files rendered;
+    unsigned told_backend; /* by the last wake */
+
+    bool is_held, has_undone;
+    struct hold hold;
+    struct attempt_policy policy;
+    enum hold_work job;
+    uint64_t job_done_ms;
+};
 
 struct sim_service {
     bool is_changed;
     bool was_down; /* with its previous files */
     enum sim_fault fault;
 
-    bool has_new_files, is_swapped; /* is_swapped: the change is undecided */
-    bool runs_new_files;
-    unsigned backend, rendered_backend, saved_backend, running_backend; /* values of a live key */
+    struct sim_files files, undo, checkpoint;
+    bool is_swapped, has_checkpoint; /* they say whether `undo` and `checkpoint` exist */
+    bool is_owed, is_committed;
+
+    struct sim_files running;
     uint64_t starts_at_ms; /* it restarts until then */
     uint64_t dies_at_ms;
+    uint64_t current_ms; /* when it last ran with the newest backend, or had an excuse */
+    unsigned n_reloads;
 
-    bool has_cycle, is_canceled;
-    struct cycle cycle;
-    struct cycle_action work;
-    uint64_t done_ms; /* of the work; 0: none */
-};
-
-/* A host has a test for each service, and one for its connection. */
-struct sim_test {
-    bool exists;
-    struct health_test health;
-    uint64_t done_ms;
+    struct sim_runner runner;
 };
 
 /* The keys of a host in the store. */
@@ -68,9 +94,12 @@ struct sim_agent {
     int64_t done_turn;
     enum apply_fate fate;
     uint64_t renewed_ms;
-    bool is_reading, is_read, is_started, is_ending, is_committed;
+    bool is_reading, is_read, is_watching, is_late;
+    unsigned backend; /* as far as it knows */
+    enum hold_goal goal;
     const char *failed_service;
-    struct sim_test tests[SIM_SERVICES + 1];
+    struct monitor connection;
+    struct leftovers leftovers;
 };
 
 struct sim_host {
@@ -84,10 +113,14 @@ struct sim_host {
     uint64_t away_until_ms; /* its agent does not run */
     uint64_t cut_until_ms;
     bool is_paused;
+    bool is_shut_in;            /* with the new files, it gets no new connection */
+    struct host_call left_call; /* on its disk; see leftovers.h */
+    bool has_failed_late;
     bool has_put; /* its new files have the put */
 
     /* For the judge. */
     bool has_trouble; /* its agent has ended, or has lost its link */
+    bool is_spared;   /* it has held the version when all agents restarted */
     bool is_harmed, has_served_new_files;
     uint64_t changed_ms; /* when it first ran the new files; 0: never */
     bool has_rested;     /* it is paused, and has ended its turn */
@@ -114,7 +147,7 @@ struct sim_command {
 struct apply_totals {
     unsigned written, partial, stopped_by_canary, stopped_by_follower, stopped_by_witness;
     unsigned killed, outdated, lost, stopped_in_bake, paused;
-    unsigned old_backends;
+    unsigned refreshed, drained, restarted, resumed, late, failed_late;
 };
 
 /* What the seed has chosen, apart from the hosts. */
@@ -122,9 +155,10 @@ struct sim_scene {
     bool restarts; /* each reload is a restart, and has a pace */
     struct amount pace;
     uint64_t settle_ms;
-    bool has_fault;        /* of any kind, also the next three */
+    bool has_instance, drains, has_live_key;
+    bool upgrades_in_bake; /* all agents restart together */
+    bool has_fault;        /* of any kind, also the next two */
     bool harms_witnesses;  /* the third group fails once the whole first group has the new files */
-    bool has_firewall;     /* a host with the new files gets no new connection */
     bool has_harmful_put;  /* it is wrong only together with the version */
     bool is_wrong_for_all; /* each canary fails */
     bool gate_says_no;
@@ -146,7 +180,8 @@ struct sim {
     uint64_t plan_ends_ms;
     bool is_written;
     int64_t revision;
-    unsigned backend; /* the live key */
+    unsigned backend; /* the live key of the first service */
+    bool has_late_passed[SIM_GROUPS];
 };
 
 #define sim_for_each_host(h, sim)                                                                  \
@@ -159,24 +194,36 @@ extern const char *const sim_service_names[SIM_SERVICES];
 /* Whether its visitors get good answers. */
 bool sim_serves(const struct sim *sim, const struct sim_host *h, unsigned service);
 bool sim_changes(const struct sim_host *h);
-void sim_cycle_start(struct sim *sim, struct sim_host *h, unsigned service);
+/* Whether its announced check passes. */
+bool sim_is_announced(const struct sim *sim, const struct sim_host *h, unsigned service);
+struct monitor_facts sim_signs(const struct sim *sim, const struct sim_host *h, unsigned service);
 void sim_cycle_tell(struct sim *sim, struct sim_host *h, unsigned service, enum cycle_event_kind e);
-/* Ends the due work, and heeds the timer. */
+/* Ends the due work, and heeds the timer, the live key and crashes. */
 void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service);
-void sim_cycle_end(struct sim_service *s);
-/* As the start of an agent after a crash. */
-void sim_recover(struct sim *sim, struct sim_host *h, unsigned service);
+/* Rolls an undecided change back, and the checkpoint too if that is wanted. Returns whether it has.
+ */
+bool sim_undo(struct sim_service *s, bool with_checkpoint);
+
+/* ---- apply_sim_hold.c ---- */
+
+void sim_holds_begin(struct sim *sim, struct sim_host *h, const struct host_call *call);
+enum changes_state sim_holds_step(struct sim *sim, struct sim_host *h);
+enum hold_state sim_holds_slowest(const struct sim_host *h);
+void sim_holds_finish(struct sim *sim, struct sim_host *h);
 
 /* ---- apply_sim_judge.c ---- */
 
 _printf_(2, 3) void sim_trace(const struct sim *sim, const char *format, ...);
 _printf_(2, 3) void sim_violate(struct sim *sim, const char *format, ...);
+void sim_judge_reload(struct sim *sim, const struct sim_host *h, const struct sim_service *s);
 void sim_judge_tick(struct sim *sim);
 void sim_judge_write(struct sim *sim);
 void sim_judge_end(struct sim *sim);
 
 /* ---- apply_sim_host.c ---- */
 
+/* It lacks the written version, and has not failed it. */
+bool sim_host_is_late(const struct sim *sim, const struct sim_host *h);
 void sim_host_tick(struct sim *sim, struct sim_host *h);
 void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms);
 

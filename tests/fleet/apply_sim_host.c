@@ -1,8 +1,8 @@
-/* The shell of the participant, as agent/plan/turn_shell.c and call_link.c are on a real host. It
+/* The shell of the participant, as agent/turn/turn_shell.c and call_link.c are on a real host. It
  * decides nothing. In some ticks the host reaches the store, and then exchanges all news. */
 #include "apply_sim.h"
 
-enum { CONNECTION = SIM_SERVICES, STORE_TIMEOUT_MS = 10 * 1000, REACH_PERMILLE = 500 };
+enum { STORE_TIMEOUT_MS = 10 * 1000, REACH_PERMILLE = 500 };
 
 /* ---- the store ---- */
 
@@ -39,6 +39,49 @@ static void expire_lease(struct sim *sim, struct sim_host *h)
     }
 }
 
+static void begin_turn(struct sim_agent *a, const struct host_call *call)
+{
+    a->has_call = true;
+    a->call = *call;
+    a->fate = FATE_OPEN;
+    a->is_reading = a->is_read = false;
+    a->failed_service = NULL;
+}
+
+bool sim_host_is_late(const struct sim *sim, const struct sim_host *h)
+{
+    const struct apply_host *entry = &sim->command.table[h - sim->hosts];
+
+    if (!sim->is_written || sim->scene.rules.is_restart || !sim_changes(h)) {
+        return false;
+    }
+    if (h->has_failed_late || h->is_paused || entry->turn.state == TURN_FAILED) {
+        return false;
+    }
+    if (h->services[0].is_committed && h->services[1].is_committed == h->services[1].is_changed) {
+        return false;
+    }
+    return coordinator_has_proven(&sim->command.machine, entry);
+}
+
+static void claim_late_slot(struct sim *sim, struct sim_host *h)
+{
+    struct host_call call = late_call(&(struct version_proof){.plan = SIM_PLAN}, h->name);
+    size_t n = 0, n_late = 0;
+
+    sim_for_each_host (other, sim) {
+        n += other->group == h->group;
+        n_late += other->group == h->group && other->agent.is_late;
+    }
+    if (n_late < late_width(sim->scene.pace, n, sim->has_late_passed[h->group])) {
+        sim_trace(sim, "%s takes the version late", h->name);
+        call.services = sim->command.table[h - sim->hosts].services;
+        begin_turn(&h->agent, &call);
+        h->agent.is_late = h->agent.is_read = true;
+        h->has_put = false;
+    }
+}
+
 static void claim(struct sim *sim, struct sim_host *h)
 {
     struct sim_agent *a = &h->agent;
@@ -47,7 +90,11 @@ static void claim(struct sim *sim, struct sim_host *h)
     if (!h->keys.has_call || call->is_called_off || call->turn == a->done_turn) {
         return;
     }
-    *a = (struct sim_agent){.has_call = true, .call = *call, .done_turn = call->turn};
+    begin_turn(a, call);
+    a->call.plan = SIM_PLAN;
+    a->done_turn = call->turn;
+    sim->totals->resumed += a->leftovers.call.plan != 0;
+    leftovers_clear(&a->leftovers);
     a->renewed_ms = h->keys.renewed_ms = sim->now_ms;
     put_answer(sim, h, (struct call_answer){.result = CALL_CLAIMED, .service = ""});
 }
@@ -61,17 +108,25 @@ static void reach_store(struct sim *sim, struct sim_host *h)
         a->has_answer = false;
         put_answer(sim, h, a->answer);
     }
-    if (!a->has_call) {
-        if (is_open && !a->is_stopping) {
+    a->backend = sim->backend;
+    if (!a->has_call && !a->is_stopping && a->goal == GOAL_HALT) {
+        if (is_open) {
             claim(sim, h);
+        } else if (a->leftovers.call.plan == 0 && sim_host_is_late(sim, h)) {
+            claim_late_slot(sim, h);
         }
+        return;
+    }
+    if (!a->has_call || a->is_late) {
         return;
     }
     if (a->fate == FATE_OPEN && sim->now_ms - a->renewed_ms >= turn_renew_ms(&a->call)) {
         a->renewed_ms = h->keys.renewed_ms = sim->now_ms;
     }
     if (sim->is_written || !is_open) {
-        a->fate = sim->is_written && a->call.role != CALL_WITNESS ? FATE_WRITTEN : FATE_ABANDONED;
+        const bool has_files = a->call.role != CALL_WITNESS && !a->call.is_restart;
+
+        a->fate = sim->is_written && has_files ? FATE_WRITTEN : FATE_ABANDONED;
     } else if (h->keys.call.turn == a->call.turn) {
         a->call.round = h->keys.call.round;
         a->call.is_called_off = h->keys.call.is_called_off;
@@ -84,116 +139,84 @@ static void reach_store(struct sim *sim, struct sim_host *h)
 
 /* ---- health tests ---- */
 
-static void add_test(struct sim_host *h, unsigned i, enum test_baseline baseline)
+static struct monitor *monitor_of(struct sim_host *h, unsigned service)
 {
-    h->agent.tests[i] = (struct sim_test){.exists = true, .health.baseline = baseline};
+    return &h->services[service].runner.cycle.monitor;
 }
 
-static void ask_tests(struct sim_host *h, unsigned end)
+static struct monitor_facts connection_facts(const struct sim *sim)
 {
-    for (unsigned i = 0; i < end; i++) {
-        if (h->agent.tests[i].exists) {
-            health_test_ask(&h->agent.tests[i].health);
-        }
+    return (struct monitor_facts){
+        .now_ms = sim->now_ms, .has_sign[SIGN_VERIFY] = true, .timeout_ms = STORE_TIMEOUT_MS};
+}
+
+static void ask_services(struct sim_host *h)
+{
+    for (unsigned i = 0; i < h->n_services; i++) {
+        monitor_ask(monitor_of(h, i));
     }
 }
 
-static void make_tests(struct sim_host *h)
+static void watch(const struct sim *sim, struct sim_host *h)
 {
     const struct host_call *call = &h->agent.call;
-    const enum test_baseline usual = call->has_baseline ? BASELINE_PASSES : BASELINE_UNKNOWN;
+    const enum baseline usual = call->has_baseline ? BASELINE_PASSES : BASELINE_UNKNOWN;
 
     for (unsigned i = 0; i < h->n_services; i++) {
         const bool is_failing = texts_have(call->baseline.failing, sim_service_names[i]);
 
-        if (!h->services[i].is_changed) {
-            add_test(h, i, call->has_baseline && is_failing ? BASELINE_FAILS : usual);
-        }
+        monitor_watch(
+            monitor_of(h, i), sim->now_ms, is_failing ? BASELINE_FAILS : usual, BASELINE_UNKNOWN);
     }
-    add_test(h, CONNECTION, usual);
-    ask_tests(h, call->has_baseline ? 0 : CONNECTION + 1);
+    monitor_watch(&h->agent.connection, sim->now_ms, usual, BASELINE_NONE);
+    monitor_ask(&h->agent.connection);
+    ask_services(h);
+    h->agent.is_watching = true;
+}
+
+static void judge(const struct sim *sim, struct sim_host *h)
+{
+    const struct monitor_facts connection = connection_facts(sim);
+
+    monitor_judge(&h->agent.connection, &connection, JUDGE_CRASHES);
+    for (unsigned i = 0; i < h->n_services; i++) {
+        const struct monitor_facts f = sim_signs(sim, h, i);
+
+        monitor_judge(monitor_of(h, i), &f, JUDGE_CRASHES);
+    }
 }
 
 static bool can_connect(const struct sim *sim, const struct sim_host *h)
 {
-    const bool is_shut_in = sim->scene.has_firewall && h->services[0].runs_new_files;
+    const bool is_shut_in = h->is_shut_in && h->services[0].running.is_new;
 
     return !is_shut_in && sim->now_ms >= h->cut_until_ms;
 }
 
 static enum health_state run_tests(struct sim *sim, struct sim_host *h)
 {
-    enum health_state state = HEALTH_WELL;
-
-    for (unsigned i = 0; i <= CONNECTION; i++) {
-        struct sim_test *t = &h->agent.tests[i];
-
-        if (t->health.is_running && sim->now_ms >= t->done_ms && i == CONNECTION) {
-            health_test_end(&t->health, can_connect(sim, h), sim->now_ms, STORE_TIMEOUT_MS);
-        } else if (t->health.is_running && sim->now_ms >= t->done_ms) {
-            health_test_end(&t->health, sim_serves(sim, h, i), sim->now_ms, SIM_VERIFY_MS);
-        }
-        if (health_test_begin(&t->health, sim->now_ms)) {
-            t->done_ms = sim->now_ms + chance_exp(&sim->chance, 20);
-        }
-        if (t->health.has_failed) {
-            h->agent.failed_service = i == CONNECTION ? "" : sim_service_names[i];
-        }
-        state = MAX(state, health_test_state(&t->health));
-    }
-    return state;
-}
-
-/* ---- the changed services ---- */
-
-static void conclude(struct sim *sim, struct sim_host *h, unsigned i)
-{
-    struct sim_service *s = &h->services[i];
-
-    if (h->agent.is_committed && cycle_is_holding(&s->cycle)) {
-        sim_cycle_tell(sim, h, i, EVENT_COMMIT);
-    } else if (!h->agent.is_committed && s->cycle.state == CYCLE_ATTEMPTING) {
-        sim_cycle_tell(sim, h, i, EVENT_WITHDRAW);
-    } else if (s->done_ms == 0 || s->cycle.state != CYCLE_ATTEMPTING) {
-        sim_cycle_end(s);
-    }
-}
-
-static enum changes_state look_at_changes(struct sim *sim, struct sim_host *h)
-{
+    const struct monitor_facts connection = connection_facts(sim);
     struct sim_agent *a = &h->agent;
-    enum changes_state all = a->is_started && !a->is_ending ? CHANGES_HOLDING : CHANGES_NONE;
+    enum health_state state;
 
+    if (a->machine.state == PARTICIPANT_BORROWING && !a->is_watching &&
+        sim_holds_slowest(h) > HOLD_HALTING) {
+        watch(sim, h);
+    }
+    if (monitor_begin_run(&a->connection, &connection)) {
+        monitor_end_run(
+            &a->connection, &connection, &(struct monitor_result){.ok = can_connect(sim, h)});
+    }
+    state = monitor_state(&a->connection, &connection);
     for (unsigned i = 0; i < h->n_services; i++) {
-        enum changes_state state = CHANGES_INSTALLING;
+        const struct monitor_facts f = sim_signs(sim, h, i);
 
-        if (h->services[i].has_cycle && a->is_ending) {
-            conclude(sim, h, i);
-        }
-        if (!h->services[i].has_cycle) {
-            continue;
-        }
-        if (!a->is_ending) {
-            state = proposed_cycle_state(&h->services[i].cycle, &a->call);
-        }
-        if (state >= CHANGES_UNFIT && a->failed_service == NULL) {
+        if (finding_is_set(&monitor_of(h, i)->watch.failure) && a->failed_service == NULL) {
             a->failed_service = sim_service_names[i];
         }
-        all = MAX(all, state);
+        state = MAX(state, monitor_state(monitor_of(h, i), &f));
     }
-    return all;
-}
-
-static void work_on_service(
-    struct sim *sim, struct sim_host *h, unsigned i, enum participant_work what)
-{
-    if (what == PARTICIPANT_PREPARE) {
-        sim_cycle_start(sim, h, i);
-    } else if (what == PARTICIPANT_SWAP && cycle_is_ready(&h->services[i].cycle)) {
-        sim_cycle_tell(sim, h, i, EVENT_SWAP);
-    } else if (what == PARTICIPANT_TEST && !h->agent.tests[i].exists) {
-        add_test(h, i, BASELINE_PASSES);
-    }
+    return state;
 }
 
 /* ---- the machine's work ---- */
@@ -203,7 +226,7 @@ static void answer(struct sim_host *h)
     struct sim_agent *a = &h->agent;
     const bool names_service = a->machine.cause == NULL && a->failed_service != NULL;
 
-    a->has_answer = true;
+    a->has_answer = !a->is_late;
     a->answer = (struct call_answer){.round = a->machine.round,
         .result = a->machine.result,
         .revision = SIM_PLAN + h->has_put,
@@ -211,65 +234,119 @@ static void answer(struct sim_host *h)
         .state = names_service ? SERVICE_VERIFY_FAILED : SERVICE_UNKNOWN};
 }
 
+static void begin_end(struct sim *sim, struct sim_host *h, enum hold_goal goal)
+{
+    struct sim_agent *a = &h->agent;
+
+    sim_trace(sim, "%s ends its turn with goal %d", h->name, goal);
+    a->goal = goal;
+    a->is_watching = false;
+    monitor_deinit(&a->connection);
+    a->connection = (struct monitor){0};
+    for (unsigned i = 0; i < h->n_services; i++) {
+        monitor_unwatch(monitor_of(h, i));
+    }
+    if (goal == GOAL_LEAVE) {
+        h->left_call = a->call;
+    }
+    if (a->is_late && goal == GOAL_COMMIT) {
+        sim->has_late_passed[h->group] = true;
+        sim->totals->late++;
+    } else if (a->is_late && a->machine.result == CALL_REFUSED) {
+        h->has_failed_late = true;
+        sim->totals->failed_late++;
+    }
+}
+
 static void work(struct sim *sim, struct sim_host *h, enum participant_work what)
 {
     struct sim_agent *a = &h->agent;
 
     switch (what) {
+    case PARTICIPANT_WAIT:
+        break;
     case PARTICIPANT_READ:
         a->is_reading = true;
         break;
     case PARTICIPANT_BORROW:
-        make_tests(h);
+        sim_holds_begin(sim, h, &a->call);
         break;
     case PARTICIPANT_PREPARE:
-        a->is_started = true;
+        a->goal = GOAL_PREPARE;
+        break;
+    case PARTICIPANT_SWAP:
+        a->goal = GOAL_SWAP;
+        break;
+    case PARTICIPANT_JUDGE:
+        judge(sim, h);
         break;
     case PARTICIPANT_TEST:
+        judge(sim, h);
+        monitor_ask(&a->connection);
+        ask_services(h);
+        break;
     case PARTICIPANT_SWEEP:
-        ask_tests(h, what == PARTICIPANT_TEST ? CONNECTION + 1 : CONNECTION);
+        ask_services(h);
         break;
     case PARTICIPANT_ANSWER:
         answer(h);
         break;
     case PARTICIPANT_COMMIT:
+        begin_end(sim, h, GOAL_COMMIT);
+        break;
     case PARTICIPANT_ROLL_BACK:
-        sim_trace(sim, "%s %s", h->name, what == PARTICIPANT_COMMIT ? "commits" : "rolls back");
-        a->is_committed = what == PARTICIPANT_COMMIT;
-        a->is_ending = true;
-        memset(a->tests, 0, sizeof(a->tests));
+        begin_end(sim, h, GOAL_ROLL_BACK);
+        break;
+    case PARTICIPANT_LEAVE:
+        begin_end(sim, h, GOAL_LEAVE);
         break;
     case PARTICIPANT_FINISH:
-        a->has_call = false;
+        sim_holds_finish(sim, h);
+        a->has_call = a->is_late = false;
         break;
-    default:
-        break;
-    }
-    for (unsigned i = 0; i < h->n_services; i++) {
-        if (h->services[i].is_changed) {
-            work_on_service(sim, h, i, what);
-        }
     }
 }
 
 static enum participant_work step(struct sim *sim, struct sim_host *h)
 {
     struct sim_agent *a = &h->agent;
+    const enum changes_state changes = sim_holds_step(sim, h);
+    const enum health_state health = run_tests(sim, h);
     const struct participant_facts f = {.now_ms = sim->now_ms,
         .call = &a->call,
-        .fate = a->fate,
+        .fate = a->is_late ? late_fate(&a->machine) : a->fate,
         .is_stopping = a->is_stopping,
         .is_paused = h->is_paused,
         .is_read = a->is_read,
         .put_revision = SIM_PLAN + h->has_put,
-        .is_at_rest = true,
-        .changes = look_at_changes(sim, h),
-        .health = run_tests(sim, h),
+        .is_at_rest = a->is_watching,
+        .changes = changes,
+        .health = health,
+        .settle_ms = sim->scene.settle_ms,
         .has_version = true};
     const enum participant_work what = participant_step(&a->machine, &f);
 
     work(sim, h, what);
     return what;
+}
+
+static void step_leftovers(struct sim *sim, struct sim_host *h)
+{
+    struct sim_agent *a = &h->agent;
+    const bool has_store = sim->now_ms >= h->cut_until_ms;
+
+    if (a->goal == GOAL_HALT) {
+        a->goal = leftovers_goal(&a->leftovers,
+            &(struct leftover_facts){sim->now_ms, sim->is_written && has_store, h->is_paused,
+                a->is_stopping, has_store});
+    }
+    if (a->goal == GOAL_LEAVE) {
+        h->left_call = a->leftovers.call;
+    }
+    if (sim_holds_step(sim, h) == CHANGES_NONE && a->goal != GOAL_HALT) {
+        sim_holds_finish(sim, h);
+        leftovers_clear(&a->leftovers);
+    }
 }
 
 /* ---- life ---- */
@@ -278,11 +355,32 @@ void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms)
 {
     sim_trace(sim, "%s: its agent ends", h->name);
     for (unsigned i = 0; i < h->n_services; i++) {
-        sim_cycle_end(&h->services[i]);
+        struct sim_runner *r = &h->services[i].runner;
+
+        cycle_deinit(&r->cycle);
+        finding_clear(&r->hold.failure);
+        *r = (struct sim_runner){0};
     }
-    h->agent = (struct sim_agent){0};
+    monitor_deinit(&h->agent.connection);
+    h->agent = (struct sim_agent){.backend = h->agent.backend};
     h->away_until_ms = sim->now_ms + away_ms;
     h->has_trouble = true;
+}
+
+static void start_agent(struct sim *sim, struct sim_host *h)
+{
+    const struct host_call left = h->agent.leftovers.call = h->left_call;
+
+    h->left_call = (struct host_call){0};
+    h->away_until_ms = 0;
+    for (unsigned i = 0; i < h->n_services; i++) {
+        cycle_init(&h->services[i].runner.cycle, chance_next(&sim->chance));
+        if (!texts_have(left.services, sim_service_names[i])) {
+            (void)sim_undo(&h->services[i], true);
+            sim_cycle_tell(sim, h, i, EVENT_WAKE);
+        }
+    }
+    sim_holds_begin(sim, h, &left);
 }
 
 void sim_host_tick(struct sim *sim, struct sim_host *h)
@@ -293,13 +391,12 @@ void sim_host_tick(struct sim *sim, struct sim_host *h)
     if (sim->now_ms < h->away_until_ms) {
         return;
     }
+    if (h->away_until_ms != 0) {
+        start_agent(sim, h);
+    }
     for (unsigned i = 0; i < h->n_services; i++) {
-        if (h->away_until_ms != 0) {
-            sim_recover(sim, h, i);
-        }
         sim_cycle_tick(sim, h, i);
     }
-    h->away_until_ms = 0;
     if (sim->now_ms >= h->cut_until_ms && chance_permille(&sim->chance, REACH_PERMILLE)) {
         reach_store(sim, h);
     }
@@ -307,7 +404,9 @@ void sim_host_tick(struct sim *sim, struct sim_host *h)
         a->fate = FATE_UNKNOWN;
     }
     while (a->has_call && step(sim, h) != PARTICIPANT_WAIT) {}
-    if (a->is_stopping && !a->has_call && !a->has_answer) {
-        sim_host_crash(sim, h, chance_below(&sim->chance, 8000));
+    if (a->leftovers.call.plan != 0) {
+        step_leftovers(sim, h);
+    } else if (a->is_stopping && !a->has_call && !a->has_answer) {
+        sim_host_crash(sim, h, chance_below(&sim->chance, h->is_spared ? 1000 : 8000));
     }
 }

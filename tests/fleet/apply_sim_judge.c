@@ -10,6 +10,12 @@
  * - bake: No host of a wave gets the version before all earlier hosts have had it for a bake.
  * - pause: A paused host ends its turn with its previous files, and then changes nothing.
  * - proof: No host counts as proven unless a host of its kind has served the version.
+ * - live: A healthy host follows the live key within seconds, whatever the apply does. No rollback
+ * of a version brings a replaced backend back.
+ * - drain: With drains, no version is loaded or rolled back while the instance gets requests.
+ * - restart: `decree restart` restarts each healthy host once. A restart of all agents restarts no
+ *   program of a later wave.
+ * - late: A late host keeps no version that locks it out, and gets a good version.
  * - progress: The apply ends, and all hosts come to rest. */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -17,7 +23,10 @@
 
 #include "apply_sim.h"
 
-enum { NOTICE_MS = 7000 }; /* a sweep has shown a dead service by then */
+enum {
+    NOTICE_MS = 9000, /* a sweep has shown a dead service by then */
+    LIVE_MS = 10 * 1000,
+};
 
 void sim_trace(const struct sim *sim, const char *format, ...)
 {
@@ -73,7 +82,8 @@ static bool has_all_files(const struct sim_host *h, bool is_new)
     for (unsigned i = 0; i < h->n_services; i++) {
         const struct sim_service *s = &h->services[i];
 
-        if (s->is_changed && (s->has_new_files != is_new || s->runs_new_files != is_new)) {
+        if (s->is_changed &&
+            (s->files.is_new != is_new || (s->running.is_new != is_new && !s->is_owed))) {
             return false;
         }
     }
@@ -81,6 +91,34 @@ static bool has_all_files(const struct sim_host *h, bool is_new)
 }
 
 /* ---- at each moment ---- */
+
+void sim_judge_reload(struct sim *sim, const struct sim_host *h, const struct sim_service *s)
+{
+    const struct sim_runner *r = &s->runner;
+    const bool is_of_version = r->policy.is_single && !r->work.is_back;
+
+    if (is_of_version && s->files.backend < s->running.backend) {
+        sim_violate(sim, "live: %s goes back to a replaced backend", h->name);
+    }
+    if (is_of_version && sim->scene.drains && !r->is_drained) {
+        sim_violate(sim, "drain: %s reloads while it gets requests", h->name);
+    }
+    if (h->is_spared && !sim->command.has_ended && sim->command.machine.stop == APPLY_GOES_ON) {
+        sim_violate(sim, "restart: %s restarts together with its agent", h->name);
+    }
+}
+
+static void judge_live_key(struct sim *sim, struct sim_host *h)
+{
+    struct sim_service *s = &h->services[0];
+
+    if (s->running.backend == sim->backend || h->has_trouble || !was_healthy(h)) {
+        s->current_ms = sim->now_ms;
+    }
+    if (!sim->scene.has_fault && sim->now_ms - s->current_ms > LIVE_MS) {
+        sim_violate(sim, "live: %s keeps a replaced backend", h->name);
+    }
+}
 
 static void judge_pace(struct sim *sim, unsigned group)
 {
@@ -128,10 +166,12 @@ static void judge_bake(struct sim *sim, struct sim_host *newest)
 
 static void judge_pause(struct sim *sim, struct sim_host *h)
 {
-    if (h->has_rested && h->services[0].is_swapped) {
+    if (h->has_rested && h->services[0].has_checkpoint) {
         sim_violate(sim, "pause: %s changes its files", h->name);
     }
-    h->has_rested = h->has_rested || (h->is_paused && !h->agent.has_call && h->away_until_ms == 0);
+    if (h->is_paused && !h->services[0].runner.is_held && h->away_until_ms == 0) {
+        h->has_rested = true;
+    }
 }
 
 void sim_judge_tick(struct sim *sim)
@@ -141,7 +181,8 @@ void sim_judge_tick(struct sim *sim)
             sim->scene.is_wrong_for_all || (h->has_put && sim->scene.has_harmful_put);
 
         judge_pause(sim, h);
-        if (!h->services[0].runs_new_files) {
+        judge_live_key(sim, h);
+        if (!h->services[0].running.is_new || sim->is_written) {
             continue;
         }
         if (h->changed_ms == 0) {
@@ -163,9 +204,11 @@ static bool is_long_dead(const struct sim *sim, const struct sim_host *h)
 {
     for (unsigned i = 0; i < h->n_services; i++) {
         const struct sim_service *s = &h->services[i];
-        const bool is_recent = s->fault == FAULT_LATE && sim->now_ms < s->dies_at_ms + NOTICE_MS;
+        const bool is_recent = s->fault < FAULT_WRONG && sim->now_ms < s->dies_at_ms + NOTICE_MS;
+        const bool crashes = s->fault == FAULT_CRASH && sim->now_ms >= h->changed_ms + NOTICE_MS;
+        const bool works = (s->was_down ? sim_serves : sim_is_announced)(sim, h, i);
 
-        if (s->is_changed && !sim_serves(sim, h, i) && !is_recent) {
+        if (s->is_changed && (crashes || (!works && !is_recent))) {
             return true;
         }
     }
@@ -174,12 +217,12 @@ static bool is_long_dead(const struct sim *sim, const struct sim_host *h)
 
 static void judge_holder(struct sim *sim, const struct sim_host *h)
 {
-    if (h->has_trouble) { /* the command cannot know of that yet */
+    if (h->has_trouble || h->agent.has_answer) { /* the command cannot know of that yet */
         return;
     }
     if (h->agent.machine.state == PARTICIPANT_RETURNING || !has_all_files(h, true)) {
         sim_violate(sim, "write: %s does not hold the version", h->name);
-    } else if (is_long_dead(sim, h) || (sim->scene.has_firewall && sim_changes(h))) {
+    } else if (is_long_dead(sim, h) || (h->is_shut_in && sim_changes(h))) {
         sim_violate(sim, "write: %s has failed unnoticed", h->name);
     }
 }
@@ -211,6 +254,9 @@ void sim_judge_write(struct sim *sim)
 {
     const struct coordinator *c = &sim->command.machine;
 
+    if (c->rules.is_restart) {
+        return;
+    }
     sim_for_each_host (h, sim) {
         const struct apply_host *entry = entry_of(sim, h);
 
@@ -265,6 +311,27 @@ static void count_ending(struct sim *sim)
     }
 }
 
+static void judge_restarts(struct sim *sim)
+{
+    sim_for_each_host (h, sim) {
+        if (was_healthy(h) && h->services[0].n_reloads != sim_changes(h)) {
+            sim_violate(
+                sim, "restart: %s has restarted %u times", h->name, h->services[0].n_reloads);
+        }
+    }
+    sim->totals->restarted++;
+}
+
+static void judge_late_host(struct sim *sim, const struct sim_host *h)
+{
+    if (h->is_shut_in && h->services[0].is_committed && h->cut_until_ms == 0) {
+        sim_violate(sim, "late: %s has locked itself out", h->name);
+    }
+    if (h->has_failed_late && was_healthy(h) && !sim->scene.has_fault) {
+        sim_violate(sim, "late: %s has refused a good version", h->name);
+    }
+}
+
 void sim_judge_end(struct sim *sim)
 {
     const bool is_due = must_succeed(sim);
@@ -273,13 +340,18 @@ void sim_judge_end(struct sim *sim)
     if (is_due && !sim->is_written) {
         sim_violate(sim, "veto: a good version is not written");
     }
+    if (is_due && sim->scene.rules.is_restart) {
+        judge_restarts(sim);
+        return;
+    }
     sim_for_each_host (h, sim) {
         const bool is_new = sim->is_written && has_all_files(h, true);
 
+        judge_late_host(sim, h);
         if (!is_new && !has_all_files(h, false)) {
             sim_violate(sim, "whole: %s has new files that it should not have", h->name);
         }
-        if (h->services[0].is_swapped || h->services[1].is_swapped) {
+        if (h->services[0].has_checkpoint || h->services[1].has_checkpoint) {
             sim_violate(sim, "whole: %s has not decided its change", h->name);
         }
         if (is_due && was_healthy(h) && !is_new) {

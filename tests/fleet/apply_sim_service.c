@@ -1,8 +1,8 @@
 /* A service has its previous files or the new ones, and runs with either. The real cycle moves the
- * files, as under agent/change/runner.c. */
+ * files, as under agent/runner. */
 #include "apply_sim.h"
 
-enum { WORK_MS = 20, SLOW_WORK_MS = 200, RESTART_MS = 600, LATE_MS_MAX = 6000 };
+enum { WORK_MS = 20, SLOW_WORK_MS = 200, RESTART_MS = 600, LATE_MS_MAX = 6000, CRASH_MS = 700 };
 
 const char *const sim_service_names[SIM_SERVICES] = {"a", "b"};
 
@@ -11,7 +11,7 @@ const char *const sim_service_names[SIM_SERVICES] = {"a", "b"};
 static bool has_moved_first_group(const struct sim *sim)
 {
     for (unsigned i = 0; i < sim->n_hosts; i++) {
-        if (sim->hosts[i].group == 0 && !sim->hosts[i].services[0].runs_new_files) {
+        if (sim->hosts[i].group == 0 && !sim->hosts[i].services[0].running.is_new) {
             return false;
         }
     }
@@ -25,19 +25,28 @@ bool sim_serves(const struct sim *sim, const struct sim_host *h, unsigned servic
     if (sim->now_ms < s->starts_at_ms) {
         return false;
     }
-    if (h->shares_program && h->services[0].has_new_files != h->services[1].has_new_files) {
+    if (h->shares_program && h->services[0].files.is_new != h->services[1].files.is_new) {
         return false;
     }
     if (h->group == SIM_GROUPS - 1 && sim->scene.harms_witnesses && has_moved_first_group(sim)) {
         return false;
     }
-    if (!s->runs_new_files) {
+    if (!s->running.is_new) {
         return !s->was_down;
     }
     if (h->has_put && sim->scene.has_harmful_put) {
         return false;
     }
-    return s->fault == FAULT_NONE || (s->fault == FAULT_LATE && sim->now_ms < s->dies_at_ms);
+    return s->fault == FAULT_LATE ? sim->now_ms < s->dies_at_ms : s->fault < FAULT_WRONG;
+}
+
+bool sim_is_announced(const struct sim *sim, const struct sim_host *h, unsigned service)
+{
+    const struct sim_service *s = &h->services[service];
+    const bool is_dead =
+        s->running.is_new && s->fault == FAULT_INSTANCE && sim->now_ms >= s->dies_at_ms;
+
+    return sim_serves(sim, h, service) && !is_dead;
 }
 
 bool sim_changes(const struct sim_host *h)
@@ -47,68 +56,126 @@ bool sim_changes(const struct sim_host *h)
 
 /* ---- the work of a cycle ---- */
 
-static void begin_reload(struct sim *sim, struct sim_service *s)
+static void begin_reload(struct sim *sim, const struct sim_host *h, struct sim_service *s)
 {
-    sim->totals->old_backends += s->has_cycle && s->backend < s->running_backend;
-    s->running_backend = s->backend;
-    s->runs_new_files = s->has_new_files;
+    const unsigned life_ms = s->fault == FAULT_CRASH ? CRASH_MS : LATE_MS_MAX;
+
+    sim_judge_reload(sim, h, s);
+    if (!s->running.is_new) {
+        s->dies_at_ms = sim->now_ms + chance_below(&sim->chance, life_ms);
+    }
+    s->running = s->files;
     s->starts_at_ms = sim->scene.restarts ? sim->now_ms + RESTART_MS : 0;
-    s->dies_at_ms = sim->now_ms + chance_below(&sim->chance, LATE_MS_MAX);
+    s->was_down = s->was_down && !sim->scene.rules.is_restart;
+    s->n_reloads++;
 }
 
-static void exchange(struct sim_service *s)
+bool sim_undo(struct sim_service *s, bool with_checkpoint)
 {
-    s->backend = s->is_swapped ? s->saved_backend : s->rendered_backend;
-    s->has_new_files = !s->has_new_files;
-    s->is_swapped = !s->is_swapped;
+    const bool goes_to_checkpoint = with_checkpoint && s->has_checkpoint;
+
+    if (!s->is_swapped && !goes_to_checkpoint) {
+        return false;
+    }
+    s->files = goes_to_checkpoint ? s->checkpoint : s->undo;
+    s->has_checkpoint = s->has_checkpoint && !with_checkpoint;
+    s->is_swapped = false;
+    return s->is_owed = true;
+}
+
+static bool has_version_terms(const struct sim_runner *r)
+{
+    return r->policy.leaves_failure;
+}
+
+static struct staged stage(struct sim_service *s)
+{
+    const struct sim_files *wanted = &s->runner.rendered;
+
+    (void)sim_undo(s, !has_version_terms(&s->runner));
+    return (struct staged){
+        .as = wanted->is_new == s->files.is_new && wanted->backend == s->files.backend
+            ? STAGED_SAME
+            : STAGED_READY,
+        .is_owed = s->is_owed,
+        .was_taken = true};
+}
+
+static void swap(struct sim_service *s)
+{
+    if (has_version_terms(&s->runner) && !s->has_checkpoint) {
+        s->checkpoint = s->files;
+        s->has_checkpoint = true;
+    }
+    s->undo = s->files;
+    s->files = s->runner.rendered;
+    s->is_swapped = true;
+}
+
+static void end_job(struct sim_service *s, const struct cycle_action *a)
+{
+    if (a->work == WORK_SWAP) {
+        swap(s);
+    } else if (a->work == WORK_RESTORE) {
+        s->files = s->undo;
+    } else {
+        s->files = a->work == WORK_REAPPLY ? s->runner.rendered : s->files;
+        s->is_owed = a->work == WORK_REFUSE ? a->stays_down : a->work != WORK_ACCEPT;
+        s->is_swapped = false;
+    }
 }
 
 static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned service)
 {
     struct sim_service *s = &h->services[service];
+    struct sim_runner *r = &s->runner;
     struct cycle_event e = {.kind = EVENT_DONE, .ok = true, .reason.cause = "a fault"};
 
-    switch (s->work.work) {
+    switch (r->work.work) {
     case WORK_STAGE:
-        e.staged = (struct staged){.as = STAGED_READY, .was_taken = true};
-        break;
+        e.staged = stage(s);
+        return e;
     case WORK_CHECK:
-        e.ok = s->fault != FAULT_CHECK;
+        e.ok = !r->rendered.is_new || s->fault != FAULT_CHECK;
         break;
     case WORK_VERIFY:
         e.ok = sim_serves(sim, h, service);
         break;
-    case WORK_SWAP:
-    case WORK_RESTORE:
-        exchange(s);
+    case WORK_CHECK_INSTANCE:
+        e.ok = sim_is_announced(sim, h, service);
+        break;
+    case WORK_DRAIN:
+        r->is_drained = true;
+        sim->totals->drained++;
         break;
     case WORK_RELOAD:
-        e.ok = !s->has_new_files || s->fault != FAULT_RELOAD;
-        break;
-    case WORK_ACCEPT:
-    case WORK_REFUSE:
-        s->is_swapped = false;
+        e.ok = !s->files.is_new || s->fault != FAULT_RELOAD;
         break;
     case WORK_CONTROL:
         break;
     default:
-        decree_fatal("a tentative attempt has no work %d", s->work.work);
+        end_job(s, &r->work);
+        return e;
     }
-    e.ok = e.ok && (!s->is_canceled || s->work.work == WORK_SWAP); /* no job is canceled */
+    e.ok = e.ok && !r->is_canceled;
     return e;
 }
 
-static void begin_work(struct sim *sim, struct sim_service *s, struct cycle_action action)
+static void begin_work(
+    struct sim *sim, const struct sim_host *h, struct sim_service *s, struct cycle_action action)
 {
     /* A swap waits for the disk. It must span several ticks, or no news would arrive during it. */
-    const bool is_slow = action.work == WORK_CHECK || action.work == WORK_SWAP;
+    const bool is_slow =
+        action.work == WORK_CHECK || action.work == WORK_SWAP || action.work == WORK_DRAIN;
+    struct sim_runner *r = &s->runner;
 
-    s->work = action;
-    s->is_canceled = false;
-    s->done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, is_slow ? SLOW_WORK_MS : WORK_MS);
+    decree_assert(r->done_ms == 0 && r->job == HOLD_WAIT);
+    r->work = action;
+    r->is_canceled = false;
+    r->done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, is_slow ? SLOW_WORK_MS : WORK_MS);
     if (action.work == WORK_RELOAD) {
-        begin_reload(sim, s);
-        s->done_ms = MAX(s->done_ms, s->starts_at_ms);
+        begin_reload(sim, h, s);
+        r->done_ms = MAX(r->done_ms, s->starts_at_ms);
     }
 }
 
@@ -126,31 +193,51 @@ static struct cycle_facts facts_of(
         .has_check = true,
         .has_reload = true,
         .has_verify = true,
+        .has_instance = sim->scene.has_instance,
+        .drains = sim->scene.drains,
         .verify_timeout_ms = SIM_VERIFY_MS,
-        .settle_ms = sim->scene.settle_ms,
-        .has_former = true,
-        .former_verify_timeout_ms = SIM_VERIFY_MS,
-        .former_has_reload = true,
-        .policy = proposed_cycle_policy(&h->agent.call, sim_service_names[service]),
-        .is_awaited = true,
+        .policy = h->services[service].runner.policy,
+        .signs = {true, sim->scene.has_instance, SIM_VERIFY_MS, 60 * 1000},
         .leftover = &ok};
+}
+
+struct monitor_facts sim_signs(const struct sim *sim, const struct sim_host *h, unsigned service)
+{
+    const struct cycle_facts f = facts_of(sim, h, service);
+
+    return cycle_monitor_facts(&h->services[service].runner.cycle, &f);
+}
+
+static void heed(struct sim *sim, struct sim_runner *r, unsigned notices)
+{
+    r->is_canceled = r->is_canceled || (notices & NOTICE_CANCEL) != 0;
+    r->is_drained = r->is_drained && (notices & (NOTICE_UNDRAIN | NOTICE_RELEASE)) == 0;
+    if ((notices & NOTICE_RECHECK) != 0) {
+        r->sign_done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, WORK_MS);
+    }
 }
 
 static void step(struct sim *sim, struct sim_host *h, unsigned service, struct cycle_event e)
 {
     const struct cycle_facts f = facts_of(sim, h, service);
     struct sim_service *s = &h->services[service];
+    struct sim_runner *r = &s->runner;
     struct cycle_action a;
 
     do {
-        a = cycle_step(&s->cycle, &f, &e);
-        s->rendered_backend = a.work == WORK_READ ? sim->backend : s->rendered_backend;
-        s->is_canceled = s->is_canceled || (a.notices & NOTICE_CANCEL) != 0;
+        a = cycle_step(&r->cycle, &f, &e);
+        heed(sim, r, a.notices);
         e = (struct cycle_event){.kind = EVENT_DONE, .ok = true, .read.revision = SIM_PLAN};
+        if (a.work == WORK_READ) {
+            e.ok = !h->is_paused || r->policy.knows_health;
+        } else if (a.work == WORK_RENDER) {
+            r->rendered = (struct sim_files){
+                has_version_terms(r) || s->is_committed, service == 0 ? h->agent.backend : 0};
+        }
     } while (a.work == WORK_READ || a.work == WORK_RENDER || a.work == WORK_YIELD);
     if (a.work != WORK_NONE) {
         sim_trace(sim, "%s %s: work %d", h->name, f.service, a.work);
-        begin_work(sim, s, a);
+        begin_work(sim, h, s, a);
     }
 }
 
@@ -159,48 +246,44 @@ void sim_cycle_tell(struct sim *sim, struct sim_host *h, unsigned service, enum 
     step(sim, h, service, (struct cycle_event){.kind = e});
 }
 
-void sim_cycle_start(struct sim *sim, struct sim_host *h, unsigned service)
+static void tell_news(struct sim *sim, struct sim_host *h, unsigned service)
 {
-    h->services[service].has_cycle = true;
-    cycle_init(&h->services[service].cycle, chance_next(&sim->chance));
-    sim_cycle_tell(sim, h, service, EVENT_RETRY);
+    struct sim_service *s = &h->services[service];
+    struct sim_runner *r = &s->runner;
+    const bool follows = service == 0 && (!r->is_held || r->hold.state == HOLD_HOLDING);
+
+    if (follows && r->told_backend != h->agent.backend) {
+        r->told_backend = h->agent.backend;
+        step(sim, h, service,
+            (struct cycle_event){.kind = EVENT_WAKE, .has_live = true, .is_live = true});
+    }
+    if (s->fault == FAULT_CRASH && s->running.is_new && sim->now_ms >= s->dies_at_ms) {
+        s->dies_at_ms = sim->now_ms + CRASH_MS;
+        step(sim, h, service, (struct cycle_event){.kind = EVENT_CRASH, .unit = "app.service"});
+    }
 }
 
 void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service)
 {
-    struct sim_service *s = &h->services[service];
+    struct sim_runner *r = &h->services[service].runner;
+    const struct cycle_facts f = facts_of(sim, h, service);
     uint64_t deadline_ms;
 
-    if (!s->has_cycle) {
-        return;
-    }
-    if (s->done_ms != 0 && sim->now_ms >= s->done_ms) {
-        s->done_ms = 0;
+    tell_news(sim, h, service);
+    if (r->done_ms != 0 && sim->now_ms >= r->done_ms) {
+        r->done_ms = 0;
         step(sim, h, service, end_work(sim, h, service));
     }
-    deadline_ms = s->cycle.state == CYCLE_ATTEMPTING ? s->cycle.attempt.deadline_ms : 0;
-    if (s->done_ms == 0 && deadline_ms != 0 && sim->now_ms >= deadline_ms) {
+    if (r->sign_done_ms != 0 && sim->now_ms >= r->sign_done_ms) {
+        const bool ok = (r->cycle.monitor.run.sign == SIGN_VERIFY ? sim_serves : sim_is_announced)(
+            sim, h, service);
+
+        r->sign_done_ms = 0;
+        step(sim, h, service,
+            (struct cycle_event){.kind = EVENT_RECHECKED, .ok = ok, .reason.cause = "a fault"});
+    }
+    deadline_ms = cycle_deadline_ms(&r->cycle, &f);
+    if (deadline_ms != 0 && sim->now_ms >= deadline_ms) {
         sim_cycle_tell(sim, h, service, EVENT_TIMER);
-    }
-}
-
-void sim_cycle_end(struct sim_service *s)
-{
-    if (s->has_cycle) {
-        cycle_deinit(&s->cycle);
-    }
-    s->has_cycle = false;
-    s->done_ms = 0;
-}
-
-void sim_recover(struct sim *sim, struct sim_host *h, unsigned service)
-{
-    struct sim_service *s = &h->services[service];
-
-    if (s->is_swapped) {
-        exchange(s);
-    }
-    if (s->runs_new_files != s->has_new_files) {
-        begin_reload(sim, s);
     }
 }

@@ -8,6 +8,7 @@
 enum {
     START_MS = 1000 * 1000,
     BUSY_MS = 12 * 1000, /* most applies take this long, so troubles come within this time */
+    LIVE_KEY_MS = 4500,
     RESULT_MS = 60 * 1000,
     END_MS = START_MS + 60 * 60 * 1000,
 };
@@ -46,6 +47,7 @@ static void make_hosts(struct sim *sim)
         h->group = h == sim->hosts || one_in(sim, 2) ? 0 : below(sim, SIM_GROUPS);
         h->kind = h->group * n_branches + below(sim, n_branches);
         h->n_services = n_services;
+        h->away_until_ms = sim->now_ms;
         h->services[0].is_changed = h->group == 0 || (h->group == 1 && changes_second_group);
         h->services[1].is_changed = sim_changes(h) && n_services == 2 && changes_both;
         h->shares_program = shares_program && sim_changes(h);
@@ -65,9 +67,10 @@ static void make_fault(struct sim *sim)
     struct sim_host *odd = some_host(sim);
 
     scene->has_fault = true;
-    switch (below(sim, 12)) {
+    scene->has_instance = scene->has_instance || fault == FAULT_INSTANCE;
+    switch (below(sim, 14)) {
     case 0:
-        scene->is_wrong_for_all = fault != FAULT_LATE;
+        scene->is_wrong_for_all = fault >= FAULT_WRONG;
         sim_for_each_host (h, sim) {
             h->services[0].fault = fault;
         }
@@ -83,11 +86,18 @@ static void make_fault(struct sim *sim)
         scene->harms_witnesses = true;
         break;
     case 5:
-        scene->has_firewall = scene->is_wrong_for_all = true;
+        scene->is_wrong_for_all = true;
+        sim_for_each_host (h, sim) {
+            h->is_shut_in = true;
+        }
         break;
     case 6:
         scene->has_harmful_put = true;
         scene->put_at_ms = some_time_ms(sim);
+        break;
+    case 7: /* it comes late */
+        odd->is_shut_in = odd->has_trouble = true;
+        odd->away_until_ms += RESULT_MS;
         break;
     default:
         scene->has_fault = false;
@@ -133,9 +143,21 @@ static void make_scene(struct sim *sim)
     scene->kill_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
     scene->n_troubles = one_in(sim, 3) ? 1 + below(sim, 3) : 0;
     scene->trouble_at_ms = one_in(sim, 4) ? sim->now_ms : some_time_ms(sim);
+    scene->has_instance = one_in(sim, 3);
+    scene->drains = scene->has_instance && one_in(sim, 2);
+    scene->has_live_key = !scene->restarts && one_in(sim, 2); /* it would restart all hosts */
+    if (scene->has_live_key && one_in(sim, 8)) {
+        scene->settle_ms = BUSY_MS;
+    }
+    scene->rules.is_restart = scene->restarts && !scene->rules.is_revert && one_in(sim, 5);
     make_hosts(sim);
-    make_fault(sim);
+    if (!scene->rules.is_restart) {
+        make_fault(sim);
+    }
     make_waves(sim);
+    if (!scene->has_fault && scene->n_troubles == 0 && scene->put_at_ms == SIM_NEVER) {
+        scene->upgrades_in_bake = scene->restarts && one_in(sim, 2);
+    }
 }
 
 /* ---- events ---- */
@@ -172,6 +194,16 @@ static void make_trouble(struct sim *sim)
     }
 }
 
+static void upgrade_agents(struct sim *sim)
+{
+    sim_trace(sim, "all agents restart");
+    sim->scene.upgrades_in_bake = false;
+    sim_for_each_host (h, sim) {
+        h->has_trouble = h->agent.is_stopping = true;
+        h->is_spared = h->agent.machine.state == PARTICIPANT_HOLDING && h->agent.call.back.wave > 1;
+    }
+}
+
 static void happen(struct sim *sim)
 {
     struct sim_scene *scene = &sim->scene;
@@ -183,7 +215,11 @@ static void happen(struct sim *sim)
     if (sim->command.has_ended) {
         return;
     }
-    sim->backend += sim->seed % 2 == 0 && sim->now_ms % 3000 == 0;
+    sim->backend += scene->has_live_key && sim->now_ms % LIVE_KEY_MS == 0;
+    if (scene->upgrades_in_bake && sim->command.machine.phase == PHASE_BAKING &&
+        sim->command.machine.wave > 0) {
+        upgrade_agents(sim);
+    }
     if (sim->now_ms >= scene->kill_at_ms) {
         const unsigned lease_s =
             scene->rules.waves.bake_ms > 0 ? (unsigned)BAKE_LEASE_S : PLAN_TTL_S;
@@ -203,6 +239,9 @@ static bool is_at_rest(struct sim *sim)
 {
     sim_for_each_host (h, sim) {
         if (h->agent.has_call || h->away_until_ms != 0) {
+            return false;
+        }
+        if (h->agent.leftovers.call.plan != 0 || sim_host_is_late(sim, h)) {
             return false;
         }
     }

@@ -76,14 +76,14 @@ struct machine {
 };
 
 /* As in agent/rollout/rollout_impl.h. */
-enum claim { CLAIM_NONE, CLAIM_ANNOUNCED, CLAIM_LOST };
+enum claim_state { CLAIM_NONE, CLAIM_ANNOUNCED, CLAIM_LOST };
 
 struct turns {
     struct rollout_host rules;
     struct rollout_view view;
     int64_t view_revision;
     bool is_fresh;
-    enum claim claim;
+    enum claim_state claim;
     uint64_t waits_since_ms, free_since_ms, verdict_at_ms;
 };
 

@@ -1,4 +1,4 @@
-/* The shell of a cycle, as agent/change/runner.c is on a real host. It decides nothing: it gives
+/* The shell of a cycle, as agent/runner is on a real host. It decides nothing: it gives
  * the work of the machine a duration, and turns alarms into events. */
 #include "fleet.h"
 

@@ -384,13 +384,13 @@ static struct cycle_facts choose_service(struct world *w)
         .has_live_keys = true,
         .has_rollout = true,
         .verify_timeout_ms = 2000,
-        .second_verify_ms = 1000,
-        .recheck_ms = 3 * 60 * 1000};
+        .second_verify_ms = 1000};
 
     f.has_verify = below(w, 4) != 0;
     f.has_instance = below(w, 3) == 0;
     f.settle_ms = below(w, 4) == 0 ? 5000 : 0;
     f.quiet_min_ms = below(w, 4) == 0 ? 300 : 0;
+    f.signs = (struct sign_facts){f.has_verify, f.has_instance, f.verify_timeout_ms, 3 * 60 * 1000};
     f.quiet_max_ms = 4 * f.quiet_min_ms;
     return f;
 }

@@ -440,7 +440,7 @@ TEST(change, original_outlives_a_recovery_without_its_directory)
     etc = path_of(&h, "");
     away = xasprintf("%s/away", h.top);
     assert_int_equal(rename(etc, away), 0);
-    change_recover_all(&h.dir);
+    change_recover_all(&h.dir, (struct texts){0});
     assert_int_equal(file_read_at(h.dir.replaced_fd, name, 4096, &kept, NULL), 0);
     assert_string_equal(strbuf_cstr(&kept), "by hand\n");
 }

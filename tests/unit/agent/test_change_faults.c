@@ -419,7 +419,7 @@ static void assert_next_start_is_clean(const struct world *w, const struct expec
 {
     _cleanup_free_ char *found = NULL, *logs = NULL;
 
-    change_recover_all(&w->dir);
+    change_recover_all(&w->dir, (struct texts){0});
     found = list(ETC, true);
     logs = list(STATE "/undo", true);
     if (strcmp(found, e->before) != 0 && strcmp(found, e->after) != 0) {
@@ -523,6 +523,10 @@ static void enter_private_mounts(void)
     }
 }
 
+#ifndef STRIDE
+#define STRIDE 1 /* the quick level tries only some of the steps */
+#endif
+
 static void try_all_steps(enum ending ending, uint64_t first_seed)
 {
     const char *wanted = getenv("DECREE_SEEDS");
@@ -537,7 +541,7 @@ static void try_all_steps(enum ending ending, uint64_t first_seed)
             unsigned step = 0;
 
             while (try_fault(seed, ending, fault, step, &e)) {
-                step++;
+                step += STRIDE;
             }
             assert_true(step > 20 || strcmp(e.before, e.swapped) == 0);
         }

@@ -12,8 +12,8 @@ struct scenario {
 
 static void expect(struct scenario *s, const char *wanted)
 {
-    static const char *const names[] = {"", "read", "borrow", "prepare", "swap", "test", "sweep",
-        "answer", "commit", "roll-back", "finish"};
+    static const char *const names[] = {"", "read", "borrow", "prepare", "swap", "judge", "test",
+        "sweep", "answer", "commit", "roll-back", "leave", "finish"};
     _cleanup_strbuf_ struct strbuf got = {0};
 
     for (enum participant_work w; (w = participant_step(&s->p, &s->f)) != PARTICIPANT_WAIT;) {
@@ -40,7 +40,7 @@ static void hold(struct scenario *s)
     expect(s, "swap");
     s->f.now_ms += 500;
     s->f.changes = CHANGES_HOLDING;
-    expect(s, "test passed");
+    expect(s, "judge test passed");
 }
 
 TEST(host, holds_the_version_until_it_is_written_and_read)
@@ -97,7 +97,48 @@ TEST(host, touches_no_file_after_an_untested_put)
     expect(&s, "read roll-back outdated finish");
 }
 
-TEST_MAIN(UNIT(host, holds_the_version_until_it_is_written_and_read),
+TEST(host, tests_again_after_the_settling)
+{
+    struct scenario s;
+
+    begin(&s);
+    s.f.settle_ms = 5000;
+    expect(&s, "read borrow prepare");
+    s.f.changes = CHANGES_HOLDING;
+    expect(&s, "swap judge");
+    s.f.now_ms = participant_deadline_ms(&s.p, &s.f);
+    assert_int_equal(s.f.now_ms, 6000);
+    expect(&s, "test passed");
+}
+
+TEST(host, that_works_again_gives_its_excuse_back)
+{
+    struct scenario s;
+
+    begin(&s);
+    s.f.has_recovered = true;
+    expect(&s, "read borrow roll-back recovered finish");
+}
+
+TEST(host, of_a_later_wave_leaves_its_files_to_the_next_agent)
+{
+    struct scenario s;
+
+    hold(&s);
+    s.call.back.wave = 1;
+    s.f.is_stopping = true;
+    expect(&s, "roll-back back");
+
+    hold(&s);
+    s.call.back.wave = 2;
+    s.f.is_stopping = true;
+    expect(&s, "leave back");
+}
+
+TEST_MAIN(UNIT(host, tests_again_after_the_settling),
+    UNIT(host, that_works_again_gives_its_excuse_back),
+    UNIT(host, of_a_later_wave_leaves_its_files_to_the_next_agent),
+    UNIT(host, holds_the_version_until_it_is_written_and_read),
     UNIT(host, takes_its_pass_back_at_the_first_doubt),
     UNIT(host, without_the_command_waits_for_the_earlier_waves),
     UNIT(host, touches_no_file_after_an_untested_put))
