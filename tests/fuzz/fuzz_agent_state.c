@@ -11,6 +11,7 @@
 
 #include "codec.h"
 #include "crc32c.h"
+#include "late_record.h"
 #include "mirror.h"
 #include "recall.h"
 #include "service_record.h"
@@ -137,9 +138,26 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
     return size;
 }
 
+/* The input is the first line, and a valid site follows it. */
+static void try_late_record(struct bytes line)
+{
+    _cleanup_(late_record_deinit) struct late_record r = {0}, again = {0};
+    _cleanup_strbuf_ struct strbuf saved = {0}, encoded = {0};
+
+    strbuf_append_bytes(&saved, line);
+    strbuf_append_char(&saved, '\n');
+    host_site_encode(&(struct host_site){0}, &saved);
+    if (late_record_decode(strbuf_bytes(&saved), &r)) {
+        late_record_encode(&r, &encoded);
+        decree_assert(late_record_decode(strbuf_bytes(&encoded), &again));
+        decree_assert(again.revision == r.revision && again.failure.state == r.failure.state);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     try_recall(bytes_make(data, size));
+    try_late_record(bytes_make(data, size));
     try_undo_list(bytes_make(data, size));
     if (size > 0 && (data[0] & 1) != 0) {
         try_mirror(bytes_make(data + 1, size - 1));

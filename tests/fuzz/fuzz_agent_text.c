@@ -11,6 +11,7 @@
 #include "buf.h"
 #include "duration.h"
 #include "hook.h"
+#include "unit_command.h"
 
 static void try_duration(const char *text)
 {
@@ -41,6 +42,17 @@ static void quote(struct strbuf *out, const char *word)
     strbuf_append_str(out, "\" ");
 }
 
+static void try_units(char *const *argv)
+{
+    _cleanup_str_list_ struct str_list units = {0};
+
+    (void)unit_command_restarts(argv);
+    unit_command_list_services(argv, &units);
+    for (size_t i = 0; i < units.n; i++) {
+        decree_assert(strcmp(strrchr(units.items[i], '.'), ".service") == 0);
+    }
+}
+
 static void try_command(const char *text)
 {
     _cleanup_strbuf_ struct strbuf line = {0};
@@ -53,6 +65,7 @@ static void try_command(const char *text)
         decree_assert(rc == -EINVAL && argv == NULL && strstr(e.text, "column") != NULL);
         return;
     }
+    try_units(argv);
     for (; argv[n] != NULL; n++) {
         quote(&line, argv[n]);
     }

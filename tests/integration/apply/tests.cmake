@@ -20,3 +20,6 @@ foreach(name apply_conditions apply_secrets site_references site_rendered site_t
 endforeach()
 decree_integration_test(ansible_forms LONG)
 decree_integration_test(example_roles LONG)
+foreach(name crashing_units held_versions late_hosts)
+    decree_integration_test(${name})
+endforeach()
