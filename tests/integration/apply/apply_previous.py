@@ -1,4 +1,4 @@
-"""Agents and commands of the previous release, beside the present programs."""
+"""Agents and commands of the release 0.2.0, beside the present programs."""
 
 import contextlib
 import json
@@ -8,11 +8,11 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import PREVIOUS, THIRD, programs_of
+from releases import FOURTH, THIRD, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
-def released(module, release=PREVIOUS):
+def released(module, release=FOURTH):
     """Within this context, the module runs the released programs."""
     programs = programs_of(release)
     return mock.patch(f"{module}.program", lambda name: os.path.join(programs, name))

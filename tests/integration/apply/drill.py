@@ -1,5 +1,7 @@
 """A seed chooses good and bad versions for a fleet of real nginx, and events between them. Visitors
-request pages all the time. What they get is the truth, and the exit code of `decree apply` and the
+request pages all the time, and a live key changes every few seconds.
+
+What the visitors get is the truth, and the exit code of `decree apply` and the
 states in `decree hosts` must agree with it. DECREE_SEED chooses another seed."""
 
 import os
@@ -148,6 +150,7 @@ class Drill(unittest.TestCase):
     def drill(self, mistakes, events):
         lab = self.lab
         hosts = [lab.add_host() for _ in range(HOSTS_MIN)]
+        lab.replace_backends()
         lab.write_version(self.page, "new_value")
         lab.apply()
         for host in hosts:

@@ -5,9 +5,11 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import threading
+import time
 
 from cluster import end_process, free_ports, until
 from site_lab import LIMIT_S, SiteLab
@@ -46,6 +48,13 @@ class Visitors(threading.Thread):
         super().__init__(daemon=True)
         self.port, self.ended, self.lock = port, threading.Event(), threading.Lock()
         self.seen = {}
+        self.backends = {}  # for each host: when it has first shown each backend
+
+    def is_replaced(self, host, backend):
+        """Old workers of nginx answer for a moment after a reload."""
+        known = self.backends.setdefault(host, {})
+        known.setdefault(backend, time.monotonic())
+        return any(other > backend and time.monotonic() - since > 1 for other, since in list(known.items()))
 
     def visit(self, host):
         """The name of the page, or what has gone wrong."""
@@ -53,6 +62,8 @@ class Visitors(threading.Thread):
         try:
             connection.request("GET", "/index.html")
             response = connection.getresponse()
+            if (backend := response.getheader("Backend")) and self.is_replaced(host, int(backend)):
+                return f"the replaced backend {backend}"
             return response.getheader("Page") if response.status == 200 else f"status {response.status}"
         except (OSError, http.client.HTTPException) as e:
             return type(e).__name__
@@ -82,7 +93,7 @@ class Visitors(threading.Thread):
 class NginxFleet(SiteLab):
     """The name of a host is the last part of its address."""
 
-    has_stamp = False
+    has_stamp = has_backends = False
 
     def __enter__(self):
         self.has_firewall = leave_network()
@@ -103,6 +114,26 @@ class NginxFleet(SiteLab):
         self.start_nginx(host)
         self.join(host, allows=("--services-from-store", "--labels", labels))
         return host
+
+    def replace_backends(self):
+        """From now on a new backend takes the place of the last one every few seconds."""
+        def replace():
+            number = 0
+            while not self.visitors.ended.wait(2.5):
+                number += 1
+                self.store.attempt("put", "/backend", str(number))
+
+        self.has_backends = True
+        self.root("put", "/backend", "0")
+        thread = threading.Thread(target=replace)
+        thread.start()
+        self.cleanups.callback(thread.join)
+        self.cleanups.callback(self.visitors.ended.set)
+
+    def snapshot(self):
+        """Without the traces of the backends."""
+        return {name: (*attributes, re.sub(rb"(Backend|Stamp) \w+", b"", text))
+                for name, (*attributes, text) in super().snapshot().items() if not (self.has_backends and "/." in name)}
 
     def needed_file(self, host):
         """Some versions fail on a host without it."""
@@ -126,8 +157,8 @@ class NginxFleet(SiteLab):
 
         needs_file = f"if (!-f {self.needed_file('{{hostname}}')}) {{ return 500; }}"
 
-        def section(name, dest):
-            return f"[file {name}]\nsrc = {name}\ndest = {folder}/{dest}\nkeys = /web\n"
+        def section(name, dest, keys="/web"):
+            return f"[file {name}]\nsrc = {name}\ndest = {folder}/{dest}\nkeys = {keys}\n"
 
         self.write({
             "values.yaml": json.dumps({"web": {
@@ -136,7 +167,8 @@ class NginxFleet(SiteLab):
             "web/templates/app": TEMPLATE.replace("FOLDER", self.folder).replace("MORE", pick(
                 "", syntax="lisen 80;", taken_port=f"listen 127.0.0.{{{{hostname}}}}:{self.taken_port};",
                 odd_host=needs_file, late=needs_file,
-                new_template=f"# {page}") + "\nadd_header Stamp {{stamp}};" * self.has_stamp),
+                new_template=f"# {page}") + "\nadd_header Stamp {{stamp}};" * self.has_stamp
+                + '\nadd_header Backend {{getv "/backend"}};' * self.has_backends),
             "web/templates/index": "hello\n",
             "web/templates/status": "return 500;\n",
             "web/conf.d/app.conf":
@@ -144,7 +176,8 @@ class NginxFleet(SiteLab):
                 + " | grep -q {{stamp}}\nverify_interval = 1s" * self.has_stamp
                 + f"\nannounce = app\nannounce_address = 127.0.0.11\nannounce_interval = 500ms\n"
                 f"announce_port = {pick(self.port, announce=self.wrong_port)}\n"
-                + section("app", "nginx.conf") + section("index", pick("index.html", dest="indx.html"))
+                + "live = /backend\n" * self.has_backends + section("app", "nginx.conf", "/web" + ", /backend" * self.has_backends)
+                + section("index", pick("index.html", dest="indx.html"))
                 + (f"owner = {pick('nobody', owner='root')}\nmode = {pick('0600', mode='0200')}\n" if os.getuid() == 0 else "")
                 + pick("", new_file=section("index", page).replace("[file index]", "[file added]")),
             "web/conf.d/new.conf": commands + section("status", "new.included")})

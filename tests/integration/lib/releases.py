@@ -7,7 +7,7 @@ import sys
 
 from cluster import TOP
 
-FIRST, SECOND, THIRD, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf"
+FIRST, SECOND, THIRD, FOURTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0"
 
 
 def programs_of(release):
