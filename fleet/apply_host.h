@@ -23,6 +23,7 @@ struct host_turn {
     unsigned batch;        /* counts all calls of canaries and waves */
     bool needs_call;       /* `call` has changed since it was sent */
     bool has_claimed, has_passed, has_stopped;
+    bool has_baked;     /* it has held the version for a whole bake */
     bool is_confirming; /* its answer to the newest round is missing */
     uint64_t called_ms, claimed_ms;
     uint64_t patience_ms; /* from called_ms; for the claim, or for the next result */
@@ -47,6 +48,8 @@ struct apply_host {
 
     /* Found. */
     unsigned wave_number; /* from 1; see wave_plan.h */
+    bool has_dropped_out; /* it was mute, stopped, paused or lost, and has not passed since */
+    bool is_newcomer;     /* it has joined or returned, and goes in the last wave */
     struct host_turn turn;
 };
 

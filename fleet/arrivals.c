@@ -52,6 +52,7 @@ void arrivals_expect(struct arrivals *a, const struct site_host *host)
 {
     struct arrival_host *h = with_news(a, find(a, host->name));
 
+    a->has_site_hosts = true;
     h->site_revision = MAX(host->revision, INT64_C(1));
     h->is_excused = host->is_excused;
     h->broken = host->broken;
@@ -171,6 +172,20 @@ static bool was_broken(const struct arrival_host *h, const struct verdict *v)
     return is_final && v->service != NULL && texts_have(h->broken, v->service);
 }
 
+/* It has joined too late for a test, so the apply only names it. */
+static bool is_newcomer(const struct arrivals *a, const struct arrival_host *h)
+{
+    if (!a->has_site_hosts || h->site_revision != 0) {
+        return false;
+    }
+    host_record_for_each (line, h->record) {
+        if (line->from[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
 {
     const struct verdict_host host = to_judge(a, h);
@@ -181,7 +196,7 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
     if (h->has_failed || (had_arrived && !is_unhealthy(h))) {
         return;
     }
-    verdict = verdict_on_host(a->change, &host);
+    verdict = is_newcomer(a, h) ? (struct verdict){0} : verdict_on_host(a->change, &host);
     if (h->is_excused && verdict.state == ARRIVAL_WAITING) {
         verdict.state = ARRIVAL_SILENT;
     }

@@ -53,7 +53,7 @@ struct arrivals {
     struct arrival_host **news; /* owned */
     size_t n_news;
     uint64_t moved_ms;
-    bool is_reading;
+    bool has_site_hosts, is_reading;
 };
 
 void arrivals_deinit(struct arrivals *a);

@@ -64,6 +64,8 @@ void canary_choice_sort(struct canary_choice *c)
             c->kinds[k].hosts[i]->kind_index = k;
         }
     }
+    LIST_ADD(c->kinds, c->n_kinds) = (struct host_kind){0};
+    c->n_kinds--;
 }
 
 void canary_choice_deinit(struct canary_choice *c)

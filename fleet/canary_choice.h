@@ -45,7 +45,7 @@ struct canary_choice {
     size_t n;
     bool spares_failing; /* for a revert: failing hosts need no canary */
 
-    struct host_kind *kinds; /* owned */
+    struct host_kind *kinds; /* owned; an empty kind follows them, for hosts that come later */
     size_t n_kinds;
     json_t *passed; /* owned; each service with a passed canary */
 };

@@ -77,7 +77,7 @@ static bool end_batch(struct coordinator *c)
         if (h->turn.state != TURN_HOLDING || !apply_host_changes(h)) {
             continue;
         }
-        c->watch.is_due = !c->rules.is_revert;
+        c->watch.is_due = !c->rules.is_revert && !h->is_newcomer;
         if (h->turn.call.role == CALL_CANARY) {
             LIST_ADD(c->due.hosts, c->due.n) = h;
         }
@@ -210,12 +210,22 @@ static void plan_next_gate(struct coordinator *c, uint64_t now_ms)
 
 static void begin_watch(struct coordinator *c, uint64_t now_ms)
 {
+    c->has_wave_passed = c->wave > 0;
     c->watch.began_ms = now_ms;
     c->watch.ends_ms = now_ms + c->rules.waves.bake_ms;
     c->watch.gate_at_ms = c->rules.has_gate ? now_ms : 0;
     if (c->rules.has_gate && c->wave == 0) { /* it has just judged the last canary */
         plan_next_gate(c, now_ms);
     }
+}
+
+static void end_watch(struct coordinator *c, uint64_t now_ms)
+{
+    host_table_for_each (h, c->all) {
+        h->turn.has_baked = h->turn.state == TURN_HOLDING && c->rules.waves.bake_ms > 0;
+    }
+    c->waves_began_ms += now_ms - c->watch.began_ms;
+    c->watch = (struct wave_watch){0};
 }
 
 /* Returns as go_on. */
@@ -233,8 +243,7 @@ static enum coordinator_work watch(struct coordinator *c, uint64_t now_ms)
         return COORDINATOR_WAIT;
     }
     if (c->rules.waves.bake_ms == 0 || !confirm(c, witnesses_choose_all)) {
-        c->waves_began_ms += now_ms - w->began_ms;
-        *w = (struct wave_watch){0};
+        end_watch(c, now_ms);
     }
     return COORDINATOR_CALL;
 }
@@ -264,6 +273,10 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
         return watch(c, now_ms);
     }
     choose_batch(c, now_ms);
+    if (c->is_out_of_time && c->rules.is_strict && !c->rules.is_revert) {
+        c->stop = APPLY_OUT_OF_TIME;
+        return COORDINATOR_CALL;
+    }
     if (c->watch.is_due && has_wave_ended(c)) {
         begin_watch(c, now_ms);
         return COORDINATOR_CALL;
@@ -271,6 +284,9 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
     if (c->batch.n > 0) {
         call_followers(c);
         return COORDINATOR_CALL;
+    }
+    if (!c->knows_newcomers && !c->is_out_of_time) {
+        return COORDINATOR_RECOUNT;
     }
     if (confirm(c, witnesses_choose_last)) {
         return COORDINATOR_CALL;
@@ -370,6 +386,29 @@ void coordinator_gate_ended(struct coordinator *c, bool ok)
     }
 }
 
+void coordinator_take_newcomer(struct coordinator *c, struct host_table all)
+{
+    struct apply_host *h = &all.hosts[c->all.n];
+
+    decree_assert(!c->knows_newcomers && c->batch.n == 0 && all.n == c->all.n + 1);
+    for (size_t i = 0; i < c->choice.n && all.hosts != c->all.hosts; i++) {
+        const struct apply_host *old =
+            container_of(c->choice.hosts[i], struct apply_host, candidate);
+
+        c->choice.hosts[i] = &all.hosts[old - c->all.hosts].candidate;
+    }
+    c->all = all;
+    c->counts[TURN_WAITING]++;
+    h->candidate.kind_index = c->choice.n_kinds;
+    h->is_newcomer = true;
+    h->wave_number = c->wave + 1;
+}
+
+void coordinator_recounted(struct coordinator *c)
+{
+    c->knows_newcomers = true;
+}
+
 void coordinator_written(struct coordinator *c)
 {
     decree_assert(is_quiet(c));
@@ -453,15 +492,19 @@ void coordinator_init(struct coordinator *c)
         h->candidate.drawback = drawback_of(h);
         if (apply_host_changes(h)) {
             LIST_ADD(c->choice.hosts, c->choice.n) = &h->candidate;
+            turnout_add_changed(&c->turnout, h);
         }
     }
     canary_choice_sort(&c->choice);
     c->kinds = xcalloc(c->choice.n_kinds + 1, sizeof(*c->kinds));
+    c->knows_newcomers = c->rules.is_revert || c->rules.is_restart || c->choice.n == 0;
+    turn_heed_turnout(c);
 }
 
 void coordinator_deinit(struct coordinator *c)
 {
     canary_choice_deinit(&c->choice);
+    turnout_deinit(&c->turnout);
     free(c->batch.hosts);
     free(c->due.hosts);
     free(c->kinds);

@@ -9,12 +9,15 @@
  *
  * The witnesses note their working services. A canary of each kind takes the version, then the
  * other hosts in waves. All of them keep their previous files. The gate runs after each canary and
- * each wave, and during their bakes. The witnesses verify again, and the version is written. Each
- * step begins only when no host is at work or in doubt.
+ * each wave, and during their bakes. Newcomers make a last wave. The witnesses verify again, and
+ * the version is written. Each step begins only when no host is at work or in doubt.
  *
  * A host fails if it refuses the version, vanishes, or gives no result in time. The failure of a
  * canary stops the apply, and so do more other failures than max_failures allows. Then all hosts
- * roll back, wave by wave. A host is skipped if it is mute before its claim, or was broken before.
+ * roll back, wave by wave. A host is skipped if it was broken before.
+ *
+ * A host drops out if it is mute, stops or is paused; so do a few that vanish after their pass. The
+ * apply stops if most hosts of a group drop out (turnout.h), or two canaries of a kind.
  *
  * After a put, the hosts of a wave answer CALL_OUTDATED. Then a single host goes first.
  *
@@ -22,7 +25,7 @@
 #ifndef DECREE_FLEET_COORDINATOR_H
 #define DECREE_FLEET_COORDINATOR_H
 
-#include "apply_host.h"
+#include "turnout.h"
 #include "wave_rules.h"
 
 enum apply_phase {
@@ -45,7 +48,10 @@ enum apply_stop {
     APPLY_CANARY_FAILED,
     APPLY_HOSTS_FAILED,
     APPLY_GATE_FAILED,
-    APPLY_LACKS_FIRST, /* this reason and the next only with --strict */
+    APPLY_HOSTS_DROPPED,
+    APPLY_CANARIES_DROPPED,
+    APPLY_LACKS_FIRST, /* this reason and the next two only with --strict */
+    APPLY_OUT_OF_TIME,
     APPLY_HOST_SKIPPED,
     APPLY_COMMAND_FAILED,
 };
@@ -79,6 +85,7 @@ struct coordinator_rules {
 struct kind_state {
     int64_t tested_revision; /* see struct host_call */
     bool has_stopped;        /* the agent of a canary, before its result */
+    bool has_lost_canary;    /* it has dropped out with the version */
     bool needs_canary;       /* for a put */
 };
 
@@ -94,6 +101,7 @@ struct coordinator {
     /* Given. */
     struct coordinator_rules rules;
     struct host_table all;
+    struct turnout turnout; /* with the hosts of the plan; the coordinator frees it */
     /* The answer is borrowed. */
     void (*on_result)(void *data, const struct apply_host *h, enum turn_result result,
         const struct call_answer *answer);
@@ -118,10 +126,13 @@ struct coordinator {
     struct back_delay back;
     int64_t n_turns, round;
     unsigned n_batches, n_witness_batches;
-    uint64_t claimed_ms; /* of the last claim of any host */
-    uint64_t restart_ms; /* until then a lost host may be restarting */
-    bool is_batch_open;  /* end_batch has not seen it */
-    bool is_confirmed;   /* no host has changed a file since the last round */
+    uint64_t claimed_ms;  /* of the last claim of any host */
+    uint64_t restart_ms;  /* until then a lost host may be restarting */
+    bool is_batch_open;   /* end_batch has not seen it */
+    bool is_confirmed;    /* no host has changed a file since the last round */
+    bool has_wave_passed; /* so the canaries are ordinary hosts */
+    bool knows_newcomers;
+    size_t n_vanished; /* after their pass */
     struct arena memory;
 };
 
@@ -130,6 +141,7 @@ enum coordinator_work {
     COORDINATOR_CALL,     /* write turn.call of these hosts; then coordinator_called */
     COORDINATOR_WITHDRAW, /* delete their calls; then coordinator_withdrawn */
     COORDINATOR_GATE,     /* for these canaries, or none; later coordinator_gate_ended */
+    COORDINATOR_RECOUNT,  /* hand in new and returned hosts; then coordinator_recounted */
     COORDINATOR_WRITE,    /* then coordinator_written */
     COORDINATOR_END,
 };
@@ -141,7 +153,7 @@ struct coordinator_action {
     struct host_list hosts; /* borrowed until the next action */
 };
 
-/* After the given members. The hosts must stay where they are. */
+/* After the given members. Only coordinator_take_newcomer may move the hosts. */
 void coordinator_init(struct coordinator *c);
 void coordinator_deinit(struct coordinator *c);
 
@@ -153,6 +165,9 @@ struct coordinator_action coordinator_next(struct coordinator *c, uint64_t now_m
 void coordinator_called(struct coordinator *c, uint64_t now_ms);
 void coordinator_withdrawn(struct coordinator *c);
 void coordinator_gate_ended(struct coordinator *c, bool ok);
+/* `all` begins with a copy of c->all, which is still readable, and ends with the newcomer. */
+void coordinator_take_newcomer(struct coordinator *c, struct host_table all);
+void coordinator_recounted(struct coordinator *c);
 void coordinator_written(struct coordinator *c);
 /* The command cannot go on. */
 void coordinator_fail(struct coordinator *c);
@@ -167,6 +182,8 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
 /* Takes any answer of this plan. */
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
+/* A host that has dropped out runs again. */
+void coordinator_take_return(struct coordinator *c, struct apply_host *h);
 /* The answer of the host is gone with its lease. */
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms);
 

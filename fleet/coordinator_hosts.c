@@ -1,8 +1,8 @@
 /*     WAITING -> CALLED -> WORKING <-> HOLDING -> RETURNING -> BACK
  *
  * A host may also end as FAILED or SKIPPED. It waits again if it has touched no file and can still
- * go in a wave. It counts as called again when its agent stops, since the next agent may claim the
- * same call. */
+ * go in a wave, or has returned. It counts as called again when its agent stops, since the next
+ * agent may claim the same call. */
 #include "coordinator_hosts.h"
 
 #include "waves.h"
@@ -15,6 +15,7 @@ enum {
     BROKEN_MS = 30 * 1000, /* the result of a broken host decides nothing */
     BACK_MS = 30 * 1000,
     RESTART_MARGIN_MS = 1000,
+    VANISHED_PERCENT = 2, /* of the hosts with the version */
 };
 
 const char *const turn_result_names[TURN_RESULTS] = {
@@ -29,6 +30,7 @@ static const unsigned moves[TURN_STATES] = {
     [TURN_WORKING] = TO(HOLDING) | TO_END,
     [TURN_HOLDING] = TO(WORKING) | TO_END,
     [TURN_RETURNING] = TO(BACK) | TO(FAILED) | TO(SKIPPED),
+    [TURN_SKIPPED] = TO(WAITING),
 };
 
 static void set_confirming(struct coordinator *c, struct apply_host *h, bool is_confirming)
@@ -86,8 +88,8 @@ uint64_t turn_restart_ms(const struct apply_host *h)
 
 static uint64_t claim_ms(const struct coordinator *c, const struct apply_host *h)
 {
-    if (h->turn.call.role == CALL_FOLLOWER) {
-        return LAST_CLAIM_MS;
+    if (h->turn.call.role == CALL_FOLLOWER) { /* the lease of a dead host lives for a minute */
+        return h->has_dropped_out ? CLAIM_MS : LAST_CLAIM_MS;
     }
     if (h->turn.call.role == CALL_WITNESS || c->rules.is_revert) {
         return CLAIM_MS;
@@ -113,7 +115,7 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
         .turn = ++c->n_turns,
         .services = h->services,
         .insists = apply_host_is_broken(h),
-        .has_baseline = needs_baseline(c, role),
+        .has_baseline = needs_baseline(c, role) && !h->is_newcomer,
         .baseline = h->health,
         .is_restart = c->rules.is_restart,
         .has_bakes = c->rules.waves.bake_ms > 0};
@@ -153,25 +155,85 @@ static bool is_awaited_canary(const struct coordinator *c, const struct apply_ho
         c->choice.kinds[h->candidate.kind_index].is_under_way;
 }
 
+static bool is_canary(const struct coordinator *c, const struct apply_host *h)
+{
+    return h->turn.call.role == CALL_CANARY && !(h->turn.has_passed && c->has_wave_passed);
+}
+
 static void skip(
     struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
 {
+    const bool lacks_working_files = h->is_newcomer && answer.result == CALL_UNFIT;
+
     if (is_awaited_canary(c, h)) {
         canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_GONE);
     } else if (h->turn.call.role == CALL_CANARY && h->turn.has_passed && c->wave == 0) {
         canary_choice_retract(&c->choice, &h->candidate); /* a bake without it proves nothing */
     }
     move(c, h, TURN_SKIPPED);
-    report(c, h, result, answer);
-    if (c->rules.is_strict && !c->rules.is_revert && apply_host_changes(h)) {
+    if (h->turn.has_claimed || !h->has_dropped_out) {
+        report(c, h, result, answer);
+    }
+    if (c->rules.is_strict && !c->rules.is_revert && apply_host_changes(h) &&
+        !lacks_working_files) {
         stop(c, APPLY_HOST_SKIPPED);
+    }
+}
+
+static bool needs_consent(const struct coordinator *c)
+{
+    return !c->rules.is_revert && !c->rules.is_restart;
+}
+
+void turn_heed_turnout(struct coordinator *c)
+{
+    if (needs_consent(c) && turnout_find_deserted(&c->turnout) != NULL) {
+        stop(c, APPLY_HOSTS_DROPPED);
+    }
+}
+
+/* An autoscaler may shut down each host that has the version. */
+static void count_dropped_canary(struct coordinator *c, const struct apply_host *h)
+{
+    struct kind_state *kind = &c->kinds[h->candidate.kind_index];
+
+    if (kind->has_lost_canary) {
+        stop(c, APPLY_CANARIES_DROPPED);
+    }
+    kind->has_lost_canary = true;
+}
+
+static void drop_out(
+    struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
+{
+    const bool has_stopped = h->turn.state == TURN_CALLED && h->turn.has_claimed;
+    const bool is_scaled_in = has_stopped && h->turn.has_baked;
+
+    skip(c, h, result, answer);
+    h->has_dropped_out = apply_host_changes(h);
+    if (!h->has_dropped_out || h->is_newcomer || is_scaled_in || !needs_consent(c)) {
+        return;
+    }
+    if (is_canary(c, h) && (has_stopped || h->turn.has_passed)) {
+        count_dropped_canary(c, h);
+    }
+    turnout_drop(&c->turnout, h);
+    turn_heed_turnout(c);
+}
+
+void coordinator_take_return(struct coordinator *c, struct apply_host *h)
+{
+    if (h->turn.state == TURN_SKIPPED) {
+        h->is_newcomer = true;
+        h->wave_number = c->wave + 1;
+        move(c, h, TURN_WAITING);
     }
 }
 
 void turn_skip_mute(struct coordinator *c, struct apply_host *h)
 {
     h->turn.call.is_called_off = true;
-    skip(c, h, RESULT_SKIPPED,
+    drop_out(c, h, RESULT_SKIPPED,
         because(h->turn.has_claimed ? "its agent has stopped" : "it has not claimed its turn"));
 }
 
@@ -195,7 +257,7 @@ static void fail(
 {
     move(c, h, TURN_FAILED);
     report(c, h, result, answer);
-    if (h->turn.call.role == CALL_CANARY) {
+    if (is_canary(c, h)) {
         stop(c, APPLY_CANARY_FAILED);
     } else if (!may_pass_failures(c)) {
         stop(c, APPLY_HOSTS_FAILED);
@@ -252,15 +314,19 @@ static void take_unfit(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
     const bool has_failing_service = answer->state != SERVICE_UNKNOWN;
+    const enum turn_result result =
+        has_failing_service && h->turn.call.role == CALL_FOLLOWER ? RESULT_BROKEN : RESULT_SKIPPED;
 
+    if (answer->state == SERVICE_PAUSED) {
+        drop_out(c, h, result, *answer);
+        return;
+    }
     if (can_nobody_write(c, h, answer)) {
         fail(c, h, RESULT_REFUSED, *answer);
         return;
     }
     if (!is_awaited_canary(c, h) || !has_failing_service || apply_host_is_broken(h)) {
-        const bool is_broken = has_failing_service && h->turn.call.role == CALL_FOLLOWER;
-
-        skip(c, h, is_broken ? RESULT_BROKEN : RESULT_SKIPPED, *answer);
+        skip(c, h, result, *answer);
         return;
     }
     add_service(c, &h->health.failing, answer->service);
@@ -305,6 +371,7 @@ static void take_first_pass(
         h->turn.needs_call = true;
     }
     h->turn.has_passed = true;
+    h->has_dropped_out = false;
     report(c, h, RESULT_PASSED, *answer);
 }
 
@@ -431,8 +498,24 @@ void coordinator_take_answer(
     }
 }
 
+/* One power cut is no verdict on a version that the canaries have proven. */
+static bool may_vanish(const struct coordinator *c, const struct apply_host *h)
+{
+    size_t n_passed = 0;
+
+    if (c->rules.is_strict || c->wave == 0 || h->turn.state != TURN_HOLDING) {
+        return false;
+    }
+    host_table_for_each (other, c->all) {
+        n_passed += apply_host_changes(other) && other->turn.has_passed;
+    }
+    return c->n_vanished < MAX(n_passed * VANISHED_PERCENT / 100, (size_t)1);
+}
+
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
+    static const char lost[] =
+        "its agent has ended, or is cut off from the store; it rolls back by itself";
     const bool has_lease = h->turn.has_claimed && h->turn.state != TURN_CALLED;
 
     if (!apply_host_is_active(h) || !has_lease) {
@@ -445,8 +528,12 @@ void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t
     if (wave_is_paced(h)) {
         c->restart_ms = MAX(c->restart_ms, now_ms + turn_restart_ms(h));
     }
-    fail(c, h, RESULT_LOST,
-        because("its agent has ended, or is cut off from the store; it rolls back by itself"));
+    if (may_vanish(c, h)) {
+        c->n_vanished++;
+        drop_out(c, h, RESULT_SKIPPED, because(lost));
+    } else {
+        fail(c, h, RESULT_LOST, because(lost));
+    }
 }
 
 /* ---- deadlines ---- */

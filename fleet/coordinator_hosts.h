@@ -13,6 +13,9 @@ void turn_skip_mute(struct coordinator *c, struct apply_host *h);
 /* The command waits no longer for its rollback. */
 void turn_leave(struct coordinator *c, struct apply_host *h);
 
+/* Stops the apply if too few hosts of a group are left. */
+void turn_heed_turnout(struct coordinator *c);
+
 /* It has not claimed its call in time. */
 bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
 /* Ends the turn of a host if its result or rollback is overdue. */

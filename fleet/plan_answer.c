@@ -66,6 +66,7 @@ struct plan_answer plan_answer_parse(struct bytes text)
     const json_t *lines = json_object_get(json, "services");
     struct plan_answer a = {.number = field_count(json, "plan"),
         .is_working = field_flag(json, "working"),
+        .is_returning = field_flag(json, "returning"),
         .is_to_why = json_object_get(json, "diff_key") != NULL};
 
     a.output_key = field_bytes(&a.memory, json, "diff_key");
@@ -188,9 +189,10 @@ char *plan_answer_format(const struct plan_answer_writer *w, int64_t number)
     return json_take_text(json);
 }
 
-char *plan_answer_format_working(int64_t number)
+char *plan_answer_format_working(int64_t number, bool is_returning)
 {
-    return json_take_text(json_pack("{s:I, s:b}", "plan", (json_int_t)number, "working", 1));
+    return json_take_text(json_pack(
+        "{s:I, s:b, s:b}", "plan", (json_int_t)number, "working", 1, "returning", is_returning));
 }
 
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note)

@@ -71,7 +71,8 @@ struct plan_answer {
     int64_t number; /* of the plan, or of the question */
     struct plan_line *lines;
     size_t n_lines;
-    bool is_working; /* its checks still run, and the real answer follows */
+    bool is_working;   /* its checks still run, and the real answer follows */
+    bool is_returning; /* the checks wait for the rollback of an earlier apply */
     struct host_health health;
     bool is_to_why;
     struct bytes output_key; /* for `decree why`: below PLAN_DIFFS; or empty, with a note */
@@ -99,7 +100,7 @@ struct plan_answer_writer {
 /* A full answer ends with a line that does not agree. */
 void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host);
 /* These return the text, the caller's. */
-char *plan_answer_format_working(int64_t number);
+char *plan_answer_format_working(int64_t number, bool is_returning);
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number);
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note);
 

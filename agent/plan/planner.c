@@ -303,7 +303,7 @@ static void on_progress_timer(uv_timer_t *timer)
 {
     struct planner *p = timer->data;
     const char *host = reporter_held_name(p->env.reporter);
-    _cleanup_free_ char *text = plan_answer_format_working(p->number);
+    _cleanup_free_ char *text = plan_answer_format_working(p->number, p->round.state == PLANNER_WAITING);
 
     if (host != NULL && p->round.state != PLANNER_ANSWERING && !answer_is_under_way(&p->sender)) {
         answer_send(&p->sender, (struct answer){.host = host, .text = text});

@@ -21,6 +21,10 @@
  *                         GROUP is the first of the host's groups in the alphabet
  *     PLAN_ANSWERS HOST   its claim, then its results. The host renews the lease of this key
  *
+ * Applies that wait for the lock go in the order of their tickets (cli/fleet/plan_queue.h):
+ *
+ *     PLAN_TICKETS LEASE  empty, or "revert" for a command that passes the others
+ *
  * Agents and commands of 0.2.0 list their canaries in PLAN_OPEN, and have each call in
  *
  *     SITE_GROUPS GROUP SITE_PROPOSED SITE_PROPOSED_CANARY LEASE/TURN
@@ -32,6 +36,8 @@
 #define PLAN_OPEN "_decree/plan/open"
 #define PLAN_ANSWERS "_decree/plan/answers/"
 #define PLAN_ANSWERS_END "_decree/plan/answers0"
+#define PLAN_TICKETS "_decree/plan/waiting/"
+#define PLAN_TICKETS_END "_decree/plan/waiting0"
 #define PLAN_SECRETS "_decree/plan/secret/"
 #define PLAN_DIFFS PLAN_SECRETS "diffs/"
 #define PLAN_VALUES PLAN_SECRETS "values" /* services read only keys that begin with a slash */

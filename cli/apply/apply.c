@@ -40,7 +40,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
         .new_marks = json_array(),
         .rights = {.grants = json_object(), .revocations = json_object()},
-        .plan = {.rpc = cli->rpc, .manner = manner_of(options)},
+        .plan = {.rpc = cli->rpc, .queue.manner = manner_of(options)},
         .positions = json_object(),
         .unproven = json_object()};
     a->record.author = text_keep(&a->memory, author);
@@ -62,6 +62,7 @@ void apply_deinit(struct apply *a)
         tree_deinit(trees[i]);
     }
     open_plan_end(&a->plan);
+    plan_queue_leave(&a->plan.queue);
     coordinator_deinit(&a->turns);
     free(a->turns.all.hosts);
     free(a->record.secrets);

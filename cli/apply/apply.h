@@ -139,6 +139,8 @@ int apply_read_store(struct apply *a);
 
 /* Also settles the outcome of the current version. */
 int apply_read_groups(struct apply *a);
+/* Whether the files or the values of this group change. */
+bool apply_concerns_group(const struct apply *a, const struct site_group *g);
 /* After the plan. */
 void apply_find_touched(struct apply *a);
 bool apply_touches(const struct apply *a, const char *group);
@@ -241,10 +243,21 @@ size_t apply_find_edits(struct apply *a);
 void apply_find_hosts(struct apply *a);
 /* NULL if turns.all has no such host. */
 struct apply_host *apply_host_named(const struct apply *a, const char *name);
+/* Adds a host that has missed the plan, if this answer has a changed service. Moves all hosts. */
+void apply_add_newcomer(
+    struct apply *a, const char *name, json_t *groups, const struct plan_answer *answer);
+
+/* ---- apply_newcomers.c ---- */
+
+/* Reads the hosts again, and hands those that have joined or returned to the coordinator. */
+int apply_admit_newcomers(struct apply *a);
+/* After the write: adds the tested newcomers to `hosts`. Returns the names of the uncalled ones,
+ * the caller's. */
+json_t *apply_settle_newcomers(struct apply *a);
 
 /* ---- apply_proof.c ---- */
 
-/* Before the write: names the untested hosts and services. */
+/* After the write: names the untested hosts and services. */
 void apply_name_untested(struct apply *a);
 /* The value of SITE_PROOF, the caller's. */
 char *apply_proof(const struct apply *a, const struct site_group *g);
@@ -255,6 +268,8 @@ char *apply_proof(const struct apply *a, const struct site_group *g);
 int apply_is_overtaken(struct apply *a, bool *ret);
 /* Fails if another apply or a put has come since the comparison. */
 int apply_check_unchanged(struct apply *a);
+/* The same only for puts. */
+int apply_check_values(struct apply *a);
 /* Tries once to write the version; see result.is_written. It is not written if a host has answered
  * since plan.seen. */
 int apply_commit(struct apply *a);

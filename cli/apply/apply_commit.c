@@ -175,6 +175,29 @@ int apply_is_overtaken(struct apply *a, bool *ret)
     return r;
 }
 
+static int check_revisions(struct apply *a, const struct tree *now)
+{
+    for (size_t i = 0; i < a->writes.n; i++) {
+        struct bytes key = a->writes.entries[i].key;
+
+        if (revision_in(now, key) != revision_in(&a->now, key)) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "somebody has just changed %s, so this version is not written; run the command "
+                "again",
+                (const char *)key.data);
+        }
+    }
+    return 0;
+}
+
+int apply_check_values(struct apply *a)
+{
+    _cleanup_tree_ struct tree now = {0};
+    const int r = a->writes.n > 0 ? values_read(a->cli->rpc, &a->writes, &now, &a->error) : 0;
+
+    return r != 0 ? r : check_revisions(a, &now);
+}
+
 /* The hosts take long, so the guards begin only here, at *ret_revision. */
 static int check_unchanged(struct apply *a, int64_t *ret_revision)
 {
@@ -191,18 +214,9 @@ static int check_unchanged(struct apply *a, int64_t *ret_revision)
             "another apply came first, so this version is not written; see decree site log, and "
             "run the command again");
     }
-    for (size_t i = 0; i < a->writes.n; i++) {
-        struct bytes key = a->writes.entries[i].key;
-
-        if (revision_in(&now, key) != revision_in(&a->now, key)) {
-            return err_set(&a->error, CMD_SAID_NO,
-                "somebody has just changed %s, so this version is not written; run the command "
-                "again",
-                (const char *)key.data);
-        }
-    }
+    r = check_revisions(a, &now);
     *ret_revision = now.revision;
-    return a->plan.number != 0 && a->n_write_tries > 0 ? check_plan(a) : 0;
+    return r == 0 && a->plan.number != 0 && a->n_write_tries > 0 ? check_plan(a) : r;
 }
 
 int apply_check_unchanged(struct apply *a)

@@ -41,7 +41,8 @@ static bool is_mute(const struct apply *a, const char *name, const struct apply_
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
 
     if (called != NULL) {
-        return called->turn.state == TURN_SKIPPED && !called->turn.has_claimed;
+        return called->turn.state == TURN_SKIPPED &&
+            (called->has_dropped_out || !called->turn.has_claimed);
     }
     if (asked == NULL || !asked->is_awaited) {
         return false;

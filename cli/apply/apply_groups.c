@@ -165,7 +165,7 @@ static bool sees_key(const struct apply *a, const struct site_group *g, struct b
     return k.group.len > 0 ? bytes_is(k.group, g->name) : site_group_reader(g, key) != NULL;
 }
 
-static bool is_changed(const struct apply *a, const struct site_group *g)
+bool apply_concerns_group(const struct apply *a, const struct site_group *g)
 {
     if (apply_changes_group(a, g) || json_object_get(a->rights.grants, g->name) != NULL) {
         return true;
@@ -195,7 +195,7 @@ void apply_find_touched(struct apply *a)
     const char *group;
 
     for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        if (touches_all || is_changed(a, g)) {
+        if (touches_all || apply_concerns_group(a, g)) {
             touch(a, g->name);
         }
     }

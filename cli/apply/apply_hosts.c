@@ -156,11 +156,8 @@ static bool can_be_witness(const struct host_record *record, const struct plan_h
     return asked == NULL || !asked->is_awaited;
 }
 
-static void add_host(struct apply *a, const char *name, json_t *groups, struct texts failed)
+static struct apply_host host_of(struct apply *a, const char *name, json_t *groups)
 {
-    const struct host_record *record = fleet_find(&a->fleet, name);
-    const struct plan_host *asked = plan_answers_find(&a->answers, name);
-    const struct wave_rules waves = apply_wave_rules(a);
     _cleanup_free_ char *groups_text = json_dumps(groups, JSON_COMPACT);
     struct apply_host h = {
         .candidate = {.host = name,
@@ -168,11 +165,22 @@ static void add_host(struct apply *a, const char *name, json_t *groups, struct t
             .order = "",
             .groups = text_keep(&a->memory, groups_text),
             .state = CANDIDATE_HEALTHY},
-        .has_failed_before = texts_have(failed, name) || texts_have(a->reach.failed, name)};
+        .zone = ""};
 
     v3_for_each (group, groups) {
         texts_add(&a->memory, &h.groups, json_string_value(group));
     }
+    return h;
+}
+
+static void add_host(struct apply *a, const char *name, json_t *groups, struct texts failed)
+{
+    const struct host_record *record = fleet_find(&a->fleet, name);
+    const struct plan_host *asked = plan_answers_find(&a->answers, name);
+    const struct wave_rules waves = apply_wave_rules(a);
+    struct apply_host h = host_of(a, name, groups);
+
+    h.has_failed_before = texts_have(failed, name) || texts_have(a->reach.failed, name);
     if (asked != NULL) {
         add_answer(a, &h, &asked->answer);
     }
@@ -202,6 +210,17 @@ static struct texts failed_hosts(const struct apply *a, const struct versions *u
     return a->head->failed;
 }
 
+static void count_asked_hosts(struct apply *a, const char *group)
+{
+    for (size_t i = 0; i < a->answers.n; i++) {
+        const struct plan_host *h = &a->answers.hosts[i];
+
+        if (h->is_needed && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
+            turnout_add_asked(&a->turns.turnout, group, h->is_awaited);
+        }
+    }
+}
+
 void apply_find_hosts(struct apply *a)
 {
     _cleanup_versions_ struct versions unwritten = {0};
@@ -212,6 +231,35 @@ void apply_find_hosts(struct apply *a)
     json_object_foreach(a->hosts, name, groups)
     {
         add_host(a, name, groups, failed_hosts(a, &unwritten));
+    }
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        if (apply_concerns_group(a, &a->site.groups[i])) {
+            count_asked_hosts(a, a->site.groups[i].name);
+        }
+    }
+}
+
+void apply_add_newcomer(
+    struct apply *a, const char *name, json_t *groups, const struct plan_answer *answer)
+{
+    const struct plan_host *asked = plan_answers_find(&a->answers, name);
+    const struct host_table before = a->turns.all;
+    struct apply_host h = host_of(a, text_keep(&a->memory, name), groups);
+    struct host_table all = {.n = before.n + 1};
+
+    add_answer(a, &h, answer);
+    if (!apply_host_changes(&h)) {
+        return;
+    }
+    h.has_dropped_out = asked != NULL && asked->is_awaited;
+    all.hosts = xcalloc(all.n, sizeof(h));
+    memcpy(all.hosts, before.hosts, before.n * sizeof(h));
+    all.hosts[before.n] = h;
+    coordinator_take_newcomer(&a->turns, all);
+    free(before.hosts);
+    json_object_set_new(a->positions, name, json_integer((json_int_t)before.n));
+    if (json_is_true(json_object_get(a->unproven, name))) {
+        (void)json_object_del(a->unproven, name);
     }
 }
 

@@ -97,7 +97,6 @@ static void use_part(struct upload *u, char *key_consume, struct bytes value)
     }
     json_object_set_new(a->stored_parts, key, json_true());
     u->r = put_batch_add(&u->batch, bytes_str(key), value, &a->error);
-    u->r = u->r != 0 ? u->r : open_plan_renew(&a->plan, &a->error);
 }
 
 static void use_pieces(struct upload *u, const char *group, const struct pieces *pieces)

@@ -136,6 +136,17 @@ static void expect_members(struct apply *a)
     }
 }
 
+static void need_hosts_of(struct apply *a, const char *group)
+{
+    for (size_t i = 0; i < a->answers.n; i++) {
+        struct plan_host *h = &a->answers.hosts[i];
+
+        if (h->is_awaited && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
+            h->is_needed = true;
+        }
+    }
+}
+
 static struct plan_question question_of(struct apply *a)
 {
     const struct apply_options *o = &a->options;
@@ -156,8 +167,7 @@ static struct plan_question question_of(struct apply *a)
         .running.author = a->record.author};
 }
 
-/* The command renews nothing while it builds and sends a transaction, and a huge one takes seconds.
- */
+/* No timer runs while the command builds a transaction, and a huge one takes seconds. */
 void apply_set_lease(struct apply *a)
 {
     enum { HUGE_LEASE_S = 60 };
@@ -183,6 +193,11 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
     apply_set_lease(a);
     a->answers = plan_answers_expect(&a->fleet, &a->writes, NULL);
     expect_members(a);
+    for (size_t i = 0; i < a->site.n_groups && !o->is_revert; i++) {
+        if (apply_concerns_group(a, &a->site.groups[i])) {
+            need_hosts_of(a, a->site.groups[i].name);
+        }
+    }
     if (o->diff_host != NULL && !o->skips_checks) {
         if (fleet_find(&a->fleet, o->diff_host) == NULL) {
             return err_set(&a->error, -EINVAL, "--diff: there is no host \"%s\"; see decree hosts",

@@ -108,6 +108,13 @@ static void name_hosts(struct apply *a, json_t *hosts, const char *why)
     }
 }
 
+static bool has_taken_last_wave(const struct apply *a, const char *name)
+{
+    const struct apply_host *h = apply_host_named(a, name);
+
+    return h != NULL && h->is_newcomer && h->turn.state != TURN_SKIPPED;
+}
+
 /* They may be of any kind. */
 static void name_silent_hosts(struct apply *a)
 {
@@ -117,6 +124,9 @@ static void name_silent_hosts(struct apply *a)
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         const struct plan_line *line = h->answer.n_lines > 0 ? h->answer.lines : NULL;
 
+        if (has_taken_last_wave(a, h->name)) {
+            continue;
+        }
         if (line != NULL && line->result == PLAN_PAUSED) {
             json_array_append_new(paused, text_json(h->name));
         } else if (line != NULL && line->service[0] == '\0') {
@@ -147,8 +157,33 @@ static void name_uncalled_hosts(struct apply *a, bool is_old, const char *why)
     name_hosts(a, hosts, why);
 }
 
+/* name_kind and name_silent_hosts have the others. */
+static bool is_unnamed(const struct apply *a, const struct apply_host *h)
+{
+    const struct host_kind *k = &a->turns.choice.kinds[h->candidate.kind_index];
+
+    return k->has_passed ||
+        (k->n == 0 && plan_answers_find(&a->answers, h->candidate.host) == NULL);
+}
+
+static void name_skipped_hosts(struct apply *a)
+{
+    json_auto_t *dropped = json_array(), *unfit = json_array();
+
+    host_table_for_each (h, a->turns.all) {
+        if (apply_host_changes(h) && h->turn.state == TURN_SKIPPED && is_unnamed(a, h)) {
+            json_array_append_new(
+                h->has_dropped_out ? dropped : unfit, text_json(h->candidate.host));
+        }
+    }
+    name_hosts(a, dropped, "dropped out of this apply");
+    name_hosts(a, unfit, "broken or busy before this apply");
+}
+
 void apply_name_untested(struct apply *a)
 {
+    json_auto_t *newcomers = apply_settle_newcomers(a);
+
     for (size_t i = 0; i < a->turns.choice.n_kinds; i++) {
         if (!a->turns.choice.kinds[i].has_passed) {
             name_kind(a, &a->turns.choice.kinds[i]);
@@ -156,6 +191,8 @@ void apply_name_untested(struct apply *a)
     }
     name_uncalled_hosts(a, true, "the agent is older than 0.3.0, and follows after the write");
     name_uncalled_hosts(a, false, "--wait-timeout has passed, so they follow after the write");
+    name_skipped_hosts(a);
+    name_hosts(a, newcomers, "joined too late for a test");
     name_services(a);
     name_silent_hosts(a);
     if (a->answers.n == 0 && a->site.n_groups > 0 && json_object_size(a->hosts) == 0) {

@@ -235,7 +235,6 @@ static int ensure_groups(struct apply *a)
 
         if (is_new || json_object_get(a->rights.grants, group) != NULL) {
             r = groups_ensure(a->cli->rpc, group, &a->error);
-            r = r != 0 ? r : open_plan_renew(&a->plan, &a->error);
         }
     }
     return r;

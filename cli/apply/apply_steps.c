@@ -45,6 +45,7 @@ static int confirm(struct apply *a, const char *question)
         return err_set(&a->error, -EINVAL,
             "nobody can be asked, so nothing is written: add --yes or --dry-run");
     }
+    plan_queue_leave(&a->plan.queue);
     (void)fprintf(stderr, "%s [y/N] ", question);
     while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
     if (input.revents != 0 && fgets(answer, sizeof(answer), stdin) == NULL) {
@@ -245,6 +246,9 @@ static int run_steps(struct run *run, int r)
         r = test_and_write(run);
     }
     open_plan_end(&a->plan);
+    if (run->verdict != IS_OVERTAKEN) {
+        plan_queue_leave(&a->plan.queue);
+    }
     if (r != 0) {
         code = fail(a, r);
     } else if (run->verdict != GOES_ON) {
@@ -289,7 +293,7 @@ static int stay(struct apply *a)
     const struct version_record *good = versions_revert_target(&a->versions);
 
     a->result.version = a->head->number;
-    if (a->plan.has_ended_apply) {
+    if (a->plan.queue.has_ended_apply) {
         apply_say(a, "Its hosts now return to version %" PRId64 "; decree hosts shows them.\n",
             a->head->number);
         return EXIT_DONE;
@@ -328,7 +332,7 @@ static int run_revert(struct run *run)
     if (r == 0 && o->own_version == 0) {
         const bool follows_failure = unwritten_take(a->cli->rpc, a->head->number, !o->is_dry_run);
 
-        if ((follows_failure || a->plan.has_ended_checks) && o->target == NULL) {
+        if ((follows_failure || a->plan.queue.has_ended_checks) && o->target == NULL) {
             return stay(a);
         }
     }
@@ -372,6 +376,25 @@ static int check_freeze(struct apply *a)
         return r;
     }
     apply_warn(a, bytes_make(a->error.text, strcspn(a->error.text, "\n")));
+    return 0;
+}
+
+/* The directory still has the change that the operator has reverted. */
+static int check_reverts(struct apply *a)
+{
+    const struct plan_queue *queue = &a->plan.queue;
+
+    for (size_t i = 0; i < a->versions.n && queue->is_passed; i++) {
+        const struct version_record *v = &a->versions.all[i];
+
+        if (v->left != 0 && v->revision > queue->arrived_at) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "%s has reverted version %" PRId64 " while this apply was waiting, and it would "
+                "undo that, so nothing is written; see decree site log, and apply again if the "
+                "directory is right",
+                v->author, v->left);
+        }
+    }
     return 0;
 }
 
@@ -425,6 +448,7 @@ static int run_apply(struct run *run)
     int code, r = read_directory(a);
 
     r = r != 0 ? r : read_store(a);
+    r = r != 0 ? r : check_reverts(a);
     r = r != 0 ? r : check_freeze(a);
     r = r != 0 || a->options.prunes ? r : keep_services(a);
     code = run_steps(run, r);
@@ -446,14 +470,21 @@ static int run_apply(struct run *run)
  * waited from the start. */
 int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json)
 {
+    struct plan_queue place = {0};
+
     for (;;) {
         struct run run = {0};
         int code;
 
         apply_init(&run.a, cli, options);
+        if (place.arrived_at != 0) {
+            run.a.plan.queue = place;
+        }
         code = options->is_revert ? run_revert(&run) : run_apply(&run);
         if (run.verdict == IS_OVERTAKEN) {
             apply_say(&run.a, "Another apply came first, so this one begins again.\n\n");
+            place = run.a.plan.queue;
+            run.a.plan.queue = (struct plan_queue){0};
             apply_deinit(&run.a);
             continue;
         }

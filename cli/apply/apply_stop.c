@@ -80,6 +80,56 @@ static void explain_hosts(struct apply *a)
         n == 1 ? "" : "s", n == 1 ? "this host" : "them", n);
 }
 
+/* The caller's. */
+static char *name_dropped_hosts(const struct apply *a)
+{
+    json_auto_t *names = json_array();
+
+    for (size_t i = 0; i < a->answers.n; i++) {
+        const struct plan_host *asked = &a->answers.hosts[i];
+        const struct apply_host *h = apply_host_named(a, asked->name);
+
+        if (h != NULL ? h->has_dropped_out : asked->is_needed && asked->is_awaited) {
+            json_array_append_new(names, text_json(asked->name));
+        }
+    }
+    return names_brief(names);
+}
+
+static void explain_dropped(struct apply *a)
+{
+    _cleanup_free_ char *hosts = name_dropped_hosts(a);
+
+    if (a->turns.stop == APPLY_CANARIES_DROPPED) {
+        apply_say(a, "Two canaries have dropped out with this version, which may be the cause.");
+    } else {
+        apply_say(a, "More than half of the hosts of the group %s have dropped out.",
+            turnout_find_deserted(&a->turns.turnout)->name);
+    }
+    apply_say(a,
+        " Nothing is written.\nThese hosts have not answered, have stopped or were paused: %s.\n"
+        "See decree hosts, and apply again; hosts that are silent or paused by then do not count. "
+        "To write the version without any test, add --write-first.\n",
+        hosts);
+}
+
+static void explain_timeout(struct apply *a)
+{
+    json_auto_t *names = json_array();
+    _cleanup_free_ char *hosts = NULL;
+
+    host_table_for_each (h, a->turns.all) {
+        if (apply_host_changes(h) && h->turn.state == TURN_WAITING) {
+            json_array_append_new(names, text_json(h->candidate.host));
+        }
+    }
+    hosts = names_brief(names);
+    apply_say(a,
+        "--wait-timeout has passed before the turn of %s, and with --strict each host must pass. "
+        "Nothing is written.\nApply again with a longer --wait-timeout, or without it.\n",
+        hosts);
+}
+
 void apply_explain_stop(struct apply *a)
 {
     switch (a->turns.stop) {
@@ -91,6 +141,13 @@ void apply_explain_stop(struct apply *a)
         break;
     case APPLY_GATE_FAILED:
         apply_say(a, "The gate has said no. Nothing is written.\n");
+        break;
+    case APPLY_HOSTS_DROPPED:
+    case APPLY_CANARIES_DROPPED:
+        explain_dropped(a);
+        break;
+    case APPLY_OUT_OF_TIME:
+        explain_timeout(a);
         break;
     case APPLY_LACKS_FIRST:
         apply_say(a, "--strict needs such a host. Nothing is written.\n");

@@ -12,6 +12,8 @@ enum {
     RESULT_MS = 5 * 60 * 1000, /* at least, after `settle` */
     TICK_MS = 250,
     GATE_TICK_MS = 20,
+    INCIDENT_LOOK_MS = 1000,
+    INCIDENT_LOOK_SHARE = 10, /* the looks take at most a tenth of the time */
     HOSTS_PER_COLLECT_MS = 500,
     SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
 };
@@ -25,7 +27,7 @@ struct shell {
     uint64_t store_ms;      /* when the store has last answered */
     uint64_t show_ms;       /* of the waiting rows; 0: none waits */
     uint64_t named_bake_ms; /* the beginning of the last bake in the output */
-    unsigned checked_wave;  /* the site was not frozen at its beginning */
+    uint64_t look_ms;       /* of the next look for a freeze or a put */
     bool has_named_first;
 };
 
@@ -301,20 +303,55 @@ static int start_gate(struct shell *s, struct host_list canaries)
     return gate_start(&s->gate, &a->turns, canaries, &a->error) < 0 ? CMD_SAID_NO : 0;
 }
 
-/* An incident may begin during a bake. */
-static int check_freeze(struct shell *s)
+/* In an incident, an operator freezes the site, or puts a value that the version would overwrite.
+ */
+static int look_for_incident(struct shell *s)
 {
-    const struct coordinator *c = &s->a->turns;
-    const bool begins_wave = c->wave != s->checked_wave && c->stop == APPLY_GOES_ON;
-    const int r = begins_wave ? apply_check_freeze(s->a) : 0;
+    struct apply *a = s->a;
+    const uint64_t began_ms = clock_boot_ms();
+    uint64_t pause_ms;
+    int r;
 
-    s->checked_wave = r == 0 ? c->wave : s->checked_wave;
+    if (a->turns.stop != APPLY_GOES_ON || a->is_write_unsure) {
+        return 0;
+    }
+    r = apply_check_freeze(a);
+    r = r != 0 ? r : apply_check_values(a);
+    pause_ms = (clock_boot_ms() - began_ms) * INCIDENT_LOOK_SHARE;
+    s->look_ms = began_ms + MAX(pause_ms, (uint64_t)INCIDENT_LOOK_MS);
+    return r;
+}
+
+static int await_news(struct shell *s)
+{
+    const int r = clock_boot_ms() >= s->look_ms ? look_for_incident(s) : 0;
+
+    return r != 0 && r != V3_UNREACHABLE ? r : take_news(s);
+}
+
+static bool brings_files(struct host_list hosts)
+{
+    for (size_t i = 0; i < hosts.n; i++) {
+        if (hosts.hosts[i]->turn.state == TURN_CALLED && apply_host_changes(hosts.hosts[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int recount(struct shell *s)
+{
+    const int r = apply_admit_newcomers(s->a);
+
+    if (r == 0) {
+        coordinator_recounted(&s->a->turns);
+    }
     return r;
 }
 
 static int call(struct shell *s, struct host_list hosts)
 {
-    int r = check_freeze(s);
+    int r = brings_files(hosts) ? look_for_incident(s) : 0;
 
     r = r != 0 ? r : apply_calls_write(&s->calls, hosts);
     if (r == 0) {
@@ -365,8 +402,10 @@ static int work(struct shell *s, struct coordinator_action action)
         return start_gate(s, action.hosts);
     case COORDINATOR_WRITE:
         return write_version(s);
+    case COORDINATOR_RECOUNT:
+        return recount(s);
     default:
-        return take_news(s);
+        return await_news(s);
     }
 }
 
@@ -381,8 +420,7 @@ static void take_failure(struct shell *s, int r)
         clock_boot_ms() - s->store_ms < lease_s * 1000 && !open_plan_is_lost(&a->plan);
 
     if (r == V3_UNREACHABLE && may_return) {
-        (void)rpc_pause(a->cli->rpc, TICK_MS);
-        (void)open_plan_renew(&a->plan, NULL);
+        (void)rpc_idle(a->cli->rpc, TICK_MS);
         return;
     }
     if (is_first) {

@@ -112,6 +112,11 @@ uv_loop_t *rpc_loop(struct rpc *c)
     return &c->loop;
 }
 
+struct v3_client *rpc_client(struct rpc *c)
+{
+    return c->client;
+}
+
 struct v3_client *rpc_new_client(struct rpc *c, uint64_t timeout_ms)
 {
     _cleanup_err_ struct err e = {0};

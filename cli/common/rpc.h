@@ -35,6 +35,8 @@ int rpc_pause(const struct rpc *c, int wait_ms);
  * while any function below waits. */
 uv_loop_t *rpc_loop(struct rpc *c);
 struct v3_client *rpc_new_client(struct rpc *c, uint64_t timeout_ms);
+/* The client of the calls, borrowed. */
+struct v3_client *rpc_client(struct rpc *c);
 /* As rpc_pause, but the loop runs. */
 int rpc_idle(struct rpc *c, int wait_ms);
 /* Waits until the loop has work or fd is readable, and runs the loop once. */

@@ -1,5 +1,4 @@
-/* Both waits, for the turn and for the answers, are watches that go on at another member when they
- * break. */
+/* The wait for the answers is a watch, which goes on at another member when it breaks. */
 #include "open_plan.h"
 
 #include <inttypes.h>
@@ -10,49 +9,20 @@
 #include "plan_keys.h"
 #include "put_batch.h"
 #include "site_keys.h"
-#include "table.h"
 #include "values_txn.h"
 
 enum {
-    RENEW_MS = PLAN_TTL_S * 1000 / 4,
     REOPEN_MS = 200,
     LATE_MS = PLAN_TTL_S * 1000, /* so long after its time, the lease has surely ended */
-    NAME_BYTES_MAX = 100,
-    LOOK_MS = 5000, /* at another plan, in case its watch is stuck */
+    LOOK_MS = 1000,              /* at the lease */
 };
 
 /* ---- waiting ---- */
 
-static int lease_s_of(const struct open_plan *p)
-{
-    return p->lease_s != 0 ? p->lease_s : PLAN_TTL_S;
-}
-
-int open_plan_renew(struct open_plan *p, struct err *reterr)
-{
-    json_auto_t *reply = NULL;
-    int r;
-
-    if (p->lease == 0 || clock_boot_ms() < p->renew_at_ms) {
-        return 0;
-    }
-    r = rpc_call(p->rpc, V3_READ, "/lease/keepalive",
-        json_pack("{s:o}", "ID", v3_from_int(p->lease)), &reply, reterr);
-    p->renew_at_ms = clock_boot_ms() + (r == 0 ? RENEW_MS : REOPEN_MS);
-    p->renewed_ms = r == 0 ? clock_boot_ms() : p->renewed_ms;
-    /* The calls have left that member, so its watch may be stuck. */
-    if (p->stream != NULL && strcmp(rpc_endpoint(p->rpc), rpc_stream_endpoint(p->stream)) != 0) {
-        p->stream = rpc_stream_free(p->stream);
-    }
-    return r == 0 && v3_int(json_object_get(reply, "result"), "TTL") <= 0
-        ? err_set(reterr, CMD_SAID_NO, "the lease of the plan has ended; run the command again")
-        : r;
-}
-
 bool open_plan_is_lost(const struct open_plan *p)
 {
     return p->lease != 0 &&
-        clock_boot_ms() - p->renewed_ms >= (uint64_t)lease_s_of(p) * 1000 + LATE_MS;
+        clock_boot_ms() - p->renewals->renewed_ms >= (uint64_t)p->renewals->ttl_s * 1000 + LATE_MS;
 }
 
 static json_t *watch_request(const struct open_plan *p, const char *key, const char *end)
@@ -66,12 +36,9 @@ static json_t *watch_request(const struct open_plan *p, const char *key, const c
 
 static int open_watch(struct open_plan *p, struct err *reterr)
 {
-    json_t *requests = json_array();
+    json_t *requests = json_pack("[o]", watch_request(p, PLAN_ANSWERS, PLAN_ANSWERS_END));
 
-    if (p->number != 0) {
-        json_array_append_new(requests, watch_request(p, PLAN_ANSWERS, PLAN_ANSWERS_END));
-    }
-    if (p->number == 0 || p->manner != PLAN_WAITS_BRIEFLY) {
+    if (p->queue.manner != PLAN_WAITS_BRIEFLY) {
         json_array_append_new(requests, watch_request(p, PLAN_OPEN, ""));
     }
     return rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
@@ -80,10 +47,15 @@ static int open_watch(struct open_plan *p, struct err *reterr)
 static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
 {
     const uint64_t now = clock_boot_ms();
-    const uint64_t until_ms = p->lease != 0 ? MIN(p->renew_at_ms, deadline_ms) : deadline_ms;
+    const uint64_t until_ms = MIN(now + LOOK_MS, deadline_ms);
 
-    if (p->lease != 0 && now >= p->renew_at_ms) {
-        return open_plan_renew(p, reterr);
+    if (p->renewals != NULL && p->renewals->has_ended) {
+        return err_set(
+            reterr, CMD_SAID_NO, "the lease of the plan has ended; run the command again");
+    }
+    /* The renewals have left that member, so its watch may be stuck. */
+    if (p->stream != NULL && strcmp(rpc_endpoint(p->rpc), rpc_stream_endpoint(p->stream)) != 0) {
+        p->stream = rpc_stream_free(p->stream);
     }
     if (p->stream == NULL) {
         return open_watch(p, reterr);
@@ -132,14 +104,14 @@ static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
         }
         if (r == V3_ENDED || (r == V3_UNREACHABLE && p->stream == NULL)) {
             p->stream = rpc_stream_free(p->stream);
-            (void)rpc_pause(p->rpc, REOPEN_MS);
+            (void)rpc_idle(p->rpc, REOPEN_MS);
         } else if (r != 0 && r != V3_UNREACHABLE) {
             return r;
         } else if (v3_int(result, "compact_revision") != 0 && p->number != 0) {
             return read_missed(p, ret, reterr);
         } else if (v3_bool(result, "canceled")) {
-            return err_set(reterr, V3_REFUSED, "cannot watch %s: %s",
-                p->number != 0 ? PLAN_ANSWERS : PLAN_OPEN, v3_text(result, "cancel_reason"));
+            return err_set(reterr, V3_REFUSED, "cannot watch " PLAN_ANSWERS ": %s",
+                v3_text(result, "cancel_reason"));
         }
         *ret = json_incref(json_object_get(result, "events"));
     }
@@ -253,7 +225,6 @@ static int put_parts(struct open_plan *p, const struct tree *parts, struct err *
     (void)tree_sort(&all); /* equal files share a piece */
     for (size_t i = 0; i < all.n && r == 0; i++) {
         r = put_batch_add(&batch, all.entries[i].key, all.entries[i].value, reterr);
-        r = r != 0 ? r : open_plan_renew(p, reterr);
     }
     r = r != 0 ? r : put_batch_flush(&batch, reterr);
     if (r != 0) {
@@ -265,102 +236,9 @@ static int put_parts(struct open_plan *p, const struct tree *parts, struct err *
 
 /* ---- other plans ---- */
 
-struct other_plan {
-    struct plan_question question;
-    int64_t lease; /* 0: none is open */
-    struct arena memory;
-};
-
-static void other_plan_deinit(struct other_plan *other)
-{
-    arena_deinit(&other->memory);
-}
-
-static int read_other(struct open_plan *p, struct other_plan *ret, struct err *reterr)
-{
-    json_auto_t *reply = NULL;
-    _cleanup_free_ char *text = NULL;
-    const int r = rpc_call(p->rpc, V3_READ, "/kv/range",
-        v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}), &reply, reterr);
-    const json_t *kv = json_array_get(json_object_get(reply, "kvs"), 0);
-
-    ret->question =
-        plan_question_parse(&ret->memory, v3_bytes(kv, "value", &text), v3_int(kv, "mod_revision"));
-    ret->lease = v3_int(kv, "lease");
-    p->seen = v3_revision(reply);
-    return r;
-}
-
-static bool is_apply(const struct other_plan *other)
-{
-    return other->lease != 0 && (other->question.has_calls || other->question.running.version != 0);
-}
-
-static void name_other(const struct other_plan *other, const char *what)
-{
-    const char *author = other->question.running.author;
-    _cleanup_free_ char *name = text_escaped(bytes_make(author, strnlen(author, NAME_BYTES_MAX)));
-
-    (void)fflush(stdout);
-    if (!is_apply(other)) {
-        (void)fputs("decree: waiting for another plan to end\n", stderr);
-    } else {
-        text_printf(
-            stderr, "decree: %s the apply of %s\n", what, name[0] != '\0' ? name : "another user");
-    }
-}
-
-static int end_other(struct open_plan *p, const struct other_plan *other, struct err *reterr)
-{
-    p->has_ended_apply = true;
-    p->has_ended_checks = other->question.has_calls && !other->question.is_revert &&
-        other->question.restart[0] == '\0';
-    name_other(other, "ending and rolling back");
-    return rpc_call(p->rpc, V3_READ, "/kv/txn",
-        json_pack("{s:[o], s:[{s:o}]}", "compare",
-            v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), other->lease), "success",
-            "request_delete_range", v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0})),
-        NULL, reterr);
-}
-
-/* Returns when no plan is open. deadline_ms 0: when no apply is running. */
-static int await_others(struct open_plan *p, uint64_t deadline_ms, struct err *reterr)
-{
-    for (int64_t named = 0;;) {
-        _cleanup_(other_plan_deinit) struct other_plan other = {0};
-        json_auto_t *events = NULL;
-        int r = read_other(p, &other, reterr);
-        const bool is_patient = is_apply(&other) && p->manner != PLAN_WAITS_BRIEFLY;
-        const uint64_t look_ms = clock_boot_ms() + LOOK_MS;
-
-        if (r != 0 || other.lease == 0) {
-            return r;
-        }
-        if (p->manner == PLAN_ENDS_APPLY && is_apply(&other)) {
-            return end_other(p, &other, reterr);
-        }
-        if (!is_patient && deadline_ms == 0) {
-            return 0;
-        }
-        if (!is_patient && clock_boot_ms() >= deadline_ms) {
-            return err_set(reterr, CMD_SAID_NO,
-                "the other plan is still open; decree log " PLAN_OPEN " shows its user");
-        }
-        if (named != other.lease) {
-            name_other(&other, "waiting for");
-            named = other.lease;
-        }
-        r = next_events(p, is_patient ? look_ms : MIN(look_ms, deadline_ms), &events, reterr);
-        p->stream = rpc_stream_free(p->stream);
-        if (r != 0) {
-            return r;
-        }
-    }
-}
-
 int open_plan_make_way(struct open_plan *p, struct err *reterr)
 {
-    const int r = await_others(p, 0, reterr);
+    const int r = plan_queue_wait(&p->queue, p->rpc, 0, reterr);
 
     return r == V3_REFUSED ? 0 : r; /* a later step says which permission is missing */
 }
@@ -385,7 +263,7 @@ static int take_turn(
             p->number = p->last_number = p->seen = v3_revision(reply);
             return 0;
         } else {
-            r = await_others(p, deadline_ms, reterr);
+            r = plan_queue_wait(&p->queue, p->rpc, deadline_ms, reterr);
         }
     }
     return r;
@@ -396,14 +274,10 @@ static int take_turn(
 int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr)
 {
-    json_auto_t *lease = NULL;
-    int r;
+    int r =
+        plan_lease_grant(p->rpc, p->lease_s != 0 ? p->lease_s : PLAN_TTL_S, &p->renewals, reterr);
 
-    p->renewed_ms = clock_boot_ms();
-    p->renew_at_ms = p->renewed_ms + RENEW_MS;
-    r = rpc_call(
-        p->rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", lease_s_of(p)), &lease, reterr);
-    p->lease = v3_int(lease, "ID");
+    p->lease = r == 0 ? p->renewals->id : 0;
     r = r != 0 ? r : put_parts(p, contents.parts, reterr);
     return r != 0 ? r : take_turn(p, contents, clock_boot_ms() + wait_ms, reterr);
 }
@@ -422,10 +296,7 @@ json_t *open_plan_guard_answers(const struct open_plan *p)
 void open_plan_end(struct open_plan *p)
 {
     p->stream = rpc_stream_free(p->stream);
-    if (p->lease != 0) {
-        (void)rpc_call(p->rpc, V3_WRITE, "/lease/revoke",
-            json_pack("{s:o}", "ID", v3_from_int(p->lease)), NULL, NULL);
-    }
+    (void)plan_lease_revoke(p->renewals);
     *p = (struct open_plan){
-        .rpc = p->rpc, .manner = p->manner, .lease_s = p->lease_s, .last_number = p->last_number};
+        .rpc = p->rpc, .queue = p->queue, .lease_s = p->lease_s, .last_number = p->last_number};
 }

@@ -4,30 +4,21 @@
 #define DECREE_CLI_OPEN_PLAN_H
 
 #include "plan_question.h"
-#include "rpc.h"
+#include "plan_queue.h"
 #include "tree.h"
-
-/* What a plan does while another plan is open. */
-enum plan_manner {
-    PLAN_WAITS_BRIEFLY,
-    PLAN_WAITS_FOR_APPLY, /* for as long as an apply runs. It also notices if a revert ends it */
-    PLAN_ENDS_APPLY,      /* likewise, but it ends the other apply */
-};
 
 /* Begin with the first two members. */
 struct open_plan {
     struct rpc *rpc;
-    enum plan_manner manner;
+    struct plan_queue queue;
     int lease_s; /* 0: PLAN_TTL_S */
     int64_t lease;
-    int64_t number;        /* 0: it is not open */
-    int64_t last_number;   /* stays after its end */
-    int64_t seen;          /* the watch goes on after this revision; the caller moves it on */
-    bool has_ended_apply;  /* of another command ... */
-    bool has_ended_checks; /* ... which was no revert, and had called no host yet */
+    int64_t number;      /* 0: it is not open */
+    int64_t last_number; /* stays after its end */
+    int64_t seen;        /* the watch goes on after this revision; the caller moves it on */
 
     /* Private. */
-    uint64_t renewed_ms, renew_at_ms;
+    struct plan_lease *renewals;
     int64_t read_revision; /* all answers up to here were read without the watch */
     struct rpc_stream *stream;
 };
@@ -43,8 +34,6 @@ int open_plan_make_way(struct open_plan *p, struct err *reterr);
 /* Waits up to wait_ms for an earlier plan to end. Call open_plan_end in each case. */
 int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr);
-/* Renews the lease if this is due. */
-int open_plan_renew(struct open_plan *p, struct err *reterr);
 /* The store has not renewed the lease for longer than its life. */
 bool open_plan_is_lost(const struct open_plan *p);
 /* Returns 0 with the next events below PLAN_ANSWERS, the caller's; or with NULL at the deadline. */
@@ -61,7 +50,7 @@ json_t *open_plan_guard_answers(const struct open_plan *p);
 int open_plan_say_ended(struct err *reterr);
 /* Adds the keys for a bundle: a single key, or its parts and then its own key (site_keys.h). */
 void bundle_split(const char *key, struct bytes bundle, struct tree *ret);
-/* Withdraws the plan, also after Ctrl-C. */
+/* Withdraws the plan, also after Ctrl-C. The command keeps its place in the queue. */
 void open_plan_end(struct open_plan *p);
 
 #endif

@@ -26,7 +26,7 @@ static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awa
     a->n_old += (size_t)is_old - (size_t)h->is_old;
     h->is_awaited = is_awaited;
     h->is_old = is_old;
-    h->is_working = false;
+    h->is_working = h->is_returning = false;
 }
 
 static void set_result(
@@ -76,6 +76,16 @@ static bool covers_any(const char *scope, const struct tree *proposal)
 {
     for (size_t i = 0; i < proposal->n && scope[0] == '/'; i++) {
         if (scope_covers(bytes_str(scope), proposal->entries[i].key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool plan_concerns_service(const struct tree *proposal, const struct service_line *s)
+{
+    for (size_t i = 0; i < s->keys.n; i++) {
+        if (covers_any(s->keys.items[i], proposal)) {
             return true;
         }
     }
@@ -181,6 +191,7 @@ const struct plan_host *plan_answers_take(
         return NULL;
     }
     if (answer.is_working) {
+        h->is_returning = answer.is_returning;
         plan_answer_deinit(&answer);
         h->is_working = true;
         return h;

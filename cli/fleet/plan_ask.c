@@ -10,8 +10,9 @@
 enum {
     TICK_MS = 250,
     MUTE_MS = 3 * PLAN_PROGRESS_MS,
-    MOST_MUTE_MS = 15 * 1000,
+    FAILOVER_MS = 15 * 1000, /* an agent needs up to 10 s to leave a stalled member */
     URGENT_MS = 10 * 1000,
+    RETURNING_MS = 10 * 60 * 1000,
     WORKING_MS = 60 * 60 * 1000, /* a stolen host could say for ever that it is working */
 };
 
@@ -23,6 +24,8 @@ struct asking {
     struct seal_keys keys;
     size_t n_asked;
     uint64_t began_ms, heard_ms; /* of the last news */
+    uint64_t returning_ms;       /* when a host was last rolling back */
+    size_t n_needed;             /* of the awaited hosts */
 };
 
 /* The host names the key, and must not make this user read any other key. */
@@ -72,6 +75,10 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
         return 0;
     }
     a->heard_ms = clock_boot_ms();
+    a->n_needed -= h->is_needed && !h->is_awaited;
+    if (h->is_returning) {
+        a->returning_ms = MIN(a->heard_ms, a->began_ms + RETURNING_MS);
+    }
     if (!h->is_awaited && a->q->question.diff_host != NULL &&
         strcmp(host, a->q->question.diff_host) == 0) {
         for (size_t i = 0; i < h->answer.n_lines && r == 0 && a->diffs->len < PLAN_BYTES_MAX; i++) {
@@ -84,20 +91,20 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
 /* If most hosts are mute, the cause is rather a busy member, or the way to another member. */
 static uint64_t patience_ms(const struct asking *a)
 {
-    return a->answers->n_awaited > a->n_asked / 2 ? MOST_MUTE_MS : MUTE_MS;
+    return a->answers->n_awaited > a->n_asked / 2 ? FAILOVER_MS : MUTE_MS;
 }
 
 /* An old agent reports no progress. */
 static uint64_t deadline_ms(const struct asking *a)
 {
     const struct plan_request *q = a->q;
-    const uint64_t mute_ms = a->heard_ms + patience_ms(a);
+    const uint64_t mute_ms = MAX(a->heard_ms + patience_ms(a), a->n_needed > 0 ? a->began_ms + FAILOVER_MS : 0);
 
     if (!q->question.wants_progress) {
         return a->began_ms + q->wait_ms;
     }
-    if (q->is_urgent) {
-        return MIN(mute_ms, a->began_ms + URGENT_MS);
+    if (q->is_urgent) { /* its restarts must not overlap those of a rollback */
+        return MIN(mute_ms, MAX(a->began_ms, a->returning_ms) + URGENT_MS);
     }
     return MIN(MAX(mute_ms, a->answers->n_old > 0 ? a->began_ms + q->wait_ms : 0),
         a->began_ms + WORKING_MS);
@@ -109,6 +116,9 @@ static int collect(struct asking *a, struct err *reterr)
     int r = 0;
 
     a->n_asked = n;
+    for (size_t i = 0; i < a->answers->n; i++) {
+        a->n_needed += a->answers->hosts[i].is_needed;
+    }
     a->began_ms = a->heard_ms = clock_boot_ms();
     while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < deadline_ms(a)) {
         json_auto_t *events = NULL;

@@ -64,3 +64,4 @@ planted_bug(untested_host_in_the_proof proof fleet/coordinator.c "s/kind_index].
 planted_bug(witnesses_are_not_asked_again write fleet/coordinator.c "s/c->is_confirmed || c->rules.is_revert/true/")
 planted_bug(bake_ends_at_once bake fleet/coordinator.c "s/if (now_ms < w->ends_ms) {/if (false) {/")
 planted_bug(paused_host_takes_its_turn pause fleet/participant.c "s/if (f->is_paused) {/if (false) {/")
+planted_bug(silence_is_consent consent fleet/turnout.c "s/2 . (g->n_mute/(g->n_mute/")

@@ -120,6 +120,20 @@ static void set_calls(struct sim *sim, struct host_list list, bool has_call)
     }
 }
 
+static void recount(struct sim *sim)
+{
+    struct coordinator *c = &sim->command.machine;
+
+    sim_for_each_host (h, sim) {
+        struct apply_host *entry = &c->all.hosts[h - sim->hosts];
+
+        if (entry->has_dropped_out && h->away_until_ms == 0 && !h->is_paused) {
+            coordinator_take_return(c, entry);
+        }
+    }
+    coordinator_recounted(c);
+}
+
 /* Returns whether there may be more work at once. */
 static bool work(struct sim *sim, struct coordinator_action action)
 {
@@ -140,6 +154,9 @@ static bool work(struct sim *sim, struct coordinator_action action)
         break;
     case COORDINATOR_GATE:
         c->gate_ends_ms = sim->now_ms + 1 + chance_below(&sim->chance, GATE_MS_MAX);
+        break;
+    case COORDINATOR_RECOUNT:
+        recount(sim);
         break;
     case COORDINATOR_WRITE:
         sim_trace(sim, "command: writes");

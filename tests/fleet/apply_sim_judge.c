@@ -4,6 +4,7 @@
  * - whole: In the end each host has the previous files, unless the version is written.
  * - write: At the write, each host that the command counts has the version, and no more hosts have
  *   failed than max_failures allows. No fault is overlooked that a test could have shown.
+ * - consent: No version is written unless half of the hosts of each group have taken part.
  * - harm: A fault that each host would meet harms one host of a kind, also if a put brings it.
  * - veto: A good version reaches all healthy hosts, whatever was broken before.
  * - pace: Restarts never take a whole group down, also when the command is killed.
@@ -250,6 +251,22 @@ static void judge_proof(struct sim *sim, const struct sim_host *proven)
     sim_violate(sim, "proof: no host of the kind of %s has served the version", proven->name);
 }
 
+static void judge_consent(struct sim *sim, unsigned group)
+{
+    unsigned n = 0, n_silent = 0;
+
+    sim_for_each_host (h, sim) {
+        if (h->group == group && sim_changes(h)) {
+            n++;
+            n_silent += h->changed_ms == 0 && was_healthy(h) &&
+                entry_of(sim, h)->turn.state == TURN_SKIPPED;
+        }
+    }
+    if (2 * n_silent > n) {
+        sim_violate(sim, "consent: %u of %u hosts have never had the version", n_silent, n);
+    }
+}
+
 void sim_judge_write(struct sim *sim)
 {
     const struct coordinator *c = &sim->command.machine;
@@ -273,6 +290,9 @@ void sim_judge_write(struct sim *sim)
         return;
     }
     judge_witnesses(sim);
+    for (unsigned group = 0; group < SIM_GROUPS; group++) {
+        judge_consent(sim, group);
+    }
     if (c->counts[TURN_FAILED] > c->rules.max_failures.n) {
         sim_violate(sim, "write: %zu hosts have failed", c->counts[TURN_FAILED]);
     }

@@ -9,12 +9,28 @@
 
 enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
 
-enum habit { PASSES, REFUSES, IS_MUTE, HANGS, VANISHES, REFUSES_AT_LAST, MEETS_PUT, STOPS, PAUSES };
+enum habit {
+    PASSES,
+    REFUSES,
+    IS_MUTE,
+    HANGS,
+    VANISHES,
+    REFUSES_AT_LAST,
+    MEETS_PUT,
+    STOPS,
+    PAUSES,
+    IS_UNFIT,
+};
 
 struct scenario {
     struct coordinator c;
     struct apply_host hosts[HOSTS_MAX];
     enum habit habits[HOSTS_MAX];
+    /* These hosts shut down or lose their power as soon as a host of this wave has answered. */
+    const char *stopping, *vanishing;
+    unsigned event_wave;
+    const char *returning; /* before the recount */
+    size_t n_newcomers;    /* the last hosts */
     struct amount pace;
     struct strbuf trace;
     uint64_t now_ms, alarm_ms; /* from then on the gate fails */
@@ -25,6 +41,9 @@ struct scenario {
 static void begin(struct scenario *s, const char *names)
 {
     *s = (struct scenario){.c = {.rules.result_ms = RESULT_MS, .all.hosts = s->hosts},
+        .stopping = "",
+        .vanishing = "",
+        .returning = "",
         .now_ms = 1,
         .alarm_ms = UINT64_MAX};
     for (const char *name = names; *name != '\0'; name++) {
@@ -62,6 +81,7 @@ static void say(struct scenario *s, struct apply_host *h, enum call_result resul
         .round = h->turn.call.round,
         .result = result,
         .revision = 1,
+        .state = s->habits[h - s->hosts] == PAUSES ? SERVICE_PAUSED : SERVICE_UNHEALTHY,
         .service = "app"};
 
     coordinator_take_answer(&s->c, h, &answer, s->now_ms);
@@ -79,13 +99,13 @@ static void answer(struct scenario *s, struct apply_host *h)
         say(s, h, CALL_BACK);
     } else if (*habit == REFUSES || (*habit == REFUSES_AT_LAST && call->round > 0)) {
         say(s, h, CALL_REFUSED);
-    } else if (*habit == PAUSES && call->round > 0) {
+    } else if (*habit == IS_UNFIT || (*habit == PAUSES && call->round > 0)) {
         say(s, h, CALL_UNFIT);
     } else if (*habit == MEETS_PUT) {
         *habit = PASSES;
         say(s, h, CALL_OUTDATED);
     } else {
-        say(s, h, *habit == HANGS ? CALL_CLAIMED : CALL_PASSED);
+        say(s, h, *habit == HANGS || *habit == VANISHES ? CALL_CLAIMED : CALL_PASSED);
     }
     if (*habit == VANISHES) {
         coordinator_take_loss(&s->c, h, s->now_ms);
@@ -108,6 +128,34 @@ static void trace_call(struct scenario *s, struct host_list list)
     strbuf_append_char(&s->trace, ' ');
 }
 
+static void lose_hosts(struct scenario *s)
+{
+    host_table_for_each (h, s->c.all) {
+        if (h->turn.state != TURN_HOLDING || s->c.wave != s->event_wave) {
+            continue;
+        }
+        if (strstr(s->stopping, h->candidate.host) != NULL) {
+            say(s, h, CALL_BACK);
+        } else if (strstr(s->vanishing, h->candidate.host) != NULL) {
+            coordinator_take_loss(&s->c, h, s->now_ms);
+        }
+    }
+}
+
+static void recount(struct scenario *s)
+{
+    host_table_for_each (h, s->c.all) {
+        if (strstr(s->returning, h->candidate.host) != NULL) {
+            s->habits[h - s->hosts] = PASSES;
+            coordinator_take_return(&s->c, h);
+        }
+    }
+    for (size_t i = 0; i < s->n_newcomers; i++) {
+        coordinator_take_newcomer(&s->c, (struct host_table){s->hosts, s->c.all.n + 1});
+    }
+    coordinator_recounted(&s->c);
+}
+
 static void work(struct scenario *s, struct coordinator_action action)
 {
     if (action.work == COORDINATOR_CALL) {
@@ -116,6 +164,9 @@ static void work(struct scenario *s, struct coordinator_action action)
         for (size_t i = 0; i < action.hosts.n; i++) {
             answer(s, action.hosts.hosts[i]);
         }
+        lose_hosts(s);
+    } else if (action.work == COORDINATOR_RECOUNT) {
+        recount(s);
     } else if (action.work == COORDINATOR_WITHDRAW) {
         coordinator_withdrawn(&s->c);
     } else if (action.work == COORDINATOR_GATE) {
@@ -131,6 +182,7 @@ static void expect(struct scenario *s, const char *wanted)
 {
     s->c.on_result = on_result;
     s->c.data = s;
+    s->c.all.n -= s->n_newcomers;
     coordinator_init(&s->c);
     while (s->c.phase != PHASE_WRITTEN && s->c.phase != PHASE_STOPPED) {
         work(s, coordinator_next(&s->c, s->now_ms));
@@ -304,7 +356,146 @@ TEST(apply, a_paused_canary_is_replaced_for_a_whole_bake)
         "gate2@21 gate2@31 again:bc written");
 }
 
-TEST_MAIN(UNIT(apply, the_gate_watches_each_bake_and_all_hosts_verify_at_its_end),
+TEST(apply, half_of_a_group_may_drop_out_and_no_more)
+{
+    struct scenario s;
+
+    begin(&s, "abcd");
+    s.habits[2] = s.habits[3] = IS_MUTE;
+    expect(&s, "canary:a wave:bcd c=skipped d=skipped again:a written");
+
+    begin(&s, "abc");
+    s.habits[1] = s.habits[2] = IS_MUTE;
+    expect(&s, "canary:a wave:bc b=skipped c=skipped off:a stopped");
+
+    begin(&s, "abc");
+    s.habits[1] = s.habits[2] = IS_MUTE;
+    s.c.rules.is_revert = true;
+    expect(&s, "canary:a wave:bc b=skipped c=skipped written");
+}
+
+TEST(apply, hosts_that_were_mute_in_the_plan_count)
+{
+    struct scenario s;
+
+    begin(&s, "x");
+    turnout_add_asked(&s.c.turnout, "web", true);
+    expect(&s, "stopped");
+
+    begin(&s, "ab");
+    for (int i = 0; i < 3; i++) {
+        turnout_add_asked(&s.c.turnout, "web", i == 0);
+    }
+    s.habits[1] = IS_MUTE;
+    expect(&s, "canary:a wave:b b=skipped off:a stopped");
+}
+
+TEST(apply, a_second_canary_that_drops_out_with_the_version_stops_it)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abcdef");
+    s.stopping = "ab";
+    expect(&s, "canary:a a=skipped canary:b b=skipped stopped");
+
+    begin(&s, "abcd");
+    s.habits[0] = s.habits[1] = IS_MUTE;
+    expect(&s, "canary:a a=skipped canary:b b=skipped canary:c wave:d again:c written");
+}
+
+TEST(apply, only_a_whole_bake_excuses_a_stop)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abc");
+    s.stopping = "ab";
+    s.event_wave = 2;
+    expect(&s, "canary:a again:a wave:b again:ab wave:c a=skipped b=skipped again:c written");
+
+    begin_with_bakes(&s, "abc");
+    s.c.rules.waves.bake_ms = 0;
+    s.stopping = "ab";
+    s.event_wave = 2;
+    expect(&s, "canary:a wave:b wave:c a=skipped b=skipped off:c stopped");
+}
+
+TEST(apply, one_power_cut_after_the_canaries_is_no_verdict)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abcd");
+    s.vanishing = "a";
+    expect(&s, "canary:a a=lost stopped");
+
+    begin_with_bakes(&s, "abcd");
+    s.vanishing = "a";
+    s.event_wave = 2;
+    expect(&s, "canary:a again:a wave:b again:ab wave:cd a=skipped again:bcd written");
+
+    begin_with_bakes(&s, "abcd");
+    s.vanishing = "ab";
+    s.event_wave = 2;
+    expect(&s, "canary:a again:a wave:b again:ab wave:cd a=skipped b=lost off:cd stopped");
+
+    begin_with_bakes(&s, "abcd");
+    s.vanishing = "a";
+    s.event_wave = 2;
+    s.c.rules.is_strict = true;
+    expect(&s, "canary:a again:a wave:b again:ab wave:cd a=lost off:bcd stopped");
+}
+
+TEST(apply, a_canary_loses_its_veto_with_the_first_wave)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[0] = REFUSES_AT_LAST;
+    s.c.rules.max_failures.n = 1;
+    expect(&s, "canary:a wave:bc again:a a=refused written");
+}
+
+TEST(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake)
+{
+    struct scenario s;
+
+    begin_with_bakes(&s, "abc");
+    s.habits[1] = IS_MUTE;
+    s.returning = "b";
+    s.n_newcomers = 1;
+    expect(&s, "canary:a again:a wave:b b=skipped wave:bc again:a written");
+
+    begin(&s, "abc");
+    s.n_newcomers = 1;
+    s.habits[2] = REFUSES;
+    expect(&s, "canary:a wave:b wave:c c=refused off:ab stopped");
+
+    begin(&s, "abc");
+    s.n_newcomers = 1;
+    s.habits[2] = IS_UNFIT;
+    s.c.rules.is_strict = true;
+    expect(&s, "canary:a wave:b wave:c c=broken again:a written");
+}
+
+TEST(apply, a_strict_apply_rolls_back_when_its_time_is_over)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.pace.n = 1;
+    s.c.rules.waves_ms = 50;
+    s.c.rules.is_strict = true;
+    expect(&s, "canary:a wave:b off:a off:b stopped");
+}
+
+TEST_MAIN(UNIT(apply, half_of_a_group_may_drop_out_and_no_more),
+    UNIT(apply, hosts_that_were_mute_in_the_plan_count),
+    UNIT(apply, a_second_canary_that_drops_out_with_the_version_stops_it),
+    UNIT(apply, only_a_whole_bake_excuses_a_stop),
+    UNIT(apply, one_power_cut_after_the_canaries_is_no_verdict),
+    UNIT(apply, a_canary_loses_its_veto_with_the_first_wave),
+    UNIT(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake),
+    UNIT(apply, a_strict_apply_rolls_back_when_its_time_is_over),
+    UNIT(apply, the_gate_watches_each_bake_and_all_hosts_verify_at_its_end),
     UNIT(apply, a_failure_in_a_bake_spares_the_later_waves),
     UNIT(apply, a_pace_divides_a_wave_without_a_bake_between),
     UNIT(apply, a_paused_canary_is_replaced_for_a_whole_bake),

@@ -1,0 +1,195 @@
+/* Finds the hosts that have joined or returned since the apply began. They have missed the plan, so
+ * the site and the answers of the other hosts tell which of their services change. */
+#include "apply.h"
+#include "fleet_pages.h"
+#include "groups.h"
+
+enum {
+    SINGLE_READS_MAX = 8,     /* with more absent hosts, all records are read */
+    UNKNOWN_PACE_PERCENT = 25 /* for a service that has changed on no other host */
+};
+
+/* ---- their services ---- */
+
+static const struct plan_line *line_of_others(
+    const struct apply *a, const char *group, const char *service)
+{
+    for (size_t h = 0; h < a->answers.n; h++) {
+        const struct plan_answer *answer = &a->answers.hosts[h].answer;
+
+        for (size_t i = 0; i < answer->n_lines; i++) {
+            const struct plan_line *line = &answer->lines[i];
+            const bool is_of_group =
+                line->canary.group != NULL && strcmp(line->canary.group, group) == 0;
+
+            if (is_of_group && strcmp(line->service, service) == 0) {
+                return line;
+            }
+        }
+    }
+    return NULL;
+}
+
+static void add_line(
+    struct apply *a, struct plan_answer *answer, const char *group, const char *service)
+{
+    const struct plan_line *model = line_of_others(a, group, service);
+    struct plan_line line = {.service = text_keep(&answer->memory, service),
+        .result = PLAN_NO_CHECK,
+        .canary = {.group = group, .pace = {.n = UNKNOWN_PACE_PERCENT, .is_share = true}}};
+
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        if (strcmp(answer->lines[i].service, service) == 0) {
+            return;
+        }
+    }
+    if (model != NULL) {
+        line.canary = model->canary;
+        line.canary.is_unstarted = false;
+    } else {
+        line.canary.order = "";
+    }
+    LIST_ADD(answer->lines, answer->n_lines) = line;
+}
+
+/* A service too many does no harm: the host finds that its files stay the same. */
+static struct plan_answer guess_answer(
+    struct apply *a, const struct host_record *record, const json_t *groups)
+{
+    struct plan_answer answer = {0};
+
+    v3_for_each (group, groups) {
+        const struct site_group *g = site_find_group(&a->site, json_string_value(group));
+        json_auto_t *redefined = g != NULL ? apply_redefined(a, g) : NULL;
+
+        v3_for_each (service, redefined) {
+            add_line(a, &answer, g->name, json_string_value(service));
+        }
+    }
+    host_record_for_each (s, record) {
+        if (s->from[0] != '\0' && plan_concerns_service(&a->writes, s)) {
+            add_line(a, &answer, s->from, s->name);
+        }
+    }
+    return answer;
+}
+
+/* ---- the hosts ---- */
+
+static bool was_absent(const struct apply *a, const char *name)
+{
+    const struct apply_host *h = apply_host_named(a, name);
+
+    if (h != NULL) {
+        return h->has_dropped_out;
+    }
+    return json_object_get(a->hosts, name) == NULL || fleet_find(&a->fleet, name) == NULL ||
+        json_is_true(json_object_get(a->unproven, name));
+}
+
+static bool is_concerned(const struct apply *a, const json_t *groups)
+{
+    v3_for_each (group, groups) {
+        if (apply_touches(a, json_string_value(group))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_working_files(const struct host_record *record)
+{
+    host_record_for_each (s, record) {
+        if (s->from[0] != '\0' && s->rendered_revision != 0 &&
+            service_state_coarse(s->state) != HOST_DOWN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool can_be_called(const struct host_record *record)
+{
+    if (record == NULL || !record->is_alive || record->head.pause.is_set) {
+        return false;
+    }
+    return !host_head_is_old(&record->head) && has_working_files(record);
+}
+
+static void admit(struct apply *a, const struct host_record *record, json_t *groups)
+{
+    _cleanup_(plan_answer_deinit) struct plan_answer answer = {0};
+    struct apply_host *known = apply_host_named(a, record->head.name);
+
+    if (known != NULL) {
+        coordinator_take_return(&a->turns, known);
+        return;
+    }
+    answer = guess_answer(a, record, groups);
+    apply_add_newcomer(a, record->head.name, groups, &answer);
+}
+
+/* pattern NULL: all records are read. */
+static int admit_running(struct apply *a, const char *pattern, json_t *absent)
+{
+    _cleanup_fleet_ struct fleet now = {0};
+    const int r = fleet_read(a->cli, pattern, &now, &a->error);
+
+    for (size_t i = 0; i < now.n && r == 0; i++) {
+        const char *name = now.hosts[i]->head.name;
+        json_t *groups = json_object_get(absent, name);
+
+        if (groups != NULL && can_be_called(now.hosts[i])) {
+            admit(a, now.hosts[i], groups);
+        }
+    }
+    return r;
+}
+
+int apply_admit_newcomers(struct apply *a)
+{
+    json_auto_t *all = NULL, *absent = json_object();
+    const char *name;
+    json_t *groups;
+    int r = groups_read_hosts(a->cli->rpc, &all, &a->error);
+
+    json_object_foreach(all, name, groups)
+    {
+        if (was_absent(a, name) && is_concerned(a, groups)) {
+            (void)json_object_set(absent, name, groups);
+        }
+    }
+    if (r == 0 && json_object_size(absent) > SINGLE_READS_MAX) {
+        return admit_running(a, NULL, absent);
+    }
+    json_object_foreach(absent, name, groups)
+    {
+        r = r != 0 ? r : admit_running(a, name, absent);
+    }
+    return r;
+}
+
+json_t *apply_settle_newcomers(struct apply *a)
+{
+    json_auto_t *all = NULL;
+    json_t *uncalled = json_array(), *groups;
+    const char *name;
+
+    host_table_for_each (h, a->turns.all) {
+        if (h->is_newcomer && h->turn.state != TURN_SKIPPED &&
+            json_object_get(a->hosts, h->candidate.host) == NULL) {
+            (void)json_object_set_new(a->hosts, h->candidate.host, texts_json(h->groups));
+        }
+    }
+    (void)groups_read_hosts(a->cli->rpc, &all, NULL); /* it only informs */
+    json_object_foreach(all, name, groups)
+    {
+        const bool is_known =
+            json_object_get(a->hosts, name) != NULL || apply_host_named(a, name) != NULL;
+
+        if (!is_known && is_concerned(a, groups)) {
+            json_array_append_new(uncalled, text_json(name));
+        }
+    }
+    return uncalled;
+}
