@@ -69,13 +69,31 @@ enum verdict {
 /* ---- the members ---- */
 
 static void pause_requests(struct v3_client *c);
+static void leave_own_member(struct v3_client *c);
 static void prefer_relays(struct v3_client *c, uv_loop_t *loop);
 static void on_members_timer(uv_timer_t *timer);
+
+static bool has_own_member(const struct v3_client *c)
+{
+    return c->options.load_member_tls != NULL;
+}
+
+static bool load_member_tls(struct v3_client *c)
+{
+    return has_own_member(c) && c->options.load_member_tls(c->options.data, &c->options.tls);
+}
+
+static void plan_members_request(struct v3_client *c)
+{
+    uint64_t ms = MAX((clock_boot_ms() - c->members_changed_ms) / 8, (uint64_t)V3_MEMBERS_MIN_MS);
+
+    (void)uv_timer_start(
+        c->members_timer, on_members_timer, MIN(ms, (uint64_t)V3_MEMBERS_MAX_MS), 0);
+}
 
 static void on_members(void *data, const struct v3_reply *reply)
 {
     struct v3_client *c = data;
-    uint64_t now = clock_boot_ms(), ms;
     _cleanup_free_ char *members = NULL;
 
     if (reply->outcome == V3_OK) {
@@ -83,30 +101,42 @@ static void on_members(void *data, const struct v3_reply *reply)
     }
     if (members != NULL) {
         log_info("the store has members=%s", members);
-        c->members_changed_ms = now;
+        c->members_changed_ms = clock_boot_ms();
         c->options.on_members(c->options.data, members);
     }
-    ms = MAX((now - c->members_changed_ms) / 8, (uint64_t)V3_MEMBERS_MIN_MS);
-    (void)uv_timer_start(
-        c->members_timer, on_members_timer, MIN(ms, (uint64_t)V3_MEMBERS_MAX_MS), 0);
+    plan_members_request(c);
+}
+
+static struct v3_request *request_members(struct v3_client *c)
+{
+    return v3_post(c, V3_READ, "/cluster/member/list", json_object(), on_members, c);
 }
 
 static void on_members_timer(uv_timer_t *timer)
 {
     struct v3_client *c = timer->data;
 
-    (void)v3_post(c, V3_READ, "/cluster/member/list", json_object(), on_members, c);
+    if (!has_own_member(c)) {
+        (void)request_members(c);
+    } else if (load_member_tls(c) && c->endpoints.current == 0) {
+        request_members(c)->untried =
+            0; /* only the own member's reply tells which are the others */
+    } else {
+        plan_members_request(c);
+    }
 }
 
-/* Begins anywhere, and follows the list of members. The store on the same host has no substitute.
- */
+/* Begins anywhere, and follows the list of members. */
 static void follow_members(struct v3_client *c, uv_loop_t *loop)
 {
     const char *members = c->options.members;
     uint32_t chance = 0;
 
-    if (c->endpoints.list[0]->unix_socket != NULL) {
+    if (c->endpoints.list[0]->unix_socket != NULL && !has_own_member(c)) {
         return;
+    }
+    if (has_own_member(c) && !load_member_tls(c)) {
+        members = NULL;
     }
     (void)endpoints_add(&c->endpoints, members != NULL ? members : "", NULL);
     c->options.members = NULL; /* the caller's */
@@ -124,7 +154,7 @@ static void follow_members(struct v3_client *c, uv_loop_t *loop)
 static void leave_endpoint(struct v3_client *c, struct endpoint *endpoint)
 {
     if (endpoint->is_relay && endpoint == c->endpoints.list[c->endpoints.current]) {
-        pause_requests(c);
+        (has_own_member(c) ? leave_own_member : pause_requests)(c);
     }
     endpoint->lacks_json = endpoint->lacks_grpc = false;
     endpoints_leave(&c->endpoints, endpoint);
@@ -178,7 +208,9 @@ int v3_client_new(
     if (rc == 0 && c->endpoints.n == 0) {
         rc = address_parse("", ADDRESS_ENDPOINT, &(struct address){0}, reterr);
     }
-    if (rc == 0 && options->relays != NULL && options->on_members != NULL) {
+    if (rc == 0 && has_own_member(c)) {
+        rc = endpoints_add(&c->relays, c->given, reterr);
+    } else if (rc == 0 && options->relays != NULL && options->on_members != NULL) {
         rc = endpoints_add(&c->relays, options->relays, reterr);
     }
     rc = rc == 0 ? check_files(&options->tls, reterr) : rc;
@@ -221,9 +253,14 @@ struct v3_client *v3_client_free(struct v3_client *c)
     return NULL;
 }
 
-const char *v3_client_endpoint(const struct v3_client *c)
+const char *v3_client_current_endpoint(const struct v3_client *c)
 {
     return c->endpoints.list[c->endpoints.current]->text;
+}
+
+const char *v3_client_endpoint(const struct v3_client *c)
+{
+    return has_own_member(c) ? c->given : v3_client_current_endpoint(c);
 }
 
 void v3_client_start_at(struct v3_client *c, size_t endpoint)
@@ -801,6 +838,15 @@ static void pause_requests(struct v3_client *c)
     }
 }
 
+/* A single host needs no pause. The timer ends the streams, which a frozen member leaves open. */
+static void leave_own_member(struct v3_client *c)
+{
+    if (c->endpoints.n > 1) {
+        (void)load_member_tls(c);
+        (void)uv_timer_start(c->relays_timer, on_relays_timer, 0, 0);
+    }
+}
+
 static struct v3_request *stream_elsewhere(const struct v3_client *c)
 {
     list_for_each (it, &c->requests) {
@@ -820,7 +866,8 @@ static void on_probed(void *data, const struct v3_reply *reply)
 
     for (size_t i = 0; reply->outcome == V3_OK && !c->is_pausing && i < c->relays.n; i++) {
         if (c->endpoints.list[i] == probe->endpoint) {
-            log_info("returns to its relay endpoint=%s", probe->endpoint->text);
+            log_info("returns to its %s endpoint=%s", has_own_member(c) ? "member" : "relay",
+                probe->endpoint->text);
             c->endpoints.current = i;
             (void)uv_timer_start(c->relays_timer, on_relays_timer, 0, 0);
         }

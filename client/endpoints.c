@@ -144,6 +144,9 @@ void endpoints_prefer(struct endpoints *e, const struct endpoints *relays, uint3
  * host to itself. And nobody may lead a client with TLS to a server that proves nothing. */
 static bool is_of_use(const struct endpoint *e, const struct endpoint *current)
 {
+    if (current->unix_socket != NULL) {
+        return e->is_tls; /* the member's certificate replaces the login of the socket */
+    }
     return (!e->is_loopback || current->is_loopback) && e->is_tls == current->is_tls;
 }
 
@@ -210,6 +213,17 @@ static uint64_t cluster_of(const json_t *reply)
     return v3_uint(json_object_get(reply, "header"), "cluster_id");
 }
 
+static bool can_serve(const json_t *member, const json_t *reply, const struct endpoint *current)
+{
+    uint64_t sender = v3_uint(json_object_get(reply, "header"), "member_id");
+
+    if (json_is_true(json_object_get(member, "isLearner"))) {
+        return false;
+    }
+    /* The port of the member behind a socket fails together with the socket. */
+    return current->unix_socket == NULL || v3_uint(member, "ID") != sender;
+}
+
 char *endpoints_follow(struct endpoints *e, const json_t *reply, const char *given)
 {
     struct endpoint *current = e->list[e->current];
@@ -220,7 +234,7 @@ char *endpoints_follow(struct endpoints *e, const json_t *reply, const char *giv
 
     json_array_foreach(json_object_get(reply, "members"), i, member)
     {
-        if (!json_is_true(json_object_get(member, "isLearner"))) {
+        if (can_serve(member, reply, current)) {
             add_member(&new, member, cluster_of(reply), current);
         }
     }

@@ -55,6 +55,7 @@ void endpoints_prefer(struct endpoints *e, const struct endpoints *relays, uint3
  * in `given`. The current endpoint stays. Nothing changes if the current endpoint is an address
  * that no member announces: it is a proxy, or in another network, from which the URLs lead nowhere.
  * URLs without TLS are left out if the current endpoint has it, and the other way round.
+ * A socket that is preferred like a relay gets the URLs with TLS of the other members.
  * Returns the members' URLs with commas between them, the caller's, or NULL if nothing has changed.
  */
 char *endpoints_follow(struct endpoints *e, const json_t *reply, const char *given);

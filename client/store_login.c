@@ -98,6 +98,18 @@ static int join(struct store_login *l, const struct store_login_spec *spec, stru
     return 0;
 }
 
+static bool load_member_tls(void *data, struct tls_files *ret)
+{
+    struct store_login *l = data;
+
+    return member_files_copy(&l->member_files, l->member_dir, ret);
+}
+
+static bool has_own_login(const struct v3_options *o)
+{
+    return o->user != NULL || o->tls.ca != NULL || o->tls.cert != NULL;
+}
+
 int store_login_open(
     struct store_login *l, uv_loop_t *loop, const struct store_login_spec *spec, struct err *reterr)
 {
@@ -119,6 +131,10 @@ int store_login_open(
         o->relays = has_own_endpoints ? c->relays : NULL;
         l->renewer = spec->is_read_only ? NULL : credentials_renewer_new(loop, c);
     }
+    if (spec->member_dir != NULL && !has_own_login(o)) {
+        l->member_dir = spec->member_dir;
+        o->load_member_tls = load_member_tls;
+    }
     o->endpoints = l->endpoints = xstrdup(has_own_endpoints ? c->endpoints : o->endpoints);
     o->password = l->password = o->password != NULL ? xstrdup(o->password) : NULL;
     o->prefers_grpc = true;
@@ -138,6 +154,7 @@ void store_login_close(struct store_login *l)
     (void)v3_client_free(l->client);
     (void)credentials_renewer_free(l->renewer);
     credentials_deinit(&l->credentials);
+    member_files_deinit(&l->member_files);
     free(l->endpoints);
     free(l->members);
     free(l->password);

@@ -4,6 +4,7 @@
 #define DECREE_CLIENT_STORE_LOGIN_H
 
 #include "credentials.h"
+#include "member_files.h"
 
 struct store_login_spec {
     const char *state_dir; /* must outlive the login */
@@ -12,6 +13,10 @@ struct store_login_spec {
     bool endpoints_are_default;      /* the endpoints of the credentials win */
     struct credentials_request join; /* its token may be NULL */
     bool is_read_only;               /* writes no file, so neither joins nor renews */
+    /* The data directory, if the endpoint is the socket of the member on this host; or NULL.
+     * Without a login of its own, the daemon then uses the other members too. Must outlive the
+     * login. */
+    const char *member_dir;
 };
 
 /* Begin with {0}. Must not move once it is open. */
@@ -23,7 +28,8 @@ struct store_login {
     char *endpoints, *members, *password; /* owned; for options */
 
     /* Private. */
-    const char *state_dir;
+    const char *state_dir, *member_dir;
+    struct member_files member_files;
     bool is_read_only;
     struct credentials credentials;
     struct credentials_renewer *renewer; /* owned; or NULL */

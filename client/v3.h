@@ -86,6 +86,10 @@ struct v3_options {
      * pause for up to V3_MOVE_MS, and go to the next relay or to a member. The client returns when
      * a relay serves again: its streams end then. */
     const char *relays;
+    /* With on_members, if the only endpoint is the socket of the member on this host: the other
+     * members serve while this member is away, and the client returns as to a relay. The callback
+     * sets the current files for TLS, or returns false if the member has none. */
+    bool (*load_member_tls)(void *data, struct tls_files *ret);
 };
 
 /* Makes *ret, the caller's. Connects to nothing yet. Returns DECREE_EINVALID_CONFIG, with a text
@@ -100,6 +104,9 @@ void v3_client_set_token(struct v3_client *c, const char *token);
 /* Replaces the option `prefers_grpc`. */
 void v3_client_prefer_grpc(struct v3_client *c, bool prefers);
 /* The endpoint for the next request, as the options gave it. The string belongs to the client. */
+const char *v3_client_current_endpoint(const struct v3_client *c);
+/* The same, but with load_member_tls always the socket. Callers derive facts about the host from
+ * it, such as its address, and these must not change while its member restarts. */
 const char *v3_client_endpoint(const struct v3_client *c);
 /* Makes the next request begin at this endpoint, counted from 0 in the order of the options. */
 void v3_client_start_at(struct v3_client *c, size_t endpoint);

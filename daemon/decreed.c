@@ -80,6 +80,7 @@ static _noreturn_ void become_agent(const struct options *o)
     _cleanup_free_ char *program = program_path("decreed-agent");
     _cleanup_free_ char *endpoints = option_endpoints(o);
     _cleanup_free_ char *state_dir = option_state_dir(o);
+    _cleanup_free_ char *member_dir = option_member_dir(o);
     const char *argv[OPT_END * 2 + 6] = {"decreed-agent"};
     int argc = options_to_argv(o, FOR_AGENT, argv, 1);
 
@@ -89,6 +90,9 @@ static _noreturn_ void become_agent(const struct options *o)
     if (role_of(o) == ROLE_BOTH && !option_is_set(o, OPT_ENDPOINTS)) {
         argv[argc++] = "--endpoints";
         argv[argc++] = endpoints;
+    }
+    if (member_dir != NULL) {
+        (void)setenv(MEMBER_DIR_VARIABLE, member_dir, 1);
     }
     if (role_of(o) == ROLE_BOTH && option_flag(o, OPT_SECURE) &&
         strstr(endpoints, "https://") != NULL) {

@@ -153,6 +153,16 @@ static int read_program(
         : read_signal(o, OPT_EXEC_KILL_SIGNAL, &ret->kill_signal, reterr);
 }
 
+/* The caller's, or NULL. The commands of services must not inherit the variable. */
+static char *take_member_dir(const struct options *o)
+{
+    const char *passed = getenv(MEMBER_DIR_VARIABLE);
+    char *dir = passed != NULL ? xstrdup(passed) : option_member_dir(o);
+
+    (void)unsetenv(MEMBER_DIR_VARIABLE);
+    return dir;
+}
+
 /* password is NULL without a login. */
 static int run_agent(
     const struct options *o, const char *password, const struct program_spec *program)
@@ -160,6 +170,7 @@ static int run_agent(
     bool has_diff = option_flag(o, OPT_DIFF), is_preview = has_diff || option_flag(o, OPT_RENDER);
     _cleanup_free_ char *endpoints = option_endpoints(o);
     _cleanup_free_ char *state_dir = option_state_dir(o);
+    _cleanup_free_ char *member_dir = take_member_dir(o);
     _cleanup_join_token_ struct join_token token = {0};
     bool joins = find_token(o, state_dir, &token);
     _cleanup_free_ char *name = agent_name(o, state_dir, joins ? &token : NULL, is_preview);
@@ -175,6 +186,7 @@ static int run_agent(
               "and --password-file, or with --cert and --key",
         .token = joins ? &token : NULL,
         .endpoints_are_default = !option_is_set(o, OPT_ENDPOINTS),
+        .member_dir = member_dir,
         .conf_dir = option_string(o, OPT_CONF_DIR),
         .state_dir = state_dir,
         .prefix = "",

@@ -33,7 +33,8 @@ struct agent_options {
     /* A host that has joined uses its own credentials, unless `tls` names files. It uses the
      * endpoints of its cluster too, if this is set. */
     bool endpoints_are_default;
-    const char *values; /* NULL: of the store; else as in local_values.h */
+    const char *member_dir; /* see store_login.h */
+    const char *values;     /* NULL: of the store; else as in local_values.h */
     const char *conf_dir;
     const char *state_dir; /* absolute; made if missing, 0700 */
     const char *prefix;    /* confd's -prefix, or "" */

@@ -113,7 +113,7 @@ static void settle(void *data)
 
 static void log_contact(const struct source *s, enum sync_contact contact, const char *error)
 {
-    const char *endpoint = v3_client_endpoint(s->link.client);
+    const char *endpoint = v3_client_current_endpoint(s->link.client);
     const char *files = s->has_saved_keys && !s->feeds.has_followed
         ? "files are rendered from the keys of the last run"
         : "files stay as they are";

@@ -10,6 +10,7 @@ int store_link_open(
             .user = o->user,
             .password = o->password},
         .endpoints_are_default = o->endpoints_are_default,
+        .member_dir = o->once ? NULL : o->member_dir,
         .join = {.token = o->token, .name = o->name},
         .is_read_only = o->preview != PREVIEW_NONE};
     int rc = o->values != NULL ? v3_client_new(loop, &spec.options, &l->client, reterr)

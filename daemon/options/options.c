@@ -401,6 +401,13 @@ char *option_endpoints(const struct options *o)
                                : xstrdup(option_string(o, OPT_LISTEN_CLIENT_URLS));
 }
 
+char *option_member_dir(const struct options *o)
+{
+    _cleanup_free_ char *socket_path = option_agent_socket(o);
+
+    return socket_path != NULL && !option_is_set(o, OPT_ENDPOINTS) ? agent_data_dir(o) : NULL;
+}
+
 struct tls_files option_tls_files(const struct options *o)
 {
     return tls_files_of(

@@ -237,6 +237,9 @@ enum {
  * Also the origin of a name from this file. */
 #define KEPT_NAME_FILE "member-name"
 #define JOIN_VARIABLE "DECREE_JOIN"
+/* decreed passes option_member_dir to its agent, for which the socket looks like a given endpoint.
+ */
+#define MEMBER_DIR_VARIABLE "DECREED_MEMBER_DIR"
 /* The origin of "role = both", if a token for members overrules "role = agent" in the file. */
 #define PROMOTED_ORIGIN "the token"
 /* decreed-agent JOIN_MEMBER_WORD DATA-DIR NAME PEER-URL…: gets the credentials of a new host. */
@@ -283,6 +286,8 @@ char *option_data_dir(const struct options *o);
 char *option_state_dir(const struct options *o);
 char *option_agent_socket(const struct options *o);
 char *option_endpoints(const struct options *o);
+/* The data directory, if the agent's endpoint is by default the socket of a member; else NULL. */
+char *option_member_dir(const struct options *o);
 /* Of the agent. The strings are o's. */
 struct tls_files option_tls_files(const struct options *o);
 /* At most OPTION_ITEMS_MAX words or URLs, the URLs without a slash at their end. Not for endpoints.

@@ -167,6 +167,23 @@ class Store(unittest.TestCase):
             b.run("systemctl restart decreed")
             wait(a, "decree status | grep 'ok (relay'")
 
+    def test_the_agent_of_a_stopped_member_uses_the_other_members(self):
+        with Host("a") as a, Host("b") as b, Host("c") as c:
+            connect(a, b, c)
+            for h in a, b, c:
+                install(h)
+            a.write("/etc/decree/conf.d/a.conf", "[file a]\nsrc = a\ndest = /etc/a\nkeys = /a\n")
+            a.write("/etc/decree/templates/a", '{{getv "/a"}}')
+            a.run("systemctl start decreed decreed-agent")
+            for h in b, c:
+                h.run(a.run("decree token create").stdout)
+            wait(a, "grep , /var/lib/decree-agent/members")
+            a.run("systemctl stop decreed")
+            wait(b, "decree put /a away")
+            wait(a, "grep away /etc/a")
+            a.run("systemctl start decreed")
+            wait(a, "journalctl -u decreed-agent | grep 'returns to its member'")
+
     def test_hosts_join_and_start_without_a_majority(self):
         with Host("a") as a, Host("b") as b:
             def token(kind):

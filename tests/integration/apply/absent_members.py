@@ -1,0 +1,115 @@
+"""The agent on a member's host uses the other members while its own member is away."""
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import unittest
+
+from cluster import until
+from secure import Agent, flags
+from site_lab import LIMIT_S, SiteLab
+
+
+@contextlib.contextmanager
+def stopped(member):
+    member.stop()
+    yield
+    member.up()
+
+
+@contextlib.contextmanager
+def frozen(member):
+    os.kill(member.pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(member.pid, signal.SIGCONT)
+
+
+def start_agent(agent, member, *words):
+    return agent.start("--data-dir", member.data_dir, *words)
+
+
+def await_log(agent, text):
+    until(LIMIT_S, f"{agent.name} logs '{text}'", lambda: text in agent.log(), 0.1)
+
+
+def is_on_socket(agent):
+    return agent.log().rpartition("following the store endpoint=")[2].startswith("unix:")
+
+
+class WebMembers(SiteLab):
+    """Three members, each with an agent of the group web."""
+
+    def __init__(self, *options):
+        super().__init__(3, options)
+
+    def deploy(self):
+        for member in self.members:
+            agent = Agent(self, member.name, f"host-{member.name}")
+            shutil.rmtree(f"{agent.dir}/conf.d")
+            start_agent(agent, member, "--services-from-store")
+        self.root("token", "create", "--agent", "--group", "web")
+        for agent in self.agents:
+            await_log(agent, "the store has members=")
+            until(LIMIT_S, "the host is in its group",
+                  lambda agent=agent: self.store.attempt("group", "add", "web", agent.name).returncode == 0, 0.1)
+        self.apply()
+        until(LIMIT_S, "all hosts have files", lambda: self.files() == ["v1 one"] * 3)
+        self.write({"values.yaml": "web:\n  a: two\n"})
+
+    def service(self, *words, **more):
+        return super().service(*words, **more).replace("{{.host}}", "host-{{.host}}")
+
+    def login_everywhere(self):
+        return [*flags(self.store.file("")), "--endpoints", ",".join(member.url for member in self.members)]
+
+
+class AbsentMembers(unittest.TestCase):
+    def test_a_host_takes_a_version_without_its_member_and_returns(self):
+        with WebMembers() as lab:
+            lab.deploy()
+            alive = json.loads(lab.root("get", "_decree/alive/m3", "-o", "json"))["kvs"]
+            with stopped(lab.members[2]):
+                self.assertIn("3 of 3 hosts", lab.apply("--strict"))
+                self.assertEqual(lab.files(), ["v1 two"] * 3)
+                self.assertTrue(json.loads(lab.value("_decree/hosts/m3").splitlines()[0])["beside_member"])
+            await_log(lab.agents[2], "returns to its member")
+            until(LIMIT_S, "the agent follows its member", lambda: is_on_socket(lab.agents[2]), 0.1)
+            self.assertEqual(json.loads(lab.root("get", "_decree/alive/m3", "-o", "json"))["kvs"], alive)
+
+    def test_an_agent_leaves_a_frozen_member(self):
+        with WebMembers() as lab:
+            agent = start_agent(Agent(lab, "web"), lab.members[2])
+            await_log(agent, "the store has members=")
+            with frozen(lab.members[2]):
+                agent.follows(lab.store, "x")
+
+    def test_an_agent_starts_without_its_member_unless_its_endpoint_is_given(self):
+        with WebMembers() as lab:
+            member = lab.members[2]
+            agent = start_agent(Agent(lab, "web"), member)
+            await_log(agent, "the store has members=")
+            self.assertNotIn(member.url, agent.log())
+            agent.stop()
+            member.stop()
+            start_agent(agent, member).follows(lab.store, "x")
+            self.expect_no_store(agent, member, "--endpoints", f"unix://{member.data_dir}/agent.sock")
+
+            # The store's user must not lead root to another key.
+            key = pathlib.Path(member.file("own.key"))
+            key.symlink_to(key.rename(f"{lab.folder}/key"))
+            self.expect_no_store(agent, member)
+
+    def expect_no_store(self, agent, member, *words):
+        agent.stop()
+        os.remove(f"{agent.dir}/log")
+        await_log(start_agent(agent, member, *words), "waiting for the store on this host")
+        self.assertNotIn("https://", agent.log())
+
+
+if __name__ == "__main__":
+    unittest.main()
