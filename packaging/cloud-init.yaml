@@ -1,5 +1,6 @@
 #cloud-config
-# Lets a new machine join as an agent. Replace the URL and the token, for example by the token of:
+# Lets a new machine join as an agent, and wait for its files. Replace the URL and the token, for
+# example by the token of:
 #
 #     decree token create --agent --group web --ttl 8760h --forget-after 2h
 #
@@ -27,8 +28,19 @@ runcmd:
         sleep 5
       done
     }
-    join_cluster() { DECREE_JOIN=$(cat /run/decree-token) decreed; }
+    join_and_write_files() {
+      DECREE_JOIN=$(cat /run/decree-token) decreed-agent --once --services-from-store --state-dir /var/lib/decree-agent
+    }
   - retry curl -fsS --connect-timeout 20 --speed-time 60 -o /var/tmp/decree.deb https://files.example.org/decree-0.4.0-linux-amd64.deb
   # For the RPM: retry dnf install -y /var/tmp/decree.rpm
   - retry env DEBIAN_FRONTEND=noninteractive apt-get install -y /var/tmp/decree.deb
-  - retry join_cluster
+  # Install the programs that Decree configures before this point.
+  - systemctl stop decreed-agent
+  # The agent starts after a failure too, so that `decree hosts` shows the reason.
+  - (retry join_and_write_files); code=$?
+  - systemctl start decreed-agent || exit
+  - test $code = 0 || exit $code
+  # The files do not prove that a service runs. Add your health check, such as:
+  # - retry curl -fsS --max-time 5 http://localhost/health
+  # Replace this line by the command that admits traffic, such as the signal for your autoscaler.
+  - echo "Decree has written the files of this host"

@@ -164,7 +164,7 @@ class Portable(unittest.TestCase):
             b.run("sh /tmp/runcmd >/tmp/log 2>&1 &")
             for obstacle, host, remedy in (("curl:", b, "mv /tmp/decree.deb /tmp/late.deb"),
                                            ("Could not get lock", b, "systemctl stop upgrades"),
-                                           ("cannot reach the store", a, "systemctl start decreed")):
+                                           ("has not joined: .*Connection refused", a, "systemctl start decreed")):
                 wait(b, f"grep '{obstacle}' /tmp/log")
                 host.run(remedy)
             await_app(b, "hello")
