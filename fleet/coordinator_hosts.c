@@ -230,11 +230,18 @@ void coordinator_take_return(struct coordinator *c, struct apply_host *h)
     }
 }
 
+static const char *cause_of_silence(const struct apply_host *h)
+{
+    if (h->turn.has_passed && h->turn.call.back.wave > 1) { /* see PARTICIPANT_LEAVE */
+        return "its agent has stopped, and the new files stay until it starts again";
+    }
+    return h->turn.has_claimed ? "its agent has stopped" : "it has not claimed its turn";
+}
+
 void turn_skip_mute(struct coordinator *c, struct apply_host *h)
 {
     h->turn.call.is_called_off = true;
-    drop_out(c, h, RESULT_SKIPPED,
-        because(h->turn.has_claimed ? "its agent has stopped" : "it has not claimed its turn"));
+    drop_out(c, h, RESULT_SKIPPED, because(cause_of_silence(h)));
 }
 
 void turn_leave(struct coordinator *c, struct apply_host *h)

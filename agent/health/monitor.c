@@ -325,7 +325,8 @@ void monitor_expect_reload(struct monitor *m, bool is_live_only)
     }
 }
 
-/* Live keys may change all the time, so the success of their change answers a question too. */
+/* Live keys may change all the time, so the success of their change answers a question too. It
+ * does not replace the samples after an outage, since a change tries until it succeeds. */
 void monitor_take_run_of_change(
     struct monitor *m, enum sign_id id, struct sign_run run, const struct reason *why)
 {
@@ -336,7 +337,9 @@ void monitor_take_run_of_change(
         return;
     }
     if (run.ok) {
-        w->is_asked = w->is_doubted = false;
+        w->is_asked = w->n_wanted > 0 && w->n_allowed > 0;
+        w->n_allowed -= w->is_asked;
+        w->is_doubted = false;
     } else if (sign_has_lasted(&m->judge.signs[id], FAILING_MS)) {
         w->is_asked = w->is_doubted = true;
     }

@@ -60,13 +60,21 @@ void runner_set_values(struct runner *r, struct inputs *values)
     }
 }
 
-void runner_keep_files(struct runner *r, int64_t revision)
+/* Files that the last agent has left have no terms. The site has their definition by now. */
+void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision)
 {
+    const struct service *s = runner_has_terms(r) ? r->terms.s : r->feed.s;
+
+    if (!runner_has_terms(r)) {
+        cycle_put_aside(&r->cycle);
+        cycle_adopt_values(
+            &r->cycle, values != NULL ? service_adopt_inputs(s, values) : NULL, true);
+    }
     cycle_keep_values(&r->cycle, revision);
     kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
     if (revision != 0) {
-        service_replace(&r->installed, r->terms.s);
-        service_replace(&r->kept, r->terms.s);
+        service_replace(&r->installed, s);
+        service_replace(&r->kept, s);
         service_replace(&r->former, NULL);
     }
 }
@@ -81,9 +89,8 @@ void runner_release(struct runner *r)
     inputs_replace(&r->terms.values, NULL);
     r->terms = (struct runner_terms){0};
     service_replace(&r->s, r->stored);
-    if (r->installed != NULL) { /* so a service that a version has switched on stays announced */
-        runner_set_off(r, r->installed->is_off);
-    }
+    /* So a service that a version has switched on stays announced. */
+    runner_set_off(r, r->installed != NULL ? r->installed->is_off : r->s->when != NULL);
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);
     r->feed.is_held = false;

@@ -34,8 +34,9 @@ void runner_set_values(struct runner *r, struct inputs *values);
 void runner_recall_files(struct runner *r, bool is_new);
 /* It goes on with the next event. */
 void runner_set_terms(struct runner *r, const struct runner_terms *terms);
-/* The files of the last terms stay for good. revision: of their version; 0: it is the same. */
-void runner_keep_files(struct runner *r, int64_t revision);
+/* The present files, which have these values, stay for good. revision: of their version; 0: it is
+ * the same. */
+void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision);
 /* The kept values with the newest live keys, the caller's. NULL if these keys have not moved, or
  * cannot be rendered with the previous templates. */
 struct inputs *runner_moved_values(const struct runner *r);

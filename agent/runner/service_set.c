@@ -431,6 +431,12 @@ static const struct service *announced(void *data)
     return service_set_awaits_version(e) != NULL ? runner_installed(e->runner) : e->feed->s;
 }
 
+/* A version that changes only values shares the definition, and so its condition. */
+static bool is_off(const struct service_entry *e, const struct service *s)
+{
+    return e->feed->is_held && e->announced == NULL ? e->was_off : s->is_off;
+}
+
 void service_set_announce(const struct service_set *set)
 {
     if (set->runners.announcer == NULL || set->stop != STOP_NONE) {
@@ -439,7 +445,7 @@ void service_set_announce(const struct service_set *set)
     service_set_for_each_with_guests (e, set) {
         const struct service *s = announced(e);
 
-        if (s != NULL && !s->is_off) {
+        if (s != NULL && !is_off(e, s)) {
             announcer_want(set->runners.announcer, &s->announce);
         }
     }
@@ -475,6 +481,7 @@ struct service_entry *service_set_hold(struct service_set *set, const struct ser
         e->is_guest = true;
     }
     watch_units(set, s);
+    e->was_off = e->feed->s->is_off;
     runner_hold(e->runner);
     return e;
 }

@@ -27,6 +27,7 @@ struct service_entry {
     bool is_guest;                   /* only the turn's version has this service */
     bool is_dropped;                 /* no longer configured: it leaves after the turn */
     const struct service *announced; /* in place of its own definition; borrowed, or NULL */
+    bool was_off;                    /* when its hold began */
 
     bool is_test_due;        /* see host_tests.c */
     int64_t waived_revision; /* see late_host.c */

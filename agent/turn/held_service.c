@@ -33,7 +33,7 @@ static void on_job(uv_work_t *request, int status _unused_)
             x->job.work == HOLD_COMMIT ? "record the new files" : "put the previous files back",
             x->job.error.text, x->name);
     } else if (x->job.work == HOLD_COMMIT) {
-        runner_keep_files(x->entry->runner, x->job.revision);
+        runner_keep_files(x->entry->runner, held_service_values(x), x->job.revision);
     }
     if (x->job.error.text != NULL && x->job.work == HOLD_RESTORE) {
         x->machine.aftermath = "it cannot put the previous files back yet";
@@ -182,7 +182,7 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
             .has_undone = x->undone.n > 0 && x->job.error.text == NULL,
             .has_moved = x->moved != NULL});
     if (before == HOLD_REFRESHING && x->machine.state != before && x->moved != NULL) {
-        runner_keep_files(x->entry->runner, 0);
+        runner_keep_files(x->entry->runner, held_service_values(x), 0);
     }
     work(x, what, orders);
     return what != HOLD_WAIT;
@@ -204,9 +204,17 @@ struct held_service *held_service_new(
     return x;
 }
 
-void held_service_reopen(struct held_service *x)
+void held_service_reopen(struct held_service *x, struct inputs *left_consume)
 {
+    x->left = left_consume;
     x->machine.has_checkpoint = checkpoint_reopen(&x->checkpoint) == 0;
+}
+
+struct inputs *held_service_values(const struct held_service *x)
+{
+    const struct cycle *c = x->machine.cycle;
+
+    return x->entry != NULL && c->aside.is_set ? c->values.kept : x->left;
 }
 
 void held_service_set_version(struct held_service *x, const struct service_version *version)
@@ -234,6 +242,7 @@ void held_service_free(struct held_service *x)
     finding_clear(&x->machine.failure);
     err_clear(&x->job.error);
     (void)inputs_unref(x->moved);
+    (void)inputs_unref(x->left);
     (void)inputs_unref(x->version.values);
     (void)buf_unref(x->version.given_up);
     (void)service_free(x->version.s);

@@ -36,6 +36,7 @@ struct held_service {
     struct service_entry *entry; /* NULL after the release */
     struct hold machine;
     struct service_version version;
+    struct inputs *left; /* the values in the files that the last agent has left; or NULL */
 
     /* Private. */
     char *name;           /* owned */
@@ -49,7 +50,9 @@ struct held_service {
 struct held_service *held_service_new(
     struct service_set *set, const struct service *s, enum hold_role role);
 /* Takes over the checkpoint that the last agent has left. */
-void held_service_reopen(struct held_service *x);
+void held_service_reopen(struct held_service *x, struct inputs *left_consume);
+/* The values in its present files, borrowed; NULL if they are unknown. */
+struct inputs *held_service_values(const struct held_service *x);
 /* Before the installation. Takes references. */
 void held_service_set_version(struct held_service *x, const struct service_version *version);
 /* The version's values have newer live keys. */

@@ -91,6 +91,26 @@ void late_gate_forget_failure(struct late_gate *g)
     }
 }
 
+/* A put that the shrink guard would hold is no reason for a try. Live keys change often, so they
+ * count only after a failed check, whose repetition harms nobody. */
+unsigned late_gate_corrections(const struct late_gate *g, const struct service_entry *e)
+{
+    const struct late_record *r = &g->record;
+    const struct cycle *c = runner_cycle(e->runner);
+    const struct inputs *all = c->values.newest;
+    unsigned kinds = runner_put_revision(e->runner) > r->failed_revision ? INPUT_SHARED : 0;
+
+    if (!finding_is_set(&r->failure) || all == NULL || c->attempt.staged.is_shrunk) {
+        return 0;
+    }
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->list[i].mod_revision > r->failed_revision) {
+            kinds |= all->list[i].kind;
+        }
+    }
+    return r->failure.state == SERVICE_CHECK_FAILED ? kinds : kinds & ~(unsigned)INPUT_LIVE;
+}
+
 /* ---- the gate ---- */
 
 /* The revision of the tested version that the host has missed for this service; or 0. */
@@ -133,7 +153,7 @@ const struct finding *late_gate_of(struct late_gate *g, const struct service_ent
     if (revision == 0 || e->waived_revision == r->revision || !has_older_files(e, revision)) {
         return NULL;
     }
-    if (!finding_is_set(&r->failure)) {
+    if (!finding_is_set(&r->failure) || late_gate_corrections(g, e) != 0) {
         return &queued;
     }
     return r->service != NULL && strcmp(r->service, e->name) == 0 ? &r->failure : &g->other_failure;

@@ -49,23 +49,6 @@ static struct inputs *newest_values(const struct service_entry *e)
     return service_inputs(e->feed->s, e->feed->feeds->mirror, feed_revision(e->feed));
 }
 
-/* A put that the shrink guard would hold is no reason for a try. */
-static bool has_put_after(const struct service_entry *e, int64_t revision)
-{
-    const struct cycle *c = runner_cycle(e->runner);
-    const struct inputs *all = c->values.newest;
-
-    if (c->state != CYCLE_ASKING || c->news.is_dirty || c->attempt.staged.is_shrunk) {
-        return false;
-    }
-    for (size_t i = 0; i < all->n; i++) {
-        if (all->list[i].kind != INPUT_LIVE && all->list[i].mod_revision > revision) {
-            return true;
-        }
-    }
-    return runner_put_revision(e->runner) > revision;
-}
-
 /* The caller's; NULL if they must be read first. */
 static struct inputs *version_values(const struct late_host *l, const struct service_entry *e)
 {
@@ -130,8 +113,12 @@ static bool has_failed(struct late_host *l)
     const struct late_record *r = &l->gate.record;
 
     late_for_each (e, l) {
-        if (finding_is_set(&r->failure) && has_put_after(e, r->failed_revision)) {
-            l->takes_puts = true;
+        const struct cycle *c = runner_cycle(e->runner);
+        const bool is_staged = c->state == CYCLE_ASKING && !c->news.is_dirty;
+        const unsigned kinds = is_staged ? late_gate_corrections(&l->gate, e) : 0;
+
+        if (kinds != 0) {
+            l->takes_puts = l->takes_puts || kinds != INPUT_LIVE;
             late_gate_forget_failure(&l->gate);
         }
     }
@@ -183,18 +170,17 @@ bool late_host_step(struct late_host *l)
 
 void late_host_begin(struct late_host *l, struct holds *holds)
 {
-    l->revision = l->version_revision;
+    l->seen_revision = l->version_revision;
     late_for_each (e, l) {
         _cleanup_inputs_ struct inputs *values = version_values(l, e);
         struct held_service *x;
 
         l->call = late_call(proof_of(l, e), l->gate.set->o->name);
-        if (l->takes_puts) {
-            l->revision = MAX(l->revision, feed_revision(e->feed));
-        }
+        l->seen_revision = MAX(l->seen_revision, feed_revision(e->feed));
         x = holds_add(holds, e->feed->s, HOLD_CHANGES);
         held_service_set_version(x, &(struct service_version){.s = x->version.s, .values = values});
     }
+    l->revision = l->takes_puts ? l->seen_revision : l->version_revision;
     key_view_stop(&l->written);
     key_view_stop(&l->slot.view);
 }
@@ -211,7 +197,7 @@ void late_host_end(struct late_host *l, enum call_result result, const struct tu
     if (e != NULL && (result == CALL_UNFIT || failure->was_broken)) {
         late_gate_waive(&l->gate, e);
     } else {
-        late_gate_fail(&l->gate, failure->service, &failure->finding, l->revision);
+        late_gate_fail(&l->gate, failure->service, &failure->finding, l->seen_revision);
     }
 }
 

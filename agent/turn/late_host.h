@@ -22,6 +22,7 @@ struct late_host {
     struct late_slot slot;
     struct key_view written;  /* the values at the version's revision */
     int64_t version_revision; /* to which the slot and this view belong */
+    int64_t seen_revision;    /* of the store, when the turn began */
     bool takes_puts;          /* a put may be the correction for this host */
 };
 

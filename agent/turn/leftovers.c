@@ -27,16 +27,36 @@ int leftovers_save_site(const struct holds *h, const struct host_site *proposed,
     return 0;
 }
 
-static void save_call(const struct state_dir *dir, const struct host_call *call)
+static json_t *encode_values(const struct holds *h)
 {
-    _cleanup_free_ char *text = host_call_format(&(struct host_call){.plan = call->plan,
+    json_t *all = json_object();
+
+    holds_for_each (x, h) {
+        _cleanup_strbuf_ struct strbuf encoded = {0};
+
+        if (held_service_values(x) != NULL) {
+            inputs_encode(held_service_values(x), &encoded);
+        }
+        (void)json_object_set_new(all, x->name, bytes_json(strbuf_bytes(&encoded)));
+    }
+    return all;
+}
+
+static void save_call(const struct holds *h, const struct host_call *call)
+{
+    const struct state_dir *dir = h->set->runners.dir;
+    _cleanup_free_ char *call_text = host_call_format(&(struct host_call){.plan = call->plan,
         .host = call->host,
         .marks = "",
         .has_bakes = call->has_bakes,
         .services = call->services,
         .back = call->back});
+    json_t *json = json_of_text(bytes_str(call_text));
+    _cleanup_free_ char *text = NULL;
     _cleanup_err_ struct err e = {0};
 
+    (void)json_object_set_new(json, "values", encode_values(h));
+    text = json_take_text(json);
     log_info("leaves the files of the running apply in place until its next start");
     if (file_replace_at(dir->fd, call_file, bytes_str(text), &file_attrs_private, &e) < 0) {
         log_warn("the next start will roll them back at once: %s", e.text);
@@ -48,7 +68,7 @@ void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct
     if (goal == GOAL_COMMIT) {
         (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
     } else if (goal == GOAL_LEAVE) {
-        save_call(h->set->runners.dir, call);
+        save_call(h, call);
     }
 }
 
@@ -67,6 +87,9 @@ void leftovers_load(struct leftovers *l, const struct state_dir *dir)
     _cleanup_strbuf_ struct strbuf text = {0};
 
     if (file_read_at(dir->fd, call_file, SAVER_BYTES_MAX, &text, NULL) == 0) {
+        json_auto_t *json = json_of_text(strbuf_bytes(&text));
+
+        l->values = json_incref(json_object_get(json, "values"));
         l->call = host_call_parse(&l->memory, strbuf_bytes(&text));
         (void)unlinkat(dir->fd, call_file, 0);
     }
@@ -86,6 +109,15 @@ static void load_guests(const struct service_set *set, struct services_config *r
     }
 }
 
+static void reopen(const struct leftovers *l, struct holds *h, const struct service *s)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    const struct bytes encoded = field_bytes(&memory, l->values, s->name);
+
+    held_service_reopen(
+        holds_add(h, s, HOLD_CHANGES), encoded.len > 0 ? inputs_decode(encoded) : NULL);
+}
+
 void leftovers_recover(const struct leftovers *l, struct holds *h)
 {
     _cleanup_(services_config_deinit) struct services_config proposed = {0};
@@ -95,14 +127,14 @@ void leftovers_recover(const struct leftovers *l, struct holds *h)
         const struct service *s = proposed.services[i];
 
         if (texts_have(l->call.services, s->name)) {
-            held_service_reopen(holds_add(h, s, HOLD_CHANGES));
+            reopen(l, h, s);
         } else if (service_set_find(h->set, s->name) == NULL) {
             service_set_take_back(h->set, s);
         }
     }
     service_set_for_each (e, h->set) {
-        if (texts_have(l->call.services, e->name) && !e->feed->is_held) {
-            held_service_reopen(holds_add(h, e->feed->s, HOLD_CHANGES));
+        if (json_object_get(l->values, e->name) != NULL && !e->feed->is_held) {
+            reopen(l, h, e->feed->s);
         }
     }
     if (l->call.plan == 0) {
@@ -134,6 +166,7 @@ uint64_t leftovers_deadline_ms(const struct leftovers *l)
 
 void leftovers_clear(struct leftovers *l)
 {
+    json_decref(l->values);
     arena_deinit(&l->memory);
     *l = (struct leftovers){0};
 }

@@ -1,7 +1,7 @@
 /* What a turn leaves in the state directory for the next agent:
  *
  *     canary   the proposed site, while a service has files that the saved site lacks
- *     held     the call, if a stopping agent has left the version's files in place
+ *     held     the call and the values, if a stopping agent has left the version's files in place
  *
  * Without `held`, the next agent rolls all back at its start. With it, the agent holds the services
  * of that call until it knows what has become of the apply. */
@@ -13,6 +13,7 @@
 /* Begin with {0}. */
 struct leftovers {
     struct host_call call; /* its plan is 0 if no files are left */
+    json_t *values;        /* {SERVICE: its encoded inputs}, for each held service; owned */
     struct arena memory;
     uint64_t given_up_ms; /* from then on, the host expects no call any more */
 };

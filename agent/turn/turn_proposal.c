@@ -25,9 +25,14 @@ static int64_t hold_service(
     _cleanup_inputs_ struct inputs *values =
         y->is_retired ? NULL : service_inputs(y->s, p->values, p->revision);
 
+    if (values != NULL && x->left != NULL) { /* the last agent has fixed them */
+        _cleanup_inputs_ struct inputs *left = service_adopt_inputs(y->s, x->left);
+
+        inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));
+    }
     held_service_set_version(
         x, &(struct service_version){y->s, values, y->is_retired, p->given_up});
-    return values != NULL ? put_revision_of(x, p->revision) : 0;
+    return values != NULL && x->left == NULL ? put_revision_of(x, p->revision) : 0;
 }
 
 int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct host_call *call)

@@ -300,7 +300,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
 {
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ int64_t *deleted = NULL;
-    struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.number,
+    struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.last_number,
         .is_revert = a->options.is_revert,
         .repairs = a->options.repairs,
         .n_hosts = count_hosts(a, g->name)};
@@ -310,18 +310,16 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
     list_hosts(a, g->name, &memory, &p);
     json_object_foreach(g->keys, service, unused)
     {
-        if (p.plan != 0 && p.except.n <= UNPROVEN_MAX && is_proven(a, g->name, service)) {
-            texts_add(&memory, &p.services, service);
+        if (p.plan == 0 || p.except.n > UNPROVEN_MAX) {
+            break;
         }
-    }
-    json_object_foreach(g->keys, service, unused)
-    {
-        if (p.services.n > 0 && !texts_have(p.services, service) &&
-            is_settled(a, g->name, service)) {
+        if (is_proven(a, g->name, service)) {
+            texts_add(&memory, &p.services, service);
+        } else if (is_settled(a, g->name, service)) {
             texts_add(&memory, &p.settled, service);
         }
     }
-    for (size_t i = 0; i < a->writes.n && p.services.n > 0; i++) {
+    for (size_t i = 0; i < a->writes.n && p.services.n + p.settled.n > 0; i++) {
         const struct bytes key = a->writes.entries[i].key;
         const bool is_deleted = a->writes.entries[i].is_deleted;
 
@@ -329,7 +327,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
             LIST_ADD(deleted, p.n_deleted) = version_proof_id(key);
         }
     }
-    if (p.services.n == 0) {
+    if (p.services.n + p.settled.n == 0) {
         p.except.n = p.unfit.n = 0;
     }
     p.deleted = deleted;

@@ -231,7 +231,8 @@ static void answer(struct sim_host *h)
         .result = a->machine.result,
         .revision = SIM_PLAN + h->has_put,
         .service = names_service ? a->failed_service : "",
-        .state = names_service ? SERVICE_VERIFY_FAILED : SERVICE_UNKNOWN};
+        .state = names_service ? SERVICE_VERIFY_FAILED
+                               : (h->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN)};
 }
 
 static void begin_end(struct sim *sim, struct sim_host *h, enum hold_goal goal)

@@ -108,6 +108,15 @@ class Signs(HeldCase):
         self.assertRegex(self.lab.apply(FOR_EVER, code=REFUSED), r"verify failed 4 of \d+ times")
         self.wait_until_ok()
 
+    def test_live_keys_do_not_hide_such_a_verify(self):
+        odd = self.path("odd")
+        self.serve("a", more=f"verify = grep -q v1 {self.path('a/app')} || mkdir {odd} || ! rmdir {odd}")
+        process = self.lab.start_apply("--yes")
+        until(LIMIT_S, "the new files have passed", odd.exists)
+        until(LIMIT_S, "the first sample has failed", lambda: not odd.exists())
+        self.lab.root("put", "/backend", "b2")
+        self.assertEqual((process.wait(LIMIT_S), self.lab.versions()), (REFUSED, [1]))
+
     def test_a_single_hanging_verify_is_repeated(self):
         hang = self.path("hang")
         self.serve("a", more=f"verify_timeout = 2s\nverify = ! rm {hang} || sleep 100")
@@ -161,6 +170,15 @@ class Upgrades(HeldCase):
         self.assertEqual([len(seen) for seen in self.seen()], [4, 2, 2])
         self.assertEqual(self.lab.files("new.seen")[1:], ["new"] * 2)
 
+    def test_a_put_meanwhile_sends_no_later_wave_back(self):
+        self.lab.root("put", "/cert", "c2")
+        self.restart(*self.agents)
+        self.path("hold").unlink()
+        self.assertEqual(self.process.wait(LIMIT_S), 0)
+        self.wait_until_ok()
+        until(LIMIT_S, "the put has arrived", lambda: all(seen[-1] == "v2 one b1 c2" for seen in self.seen()))
+        self.assertEqual(self.seen()[1:], [["v1 one b1 c1", "v2 one b1 c1", "v2 one b1 c2"]] * 2)
+
     def test_the_next_agent_rolls_back_if_the_apply_has_ended(self):
         self.agents[2].stop()
         self.process.terminate()
@@ -174,8 +192,9 @@ class Upgrades(HeldCase):
         self.agents[2].stop()
         self.path("hold").unlink()
         self.assertEqual(self.process.wait(LIMIT_S), 0)
-        self.lab.root("put", "/backend", "b2")
+        self.lab.run("put", "/cert", "deadly", "--wait", code=REFUSED)
+        self.lab.root("compact", str(json.loads(self.lab.root("put", "/backend", "b2", "-o", "json"))["header"]["revision"]))
         self.agents[2].start("--services-from-store")
-        self.wait_until_ok()
+        until(LIMIT_S, "live keys flow", lambda: len(self.seen()[2]) == 3)
         self.assertEqual(self.seen()[2], ["v1 one b1 c1", "v2 one b1 c1", "v2 one b2 c1"])
-        self.assertEqual(len(json.loads(self.lab.run("hosts", "c", "-o", "json"))["hosts"][0]["services"]), 2)
+        self.assertEqual(len(json.loads(self.lab.store.attempt("hosts", "c", "-o", "json").stdout)["hosts"][0]["services"]), 2)

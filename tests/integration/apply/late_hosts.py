@@ -47,8 +47,37 @@ class LateHosts(held_versions.HeldCase):
 
     def test_it_tries_again_after_a_put(self):
         self.fail_late()
-        self.lab.root("put", "/cert", "c2")
+        self.lab.run("put", "/cert", "c2", "--wait")
         self.wait_for_files(["v2 one b1 c2"] * 2 + ["v1 one b1 c1"])
+
+    def test_it_tries_again_when_a_live_key_has_failed_its_check(self):
+        _, late = self.serve("a", "b")
+        self.miss(late)
+        self.lab.root("put", "/backend", "bad")
+        late.start("--services-from-store")
+        until(LIMIT_S, "it has failed", lambda: "it has its previous files" in late.log())
+        self.lab.root("put", "/backend", "b2")
+        self.wait_for_files(["v2 one b2 c1"] * 2)
+
+    def test_an_earlier_put_is_no_reason_for_another_try(self):
+        late, other = self.fail_late()
+        late.stop()
+        self.path("c/hates").write_text("v2.*c1")
+        self.lab.run("put", "/cert", "deadly", "--wait", code=REFUSED)
+        other.start("--services-from-store")
+        until(LIMIT_S, "it has failed", lambda: "it has its previous files" in other.log())
+        self.lab.root("put", "/backend", "b2")
+        until(LIMIT_S, "live keys flow", lambda: self.seen()[2][-1] == "v1 one b2 c1")
+        self.assertEqual(self.harmed("deadly"), ["a"])
+
+    def test_a_further_version_that_changes_no_file_keeps_it_late(self):
+        _, late = self.serve("a", "b")
+        self.miss(late)
+        self.lab.write({"values.yaml": "web: {a: one, unused: x}\n"})
+        self.lab.apply()
+        late.start("--services-from-store")
+        self.wait_for_files(["v2 one b1 c1"] * 2)
+        self.assertIn("takes a missed version", late.log())
 
     def test_it_tries_again_after_a_reload_of_its_agent(self):
         late, _ = self.fail_late()
