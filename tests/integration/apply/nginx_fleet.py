@@ -2,6 +2,7 @@
 
 import ctypes
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -100,13 +101,13 @@ class NginxFleet(SiteLab):
         super().__enter__()
         os.chmod(self.folder, 0o711)  # for the workers of nginx
         self.port, self.wrong_port, self.taken_port = free_ports(3)
-        self.nginx = {}
+        self.nginx, self.numbers = {}, itertools.count(11)
         self.visitors = Visitors(self.port)
         self.cleanups.callback(self.visitors.ended.set)
         return self
 
     def add_host(self, labels="zone=a"):
-        host = str(11 + len(self.nginx))
+        host = str(next(self.numbers))
         self.cleanups.enter_context(socket.create_server((f"127.0.0.{host}", self.taken_port)))
         os.mkdir(f"{self.folder}/{host}")
         pathlib.Path(self.folder, host, "nginx.conf").write_text("pid nginx.pid; events {}\n")
@@ -198,4 +199,4 @@ class NginxFleet(SiteLab):
     def await_health(self, page):
         until(LIMIT_S, f"all hosts serve {page}", lambda: all(
             set(self.visitors.pages().values()) == {page} for _ in range(20)), 0.2)
-        until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == list(self.nginx), 0.2)
+        until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == sorted(self.nginx), 0.2)
