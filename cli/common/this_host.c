@@ -1,6 +1,4 @@
-/* The data directory belongs to the user of the store, which faces the network. Root must not trust
- * it: a file there may be a FIFO, or a link to a secret of root. libcurl opens certificates by name
- * for each connection, so it gets checked copies in memory. */
+/* Finds the store on this host: its settings, its socket and its member's certificate. */
 #include "this_host.h"
 
 #include <errno.h>
@@ -10,25 +8,17 @@
 #include "file.h"
 #include "ini_file.h"
 #include "joining.h"
-
-enum { PEM_BYTES_MAX = 1 << 20 };
+#include "member_files.h"
 
 const char *const this_host_keys[HOST_SETTINGS] = {"data-dir", "state-dir", "agent-socket",
     "listen-client-urls", "endpoints", "cacert", "cert", "key", "name", "role", "dns-name",
     "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted"};
 
-static const char *const pem_names[] = {CREDENTIALS_CA, CREDENTIALS_CERT, CREDENTIALS_KEY};
-
-struct copy {
-    int fd; /* owned; -1: none */
-    char path[32];
-};
-
 struct this_host {
     char *values[HOST_SETTINGS]; /* owned */
     char *socket_url;          /* owned */
     struct err mistake;
-    struct copy copies[ARRAY_SIZE(pem_names)];
+    struct member_files files;
 };
 
 /* ---- the settings ---- */
@@ -115,9 +105,6 @@ struct this_host *this_host_new(void)
     offer(h, HOST_STATE_DIR, default_state_dir(h->values[HOST_DATA_DIR]));
     offer(h, HOST_SOCKET, xasprintf("%s/agent.sock", h->values[HOST_DATA_DIR]));
     h->socket_url = xasprintf("unix://%s", h->values[HOST_SOCKET]);
-    for (size_t i = 0; i < ARRAY_SIZE(h->copies); i++) {
-        h->copies[i].fd = -1;
-    }
     return h;
 }
 
@@ -129,9 +116,7 @@ struct this_host *this_host_free(struct this_host *h)
     for (size_t i = 0; i < HOST_SETTINGS; i++) {
         free(h->values[i]);
     }
-    for (size_t i = 0; i < ARRAY_SIZE(h->copies); i++) {
-        cleanup_close_(&h->copies[i].fd);
-    }
+    member_files_deinit(&h->files);
     err_clear(&h->mistake);
     free(h->socket_url);
     free(h);
@@ -188,40 +173,6 @@ bool this_host_is_closed(const struct this_host *h)
 
 /* ---- the member's certificate ---- */
 
-static bool read_credential(const char *data_dir, const char *name, struct strbuf *out)
-{
-    _cleanup_free_ char *path = xasprintf("%s/" CREDENTIALS_DIR "/%s", data_dir, name);
-    _cleanup_close_ int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC);
-    struct stat dir, file;
-
-    return fd >= 0 && fstat(fd, &file) == 0 && S_ISREG(file.st_mode) && stat(data_dir, &dir) == 0 &&
-        (dir.st_uid == 0 || file.st_uid == dir.st_uid) && file_read_fd(fd, PEM_BYTES_MAX, out) == 0;
-}
-
-static bool copy_pem(const char *data_dir, const char *name, struct copy *ret)
-{
-    _cleanup_strbuf_ struct strbuf text = {0};
-
-    /* OpenSSL would wait for the password of an encrypted key. */
-    if (!read_credential(data_dir, name, &text) ||
-        strstr(strbuf_cstr(&text), "ENCRYPTED") != NULL) {
-        return false;
-    }
-    ret->fd = file_in_memory(bytes_str(strbuf_cstr(&text)));
-    (void)snprintf(ret->path, sizeof(ret->path), "/proc/self/fd/%d", ret->fd);
-    return ret->fd >= 0;
-}
-
-static bool copy_all(struct this_host *h, const char *data_dir)
-{
-    size_t n = 0;
-
-    while (n < ARRAY_SIZE(pem_names) && copy_pem(data_dir, pem_names[n], &h->copies[n])) {
-        n++;
-    }
-    return n == ARRAY_SIZE(pem_names);
-}
-
 /* The caller's. */
 static char *data_dir_behind(const struct this_host *h, const char *endpoints)
 {
@@ -238,23 +189,19 @@ bool this_host_read_credential(
 {
     _cleanup_free_ char *dir = data_dir_behind(h, endpoints);
 
-    return read_credential(dir, name, out);
+    return member_files_read(dir, name, out);
 }
 
 bool this_host_member_files(struct this_host *h, const char *endpoints, struct tls_files *ret)
 {
     _cleanup_free_ char *dir = data_dir_behind(h, endpoints);
 
-    if (!copy_all(h, dir)) {
-        return false;
-    }
-    *ret = tls_files_of(h->copies[0].path, h->copies[1].path, h->copies[2].path);
-    return true;
+    return member_files_copy(&h->files, dir, ret);
 }
 
 void this_host_keep_over_exec(const struct this_host *h)
 {
-    for (size_t i = 0; i < ARRAY_SIZE(h->copies) && h->copies[i].fd >= 0; i++) {
-        (void)fcntl(h->copies[i].fd, F_SETFD, 0);
+    for (size_t i = 0; i < MEMBER_FILES && h->files.copies[i].path[0] != '\0'; i++) {
+        (void)fcntl(h->files.copies[i].fd, F_SETFD, 0);
     }
 }
