@@ -104,6 +104,15 @@ class Verdicts(unittest.TestCase):
 
     def test_it_invents_no_baseline(self):
         self.expect("new", "", 0, " 3.0% .* nothing to compare with")
+        self.expect("new", "", 1, "nothing to compare with", CEILING="0.02")
+
+    def test_one_power_cut_after_the_canaries_passes(self):
+        for changed, wave, code in ("dead", "1", 0), ("dead", "0", 1), ("deserted", "1", 1), ("dead deserted", "1", 1):
+            self.expect(f"web1 {changed}", "flaky", code, "none now", DECREE_WAVE=wave)
+
+    def test_names_that_match_no_label_fail(self):
+        self.expect("db1", "db2", 1, "Check METRIC")
+        self.expect("db1", "db2", 0, "nothing to judge", UNMEASURED="pass")
 
     def test_it_names_each_host_that_has_lost_its_visitors(self):
         self.expect("web1 deserted dead idle", "flaky", 1, "none now: dead deserted:80$")
