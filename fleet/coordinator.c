@@ -77,7 +77,8 @@ static bool end_batch(struct coordinator *c)
         if (h->turn.state != TURN_HOLDING || !apply_host_changes(h)) {
             continue;
         }
-        c->watch.is_due = !c->rules.is_revert && !h->is_newcomer;
+        c->watch.is_due = !c->rules.is_revert;
+        c->watch.bake_ms = h->is_newcomer ? 0 : c->rules.waves.bake_ms;
         if (h->turn.call.role == CALL_CANARY) {
             LIST_ADD(c->due.hosts, c->due.n) = h;
         }
@@ -212,7 +213,7 @@ static void begin_watch(struct coordinator *c, uint64_t now_ms)
 {
     c->has_wave_passed = c->wave > 0;
     c->watch.began_ms = now_ms;
-    c->watch.ends_ms = now_ms + c->rules.waves.bake_ms;
+    c->watch.ends_ms = now_ms + c->watch.bake_ms;
     c->watch.gate_at_ms = c->rules.has_gate ? now_ms : 0;
     if (c->rules.has_gate && c->wave == 0) { /* it has just judged the last canary */
         plan_next_gate(c, now_ms);
@@ -222,7 +223,9 @@ static void begin_watch(struct coordinator *c, uint64_t now_ms)
 static void end_watch(struct coordinator *c, uint64_t now_ms)
 {
     host_table_for_each (h, c->all) {
-        h->turn.has_baked = h->turn.state == TURN_HOLDING && c->rules.waves.bake_ms > 0;
+        if (h->turn.state == TURN_HOLDING && c->watch.bake_ms > 0) {
+            h->turn.has_baked = true;
+        }
     }
     c->waves_began_ms += now_ms - c->watch.began_ms;
     c->watch = (struct wave_watch){0};
@@ -242,7 +245,7 @@ static enum coordinator_work watch(struct coordinator *c, uint64_t now_ms)
         move(c, PHASE_BAKING);
         return COORDINATOR_WAIT;
     }
-    if (c->rules.waves.bake_ms == 0 || !confirm(c, witnesses_choose_all)) {
+    if (w->bake_ms == 0 || !confirm(c, witnesses_choose_all)) {
         end_watch(c, now_ms);
     }
     return COORDINATOR_CALL;

@@ -93,7 +93,7 @@ struct kind_state {
 struct wave_watch {
     bool is_due;       /* hosts have passed since the last watch */
     uint64_t began_ms; /* 0: it has not begun */
-    uint64_t ends_ms;
+    uint64_t bake_ms, ends_ms;
     uint64_t gate_at_ms; /* 0: the gate has run for the last time */
 };
 

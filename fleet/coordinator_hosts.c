@@ -94,7 +94,10 @@ static uint64_t claim_ms(const struct coordinator *c, const struct apply_host *h
     if (h->turn.call.role == CALL_WITNESS || c->rules.is_revert) {
         return CLAIM_MS;
     }
-    return canary_choice_is_last(&c->choice, &h->candidate) ? LAST_CLAIM_MS : CLAIM_MS;
+    if (canary_choice_is_last(&c->choice, &h->candidate) || turnout_depends_on(&c->turnout, h)) {
+        return LAST_CLAIM_MS;
+    }
+    return CLAIM_MS;
 }
 
 /* Once a host holds the version, a service may fail only because its neighbours have moved. So the

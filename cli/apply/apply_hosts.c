@@ -216,7 +216,7 @@ static void count_asked_hosts(struct apply *a, const char *group)
         const struct plan_host *h = &a->answers.hosts[i];
 
         if (h->is_needed && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
-            turnout_add_asked(&a->turns.turnout, group, h->is_awaited);
+            turnout_add_asked(&a->turns.turnout, group, plan_host_is_absent(h));
         }
     }
 }

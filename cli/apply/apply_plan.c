@@ -136,12 +136,24 @@ static void expect_members(struct apply *a)
     }
 }
 
+/* The operator has stopped the apply before this one, which may well have the same change. */
+static bool was_paused_meanwhile(const struct apply *a, const char *host)
+{
+    const struct host_record *record = fleet_find(&a->fleet, host);
+
+    if (a->plan.queue.arrived_at == 0 || record == NULL) {
+        return false;
+    }
+    return record->head.pause.is_set && record->head.pause.since_ms > a->record.time_ms;
+}
+
 static void need_hosts_of(struct apply *a, const char *group)
 {
     for (size_t i = 0; i < a->answers.n; i++) {
         struct plan_host *h = &a->answers.hosts[i];
+        const bool was_running = h->is_awaited || was_paused_meanwhile(a, h->name);
 
-        if (h->is_awaited && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
+        if (was_running && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
             h->is_needed = true;
         }
     }

@@ -185,6 +185,12 @@ static const char *error_of(const struct apply *a)
     if (a->turns.stop == APPLY_LACKS_FIRST) {
         return "no host of the group 'first' was fit to be a canary";
     }
+    if (a->turns.stop == APPLY_HOSTS_DROPPED || a->turns.stop == APPLY_CANARIES_DROPPED) {
+        return "too many hosts have dropped out";
+    }
+    if (a->turns.stop == APPLY_OUT_OF_TIME) {
+        return "--wait-timeout has passed";
+    }
     return a->result.error;
 }
 

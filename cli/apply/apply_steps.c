@@ -384,7 +384,7 @@ static int check_reverts(struct apply *a)
 {
     const struct plan_queue *queue = &a->plan.queue;
 
-    for (size_t i = 0; i < a->versions.n && queue->is_passed; i++) {
+    for (size_t i = 0; i < a->versions.n && queue->arrived_at != 0; i++) {
         const struct version_record *v = &a->versions.all[i];
 
         if (v->left != 0 && v->revision > queue->arrived_at) {

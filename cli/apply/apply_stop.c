@@ -89,7 +89,7 @@ static char *name_dropped_hosts(const struct apply *a)
         const struct plan_host *asked = &a->answers.hosts[i];
         const struct apply_host *h = apply_host_named(a, asked->name);
 
-        if (h != NULL ? h->has_dropped_out : asked->is_needed && asked->is_awaited) {
+        if (h != NULL ? h->has_dropped_out : asked->is_needed && plan_host_is_absent(asked)) {
             json_array_append_new(names, text_json(asked->name));
         }
     }
@@ -108,8 +108,10 @@ static void explain_dropped(struct apply *a)
     }
     apply_say(a,
         " Nothing is written.\nThese hosts have not answered, have stopped or were paused: %s.\n"
-        "See decree hosts, and apply again; hosts that are silent or paused by then do not count. "
-        "To write the version without any test, add --write-first.\n",
+        "See decree hosts, bring them back, and apply again. Hosts that are silent or paused by "
+        "then "
+        "do not count, and go untested. To write the version without any test, add "
+        "--write-first.\n",
         hosts);
 }
 

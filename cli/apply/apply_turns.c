@@ -190,7 +190,7 @@ static void name_bake(struct shell *s)
     struct apply *a = s->a;
     const struct coordinator *c = &a->turns;
 
-    if (c->rules.waves.bake_ms == 0 || c->watch.began_ms <= s->named_bake_ms) {
+    if (c->watch.bake_ms == 0 || c->watch.began_ms <= s->named_bake_ms) {
         return;
     }
     s->named_bake_ms = c->watch.began_ms;

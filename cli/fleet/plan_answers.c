@@ -20,6 +20,11 @@ struct plan_host *plan_answers_find(const struct plan_answers *a, const char *na
     return position != NULL ? &a->hosts[json_integer_value(position)] : NULL;
 }
 
+bool plan_host_is_absent(const struct plan_host *h)
+{
+    return h->is_awaited || (h->answer.n_lines > 0 && h->answer.lines[0].result == PLAN_PAUSED);
+}
+
 static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited, bool is_old)
 {
     a->n_awaited += (size_t)is_awaited - (size_t)h->is_awaited;

@@ -12,7 +12,7 @@ struct plan_host {
     char *name;
     struct plan_answer answer; /* without lines: the host would change nothing */
     bool is_awaited;
-    bool is_needed;    /* it runs, and an apply changes its group; the apply sets this */
+    bool is_needed;    /* it was running when an apply for its group began; the apply sets this */
     bool is_returning; /* it is awaited, and has said that it still rolls an earlier apply back */
     bool is_working;   /* it is awaited, and has said that its checks run */
     bool is_old;       /* it is awaited, and has an old agent */
@@ -26,6 +26,8 @@ struct plan_answers {
     json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
 };
 
+/* It has not answered, or is paused. */
+bool plan_host_is_absent(const struct plan_host *h);
 /* Whether the service reads a proposed key. */
 bool plan_concerns_service(const struct tree *proposal, const struct service_line *s);
 /* Finds the hosts that read a proposed key, and drops the parsed lines of the records. advice: for

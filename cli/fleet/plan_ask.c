@@ -117,7 +117,7 @@ static int collect(struct asking *a, struct err *reterr)
 
     a->n_asked = n;
     for (size_t i = 0; i < a->answers->n; i++) {
-        a->n_needed += a->answers->hosts[i].is_needed;
+        a->n_needed += a->answers->hosts[i].is_needed && a->answers->hosts[i].is_awaited;
     }
     a->began_ms = a->heard_ms = clock_boot_ms();
     while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < deadline_ms(a)) {

@@ -80,7 +80,6 @@ static void see_ticket(struct plan_queue *q, const json_t *kv, struct others *ot
         others->has_own_ticket = true;
     } else if (lease != 0) { /* a key that somebody has put by hand would stay for ever */
         others->n_ahead += is_earlier || is_revert;
-        q->is_passed = q->is_passed || (is_revert && !is_earlier);
     }
 }
 
@@ -100,7 +99,6 @@ static int look(struct plan_queue *q, struct rpc *rpc, struct others *ret, struc
         see_ticket(q, kv, ret);
     }
     if (r == 0 && q->ticket != NULL && !ret->has_own_ticket) { /* the command was suspended */
-        q->is_passed = true;
         plan_queue_leave(q);
     }
     return r;

@@ -17,7 +17,6 @@ struct plan_queue {
     bool has_ended_apply;  /* of another command ... */
     bool has_ended_checks; /* ... which was no revert, and had called no host yet */
     int64_t arrived_at;    /* the revision of its first ticket; 0: it has not waited */
-    bool is_passed;        /* a revert that came later may have gone first */
 
     /* Private. */
     struct plan_lease *ticket;

@@ -102,6 +102,7 @@ class NginxFleet(SiteLab):
         os.chmod(self.folder, 0o711)  # for the workers of nginx
         self.port, self.wrong_port, self.taken_port = free_ports(3)
         self.nginx, self.numbers = {}, itertools.count(11)
+        self.backends_rest = threading.Lock()
         self.visitors = Visitors(self.port)
         self.cleanups.callback(self.visitors.ended.set)
         return self
@@ -122,7 +123,8 @@ class NginxFleet(SiteLab):
             number = 0
             while not self.visitors.ended.wait(2.5):
                 number += 1
-                self.store.attempt("put", "/backend", str(number))
+                with self.backends_rest:
+                    self.store.attempt("put", "/backend", str(number))
 
         self.has_backends = True
         self.root("put", "/backend", "0")
@@ -199,4 +201,5 @@ class NginxFleet(SiteLab):
     def await_health(self, page):
         until(LIMIT_S, f"all hosts serve {page}", lambda: all(
             set(self.visitors.pages().values()) == {page} for _ in range(20)), 0.2)
-        until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == sorted(self.nginx), 0.2)
+        with self.backends_rest:  # agents report at a limited pace, and would always seem to be behind
+            until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == sorted(self.nginx), 0.2)

@@ -7,7 +7,7 @@ import subprocess
 import absent_hosts
 from apply_bakes import FOR_EVER, SAID_NO
 from cluster import until
-from site_lab import LIMIT_S
+from site_lab import LIMIT_S, REFUSED
 
 
 class Waiting(absent_hosts.AbsenceCase):
@@ -42,6 +42,14 @@ class Waiting(absent_hosts.AbsenceCase):
         for process in waiting:
             self.expect_end(process, SAID_NO, "has reverted version 2")
         self.assertEqual((self.lab.versions(), self.lab.files()), ([3, 2, 1], ["v1 one"]))
+
+    def test_a_pause_also_stops_the_waiting_apply(self):
+        self.begin("a", "b")
+        processes = self.start_baking(FOR_EVER), self.queue("two")
+        self.lab.run("pause", "--group", "web", "-m", "errors")
+        for process in processes:
+            self.expect_end(process, REFUSED, "dropped out")
+        self.assertEqual(self.lab.versions(), [1])
 
     def test_a_put_or_a_freeze_ends_a_bake_at_once(self):
         self.begin("a", "b")

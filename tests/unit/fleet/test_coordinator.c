@@ -469,6 +469,11 @@ TEST(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake)
     s.habits[2] = REFUSES;
     expect(&s, "canary:a wave:b wave:c c=refused off:ab stopped");
 
+    begin(&s, "ab");
+    s.n_newcomers = 1;
+    s.c.rules.has_gate = true;
+    expect(&s, "canary:a gate0@0 wave:b gate1@0 again:a written");
+
     begin(&s, "abc");
     s.n_newcomers = 1;
     s.habits[2] = IS_UNFIT;
