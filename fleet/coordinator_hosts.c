@@ -524,8 +524,8 @@ static bool may_vanish(const struct coordinator *c, const struct apply_host *h)
 
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
-    static const char lost[] =
-        "its agent has ended, or is cut off from the store; it rolls back by itself";
+    static const char lost[] = "its agent has ended, or is cut off from the store; it rolls back "
+                               "by itself if its agent runs";
     const bool has_lease = h->turn.has_claimed && h->turn.state != TURN_CALLED;
 
     if (!apply_host_is_active(h) || !has_lease) {

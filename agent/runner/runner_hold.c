@@ -60,7 +60,7 @@ void runner_set_values(struct runner *r, struct inputs *values)
     }
 }
 
-/* Files that the last agent has left have no terms. The site has their definition by now. */
+/* The last agent's files have no terms. The site has their definition by now. */
 void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision)
 {
     const struct service *s = runner_has_terms(r) ? r->terms.s : r->feed.s;

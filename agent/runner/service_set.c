@@ -431,7 +431,7 @@ static const struct service *announced(void *data)
     return service_set_awaits_version(e) != NULL ? runner_installed(e->runner) : e->feed->s;
 }
 
-/* A version that changes only values shares the definition, and so its condition. */
+/* A version with only new values shares the definition, and so its condition. */
 static bool is_off(const struct service_entry *e, const struct service *s)
 {
     return e->feed->is_held && e->announced == NULL ? e->was_off : s->is_off;

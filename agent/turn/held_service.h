@@ -1,11 +1,11 @@
-/* Does the work that hold.h decides, with the service's own runner and its checkpoint. */
+/* Does the work of hold.h, with the service's own runner and its checkpoint. */
 #ifndef DECREE_AGENT_HELD_SERVICE_H
 #define DECREE_AGENT_HELD_SERVICE_H
 
 #include "hold.h"
 #include "service_set.h"
 
-/* What a version has for a service. All are references. */
+/* A service's part of a version. All are references. */
 struct service_version {
     struct service *s;
     struct inputs *values; /* NULL if nothing is rendered */
@@ -36,7 +36,7 @@ struct held_service {
     struct service_entry *entry; /* NULL after the release */
     struct hold machine;
     struct service_version version;
-    struct inputs *left; /* the values in the files that the last agent has left; or NULL */
+    struct inputs *left; /* the values in the last agent's files; or NULL */
 
     /* Private. */
     char *name;           /* owned */
@@ -49,7 +49,7 @@ struct held_service {
 /* Halts the service. The set's listener hears of all its news. */
 struct held_service *held_service_new(
     struct service_set *set, const struct service *s, enum hold_role role);
-/* Takes over the checkpoint that the last agent has left. */
+/* Takes over the last agent's checkpoint. */
 void held_service_reopen(struct held_service *x, struct inputs *left_consume);
 /* The values in its present files, borrowed; NULL if they are unknown. */
 struct inputs *held_service_values(const struct held_service *x);

@@ -91,7 +91,7 @@ void late_gate_forget_failure(struct late_gate *g)
     }
 }
 
-/* A put that the shrink guard would hold is no reason for a try. Live keys change often, so they
+/* A put held by the shrink guard is no reason for a try. Live keys change often, so they
  * count only after a failed check, whose repetition harms nobody. */
 unsigned late_gate_corrections(const struct late_gate *g, const struct service_entry *e)
 {
@@ -113,7 +113,7 @@ unsigned late_gate_corrections(const struct late_gate *g, const struct service_e
 
 /* ---- the gate ---- */
 
-/* The revision of the tested version that the host has missed for this service; or 0. */
+/* The revision of the missed, tested version for this service; or 0. */
 static int64_t missed_revision(const struct late_gate *g, const struct service *s)
 {
     const struct host_site *base = &g->record.base;

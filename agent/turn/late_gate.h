@@ -32,7 +32,7 @@ void late_gate_waive(struct late_gate *g, struct service_entry *e);
 void late_gate_fail(
     struct late_gate *g, const char *service, const struct finding *why, int64_t revision);
 void late_gate_forget_failure(struct late_gate *g);
-/* The kinds of the service's keys that have changed since the failure, and may correct it. */
+/* The kinds of the service's keys with a change since the failure, which may correct it. */
 unsigned late_gate_corrections(const struct late_gate *g, const struct service_entry *e);
 
 #endif

@@ -1,5 +1,5 @@
-/* What a host knows of a version that it lacks. While it lacks one, STATEDIR/late keeps this for
- * the next agent. Begin with {0}. */
+/* A late host's knowledge of the missed version. STATEDIR/late keeps it for the next agent until
+ * the host has caught up. Begin with {0}. */
 #ifndef DECREE_AGENT_LATE_RECORD_H
 #define DECREE_AGENT_LATE_RECORD_H
 

@@ -31,7 +31,7 @@ void late_slot_want(
     struct late_slot *s, const char *group, const struct version_proof *proof, struct amount pace);
 /* Returns whether the host may take the version now. Call it after all news. */
 bool late_slot_step(struct late_slot *s, struct standing standing);
-/* Gives the place up, if there is one. lease: of a host that has passed; else 0. */
+/* Gives any place up. lease: of a host that has passed; else 0. */
 void late_slot_leave(struct late_slot *s, int64_t lease);
 /* The loop must run once more. */
 void late_slot_close(struct late_slot *s);

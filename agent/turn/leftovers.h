@@ -1,4 +1,4 @@
-/* What a turn leaves in the state directory for the next agent:
+/* A turn leaves these files in the state directory for the next agent:
  *
  *     canary   the proposed site, while a service has files that the saved site lacks
  *     held     the call and the values, if a stopping agent has left the version's files in place

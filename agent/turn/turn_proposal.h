@@ -1,4 +1,4 @@
-/* Holds the services that a call names, each with what the proposal has for it. */
+/* Holds the services of a call, each with its proposed definition and values. */
 #ifndef DECREE_AGENT_TURN_PROPOSAL_H
 #define DECREE_AGENT_TURN_PROPOSAL_H
 

@@ -249,9 +249,9 @@ void apply_add_newcomer(
 
 /* ---- apply_newcomers.c ---- */
 
-/* Reads the hosts again, and hands those that have joined or returned to the coordinator. */
+/* Reads the hosts again, and hands the new and returned hosts to the coordinator. */
 int apply_admit_newcomers(struct apply *a);
-/* After the write: adds the tested newcomers to `hosts`. Returns the names of the uncalled ones,
+/* After the write: adds the tested newcomers to `hosts`. Returns the names of the uncalled hosts,
  * the caller's. */
 json_t *apply_settle_newcomers(struct apply *a);
 

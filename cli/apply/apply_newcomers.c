@@ -52,7 +52,7 @@ static void add_line(
     LIST_ADD(answer->lines, answer->n_lines) = line;
 }
 
-/* A service too many does no harm: the host finds that its files stay the same. */
+/* A service too many does no harm: its files just stay the same. */
 static struct plan_answer guess_answer(
     struct apply *a, const struct host_record *record, const json_t *groups)
 {

@@ -136,7 +136,7 @@ static void expect_members(struct apply *a)
     }
 }
 
-/* The operator has stopped the apply before this one, which may well have the same change. */
+/* The operator has stopped the previous apply, which may well have the same change. */
 static bool was_paused_meanwhile(const struct apply *a, const char *host)
 {
     const struct host_record *record = fleet_find(&a->fleet, host);
@@ -179,7 +179,7 @@ static struct plan_question question_of(struct apply *a)
         .running.author = a->record.author};
 }
 
-/* No timer runs while the command builds a transaction, and a huge one takes seconds. */
+/* No timer runs while the command builds a huge transaction, which takes seconds. */
 void apply_set_lease(struct apply *a)
 {
     enum { HUGE_LEASE_S = 60 };

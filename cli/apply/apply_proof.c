@@ -157,7 +157,7 @@ static void name_uncalled_hosts(struct apply *a, bool is_old, const char *why)
     name_hosts(a, hosts, why);
 }
 
-/* name_kind and name_silent_hosts have the others. */
+/* name_kind and name_silent_hosts have the remaining hosts. */
 static bool is_unnamed(const struct apply *a, const struct apply_host *h)
 {
     const struct host_kind *k = &a->turns.choice.kinds[h->candidate.kind_index];

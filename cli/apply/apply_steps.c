@@ -379,7 +379,7 @@ static int check_freeze(struct apply *a)
     return 0;
 }
 
-/* The directory still has the change that the operator has reverted. */
+/* The directory still has the reverted change. */
 static int check_reverts(struct apply *a)
 {
     const struct plan_queue *queue = &a->plan.queue;

@@ -108,7 +108,8 @@ static void explain_dropped(struct apply *a)
     }
     apply_say(a,
         " Nothing is written.\nThese hosts have not answered, have stopped or were paused: %s.\n"
-        "See decree hosts, bring them back, and apply again. Hosts that are silent or paused by "
+        "Start their agents or run decree unpause, and apply again. Hosts that are silent or "
+        "paused by "
         "then "
         "do not count, and go untested. To write the version without any test, add "
         "--write-first.\n",

@@ -14,6 +14,7 @@ enum {
     GATE_TICK_MS = 20,
     INCIDENT_LOOK_MS = 1000,
     INCIDENT_LOOK_SHARE = 10, /* the looks take at most a tenth of the time */
+    OVERDUE_MS = 30 * 1000,   /* then even a log names the awaited hosts */
     HOSTS_PER_COLLECT_MS = 500,
     SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
 };
@@ -28,6 +29,7 @@ struct shell {
     uint64_t show_ms;       /* of the waiting rows; 0: none waits */
     uint64_t named_bake_ms; /* the beginning of the last bake in the output */
     uint64_t look_ms;       /* of the next look for a freeze or a put */
+    int64_t named_round;    /* its overdue hosts are in the output */
     bool has_named_first;
 };
 
@@ -199,6 +201,34 @@ static void name_bake(struct shell *s)
     apply_say(a, "bake     %s\n", text_age((int64_t)c->rules.waves.bake_ms).text);
 }
 
+static void name_overdue_hosts(struct shell *s)
+{
+    struct apply *a = s->a;
+    const uint64_t now_ms = clock_boot_ms();
+    const int64_t named_round = s->named_round;
+    json_auto_t *names = json_array();
+    _cleanup_free_ char *hosts = NULL;
+
+    if (a->turns.watch.bake_ms == 0 || a->turns.n_confirming == 0) {
+        return;
+    }
+    host_table_for_each (h, a->turns.all) {
+        const bool is_overdue = h->turn.is_confirming && now_ms >= h->turn.called_ms + OVERDUE_MS;
+
+        if (is_overdue && h->turn.call.round > named_round) {
+            s->named_round = h->turn.call.round;
+            json_array_append_new(names, text_json(h->candidate.host));
+        }
+    }
+    if (json_array_size(names) > 0) {
+        hosts = names_brief(names);
+        progress_clear(&a->progress);
+        apply_say(a,
+            "waiting  %s: no answer since the bake; a host is lost after %d s of silence\n", hosts,
+            BAKE_LEASE_S);
+    }
+}
+
 /* ---- input ---- */
 
 static void take_event(struct shell *s, const json_t *event)
@@ -270,6 +300,7 @@ static int take_news(struct shell *s)
     if (s->gate.pid == 0) { /* the gate has the terminal */
         show_progress(a);
     }
+    name_overdue_hosts(s);
     apply_publish_progress(a);
     r = collect_answers(s, deadline_ms);
     if (s->gate.pid != 0) {

@@ -1,4 +1,4 @@
-/* One renewal is under way at a time. A failed renewal is repeated soon. */
+/* Renewals never overlap. A failed renewal is repeated soon. */
 #include "plan_lease.h"
 
 #include "clock.h"

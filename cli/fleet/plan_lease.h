@@ -1,5 +1,5 @@
 /* A lease that a timer renews during each wait of rpc.h. The renewals use the client of the calls,
- * so that the command leaves a stalled member even while it only watches. */
+ * so the command leaves a stalled member even while it only watches. */
 #ifndef DECREE_CLI_PLAN_LEASE_H
 #define DECREE_CLI_PLAN_LEASE_H
 

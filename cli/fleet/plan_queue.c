@@ -19,7 +19,7 @@ enum {
     REOPEN_MS = 200,
 };
 
-/* What a look at the store has found. */
+/* The result of a look at the store. */
 struct others {
     struct plan_question question;
     int64_t lease; /* of the open plan; 0: none is open */
@@ -29,7 +29,7 @@ struct others {
     struct arena memory;
 };
 
-/* What the user has been told. */
+/* The user knows this already. */
 struct told {
     int64_t lease, bake_ends_ms;
     size_t n_ahead;
@@ -78,7 +78,7 @@ static void see_ticket(struct plan_queue *q, const json_t *kv, struct others *ot
 
     if (q->ticket != NULL && lease == q->ticket->id) {
         others->has_own_ticket = true;
-    } else if (lease != 0) { /* a key that somebody has put by hand would stay for ever */
+    } else if (lease != 0) { /* a key put by hand would stay for ever */
         others->n_ahead += is_earlier || is_revert;
     }
 }

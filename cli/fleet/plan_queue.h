@@ -1,14 +1,14 @@
-/* A command's place among the commands that wait for the open plan (plan_keys.h). */
+/* A command's place among the commands waiting for the open plan (plan_keys.h). */
 #ifndef DECREE_CLI_PLAN_QUEUE_H
 #define DECREE_CLI_PLAN_QUEUE_H
 
 #include "plan_lease.h"
 
-/* What a command does while another plan is open. */
+/* A command's behaviour while another plan is open. */
 enum plan_manner {
     PLAN_WAITS_BRIEFLY,
     PLAN_WAITS_FOR_APPLY, /* for as long as an apply runs. It also notices if a revert ends it */
-    PLAN_ENDS_APPLY,      /* likewise, but it ends the other apply, and passes the waiting ones */
+    PLAN_ENDS_APPLY,      /* likewise, but it ends the other apply, and passes the queue */
 };
 
 /* Begin with the first member. */
