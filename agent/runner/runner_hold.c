@@ -89,7 +89,7 @@ void runner_release(struct runner *r)
     inputs_replace(&r->terms.values, NULL);
     r->terms = (struct runner_terms){0};
     service_replace(&r->s, r->stored);
-    /* So a service that a version has switched on stays announced. */
+    /* So a service switched on by a version stays announced. */
     runner_set_off(r, r->installed != NULL ? r->installed->is_off : r->s->when != NULL);
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);

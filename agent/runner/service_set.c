@@ -498,7 +498,7 @@ static void stop_entry(const struct service_entry *e)
     }
 }
 
-/* A guest with files keeps its record for the configuration that is still to come. */
+/* A guest with files keeps its record for the coming configuration. */
 static void end_guest(struct service_entry *e, bool has_files)
 {
     e->is_guest = has_files;

@@ -1,6 +1,6 @@
 /* Steps the held services together, and gives each back to its feed when it has ended.
  *
- * A version may read live keys that the agent's mirror lacks, so the turn follows them itself. */
+ * A version may read live keys outside the agent's mirror, so the turn follows them itself. */
 #include "holds.h"
 
 #include "clock.h"
@@ -132,7 +132,7 @@ void holds_end(struct holds *h, enum hold_goal goal, int64_t written_revision)
 
 /* ---- steps ---- */
 
-/* The lines of a version that is not written may quote secrets, which no mask knows after the turn.
+/* The lines of an unwritten version may quote secrets, which no mask knows after the turn.
  * Several services may have the same unit. */
 static void skip_journals(const struct holds *h, const struct held_service *x)
 {

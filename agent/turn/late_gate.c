@@ -2,7 +2,7 @@
  * an earlier version of that group. So a new host waits for nobody. A service whose files do not
  * change passes by itself, since its kept values get the new revision.
  *
- * A host that max_failures has let the version pass is a late host that has failed already. */
+ * A host passed over by max_failures is late, and has failed already. */
 #include "late_gate.h"
 
 #define KEEPS_FILES                                                                                \

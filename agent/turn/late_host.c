@@ -1,4 +1,4 @@
-/* The store may have a put by now that no host has tested, or that a canary has refused. So the
+/* The store may have an untested or refused put by now. So the
  * turn takes the version's values, and the rules for puts bring the rest afterwards.
  *
  * A service that cannot judge the version is waived: it takes its files by the rules for puts,
