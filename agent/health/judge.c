@@ -24,7 +24,7 @@ void judge_deinit(struct judge *j)
 
 void judge_take_run(struct judge *j, enum sign_id id, struct sign_run run, const struct reason *why)
 {
-    /* A run that has ended by itself has the better reason. */
+    /* A finished run has the better reason. */
     if (!run.ok && (!run.has_hung || j->signs[id].outage.n_runs == 0)) {
         finding_set(&j->causes[id], SERVICE_VERIFY_FAILED, why);
     }

@@ -2,9 +2,9 @@
  *
  * Most late failures come soon after a change, so the intervals at rest begin short, and double. A
  * failed run is repeated quickly, to measure its outage. In a watch, a few quick samples follow
- * each outage, so that even a short bake tells an accident from a habit.
+ * each outage, so even a short bake tells an accident from a habit.
  *
- * The first verdict stays while the service fails, so that it causes no further write to the store.
+ * The first verdict stays while the service fails, so it causes no further write to the store.
  */
 #include "monitor.h"
 
@@ -208,7 +208,7 @@ static enum health_state state_of_sign(
     if (w->is_doubted) {
         return HEALTH_FAILING;
     }
-    /* A reload that hangs already must not hold a plan up. */
+    /* A hanging reload must not hold a plan up. */
     if (w->baseline == BASELINE_UNKNOWN && f->is_changing) {
         return HEALTH_WELL;
     }

@@ -398,7 +398,7 @@ static void take_faults(struct service_set *set, struct services_config *c)
     }
 }
 
-/* A service with a wrong configuration keeps its record, and so does a service that still ends. */
+/* A service with a wrong configuration keeps its record, and so does an ending service. */
 static bool has_service(const void *data, const char *name)
 {
     const struct service_set *set = data;

@@ -1,7 +1,7 @@
 /* The store may have an untested or refused put by now. So the
  * turn takes the version's values, and the rules for puts bring the rest afterwards.
  *
- * A service that cannot judge the version is waived: it takes its files by the rules for puts,
+ * A service unable to judge the version is waived: it takes its files by the rules for puts,
  * which know how to wait for a program that is down. The turn is repeated without it. */
 #include "late_host.h"
 

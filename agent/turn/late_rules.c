@@ -1,5 +1,5 @@
 /* A late host has no coordinator. So it finds its own baseline, and the first late host of a group
- * goes alone, since a returning zone may differ from all hosts that have tested the version. */
+ * goes alone, since a returning zone may differ from the version's testers. */
 #include "late_rules.h"
 
 struct host_call late_call(const struct version_proof *proof, const char *host)

@@ -1,6 +1,6 @@
 /* Each callback only wakes `step`, which gathers the facts and does the machine's work. A host has
- * one turn at a time. Its call comes from a command, or from the host itself if it is late. Files
- * that the last agent has left come first. */
+ * one turn at a time. Its call comes from a command, or from the host itself if it is late. The
+ * last agent's files come first. */
 #include "turn_shell.h"
 
 #include <inttypes.h>
