@@ -133,7 +133,7 @@ class Drill(unittest.TestCase):
         self.chance.choice([agent.stop, agent.process.kill])()
         agent.process.wait()
         starts = agent.log().count("agent starts")
-        agent.start("--services-from-store")
+        agent.start("--services-from-store", "--address", f"127.0.0.{agent.name}")
         until(LIMIT_S, "the agent runs", lambda: agent.log().count("agent starts") > starts)
 
     def add_host(self, _):

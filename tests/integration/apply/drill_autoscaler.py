@@ -16,7 +16,7 @@ from cluster import end_process, until
 from nginx_fleet import NGINX, NginxFleet
 from site_lab import LIMIT_S, REFUSED
 
-PROTECTED = ("11", "14")  # the site names these hosts
+PROTECTED = ("14",)  # the site has values for this host
 MISTAKES = ("odd_host", "value", "own_value", "port", "syntax", "dest", "new_service")
 # Each with the wave after which it happens; None: before the plan.
 EVENTS = (("add", 0), ("stop", 0), ("kill", 1), ("add", 1), ("stop", 1), ("kill", 0), ("add", None), ("stop", None), ("kill", None))

@@ -114,7 +114,7 @@ class NginxFleet(SiteLab):
         pathlib.Path(self.folder, host, "nginx.conf").write_text("pid nginx.pid; events {}\n")
         self.needed_file(host).touch()
         self.start_nginx(host)
-        self.join(host, allows=("--services-from-store", "--labels", labels))
+        self.join(host, allows=("--services-from-store", "--labels", labels, "--address", f"127.0.0.{host}"))
         return host
 
     def replace_backends(self):
@@ -177,7 +177,7 @@ class NginxFleet(SiteLab):
             "web/conf.d/app.conf":
                 commands + pick("", late="rollout = 1\nsettle = 1500ms\n") + f"verify_timeout = 3s\nverify = curl -fsSI {url}"
                 + " | grep -q {{stamp}}\nverify_interval = 1s" * self.has_stamp
-                + f"\nannounce = app\nannounce_address = 127.0.0.11\nannounce_interval = 500ms\n"
+                + "\nannounce = app\nannounce_interval = 500ms\n"
                 f"announce_port = {pick(self.port, announce=self.wrong_port)}\n"
                 + "live = /backend\n" * self.has_backends + section("app", "nginx.conf", "/web" + ", /backend" * self.has_backends)
                 + section("index", pick("index.html", dest="indx.html"))

@@ -19,13 +19,13 @@ LIMIT_S = 60
 JOINS_COHORT = r"put\(key=_decree/turns/_group/web/s0@COHORT/hosts/"
 # The first host of a cohort writes its record when it joins. If two hosts try, the second joins again.
 FOUNDS_COHORT = r"put\(key=_decree/rollouts/"
-# A timer sends these requests, or only the last host of a cohort does.
+# A timer sends these requests, or only the last host of a cohort does. A lease may serve two applies.
 IGNORED = re.compile(
-    r"MemberList|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
+    r"MemberList|LeaseGrant|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
     r"Txn\(success\(request_range\(key=_decree/plan/open\)\)|"
     r"Txn\(compare.*request_delete_range\(key=_decree/rollouts/")
-# A slow host sends more of these requests: an agent collects its news for a moment, and uses a lease for seconds.
-UNCOUNTED = re.compile(r"LeaseGrant|.*request_put\(key=_decree/hosts/")
+# A slow host sends more of these requests: an agent collects its news for a moment.
+UNCOUNTED = re.compile(r".*request_put\(key=_decree/hosts/")
 
 
 def text_of(name, value):

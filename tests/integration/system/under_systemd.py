@@ -273,7 +273,7 @@ class Agent(unittest.TestCase):
             self.assertEqual(h.show("app", "ActiveState"), "inactive")
             h.run("systemctl start app")
             self.put(h, "app", "exit 3")
-            self.hear(h, "app", "(?s)app.service: does not stay active.*"
+            self.hear(h, "app", "(?s)app.service crashed .*"
                                 "works with its previous files again")
             h.run("systemctl is-active app; grep sleep /etc/app")
             self.a_rendered_drop_in_takes_effect(h)
