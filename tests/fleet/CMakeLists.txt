@@ -48,7 +48,7 @@ planted_bug(recheck_runs_once truth agent/health/monitor.c "s/FAILING_MS : 2 . m
 
 planted_bug(proof_covers_later_puts harm agent/cycle/cycle_values.c "s/kind == INPUT_SHARED &&$/kind == INPUT_SHARED \\&\\& false \\&\\&/")
 
-planted_bug(rollback_commits whole agent/turn/hold.c "s/f->goal == GOAL_COMMIT/f->goal >= GOAL_COMMIT/")
+planted_bug(rollback_commits whole agent/turn/hold.c "s/f->goal == GOAL_COMMIT/f->goal >= GOAL_COMMIT/" 10)
 planted_bug(rollback_forgets_its_reload whole agent/turn/hold.c "s/h->cycle->memory.told = TOLD_NOTHING;//")
 planted_bug(rollback_keeps_old_backends live agent/turn/hold.c "s/f->has_moved ?/false ?/")
 planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/")
@@ -57,7 +57,7 @@ planted_bug(bake_ignores_the_instance write agent/turn/hold.c "s/needs_instance(
 planted_bug(crashes_do_not_count write agent/health/judge.c "s/n >= q->crashes/false/")
 planted_bug(late_host_commits_untested late agent/turn/late_rules.c "s/== PARTICIPANT_HOLDING/>= PARTICIPANT_TESTING/")
 planted_bug(stopping_agents_roll_back restart fleet/participant.c "s/f->call->back.wave <= 1/true/")
-planted_bug(write_during_a_rollback write fleet/participant.c "s/f->health == HEALTH_FAILING/false/")
+planted_bug(write_during_a_rollback write fleet/participant.c "s/f->health == HEALTH_FAILING\\|p->result == CALL_PASSED/false/")
 planted_bug(hosts_roll_back_together pace fleet/participant.c "s/wave == 0 || !has_swapped(p)/true/")
 planted_bug(put_needs_no_canary harm fleet/participant.c "s/if (has_untested_put(f))/if (has_untested_put(f) \\&\\& false)/")
 planted_bug(untested_host_in_the_proof proof fleet/coordinator.c "s/kind_index].has_passed) {/kind_index].n > 0) {/")

@@ -238,7 +238,7 @@ static void happen(struct sim *sim)
 static bool is_at_rest(struct sim *sim)
 {
     sim_for_each_host (h, sim) {
-        if (h->agent.has_call || h->away_until_ms != 0) {
+        if (h->agent.has_call || h->agent.is_stopping || h->away_until_ms != 0) {
             return false;
         }
         if (h->agent.leftovers.call.plan != 0 || sim_host_is_late(sim, h)) {

@@ -279,12 +279,14 @@ class Agent(unittest.TestCase):
             self.a_rendered_drop_in_takes_effect(h)
 
     def a_rendered_drop_in_takes_effect(self, h):
+        self.put(h, "app", "exec sleep 1000")  # else the agent's reload tries the crashing script again
+        wait_show(h, "decreed-agent", "StatusText", "1 of 1 services ok")
         h.run("mkdir /etc/systemd/system/app.service.d")
         self.add(h, "unit", "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=COLOUR=red",
                  "reload = systemd:restart app\nverify = true",
                  "dest = /etc/systemd/system/app.service.d/a.conf")
         wait(h, "grep COLOUR=red /proc/$(systemctl show --value -p MainPID app)/environ")
-        wait_show(h, "decreed-agent", "StatusText", "1 of 2 services ok")
+        wait_show(h, "decreed-agent", "StatusText", "2 of 2 services ok")
         self.put(h, "unit", "[Service]\nExecStart=")
         self.hear(h, "unit", "(?s)has a bad setting.*works with its previous files again")
 
