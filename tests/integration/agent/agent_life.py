@@ -766,10 +766,16 @@ class Trouble(unittest.TestCase):
             h.put("/zright/v", "0")
             h.start()
             h.wait_file("0 0\n")
+            h.put("/zright/v", "watched")  # the first file may come before the watches
+            h.wait_file("0 watched\n")
             proxy.silenced = b'"watch_id":"1"'  # /zright is the second region
             h.put("/zright/v", "1")
-            h.put("/left/v", "1")  # the agent now reads /zright too, and notices the missing event
-            h.wait_log("a watch has gone silent although its keys change")
+
+            def notices():  # the proxy drops both events if it reads them together
+                h.put("/left/v", "1")  # the agent now reads /zright too, and notices the missing event
+                return "a watch has gone silent although its keys change" in h.log()
+
+            until(20, "the agent notices the silent watch", notices, 4)
             proxy.silenced = None
             h.wait_file("1 1\n")
             proxy.close()
