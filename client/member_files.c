@@ -48,7 +48,7 @@ static bool copy_pem(struct member_file *copy, const char *data_dir, const char 
     if (fd < 0) {
         return false;
     }
-    /* A connection that has just begun still needs the path. */
+    /* A new connection still needs the path. */
     if (copy->path[0] != '\0') {
         return dup3(fd, copy->fd, O_CLOEXEC) >= 0;
     }

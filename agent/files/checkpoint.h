@@ -30,7 +30,7 @@ static inline bool checkpoint_is_open(const struct checkpoint *p)
     return p != NULL && p->log.service != NULL;
 }
 
-/* Opens the checkpoint that an earlier process has left. */
+/* Opens the checkpoint of an earlier process. */
 int checkpoint_reopen(struct checkpoint *p);
 /* It stays on the disk. */
 void checkpoint_close(struct checkpoint *p);

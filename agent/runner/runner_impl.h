@@ -43,7 +43,7 @@ struct runner {
     struct service *s;         /* in use: `stored`, or that of the terms */
     struct service *stored;    /* by the configuration */
     struct service *next;      /* likewise, for the next round */
-    struct service *installed; /* of the files that have last stayed for good */
+    struct service *installed; /* of the last committed files */
     struct service *former;    /* replaced from the store, until the new verify has passed */
     struct service *kept;      /* has the templates of the kept values */
     struct buf *given_up;      /* for a retirement */

@@ -7,7 +7,7 @@
 #include "participant.h"
 #include "version_proof.h"
 
-/* The call that the host gives itself, without its services. */
+/* The host's call to itself, without its services. */
 struct host_call late_call(const struct version_proof *proof, const char *host);
 /* The version counts as written when the host has passed all tests. */
 enum apply_fate late_fate(const struct participant *p);

@@ -19,7 +19,7 @@ struct late_slot {
     size_t n_groups;
     char *host;           /* owned; NULL until it asks for a place */
     int64_t put_revision; /* of its keys; 0: it has none yet */
-    json_t *leave;        /* a transaction that is still to succeed; or NULL */
+    json_t *leave;        /* the pending transaction; or NULL */
     struct v3_request *request;
     uv_timer_t timer;
 };

@@ -6,34 +6,15 @@
 
 enum {
     SINGLE_READS_MAX = 8,     /* with more absent hosts, all records are read */
-    UNKNOWN_PACE_PERCENT = 25 /* for a service that has changed on no other host */
+    UNKNOWN_PACE_PERCENT = 25 /* for a service unchanged on all other hosts */
 };
 
 /* ---- their services ---- */
 
-static const struct plan_line *line_of_others(
-    const struct apply *a, const char *group, const char *service)
-{
-    for (size_t h = 0; h < a->answers.n; h++) {
-        const struct plan_answer *answer = &a->answers.hosts[h].answer;
-
-        for (size_t i = 0; i < answer->n_lines; i++) {
-            const struct plan_line *line = &answer->lines[i];
-            const bool is_of_group =
-                line->canary.group != NULL && strcmp(line->canary.group, group) == 0;
-
-            if (is_of_group && strcmp(line->service, service) == 0) {
-                return line;
-            }
-        }
-    }
-    return NULL;
-}
-
 static void add_line(
     struct apply *a, struct plan_answer *answer, const char *group, const char *service)
 {
-    const struct plan_line *model = line_of_others(a, group, service);
+    const struct plan_line *model = plan_answers_find_change(&a->answers, group, service);
     struct plan_line line = {.service = text_keep(&answer->memory, service),
         .result = PLAN_NO_CHECK,
         .canary = {.group = group, .pace = {.n = UNKNOWN_PACE_PERCENT, .is_share = true}}};

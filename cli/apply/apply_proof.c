@@ -203,30 +203,12 @@ void apply_name_untested(struct apply *a)
 
 /* ---- the proof ---- */
 
-static bool is_changed_anywhere(const struct apply *a, const char *group, const char *service)
-{
-    for (size_t h = 0; h < a->answers.n; h++) {
-        const struct plan_answer *answer = &a->answers.hosts[h].answer;
-
-        for (size_t i = 0; i < answer->n_lines; i++) {
-            const struct plan_line *line = &answer->lines[i];
-            const bool is_of_group =
-                line->canary.group != NULL && strcmp(line->canary.group, group) == 0;
-
-            if (is_of_group && strcmp(line->service, service) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 /* A revert also goes on where a service fails on all hosts of a kind, or has no rollout. */
 static bool is_proven(const struct apply *a, const char *group, const char *service)
 {
     _cleanup_free_ char *name = xasprintf("%s/%s", group, service);
 
-    if (a->options.is_revert && is_changed_anywhere(a, group, service)) {
+    if (a->options.is_revert && plan_answers_find_change(&a->answers, group, service) != NULL) {
         return true;
     }
     return json_object_get(a->turns.choice.passed, name) != NULL;
@@ -251,7 +233,7 @@ static bool is_settled(const struct apply *a, const char *group, const char *ser
         }
         works = works || s == NULL || s->state == SERVICE_OK;
     }
-    return works && !is_changed_anywhere(a, group, service);
+    return works && plan_answers_find_change(&a->answers, group, service) == NULL;
 }
 
 static int64_t count_hosts(const struct apply *a, const char *group)

@@ -20,6 +20,25 @@ struct plan_host *plan_answers_find(const struct plan_answers *a, const char *na
     return position != NULL ? &a->hosts[json_integer_value(position)] : NULL;
 }
 
+const struct plan_line *plan_answers_find_change(
+    const struct plan_answers *a, const char *group, const char *service)
+{
+    for (size_t h = 0; h < a->n; h++) {
+        const struct plan_answer *answer = &a->hosts[h].answer;
+
+        for (size_t i = 0; i < answer->n_lines; i++) {
+            const struct plan_line *line = &answer->lines[i];
+            const bool is_of_group =
+                line->canary.group != NULL && strcmp(line->canary.group, group) == 0;
+
+            if (is_of_group && strcmp(line->service, service) == 0) {
+                return line;
+            }
+        }
+    }
+    return NULL;
+}
+
 bool plan_host_is_absent(const struct plan_host *h)
 {
     return h->is_awaited || (h->answer.n_lines > 0 && h->answer.lines[0].result == PLAN_PAUSED);

@@ -42,6 +42,9 @@ void plan_answers_pass_over(struct plan_answers *a, const char *name, const char
 void plan_answers_deinit(struct plan_answers *a);
 /* NULL if the plan does not concern the host. */
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name);
+/* Any host's line for this service of the site; NULL if it changes nowhere. */
+const struct plan_line *plan_answers_find_change(
+    const struct plan_answers *a, const char *group, const char *service);
 /* Takes any text that a host has written. Returns the host if this is its first answer to the plan
  * with this number, or says that it is working; else NULL. */
 const struct plan_host *plan_answers_take(
