@@ -390,6 +390,18 @@ static void take_groups(struct site_read *r, const json_t *body)
     }
 }
 
+static void take_fetched(struct site_read *r, struct buf *stored_consume)
+{
+    json_auto_t *current = parse_value(group_key(r, r->index - 1, KEY_CURRENT));
+
+    if (strcmp(id_of(stored_consume).text, v3_text(current, "bundle")) != 0) {
+        (void)buf_unref(stored_consume);
+        finish(r, "the bundle of a group does not match its digest; apply a change of its files");
+    } else if (take_stored(r, stored_consume)) {
+        ask_next_bundle(r);
+    }
+}
+
 static void take_bundle_reply(struct site_read *r, const json_t *body)
 {
     const bool is_found = r->state == READ_BUNDLE ? site_get_result(body, 0) != NULL
@@ -397,8 +409,9 @@ static void take_bundle_reply(struct site_read *r, const json_t *body)
 
     if (!is_found) {
         finish(r, "the bundle of a group is missing; if this lasts, run decree apply again");
-    } else if (r->state == READ_BUNDLE ? take_stored(r, site_bundle_result(body, 0))
-                                       : join_pieces(r)) {
+    } else if (r->state == READ_BUNDLE) {
+        take_fetched(r, site_bundle_result(body, 0));
+    } else if (join_pieces(r)) {
         ask_next_bundle(r);
     }
 }
