@@ -143,9 +143,12 @@ static void take_line(struct planner *p, struct plan_line line, struct bytes dif
     struct round *r = &p->round;
     const struct service *s = r->proposal->services[r->n_tried - 1].s;
     _cleanup_mask_ struct mask mask = {.marks = bytes_str(r->question.marks)};
-    _cleanup_strbuf_ struct strbuf masked = {0}, sealed = {0}, note = {0};
+    _cleanup_strbuf_ struct strbuf known = {0}, masked = {0}, sealed = {0}, note = {0};
     _cleanup_free_ char *key = NULL;
 
+    if (diff.len > 0 && mask.marks.len > 0 && !v3_bool(r->proposal->reader, "private")) {
+        mask.diffed = s->name;
+    }
     if (diff.len > 0 || !plan_result_agrees(line.result) || line.reason.left_out.n > 0) {
         fill_mask(p, &mask);
     }
@@ -155,7 +158,8 @@ static void take_line(struct planner *p, struct plan_line line, struct bytes dif
         line.reason.cause = strbuf_cstr(&note);
     }
     if (diff.len > 0) {
-        mask_apply(&mask, diff, &masked);
+        mask_unknown_lines(&mask, diff, &known);
+        mask_apply(&mask, strbuf_bytes(&known), &masked);
         masked.len = MIN(masked.len, (size_t)MASKED_DIFF_BYTES_MAX);
         line.is_diff_sealed = r->proposal->reader != NULL;
         if (line.is_diff_sealed) {

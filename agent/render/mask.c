@@ -1,6 +1,5 @@
 /* A template may indent a value, quote it, encode or decode it as base64, or take a field of its
- * JSON. So each line of each such form is a piece to hide. Pieces may overlap in a text: all their
- * bytes are covered first, and then each covered run becomes a mask.
+ * JSON. So each line of each such form is a piece to hide. mask_search.c finds the pieces.
  *
  * A render shows the other forms: if a function gets a piece, and its result lacks this piece, the
  * result is a piece too. */
@@ -10,19 +9,18 @@
 #include <jansson.h>
 
 #include "base64.h"
+#include "mask_search.h"
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_render.h"
-
-enum {
-    PART_BYTES_MIN = 4, /* a shorter part of a value, such as "}", occurs everywhere */
-    CUT_BYTES_MIN = 8, /* so much of a piece's beginning is hidden too: programs cut their quotes */
-};
+#include "shape.h"
 
 void mask_deinit(struct mask *m)
 {
     tree_deinit(&m->pieces);
     tree_deinit(&m->derived);
+    tree_deinit(&m->known_lines);
+    tree_deinit(&m->secret_files);
 }
 
 /* ---- pieces ---- */
@@ -64,15 +62,17 @@ static void add_quoted(struct mask *m, struct bytes value)
             strbuf_append(&html, inner.data + i, 1);
         }
     }
-    add_lines(&m->pieces, inner, PART_BYTES_MIN);
-    add_lines(&m->pieces, strbuf_bytes(&html), PART_BYTES_MIN);
+    add_lines(&m->pieces, inner, MASK_BYTES_MIN);
+    if (html.len != inner.len) {
+        add_lines(&m->pieces, strbuf_bytes(&html), MASK_BYTES_MIN);
+    }
 }
 
 /* jansson limits the depth. */
 static void add_fields(struct mask *m, json_t *node)
 {
     if (json_is_string(node)) {
-        add_lines(&m->pieces, bytes_str(json_string_value(node)), PART_BYTES_MIN);
+        add_lines(&m->pieces, bytes_str(json_string_value(node)), MASK_BYTES_MIN);
     }
     for (size_t i = 0; i < json_array_size(node); i++) {
         add_fields(m, json_array_get(node, i));
@@ -91,12 +91,16 @@ void mask_add(struct mask *m, struct bytes key, struct bytes value)
     if (core.len == 0 || !secret_is_marked(m->marks, key)) {
         return;
     }
-    add_lines(&m->pieces, core, MIN(core.len, (size_t)PART_BYTES_MIN));
+    /* A mask on each "false" of a text would tell the value, and hide all other switches. */
+    if (shape_of_word(core) == SHAPE_BOOL) {
+        return;
+    }
+    add_lines(&m->pieces, core, MASK_BYTES_MIN);
     add_quoted(m, core);
     base64_encode(&encoded, value);
-    add_lines(&m->pieces, strbuf_bytes(&encoded), PART_BYTES_MIN);
+    add_lines(&m->pieces, strbuf_bytes(&encoded), MASK_BYTES_MIN);
     if (base64_decode(&decoded, core) == 0) {
-        add_lines(&m->pieces, strbuf_bytes(&decoded), PART_BYTES_MIN);
+        add_lines(&m->pieces, strbuf_bytes(&decoded), MASK_BYTES_MIN);
     }
     fields = json_loadb((const char *)core.data, core.len, 0, NULL);
     add_fields(m, fields);
@@ -120,7 +124,7 @@ static size_t common_bytes(struct bytes a, struct bytes b)
     return n;
 }
 
-/* The number of bytes to hide at the beginning of the text. Of sorted pieces, a neighbour of the
+/* The number of bytes of a piece at the start of the text. Of sorted pieces, a neighbour of the
  * text has the longest common beginning with it, and a binary search meets both neighbours. */
 static size_t secret_bytes(const struct tree *pieces, struct bytes text)
 {
@@ -137,7 +141,7 @@ static size_t secret_bytes(const struct tree *pieces, struct bytes text)
             high = middle;
         }
     }
-    while (n > 0 && n < CUT_BYTES_MIN && tree_find(pieces, bytes_make(text.data, n)) == NULL) {
+    while (n > 0 && n < MASK_RUN_BYTES && tree_find(pieces, bytes_make(text.data, n)) == NULL) {
         n--;
     }
     return n;
@@ -163,7 +167,7 @@ static void on_derived(void *data, struct bytes input, struct bytes output)
             !contains(output, m->derived.entries[i - 1].key);
     }
     if (is_changed) {
-        add_lines(&m->derived, output, PART_BYTES_MIN);
+        add_lines(&m->derived, output, MASK_BYTES_MIN);
     }
 }
 
@@ -178,11 +182,25 @@ static void add_private_keys(struct mask *m, const struct service *s)
     }
 }
 
+static void note_files(struct mask *m, const struct rendered *r)
+{
+    for (const struct rendered_file *f = r->files; f < r->files + r->n; f++) {
+        if (f->file->kind == FILE_TEMPLATE) {
+            add_lines(&m->known_lines, strbuf_bytes(&f->contents), 0);
+        }
+        if (f->is_secret) {
+            tree_add(&m->secret_files, (struct tree_entry){.key = bytes_str(f->dest)});
+        }
+    }
+}
+
 void mask_add_service(
     struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall)
 {
-    _cleanup_(readset_deinit) struct readset reads = {.on_derived = on_derived, .data = m};
+    _cleanup_(readset_deinit) struct readset reads = {
+        .marks = m->marks, .on_derived = on_derived, .data = m};
     _cleanup_(rendered_deinit) struct rendered files = {0};
+    const bool is_diffed = m->diffed != NULL && strcmp(m->diffed, s->name) == 0;
     size_t n_before;
 
     add_private_keys(m, s);
@@ -193,12 +211,15 @@ void mask_add_service(
         scope_end(bytes_str(s->scopes[i]), &end);
         mirror_walk_as(values, true, bytes_str(s->scopes[i]), strbuf_bytes(&end), add_entry, m);
     }
-    if (m->pieces.n == n_before) {
+    if (m->pieces.n == n_before && !is_diffed) {
         return;
     }
     (void)tree_sort(&m->pieces);
     (void)service_render(
         s, (struct render_source){.m = values, .recall = recall}, &reads, &files, NULL);
+    if (is_diffed) {
+        note_files(m, &files);
+    }
     for (size_t i = 0; i < m->derived.n; i++) {
         tree_add(&m->pieces, m->derived.entries[i]);
     }
@@ -207,28 +228,58 @@ void mask_add_service(
 
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out)
 {
-    /* Only the last bytes of a run are searched for further pieces, or a long run of equal bytes
-     * would take quadratic time. */
-    enum { OVERLAP_BYTES_MAX = 256 };
-    size_t hidden_to = 0;
+    _cleanup_free_ bool *is_hidden = mask_search(&m->pieces, text);
 
-    (void)tree_sort(&m->pieces);
     for (size_t i = 0; i < text.len; i++) {
-        size_t n =
-            i + OVERLAP_BYTES_MAX >= hidden_to ? secret_bytes(&m->pieces, bytes_skip(text, i)) : 0;
-
-        if (n > 0 && (i == 0 || i > hidden_to)) {
-            strbuf_append_str(out, SECRET_MASK);
-        }
-        if (n > 0) {
-            hidden_to = MAX(hidden_to, i + n);
-        } else if (i >= hidden_to) {
+        if (!is_hidden[i]) {
             strbuf_append(out, text.data + i, 1);
+        } else if (i == 0 || !is_hidden[i - 1]) {
+            strbuf_append_str(out, SECRET_MASK);
         }
     }
 }
 
-/* ---- private keys in a diff ---- */
+/* ---- diffs ---- */
+
+/* A removed line may begin with dashes too, so all three lines of a file's head count. */
+static bool begins_file(struct bytes diff)
+{
+    return bytes_starts_with(bytes_cut(&diff, '\n'), BYTES_LITERAL("--- ")) &&
+        bytes_starts_with(bytes_cut(&diff, '\n'), BYTES_LITERAL("+++ ")) &&
+        bytes_starts_with(diff, BYTES_LITERAL("@@"));
+}
+
+static bool is_unknown_removal(const struct mask *m, struct bytes line)
+{
+    return line.len > 1 && line.data[0] == '-' &&
+        tree_find(&m->known_lines, trimmed(bytes_skip(line, 1))) == NULL;
+}
+
+void mask_unknown_lines(struct mask *m, struct bytes diff, struct strbuf *out)
+{
+    bool is_secret = false, has_hidden = false;
+
+    (void)tree_sort(&m->known_lines);
+    (void)tree_sort(&m->secret_files);
+    while (diff.len > 0) {
+        const bool is_head = begins_file(diff);
+        struct bytes line = bytes_cut(&diff, '\n');
+
+        if (is_head) {
+            is_secret = tree_find(&m->secret_files, bytes_skip(line, strlen("--- "))) != NULL;
+        } else if (is_secret && is_unknown_removal(m, line)) {
+            has_hidden = has_hidden || !bytes_is(line, "-" SECRET_MASK);
+            line = BYTES_LITERAL("-" SECRET_MASK);
+        }
+        strbuf_append_bytes(out, line);
+        strbuf_append_char(out, '\n');
+    }
+    if (has_hidden) {
+        strbuf_append_str(out,
+            "# removed lines may have earlier secrets; decree apply shows them with "
+            "--with-secrets\n");
+    }
+}
 
 static void add_key_lines(struct tree *lines, struct bytes text)
 {

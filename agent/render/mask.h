@@ -12,6 +12,10 @@ struct mask {
     struct bytes marks;  /* borrowed */
     struct tree pieces;  /* its keys are the texts to hide */
     struct tree derived; /* further pieces, during mask_add_service */
+
+    const char *diffed;       /* given, for mask_unknown_lines: the name of a service; or NULL */
+    struct tree known_lines;  /* of each render of this service */
+    struct tree secret_files; /* the dests of its files with secrets */
 };
 
 void mask_deinit(struct mask *m);
@@ -24,6 +28,9 @@ void mask_add_service(
     struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall);
 /* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);
+/* Appends a diff of the service m->diffed. A refused change or an edit leaves unknown secrets in
+ * a file. So SECRET_MASK replaces each removed line of a secret file, unless a render has it. */
+void mask_unknown_lines(struct mask *m, struct bytes diff, struct strbuf *out);
 /* Appends a diff of these two files, with SECRET_MASK in place of each line of a private key. No
  * mark names a key that stands in a template, or that somebody has put into a host's file. */
 void mask_private_keys(

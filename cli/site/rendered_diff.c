@@ -71,20 +71,35 @@ static void report_failures(struct comparison *c)
 
 /* ---- rows ---- */
 
+/* The length of the diff's own signs at the start of a line. */
+static size_t sign_bytes(struct bytes line)
+{
+    return line.len > 0 && strchr("@#\\", line.data[0]) == NULL ? 1 : line.len;
+}
+
 /* A file may have a secret that another service of the host reads. */
 static void apply_mask(struct comparison *c, struct bytes text, struct strbuf *out)
 {
+    _cleanup_strbuf_ struct strbuf contents = {0}, masked = {0};
+    struct bytes rest;
+
     if (!c->has_mask && c->mask.marks.len > 0) {
         host_files_fill_mask(&c->before, &c->mask);
         host_files_fill_mask(&c->after, &c->mask);
     }
     c->has_mask = true;
-    while (text.len > 0) {
-        const struct bytes line = bytes_cut(&text, '\n');
-        const size_t n_plain = line.len > 0 && strchr("@#\\", line.data[0]) == NULL ? 1 : line.len;
+    for (rest = text; rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
 
-        strbuf_append(out, line.data, n_plain);
-        mask_apply(&c->mask, bytes_skip(line, n_plain), out);
+        strbuf_append_bytes(&contents, bytes_skip(line, sign_bytes(line)));
+        strbuf_append_char(&contents, '\n');
+    }
+    mask_apply(&c->mask, strbuf_bytes(&contents), &masked);
+    for (rest = strbuf_bytes(&masked); text.len > 0;) {
+        const struct bytes line = bytes_cut(&text, '\n');
+
+        strbuf_append(out, line.data, sign_bytes(line));
+        strbuf_append_bytes(out, bytes_cut(&rest, '\n'));
         strbuf_append_char(out, '\n');
     }
 }

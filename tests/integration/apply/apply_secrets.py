@@ -164,7 +164,7 @@ class Secrets(unittest.TestCase):
         self.supply(KEY)
         pathlib.Path(lab.agents[0].dir, "app").write_text(KEY.replace("bm90", "aGFu") + "port 90\n")
         told = self.supply(KEY.replace("bm90", "b3Ro"), "--dry-run", "--diff", "a")
-        self.assertIn("-port 90\n+port 80\n", told)
+        self.assertIn("-(secret)\n+port 80\n", told)
         self.assertNotIn("IGEga2V5", told)
 
     def test_only_the_text_of_the_site_is_rendered_and_its_secret_is_masked(self):

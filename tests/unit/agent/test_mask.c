@@ -1,17 +1,22 @@
 #include "unit.h"
 
+#include "file.h"
 #include "mask.h"
 #include "secret_keys.h"
 
+/* The status page is tested against the same table. */
 TEST(mask, a_mark_covers_each_layer)
 {
-    const char *const keys[][2] = {{"/db/pw", "/dbx"}, {"/db", "/d"},
-        {"/_group/web/db/pw", "/_group/db/pw"}, {"/_host/h1/key2", "/_host/h1"},
-        {"/key", "/_host/"}, {SITE_VERSIONS "1", SECRET_MARKS}};
+    _cleanup_free_ char *table = file_load(".", "secret_marks.txt");
 
-    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-        assert_true(secret_is_hidden(BYTES_LITERAL("/db/\n\n/key"), bytes_str(keys[i][0])));
-        assert_false(secret_is_hidden(BYTES_LITERAL("/db/\n\n/key"), bytes_str(keys[i][1])));
+    assert_non_null(table);
+    for (struct bytes rest = bytes_str(table); rest.len > 0;) {
+        const bool is_hidden = bytes_is(bytes_cut(&rest, ' '), "hidden");
+        _cleanup_strbuf_ struct strbuf marks = {0};
+
+        strbuf_append_str(&marks, "/other/\n\n");
+        strbuf_append_bytes(&marks, bytes_cut(&rest, ' '));
+        assert_int_equal(secret_is_hidden(strbuf_bytes(&marks), bytes_cut(&rest, '\n')), is_hidden);
     }
 }
 
@@ -19,7 +24,11 @@ TEST(mask, the_usual_forms_of_a_value_are_hidden)
 {
     const char *const rows[][3] = {
         {"hunter2\n", "hunter2; open", "(secret); open"},
-        {"42", "pin 42", "pin (secret)"},
+        {"4711", "pin 4711", "pin (secret)"},
+        {"no", "notify", "notify"},
+        {"false", "gzip false", "gzip false"},
+        {"x7;0123456789", "near 12345678, 3456789", "near (secret), 3456789"},
+        {"a         b", "c         d", "c         d"},
         {"first\r\n}\nsecond", "+  first\n+  }\n+  second\n", "+  (secret)\n+  }\n+  (secret)\n"},
         {"hunter2", "aHVudGVyMg==", "(secret)"},
         {"aHVudGVyMg==", "is hunter2", "is (secret)"},
@@ -54,12 +63,16 @@ TEST(mask, no_value_survives_in_random_text)
             text[i] = "XYZ"[rand_r(&seed) % 3];
         }
         for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
-            values[i] = bytes_make(text + i * 7, 1 + (size_t)rand_r(&seed) % 12);
+            values[i] = bytes_make(text + i * 7, 4 + (size_t)rand_r(&seed) % 12);
             mask_add(&m, BYTES_LITERAL("/a"), values[i]);
         }
         mask_apply(&m, bytes_make(text, sizeof(text)), &out);
         for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
-            assert_null(memmem(out.data, out.len, values[i].data, values[i].len));
+            const size_t len = MIN(values[i].len, (size_t)8);
+
+            for (size_t at = 0; at + len <= values[i].len; at++) {
+                assert_null(memmem(out.data, out.len, values[i].data + at, len));
+            }
         }
     }
 }

@@ -116,8 +116,10 @@ async function readMarks() {
 }
 
 const settingOf = key => key.replace(/^\/_(host|group)\/[^/]+/, "");
+// The first and the last slash of a mark are optional.
+const hasMark = (key, mark) => `${mark.startsWith("/") ? key : key.replace(/^\//, "")}/`.startsWith(mark);
 const isSecret = key => key.startsWith(SITE) ? key !== SECRET_MARKS
-  : key.startsWith(PLAN_SECRETS) || marks.some(mark => key.startsWith(mark) || settingOf(key).startsWith(mark));
+  : key.startsWith(PLAN_SECRETS) || marks.some(mark => hasMark(key, mark) || hasMark(settingOf(key), mark));
 const mask = () => h("p.quiet", "(secret)");
 
 // ---- panels and their watches ----
