@@ -16,7 +16,7 @@ decree_library(cli
         trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c
         locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/output_tail.c
-        locks/session.c locks/slot.c
+        locks/lasting_lock.c locks/once_calendar.c locks/run_as.c locks/session.c locks/slot.c
         catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
@@ -41,6 +41,7 @@ add_subdirectory(apply)
 decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
+decree_unit_test(job_years LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
 decree_fuzzer(backup_file LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)

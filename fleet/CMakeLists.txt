@@ -1,7 +1,7 @@
 # The records that hosts, commands and members exchange, and the decisions of an apply. No I/O.
 decree_library(fleet
     SOURCES amount.c apply_report.c arrivals.c backup_record.c fleet_json.c host_call.c host_record.c host_record_writer.c
-        job_record.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
+        job_record.c job_schedule.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
         version_outcome.c version_proof.c version_record.c
         canary_choice.c coordinator.c coordinator_hosts.c participant.c turnout.c
         wave_plan.c wave_rules.c waves.c witnesses.c
@@ -15,4 +15,5 @@ decree_unit_test(host_record LIBS decree_fleet)
 decree_fuzzer(apply_records LIBS decree_fleet)
 decree_fuzzer(arrival LIBS decree_fleet)
 decree_unit_test(job_record LIBS decree_fleet)
+decree_unit_test(job_schedule LIBS decree_fleet)
 decree_fuzzer(job_record LIBS decree_fleet)

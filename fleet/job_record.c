@@ -3,7 +3,7 @@
 #include "job_record.h"
 
 const char *const job_state_names[JOB_STATES] = {
-    "ok", "running", "overlong", "failed", "lost", "missed"};
+    "ok", "running", "overlong", "failed", "lost", "missed", "scheduled", "suspended", "removed"};
 
 static bool has(const json_t *run, const char *field)
 {
@@ -30,6 +30,42 @@ struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_m
         s.state = now_ms - field_count(run, "started_ms") > every_ms ? JOB_OVERLONG : JOB_RUNNING;
     }
     s.is_well = s.state <= JOB_OVERLONG && !is_overdue;
+    return s;
+}
+
+/* A job can go back to --every, which leaves the schedule behind. */
+static bool has_calendar(const struct job_schedule *schedule, const json_t *run)
+{
+    if (schedule->mode == JOB_MODE_NONE) {
+        return false;
+    }
+    return has(run, "on") || field_count(run, "started_ms") <= schedule->written_ms;
+}
+
+struct job_status job_status_now(
+    const struct job_schedule *schedule, const json_t *run, int64_t holder, int64_t now_ms)
+{
+    const bool is_overdue = schedule->next_ms != 0 && now_ms - schedule->next_ms > JOB_LATE_MS;
+    struct job_status s;
+
+    if (!has_calendar(schedule, run)) {
+        return job_status_of(run, holder, now_ms);
+    }
+    if (schedule->mode != JOB_MODE_ACTIVE) {
+        return (struct job_status){
+            .state = schedule->mode == JOB_MODE_SUSPENDED ? JOB_SUSPENDED : JOB_REMOVED,
+            .has_calendar = true,
+            .is_well = true};
+    }
+    s = run != NULL ? job_status_of(run, holder, 0)
+                    : (struct job_status){.state = JOB_SCHEDULED, .is_well = true};
+    s.has_calendar = true;
+    s.next_ms = schedule->next_ms;
+    s.n_missed = is_overdue;
+    if (is_overdue && s.is_well) {
+        s.state = s.state == JOB_RUNNING ? JOB_OVERLONG : JOB_MISSED;
+        s.is_well = false;
+    }
     return s;
 }
 

@@ -1,21 +1,26 @@
 /* The runs of a job of `decree once`, and their meaning. The status page has the same rules.
  *
+ *     JOB_KEYS NAME JOB_NEXT          the schedule of a job with a calendar (job_schedule.h)
  *     JOB_KEYS NAME JOB_QUEUE/LEASE   the lock
  *     JOB_KEYS NAME JOB_RUNS          a JSON array, the newest run first
  *
  * A run has "host", "token", "every_ms", "slot_ms" and "started_ms"; later "took_ms"; and
  * "exit_code" unless it was cut short, or "start_error" if its command could not start. It may have
- * "max_missed"; "success_ms": the end of the last successful run before it; and "output": the last
- * lines of a failed run. */
+ * "on": its calendar; "max_missed"; "success_ms": the end of the last successful run before it; and
+ * "output": the last lines of a failed run. */
 #ifndef DECREE_FLEET_JOB_RECORD_H
 #define DECREE_FLEET_JOB_RECORD_H
 
-#include "fleet_json.h"
+#include "job_schedule.h"
 
 #define JOB_KEYS "_decree/locks/jobs/"
 #define JOB_KEYS_END "_decree/locks/jobs0"
+#define JOB_NEXT "/next"
 #define JOB_QUEUE "/queue"
 #define JOB_RUNS "/runs"
+
+/* The unit of a section [job] sets this variable to the name of its job. */
+#define JOB_VARIABLE "DECREE_JOB"
 
 enum {
     JOB_RUNS_MAX = 20,  /* kept for each job: about 4 KiB */
@@ -27,8 +32,11 @@ enum job_state {
     JOB_RUNNING,
     JOB_OVERLONG, /* it runs for longer than a slot */
     JOB_FAILED,
-    JOB_LOST,   /* its runner has died */
-    JOB_MISSED, /* it was ok, and too many slots have passed since */
+    JOB_LOST,      /* its runner has died */
+    JOB_MISSED,    /* it was ok, and a due time or too many slots have passed since */
+    JOB_SCHEDULED, /* it waits for its first run */
+    JOB_SUSPENDED,
+    JOB_REMOVED,
     JOB_STATES
 };
 extern const char *const job_state_names[JOB_STATES];
@@ -37,12 +45,17 @@ struct job_status {
     enum job_state state;
     int64_t exit_code;
     int64_t n_missed; /* whole slots since the slot of the run */
+    int64_t next_ms;  /* the due time of an active job with a calendar, or 0 */
+    bool has_calendar;
     bool is_well;
 };
 
 /* holder: the lowest create revision in the job's queue, or 0. now_ms: since 1970; or 0 for an
  * earlier run of the job. */
 struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_ms);
+/* The status of a whole job, by its schedule and its newest run. Either may be absent. */
+struct job_status job_status_now(
+    const struct job_schedule *schedule, const json_t *run, int64_t holder, int64_t now_ms);
 /* The end of the last successful run, in milliseconds since 1970; or 0. */
 int64_t job_success_ms(const json_t *runs);
 /* Returns the job's name in a key, and the rest of the key from its slash on. */

@@ -7,7 +7,9 @@
 
 #include "backup_report.h"
 #include "buf.h"
+#include "cmd_jobs.h"
 #include "hosts_table.h"
+#include "lasting_lock.h"
 #include "member.h"
 #include "site_words.h"
 #include "table.h"
@@ -250,13 +252,15 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     survey_mark_relays(&s);
     if (list != NULL && cli->format != OUTPUT_JSON) {
         print_site(cli);
+        jobs_print_troubled(cli);
+        lasting_locks_print_gone(cli->rpc);
     }
     return print_survey(cli, &s);
 }
 
 const struct command cmd_status = {
     .name = "status",
-    .summary = "show the live version, a running apply, troubled hosts, and each member",
+    .summary = "show the live version, an apply, troubled hosts and jobs, and each member",
     .details = "Only the members decide the exit code, and -o json has only them: 1 when a member\n"
                "is down or has a problem, and 3 when no member answers. For a script, decree hosts\n"
                "judges the hosts. The age of the last backup comes last.\n",

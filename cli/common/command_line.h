@@ -141,7 +141,9 @@ enum exit_code {
     X(GROUP, "group", 0, "NAME", "a lock of this host, which outlives decree and a reboot")        \
     X(RELEASE, "release", 0, NULL, "give the lock of the group back, if the command succeeds")     \
     X(EVERY, "every", 0, "DURATION", "the length of a slot, like 5m or 24h")                       \
-    X(AGAIN, "again", 0, NULL, "run also if this slot has had its run")                            \
+    X(ON, "on", 0, "CALENDAR", "the due times, like 'Mon..Fri 03:30 Europe/Berlin'")               \
+    X(RUN_AS, "as", 0, "USER", "run the command as this user of the host")                         \
+    X(AGAIN, "again", 0, NULL, "run the command now, also if it is not due")                       \
     X(REPORT_OUTPUT, "report-output", 0, NULL, "store the end of a failed run's output") \
     X(MAX_MISSED, "max-missed", 0, "N",                                                            \
         "slots without a result until decree jobs fails; 0: never [5]")                            \

@@ -12,7 +12,7 @@
 
 const char *const this_host_keys[HOST_SETTINGS] = {"data-dir", "state-dir", "agent-socket",
     "listen-client-urls", "endpoints", "cacert", "cert", "key", "name", "role", "dns-name",
-    "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted"};
+    "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted", "secure"};
 
 struct this_host {
     char *values[HOST_SETTINGS]; /* owned */
@@ -169,6 +169,16 @@ static bool is_closed(const char *dir)
 bool this_host_is_closed(const struct this_host *h)
 {
     return is_closed(h->values[HOST_DATA_DIR]) || is_closed(h->values[HOST_STATE_DIR]);
+}
+
+bool this_host_is_secured(const struct this_host *h)
+{
+    const char *role = h->values[HOST_ROLE], *secure = h->values[HOST_SECURE];
+
+    if (role != NULL && strcmp(role, "agent") == 0) {
+        return h->values[HOST_ENDPOINTS] == NULL;
+    }
+    return secure != NULL && ini_boolean(secure) == 1;
 }
 
 /* ---- the member's certificate ---- */

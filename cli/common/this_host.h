@@ -24,6 +24,7 @@ enum host_setting {
     HOST_BACKUP_RECIPIENT,
     HOST_BACKUP_HOOK,
     HOST_BACKUP_UNENCRYPTED,
+    HOST_SECURE,
     HOST_SETTINGS
 };
 extern const char *const this_host_keys[HOST_SETTINGS];
@@ -57,5 +58,7 @@ void this_host_keep_over_exec(const struct this_host *h);
 const char *this_host_agent_dir(const struct this_host *h);
 /* Has the host a member or an agent, with files closed to this user? */
 bool this_host_is_closed(const struct this_host *h);
+/* Do the settings describe a host of a cluster with its own CA? */
+bool this_host_is_secured(const struct this_host *h);
 
 #endif

@@ -7,6 +7,7 @@
 #include "cmd_group.h"
 #include "fleet_keys.h"
 #include "fleet_pages.h"
+#include "lasting_lock.h"
 #include "table.h"
 
 /* Deletes the user and the role of a host that has joined with a token; its certificate ends with
@@ -117,7 +118,7 @@ static int forget_host(struct cli *cli, const char *name)
         json_pack("[o]", v3_compare_mod(v3_keys(bytes_str(alive), BYTES_LITERAL("")), "EQUAL", 0));
     json_auto_t *reply = NULL;
     const json_t *deleted;
-    bool had_groups = false, had_instances = false;
+    bool had_groups = false, had_instances = false, had_locks = false;
     int r = e.text != NULL
         ? cmd_fail(e.code, &e)
         : cmd_call(cli, V3_WRITE, "/kv/txn",
@@ -142,6 +143,11 @@ static int forget_host(struct cli *cli, const char *name)
         err_prefix(&e, "%s stays in the catalog", name);
         return cmd_fail(r, &e);
     }
+    r = v3_bool(reply, "succeeded") ? lasting_locks_free(cli->rpc, name, &had_locks, &e) : 0;
+    if (r != 0) {
+        err_prefix(&e, "%s keeps its locks", name);
+        return cmd_fail(r, &e);
+    }
     deleted = json_object_get(
         json_array_get(json_object_get(reply, "responses"), 0), "response_delete_range");
     if (!v3_bool(reply, "succeeded")) {
@@ -150,7 +156,7 @@ static int forget_host(struct cli *cli, const char *name)
             "died, wait a minute\n",
             name);
     } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !has_knocked && !had_groups &&
-        !had_instances) {
+        !had_instances && !had_locks) {
         text_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
     } else {
         return EXIT_DONE;
@@ -220,7 +226,7 @@ const struct command cmd_hosts_forget = {
     .usage = "[NAME|PATTERN]",
     .summary = "remove hosts from the list, and revoke the certificates from their tokens",
     .details = "A PATTERN, as in 'web*', and --state silent take only silent hosts. A NAME also\n"
-               "revokes a host that lives.\n",
+               "revokes a host that lives. The host loses its locks with --ttl none.\n",
     .flags = {FLAG(GONE_STATE)},
     .run = run_forget,
 };

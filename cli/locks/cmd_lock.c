@@ -5,7 +5,7 @@
 #include "clock.h"
 #include "crc32c.h"
 #include "file.h"
-#include "lock.h"
+#include "lasting_lock.h"
 
 enum {
     GROUP_TTL_MS = 10 * 60 * 1000, /* the longest lease that an agent's login gets */
@@ -15,6 +15,7 @@ enum {
 struct wishes {
     int64_t limit;
     uint64_t until_ms;
+    bool lasts; /* --ttl none */
 };
 
 static int read_flags(
@@ -31,7 +32,11 @@ static int read_flags(
         }
         ret->until_ms = clock_boot_ms() + wait_ms;
     }
-    if (args_duration(args, FLAG_LOCK_TTL, &l->ttl_ms, reterr) < 0 ||
+    ret->lasts = args_has(args, FLAG_LOCK_TTL) && strcmp(args->values[FLAG_LOCK_TTL], "none") == 0;
+    if (ret->lasts && !args_has(args, FLAG_GROUP)) {
+        return err_set(reterr, -EINVAL, "--ttl none needs decree lock --group");
+    }
+    if ((!ret->lasts && args_duration(args, FLAG_LOCK_TTL, &l->ttl_ms, reterr) < 0) ||
         args_int64(args, FLAG_HOLDERS, &ret->limit, reterr) < 0) {
         return -EINVAL;
     }
@@ -91,13 +96,15 @@ static bool is_same_host(const json_t *a, const json_t *b)
         strcmp(v3_text(a, "machine"), v3_text(b, "machine")) == 0;
 }
 
-static json_t *host_contender(int64_t limit)
+static json_t *host_contender(const struct cli *cli, int64_t limit)
 {
+    _cleanup_free_ char *agent = lock_host_name(cli);
     _cleanup_strbuf_ struct strbuf id = {0};
     json_t *self = lock_contender(limit);
 
     (void)file_read("/etc/machine-id", MACHINE_ID_BYTES_MAX, &id, NULL);
     json_object_set_new(self, "machine", json_sprintf("%08x", crc32c(0, id.data, id.len)));
+    field_set_text(self, "agent", agent);
     return self;
 }
 
@@ -110,6 +117,9 @@ static int resume_place(struct lock *l, const json_t *self, struct err *reterr)
     v3_for_each (kv, json_object_get(queue, "kvs")) {
         json_auto_t *contender = lock_value(kv);
 
+        if (is_same_host(contender, self) && v3_uint(kv, "lease") == 0) {
+            return lasting_lock_resume(l, kv, reterr);
+        }
         if (is_same_host(contender, self)) {
             _cleanup_free_ char *value = json_dumps(contender, JSON_COMPACT);
 
@@ -134,7 +144,12 @@ static int release_group(
         (void)fprintf(stderr, "decree: the check failed, so this host keeps %s\n", l->name);
         return 0;
     }
-    return r != 0 ? r : session_revoke(l->session, reterr);
+    if (r != 0) {
+        return r;
+    }
+    l->stays = false;
+    return session_call(
+        l->session, "/kv/deleterange", v3_keys(bytes_str(l->key), BYTES_LITERAL("")), NULL, reterr);
 }
 
 static int run_group(struct cli *cli, const struct args *args)
@@ -145,7 +160,7 @@ static int run_group(struct cli *cli, const struct args *args)
     struct guard_result result = {0};
     struct wishes wishes;
     int r = read_flags(args, &l, &wishes, &e);
-    json_auto_t *self = host_contender(wishes.limit);
+    json_auto_t *self = host_contender(cli, wishes.limit);
     _cleanup_free_ char *value = json_dumps(self, JSON_COMPACT);
 
     r = r != 0 ? r : resume_place(&l, self, &e);
@@ -154,6 +169,7 @@ static int run_group(struct cli *cli, const struct args *args)
     } else if (r == 0) {
         r = l.session != NULL ? 0 : lock_join(&l, 0, value, &e);
         r = r != 0 ? r : lock_await(&l, wishes.until_ms, &e);
+        r = r != 0 || !wishes.lasts ? r : lasting_lock_keep(&l, self, &e);
         /* Also if the command fails: the shutdown that it has begun may end it. */
         l.stays = l.stays || r == 0;
         r = r != 0 || args->n_rest == 0 ? r : lock_run(&l, args->rest, &result, &e);
@@ -231,7 +247,8 @@ const struct command cmd_lock = {
                "after --wait, or with 76 if the lock is lost. The command and its children are\n"
                "stopped before the lease can end. DECREE_LOCK_TOKEN is the fencing token.\n"
                "Without a command it holds the lock until Ctrl-C.\n"
-               "The lock of a --group stays after decree has ended, until --release or --ttl.\n",
+               "The lock of a --group stays after decree has ended, until --release or --ttl.\n"
+               "With --ttl none, only --release and decree hosts forget free it.\n",
     .flags = {FLAG(HOLDERS), FLAG(LOCK_WAIT), FLAG(LOCK_TTL), FLAG(GROUP), FLAG(RELEASE)},
     .traits = COMMAND_TAKES_REST,
     .run = run_lock,

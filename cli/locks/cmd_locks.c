@@ -10,12 +10,21 @@
 
 enum { PAGE_KEYS = 2000, VALUE_WIDTH_MAX = 40 };
 
+static bool is_contender(const char *key, const char *last_part, uint64_t lease)
+{
+    char *end;
+
+    if (lease == 0) { /* a holder with --ttl none */
+        return bytes_starts_with(bytes_str(key), BYTES_LITERAL(LOCK_GROUPS));
+    }
+    return strtoull(last_part, &end, 16) == lease && *end == '\0';
+}
+
 static void note_name(struct tree *names, const char *key, uint64_t lease)
 {
     const char *slash = strrchr(key, '/');
-    char *end;
 
-    if (lease != 0 && slash != NULL && strtoull(slash + 1, &end, 16) == lease && *end == '\0') {
+    if (slash != NULL && is_contender(key, slash + 1, lease)) {
         tree_add(names, (struct tree_entry){.key = bytes_make(key, (size_t)(slash - key))});
     }
 }

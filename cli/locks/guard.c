@@ -16,6 +16,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "run_as.h"
 
 enum {
     STAT_BYTES_MAX = 4096,
@@ -35,6 +36,7 @@ struct guard {
     int socket_fd, timer_fd, signal_fd;
     int failure_fd; /* an eventfd, raised if the command cannot start */
     uint64_t deadline_ms, grace_ms;
+    const char *user; /* or NULL */
     pid_t command;
     int exit_code; /* STOPPED until the command has ended */
 };
@@ -112,14 +114,16 @@ static void kill_descendants(struct guard *g)
 
 /* ---- in the guard ---- */
 
-static _noreturn_ void become_command(char *const *argv, pid_t guard, int failure_fd)
+static _noreturn_ void become_command(char *const *argv, pid_t guard, const struct guard *g)
 {
+    /* The user comes first: a change of ids clears PR_SET_PDEATHSIG. */
+    bool has_user = g->user == NULL || run_as_become(g->user);
     int code = EXIT_CANNOT_RUN;
 
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard) {
+    if (has_user && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard) {
         code = cmd_try_exec(argv);
     }
-    (void)eventfd_write(failure_fd, 1);
+    (void)eventfd_write(g->failure_fd, 1);
     _exit(code);
 }
 
@@ -196,6 +200,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
         LIST_ADD(words, n) = xstrdup(*argv);
     }
     LIST_ADD(words, n) = NULL;
+    g->user = g->user != NULL ? xstrdup(g->user) : NULL;
     rename_process("lock-guard");
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     if (clock_boot_ms() < g->deadline_ms) {
@@ -204,7 +209,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
             _exit(EXIT_INTERNAL);
         }
         if (g->command == 0) {
-            become_command(words, self, g->failure_fd);
+            become_command(words, self, g);
         }
         (void)setsid(); /* a signal to the process group must miss the guard too */
         follow_orders(g);
@@ -259,12 +264,13 @@ static bool read_answer(int fd, int *ret)
 }
 
 int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
-    struct guard_result *ret, struct err *reterr)
+    const char *user, struct guard_result *ret, struct err *reterr)
 {
     _cleanup_close_ int signal_fd = guard_catch_signals(), fd = -1;
     _cleanup_close_ int timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     _cleanup_close_ int failure_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     struct guard g = {.timer_fd = timer_fd,
+        .user = user,
         .failure_fd = failure_fd,
         .signal_fd = signal_fd,
         .deadline_ms = session_deadline_ms(session),

@@ -19,9 +19,10 @@ struct guard_result {
 };
 
 /* Returns when the command and all its descendants have ended: 0; or SESSION_LOST if the command
- * was stopped; or -errno. Passes signals on to the command, and leaves them blocked. */
+ * was stopped; or -errno. Passes signals on to the command, and leaves them blocked. user: of the
+ * command, or NULL. */
 int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
-    struct guard_result *ret, struct err *reterr);
+    const char *user, struct guard_result *ret, struct err *reterr);
 /* Blocks SIGCHLD and the signals for a command. Returns a signalfd for them, or -1. */
 int guard_catch_signals(void);
 

@@ -11,6 +11,7 @@
 #include "shell_word.h"
 #include "site_keys.h"
 #include "table.h"
+#include "this_host.h"
 
 enum {
     CERT_BYTES_MAX = 1 << 20,
@@ -42,27 +43,58 @@ json_t *lock_range(const char *name)
     return v3_keys(bytes_str(start), bytes_str(end));
 }
 
-/* The role that an operator would extend: the first group of this host, or else its own role. */
-static char *role_of(const struct cli *cli)
+/* The caller's; NULL unless the login is the certificate of a joined agent. */
+static char *joined_name(const struct cli *cli)
 {
     _cleanup_strbuf_ struct strbuf cert = {0};
-    _cleanup_free_ char *key = NULL;
-    json_auto_t *reply = NULL, *membership = NULL;
-    const char *group;
     struct cert_facts facts;
 
     if (cli->standing != CLI_OF_AGENT || cli->tls.cert == NULL ||
         file_read(cli->tls.cert, CERT_BYTES_MAX, &cert, NULL) < 0 ||
         !cert_read(strbuf_cstr(&cert), &facts) ||
         !bytes_starts_with(bytes_str(facts.name), BYTES_LITERAL(JOIN_HOST_PREFIX))) {
-        return xstrdup("ROLE");
+        return NULL;
     }
-    key = xasprintf(SITE_HOSTS "%s", facts.name + strlen(JOIN_HOST_PREFIX));
+    return xstrdup(facts.name + strlen(JOIN_HOST_PREFIX));
+}
+
+char *lock_host_name(const struct cli *cli)
+{
+    const char *configured = this_host_setting(cli->host, HOST_NAME);
+    char *name = joined_name(cli);
+
+    if (name != NULL) {
+        return name;
+    }
+    return xstrdup(configured != NULL ? configured : address_host_name());
+}
+
+json_t *lock_host_groups(const struct cli *cli)
+{
+    _cleanup_free_ char *name = joined_name(cli), *key = NULL;
+    json_auto_t *reply = NULL, *membership = NULL;
+
+    if (name == NULL) {
+        return NULL;
+    }
+    key = xasprintf(SITE_HOSTS "%s", name);
     (void)rpc_call(
         cli->rpc, V3_READ, "/kv/range", v3_keys(bytes_str(key), BYTES_LITERAL("")), &reply, NULL);
     membership = lock_value(json_array_get(json_object_get(reply, "kvs"), 0));
-    group = json_string_value(json_array_get(json_object_get(membership, "groups"), 0));
-    return group != NULL ? xasprintf(SITE_GROUP_ROLE "%s", group) : xstrdup(facts.name);
+    return json_incref(json_object_get(membership, "groups"));
+}
+
+/* The role that an operator would extend: the first group of this host, or else its own role. */
+static char *role_of(const struct cli *cli)
+{
+    _cleanup_free_ char *name = joined_name(cli);
+    json_auto_t *groups = lock_host_groups(cli);
+    const char *group = json_string_value(json_array_get(groups, 0));
+
+    if (group != NULL) {
+        return xasprintf(SITE_GROUP_ROLE "%s", group);
+    }
+    return name != NULL ? xasprintf(JOIN_HOST_PREFIX "%s", name) : xstrdup("ROLE");
 }
 
 int lock_advise(
@@ -152,7 +184,10 @@ static char *describe_holders(const json_t *kvs, const struct place *p)
         _cleanup_free_ char *memory = NULL;
 
         strbuf_append_str(&text, i > 0 ? ", " : "");
-        if (v3_int(value, "pid") != 0) {
+        if (v3_int(value, "pid") != 0 && v3_uint(kv, "lease") == 0) {
+            text_escape(&text, bytes_str(v3_text(value, "host")));
+            strbuf_append_str(&text, " (until its --release, or decree hosts forget)");
+        } else if (v3_int(value, "pid") != 0) {
             text_escape(&text, bytes_str(v3_text(value, "host")));
             strbuf_printf(&text, " (pid %" PRId64 ", lease %" PRIx64 ")", v3_int(value, "pid"),
                 v3_uint(kv, "lease"));
@@ -263,7 +298,13 @@ int lock_run(struct lock *l, char *const *argv, struct guard_result *ret, struct
     if (rpc_pause(l->rpc, 0) != 0) {
         return RPC_INTERRUPTED;
     }
-    return guard_run(l->rpc, l->session, argv, ret, reterr);
+    return guard_run(l->rpc, l->session, argv, l->user, ret, reterr);
+}
+
+json_t *lock_compare_held(const struct lock *l)
+{
+    return json_pack("{s:o, s:s, s:o}", "key", v3_from_bytes(bytes_str(l->key)), "target", "CREATE",
+        "create_revision", v3_from_int(l->token));
 }
 
 void lock_deinit(struct lock *l)

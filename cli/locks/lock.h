@@ -21,6 +21,7 @@ struct lock {
     struct rpc *rpc;
     const char *name;
     uint64_t ttl_ms;
+    const char *user; /* of the command, or NULL */
     bool is_election; /* values are proposals, and name no limit */
     bool is_quiet;    /* does not say whom it waits for */
     bool stays;       /* lock_deinit leaves the key until its lease ends */
@@ -41,11 +42,17 @@ int lock_join(struct lock *l, int64_t lease, const char *value, struct err *rete
 int lock_await(struct lock *l, uint64_t until_ms, struct err *reterr);
 /* guard_run, with the key and the fencing token in the environment. */
 int lock_run(struct lock *l, char *const *argv, struct guard_result *ret, struct err *reterr);
+/* A compare for a transaction: the key is still there. The caller's. */
+json_t *lock_compare_held(const struct lock *l);
 /* Leaves the queue. Prints a warning if the store does not confirm that. */
 void lock_deinit(struct lock *l);
 /* The exit code of decree after lock_deinit. Prints the error of an outcome other than 0. */
 int lock_exit_code(int outcome, const struct guard_result *result, const struct err *e);
 
+/* The name of this host in `decree hosts`, the caller's. */
+char *lock_host_name(const struct cli *cli);
+/* The groups of this host as an array, the caller's; NULL unless the login is its agent's. */
+json_t *lock_host_groups(const struct cli *cli);
 /* Adds the command that grants NAME/ to a refusal for lack of rights. Returns the outcome. */
 int lock_advise(
     const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr);

@@ -1,7 +1,6 @@
 decree_library(api_pages
     SOURCES fleet_metrics.c job_metrics.c metrics.c pages.c probes.c status_page.c
-    LIBS decree_api_v3 decree_api_v2
-    PRIVATE_LIBS decree_fleet)
+    LIBS decree_api_v3 decree_api_v2 decree_fleet)
 
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.

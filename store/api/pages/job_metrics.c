@@ -1,5 +1,6 @@
-/* Prometheus wants all series of a metric together, so the figures are collected first. The queue
- * of a job sorts before its runs. */
+/* Prometheus wants all series of a metric together, so the figures are collected first. The
+ * schedule and the queue of a job sort before its runs. A schedule makes the series, and the runs
+ * correct them. */
 #include "job_metrics.h"
 
 #include <inttypes.h>
@@ -14,6 +15,9 @@ enum { RUNS_BYTES_MAX = 32 * 1024, RUNS_VALUES_MAX = 30 * JOB_RUNS_MAX };
 /* NULL if the job gets no series. */
 static struct job_series *place_for(struct job_metrics *m, enum job_state state)
 {
+    if (m->place != 0) {
+        return &m->jobs[m->place - 1];
+    }
     if (m->n < JOB_METRICS_MAX) {
         return &m->jobs[m->n++];
     }
@@ -25,37 +29,64 @@ static struct job_series *place_for(struct job_metrics *m, enum job_state state)
     return NULL;
 }
 
-static void add_runs(struct job_metrics *m, struct bytes name, struct bytes text, int64_t now_ms)
+static bool is_small(struct bytes text)
 {
-    bool is_small = text.len <= RUNS_BYTES_MAX && json_check(text, RUNS_VALUES_MAX, NULL) >= 0;
-    json_auto_t *runs = is_small ? json_loadb((const char *)text.data, text.len, 0, NULL) : NULL;
-    const json_t *run = json_array_get(runs, 0);
-    struct job_status s = job_status_of(run, m->holder, now_ms);
-    _cleanup_free_ char *shown = text_escaped(name);
-    /* Escaped names could be equal, and Prometheus refuses a page with a series twice. */
-    bool is_plain =
-        name.len <= JOB_METRICS_NAME_MAX && bytes_is(name, shown) && strpbrk(shown, "\"\\") == NULL;
-    struct job_series *series = run != NULL && is_plain ? place_for(m, s.state) : NULL;
+    return text.len <= RUNS_BYTES_MAX && json_check(text, RUNS_VALUES_MAX, NULL) >= 0;
+}
 
+/* Escaped names could be equal, and Prometheus refuses a page with a series twice. */
+static bool is_plain(struct bytes name)
+{
+    _cleanup_free_ char *shown = text_escaped(name);
+
+    return name.len <= JOB_METRICS_NAME_MAX && bytes_is(name, shown) &&
+        strpbrk(shown, "\"\\") == NULL;
+}
+
+/* Alert rules take each state but "ok" and "running" for a failure. */
+static void set_series(struct job_metrics *m, struct bytes name, const json_t *runs, int64_t now_ms)
+{
+    const json_t *run = json_array_get(runs, 0);
+    const struct job_status s = job_status_now(&m->schedule, run, m->holder, now_ms);
+    const enum job_state state = s.state == JOB_SCHEDULED ? JOB_OK : s.state;
+    struct job_series *series;
+
+    if (run == NULL && !s.has_calendar) {
+        return;
+    }
+    if (state == JOB_SUSPENDED || state == JOB_REMOVED || !is_plain(name)) {
+        return;
+    }
+    series = place_for(m, state);
     if (series != NULL) {
-        *series = (struct job_series){.state = (int)s.state,
-            .figures = {
-                1, field_count(run, "every_ms") / 1000, job_success_ms(runs) / 1000, s.n_missed}};
-        memcpy(series->name, shown, name.len);
+        *series = (struct job_series){.state = (int)state,
+            .figures = {1, field_count(run, "every_ms") / 1000, job_success_ms(runs) / 1000,
+                s.n_missed, s.next_ms / 1000}};
+        memcpy(series->name, name.data, name.len);
+        m->place = (size_t)(series - m->jobs) + 1;
     }
 }
 
 void job_metrics_add(struct job_metrics *m, const struct kv *kv, int64_t now_ms)
 {
     struct bytes rest, name = job_key_split(kv->key, &rest);
-    uint32_t queue = crc32c(0, name.data, name.len);
+    const uint32_t checksum = crc32c(0, name.data, name.len);
 
-    m->holder = queue == m->queue ? m->holder : 0;
-    m->queue = queue;
+    if (checksum != m->checksum) {
+        m->checksum = checksum;
+        m->holder = 0;
+        m->place = 0;
+        m->schedule = (struct job_schedule){0};
+    }
     if (bytes_starts_with(rest, BYTES_LITERAL(JOB_QUEUE "/"))) {
         m->holder = m->holder == 0 ? kv->create_revision : MIN(m->holder, kv->create_revision);
-    } else if (bytes_is(rest, JOB_RUNS)) {
-        add_runs(m, name, kv->value, now_ms);
+    } else if (bytes_is(rest, JOB_NEXT) && is_small(kv->value)) {
+        m->schedule = job_schedule_parse(kv->value);
+        set_series(m, name, NULL, now_ms);
+    } else if (bytes_is(rest, JOB_RUNS) && is_small(kv->value)) {
+        json_auto_t *runs = json_of_text(kv->value);
+
+        set_series(m, name, runs, now_ms);
     }
 }
 
@@ -66,7 +97,8 @@ void job_metrics_write(const struct job_metrics *m, struct strbuf *out)
     } metrics[JOB_FIGURES] = {{"decree_job_state", "1, with the state of a job's latest run."},
         {"decree_job_period_seconds", "The length of a job's slots."},
         {"decree_job_last_success_timestamp_seconds", "The end of its last successful run, or 0."},
-        {"decree_job_missed_slots", "Whole slots since the slot of its latest run."}};
+        {"decree_job_missed_slots", "Whole slots since the slot of its latest run."},
+        {"decree_job_next_run_timestamp_seconds", "Its next due time, or 0 without a calendar."}};
 
     for (size_t k = 0; k < JOB_FIGURES && m->n > 0; k++) {
         const char *name = metrics[k].name;

@@ -2,6 +2,7 @@
 #ifndef DECREE_STORE_API_JOB_METRICS_H
 #define DECREE_STORE_API_JOB_METRICS_H
 
+#include "job_schedule.h"
 #include "request.h"
 
 enum {
@@ -9,7 +10,14 @@ enum {
     JOB_METRICS_NAME_MAX = 100,
 };
 
-enum job_figure { JOB_IN_STATE, JOB_PERIOD, JOB_LAST_SUCCESS, JOB_MISSED_SLOTS, JOB_FIGURES };
+enum job_figure {
+    JOB_IN_STATE,
+    JOB_PERIOD,
+    JOB_LAST_SUCCESS,
+    JOB_MISSED_SLOTS,
+    JOB_NEXT_RUN,
+    JOB_FIGURES
+};
 
 struct job_series {
     char name[JOB_METRICS_NAME_MAX + 1];
@@ -21,8 +29,12 @@ struct job_series {
 struct job_metrics {
     struct job_series jobs[JOB_METRICS_MAX];
     size_t n;
-    uint32_t queue; /* the checksum of the name of the last job with a queue ... */
-    int64_t holder; /* ... and the lowest create revision in it */
+
+    /* Of the job of the last key. */
+    uint32_t checksum; /* of its name */
+    int64_t holder;    /* the lowest create revision in its queue */
+    struct job_schedule schedule;
+    size_t place; /* its position in `jobs`, from 1; or 0 */
 };
 
 /* Takes the keys below JOB_KEYS, in their order. */

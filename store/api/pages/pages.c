@@ -16,7 +16,7 @@
 #include "v2.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";
-static const char json_type[] = "application/json";
+static const char json_mime[] = "application/json";
 
 struct pages {
     struct service service;
@@ -101,7 +101,7 @@ static void version(struct exchange *ex)
     (void)snprintf(body, sizeof(body),
         "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%.*s.0\",\"decree\":\"%s\"}", v, minor, v,
         release_version);
-    page(ex, 200, json_type, body);
+    page(ex, 200, json_mime, body);
 }
 
 /* A port for monitors has no JSON gateway, so the status page would not work there. */
@@ -183,7 +183,7 @@ static void answer_health(struct exchange *ex, const char *reason)
     pages_of(ex)->metrics.unhealthy += reason != NULL;
     (void)snprintf(body, sizeof(body), "{\"health\":\"%s\",\"reason\":\"%s\"}",
         reason == NULL ? "true" : "false", reason == NULL ? "" : reason);
-    page(ex, reason == NULL ? 200 : 503, json_type, body);
+    page(ex, reason == NULL ? 200 : 503, json_mime, body);
 }
 
 static void on_health(struct store_call *call, int status, const struct store_reply *reply _unused_)

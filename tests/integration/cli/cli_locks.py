@@ -154,6 +154,19 @@ class Locks(Scene):
         self.decree(*group, "--ttl=4s")
         until(WAIT_S, "the lock has ended", lambda: not self.queue(name), 0.1)
 
+    def test_a_lock_without_a_ttl_stays_until_its_release_or_its_host_is_forgotten(self):
+        group, name = ["lock", "--group", "g"], "_decree/locks/groups/g"
+        self.assertIn("--group", self.decree("lock", "a", "--ttl=none", code=2))
+        for free in [*group, "--release"], ["hosts", "forget", os.uname().nodename]:
+            tokens = {self.decree(*group, *ttl, *HOLD).split()[1] for ttl in ([], ["--ttl=none"], ["--ttl=none"], [])}
+            self.assertEqual(len(tokens), 1)
+            self.decree(*group, "--release", "--", "false", code=1)
+            self.decree("hosts", "forget", "another", code=1)
+            self.assertEqual([kv.get("lease") for kv in self.queue(name)], [None])
+            self.assertIn("has held the lock g", self.decree("status"))
+            self.decree(*free)
+            self.assertFalse(self.queue(name))
+
 
 class ThreeMembers(Scene):
     members = 3
@@ -197,6 +210,16 @@ class Jobs(Scene):
         self.assertEqual([run["state"] for run in self.runs()], ["running", "lost", "lost"])
         self.finish(third)
         self.assertEqual(self.runs()[0]["state"], "ok")
+
+    def test_a_waiting_host_joins_the_queue_again(self):
+        queue = "_decree/locks/jobs/j/queue"
+        first = self.start("once", "j", *YEARLY, *HOLD, says="token")
+        second = self.start("once", "j", *YEARLY, *HOLD)
+        until(WAIT_S, "it waits", lambda: len(self.queue(queue)) == 2)
+        first.kill()
+        self.decree("del", "--prefix", queue)
+        self.hear(second, "token")
+        self.finish(second)
 
     def test_long_runs_do_not_overlap_and_the_history_is_bounded(self):
         self.decree("put", "_decree/locks/jobs/j/runs", json.dumps([{"slot_ms": 1}] * 20))

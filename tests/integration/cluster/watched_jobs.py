@@ -4,7 +4,9 @@ import json
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
+import time
 import unittest
 
 from cli_locks import HOLD, WAIT_S, YEARLY, Scene
@@ -14,7 +16,7 @@ from site_lab import SiteLab
 DAY_MS = 86400000
 
 
-class Watched(Scene):
+class JobScene(Scene):
     def job(self, code):
         return json.loads(self.decree("jobs", "-o", "json", code=code))[0]
 
@@ -28,6 +30,8 @@ class Watched(Scene):
             runs[0][field] -= n * DAY_MS
         self.decree("put", key, json.dumps(runs))
 
+
+class Watched(JobScene):
     def test_a_failed_run_keeps_the_end_of_its_output_only_on_request(self):
         script = "seq 100000; printf 'no \\033[2Jroom\\0\\377\\n' >&2; exit 3"
         self.decree("once", "a", "--every", "24h", "--", "sh", "-c", "echo private; exit 3", code=3)
@@ -93,6 +97,63 @@ class Watched(Scene):
             self.decree("lock", "a", "--wait", zero, "--", "true", code=75)
 
 
+@unittest.skipUnless(shutil.which("systemd-analyze"), "needs systemd")
+class Calendars(JobScene):
+    KEY = "_decree/locks/jobs/a/next"
+
+    def setUp(self):
+        super().setUp()
+        self.due_s = int(time.time()) + 12 * 3600
+        self.on = ["once", "a", "--on", time.strftime("%T", time.gmtime(self.due_s))]
+
+    def call(self):
+        return self.decree(*self.on, "--", "echo", "ran")
+
+    def edit_schedule(self, **fields):
+        self.decree("put", self.KEY, json.dumps(json.loads(self.decree("get", self.KEY, "--raw")) | fields))
+
+    def test_the_first_missed_run_is_named_and_one_run_catches_up(self):
+        self.assertEqual(self.call(), "ran\n")
+        self.assertIn("is not due before", self.call())
+        self.edit_schedule(next_ms=self.due_s * 1000 - 3 * DAY_MS)
+        self.assertEqual((self.job(1)["state"], self.figure("state", "missed")), ("missed", 1))
+        self.assertRegex(self.decree("status"), r"\na .* missed")
+        self.assertEqual([self.call() == "ran\n" for _ in range(2)], [True, False])
+        self.assertEqual((self.job(0)["next_ms"] / 1000, self.figure("next_run_timestamp_seconds")), (self.due_s,) * 2)
+        self.assertNotIn("JOB", self.decree("status"))
+
+    def test_a_run_by_hand_keeps_the_due_time(self):
+        self.call()
+        self.decree("once", "a", "--again", "--", "false", code=1)
+        self.assertEqual(self.job(1)["next_ms"], self.due_s * 1000)
+        self.assertIn("failed with 1", self.decree("status"))
+        self.assertIn("not due", self.call())
+
+    def test_a_suspended_job_neither_runs_nor_alarms(self):
+        self.decree(*self.on, "--", "false", code=1)
+        self.edit_schedule(mode="suspended", next_ms=2, written_ms=1)
+        self.assertIn("is suspended", self.call())
+        self.assertEqual((self.job(0)["state"], self.figure("missed_slots")), ("suspended", None))
+
+    def test_the_runs_of_the_previous_release_go_on(self):
+        now_ms = int(time.time() * 1000)
+        self.decree("put", "_decree/locks/jobs/a/runs", json.dumps([{
+            "host": "old", "token": 2, "every_ms": DAY_MS, "slot_ms": now_ms - now_ms % DAY_MS, "started_ms": now_ms,
+            "max_missed": 5, "success_ms": 0, "took_ms": 9, "exit_code": 0}]))
+        self.assertIn("not due", self.call())
+        self.let_days_pass(1)
+        self.assertEqual(self.call(), "ran\n")
+        self.assertRegex(self.decree("jobs", "a"), r"UTC .* ok .*\n.* old .* ok")
+        self.decree("once", "a", "--every", "24h", "--again", "--", "true")
+        self.assertNotIn("next_ms", self.job(0))
+
+    def test_wrong_flags_run_nothing(self):
+        for flags, text in (("--on=25:00", "systemd rejects"), ("--on=*-02-30", "never comes"), ("--again", "no calendar"),
+                            ("--on=daily --every=1h", "either"), ("--on=daily --as=no-such-user", "no user")):
+            self.assertIn(text, self.decree("once", "a", *flags.split(), "--", "true", code=2))
+        self.assertIn("never run", self.decree("jobs", "a", code=1))
+
+
 class Rights(unittest.TestCase):
     def test_each_refusal_prints_the_command_that_ends_it(self):
         with SiteLab() as lab:
@@ -100,7 +161,8 @@ class Rights(unittest.TestCase):
             conf = pathlib.Path(web1.dir, "decree.conf")
             conf.write_text(f"state-dir = {web1.dir}/state\ndata-dir = {web1.dir}/none\n")
             env = environment(DECREE_CONFIG_FILE=str(conf))
-            lines = ["lock migrate -- true", "lock --group reboot -n 1 -- true", "once db --every 1h -- true", "jobs"]
+            lines = ["lock migrate -- true", "lock --group reboot -n 1 -- true", "once db --every 1h -- true", "jobs other"]
+            lab.root("once", "other", "--every", "1h", "--", "true")
             for line in lines:
                 said = decree(*line.split(), env=env).stderr
                 lab.root(*shlex.split(re.search("decree (role grant-permission _group:web .*)", said)[1]))

@@ -68,8 +68,10 @@ class Page(unittest.TestCase):
         member.attempt("once", MARKUP, "--every", "24h", "--report-output", "--", "sh", "-c", "echo no room; false")
         member.root("put", "_decree/locks/jobs/gone/runs", '[{"every_ms": 1000, "slot_ms": 1, "exit_code": 0}]')
         member.root("put", "_decree/locks/jobs/broken/runs", "[null]")
+        member.root("put", "_decree/locks/jobs/new/next", '{"mode": "active", "next_ms": 4000000000000}')
+        member.root("put", "_decree/locks/jobs/off/next", '{"mode": "suspended", "next_ms": 1}')
         log_in("bob")
-        for text in MARKUP, "exit code 1", "no room", "missed", "no run in the last":
+        for text in MARKUP, "exit code 1", "no room", "missed", "no run in the last", "scheduled", "next run due", "suspended":
             browser.sees(text)
         self.fits("jobs")
 

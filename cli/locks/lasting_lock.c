@@ -1,0 +1,118 @@
+/* The value of such a key also has "since_ms", and "agent": the host's name in `decree hosts`. */
+#include "lasting_lock.h"
+
+#include "clock.h"
+#include "fleet_keys.h"
+#include "selection.h"
+#include "shell_word.h"
+#include "table.h"
+
+int lasting_lock_keep(struct lock *l, const json_t *self, struct err *reterr)
+{
+    json_t *holder = json_deep_copy(self);
+    _cleanup_free_ char *value = NULL;
+    json_auto_t *reply = NULL;
+    int r;
+
+    field_set_count(holder, "since_ms", (int64_t)clock_wall_ms());
+    value = json_take_text(holder);
+    r = session_call(l->session, "/kv/txn",
+        json_pack("{s:[o], s:[o]}", "compare", lock_compare_held(l), "success",
+            v3_put_operation(bytes_str(l->key), bytes_str(value), 0)),
+        &reply, reterr);
+    if (r == 0 && !v3_bool(reply, "succeeded")) {
+        return err_set(reterr, SESSION_LOST, "%s is lost: its key is gone; try again", l->name);
+    }
+    return r;
+}
+
+/* The session has no key of its own. It lets the guard notice a deletion of the holder's key. */
+int lasting_lock_resume(struct lock *l, const json_t *kv, struct err *reterr)
+{
+    struct strbuf key = {0};
+    int r;
+
+    (void)v3_append_bytes(kv, "key", &key);
+    l->key = strbuf_take_cstr(&key);
+    l->token = v3_int(kv, "create_revision");
+    rpc_catch_interrupts(l->rpc);
+    r = session_open(l->rpc, l->ttl_ms, 0, &l->session, reterr);
+    if (r == 0) {
+        session_require_key(l->session, l->key);
+    }
+    return r;
+}
+
+/* Appends the value of each holder, with its "key" and the name of its "lock". */
+static int list_holders(struct rpc *rpc, json_t *holders, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(rpc, V3_READ, "/kv/range",
+        selection_keys((struct selection){LOCK_GROUPS, true}), &reply, reterr);
+
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        json_auto_t *holder = lock_value(kv);
+        _cleanup_free_ char *memory = NULL;
+        struct bytes rest = bytes_skip(v3_bytes(kv, "key", &memory), strlen(LOCK_GROUPS));
+        _cleanup_free_ char *name = text_escaped(bytes_cut(&rest, '/'));
+
+        if (v3_uint(kv, "lease") == 0 && v3_text(holder, "agent")[0] != '\0') {
+            field_set_text(holder, "key", v3_text(kv, "key"));
+            field_set_text(holder, "lock", name);
+            (void)json_array_append(holders, holder);
+        }
+    }
+    return r;
+}
+
+int lasting_locks_free(struct rpc *rpc, const char *host, bool *found, struct err *reterr)
+{
+    json_auto_t *holders = json_array();
+    int r = list_holders(rpc, holders, reterr);
+
+    /* A user without permission for locks may still forget hosts. */
+    if (r == V3_REFUSED) {
+        return 0;
+    }
+    v3_for_each (holder, holders) {
+        if (strcmp(v3_text(holder, "agent"), host) != 0) {
+            continue;
+        }
+        r = rpc_call(rpc, V3_WRITE, "/kv/deleterange",
+            json_pack("{s:s}", "key", v3_text(holder, "key")), NULL, reterr);
+        if (r != 0) {
+            return r;
+        }
+        text_printf(stderr, "%s no longer holds the lock %s.\n", host, v3_text(holder, "lock"));
+        *found = true;
+    }
+    return r;
+}
+
+static bool is_gone(struct rpc *rpc, const char *host)
+{
+    _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", host);
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(
+        rpc, V3_READ, "/kv/range", v3_keys(bytes_str(alive), BYTES_LITERAL("")), &reply, NULL);
+
+    return r == 0 && v3_int(reply, "count") == 0;
+}
+
+void lasting_locks_print_gone(struct rpc *rpc)
+{
+    json_auto_t *holders = json_array();
+
+    (void)list_holders(rpc, holders, NULL);
+    v3_for_each (holder, holders) {
+        _cleanup_free_ char *host = text_escaped(bytes_str(v3_text(holder, "agent")));
+        _cleanup_free_ char *word = shell_word(host);
+
+        if (is_gone(rpc, v3_text(holder, "agent"))) {
+            text_printf(stdout,
+                "%s is silent, and has held the lock %s since %s.\n"
+                "If it is gone for good, run: decree hosts forget %s\n\n",
+                host, v3_text(holder, "lock"), text_time(v3_uint(holder, "since_ms")).text, word);
+        }
+    }
+}

@@ -1,0 +1,18 @@
+/* The lock of a group with --ttl none. A host waits with a lease, so a dead waiter leaves the
+ * queue. The key of the holder then drops its lease, and stays until somebody deletes it.
+ * Outcomes are as in lock.h. */
+#ifndef DECREE_CLI_LASTING_LOCK_H
+#define DECREE_CLI_LASTING_LOCK_H
+
+#include "lock.h"
+
+/* After lock_await: takes the lease from the key. self: the value of the key. */
+int lasting_lock_keep(struct lock *l, const json_t *self, struct err *reterr);
+/* In place of lock_join: takes over a key without a lease. */
+int lasting_lock_resume(struct lock *l, const json_t *kv, struct err *reterr);
+/* Frees all such locks of a host. Sets *found if there were any. */
+int lasting_locks_free(struct rpc *rpc, const char *host, bool *found, struct err *reterr);
+/* Names each holder without a living agent, as far as the user may read. */
+void lasting_locks_print_gone(struct rpc *rpc);
+
+#endif

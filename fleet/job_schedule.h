@@ -1,0 +1,60 @@
+/* The schedule of a job with a calendar, in the key JOB_KEYS NAME JOB_NEXT, and its rules.
+ *
+ * It holds the next due time. A call of `decree once` before this time does nothing, and each run
+ * moves the time on. For a section [job], the agents keep the calendar and the mode in step with
+ * their timers. Times are milliseconds since 1970. */
+#ifndef DECREE_FLEET_JOB_SCHEDULE_H
+#define DECREE_FLEET_JOB_SCHEDULE_H
+
+#include "fleet_json.h"
+
+enum {
+    JOB_CALENDAR_SIZE = 256,
+    JOB_LATE_MS = 60 * 1000,   /* after a due time, until a job without a run is missed */
+    JOB_REVIEW_MS = 60 * 1000, /* each host with the timer reads the schedule at least so often */
+};
+
+enum job_mode { JOB_MODE_NONE, JOB_MODE_ACTIVE, JOB_MODE_SUSPENDED, JOB_MODE_REMOVED, JOB_MODES };
+
+struct job_schedule {
+    enum job_mode mode; /* JOB_MODE_NONE: the job has no schedule */
+    char on[JOB_CALENDAR_SIZE];
+    int64_t next_ms;    /* 0: never */
+    int64_t since_ms;   /* when the job was new, resumed or rescheduled */
+    int64_t written_ms; /* unless it is active: when it got its mode */
+};
+
+/* Takes any text. */
+struct job_schedule job_schedule_parse(struct bytes text);
+/* The caller's. */
+char *job_schedule_format(const struct job_schedule *s);
+/* An active schedule. */
+struct job_schedule job_schedule_begin(const char *on, int64_t now_ms, int64_t next_ms);
+
+/* ---- for `decree once` ---- */
+
+/* Whether the holder of the job's lock runs the command. run: the newest run, or NULL. */
+bool job_schedule_is_due(const struct job_schedule *s, const json_t *run, int64_t now_ms);
+/* A run starts. next_ms: the first due time after now_ms. */
+void job_schedule_advance(struct job_schedule *s, int64_t now_ms, int64_t next_ms);
+
+/* ---- for agents ---- */
+
+/* A section [job] on a host. */
+struct job_timer {
+    enum job_mode mode;
+    char on[JOB_CALENDAR_SIZE]; /* empty unless it is active */
+    bool was_active;            /* at any time since the last settled review */
+    bool is_changed;            /* since then: its mode or its calendar */
+    bool is_settled;            /* the host knows the live version, and is not testing a change */
+};
+
+enum job_review {
+    JOB_KEEP,
+    JOB_SET_MODE, /* the schedule takes the mode of the timer, and keeps its due time */
+    JOB_BEGIN,    /* job_schedule_begin replaces it */
+};
+
+enum job_review job_schedule_review(const struct job_schedule *s, const struct job_timer *timer);
+
+#endif

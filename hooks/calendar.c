@@ -1,0 +1,136 @@
+/* Asks `systemd-analyze calendar`, with TZ=UTC, and reads its line "Next elapse". */
+#include "calendar.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <time.h>
+
+#include "alloc.h"
+#include "file.h"
+
+#define ANALYZE "systemd-analyze"
+#define NEXT_LABEL "  Next elapse: "
+#define EXAMPLES "such as 03:30, Mon..Fri 18:00 Europe/Berlin, or *-*-01 03:30; see systemd.time(7)"
+
+enum { OUTPUT_BYTES_MAX = 64 * 1024, HOUR_MS = 60 * 60 * 1000 };
+
+/* Weekdays and words such as "daily" stand first, so any later word is a time zone. */
+static bool has_zone(const char *calendar)
+{
+    const char *blank = strrchr(calendar, ' ');
+
+    return blank != NULL && isalpha((unsigned char)blank[1]);
+}
+
+static bool is_calendar_char(uint8_t c)
+{
+    return isalnum(c) || (c != '\0' && strchr("*-:,./~_+@", c) != NULL);
+}
+
+int calendar_clean(struct bytes text, char **ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf clean = {0};
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (isspace(text.data[i])) {
+            continue;
+        }
+        if (!is_calendar_char(text.data[i])) {
+            return err_set(reterr, -EINVAL, "byte %zu fits no calendar " EXAMPLES, i + 1);
+        }
+        if (clean.len > 0 && isspace(text.data[i - 1])) {
+            strbuf_append_char(&clean, ' ');
+        }
+        strbuf_append_char(&clean, (char)text.data[i]);
+    }
+    if (clean.len == 0) {
+        return err_set(reterr, -EINVAL, "it is empty; write a calendar " EXAMPLES);
+    }
+    if (!has_zone(strbuf_cstr(&clean))) {
+        strbuf_append_str(&clean, " UTC");
+    }
+    if (clean.len > CALENDAR_BYTES_MAX) {
+        return err_set(reterr, -EINVAL, "a calendar has at most %d bytes", CALENDAR_BYTES_MAX);
+    }
+    *ret = strbuf_take_cstr(&clean);
+    return 0;
+}
+
+/* Appends the standard output, which is empty after a failure. Returns 0 or -errno. */
+static int analyze(const char *option, const char *calendar, struct strbuf *ret)
+{
+    const char *const argv[] = {ANALYZE, "calendar", option, "--", calendar, NULL};
+    const char *const env[] = {"TZ=UTC", NULL};
+    posix_spawn_file_actions_t actions;
+    int ends[2], rc;
+    pid_t pid;
+
+    if (pipe2(ends, O_CLOEXEC) < 0) {
+        return -errno;
+    }
+    (void)posix_spawn_file_actions_init(&actions);
+    (void)posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+    (void)posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+    rc = -posix_spawnp(&pid, ANALYZE, &actions, NULL, (char *const *)(uintptr_t)argv,
+        (char *const *)(uintptr_t)env);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    (void)close(ends[1]);
+    if (rc < 0) {
+        (void)close(ends[0]);
+        return rc;
+    }
+    rc = file_read_fd(ends[0], OUTPUT_BYTES_MAX, ret);
+    (void)close(ends[0]);
+    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) {}
+    return rc;
+}
+
+static int ask(const char *option, const char *calendar, int64_t *ret_ms, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf output = {0};
+    const int rc = analyze(option, calendar, &output);
+    const char *line = strstr(strbuf_cstr(&output), NEXT_LABEL);
+    struct tm time = {0};
+
+    if (rc < 0) {
+        return err_set(reterr, -EINVAL, "a calendar needs " ANALYZE ": %s", strerror(-rc));
+    }
+    if (strstr(strbuf_cstr(&output), NEXT_LABEL "never") != NULL) {
+        *ret_ms = 0;
+        return 0;
+    }
+    if (line == NULL || strptime(line, NEXT_LABEL "%a %Y-%m-%d %H:%M:%S", &time) == NULL) {
+        return err_set(
+            reterr, -EINVAL, "systemd rejects '%s'; write a calendar " EXAMPLES, calendar);
+    }
+    *ret_ms = (int64_t)timegm(&time) * 1000;
+    return 0;
+}
+
+/* The answer has whole seconds, so the question skips the rest of the current second. */
+static int ask_after(const char *calendar, int64_t after_ms, int64_t *ret_ms)
+{
+    _cleanup_free_ char *option = xasprintf("--base-time=@%" PRId64 ".999999", after_ms / 1000);
+
+    return ask(option, calendar, ret_ms, NULL);
+}
+
+int calendar_next(const char *calendar, int64_t after_ms, int64_t *ret_ms, struct err *reterr)
+{
+    int64_t unrepeated_ms = 0;
+
+    if (ask_after(calendar, after_ms, ret_ms) < 0) {
+        return ask("--no-pager", calendar, ret_ms, reterr) < 0 ? -EINVAL : CALENDAR_FROM_NOW;
+    }
+    if (*ret_ms == 0 || *ret_ms - after_ms > HOUR_MS || strstr(calendar, " UTC") != NULL) {
+        return 0;
+    }
+    /* systemd finds a time in the repeated hour only if it counts from within this hour. */
+    (void)ask_after(calendar, *ret_ms - HOUR_MS, &unrepeated_ms);
+    *ret_ms = MAX(*ret_ms, unrepeated_ms);
+    return 0;
+}
