@@ -111,6 +111,8 @@ bool function_value(struct render *r, const struct call *c, struct value *ret);
 /* Yields VALUE_NONE for a missing key. */
 bool value_read(struct render *r, struct bytes key, struct value *ret);
 bool value_members(struct render *r, const struct template_set *set);
+/* The truth of a value in `when`, where the texts "0" and "no" are false too. */
+bool value_switches_on(const struct value *v);
 
 /* reference.c */
 /* Renders the text of a value with !template. place: "FILE:LINE". */

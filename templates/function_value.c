@@ -510,6 +510,38 @@ static bool name_positions(struct render *r, struct value *v)
     return true;
 }
 
+bool value_switches_on(const struct value *v)
+{
+    if (v->type == VALUE_STRING && shape_of_word(v->u.s) == SHAPE_BOOL) {
+        return shape_is_true(v->u.s);
+    }
+    return value_truth(v) && !(v->type == VALUE_STRING && bytes_is(v->u.s, "0"));
+}
+
+static bool passes_filter(
+    struct render *r, const struct template_filter *filter, const struct value *entry)
+{
+    const struct value *found;
+    struct value field;
+    bool is_equal;
+
+    if (filter->field == NULL) {
+        return true;
+    }
+    found = entry->type == VALUE_MAP ? value_map_get(entry->u.map, bytes_str(filter->field)) : NULL;
+    field = found != NULL ? *found : value_none();
+    if (filter->word == NULL) {
+        return value_switches_on(&field);
+    }
+    if (field.type == VALUE_BOOL && shape_of_word(bytes_str(filter->word)) == SHAPE_BOOL) {
+        is_equal = value_truth(&field) == shape_is_true(bytes_str(filter->word));
+    } else {
+        is_equal = value_make_text(r, &field) && field.type == VALUE_STRING &&
+            bytes_is(field.u.s, filter->word);
+    }
+    return is_equal != filter->is_negated;
+}
+
 bool value_members(struct render *r, const struct template_set *set)
 {
     struct value all, name;
@@ -526,7 +558,7 @@ bool value_members(struct render *r, const struct template_set *set)
     for (size_t i = 0; ok && all.type == VALUE_MAP && i < all.u.map->len; i++) {
         const struct value_map_entry *e = &all.u.map->entries[i];
 
-        if (!value_is_nil(&e->value) &&
+        if (!value_is_nil(&e->value) && passes_filter(r, &set->filter, &e->value) &&
             (ok = name_member(r, all.u.map, i, set->name_field, &name))) {
             set->add(set->data, name.u.s, e->key);
         }

@@ -188,11 +188,6 @@ int template_list_members(
     return value_members(&r, set) ? 0 : err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
 }
 
-static bool is_false_word(struct bytes word)
-{
-    return bytes_is(word, "0") || (shape_of_word(word) == SHAPE_BOOL && !shape_is_true(word));
-}
-
 int template_test_key(
     const struct template_env *env, const char *key, bool *ret, struct err *reterr)
 {
@@ -202,7 +197,7 @@ int template_test_key(
     if (!value_read(&r, bytes_str(key), &v)) {
         return err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
     }
-    *ret = value_truth(&v) && !(v.type == VALUE_STRING && is_false_word(v.u.s));
+    *ret = value_switches_on(&v);
     return 0;
 }
 

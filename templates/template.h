@@ -179,6 +179,13 @@ struct template_limits {
 int template_render(const struct template *t, const struct template_env *env,
     const struct template_limits *limits, struct strbuf *out, struct err *reterr);
 
+/* Chooses the entries of a set by a field. */
+struct template_filter {
+    char *field;     /* NULL: all entries */
+    char *word;      /* the text of the field; NULL: the field is true, as for template_test_key */
+    bool is_negated;
+};
+
 /* A set of files over a list or a map. */
 struct template_set {
     const char *key;
@@ -187,6 +194,7 @@ struct template_set {
     /* part: the last part of the member's key. */
     void (*add)(void *data, struct bytes name, struct bytes part);
     void *data;
+    struct template_filter filter;
 };
 
 /* Calls `add` for each entry of the `value`, except for nulls. Returns 0, or -EINVAL. */

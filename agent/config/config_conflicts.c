@@ -50,6 +50,26 @@ static int claim(struct services_config *c, const struct service *s, const struc
         is_same_path ? "" : first->path);
 }
 
+/* Two sets may choose different entries for the same dest. The render finds a file of both. */
+static bool can_share_dest(const struct service_file *a, const struct service_file *b)
+{
+    if (a->kind == FILE_ABSENT || b->kind == FILE_ABSENT) {
+        return true;
+    }
+    return a->filter.field != NULL && b->filter.field != NULL;
+}
+
+/* Whether another section of the service claims the dest for this file. */
+static bool shares_claim(const struct service *s, const struct service_file *f)
+{
+    for (const struct service_file *other = s->files; f->each != NULL && other < f; other++) {
+        if (strcmp(other->dest, f->dest) == 0 && can_share_dest(other, f)) {
+            return true;
+        }
+    }
+    return f->is_shadowed;
+}
+
 /* confd's files are independent of each other, so a conflict costs a single file. */
 static bool claim_all(struct services_config *c, struct service *s)
 {
@@ -58,7 +78,7 @@ static bool claim_all(struct services_config *c, struct service *s)
     for (size_t i = 0; i < s->n_files; i++) {
         _cleanup_err_ struct err e = {0};
 
-        if (claim(c, s, &s->files[i], &e) == 0) {
+        if (shares_claim(s, &s->files[i]) || claim(c, s, &s->files[i], &e) == 0) {
             s->files[kept++] = s->files[i];
             continue;
         }

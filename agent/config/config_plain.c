@@ -7,6 +7,7 @@
 #include "argv.h"
 #include "config_loader.h"
 #include "crc32c.h"
+#include "link_mark.h"
 
 /* A change keeps each directory open, and a trial has mounts for each. */
 enum { DIRECTORIES_MAX = 500 };
@@ -86,12 +87,15 @@ static size_t count_directories(const struct service *s)
 static int add_tree_file(
     struct service *s, const struct service_file *tree, const char *path, struct err *reterr)
 {
-    const char *rest = path + strlen(tree->src);
+    const bool is_link = s->group != NULL && path_has_link_mark(path);
+    const char *marked = path + strlen(tree->src);
+    _cleanup_free_ char *rest =
+        xstrndup(marked, strlen(marked) - (is_link ? strlen(SITE_LINK_MARK) : 0));
     _cleanup_free_ char *name = xasprintf("%s%s", tree->name, rest),
                         *dest = xasprintf("%s%s", tree->dest, rest);
     struct service_file *f = service_add_file(s, name);
 
-    f->kind = FILE_COPY;
+    f->kind = is_link ? FILE_LINK : FILE_COPY;
     f->src = xstrdup(path);
     f->tree = xstrdup(tree->name);
     f->prefix = xstrdup("");
@@ -105,8 +109,8 @@ static int add_tree_file(
     f->makes_dir = true;
     f->line = tree->line;
     f->reload = (struct command){argv_copy(tree->reload.argv), tree->reload.timeout_ms};
-    s->templates_digest = crc32c(s->templates_digest, rest, strlen(rest) + 1);
-    s->digest += bytes_hash(bytes_str(name));
+    s->templates_digest = crc32c(s->templates_digest, marked, strlen(marked) + 1);
+    s->digest += bytes_hash(bytes_str(name)) + is_link;
     if (s->n_files > SERVICE_FILES_MAX) {
         return err_set(
             reterr, -EINVAL, "a service has at most %d files; split the tree", SERVICE_FILES_MAX);
@@ -137,6 +141,56 @@ static int add_tree(
     return rc;
 }
 
+/* A mode that lets all users read is not inherited, since a template may print a secret. */
+static void inherit(struct service_file *section, const struct service_file *of_tree)
+{
+    struct file_attrs *attrs = &section->attrs;
+
+    if (file_attrs_fields(&section->dirs.attrs) == 0) {
+        section->dirs = of_tree->dirs;
+    }
+    section->makes_dir = true;
+    if (section->kind == FILE_LINK || section->kind == FILE_ABSENT) {
+        return;
+    }
+    attrs->uid = attrs->uid != (uid_t)-1 ? attrs->uid : of_tree->attrs.uid;
+    attrs->gid = attrs->gid != (gid_t)-1 ? attrs->gid : of_tree->attrs.gid;
+    if (attrs->mode == (mode_t)-1 && (of_tree->attrs.mode & S_IROTH) == 0) {
+        attrs->mode = of_tree->attrs.mode;
+    }
+}
+
+static int by_dest(const void *a, const void *b)
+{
+    return strcmp(
+        (*(struct service_file *const *)a)->dest, (*(struct service_file *const *)b)->dest);
+}
+
+static void find_shadowed_files(struct service *s)
+{
+    _cleanup_free_ struct service_file **of_trees = NULL;
+    size_t n = 0;
+
+    for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        if (f->tree != NULL) {
+            LIST_ADD(of_trees, n) = f;
+        }
+    }
+    if (n == 0) {
+        return;
+    }
+    qsort((void *)of_trees, n, sizeof(*of_trees), by_dest);
+    for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        struct service_file **found =
+            f->tree == NULL ? bsearch(&f, of_trees, n, sizeof(*of_trees), by_dest) : NULL;
+
+        if (found != NULL) {
+            (*found)->is_shadowed = true;
+            inherit(f, *found);
+        }
+    }
+}
+
 int loader_expand_trees(struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
     _cleanup_free_ struct service_file *sections = TAKE_PTR(s->files);
@@ -153,6 +207,9 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
             err_prefix(reterr, "%s:%d", path, sections[i].line);
         }
         service_file_deinit(&sections[i]);
+    }
+    if (rc == 0) {
+        find_shadowed_files(s);
     }
     return rc < 0 || count_directories(s) <= DIRECTORIES_MAX
         ? rc
@@ -202,7 +259,7 @@ static const struct loaded_copy *load_copy(struct loader *l, const char *path, s
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
 {
-    if (f->kind == FILE_COPY) {
+    if (f->kind == FILE_COPY || f->tree != NULL) {
         const struct loaded_copy *c = load_copy(l, f->src, reterr);
 
         if (c == NULL) {

@@ -226,6 +226,7 @@ static int add_template(
         .left_delimiter = f->left_delimiter,
         .right_delimiter = f->right_delimiter};
     struct loading x = {.l = l, .syntax = &syntax, .path = f->src};
+    const bool reads_fields = f->name_field != NULL || f->filter.field != NULL;
     struct template *t = NULL;
     int rc = load_template(&x, &t, reterr);
 
@@ -236,7 +237,7 @@ static int add_template(
     if (f->each != NULL) {
         template_survey(t, &(struct template_survey){.data = f, .on_field = note_field});
     }
-    f->reads_shapes = f->name_field != NULL || f->has_value_field || template_calls(t, "value");
+    f->reads_shapes = reads_fields || f->has_value_field || template_calls(t, "value");
     *ret_digest = x.digest;
     return 0;
 }

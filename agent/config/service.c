@@ -161,6 +161,8 @@ void service_file_deinit(struct service_file *f)
     free(f->when);
     free(f->tree);
     free(f->name_field);
+    free(f->filter.field);
+    free(f->filter.word);
     for (size_t i = 0; i < FILE_IDS; i++) {
         free(f->id_patterns[i]);
     }

@@ -81,7 +81,7 @@ struct service_file {
     char *name; /* of the section, or the path of confd's file; no two of a service are equal */
     enum file_kind kind;
     char *src;        /* path of the template or of the copy; the target of a link */
-    struct buf *copy; /* a reference; unless it is a template */
+    struct buf *copy; /* a reference; unless it is a template. Of a tree's link: the target */
     char *tree;       /* the name of its [tree NAME], or NULL */
     char *dest; /* absolute, without empty, "." and ".." components; of a set: with SERVICE_SET_NAME
                  */
@@ -89,6 +89,7 @@ struct service_file {
                    a file. NULL for a single file */
     char *when; /* the key of its condition, without the prefix; or NULL */
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
+    struct template_filter filter; /* of a set: its `when` for each entry; the texts are owned */
     char *id_patterns[FILE_IDS]; /* of a set: users and groups with SERVICE_SET_NAME, or NULL */
     char **taken_names; /* of a set: last parts of keys that would make a file of another section */
     size_t n_taken_names;
@@ -111,6 +112,7 @@ struct service_file {
     bool reads_shapes; /* it uses `value`, as a function, as a field or for its members */
     bool has_value_field; /* of a set: its template has {{.value}} */
     bool reloads_each;    /* its reload names SERVICE_DEST, and runs once for each file */
+    bool is_shadowed;  /* of a tree: a section has the same dest, and wins unless it is off */
     bool keeps_backup; /* the previous file stays as DEST.bak */
 };
 

@@ -72,6 +72,7 @@ int service_ini_add_key(struct parser *p, char *key_consume);
 int service_ini_set_src(struct parser *p, const char *value);
 int service_ini_set_copy(struct parser *p, const char *value);
 int service_ini_set_link(struct parser *p, const char *value);
+int service_ini_set_filter(struct parser *p, const char *value);
 int service_ini_set_absent(struct parser *p, const char *value);
 int service_ini_set_dest(struct parser *p, const char *value);
 int service_ini_set_id(struct parser *p, const char *value);

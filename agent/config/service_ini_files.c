@@ -96,6 +96,36 @@ int service_ini_set_absent(struct parser *p, const char *value)
     return 0;
 }
 
+/* ---- the entries of a set ---- */
+
+static const char *skip_blanks(const char *text)
+{
+    return text + strspn(text, " \t");
+}
+
+int service_ini_set_filter(struct parser *p, const char *value)
+{
+    struct template_filter *filter = &p->file->filter;
+    const size_t len = strcspn(value + 1, " \t.,=!|&<>");
+    const char *rest = skip_blanks(value + 1 + len);
+
+    filter->field = xstrndup(value + 1, len);
+    filter->is_negated = strncmp(rest, "!=", 2) == 0;
+    if (filter->is_negated || strncmp(rest, "==", 2) == 0) {
+        const char *word = skip_blanks(rest + 2);
+
+        filter->word = xstrndup(word, strcspn(word, " \t,=|&\"'"));
+        rest = word[0] != '\0' ? word + strlen(filter->word) : rest;
+    }
+    if (len == 0 || rest[0] != '\0') {
+        return fail(p,
+            "for the entries of a set, when is .FIELD, .FIELD == WORD or .FIELD != WORD, without "
+            "quotes; this is '%s'",
+            value);
+    }
+    return 0;
+}
+
 /* ---- the place ---- */
 
 int service_ini_set_dest(struct parser *p, const char *value)

@@ -103,6 +103,9 @@ static int set_when(struct parser *p, const char *value)
     char **when = is_of_file ? &p->file->when : &p->s.when;
     bool is_own;
 
+    if (value[0] == '.' && p->section == IN_FILES) {
+        return service_ini_set_filter(p, value);
+    }
     if (value[0] != '/' || value[1] == '\0' ||
         (!p->is_quoted && strpbrk(value, " \t,=|&") != NULL)) {
         return fail(p,

@@ -84,7 +84,7 @@ int members_list(const struct service_file *f, const struct template_env *env, s
         _cleanup_free_ char *key = xstrdup(strbuf_cstr(&l.parent));
 
         rc = template_list_members(
-            env, &(struct template_set){key, f->name_field, add_member, &l}, reterr);
+            env, &(struct template_set){key, f->name_field, add_member, &l, f->filter}, reterr);
     } else {
         if (env->read != NULL) {
             env->read(env->data, strbuf_bytes(&l.parent), true);

@@ -28,14 +28,19 @@ bool service_render_reads(const struct readset *reads, struct bytes key)
 static struct rendered_file *add_file(
     struct rendered *r, const struct service_file *f, const char *dest)
 {
-    LIST_ADD(r->files, r->n) = (struct rendered_file){
-        .file = f, .dest = xstrdup(dest), .attrs = f->attrs, .dirs = f->dirs};
+    /* The owner and the mode of a tree do not concern its links. */
+    const struct file_attrs link_attrs = {PLACE_LINK_MODE, (uid_t)-1, (gid_t)-1};
+
+    LIST_ADD(r->files, r->n) = (struct rendered_file){.file = f,
+        .dest = xstrdup(dest),
+        .attrs = f->kind == FILE_LINK ? link_attrs : f->attrs,
+        .dirs = f->dirs};
     return &r->files[r->n - 1];
 }
 
 static void render_plain(const char *name, struct rendered_file *ret)
 {
-    _cleanup_free_ char *target = ret->file->kind == FILE_LINK
+    _cleanup_free_ char *target = ret->file->kind == FILE_LINK && ret->file->tree == NULL
         ? text_replace(ret->file->src, SERVICE_SET_NAME, name != NULL ? name : "")
         : NULL;
 
@@ -255,7 +260,24 @@ static int render_section(struct view *v, struct rendered *ret)
 
 static int by_dest(const void *a, const void *b)
 {
-    return strcmp(((const struct rendered_file *)a)->dest, ((const struct rendered_file *)b)->dest);
+    const struct rendered_file *x = a, *y = b;
+    const int order = strcmp(x->dest, y->dest);
+
+    return order != 0 ? order : x->file->is_shadowed - y->file->is_shadowed;
+}
+
+static void drop_shadowed_files(struct rendered *r)
+{
+    size_t kept = 0;
+
+    for (struct rendered_file *f = r->files; f < r->files + r->n; f++) {
+        if (f->file->is_shadowed && kept > 0 && strcmp(r->files[kept - 1].dest, f->dest) == 0) {
+            rendered_file_deinit(f);
+        } else {
+            r->files[kept++] = *f;
+        }
+    }
+    r->n = kept;
 }
 
 /* Sorts the files, and finds two with the same destination. */
@@ -263,6 +285,7 @@ static int sort_files(struct rendered *r, struct err *reterr)
 {
     if (r->n > 0) {
         qsort(r->files, r->n, sizeof(*r->files), by_dest);
+        drop_shadowed_files(r);
     }
     for (size_t i = 1; i < r->n; i++) {
         if (strcmp(r->files[i - 1].dest, r->files[i].dest) == 0) {

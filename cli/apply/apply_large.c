@@ -111,6 +111,7 @@ int apply_check_large_files(struct apply *a)
 /* The first news of any host, and the hosts that are too old for some news. */
 struct old_hosts {
     char *news;
+    const char *release;
     json_t *names;
 };
 
@@ -120,10 +121,10 @@ static void old_hosts_deinit(struct old_hosts *hosts)
     json_decref(hosts->names);
 }
 
-static void add_old_host(struct old_hosts *hosts, const char *name, const char *news)
+static void add_old_host(struct old_hosts *hosts, const char *name, struct site_news news)
 {
     if (hosts->names == NULL) {
-        *hosts = (struct old_hosts){xstrdup(news), json_array()};
+        *hosts = (struct old_hosts){xstrdup(news.text), news.release, json_array()};
     }
     json_array_append_new(hosts->names, json_string(name));
 }
@@ -137,13 +138,14 @@ static void sort_old_hosts(
         const char *name = record->head.name;
         struct site_news news = {0};
 
-        if (record->head.takes_site && host_head_is_old(&record->head)) {
-            news = site_find_news(&a->site, name, json_object_get(a->hosts, name));
+        if (record->head.takes_site) {
+            news = site_find_news(
+                &a->site, name, record->head.version, json_object_get(a->hosts, name));
         }
         if (news.text != NULL) {
             const bool stops = !a->options.is_revert && (record->is_alive || news.is_misread);
 
-            add_old_host(stops ? ret_stopping : ret_named, name, news.text);
+            add_old_host(stops ? ret_stopping : ret_named, name, news);
         }
         free(news.text);
     }
@@ -158,14 +160,14 @@ int apply_check_news(struct apply *a)
     if (stopping.names != NULL) {
         names = names_brief(stopping.names);
         return err_set(&a->error, CMD_SAID_NO,
-            "the agent is too old for %s on %s. Nothing is written: upgrade it to 0.3.0, or run "
+            "the agent is too old for %s on %s. Nothing is written: upgrade it to %s, or run "
             "decree hosts forget if the host is gone",
-            stopping.news, names);
+            stopping.news, names, stopping.release);
     }
     if (named.names != NULL) {
         names = names_brief(named.names);
-        text =
-            xasprintf("the agent is too old for %s on %s; upgrade it to 0.3.0", named.news, names);
+        text = xasprintf("the agent is too old for %s on %s; upgrade it to %s", named.news, names,
+            named.release);
         apply_warn(a, bytes_str(text));
     }
     return 0;

@@ -183,8 +183,9 @@ static int add_file(
     _cleanup_free_ char *top =
         xstrndup(f->dest, f->tree != NULL ? f->dirs.from + 1 : strlen(f->dest));
     _cleanup_free_ char *dest = text_replace(f->dest, SITE_ANY_HOST, SITE_HOST_WORD);
-    const int attrs = f->kind > FILE_COPY ? ATTR_ALL : (int)file_attrs_fields(&f->attrs);
-    int rc = json_object_set_new(g->dests, dest, json_integer(attrs));
+    const int attrs =
+        f->kind > FILE_COPY && f->tree == NULL ? ATTR_ALL : (int)file_attrs_fields(&f->attrs);
+    int rc = f->is_shadowed ? 0 : json_object_set_new(g->dests, dest, json_integer(attrs));
 
     template_survey(f->template, &(struct template_survey){.data = g, .on_read = note_listed});
     if (json_object_get(g->sections, name) == NULL && append_for_any_host(dests, top) == 0) {

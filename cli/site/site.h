@@ -148,14 +148,16 @@ void site_find_typos(const struct site *s, struct strbuf *ret_lines);
 
 /* ---- site_news.c ---- */
 
-/* Something in a site that agents of release 0.2.0 do not know. */
+/* Something in a site that an older agent does not know. */
 struct site_news {
-    char *text;      /* owned: "FILE:LINE: when"; NULL if there is nothing */
-    bool is_misread; /* such an agent would not keep its files, but write wrong files */
+    char *text;          /* owned: "FILE:LINE: when"; NULL if there is nothing */
+    const char *release; /* the first release that knows it */
+    bool is_misread;     /* such an agent would not keep its files, but write wrong files */
 };
 
-/* For a host with this name in these groups, which are an array. */
-struct site_news site_find_news(const struct site *s, const char *host, const json_t *groups);
+/* For a host with this name and release in these groups, which are an array. */
+struct site_news site_find_news(
+    const struct site *s, const char *host, const char *release, const json_t *groups);
 
 /* ---- site_references.c ---- */
 

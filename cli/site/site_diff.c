@@ -6,6 +6,7 @@
 
 #include "diff.h"
 #include "ini_file.h"
+#include "link_mark.h"
 #include "table.h"
 
 enum { SHORT_VALUE_BYTES = 60, DIFF_BYTES_MAX = 1 << 20 };
@@ -97,6 +98,15 @@ static void add_commands(struct key_change k, struct strbuf *text)
     }
 }
 
+static void add_link(struct key_change k, json_t *rows, struct strbuf *text)
+{
+    k.key.len -= strlen(SITE_LINK_MARK);
+    add_row(k, NULL, "path", rows, text);
+    strbuf_append_str(text, "  (a link to ");
+    text_escape(text, value_of(k.after != NULL ? k.after : k.before));
+    strbuf_append_str(text, ")\n");
+}
+
 void site_diff_files(const struct site *before, const struct site *after, bool is_brief,
     json_t *rows, struct strbuf *text)
 {
@@ -108,6 +118,10 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
         const char *path = (const char *)k.key.data;
 
         if (site_is_values_file(path) || site_is_own_file(path)) {
+            continue;
+        }
+        if (path_has_link_mark(path)) {
+            add_link(k, rows, text);
             continue;
         }
         add_row(k, NULL, "path", rows, text);

@@ -7,10 +7,12 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
+#include <limits.h>
 
 #include "escape.h"
 #include "file.h"
 #include "leftovers.h"
+#include "link_mark.h"
 #include "site.h"
 #include "v3.h"
 
@@ -183,15 +185,20 @@ static bool is_wanted(const struct tree *named, const char *path, bool is_direct
         bytes_starts_with(named->entries[i].key, bytes_str(below));
 }
 
-/* Within a tree. People also choose names such as "db.bak", so these need their original. */
-static bool is_leftover(const FTSENT *e)
+/* Within a tree. Only the text of the target is read. */
+static int take_link(struct reading *r, const FTSENT *e, struct err *reterr)
 {
-    _cleanup_free_ char *original = leftover_by_ending(e->fts_name)
-        ? xstrndup(e->fts_path, (size_t)(strrchr(e->fts_path, '.') - e->fts_path))
-        : NULL;
+    _cleanup_free_ char *path = xasprintf("%s" SITE_LINK_MARK, e->fts_path + r->top_len);
+    char target[PATH_MAX];
+    const ssize_t len = readlink(e->fts_path, target, sizeof(target));
 
-    return strcmp(e->fts_name, ".git") == 0 || leftover_by_name(e->fts_name) ||
-        (original != NULL && access(original, F_OK) == 0);
+    if (len < 0) {
+        return err_set(reterr, -EINVAL, "%s: %s", e->fts_path, strerror(errno));
+    }
+    r->bytes += (size_t)len + strlen(path);
+    tree_add(&r->site->files,
+        (struct tree_entry){.key = bytes_str(path), .value = bytes_make(target, (size_t)len)});
+    return 0;
 }
 
 static int read_named(struct reading *r, char *top, struct err *reterr)
@@ -219,8 +226,12 @@ static int read_named(struct reading *r, char *top, struct err *reterr)
             continue;
         }
         if (!is_wanted(&named, path, e->fts_info != FTS_F) ||
-            (is_leftover(e) && tree_find(&named, bytes_str(path)) == NULL)) {
+            (leftover_on_disk(e->fts_path) && tree_find(&named, bytes_str(path)) == NULL)) {
             (void)fts_set(walk, e, FTS_SKIP);
+        } else if (path_has_link_mark(path)) {
+            rc = err_set(reterr, -EINVAL, "%s: the name has braces; rename the file", e->fts_path);
+        } else if (e->fts_info == FTS_SL && !tree_has_at_or_below(&named, bytes_str(path))) {
+            rc = take_link(r, e, reterr);
         } else if (e->fts_info != FTS_D) {
             rc = take_file(r, e, reterr);
         }

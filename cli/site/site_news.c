@@ -1,6 +1,6 @@
-/* Finds what an agent of release 0.2.0 does not know in the part of a site that reaches its host.
- * It fails with a new function or option, and keeps its files. But it would print a value with
- * !template as it is, and pass {{.dest}} to a reload with its braces. */
+/* Finds what an older agent does not know in the part of a site that reaches its host.
+ * It fails with a new function or option, and keeps its files. But release 0.2.0 would print a
+ * value with !template as it is, and pass {{.dest}} to a reload with its braces. */
 #include "services_config.h"
 #include "shape.h"
 #include "site.h"
@@ -15,7 +15,7 @@ static void note(struct site_news *news, bool is_misread, char *text_consume)
         return;
     }
     free(news->text);
-    *news = (struct site_news){text_consume, is_misread};
+    *news = (struct site_news){text_consume, "0.3.0", is_misread};
 }
 
 static void note_fact(void *news, const struct template_read *read)
@@ -96,14 +96,55 @@ static void note_references(struct site_news *news, const struct site *s,
     }
 }
 
-struct site_news site_find_news(const struct site *s, const char *host, const json_t *groups)
+/* Returns the name of a feature of release 0.4.0, or NULL. */
+static const char *feature_of_0_4(const struct service *s, const struct service_file *f)
+{
+    if (f->tree != NULL && f->kind == FILE_LINK) {
+        return "a link in a tree";
+    }
+    if (f->is_shadowed) {
+        return "a section for a file of a tree";
+    }
+    if (f->filter.field != NULL) {
+        return "when with a field";
+    }
+    for (const struct service_file *other = s->files; f->each != NULL && other < f; other++) {
+        if (strcmp(other->dest, f->dest) == 0) {
+            return "two sets with the same dest";
+        }
+    }
+    return NULL;
+}
+
+static void note_0_4(struct site_news *news, const struct service *s)
+{
+    for (const struct service_file *f = s->files; f < s->files + s->n_files && news->text == NULL;
+         f++) {
+        const char *feature = feature_of_0_4(s, f);
+
+        if (feature != NULL) {
+            news->text =
+                xasprintf("%s (%s/conf.d/%s.conf:%d)", feature, s->group, s->name, f->line);
+            news->release = "0.4.0";
+        }
+    }
+}
+
+struct site_news site_find_news(
+    const struct site *s, const char *host, const char *release, const json_t *groups)
 {
     struct site_news news = {0};
 
     v3_for_each (name, groups) {
         const struct site_group *g = site_find_group(s, json_string_value(name));
 
-        if (g != NULL) {
+        if (g == NULL || strverscmp(release, "0.4.0") >= 0) {
+            continue;
+        }
+        for (size_t i = 0; i < g->config->n; i++) {
+            note_0_4(&news, g->config->services[i]);
+        }
+        if (strverscmp(release, "0.3.0") < 0) {
             note_services(&news, g);
             note_references(&news, s, g, host, groups);
         }

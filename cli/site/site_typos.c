@@ -129,6 +129,9 @@ static void survey_file(struct typos *t, const struct service_file *f)
     if (f->name_field != NULL) {
         add_key(&t->fields, bytes_str(f->name_field));
     }
+    if (f->filter.field != NULL) {
+        add_key(&t->fields, bytes_str(f->filter.field));
+    }
     if (f->when != NULL) {
         add_read(t, f->prefix, f->when);
     }

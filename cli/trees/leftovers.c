@@ -2,7 +2,9 @@
  * the original file. */
 #include "leftovers.h"
 
+#include <fcntl.h>
 #include <fnmatch.h>
+#include <unistd.h>
 
 bool leftover_by_name(const char *path)
 {
@@ -25,6 +27,17 @@ bool leftover_by_ending(const char *path)
     const char *dot = strrchr(path, '.');
 
     return dot != NULL && names_find(endings, ARRAY_SIZE(endings), dot) >= 0;
+}
+
+bool leftover_on_disk(const char *path)
+{
+    _cleanup_free_ char *original =
+        leftover_by_ending(path) ? xstrndup(path, (size_t)(strrchr(path, '.') - path)) : NULL;
+
+    if (fnmatch("*/.git", path, 0) == 0 || leftover_by_name(path)) {
+        return true;
+    }
+    return original != NULL && faccessat(AT_FDCWD, original, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 bool leftover_in_tree(const struct tree *t, const char *path)

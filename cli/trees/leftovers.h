@@ -10,5 +10,7 @@ bool leftover_by_name(const char *path);
 bool leftover_by_ending(const char *path);
 /* Also "shop.bak", if the sorted tree has "shop". */
 bool leftover_in_tree(const struct tree *t, const char *path);
+/* The same for a file on the disk, and also ".git". */
+bool leftover_on_disk(const char *path);
 
 #endif

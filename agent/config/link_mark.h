@@ -1,0 +1,18 @@
+/* In a site and in a bundle, the link of a tree is a file with this mark at the end of its path.
+ * Its contents are the target. Earlier releases reject the braces, so they install no such file. */
+#ifndef DECREE_AGENT_LINK_MARK_H
+#define DECREE_AGENT_LINK_MARK_H
+
+#include <stdbool.h>
+#include <string.h>
+
+#define SITE_LINK_MARK "{{link}}"
+
+static inline bool path_has_link_mark(const char *path)
+{
+    const char *mark = strstr(path, SITE_LINK_MARK);
+
+    return mark != NULL && strcmp(mark, SITE_LINK_MARK) == 0;
+}
+
+#endif
