@@ -38,7 +38,7 @@ decree_library(agent
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/check_run.c change/check_source.c
-        change/file_job.c change/file_origin.c
+        change/change_edits.c change/file_job.c change/file_origin.c
         change/instance_check.c change/kept_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/shrink_guard.c
         change/instance_sieve.c change/reloads.c change/sieve.c change/unit_journal.c
@@ -47,7 +47,7 @@ decree_library(agent
         runner/runner_values.c runner/service_set.c
         report/host_status.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_watch.c
-        plan/planner.c plan/proposal.c plan/why.c
+        plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c turn/turn_shell.c

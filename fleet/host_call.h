@@ -22,11 +22,13 @@ struct back_delay {
 struct host_call {
     int64_t plan; /* its number */
     const char *host;
-    bool has_site;   /* there are proposed bundles */
-    bool is_revert;  /* no long `settle` */
-    bool repairs;    /* edited files are written again */
-    bool is_restart; /* the host restarts `services`, and changes no file */
-    bool has_bakes;  /* the leases are long */
+    bool has_site;         /* there are proposed bundles */
+    bool is_revert;        /* no long `settle` */
+    int64_t reverts_to;    /* as in struct version_place */
+    bool overwrites_edits; /* likewise */
+    bool repairs;          /* edited files are written again */
+    bool is_restart;       /* the host restarts `services`, and changes no file */
+    bool has_bakes;        /* the leases are long */
     const char *marks;
     struct bytes seal_key; /* for the output of a failed command */
 

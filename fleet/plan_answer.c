@@ -7,10 +7,14 @@
 enum {
     ANSWER_BYTES_MAX = 256 * 1024, /* with its diffs, an answer fits into a request */
     LINES_MAX = 5000,              /* more than these bytes have room for */
+    DRIFT_BYTES_MAX = 64 * 1024,   /* a larger answer only counts further drift, to leave room */
 };
 
 const char *const plan_result_names[PLAN_RESULTS] = {
     "refused", "broken", "silent", "paused", "no answer", "not checked", "no check", "passed"};
+
+const char *const drift_kind_names[DRIFT_KINDS] = {
+    "differs", "missing", "keep", "restore", "extra"};
 
 /* ---- reading ---- */
 
@@ -54,6 +58,35 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .canary = read_canary(a, json_object_get(json, "canary"))};
 }
 
+static void read_drift(struct arena *a, const json_t *json, struct plan_line *line)
+{
+    const json_t *list = json_object_get(json, "drift");
+    const size_t n = MIN(json_array_size(list), (size_t)PLAN_DRIFT_MAX);
+
+    line->n_unnamed_drift = field_count(json, "unnamed_drift");
+    line->drift = n > 0 ? arena_calloc(a, n, sizeof(*line->drift)) : NULL;
+    for (size_t i = 0; i < n; i++) {
+        const json_t *file = json_array_get(list, i);
+        const int kind = names_find(drift_kind_names, DRIFT_KINDS, field_text(a, file, "kind"));
+
+        if (kind >= 0) {
+            line->drift[line->n_drift++] =
+                (struct plan_drift){(enum drift_kind)kind, field_text(a, file, "path"),
+                    field_count(file, "added"), field_count(file, "removed")};
+        }
+    }
+}
+
+bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind)
+{
+    for (size_t i = 0; i < line->n_drift; i++) {
+        if (line->drift[i].kind == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct host_health host_health_read(struct arena *a, const json_t *record)
 {
     return (struct host_health){
@@ -79,6 +112,7 @@ struct plan_answer plan_answer_parse(struct bytes text)
     }
     for (size_t i = 0; i < json_array_size(lines); i++) {
         LIST_ADD(a.lines, a.n_lines) = read_line(&a.memory, json_array_get(lines, i));
+        read_drift(&a.memory, json_array_get(lines, i), &a.lines[i]);
     }
     return a;
 }
@@ -127,6 +161,21 @@ static json_t *canary_json(const struct plan_canary *c)
     return json;
 }
 
+static json_t *drift_json(const struct plan_line *line)
+{
+    json_t *list = json_array();
+
+    for (const struct plan_drift *d = line->drift; d < line->drift + line->n_drift; d++) {
+        json_t *file =
+            json_pack("{s:s, s:o}", "kind", drift_kind_names[d->kind], "path", text_json(d->path));
+
+        field_set_count(file, "added", d->n_added);
+        field_set_count(file, "removed", d->n_removed);
+        (void)json_array_append_new(list, file);
+    }
+    return list;
+}
+
 json_t *plan_line_json(const struct plan_line *line, const char *host)
 {
     _cleanup_free_ char *note = plan_line_note(line, host);
@@ -145,6 +194,10 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     if (line->warnings.n > 0) {
         (void)json_object_set_new(json, "warnings", texts_json(line->warnings));
     }
+    if (line->n_drift > 0) {
+        (void)json_object_set_new(json, "drift", drift_json(line));
+    }
+    field_set_count(json, "unnamed_drift", line->n_unnamed_drift);
     if (line->canary.group != NULL) {
         (void)json_object_set_new(json, "canary", canary_json(&line->canary));
     }
@@ -168,6 +221,10 @@ void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line,
         return;
     }
     json = plan_line_json(line, host);
+    if (line->n_drift > 0 && w->bytes + json_dumpb(json, NULL, 0, JSON_COMPACT) > DRIFT_BYTES_MAX) {
+        (void)json_object_del(json, "drift");
+        field_set_count(json, "unnamed_drift", line->n_unnamed_drift + (int64_t)line->n_drift);
+    }
     w->bytes += json_dumpb(json, NULL, 0, JSON_COMPACT);
     w->lines = w->lines != NULL ? w->lines : json_array();
     (void)json_array_append_new(

@@ -41,6 +41,25 @@ struct plan_canary {
     bool is_shrunk;
 };
 
+/* How a file of the host differs from the site, other than by the proposed change. */
+enum drift_kind {
+    DRIFT_DIFFERS, /* it was made or edited by hand, and is replaced or removed */
+    DRIFT_MISSING, /* the host has the other files of a new service already */
+    DRIFT_KEEP,    /* it was edited, and stays */
+    DRIFT_RESTORE, /* an original or an edit comes back */
+    DRIFT_EXTRA,   /* it lies in a tree, but no service has it */
+    DRIFT_KINDS
+};
+extern const char *const drift_kind_names[DRIFT_KINDS];
+
+enum { PLAN_DRIFT_MAX = 200 }; /* files in a line; the rest is counted */
+
+struct plan_drift {
+    enum drift_kind kind;
+    const char *path;
+    int64_t n_added, n_removed; /* lines, from the host's file to the wanted file */
+};
+
 /* A service that would change. All is borrowed; texts are as in struct reason. */
 struct plan_line {
     const char *service; /* "": the line concerns the whole host */
@@ -55,6 +74,9 @@ struct plan_line {
     bool is_diff_sealed;   /* see SITE_PROPOSED_READER */
     bool is_edit;          /* the files differ only because somebody has edited them */
     struct texts warnings;
+    struct plan_drift *drift;
+    size_t n_drift;
+    int64_t n_unnamed_drift;
     struct plan_canary canary;
 };
 
@@ -85,6 +107,7 @@ struct plan_answer plan_answer_parse(struct bytes text);
 void plan_answer_deinit(struct plan_answer *a);
 
 struct plan_line plan_line_of_host(enum plan_result result, const char *cause);
+bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind);
 /* The reason as a sentence, with the command that fetches the output. The caller's. */
 char *plan_line_note(const struct plan_line *line, const char *host);
 /* Also for -o json. */

@@ -84,6 +84,8 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .has_calls = field_flag(json, "calls"),
         .tries_refused = field_flag(json, "tries_refused"),
         .is_revert = field_flag(json, "revert"),
+        .overwrites_edits = !field_flag(json, "keeps_edits"),
+        .reverts_to = field_count(json, "reverts_to"),
         .is_unchecked = field_flag(json, "unchecked"),
         .repairs = field_flag(json, "repair"),
         .running = read_running(a, json),
@@ -135,6 +137,8 @@ char *plan_question_format(const struct plan_question *q)
     field_set_flag(json, "calls", q->has_calls);
     field_set_flag(json, "tries_refused", q->tries_refused);
     field_set_flag(json, "revert", q->is_revert);
+    field_set_flag(json, "keeps_edits", !q->overwrites_edits);
+    field_set_count(json, "reverts_to", q->reverts_to);
     field_set_flag(json, "unchecked", q->is_unchecked);
     field_set_flag(json, "repair", q->repairs);
     field_set_flag(json, "takes_why", q->takes_why);

@@ -287,6 +287,12 @@ static enum arrival_state blame_in_first_release(const struct written_change *c,
     return is_new || is_unchanged || state == ARRIVAL_BROKEN ? state : ARRIVAL_WAITING;
 }
 
+/* The host has taken the version, which leaves its edited files alone. */
+static bool keeps_only_edits(const struct service_line *s, struct goal g)
+{
+    return s->state == SERVICE_EDITED && g.is_of_site && g.is_changed;
+}
+
 static enum arrival_state judge(const struct written_change *c, const struct verdict_host *host,
     const struct service_line *s, struct goal g)
 {
@@ -313,6 +319,9 @@ static enum arrival_state judge(const struct written_change *c, const struct ver
         return blame_in_first_release(c, host, s, is_unchanged);
     }
     has_tried = s->tried_revision >= MAX(g.revision, 1);
+    if ((has_tried || s->is_settled) && keeps_only_edits(s, g)) {
+        return ARRIVAL_ARRIVED;
+    }
     /* After a failure, live and own keys get a cycle of their own. */
     return s->is_settled || (has_tried && (g.kinds & KIND_SHARED) != 0 && s->state != SERVICE_HELD)
         ? blame(c, host, s, has_tried)

@@ -21,6 +21,7 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
     return (struct version_proof){.revision = mod_revision,
         .plan = field_count(json, "plan"),
         .is_revert = field_flag(json, "revert"),
+        .reverts_to = field_count(json, "reverts_to"),
         .repairs = field_flag(json, "repair"),
         .services = field_texts(a, json, "services"),
         .except = field_texts(a, json, "except"),
@@ -47,6 +48,7 @@ char *version_proof_format(const struct version_proof *p)
     field_set_texts(json, "settled", p->settled);
     field_set_count(json, "hosts", p->n_hosts);
     field_set_texts(json, "failed", p->failed);
+    field_set_count(json, "reverts_to", p->reverts_to);
     return json_take_text(json);
 }
 

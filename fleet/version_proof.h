@@ -10,6 +10,7 @@ struct version_proof {
     int64_t revision; /* of the version; found by the reader */
     int64_t plan;     /* its canaries have seen all keys up to this revision; 0: there were none */
     bool is_revert;
+    int64_t reverts_to;    /* as in struct version_place */
     bool repairs;          /* hosts write the files again that were edited before this version */
     struct texts services; /* they need no further canary ... */
     struct texts except;   /* ... but on these hosts */

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "change_edits.h"
 #include "change_end.h"
 #include "change_swap.h"
 #include "file_origin.h"
@@ -45,6 +46,15 @@ static bool is_given_up_by_site(
         return true;
     }
     return may_give_up(f, set) && given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
+}
+
+static bool stays_removed(
+    const struct change *c, const struct record_file *f, const struct service_file *set)
+{
+    if (!f->past.was_removed || f->digest != DIGEST_OF_NO_FILE) {
+        return false;
+    }
+    return set != NULL || given_up_has(c->given_up, GIVEN_UP_GONE, f->dest);
 }
 
 static bool has_key_below(const struct tree *t, struct bytes prefix)
@@ -98,7 +108,7 @@ static void add_removed(struct change *c)
         }
         set = find_set(c, f->set);
         set = set != NULL && set->tree != NULL && !is_in_tree(set, f->dest) ? NULL : set;
-        if (set != NULL && f->past.was_removed && f->digest == DIGEST_OF_NO_FILE) {
+        if (stays_removed(c, f, set)) {
             LIST_ADD(c->removed, c->n_removed) = f;
             continue;
         }
@@ -138,6 +148,9 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
     if (rc < 0) {
         return rc;
     }
+    if (left == NULL && !f->now.exists) {
+        file_origin_recall_attrs(c, f);
+    }
     if (f->is_left_out) {
         return 0;
     }
@@ -171,9 +184,51 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
             bytes_eq(strbuf_bytes(&bytes), f->contents)
         ? CHANGE_NONE
         : CHANGE_REPLACE;
-    f->is_rewritten = c->is_proposed && f->kind == CHANGE_NONE &&
-        (c->has_new_commands || !place_attrs_match(&f->now, &f->attrs));
-    f->kind = f->is_rewritten ? CHANGE_REPLACE : f->kind;
+    return 0;
+}
+
+static bool is_adoption(const struct change *c)
+{
+    for (size_t i = 0; i < c->n && c->record.revision == 0; i++) {
+        if (file_origin_adopts(c, &c->files[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_equal(const struct change_file *f)
+{
+    if (f->is_lost || f->is_left_out || f->is_absent) {
+        return false;
+    }
+    return f->kind == CHANGE_NONE;
+}
+
+/* A version must prove its new commands. But a program that runs with its originals already is not
+ * reloaded just for that. */
+static void add_rewritten(struct change *c)
+{
+    const bool needs_all = c->has_new_commands && !c->is_adoption;
+
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        f->is_rewritten = is_equal(f) && (needs_all || !place_attrs_match(&f->now, &f->attrs));
+        f->kind = f->is_rewritten ? CHANGE_REPLACE : f->kind;
+    }
+}
+
+/* The new files would be written through the link, before it goes. */
+static int check_lost_link(const struct change *c, const struct change_file *link, struct err *reterr)
+{
+    const size_t len = strlen(link->dest);
+
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (!f->is_lost && strncmp(f->dest, link->dest, len) == 0 && f->dest[len] == '/') {
+            return err_set(reterr, -ENOTDIR,
+                "the link %s would become a directory; remove it in an apply of its own",
+                link->dest);
+        }
+    }
     return 0;
 }
 
@@ -206,7 +261,8 @@ static void sum_up(struct change *c)
             (f->kind == CHANGE_NONE ||
                 (f->kind != CHANGE_CREATE && left != NULL && !f->is_lost && !f->is_rewritten &&
                     (c->is_look || left->digest == f->digest)));
-        differs_from_record = differs_from_record || (f->is_edited && !f->is_given_up);
+        differs_from_record = differs_from_record ||
+            (f->is_edited && !f->is_given_up && f->kind == CHANGE_NONE);
     }
     c->only_drift = c->only_drift && c->n_changed > 0;
     append_command(&all, &c->s->check);
@@ -224,7 +280,7 @@ static void sum_up(struct change *c)
     c->digest = digest_of(strbuf_bytes(&all));
     c->is_refused = c->n_changed > 0 && !c->retries_refused && c->record.refused == c->digest;
     c->is_owed = service_has_hooks(c->s) && !c->is_off &&
-        (c->record.is_owed || (c->n_changed == 0 && differs_from_record));
+        (c->record.is_owed || ((c->n_changed == 0 || c->only_drift) && differs_from_record));
 }
 
 static int check_users_file(const struct change *c, const struct place_dir *d,
@@ -284,7 +340,7 @@ static void add_wrong_attrs(struct change *c)
     }
 }
 
-static int compare(struct change *c, struct err *reterr)
+static int compare(struct change *c, bool is_record_current, struct err *reterr)
 {
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
 
@@ -294,14 +350,28 @@ static int compare(struct change *c, struct err *reterr)
     c->repairs_drift = c->repairs_drift || c->repair_revision > c->record.revision;
     add_removed(c);
     for (size_t i = 0; i < c->n; i++) {
-        int rc = look_or_skip(c, &d, &c->files[i], reterr);
+        struct change_file *f = &c->files[i];
+        int rc = look_or_skip(c, &d, f, reterr);
 
+        if (rc == 0 && f->kind == CHANGE_REMOVE && !f->now.is_file) {
+            rc = check_lost_link(c, f, reterr);
+        }
         if (rc < 0) {
             return rc;
         }
     }
+    c->is_adoption = is_adoption(c);
+    if (c->is_proposed && !c->is_look) {
+        add_rewritten(c);
+    }
+    if (is_record_current) {
+        change_edits_restore(c);
+    }
     sum_up(c);
     if (c->n_changed > 0 && !c->only_drift) {
+        if (is_record_current) {
+            change_edits_spare(c);
+        }
         add_wrong_attrs(c);
     }
     return 0;
@@ -312,7 +382,7 @@ int change_compare(struct change *c, struct err *reterr)
     const bool was_changing = undo_log_exists(c->dir->undo_fd, c->s->name);
     int rc = service_record_load(c->dir->services_fd, c->s->name, &c->record, reterr);
 
-    rc = rc == 0 ? compare(c, reterr) : rc;
+    rc = rc == 0 ? compare(c, !was_changing, reterr) : rc;
     /* During a real change the record lags behind the files, so a difference is no edit. */
     if (was_changing || undo_log_exists(c->dir->undo_fd, c->s->name)) {
         c->only_drift = false;
@@ -361,7 +431,9 @@ static int finish_same(struct change *c, struct err *reterr)
     int rc = 0;
 
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
-        is_known = is_known && !f->is_edited && !f->is_given_up && is_remembered(c, f) &&
+        const bool has_new_digest = f->is_edited && f->edit.kind != EDIT_PRESENT;
+
+        is_known = is_known && !has_new_digest && !f->is_given_up && is_remembered(c, f) &&
             file_origin_is_noted(c, f);
         f->needs_attrs = has_wrong_attrs(f);
         if (f->needs_attrs) {
@@ -398,12 +470,15 @@ int change_stage(struct change *c, struct err *reterr)
         ? checkpoint_load_record(c->checkpoint, &c->record, reterr)
         : change_recover(c->dir, c->s->name, &c->record, reterr);
 
-    rc = rc == 0 ? compare(c, reterr) : rc;
+    rc = rc == 0 ? compare(c, true, reterr) : rc;
     if (rc < 0) {
         return rc;
     }
     if (c->is_look && c->record.stamp.text[0] != '\0') { /* unedited files stay as they are */
         c->stamp = c->record.stamp;
+    }
+    if (c->only_drift) {
+        change_edits_spare(c);
     }
     if (c->n_changed == 0) {
         return finish_same(c, reterr);
@@ -439,6 +514,9 @@ void change_deinit(struct change *c)
         free(f->why_left_out);
         free(f->first);
         free(f->huge_path);
+        free(f->edit.aside.first);
+        free(f->edit.aside.huge_path);
+        file_meta_deinit(&f->edit.aside.earlier);
         strbuf_deinit(&f->first_bytes);
         file_meta_deinit(&f->earlier);
         file_meta_deinit(&f->meta);

@@ -26,8 +26,23 @@
 #include "state_dir.h"
 #include "tree.h"
 #include "undo_log.h"
+#include "version_place.h"
 
 enum change_kind { CHANGE_NONE, CHANGE_REPLACE, CHANGE_CREATE, CHANGE_REMOVE };
+
+/* An edit by hand that the change spares, or that a revert brings back (change_edits.h). */
+struct file_edit {
+    enum { EDIT_NONE, EDIT_PRESENT, EDIT_SAVED } kind;
+    bool is_dropped; /* the file gets the site's contents after all */
+    struct {
+        struct bytes contents;
+        struct file_attrs attrs;
+        uint64_t digest;
+        size_t lines;
+        char *first, *huge_path;  /* owned */
+        struct file_meta earlier; /* owned */
+    } aside; /* EDIT_SAVED: the site's file, or with is_dropped the edit */
+};
 
 struct change_file {
     /* The wanted file. Borrowed until change_deinit. */
@@ -60,6 +75,8 @@ struct change_file {
     bool is_lost;     /* the service no longer has it: a set has lost its key, or ... */
     bool is_given_up; /* ... the site gives it up */
     bool is_kept;     /* it is given up, but edited or of unknown origin, and so stays */
+    bool is_gone;     /* it is given up, and its original stays in the state directory */
+    struct file_edit edit;
 
     /* Private. */
     bool is_rewritten;   /* only because of is_proposed */
@@ -86,6 +103,7 @@ struct change {
     uint64_t timeless;      /* as in struct rendered */
     bool renews_time;       /* a difference in the time alone counts too */
     int64_t repair_revision; /* of a version that replaces the edits so far; or 0 */
+    struct version_place version;
     int64_t revision;     /* of the store, from which the files were rendered */
     bool is_stale;        /* rendered from what is remembered of the store */
     bool retries_refused; /* an operator asks: is_refused stays false */
@@ -93,7 +111,7 @@ struct change {
     bool needs_turn;      /* new contents are only compared */
     bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
-    bool has_new_commands; /* ... and with this, each file does */
+    bool has_new_commands; /* ... and with this, each file does, unless is_adoption */
     bool is_retired;       /* the service has no sets any more */
     bool is_off;           /* both as in struct rendered */
     const struct tree *off_sets; /* borrowed, or NULL */
@@ -110,6 +128,7 @@ struct change {
     bool only_drift;  /* the files shall be as the agent left them, but somebody edited them */
     bool is_owed;     /* the service has not been told of the present files */
     bool is_refused;  /* the same commands have refused exactly these files before */
+    bool is_adoption; /* the service is new, and the host has originals of its files */
     bool is_first;    /* the service lacks all its files, so there is nothing to restore */
 
     /* Private, but for `taken_ms`, `refusal` and `stamp`. */
@@ -121,7 +140,8 @@ struct change {
 };
 
 enum {
-    CHANGE_SAME = 0, /* the files are as they shall be; owner and mode were corrected if needed */
+    CHANGE_SAME = 0, /* the files are as they shall be, but for spared edits; owner and mode were
+                        corrected if needed */
     CHANGE_DIFFERS = 1, /* a swap may follow, unless is_refused, or only_drift without
                            repairs_drift */
     CHANGE_KEPT = 2,    /* a file is newer than the remembered values */

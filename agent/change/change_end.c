@@ -29,6 +29,8 @@ static void add_file(const struct change *c, const struct change_file *f, struct
         service_record_add_file(r, f->dest, f->set, old->digest, old->lines);
     } else if (file_origin_outlives(c, f)) {
         service_record_add_file(r, f->dest, f->set, DIGEST_OF_NO_FILE, 0);
+    } else if (f->edit.kind == EDIT_SAVED && !f->edit.is_dropped) {
+        service_record_add_file(r, f->dest, f->set, f->edit.aside.digest, f->edit.aside.lines);
     } else if (!f->is_lost && !f->is_left_out) {
         service_record_add_file(r, f->dest, f->set, f->digest, f->lines);
     } else {

@@ -2,6 +2,8 @@
  * says nothing about a file, so it ends the run. */
 #include "check_run.h"
 
+#include "change_edits.h"
+
 bool service_has_check(const struct service *s)
 {
     bool ret = s->check.argv != NULL;
@@ -58,11 +60,46 @@ static bool start_next(struct check_run *run)
     return false;
 }
 
+static bool is_cut_short(const struct check_run *run)
+{
+    const struct service_command *c = &run->command;
+
+    return run->is_canceled || c->timed_out || c->is_impossible || c->has_no_result;
+}
+
+static void make_trial(struct check_run *run)
+{
+    free(run->trial_files);
+    run->trial_files = change_trial_files(run->change);
+    run->trial = (struct trial){.files = run->trial_files, .n = run->change->n_changed};
+}
+
+/* Returns whether the checks begin again. A sieve that has judged a member has also seen the edits
+ * pass. */
+static bool retry_without_edits(struct check_run *run)
+{
+    struct change *c = run->change;
+
+    if (run->place != CHECK_IN_TRIAL || is_cut_short(run) || run->sieve.next > 0) {
+        return false;
+    }
+    if (!change_edits_try_without(c, &run->n_tries_without_edits)) {
+        return false;
+    }
+    sieve_deinit(&run->sieve);
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        f->is_left_out = f->is_left_out && f->kind == CHANGE_NONE;
+    }
+    make_trial(run);
+    run->next = 0;
+    return start_next(run);
+}
+
 static enum sieve_step sift(struct check_run *run)
 {
     const struct service_command *c = &run->command;
 
-    if (run->is_canceled || c->timed_out || c->is_impossible || c->has_no_result) {
+    if (is_cut_short(run)) {
         return SIEVE_FAILED;
     }
     if (run->place != CHECK_IN_TRIAL) {
@@ -92,6 +129,9 @@ static void on_check(struct service_command *command)
     if (step != SIEVE_FAILED && start_next(run)) {
         return;
     }
+    if (step == SIEVE_FAILED && retry_without_edits(run)) {
+        return;
+    }
     run->has_verdict = !command->is_impossible && !command->has_no_result;
     run->result = step != SIEVE_FAILED                ? CHECK_PASSED
         : command->is_impossible && run->sieve.n == 0 ? CHECK_IMPOSSIBLE
@@ -99,17 +139,35 @@ static void on_check(struct service_command *command)
     run->done(run);
 }
 
+/* Without a trial, the edits can only be checked with the present files. */
+static void on_check_of_edits(struct service_command *command)
+{
+    struct check_run *run = container_of(command, struct check_run, command);
+
+    if (!command->ok && !is_cut_short(run)) {
+        change_edits_drop_spared(run->change);
+        command->ok = true; /* the check after the swap decides */
+    }
+    on_check(command);
+}
+
 bool check_run_start(struct check_run *run, enum check_place place)
 {
+    const struct service *s = run->change->s;
+
     if (run->rendered->is_off) {
         return false;
     }
     run->place = place;
     run->next = 0;
     run->command.stamp = run->rendered->stamp;
+    run->n_tries_without_edits = 0;
     if (place == CHECK_IN_TRIAL) {
-        run->trial_files = change_trial_files(run->change);
-        run->trial = (struct trial){.files = run->trial_files, .n = run->change->n_changed};
+        make_trial(run);
+    }
+    if (place == CHECK_STAGED && s->check.argv != NULL && change_edits_are_spared(run->change)) {
+        service_command_start(&run->command, s, &s->check, NULL, NULL, NULL, on_check_of_edits);
+        return true;
     }
     return start_next(run);
 }

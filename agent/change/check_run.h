@@ -32,6 +32,7 @@ struct check_run {
     enum check_result result;
     bool has_verdict;       /* the last check has run to its end, or to its timeout */
     struct finding failure; /* of the last check that has failed, also in the sieve */
+    size_t n_tries_without_edits;
 
     /* Private. */
     enum check_place place;

@@ -14,12 +14,18 @@ static enum staged_as leave(struct file_job *job, enum service_state why)
     return STAGED_LEFT;
 }
 
+/* A spared edit delays neither an owed reload nor a held version. */
+static bool reports_edits(const struct change *c)
+{
+    return c->only_drift && !c->is_owed && c->checkpoint == NULL;
+}
+
 static enum staged_as judge(struct file_job *job, int outcome)
 {
     const struct change *c = &job->change;
     size_t i = 0;
 
-    if (outcome == CHANGE_SAME) {
+    if (outcome == CHANGE_SAME && !reports_edits(c)) {
         return STAGED_SAME;
     }
     if (outcome == CHANGE_KEPT) {

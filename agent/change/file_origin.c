@@ -1,11 +1,12 @@
-/* STATEDIR/replaced has up to five files for a dest (file_copy_name):
+/* STATEDIR/replaced has up to six files for a dest (file_copy_name):
  *
- *     NAME             the last replaced file that the agent had not written, for the operator
+ *     NAME             the last replaced file that the agent had not written
+ *     NAME.edit-meta   its struct saved_facts and its metadata, if it was an edit
  *     NAME.first       the original: the file that the site has taken over
- *     NAME.first-meta  its digest and metadata. Release 0.2.0 noted only owner and mode, in the
- * record NAME.last-meta   the same for the last file that the site has removed NAME.past        the
- * record's entry, since the file may pass to another service. It counts only while the file is as
- * the agent has left it
+ *     NAME.first-meta  the same for the original. Release 0.2.0 did not write it
+ *     NAME.last-meta   the same for the last file that the site has removed
+ *     NAME.past        the record's entry, since the file may pass to another service.
+ *                      It counts only while the file is as the agent has left it
  *
  * A file that the site took over before release 0.2.0 has no known origin, and stays in a revert.
  */
@@ -21,6 +22,14 @@ enum { MODE_DEFAULT = 0644, PAST_BYTES_MAX = 200, META_BYTES_MAX = 16 * 1024 * 1
 
 static const char first_suffix[] = ".first", past_suffix[] = ".past";
 static const char first_meta_suffix[] = ".first-meta", last_meta_suffix[] = ".last-meta";
+static const char edit_meta_suffix[] = ".edit-meta";
+
+/* Of a saved file. Release 0.3.0 wrote only the digest, and ignores the rest. */
+struct saved_facts {
+    uint64_t digest;     /* DIGEST_OF_NO_FILE: nothing is known */
+    uint64_t rendered;   /* the site's file that was edited, or that has taken the original over */
+    int64_t replaced_at; /* planned_at of the replacing version */
+};
 
 static struct file_past past_of(const struct change *c, const struct change_file *f)
 {
@@ -50,23 +59,29 @@ static void remove_kept(const struct change *c, const struct change_file *f, con
     }
 }
 
-/* Sets f->earlier, and returns the digest of that file; or DIGEST_OF_NO_FILE. */
-static uint64_t load_meta(const struct change *c, struct change_file *f, const char *suffix)
+/* Also sets f->earlier. */
+static struct saved_facts load_meta(
+    const struct change *c, struct change_file *f, const char *suffix)
 {
     _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
     _cleanup_strbuf_ struct strbuf saved = {0};
-    uint64_t digest;
+    struct saved_facts facts = {.rendered = DIGEST_OF_NO_FILE};
     struct dec d;
 
     (void)file_read_at(c->dir->replaced_fd, name, META_BYTES_MAX, &saved, NULL);
     d = dec_make(strbuf_bytes(&saved));
-    digest = dec_u64(&d);
+    facts.digest = dec_u64(&d);
+    file_meta_deinit(&f->earlier);
     f->earlier = file_meta_decode(&d);
+    if (dec_left(&d) > 0) {
+        facts.rendered = dec_u64(&d);
+        facts.replaced_at = (int64_t)dec_u64(&d);
+    }
     if (d.bad) {
         file_meta_deinit(&f->earlier);
-        return DIGEST_OF_NO_FILE;
+        return (struct saved_facts){.digest = DIGEST_OF_NO_FILE};
     }
-    return digest;
+    return facts;
 }
 
 static void save_past(const struct change *c, const struct record_file *left)
@@ -107,6 +122,13 @@ static bool load_past(const struct change *c, const struct change_file *f, struc
 
 /* ---- comparing ---- */
 
+static void take_last_attrs(const struct change *c, struct change_file *f)
+{
+    if (load_meta(c, f, last_meta_suffix).digest != DIGEST_OF_NO_FILE) {
+        take_attrs(&f->attrs, &f->earlier.attrs, ~file_attrs_fields(&f->attrs));
+    }
+}
+
 void file_origin_restore_attrs(const struct change *c, struct change_file *f)
 {
     const struct record_file *left = service_record_find(&c->record, f->dest);
@@ -126,8 +148,21 @@ void file_origin_restore_attrs(const struct change *c, struct change_file *f)
     }
     /* A secret must not get the readers of an earlier file, unless a revert asks for that. */
     is_back = is_reverted || (past.was_removed && !f->is_secret);
-    if (is_back && load_meta(c, f, last_meta_suffix) != DIGEST_OF_NO_FILE) {
-        take_attrs(&f->attrs, &f->earlier.attrs, ~file_attrs_fields(&f->attrs));
+    if (is_back) {
+        take_last_attrs(c, f);
+    }
+}
+
+void file_origin_recall_attrs(const struct change *c, struct change_file *f)
+{
+    const bool is_file = !f->is_absent && !S_ISLNK(f->attrs.mode);
+    struct file_past unused;
+
+    if (c->s->group == NULL || !is_file || f->is_secret) {
+        return;
+    }
+    if (load_past(c, f, &unused)) {
+        take_last_attrs(c, f);
     }
 }
 
@@ -147,11 +182,11 @@ static bool is_original_live(
 }
 
 /* Of a huge original, f->contents gets only the beginning. */
-static bool load_original(const struct change *c, struct change_file *f, struct file_past past)
+static bool load_copy(
+    const struct change *c, struct change_file *f, const char *suffix, bool is_link)
 {
-    _cleanup_free_ char *name = file_copy_name(f->dest, first_suffix);
+    _cleanup_free_ char *name = file_copy_name(f->dest, suffix);
     const int rc = file_read_at(c->dir->replaced_fd, name, PLACE_FILE_MAX, &f->first_bytes, NULL);
-    const bool is_link = past.origin == FILE_ADOPTED_LINK;
 
     if (rc < 0 && rc != -EFBIG) {
         return false;
@@ -166,8 +201,34 @@ static bool load_original(const struct change *c, struct change_file *f, struct 
     f->contents = strbuf_bytes(&f->first_bytes);
     f->digest = is_link ? digest_of_link(f->contents) : digest_of(f->contents);
     f->lines = count_lines(f->contents);
+    return true;
+}
+
+bool file_origin_load_edit(const struct change *c, struct change_file *f, uint64_t rendered)
+{
+    const struct saved_facts edit = load_meta(c, f, edit_meta_suffix);
+    const bool is_link = !digest_is_of_regular_file(edit.digest);
+
+    if (edit.replaced_at < c->version.reverts_to || edit.replaced_at >= c->version.planned_at) {
+        return false;
+    }
+    if (edit.rendered != rendered || !load_copy(c, f, "", is_link)) {
+        return false;
+    }
+    take_attrs(&f->attrs, &f->earlier.attrs, ATTR_ALL);
+    f->attrs.mode = is_link ? PLACE_LINK_MODE : f->attrs.mode;
+    return f->digest == edit.digest;
+}
+
+static bool load_original(const struct change *c, struct change_file *f, struct file_past past)
+{
+    const bool is_link = past.origin == FILE_ADOPTED_LINK;
+
+    if (!load_copy(c, f, first_suffix, is_link)) {
+        return false;
+    }
     /* An agent of 0.2.0 may have saved another original since the metadata were saved. */
-    if (load_meta(c, f, first_meta_suffix) == f->digest) {
+    if (load_meta(c, f, first_meta_suffix).digest == f->digest) {
         take_attrs(&f->attrs, &f->earlier.attrs, ATTR_ALL);
     } else {
         file_meta_deinit(&f->earlier);
@@ -177,11 +238,24 @@ static bool load_original(const struct change *c, struct change_file *f, struct 
     return true;
 }
 
+/* An original that was equal to the site's first file is just an old state of the removed file. */
+static bool goes_with_original(const struct change *c, struct change_file *f, struct file_past past)
+{
+    struct saved_facts original;
+
+    if (past.origin < FILE_ADOPTED || !given_up_has(c->given_up, GIVEN_UP_GONE, f->dest)) {
+        return false;
+    }
+    original = load_meta(c, f, first_meta_suffix);
+    return original.digest == original.rendered;
+}
+
 void file_origin_give_up(const struct change *c, const struct place_dir *d, struct change_file *f)
 {
     const struct file_past past = past_of(c, f);
 
-    if (!f->is_edited && past.origin == FILE_CREATED) {
+    f->is_gone = !f->is_edited && goes_with_original(c, f, past);
+    if (f->is_gone || (!f->is_edited && past.origin == FILE_CREATED)) {
         f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
     } else if (f->is_edited || past.origin == FILE_UNKNOWN || !load_original(c, f, past)) {
         f->is_kept = f->now.exists;
@@ -217,6 +291,9 @@ bool file_origin_adopts(const struct change *c, const struct change_file *f)
 
 bool file_origin_outlives(const struct change *c, const struct change_file *f)
 {
+    if (f->is_gone) {
+        return true;
+    }
     return f->is_lost && !f->is_given_up && past_of(c, f).origin >= FILE_ADOPTED;
 }
 
@@ -239,17 +316,28 @@ static bool may_come_back(const struct change *c, const struct change_file *f)
     return f->kind == CHANGE_REMOVE && file_origin_outlives(c, f);
 }
 
+static bool overwrites_edit(const struct change *c, const struct change_file *f)
+{
+    if (c->s->group == NULL || f->kind == CHANGE_NONE || !f->now.is_trusted) {
+        return false;
+    }
+    return !is_new(c, f) && !change_knows_file(c, f);
+}
+
 int file_origin_save(const struct change *c, struct change_file *f, const struct file_meta *present)
 {
     _cleanup_strbuf_ struct strbuf saved = {0};
     _cleanup_free_ char *name = meta_in_log(f);
+    const struct record_file *left = service_record_find(&c->record, f->dest);
 
     f->is_adopted = file_origin_adopts(c, f);
-    if (!f->is_adopted && !may_come_back(c, f)) {
+    if (!f->is_adopted && !may_come_back(c, f) && !overwrites_edit(c, f)) {
         return 0;
     }
     enc_u64(&saved, f->now.digest);
     file_meta_encode(present, &saved);
+    enc_u64(&saved, left != NULL ? left->digest : f->digest);
+    enc_u64(&saved, (uint64_t)c->version.planned_at);
     return file_write_at(c->log.fd, name, strbuf_bytes(&saved));
 }
 
@@ -276,6 +364,7 @@ static int keep_copies(const struct change *c, struct change_file *f)
         const char *in_log, *suffix;
     } copies[] = {
         {is_foreign, f->copy, ""},
+        {overwrites_edit(c, f), meta, edit_meta_suffix},
         {f->is_adopted, f->copy, first_suffix},
         {f->is_adopted, meta, first_meta_suffix},
         {may_come_back(c, f), meta, last_meta_suffix},
@@ -322,7 +411,7 @@ static struct file_past first_past(const struct change *c, const struct change_f
 
     if (f->is_adopted) {
         ret.origin = f->now.is_file ? FILE_ADOPTED : FILE_ADOPTED_LINK;
-    } else if (f->now.exists || f->is_absent) {
+    } else {
         (void)load_past(c, f, &ret);
     }
     return ret;
@@ -355,10 +444,15 @@ struct file_past file_origin_past(const struct change *c, const struct change_fi
 void file_origin_note(
     const struct change *c, const struct change_file *f, const struct record_file *left)
 {
-    if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE && f->is_lost) {
+    if (f->is_gone) {
+        save_past(c, left);
+    } else if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE && f->is_lost) {
         remove_kept(c, f, past_suffix);
     }
-    if (f->first != NULL) {
+    if (f->edit.kind == EDIT_SAVED && !overwrites_edit(c, f)) {
+        remove_kept(c, f, edit_meta_suffix);
+    }
+    if (f->first != NULL && f->is_given_up) {
         remove_kept(c, f, first_suffix);
         remove_kept(c, f, first_meta_suffix);
     }

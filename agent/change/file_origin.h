@@ -9,6 +9,12 @@
 
 /* Before the look at a wanted file: gives it the attributes that a revert brings back. */
 void file_origin_restore_attrs(const struct change *c, struct change_file *f);
+/* After the look at a missing file without a record: gives it the attributes that it had when the
+ * site removed it. */
+void file_origin_recall_attrs(const struct change *c, struct change_file *f);
+/* Makes a saved edit the wanted file, if a reverted version has overwritten it, and if it was made
+ * in a file with this digest. */
+bool file_origin_load_edit(const struct change *c, struct change_file *f, uint64_t rendered);
 /* After the look at a given-up file: removes it, restores the original, or keeps it. */
 void file_origin_give_up(const struct change *c, const struct place_dir *d, struct change_file *f);
 /* Whether the record knows which attributes the service sets. */

@@ -58,6 +58,18 @@ struct buf *given_up_collect(const struct config_sources *from, const struct cla
     return all.len > 0 ? buf_copy(strbuf_bytes(&all)) : NULL;
 }
 
+uint64_t given_up_digest_of_gone(const struct buf *list)
+{
+    uint64_t digest = 0;
+
+    for (struct bytes rest = buf_bytes(list); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        digest += bytes_starts_with(line, BYTES_LITERAL(GIVEN_UP_GONE " ")) ? bytes_hash(line) : 0;
+    }
+    return digest;
+}
+
 bool given_up_has(const struct buf *list, const char *word, const char *path)
 {
     _cleanup_strbuf_ struct strbuf dest = {0};

@@ -227,8 +227,12 @@ int services_config_load(
     config_settle(ret);
     ret->given_up = from->n_bundles > 0 ? given_up_collect(from, &ret->claims) : NULL;
     for (size_t i = 0; i < ret->n && ret->given_up != NULL; i++) {
-        ret->services[i]->given_up =
-            ret->services[i]->group != NULL ? buf_ref(ret->given_up) : NULL;
+        struct service *s = ret->services[i];
+
+        if (s->group != NULL) {
+            s->given_up = buf_ref(ret->given_up);
+            s->digest += given_up_digest_of_gone(s->given_up); /* a revert may only end these */
+        }
     }
     if (rc < 0) {
         services_config_deinit(ret);

@@ -2,6 +2,7 @@
 #include "plan_files.h"
 
 #include "diff.h"
+#include "file_origin.h"
 #include "mask.h"
 #include "secret_keys.h"
 
@@ -138,50 +139,141 @@ static bool hides(const struct change *c, const struct change_file *f,
     return true;
 }
 
+/* New commands also rewrite the equal files. */
+static bool changes(const struct change_file *f)
+{
+    return f->kind != CHANGE_NONE && !(f->is_rewritten && place_attrs_match(&f->now, &f->attrs));
+}
+
+/* DRIFT_KINDS: only the version changes the file. */
+static enum drift_kind drift_of(const struct change *c, const struct change_file *f)
+{
+    if (c->s->group == NULL) {
+        return DRIFT_KINDS;
+    }
+    if (f->kind == CHANGE_NONE || (c->only_drift && !c->repairs_drift)) {
+        return DRIFT_KEEP;
+    }
+    if (f->first != NULL) {
+        return DRIFT_RESTORE;
+    }
+    if (!f->now.exists) {
+        return c->is_adoption ? DRIFT_MISSING : DRIFT_KINDS;
+    }
+    return f->is_edited || file_origin_adopts(c, f) ? DRIFT_DIFFERS : DRIFT_KINDS;
+}
+
+static void add_drift(struct plan_line *line, struct plan_drift drift)
+{
+    if (line->n_drift < PLAN_DRIFT_MAX) {
+        line->drift[line->n_drift++] = drift;
+    } else {
+        line->n_unnamed_drift++;
+    }
+}
+
+struct describing {
+    const struct change *c;
+    struct strbuf *diff; /* or NULL */
+    enum plan_sight sight;
+    struct place_dir *dir;
+};
+
+static bool has_room(const struct strbuf *diff)
+{
+    return diff != NULL && diff->len <= DIFF_BYTES_MAX;
+}
+
+/* Counts the lines for `file`, and appends the diff. */
+static int compare_lines(
+    struct describing x, const struct change_file *f, struct plan_drift *file, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf present = {0}, old_text = {0}, new_text = {0};
+    struct bytes before, after;
+    struct place_look look;
+    size_t common;
+    int rc = place_dir_visit_any(x.dir, f->dest, reterr);
+
+    rc = rc == 0 ? place_look(x.dir, f->dest, f->attrs.uid, &look, &present, reterr) : rc;
+    if (rc < 0) {
+        return rc;
+    }
+    before = as_text(strbuf_bytes(&present), look.exists && !look.is_file, &old_text);
+    after = as_text(f->contents, S_ISLNK(f->attrs.mode), &new_text);
+    common = common_lines(before, after);
+    file->n_added = is_binary(after) ? 0 : (int64_t)(count_lines(after) - common);
+    file->n_removed = is_binary(before) ? 0 : (int64_t)(count_lines(before) - common);
+    if (!has_room(x.diff)) {
+        return 0;
+    }
+    if (file->kind == DRIFT_KEEP || file->kind == DRIFT_EXTRA) {
+        strbuf_printf(x.diff, "# %s stays as it is, and differs from the site:\n", f->dest);
+    } else {
+        append_attrs(f, &look, x.diff);
+    }
+    if (!f->is_rewritten) {
+        append_diff(
+            f, hides(x.c, f, &look, x.sight, x.diff) ? (struct bytes){0} : before, after, x.diff);
+    }
+    return 0;
+}
+
 int plan_files_describe(const struct change *c, struct plan_line *line, struct arena *a,
     struct strbuf *diff, enum plan_sight sight, struct err *reterr)
 {
     char **names = arena_calloc(a, FILES_NAMED_MAX, sizeof(*names));
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
-    size_t n_names = 0, added = 0, removed = 0;
 
-    for (size_t i = 0; i < c->n; i++) {
-        const struct change_file *f = &c->files[i];
-        _cleanup_strbuf_ struct strbuf present = {0}, old_text = {0}, new_text = {0};
-        struct bytes before, after;
-        struct place_look look;
-        size_t common;
+    line->files = (struct texts){names, 0};
+    line->drift = arena_calloc(a, PLAN_DRIFT_MAX, sizeof(*line->drift));
+    line->n_drift = 0;
+    line->n_files = line->n_added = line->n_removed = line->n_unnamed_drift = 0;
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        struct plan_drift file = {.path = f->dest};
         int rc;
 
-        if (f->kind == CHANGE_NONE) {
+        if (!changes(f) && f->edit.kind != EDIT_PRESENT) {
             continue;
         }
-        rc = place_dir_visit_any(&d, f->dest, reterr);
-        rc = rc == 0 ? place_look(&d, f->dest, f->attrs.uid, &look, &present, reterr) : rc;
+        file.kind = drift_of(c, f);
+        rc = compare_lines((struct describing){c, diff, sight, &d}, f, &file, reterr);
         if (rc < 0) {
             return rc;
         }
-        before = as_text(strbuf_bytes(&present), look.exists && !look.is_file, &old_text);
-        after = as_text(f->contents, S_ISLNK(f->attrs.mode), &new_text);
-        common = common_lines(before, after);
-        added += is_binary(after) ? 0 : count_lines(after) - common;
-        removed += is_binary(before) ? 0 : count_lines(before) - common;
-        if (n_names < FILES_NAMED_MAX) {
-            names[n_names++] = (char *)f->dest;
+        if (file.kind != DRIFT_KINDS) {
+            add_drift(line, file);
         }
-        if (diff != NULL) {
-            append_attrs(f, &look, diff);
-            append_diff(
-                f, hides(c, f, &look, sight, diff) ? (struct bytes){0} : before, after, diff);
-            diff = diff->len <= DIFF_BYTES_MAX ? diff : NULL;
+        if (!changes(f)) {
+            continue;
         }
+        if (line->n_files++ < FILES_NAMED_MAX) {
+            names[line->files.n++] = (char *)f->dest;
+        }
+        line->n_added += file.n_added;
+        line->n_removed += file.n_removed;
     }
     line->is_compared = true;
-    line->files = (struct texts){names, n_names};
-    line->n_files = (int64_t)c->n_changed;
-    line->n_added = (int64_t)added;
-    line->n_removed = (int64_t)removed;
     return 0;
+}
+
+void plan_files_add_extras(const struct change *c, const struct tree *extras,
+    struct plan_line *line, struct arena *a, struct strbuf *diff, enum plan_sight sight)
+{
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
+    const size_t n_named = MIN(extras->n, (size_t)FILES_NAMED_MAX);
+
+    for (size_t i = 0; i < n_named; i++) {
+        const struct change_file f = {.dest = text_keep(a, (const char *)extras->entries[i].key.data),
+            .kind = CHANGE_REMOVE,
+            .attrs = file_attrs_private};
+        struct plan_drift file = {.kind = DRIFT_EXTRA, .path = f.dest};
+
+        add_drift(line, file);
+        if (has_room(diff)) {
+            (void)compare_lines((struct describing){c, diff, sight, &d}, &f, &file, NULL);
+        }
+    }
+    line->n_unnamed_drift += (int64_t)(extras->n - n_named);
 }
 
 bool plan_files_have_moved(const struct change *c)

@@ -16,6 +16,9 @@ void plan_files_warn(const struct change *c, struct rendered *r);
  * unless it is NULL. */
 int plan_files_describe(const struct change *c, struct plan_line *line, struct arena *a,
     struct strbuf *diff, enum plan_sight sight, struct err *reterr);
+/* Adds these files of the host to the drift of a described line, and to diff unless it is NULL. */
+void plan_files_add_extras(const struct change *c, const struct tree *extras,
+    struct plan_line *line, struct arena *a, struct strbuf *diff, enum plan_sight sight);
 /* Whether a file to be changed was replaced on the host since the comparison. */
 bool plan_files_have_moved(const struct change *c);
 

@@ -43,6 +43,7 @@ struct plan_service {
     struct arena memory; /* of the line */
     bool has_line;
     bool is_concerned; /* by the proposal; else it answers only for edits */
+    bool is_unchanged; /* the host would neither write nor reload */
     struct strbuf diff;
     int job_rc;
     struct err error;
@@ -59,6 +60,7 @@ static void end_try(struct plan_service *t)
     rendered_deinit(&t->rendered);
     arena_deinit(&t->memory);
     t->line = (struct plan_line){.service = t->s->name};
+    t->is_unchanged = false;
     strbuf_clear(&t->diff);
     err_clear(&t->error);
 }
@@ -71,6 +73,7 @@ static void on_closed(uv_handle_t *timer)
         t->env.data, t->has_line && !t->is_canceled ? &t->line : NULL, strbuf_bytes(&t->diff));
     end_try(t);
     strbuf_deinit(&t->diff);
+    other_dests_deinit(&t->env.others);
     service_free(t->s);
     service_free(t->present);
     free(t);
@@ -109,7 +112,7 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
     _cleanup_free_ char *reload =
         t->change.s != NULL ? describe_reloads(&t->change) : plan_service_reload(t->s);
 
-    if (!t->is_concerned && !t->line.is_edit) {
+    if (!t->is_concerned && !t->line.is_edit && !t->is_unchanged) {
         finish_silently(t);
         return;
     }
@@ -123,11 +126,35 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
     t->has_line = true;
     t->line.result = result;
     t->line.reason.cause = keep_text(t, note);
-    t->line.reload = keep_text(t, reload);
+    t->line.reload = keep_text(t, t->is_unchanged ? "" : reload);
     finish_silently(t);
 }
 
 /* ---- jobs ---- */
+
+static int describe(struct plan_service *t)
+{
+    const struct change *c = &t->change;
+    struct strbuf *diff = t->env.wants_diff ? &t->diff : NULL;
+    _cleanup_tree_ struct tree extras = {0};
+    int rc;
+
+    strbuf_clear(&t->diff);
+    rc = plan_files_describe(c, &t->line, &t->memory, diff, t->env.sight, &t->error);
+    if (rc < 0 || c->is_off || c->is_retired) {
+        return rc;
+    }
+    if (t->env.finds_extras) {
+        extra_files_find(c, &t->env.others, &extras);
+        plan_files_add_extras(c, &extras, &t->line, &t->memory, diff, t->env.sight);
+    }
+    return 0;
+}
+
+static bool has_dropped_edits(const struct plan_service *t)
+{
+    return t->checks.result == CHECK_PASSED && t->checks.n_tries_without_edits > 0;
+}
 
 static void run_job(uv_work_t *work)
 {
@@ -135,12 +162,14 @@ static void run_job(uv_work_t *work)
 
     if (t->state == TRY_CONFIRMING) {
         t->job_rc = plan_files_have_moved(&t->change) ? -ESTALE : 0;
+        if (t->job_rc == 0 && has_dropped_edits(t)) {
+            t->job_rc = describe(t);
+        }
         return;
     }
     t->job_rc = change_compare(&t->change, &t->error);
     if (t->job_rc == 0) {
-        t->job_rc = plan_files_describe(&t->change, &t->line, &t->memory,
-            t->env.wants_diff ? &t->diff : NULL, t->env.sight, &t->error);
+        t->job_rc = describe(t);
     }
     if (t->job_rc == 0) {
         t->job_rc = change_check_places(&t->change, &t->error);
@@ -174,6 +203,9 @@ static void compare(struct plan_service *t)
         }
     }
     t->change = change_of(t->s, &t->rendered, t->env.dir);
+    t->change.version = (struct version_place){
+        t->env.number, t->question.reverts_to, t->question.overwrites_edits};
+    t->change.repairs_drift = t->s->repairs_drift || t->env.repairs_drift || t->question.repairs;
     t->change.is_proposed = t->env.is_new;
     t->change.has_new_commands =
         t->env.is_new && (t->present == NULL || !service_acts_alike(t->present, t->s));
@@ -262,6 +294,33 @@ static bool is_live(const struct plan_service *t)
     return t->s->live.n > 0 && !t->env.is_new;
 }
 
+/* The host has the files of a new service already. It tests check and verify, but no reload, so it
+ * is no canary for hosts whose files change. */
+static void judge_equal_files(struct plan_service *t)
+{
+    t->line.canary.branches ^= 1;
+    t->line.canary.restarts = false;
+    t->line.canary.pace = (struct amount){0};
+    if (!t->question.is_unchecked && check_run_start(&t->checks, CHECK_IN_TRIAL)) {
+        t->state = TRY_CHECKING;
+    } else {
+        finish(t, PLAN_NO_CHECK, "");
+    }
+}
+
+static void finish_unchanged(struct plan_service *t)
+{
+    _cleanup_free_ char *kept = change_describe_kept(&t->change);
+    const bool has_note = t->is_concerned && (t->rendered.n_left_out > 0 || kept != NULL);
+
+    t->line.canary.group = NULL;
+    if (has_note || plan_line_has_drift(&t->line, DRIFT_EXTRA)) {
+        finish(t, PLAN_NO_CHECK, "");
+    } else {
+        finish_silently(t);
+    }
+}
+
 static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
@@ -273,18 +332,18 @@ static void judge_files(struct plan_service *t)
     if (t->job_rc == 0) {
         change_note_left_out(c, &t->rendered);
         t->line.canary.is_unstarted = t->present != NULL && c->record.revision == 0;
+        t->is_unchanged = c->n_changed == 0;
+        t->is_concerned = t->is_concerned || plan_line_has_drift(&t->line, DRIFT_RESTORE);
     }
     if (t->line.is_edit && !t->question.repairs) {
         t->line.canary.group = NULL;
         finish(t, PLAN_NO_CHECK, "edited on the host; decree apply --repair restores it");
+    } else if (t->is_unchanged && c->is_adoption && c->has_new_commands) {
+        judge_equal_files(t);
+    } else if (t->job_rc == 0 && !t->line.is_edit && (c->n_changed == 0 || c->only_drift)) {
+        finish_unchanged(t);
     } else if (!t->line.is_edit && !t->is_concerned) {
         finish_silently(t);
-    } else if (t->job_rc == 0 && !t->line.is_edit && (c->n_changed == 0 || c->only_drift)) {
-        _cleanup_free_ char *kept = change_describe_kept(c);
-
-        t->line.canary.group = NULL;
-        t->rendered.n_left_out > 0 || kept != NULL ? finish(t, PLAN_NO_CHECK, "")
-                                                   : finish_silently(t);
     } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
     } else if (!t->question.is_revert && !is_live(t) &&

@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_PLAN_SERVICE_H
 #define DECREE_AGENT_PLAN_SERVICE_H
 
+#include "extra_files.h"
 #include "mirror.h"
 #include "plan_files.h"
 #include "plan_question.h"
@@ -20,6 +21,10 @@ struct plan_service_env {
     const struct tree *changed;  /* their keys */
     const struct plan_question *question;
     const struct service *present; /* the host's definition, or NULL; only for the start */
+    struct other_dests others;     /* consumed; only with finds_extras */
+    int64_t number;                /* of the plan */
+    bool finds_extras;
+    bool repairs_drift; /* of all services */
     bool wants_diff;
     enum plan_sight sight;
     bool is_new;          /* the definition is proposed too */

@@ -217,6 +217,22 @@ static bool is_restart(const struct plan_question *q)
     return q->restart[0] != '\0';
 }
 
+static void list_other_dests(const struct planner *p, const struct service *s, struct other_dests *ret)
+{
+    const struct proposal *x = p->round.proposal;
+
+    for (size_t i = 0; i < x->n; i++) {
+        if (x->services[i].s != s) {
+            other_dests_add(ret, x->services[i].s);
+        }
+    }
+    service_set_for_each (e, p->env.set) {
+        if (strcmp(e->feed->s->name, s->name) != 0) {
+            other_dests_add(ret, e->feed->s);
+        }
+    }
+}
+
 /* Returns false if no service is left. */
 static bool try_next(struct planner *p, const char *host)
 {
@@ -228,6 +244,8 @@ static bool try_next(struct planner *p, const char *host)
         .changed = &r->proposal->changed,
         .given_up = r->proposal->given_up,
         .question = q,
+        .number = p->number,
+        .repairs_drift = p->env.set->runners.repairs_drift,
         .wants_diff = strcmp(q->diff_host, host) == 0 && r->diffs.n < DIFFS_MAX,
         .sight = sight_of(r->proposal),
         .done = on_tried,
@@ -248,6 +266,10 @@ static bool try_next(struct planner *p, const char *host)
             continue;
         }
         if ((x->is_new || env.is_retried || env.is_restart) || (env.sees_changes || may_be_edited)) {
+            env.finds_extras = (may_be_edited || e == NULL) && service_has_tree(x->s);
+            if (env.finds_extras) {
+                list_other_dests(p, x->s, &env.others);
+            }
             p->n_refs++;
             p->trying = plan_service_start(&env, x->s);
             return true;

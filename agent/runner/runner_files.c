@@ -11,6 +11,7 @@ static void add_terms(const struct runner_terms *t, struct change *c)
     c->spares_edits = t->undone != NULL;
     c->retries_refused = t->is_new_version;
     c->is_proposed = t->is_proposed;
+    c->version = t->version;
     c->has_new_commands = t->has_new_commands;
     c->repairs_drift = c->repairs_drift || t->repairs;
     c->stays_staged = true;
@@ -37,6 +38,7 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     c->retries_refused = a->retries_refused;
     c->renews_time = r->s->is_confd || r->env->is_once || a->retries_refused;
     c->repair_revision = host_site_repaired_at(site, r->s);
+    c->version = host_site_version_place(site, r->s);
     c->stays_staged = stays_staged(r);
     if (r->is_retired) {
         change_retire(c, r->given_up);

@@ -5,6 +5,7 @@
 
 #include "change.h"
 #include "runner.h"
+#include "version_place.h"
 
 /* All is borrowed until the next terms, or until runner_release. */
 struct runner_terms {
@@ -17,6 +18,7 @@ struct runner_terms {
     struct buf *given_up;
     bool is_new_version; /* it gets a fresh try with refused files and instances, as a whole */
     bool is_proposed, has_new_commands, repairs; /* as in struct change */
+    struct version_place version;
 };
 
 /* It ends its round, and halts. Until the release it takes no new definition, and must not stop. */

@@ -74,6 +74,18 @@ int64_t host_site_reverted_at(const struct host_site *s, const struct service *s
     return p != NULL && p->is_revert ? p->revision : 0;
 }
 
+struct version_place host_site_version_place(
+    const struct host_site *s, const struct service *service)
+{
+    const struct version_proof *p = host_site_group_proof(s, service->group);
+
+    if (p == NULL || p->revision == 0) {
+        return (struct version_place){0};
+    }
+    return (struct version_place){
+        .planned_at = p->plan != 0 ? p->plan : p->revision - 1, .reverts_to = p->reverts_to};
+}
+
 bool host_site_has_services(const struct host_site *s, const char *group)
 {
     const int i = names_find((const char *const *)s->groups, s->n, group);

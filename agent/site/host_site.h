@@ -6,6 +6,7 @@
 #include "digest.h"
 #include "services_config.h"
 #include "site_keys.h"
+#include "version_place.h"
 #include "version_proof.h"
 
 struct host_site {
@@ -37,6 +38,8 @@ const struct version_proof *host_site_proof(
 int64_t host_site_repaired_at(const struct host_site *s, const struct service *service);
 /* The same if that version is a revert. */
 int64_t host_site_reverted_at(const struct host_site *s, const struct service *service);
+struct version_place host_site_version_place(
+    const struct host_site *s, const struct service *service);
 /* The revision at which the proposal of this plan was written, or 0. */
 int64_t host_site_written_at(const struct host_site *s, int64_t plan);
 

@@ -54,6 +54,7 @@
 #define GIVEN_UP_ATTRS "attrs"
 #define GIVEN_UP_EXCEPT "claimed"
 #define GIVEN_UP_OFF "off"
+#define GIVEN_UP_GONE "gone"
 
 /* With the name of a group: the role of its hosts. A token lists these roles among its prefixes. */
 #define SITE_GROUP_ROLE "_group:"

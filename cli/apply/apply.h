@@ -26,6 +26,8 @@ struct apply_revert {
     const struct version_record *target; /* borrowed; NULL in an apply */
     struct tree unwanted_secrets;        /* added by the reverted versions */
     size_t n_lost_secrets;               /* their earlier values are gone */
+    int64_t revision;                    /* of the target; 0 in an apply */
+    bool is_for_edits; /* the target equals the current version, as after --repair */
 };
 
 /* apply_secrets.c fills it. A key of neither `staying` nor `skipped` is compared as any value. */
@@ -234,7 +236,8 @@ void apply_set_lease(struct apply *a);
 int apply_plan(struct apply *a, struct strbuf *ret_diffs);
 /* Shows the answers. Returns the number of hosts that stop the version. */
 size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs);
-/* For an unchanged site: names the edited files. Returns their number of services. */
+/* For an unchanged site: names the edited files. Returns the number of services with an edit to
+ * repair or to restore. */
 size_t apply_find_edits(struct apply *a);
 
 /* ---- apply_hosts.c ---- */

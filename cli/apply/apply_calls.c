@@ -78,6 +78,7 @@ static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct 
     call.plan = a->plan.number;
     call.has_site = a->bundles.n > 0;
     call.is_revert = a->options.is_revert;
+    call.reverts_to = a->revert.revision;
     call.repairs = a->options.repairs;
     call.marks = strbuf_cstr(&a->marks);
     call.seal_key = bytes_make(c->keys.public_key, SEAL_KEY_BYTES);

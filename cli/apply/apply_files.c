@@ -9,6 +9,7 @@ struct listing {
     const struct site_group *last, *wanted; /* `wanted` may be NULL */
     json_t *lines;                          /* an object, for their order without repetitions */
     struct strbuf *text;
+    json_t *gone; /* {DEST: true}, for the lines GIVEN_UP_GONE */
 };
 
 /* The bits of its attributes; NULL if no section has the dest. */
@@ -22,6 +23,41 @@ static void add_line(struct listing *l, const char *word, const char *dest)
     _cleanup_free_ char *line = xasprintf("%s %s", word, dest);
 
     (void)json_object_set_new(l->lines, line, json_true());
+}
+
+static void add_removal(struct listing *l, const char *word, const char *dest)
+{
+    add_line(l, word, dest);
+    if (!l->a->options.is_revert) {
+        (void)json_object_set_new(l->gone, dest, json_true());
+    }
+}
+
+/* Returns {DEST: true} for the lines GIVEN_UP_GONE in the list of this group. */
+static json_t *read_gone(const struct site *s, const char *group)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, group);
+    const struct tree_entry *list = tree_find(&s->files, bytes_str(path));
+    json_t *gone = json_object();
+
+    for (struct bytes text = list != NULL ? list->value : BYTES_LITERAL(""); text.len > 0;) {
+        struct bytes rest = bytes_cut(&text, '\n');
+
+        if (bytes_is(bytes_cut(&rest, ' '), GIVEN_UP_GONE)) {
+            (void)json_object_setn_new(gone, (const char *)rest.data, rest.len, json_true());
+        }
+    }
+    return gone;
+}
+
+static void print_line(const struct listing *l, const char *line, struct strbuf *out)
+{
+    const char *dest = strchr(line, ' ') + 1;
+
+    strbuf_printf(out, "%s\n", line);
+    if (json_object_get(l->gone, dest) != NULL) {
+        strbuf_printf(out, GIVEN_UP_GONE " %s\n", dest);
+    }
 }
 
 static bool is_tree(const char *dest)
@@ -154,7 +190,7 @@ static void give_up(struct listing *l, const char *section, const char *dest)
     strbuf_printf(l->text, "%-8s group %s: %s%s\n", is_removed ? "remove" : "keep", l->last->name,
         dest, is_removed || a->options.keeps_files ? "" : ", unless you add --remove-files");
     if (is_removed) {
-        add_line(l, GIVEN_UP_FILE, dest);
+        add_removal(l, GIVEN_UP_FILE, dest);
     }
 }
 
@@ -202,17 +238,18 @@ static void give_up_conditional(struct listing *l)
     json_object_foreach(l->wanted->sections, name, section)
     {
         if (v3_bool(section, "when")) {
-            add_line(l, GIVEN_UP_OFF, v3_text(section, "dest"));
+            add_removal(l, GIVEN_UP_OFF, v3_text(section, "dest"));
         }
     }
 }
 
-static void add_list(struct apply *a, const struct site_group *last, struct strbuf *text)
+static void add_list(
+    struct apply *a, const struct site_group *last, json_t *gone, struct strbuf *text)
 {
     _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, last->name);
     const struct tree_entry *earlier = tree_find(&a->last.files, bytes_str(path));
     json_auto_t *lines = json_object();
-    struct listing l = {a, last, site_find_group(&a->site, last->name), lines, text};
+    struct listing l = {a, last, site_find_group(&a->site, last->name), lines, text, gone};
     _cleanup_strbuf_ struct strbuf file = {0};
     const json_t *unused;
     const char *line;
@@ -236,7 +273,7 @@ static void add_list(struct apply *a, const struct site_group *last, struct strb
     json_object_foreach(lines, line, unused)
     {
         if (n_left-- <= MAX(n_new, (size_t)LINES_MAX)) {
-            strbuf_printf(&file, "%s\n", line);
+            print_line(&l, line, &file);
         }
     }
     if (file.len > 0) {
@@ -248,8 +285,14 @@ static void add_list(struct apply *a, const struct site_group *last, struct strb
 int apply_give_up_files(struct apply *a, struct strbuf *text)
 {
     const size_t n_files = a->site.files.n;
+    /* After a revert, only the files that its target has removed are still gone. */
+    const struct site *remover = a->options.is_revert ? &a->site : &a->last;
+    json_auto_t *gone = json_array();
     bool has_lists;
 
+    for (size_t i = 0; i < a->last.n_groups; i++) {
+        json_array_append_new(gone, read_gone(remover, a->last.groups[i].name));
+    }
     site_drop_own_files(&a->site);
     has_lists = a->site.files.n != n_files;
     for (size_t i = 0; i < a->last.n_groups; i++) {
@@ -257,7 +300,7 @@ int apply_give_up_files(struct apply *a, struct strbuf *text)
 
         /* A list must not keep an empty group alive. */
         if (site_find_group(&a->site, g->name) != NULL || apply_group_has_hosts(a, g->name)) {
-            add_list(a, g, text);
+            add_list(a, g, json_array_get(gone, i), text);
         }
     }
     return has_lists || a->site.files.n != n_files ? site_parse(&a->site, &a->error) : 0;

@@ -190,7 +190,8 @@ static void touch_groups_of_lines(struct apply *a, const struct plan_answer *ans
 void apply_find_touched(struct apply *a)
 {
     const bool has_new_marks = json_array_size(a->new_marks) > 0;
-    const bool touches_all = a->options.repairs || has_new_marks || has_old_programs(a);
+    const bool moves_edits = a->options.repairs || a->revert.is_for_edits;
+    const bool touches_all = moves_edits || has_new_marks || has_old_programs(a);
     const json_t *unused;
     const char *group;
 

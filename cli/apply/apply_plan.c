@@ -73,7 +73,7 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
 /* A normal apply needs no answer from the hosts that it leaves alone. */
 static bool wants_edits(const struct apply *a)
 {
-    return a->options.repairs || a->options.is_dry_run;
+    return a->options.repairs || a->options.is_dry_run || a->revert.is_for_edits;
 }
 
 static bool is_running(const struct host_record *record)
@@ -174,6 +174,7 @@ static struct plan_question question_of(struct apply *a)
         .has_calls = a->result.is_changed && !o->is_dry_run && !o->writes_first,
         .tries_refused = !o->writes_first,
         .is_revert = o->is_revert,
+        .reverts_to = a->revert.revision,
         .is_unchecked = o->skips_checks,
         .repairs = o->repairs,
         .running.author = a->record.author};
@@ -235,9 +236,11 @@ static json_t *list_passed(const struct plan_answers *answers)
     for (size_t h = 0; h < answers->n; h++) {
         for (size_t i = 0; i < answers->hosts[h].answer.n_lines; i++) {
             const struct plan_line *line = &answers->hosts[h].answer.lines[i];
+            const bool is_only_drift =
+                line->is_edit || (line->n_drift > 0 && line->canary.group == NULL);
 
             field_set_flag(
-                passed, line->service, plan_result_agrees(line->result) && !line->is_edit);
+                passed, line->service, plan_result_agrees(line->result) && !is_only_drift);
         }
     }
     return passed;
@@ -334,6 +337,7 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
 size_t apply_find_edits(struct apply *a)
 {
     _cleanup_strbuf_ struct strbuf diffs = {0};
+    bool has_drift = false;
     size_t n = 0;
 
     if (apply_plan(a, &diffs) != 0) {
@@ -342,10 +346,13 @@ size_t apply_find_edits(struct apply *a)
     }
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            n += h->answer.lines[i].is_edit;
+            const struct plan_line *line = &h->answer.lines[i];
+
+            n += a->options.repairs ? line->is_edit : plan_line_has_drift(line, DRIFT_RESTORE);
+            has_drift = has_drift || line->is_edit || line->n_drift > 0;
         }
     }
-    if (n > 0 && !a->options.repairs) {
+    if (n == 0 && has_drift) {
         show(a, &diffs, true);
     }
     open_plan_end(&a->plan);

@@ -284,6 +284,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
     _cleanup_free_ int64_t *deleted = NULL;
     struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.last_number,
         .is_revert = a->options.is_revert,
+        .reverts_to = a->revert.revision,
         .repairs = a->options.repairs,
         .n_hosts = count_hosts(a, g->name)};
     const json_t *unused;

@@ -117,6 +117,7 @@ int apply_load_target(struct apply *a)
     }
     message = xasprintf("back to version %" PRId64, a->revert.target->number);
     a->record.message = text_keep(&a->memory, message);
+    a->revert.revision = a->revert.target->revision;
     a->record.checkout = a->revert.target->checkout;
     a->record.left = a->revert.target != a->head ? a->head->number : 0;
     return a->options.keeps_secrets ? 0 : restore_secrets(a);

@@ -183,8 +183,9 @@ static void find_work_on_hosts(struct apply *a)
 {
     const struct apply_options *o = &a->options;
 
-    if (o->repairs || (o->is_dry_run && !o->skips_checks)) {
-        a->result.is_changed = apply_find_edits(a) > 0 && o->repairs;
+    a->revert.is_for_edits = a->record.left != 0 && !o->writes_first;
+    if (o->repairs || a->revert.is_for_edits || (o->is_dry_run && !o->skips_checks)) {
+        a->result.is_changed = apply_find_edits(a) > 0;
     }
     a->retries = !o->writes_first && apply_has_failed_hosts(a);
     if (a->retries) {

@@ -71,7 +71,7 @@ const struct command cmd_site_revert = {
                "Deletes the services, values and files that later versions have added, and\n"
                "restores replaced files and secrets. Right after a failed apply that has written\n"
                "nothing, it changes nothing unless you name a VERSION.\n",
-    .flags = {APPLY_FLAGS, FLAG(KEEP_SECRETS)},
+    .flags = {APPLY_FLAGS, FLAG(KEEP_SECRETS), FLAG(REPAIR)},
     .flag_texts = revert_flag_texts,
     .run = run_revert,
 };

@@ -315,6 +315,20 @@ static void add_cell(struct table *t, const char *text)
     table_add(t, bytes_str(text[0] != '\0' ? text : "-"), CELL_WIDTH_MAX);
 }
 
+static const char *result_of_row(const struct plan_line *line)
+{
+    if (!plan_result_agrees(line->result)) {
+        return result_name(line->result);
+    }
+    if (line->is_edit && line->canary.group == NULL) {
+        return "edited";
+    }
+    if (line->is_compared && line->n_files == 0 && line->reload[0] == '\0') {
+        return result_name(PLAN_RESULTS);
+    }
+    return result_name(line->result);
+}
+
 static void add_row(struct table *t, const char *host, const struct plan_line *line)
 {
     const char *file = line->files.n > 0 ? line->files.items[0] : "";
@@ -324,10 +338,7 @@ static void add_row(struct table *t, const char *host, const struct plan_line *l
 
     add_cell(t, host);
     add_cell(t, line->service);
-    add_cell(t,
-        line->is_edit && line->canary.group == NULL && plan_result_agrees(line->result)
-            ? "edited"
-            : result_name(line->result));
+    add_cell(t, result_of_row(line));
     add_cell(t, line->n_files > 0 ? lines : "");
     add_cell(t, line->n_files > 1 ? files : file);
     add_cell(t, line->reload);
@@ -358,6 +369,8 @@ static char *rows_id(const struct plan_host *h)
 
         line.canary.group = NULL;
         line.diff_key.len = 0;
+        line.n_drift = 0;
+        line.n_unnamed_drift = 0;
         line.is_diff_sealed = false;
         (void)json_array_append_new(all, plan_line_json(&line, ""));
     }
@@ -375,6 +388,69 @@ static json_t *merge_hosts(const struct plan_answers *a)
         names_add(all, id, h->name);
     }
     return all;
+}
+
+enum { ROWS_MAX = 500 }; /* more than a person reads */
+
+static char *shown(const char *text)
+{
+    return text_escaped(bytes_make(text, strnlen(text, PATH_MAX)));
+}
+
+static void drift_rows_add(json_t *rows, const char *host, const struct plan_line *line)
+{
+    for (size_t i = 0; i < line->n_drift; i++) {
+        const struct plan_drift *d = &line->drift[i];
+        _cleanup_free_ char *path = shown(d->path);
+        _cleanup_strbuf_ struct strbuf row = {0};
+
+        strbuf_printf(&row, "%-8s %s", drift_kind_names[d->kind], path);
+        if (d->n_added > 0 || d->n_removed > 0) {
+            strbuf_printf(&row, "  +%" PRId64 " -%" PRId64, d->n_added, d->n_removed);
+        }
+        names_add(rows, strbuf_cstr(&row), host);
+    }
+    if (line->n_unnamed_drift > 0) {
+        _cleanup_free_ char *service = shown(line->service);
+        _cleanup_free_ char *row =
+            xasprintf("and %" PRId64 " more in %s", line->n_unnamed_drift, service);
+
+        names_add(rows, row, host);
+    }
+}
+
+static void drift_rows_print(json_t *rows, FILE *out)
+{
+    const json_t *hosts;
+    const char *row;
+    size_t n = 0;
+
+    json_object_foreach(rows, row, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        if (n++ < ROWS_MAX) {
+            text_printf(out, "%s  on %s\n", row, names);
+        }
+    }
+    if (n > ROWS_MAX) {
+        text_printf(out, "and %zu more; -o json lists them\n", n - ROWS_MAX);
+    }
+    if (n > 0) {
+        (void)fputc('\n', out);
+    }
+}
+
+static void print_drift(const struct plan_answers *a, FILE *out)
+{
+    json_auto_t *rows = json_object();
+
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            drift_rows_add(rows, h->name, &h->answer.lines[i]);
+        }
+    }
+    drift_rows_print(rows, out);
 }
 
 void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
@@ -405,5 +481,7 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
         }
     }
     overview_print(&o, t);
-    (void)fprintf(out, "\n%s", strbuf_cstr(&notes));
+    (void)fputc('\n', out);
+    print_drift(a, out);
+    (void)fputs(strbuf_cstr(&notes), out);
 }

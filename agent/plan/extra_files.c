@@ -1,0 +1,85 @@
+/* Walks the directory of each tree on the host. It follows no link below the directory, and stays
+ * on its file system. The result is only advice, so an unreadable directory is no error. */
+#include "extra_files.h"
+
+#include <fts.h>
+
+/* A tree may share its directory with a cache or with uploads, and the plan must not wait. */
+enum { VISITS_MAX = 2 * SERVICE_FILES_MAX };
+
+void other_dests_add(struct other_dests *o, const struct service *s)
+{
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        tree_add(
+            f->each != NULL ? &o->sets : &o->files, (struct tree_entry){.key = bytes_str(f->dest)});
+    }
+}
+
+void other_dests_deinit(struct other_dests *o)
+{
+    tree_deinit(&o->files);
+    tree_deinit(&o->sets);
+}
+
+bool service_has_tree(const struct service *s)
+{
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        if (f->tree != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_managed(const struct other_dests *all, const char *path)
+{
+    for (size_t i = 0; i < all->sets.n; i++) {
+        _cleanup_free_ char *name = set_name_in((const char *)all->sets.entries[i].key.data, path);
+
+        if (name != NULL) {
+            return true;
+        }
+    }
+    return tree_has_at_or_below(&all->files, bytes_str(path));
+}
+
+static void walk_tree(const char *top, const struct other_dests *all, struct tree *ret)
+{
+    FTS *walk = fts_open(
+        (char *[]){(char *)top, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_XDEV, NULL);
+    size_t n_visits = 0;
+
+    if (walk == NULL) {
+        return;
+    }
+    for (FTSENT *e; n_visits++ < VISITS_MAX && (e = fts_read(walk)) != NULL;) {
+        const bool is_file = e->fts_info == FTS_F || e->fts_info == FTS_SL;
+
+        if (strcmp(e->fts_name, ".git") == 0) {
+            (void)fts_set(walk, e, FTS_SKIP);
+        } else if (is_file && !is_managed(all, e->fts_path)) {
+            tree_add(ret, (struct tree_entry){.key = bytes_str(e->fts_path)});
+        }
+    }
+    (void)fts_close(walk);
+}
+
+void extra_files_find(const struct change *c, struct other_dests *others, struct tree *ret)
+{
+    _cleanup_tree_ struct tree tops = {0};
+
+    for (const struct service_file *f = c->s->files; f < c->s->files + c->s->n_files; f++) {
+        if (f->tree != NULL && tree_find(c->off_sets, bytes_str(f->tree)) == NULL) {
+            tree_add(&tops, (struct tree_entry){.key = bytes_make(f->dest, f->dirs.from)});
+        }
+    }
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        tree_add(&others->files, (struct tree_entry){.key = bytes_str(f->dest)});
+    }
+    (void)tree_sort(&tops);
+    (void)tree_sort(&others->files);
+    for (size_t i = 0; i < tops.n; i++) {
+        walk_tree((const char *)tops.entries[i].key.data, others, ret);
+    }
+    (void)tree_sort(ret);
+}

@@ -1,0 +1,19 @@
+/* Finds the files in the directories of a service's trees that no service manages. */
+#ifndef DECREE_AGENT_EXTRA_FILES_H
+#define DECREE_AGENT_EXTRA_FILES_H
+
+#include "change.h"
+
+/* The dests of the host's other services. Begin with {0}. */
+struct other_dests {
+    struct tree files, sets;
+};
+
+void other_dests_add(struct other_dests *o, const struct service *s);
+void other_dests_deinit(struct other_dests *o);
+
+bool service_has_tree(const struct service *s);
+/* Fills ret with the sorted paths. c has been compared; its files are added to `others`. Blocks. */
+void extra_files_find(const struct change *c, struct other_dests *others, struct tree *ret);
+
+#endif
