@@ -17,7 +17,7 @@ void manager_give_up(const char *fmt, ...)
 }
 
 /* Root talks to systemd directly, as systemctl does: many servers have no D-Bus daemon. */
-sd_bus *manager_connect(void)
+int manager_open(sd_bus **ret)
 {
     sd_bus *bus = NULL;
     int rc = sd_bus_new(&bus);
@@ -27,6 +27,15 @@ sd_bus *manager_connect(void)
         bus = sd_bus_unref(bus);
         rc = sd_bus_open_system(&bus);
     }
+    *ret = bus;
+    return MIN(rc, 0);
+}
+
+sd_bus *manager_connect(void)
+{
+    sd_bus *bus = NULL;
+    const int rc = manager_open(&bus);
+
     if (rc < 0) {
         manager_give_up("cannot connect: %s. Does this host run systemd?", strerror(-rc));
     }

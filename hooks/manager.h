@@ -1,5 +1,5 @@
 /* Calls to systemd over D-Bus (org.freedesktop.systemd1(5)). They block, so only helper processes
- * make them: outside.h and unit_job.h. The agent starts a helper like any other command. */
+ * and worker threads make them. The agent starts a helper like any other command. */
 #ifndef DECREE_HOOKS_MANAGER_H
 #define DECREE_HOOKS_MANAGER_H
 
@@ -18,7 +18,9 @@ enum { MANAGER_NO_RESULT = 75 };
 
 /* Prints the text, and ends the process with MANAGER_NO_RESULT. */
 _printf_(1, 2) _noreturn_ void manager_give_up(const char *fmt, ...);
-/* Returns a connection, the caller's, or gives up. */
+/* Yields a connection, the caller's. Returns 0 or -errno. */
+int manager_open(sd_bus **ret);
+/* Likewise, but gives up after an error. */
 sd_bus *manager_connect(void);
 
 #endif

@@ -1,0 +1,54 @@
+/* Reads the state of a systemd unit, and runs jobs for it. All calls block (manager.h). */
+#ifndef DECREE_HOOKS_UNIT_BUS_H
+#define DECREE_HOOKS_UNIT_BUS_H
+
+#include <stdbool.h>
+
+#include "err.h"
+#include "manager.h"
+#include "str_list.h"
+
+#define OF_UNIT MANAGER_NAME ".Unit"
+#define OF_SERVICE MANAGER_NAME ".Service"
+
+/* Both are borrowed. The name has its suffix. */
+struct unit {
+    sd_bus *bus;
+    const char *name;
+};
+
+/* A property is empty or 0 if the unit lacks it, or after an error. Results are the caller's. */
+char *unit_text(struct unit u, const char *interface, const char *name);
+bool unit_has(struct unit u, const char *interface, const char *name, const char *value);
+struct str_list unit_texts(struct unit u, const char *interface, const char *name);
+/* type: D-Bus's letter for a boolean, or for a number of 32 or 64 bits. */
+uint64_t unit_number(struct unit u, const char *interface, const char *name, char type);
+
+bool unit_is_active(struct unit u);
+/* It is inactive or on its way there, and has not failed. */
+bool unit_is_stopped(struct unit u);
+/* It does some work, and is then inactive again. */
+bool unit_is_oneshot(struct unit u);
+uint64_t unit_active_since_us(struct unit u);
+/* Waits until the unit has been active for a second, and returns false if it is not. */
+bool unit_stays_active(struct unit u);
+/* "failed, result exit-code, status 1"; the caller's. */
+char *unit_describe_state(struct unit u);
+/* Prints the trouble with the unit's state, and exits with 1. */
+_noreturn_ void unit_fail(struct unit u, const char *trouble);
+
+/* Also resets the counter of the start limit. */
+void unit_reset_failed(struct unit u);
+
+struct unit_request {
+    const char *unit, *method; /* borrowed; a method such as "RestartUnit" */
+    uint32_t job;
+    char result[32]; /* as in the signal JobRemoved: "done" for a success */
+};
+
+/* Queues all jobs, so that systemd orders them, and waits for their results. Returns -errno with a
+ * text if systemd rejects a request, or has no news for timeout_us. */
+int unit_run_jobs(
+    sd_bus *bus, struct unit_request *requests, size_t n, uint64_t timeout_us, struct err *reterr);
+
+#endif
