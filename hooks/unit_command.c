@@ -9,34 +9,40 @@
 #define OPERATORS ";&|()`\n"
 #define BLANKS " \t'\""
 
-enum verb { VERB_NONE, VERB_USES, VERB_RESTARTS };
-
 struct findings {
     bool restarts;
-    struct str_list *units; /* or NULL */
+    unsigned verbs; /* their units are listed */
+    struct str_list *units;
 };
 
-static enum verb verb_of(const char *word)
+static unsigned verb_of(const char *word)
 {
     static const char *const restarts[] = {"restart", "try-restart", "condrestart"};
-    static const char *const uses[] = {"start", "reload", "force-reload", "reload-or-restart",
-        "try-reload-or-restart", "kill", "is-active", "is-active-or-stopped", "status"};
+    static const char *const reloads[] = {
+        "reload", "force-reload", "reload-or-restart", "try-reload-or-restart"};
+    static const char *const uses[] = {"kill", "is-active", "is-active-or-stopped", "status"};
 
     if (names_find(restarts, ARRAY_SIZE(restarts), word) >= 0) {
-        return VERB_RESTARTS;
+        return UNIT_RESTARTS;
     }
-    return names_find(uses, ARRAY_SIZE(uses), word) >= 0 ? VERB_USES : VERB_NONE;
+    if (names_find(reloads, ARRAY_SIZE(reloads), word) >= 0) {
+        return UNIT_RELOADS;
+    }
+    if (strcmp(word, "start") == 0) {
+        return UNIT_STARTS;
+    }
+    return names_find(uses, ARRAY_SIZE(uses), word) >= 0 ? UNIT_USES : 0;
 }
 
-static void note_unit(struct findings *f, enum verb verb, const char *name)
+static void note_unit(struct findings *f, unsigned verb, const char *name)
 {
     _cleanup_free_ char *unit = unit_job_full_name(name);
     const char *kind = strrchr(unit, '.');
 
-    if (verb == VERB_RESTARTS && strcmp(kind, ".timer") != 0) {
+    if (verb == UNIT_RESTARTS && strcmp(kind, ".timer") != 0) {
         f->restarts = true;
     }
-    if (verb == VERB_NONE || f->units == NULL) {
+    if ((verb & f->verbs) == 0) {
         return;
     }
     if (strcmp(kind, ".service") == 0 && unit_job_is_unit_name(name)) {
@@ -47,10 +53,10 @@ static void note_unit(struct findings *f, enum verb verb, const char *name)
 /* The units follow the verb, up to a redirection or a comment. */
 static void read_systemctl(struct findings *f, char *const *words, size_t n)
 {
-    enum verb verb = VERB_NONE;
+    unsigned verb = 0;
 
     for (size_t i = 0; i < n && strpbrk(words[i], "<>#") == NULL; i++) {
-        if (verb == VERB_NONE) {
+        if (verb == 0) {
             verb = verb_of(words[i]);
         } else if (words[i][0] != '-') {
             note_unit(f, verb, words[i]);
@@ -112,5 +118,10 @@ bool unit_command_restarts(char *const *argv)
 
 void unit_command_list_services(char *const *argv, struct str_list *units)
 {
-    read_command(&(struct findings){.units = units}, argv);
+    unit_command_list_by_verb(argv, ~0U, units);
+}
+
+void unit_command_list_by_verb(char *const *argv, unsigned verbs, struct str_list *units)
+{
+    read_command(&(struct findings){.verbs = verbs, .units = units}, argv);
 }

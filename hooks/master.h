@@ -1,0 +1,35 @@
+/* The master process of nginx or HAProxy, as /proc shows it. Both programs report success for a
+ * reload before they have read their files, and keep their old workers if they reject them. */
+#ifndef DECREE_HOOKS_MASTER_H
+#define DECREE_HOOKS_MASTER_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+enum master_kind { MASTER_NONE, MASTER_NGINX, MASTER_HAPROXY };
+
+enum master_state {
+    MASTER_LOADING,
+    MASTER_UNCHANGED, /* it is idle, and has no new worker */
+    MASTER_MIXED,     /* a new worker lives, but an old worker still takes connections */
+    MASTER_RENEWED,   /* new workers have taken over */
+    MASTER_GONE,
+};
+
+struct master {
+    pid_t pid;
+    enum master_kind kind;
+    pid_t *workers; /* owned; by master_note_workers */
+    size_t n_workers;
+};
+
+/* Takes any number. */
+struct master master_find(pid_t pid);
+const char *master_name(const struct master *m);
+/* Waits until the master is idle, since a busy HAProxy loses a signal. Returns false if it has no
+ * workers, or if /proc hides them. */
+bool master_note_workers(struct master *m);
+/* After a reload: waits until the master has taken or rejected it, however long it loads. */
+enum master_state master_await(const struct master *m);
+
+#endif

@@ -1,0 +1,321 @@
+/* Notes the workers of each master, runs the command, and waits for new workers (master.h). The
+ * verdict is the last line of the output.
+ *
+ * Where the helper cannot tell, it claims no failure: a script may reload its unit only under some
+ * condition, and may as well replace the master. */
+#include "reload_guard.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <systemd/sd-daemon.h>
+
+#include "file.h"
+#include "master_log.h"
+#include "subprocess.h"
+#include "unit_bus.h"
+#include "unit_command.h"
+
+#define VERDICT_LINE "\ndecree-reload "
+
+enum { NOT_STARTED = 127, PIDFILE_BYTES_MAX = 4096 };
+
+/* Each option has a value, and "--" ends them. */
+enum option { OPTION_PIDFILE, OPTION_UNIT, OPTION_SPARE, OPTION_RESET, OPTIONS };
+static const char *const option_names[OPTIONS] = {"--pidfile", "--unit", "--spare", "--reset"};
+static const char *const verdict_names[RELOAD_VERDICTS] = {
+    "unproven", "proven", "started", "spared", "rejected"};
+
+/* ---- in the agent ---- */
+
+static void add_option(
+    struct str_list *words, enum option option, const char *const *values, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (words->n == 0) {
+            LIST_ADD(words->items, words->n) = xstrdup(RELOAD_GUARD_WORD);
+        }
+        LIST_ADD(words->items, words->n) = xstrdup(option_names[option]);
+        LIST_ADD(words->items, words->n) = xstrdup(values[i]);
+    }
+}
+
+struct str_list reload_guard_words(const struct reload_guard *g, char *const *command)
+{
+    _cleanup_str_list_ struct str_list reloaded = {0}, told = {0};
+    struct str_list words = {0};
+
+    if (sd_booted() > 0) {
+        unit_command_list_by_verb(command, UNIT_RELOADS, &reloaded);
+        unit_command_list_by_verb(command, UNIT_RELOADS | UNIT_RESTARTS | UNIT_STARTS, &told);
+    }
+    if (g->pidfile != NULL) {
+        add_option(&words, OPTION_PIDFILE, &g->pidfile, 1);
+    } else {
+        add_option(&words, OPTION_UNIT, reloaded.items, reloaded.n);
+    }
+    if (g->spares_stopped) {
+        add_option(&words, OPTION_SPARE, told.items, told.n);
+    }
+    if (g->is_rollback && unit_command_restarts(command)) {
+        add_option(&words, OPTION_RESET, told.items, told.n);
+    }
+    if (words.n > 0) {
+        LIST_ADD(words.items, words.n) = xstrdup("--");
+    }
+    return words;
+}
+
+enum reload_verdict reload_guard_take_verdict(struct bytes *output, struct bytes *ret_cause)
+{
+    const uint8_t *end = output->len > 0 ? memrchr(output->data, '\n', output->len) : NULL;
+    const size_t len = end != NULL ? (size_t)(end - output->data) : 0;
+    struct bytes word;
+
+    if (end == NULL || !bytes_starts_with(bytes_skip(*output, len), bytes_str(VERDICT_LINE))) {
+        return RELOAD_UNPROVEN;
+    }
+    *ret_cause = bytes_skip(*output, len + strlen(VERDICT_LINE));
+    word = bytes_cut(ret_cause, ' ');
+    output->len = len;
+    for (enum reload_verdict v = 0; v < RELOAD_VERDICTS; v++) {
+        if (bytes_is(word, verdict_names[v])) {
+            return v;
+        }
+    }
+    return RELOAD_UNPROVEN;
+}
+
+const char *reload_guard_program_of(char *const *command)
+{
+    static const char *const programs[] = {"nginx", "haproxy"};
+
+    for (size_t i = 0; command != NULL && i < ARRAY_SIZE(programs); i++) {
+        _cleanup_free_ char *pattern =
+            xasprintf("?(*[![:alnum:]_.])%s?(.service|.pid)?([![:alnum:]_./-]*)", programs[i]);
+
+        for (char *const *word = command; *word != NULL; word++) {
+            if (fnmatch(pattern, *word, FNM_EXTMATCH) == 0) {
+                return programs[i];
+            }
+        }
+    }
+    return NULL;
+}
+
+/* ---- a master and its proof ---- */
+
+struct proof {
+    const char *pidfile;
+    struct unit unit; /* unless there is a pidfile */
+    uint64_t unit_changed_us;
+    struct master master;
+    struct master_log log;
+};
+
+static _noreturn_ void conclude(enum reload_verdict verdict, const char *cause)
+{
+    (void)fprintf(stderr, VERDICT_LINE "%s %s", verdict_names[verdict], cause);
+    _exit(verdict == RELOAD_REJECTED ? 1 : 0);
+}
+
+static struct master find_master(const struct proof *p)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    if (p->pidfile == NULL) {
+        return master_find((pid_t)unit_number(p->unit, OF_SERVICE, "MainPID", 'u'));
+    }
+    (void)file_read(p->pidfile, PIDFILE_BYTES_MAX, &text, NULL);
+    return master_find((pid_t)strtol(strbuf_cstr(&text), NULL, 10));
+}
+
+static uint64_t unit_changed_us(const struct proof *p)
+{
+    return unit_number(p->unit, OF_UNIT, "StateChangeTimestampMonotonic", 't');
+}
+
+/* Services may share a master, and each needs a reload of its own. Only the master's user can open
+ * this directory. The lock ends with the helper. */
+static void lock_master(const struct master *m)
+{
+    _cleanup_free_ char *path = xasprintf("/proc/%d/fd", (int)m->pid);
+
+    (void)flock(open(path, O_RDONLY | O_CLOEXEC), LOCK_EX);
+}
+
+static void begin_proof(struct proof *p)
+{
+    lock_master(&p->master);
+    if (!master_note_workers(&p->master)) {
+        return;
+    }
+    p->log = master_log_open(&p->master, p->unit.name);
+    if (p->pidfile == NULL) {
+        p->unit_changed_us = unit_changed_us(p);
+    }
+}
+
+static int by_pid(const void *a, const void *b)
+{
+    return ((const struct proof *)a)->master.pid - ((const struct proof *)b)->master.pid;
+}
+
+/* The order prevents a deadlock, and a script may name a unit twice. Returns the new number. */
+static size_t begin_proofs(struct proof *proofs, size_t n)
+{
+    size_t n_kept = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        proofs[i].master = find_master(&proofs[i]);
+    }
+    qsort(proofs, n, sizeof(*proofs), by_pid);
+    for (size_t i = 0; i < n; i++) {
+        if (proofs[i].master.kind == MASTER_NONE) {
+            proofs[n_kept++] = proofs[i];
+        } else if (i == 0 || by_pid(&proofs[i - 1], &proofs[i]) != 0) {
+            begin_proof(&proofs[i]);
+            proofs[n_kept++] = proofs[i];
+        }
+    }
+    return n_kept;
+}
+
+static bool has_new_master(const struct proof *p)
+{
+    const struct master now = find_master(p);
+
+    return now.kind != MASTER_NONE && now.pid != p->master.pid;
+}
+
+static _noreturn_ void reject(
+    const struct proof *p, enum master_state state, struct str_list alerts)
+{
+    const char *deed = state == MASTER_GONE ? "exited during the reload" : "rejected the reload";
+
+    for (size_t i = 0; i < alerts.n; i++) {
+        (void)fprintf(stderr, "%s\n", alerts.items[i]);
+    }
+    conclude(RELOAD_REJECTED,
+        xasprintf("%s %s%s", master_name(&p->master), deed,
+            alerts.n > 0 ? "" : ": it has started no new workers; see its log"));
+}
+
+static enum reload_verdict end_proof(const struct proof *p)
+{
+    _cleanup_str_list_ struct str_list alerts = {0};
+    enum master_state state;
+
+    if (has_new_master(p)) {
+        return RELOAD_STARTED;
+    }
+    if (p->master.n_workers == 0) {
+        return RELOAD_UNPROVEN;
+    }
+    state = master_await(&p->master);
+    if (state == MASTER_RENEWED) {
+        return RELOAD_PROVEN;
+    }
+    if (has_new_master(p)) {
+        return RELOAD_STARTED;
+    }
+    if (p->pidfile == NULL && unit_changed_us(p) == p->unit_changed_us) {
+        return RELOAD_UNPROVEN;
+    }
+    alerts = master_log_alerts(&p->log);
+    if (state == MASTER_MIXED && alerts.n == 0) {
+        return RELOAD_UNPROVEN;
+    }
+    reject(p, state, alerts);
+}
+
+/* ---- the helper ---- */
+
+static bool are_stopped(sd_bus *bus, const struct str_list *names)
+{
+    for (size_t i = 0; i < names->n; i++) {
+        const struct unit u = {bus, names->items[i]};
+
+        if (!unit_is_stopped(u) || unit_is_oneshot(u)) {
+            return false;
+        }
+        if (unit_has(u, OF_UNIT, "LoadState", "not-found")) {
+            return false;
+        }
+    }
+    return names->n > 0;
+}
+
+static void on_terminate(int number _unused_) {}
+
+/* Returns only after a success. The command gets SIGTERM too, and needs its time to exit. */
+static void run_command(char *const *command)
+{
+    int status;
+
+    (void)signal(SIGTERM, on_terminate);
+    status = subprocess_run((const char *const *)command, NULL, NULL);
+    (void)signal(SIGTERM, SIG_DFL);
+    if (status < 0) {
+        (void)fprintf(stderr, "could not be started: %s: %s", command[0], strerror(-status));
+        _exit(NOT_STARTED);
+    }
+    if (WIFSIGNALED(status)) {
+        (void)prctl(PR_SET_DUMPABLE, 0);
+        (void)raise(WTERMSIG(status));
+    }
+    if (status != 0) {
+        _exit(MAX(WEXITSTATUS(status), 1));
+    }
+}
+
+/* Returns the command. */
+static char *const *read_options(char *const *words, struct str_list options[OPTIONS])
+{
+    for (; words[0] != NULL && words[1] != NULL; words += 2) {
+        const int option = names_find(option_names, OPTIONS, words[0]);
+
+        if (option < 0) {
+            return words + 1;
+        }
+        LIST_ADD(options[option].items, options[option].n) = words[1];
+    }
+    manager_give_up(RELOAD_GUARD_WORD " needs a command");
+}
+
+void reload_guard_main(char *const *words)
+{
+    struct str_list options[OPTIONS] = {0};
+    char *const *command = read_options(words, options);
+    struct proof *proofs = xcalloc(options[OPTION_UNIT].n + 1, sizeof(*proofs));
+    enum reload_verdict verdict = RELOAD_UNPROVEN;
+    sd_bus *bus = NULL;
+    size_t n = 0;
+
+    if (sd_booted() > 0 && manager_open(&bus) == 0) {
+        if (are_stopped(bus, &options[OPTION_SPARE])) {
+            conclude(RELOAD_SPARED, "");
+        }
+        for (size_t i = 0; i < options[OPTION_RESET].n; i++) {
+            unit_reset_failed((struct unit){bus, options[OPTION_RESET].items[i]});
+        }
+        for (; n < options[OPTION_UNIT].n; n++) {
+            proofs[n].unit = (struct unit){bus, options[OPTION_UNIT].items[n]};
+        }
+    }
+    if (options[OPTION_PIDFILE].n > 0) {
+        proofs[n++].pidfile = options[OPTION_PIDFILE].items[0];
+    }
+    n = begin_proofs(proofs, n);
+    run_command(command);
+    for (size_t i = 0; i < n; i++) {
+        const enum reload_verdict found = end_proof(&proofs[i]);
+
+        verdict = MAX(verdict, found);
+    }
+    conclude(verdict, "");
+}
