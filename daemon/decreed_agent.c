@@ -18,11 +18,13 @@
 #include "credentials.h"
 #include "file.h"
 #include "first_process.h"
+#include "haproxy_update.h"
 #include "join_news.h"
 #include "log.h"
 #include "options.h"
 #include "outside.h"
 #include "program.h"
+#include "reload_guard.h"
 #include "services_config.h"
 #include "store_unused.h"
 #include "trial.h"
@@ -318,6 +320,12 @@ int main(int argc, char **argv)
     }
     if (argc > 2 && strcmp(argv[1], OUTSIDE_RUNNER_WORD) == 0) {
         outside_runner_main(argv);
+    }
+    if (argc > 2 && strcmp(argv[1], RELOAD_GUARD_WORD) == 0) {
+        reload_guard_main(argv + 2);
+    }
+    if (argc == 3 && strcmp(argv[1], HAPROXY_UPDATE_WORD) == 0) {
+        haproxy_update_main(argv[2]);
     }
     if (argc > 1 && unit_job_is_named(argv[1])) {
         unit_job_main(argv + 1);

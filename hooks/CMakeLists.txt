@@ -1,8 +1,15 @@
+set(layers haproxy .)
+
 decree_library(hooks
     SOURCES argv.c calendar.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
-        unit_properties.c unit_bus.c
+        unit_properties.c
+        master.c master_log.c reload_guard.c subprocess.c unit_bus.c
+        haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
+        haproxy/haproxy_socket.c haproxy/haproxy_update.c
     LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 decree_unit_test(calendar LIBS decree_hooks)
 decree_unit_test(hook LIBS decree_hooks)
 decree_unit_test(hook_argv LIBS decree_hooks)
 decree_unit_test(unit_command LIBS decree_hooks)
+decree_unit_test(haproxy_diff LIBS decree_hooks)
+decree_fuzzer(haproxy_diff LIBS decree_hooks)
