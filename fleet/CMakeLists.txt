@@ -4,7 +4,7 @@ decree_library(fleet
         job_record.c job_schedule.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
         version_outcome.c version_proof.c version_record.c
         canary_choice.c coordinator.c coordinator_hosts.c participant.c turnout.c
-        wave_plan.c wave_rules.c waves.c witnesses.c
+        update_counts.c wave_plan.c wave_rules.c waves.c witnesses.c
     LIBS decree_tree PkgConfig::JANSSON)
 
 decree_unit_test(arrivals LIBS decree_fleet)

@@ -88,6 +88,15 @@ char *host_call_format(const struct host_call *call)
 
 /* ---- answers ---- */
 
+static struct call_gaps read_gaps(struct arena *a, const json_t *json)
+{
+    struct call_gaps g = {field_texts(a, json, "unproven"), field_texts(a, json, "why_unproven")};
+    const size_t n = MIN(g.services.n, g.reasons.n);
+
+    g.services.n = g.reasons.n = MIN(n, (size_t)CALL_GAPS_MAX);
+    return g;
+}
+
 struct call_answer call_answer_parse(struct arena *a, struct bytes text)
 {
     json_auto_t *json = json_of_text(text);
@@ -102,6 +111,7 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .state = service_state_find(field_text(a, json, "state")),
         .reason = reason_read(a, json, "note"),
         .is_unhealthy = field_flag(json, "unhealthy"),
+        .unproven = read_gaps(a, json),
         .recovered = field_texts(a, json, "recovered"),
         .output = field_bytes(a, json, "output")};
 }
@@ -113,6 +123,8 @@ char *call_answer_format(const struct call_answer *answer)
 
     field_set_count(json, "round", answer->round);
     field_set_count(json, "revision", answer->revision);
+    field_set_texts(json, "unproven", answer->unproven.services);
+    field_set_texts(json, "why_unproven", answer->unproven.reasons);
     if (answer->result > CALL_PASSED) {
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
         field_set_texts(json, "recovered", answer->recovered);

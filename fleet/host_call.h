@@ -65,6 +65,13 @@ enum call_result {
 };
 extern const char *const call_result_names[CALL_RESULTS];
 
+enum { CALL_GAPS_MAX = 20 };
+
+/* Files that have passed, but may not be in effect. The lists have the same length. */
+struct call_gaps {
+    struct texts services, reasons;
+};
+
 struct call_answer {
     int64_t plan, turn, round;
     enum call_result result; /* an unknown result is a refusal */
@@ -74,6 +81,7 @@ struct call_answer {
     struct reason reason;
     bool is_unhealthy; /* CALL_UNFIT: the service fails its baseline, and may recover */
     struct texts recovered;
+    struct call_gaps unproven;
     struct bytes output; /* sealed; may be empty */
 };
 

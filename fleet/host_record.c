@@ -63,6 +63,7 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .labels = field_text(a, json, "labels"),
         .user = field_text(a, json, "user"),
         .states = read_states(a, json),
+        .updates = update_counts_read(json),
         .takes_site = field_flag(json, "takes_site"),
         .is_beside_member = field_flag(json, "beside_member"),
         .groups = field_texts(a, json, "groups"),
@@ -106,6 +107,8 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
         .since_ms = field_count(json, "since_ms"),
         .success_ms = field_count(json, "success_ms"),
         .file_changed_ms = field_count(json, "file_changed_ms"),
+        .updates = update_counts_read(json),
+        .why_reloaded = field_text(a, json, "why_reloaded"),
         .reloaded_ms = field_count(json, "reloaded_ms"),
         .apart_from = ""};
     ret->state = service_state_find(ret->state_name);

@@ -10,6 +10,7 @@
 #include "operator_hold.h"
 #include "reason.h"
 #include "service_state.h"
+#include "update_counts.h"
 
 /* A number by its name. */
 struct tally {
@@ -54,6 +55,8 @@ struct service_line {
 
     /* Milliseconds since 1970; 0: unknown. success_ms: when it was last ok, unless it is now. */
     int64_t since_ms, success_ms, file_changed_ms, reloaded_ms;
+    struct update_counts updates;
+    const char *why_reloaded; /* of the last update that has become a reload */
 
     /* Found by commands, not by the agent. */
     bool is_behind;         /* it is ok, but the store has newer keys */
@@ -65,6 +68,7 @@ struct host_head {
     const char *address, *labels; /* as its templates see them; may be empty */
     const char *user;             /* of a host without a token, while it lacks a permission */
     struct tallies states; /* the services by the names of their states; a writer ignores it */
+    struct update_counts updates; /* of all services; likewise */
     bool takes_site;
     bool is_beside_member; /* it reaches the store without the network */
     struct texts groups;
@@ -146,6 +150,7 @@ enum { HOST_RECORD_BYTES_MAX = 512 * 1024 };
 struct host_record_writer {
     struct strbuf troubled, ok; /* lines */
     int64_t counts[SERVICE_STATE_COUNT];
+    struct update_counts updates;
 };
 
 /* The last line of a service. Most lines do not change between two records. Start with {0}. */

@@ -32,6 +32,8 @@ json_t *service_line_json(const struct service_line *s)
     reason_write(&s->reason, line, "error");
     field_set_texts(line, "more_dests", s->more_dests);
     field_set_count(line, "unlisted_dests", s->n_unlisted_dests);
+    update_counts_write(&s->updates, line);
+    field_set_text(line, "why_reloaded", s->why_reloaded);
     field_set_text(line, "waits_for", s->waits_for);
     field_set_text(line, "group", s->cohort);
     field_set_text(line, "from", s->from);
@@ -101,8 +103,9 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
         s->reason.is_host_defect, s->key_counts.items != NULL, s->since_ms, s->success_ms,
         s->file_changed_ms, s->reloaded_ms, s->n_unlisted_dests, s->has_journal};
     const char *const texts[] = {s->name, s->dest, s->from, s->overrides, s->reason.cause,
-        s->reason.output_path, s->waits_for, s->cohort};
+        s->reason.output_path, s->waits_for, s->cohort, s->why_reloaded};
 
+    strbuf_append(out, &s->updates, sizeof(s->updates));
     strbuf_append(out, numbers, sizeof(numbers));
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         list_text(out, texts[i]);
@@ -154,6 +157,7 @@ void host_record_add(
     _cleanup_strbuf_ struct strbuf facts = {0};
 
     w->counts[s->state]++;
+    update_counts_add(&w->updates, &s->updates);
     if (out->len > HOST_RECORD_BYTES_MAX) {
         return;
     }
@@ -207,6 +211,7 @@ char *host_record_take(struct host_record_writer *w, const struct host_head *hea
     if (json_object_size(details) > 0) {
         (void)json_object_set(line, "details", details);
     }
+    update_counts_write(&w->updates, line);
     append_line(&out, line);
     append_while_room(&out, strbuf_bytes(&w->troubled));
     append_while_room(&out, strbuf_bytes(&w->ok));

@@ -194,6 +194,7 @@ void apply_name_untested(struct apply *a)
     name_skipped_hosts(a);
     name_hosts(a, newcomers, "joined too late for a test");
     name_services(a);
+    apply_result_name_gaps(&a->result);
     name_silent_hosts(a);
     if (a->answers.n == 0 && a->site.n_groups > 0 && json_object_size(a->hosts) == 0) {
         apply_result_add_untested(&a->result, json_array(), json_array(),

@@ -14,13 +14,15 @@ struct apply_result apply_result_make(bool is_json)
         .kept_services = json_array(),
         .given_up = json_array(),
         .untested = json_array(),
+        .unproven = json_array(),
+        .gaps = json_object(),
         .warnings = json_array()};
 }
 
 void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
-        r->warnings, r->plan, r->arrival, r->revert, r->waves};
+        r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -55,19 +57,66 @@ void apply_result_warn(struct apply_result *r, struct bytes lines)
     }
 }
 
-void apply_result_add_untested(
-    struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why)
+static void add_untested(struct apply_result *r, json_t *list, json_t *hosts_consume,
+    json_t *services_consume, const char *why)
 {
     _cleanup_free_ char *hosts = names_brief(hosts_consume);
     _cleanup_free_ char *services = names_brief(services_consume);
     const bool has_hosts = hosts[0] != '\0', has_services = services[0] != '\0';
 
-    json_array_append_new(r->untested,
+    json_array_append_new(list,
         json_pack("{s:o, s:o, s:s}", "hosts", hosts_consume, "services", services_consume, "reason",
             why));
     strbuf_printf(
         &r->text, "untested %s%s%s", services, has_services && has_hosts ? " on " : "", hosts);
     apply_result_say(r, "%s%s\n", has_services || has_hosts ? ": " : "", why);
+}
+
+void apply_result_add_untested(
+    struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why)
+{
+    add_untested(r, r->untested, hosts_consume, services_consume, why);
+}
+
+static json_t *object_below(json_t *parent, const char *name)
+{
+    if (json_object_get(parent, name) == NULL) {
+        (void)json_object_set_new(parent, name, json_object());
+    }
+    return json_object_get(parent, name);
+}
+
+void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps)
+{
+    for (size_t i = 0; i < gaps->reasons.n; i++) {
+        _cleanup_free_ char *why = text_escaped(bytes_str(gaps->reasons.items[i]));
+
+        (void)object_below(object_below(object_below(r->gaps, gaps->services.items[i]), why), host);
+    }
+}
+
+static json_t *names_of(json_t *object)
+{
+    json_t *names = json_array();
+
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
+        (void)json_array_append_new(names, json_string(json_object_iter_key(at)));
+    }
+    return names;
+}
+
+void apply_result_name_gaps(struct apply_result *r)
+{
+    const char *service, *why;
+    json_t *reasons, *hosts;
+
+    json_object_foreach(r->gaps, service, reasons)
+    {
+        json_object_foreach(reasons, why, hosts)
+        {
+            add_untested(r, r->unproven, names_of(hosts), json_pack("[s]", service), why);
+        }
+    }
 }
 
 void apply_result_set_error(struct apply_result *r, const char *text)
@@ -88,6 +137,7 @@ json_t *apply_result_json(const struct apply_result *r)
             turn_rows_json(&r->turns, CALL_FOLLOWER), "witnesses",
             turn_rows_json(&r->turns, CALL_WITNESS), "untested", r->untested, "warnings",
             r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
+    (void)json_object_set(json, "unproven", r->unproven);
     if (r->waves != NULL) {
         json_object_update_new(json,
             json_pack("{s:O, s:I}", "waves", r->waves, "expected_ms", (json_int_t)r->expected_ms));

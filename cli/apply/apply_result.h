@@ -19,7 +19,9 @@ struct apply_result {
 
     /* Only for the output; nothing decides by them. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
-    json_t *plan, *arrival, *revert, *waves;                                          /* or NULL */
+    json_t *unproven; /* an array like `untested` */
+    json_t *gaps;     /* until then: by service and reason, an object with the names of the hosts */
+    json_t *plan, *arrival, *revert, *waves; /* or NULL */
 };
 
 struct apply_result apply_result_make(bool is_json);
@@ -32,6 +34,10 @@ void apply_result_warn(struct apply_result *r, struct bytes lines);
 /* Both lists are arrays of names, and may be empty. */
 void apply_result_add_untested(
     struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why);
+/* May be repeated for a host. */
+void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps);
+/* Prints them as untested, although the version counts as tested. */
+void apply_result_name_gaps(struct apply_result *r);
 void apply_result_set_error(struct apply_result *r, const char *text);
 
 /* The caller's. */

@@ -247,6 +247,7 @@ static void take_event(struct shell *s, const json_t *event)
     if (strcmp(v3_text(event, "type"), "DELETE") == 0) {
         coordinator_take_loss(&a->turns, h, clock_boot_ms());
     } else if (answer.plan == a->plan.number) {
+        apply_result_note_gaps(&a->result, host, &answer.unproven);
         coordinator_take_answer(&a->turns, h, &answer, clock_boot_ms());
     }
 }

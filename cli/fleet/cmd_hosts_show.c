@@ -69,6 +69,20 @@ static char *files_of(const struct service_line *s)
     return strbuf_take_cstr(&text);
 }
 
+static void print_updates(const struct service_line *s)
+{
+    const int64_t n_done = s->updates.of[UPDATE_DONE];
+    const int64_t n_reloads = update_counts_reloads(&s->updates);
+
+    if (n_done + n_reloads > 0) {
+        print_field("updates", xasprintf("%" PRId64, n_done));
+        print_field("reloads",
+            xasprintf("%" PRId64 "%s%s", n_reloads,
+                s->why_reloaded[0] != '\0' ? "; last in place of an update: " : "",
+                s->why_reloaded));
+    }
+}
+
 static void print_service(const struct service_line *s)
 {
     (void)putchar('\n');
@@ -81,6 +95,7 @@ static void print_service(const struct service_line *s)
     print_field("files", files_of(s));
     print_field("changed", time_of(s->file_changed_ms));
     print_field("reloaded", time_of(s->reloaded_ms));
+    print_updates(s);
 }
 
 /* Returns the newest applies that have concerned the host, the caller's. */

@@ -124,6 +124,7 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
     n_troubles = host_count_services(&host) - host_count_in(&host, SERVICE_OK);
     n_troubles -= MIN(n_troubles, host_count_in(&host, SERVICE_PAUSED));
     add_pause(m, &host.pause);
+    update_counts_add(&m->updates, &host.updates);
     m->n_hosts++;
     m->n_unhealthy += host_count_in(&host, SERVICE_UNHEALTHY);
     for (size_t i = 0; i < host.states.n; i++) {
@@ -166,11 +167,27 @@ void fleet_metrics_add(struct fleet_metrics *m, const struct kv *kvs, size_t n, 
     }
 }
 
+/* Gauges, since the restart of a single agent lowers the sums. */
+static void write_updates(const struct update_counts *c, struct strbuf *out)
+{
+    strbuf_printf(out,
+        "# HELP decree_proxy_updates Changes without a reload, since the agents started.\n"
+        "# TYPE decree_proxy_updates gauge\ndecree_proxy_updates %" PRId64 "\n"
+        "# HELP decree_proxy_reloads Reloads of services with update, since the agents started.\n"
+        "# TYPE decree_proxy_reloads gauge\n",
+        c->of[UPDATE_DONE]);
+    for (size_t i = UPDATE_DONE + 1; i < UPDATE_OUTCOMES; i++) {
+        strbuf_printf(out, "decree_proxy_reloads{reason=\"%s\"} %" PRId64 "\n",
+            update_outcome_names[i], c->of[i]);
+    }
+}
+
 void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
 {
     size_t n_silent = m->n_hosts > m->n_alive ? m->n_hosts - m->n_alive : 0;
 
     job_metrics_write(&m->jobs, out);
+    write_updates(&m->updates, out);
     strbuf_printf(out,
         "# HELP decree_backup_last_timestamp_seconds The newest backup of any member, or 0.\n"
         "# TYPE decree_backup_last_timestamp_seconds gauge\n"

@@ -7,6 +7,7 @@
 
 #include "buf.h"
 #include "job_metrics.h"
+#include "update_counts.h"
 
 enum {
     FLEET_STATES_MAX = 32, /* more than the agent has; the last place is for "more" */
@@ -23,6 +24,7 @@ struct fleet_metrics {
         uint64_t n; /* services */
     } states[FLEET_STATES_MAX];
     uint64_t n_unhealthy; /* services */
+    struct update_counts updates;
     size_t n_paused;
     int64_t paused_since_ms; /* of the oldest pause */
     size_t n_troubles;
