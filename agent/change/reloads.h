@@ -20,6 +20,7 @@ struct reloads {
     struct reload *list; /* owned */
     size_t n, next;
     bool is_back;
+    bool is_live; /* as in struct cycle_action */
 };
 
 /* judge: the definition whose commands count. It is c->s, or the former definition for a rollback.

@@ -13,7 +13,16 @@
 
 /* ---- the result ---- */
 
-static char *describe(struct service_command *c, const struct hook_result *r)
+/* Our own words contain no secrets. */
+static bool has_own_words(const struct service_command *c)
+{
+    if (c->verdict == RELOAD_REJECTED) {
+        return false;
+    }
+    return c->is_impossible || c->has_no_result || c->is_job;
+}
+
+static char *describe(struct service_command *c, const struct hook_result *r, struct bytes cause)
 {
     _cleanup_free_ char *name = xasprintf("%s%s", c->s->name, c->is_plan ? ".plan" : "");
     struct strbuf text = {0};
@@ -23,14 +32,17 @@ static char *describe(struct service_command *c, const struct hook_result *r)
     while (output.len > 0 && strchr(" \t\r\n", output.data[output.len - 1]) != NULL) {
         output.len--;
     }
-    /* Our own words contain no secrets. */
-    if ((c->is_impossible || c->has_no_result || c->is_job) && r->outcome == HOOK_EXITED) {
+    if (has_own_words(c) && r->outcome == HOOK_EXITED) {
         size_t skip = c->is_impossible ? strlen(TRIAL_IMPOSSIBLE_TEXT) : 0;
 
         strbuf_append(&text, output.data + skip, output.len - skip);
         return strbuf_take_cstr(&text);
     }
-    hook_describe(r, &text);
+    if (c->verdict == RELOAD_REJECTED) {
+        strbuf_append_bytes(&text, cause);
+    } else {
+        hook_describe(r, &text);
+    }
     if (output.len == 0 || c->output_fd < 0) {
         return strbuf_take_cstr(&text);
     }
@@ -80,10 +92,15 @@ static void ask_program(struct service_command *c, bool only_watches)
     program_tell(c->program, &c->request);
 }
 
-static void on_hook(void *data, const struct hook_result *r)
+static void on_hook(void *data, const struct hook_result *whole)
 {
     struct service_command *c = data;
+    struct hook_result result = *whole, *r = &result;
+    struct bytes cause = {0};
 
+    if (c->has_guard) {
+        c->verdict = reload_guard_take_verdict(&r->output, &cause);
+    }
     c->running = NULL;
     c->ok = hook_ok(r);
     c->timed_out = r->outcome == HOOK_TIMED_OUT;
@@ -91,9 +108,10 @@ static void on_hook(void *data, const struct hook_result *r)
     c->has_no_result = r->outcome == HOOK_EXITED && r->code == MANAGER_NO_RESULT &&
         bytes_starts_with(r->output, bytes_str(MANAGER_NO_RESULT_TEXT));
     c->found_stopped = c->ok && c->is_job && bytes_eq(r->output, bytes_str(UNIT_JOB_STOPPED_TEXT));
+    c->found_stopped = c->found_stopped || c->verdict == RELOAD_SPARED;
     c->took_ms = r->took_ms;
     free(c->error);
-    c->error = c->ok ? NULL : describe(c, r);
+    c->error = c->ok ? NULL : describe(c, r, cause);
     if (c->program != NULL && c->is_reload && (c->ok || program_recovers(c->program))) {
         ask_program(c, !c->always_signals || !c->ok);
     } else {
@@ -118,16 +136,22 @@ static const char *stamp_of(const struct service_command *c)
 
 /* The words of the command, after the words of the helpers that it needs. */
 static char **make_argv(const struct service_command *c, const struct command *command,
-    const char *src, const char *dest)
+    const struct str_list *guard, const char *src, const char *dest)
 {
     char **argv = NULL;
     size_t n = 0;
 
-    /* A job too: it may still wait for a start limit when the agent stops. */
+    /* A job too: it may still wait for its result when the agent stops. */
     if (c->is_sandboxed && !unit_job_only_asks(command->argv)) {
         LIST_ADD(argv, n) = service_command_helper("decreed-agent");
         LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
+    }
+    if (guard->n > 0) {
+        LIST_ADD(argv, n) = service_command_helper("decreed-agent");
+    }
+    for (size_t i = 0; i < guard->n; i++) {
+        LIST_ADD(argv, n) = xstrdup(guard->items[i]);
     }
     if (c->is_job) {
         LIST_ADD(argv, n) = service_command_helper("decreed-agent");
@@ -171,12 +195,18 @@ void service_command_start(struct service_command *c, const struct service *s,
         .in_fd = MAX(list, 0), /* without a list the trial says so, and fails */
         .timeout_ms = command->timeout_ms,
         .grace_ms = c->is_sandboxed ? OUTSIDE_GRACE_MS : HOOK_GRACE_MS};
+    _cleanup_str_list_ struct str_list guard = {0};
     char **argv;
 
     decree_assert(c->running == NULL && command->argv != NULL);
     service_command_deinit(c);
     c->s = service_ref(s);
     c->only_asks = unit_job_only_asks(command->argv);
+    if (c->guard != NULL) {
+        guard = reload_guard_words(c->guard, command->argv);
+    }
+    c->has_guard = guard.n > 0;
+    c->verdict = RELOAD_UNPROVEN;
     c->trial = trial;
     c->done = done;
     c->is_reload = command->argv == s->reload.argv;
@@ -188,7 +218,7 @@ void service_command_start(struct service_command *c, const struct service *s,
         return;
     }
     c->is_job = unit_job_is_named(command->argv[0]);
-    argv = make_argv(c, command, src, dest);
+    argv = make_argv(c, command, &guard, src, dest);
     spec.argv = (const char *const *)argv;
     c->running = hook_start(c->loop, &spec, on_hook, c);
     argv_free(argv);

@@ -13,6 +13,7 @@
 #include "hook.h"
 #include "program.h"
 #include "reason.h"
+#include "reload_guard.h"
 #include "service.h"
 #include "trial.h"
 
@@ -33,6 +34,7 @@ struct service_command {
     bool always_signals;     /* the program, also after a reload command */
     struct program_request request; /* is_back is given */
     struct digest_id stamp;         /* of the files that the command meets; may be empty */
+    const struct reload_guard *guard; /* during the start of a reload; else NULL */
 
     /* Found, until the next start. */
     bool ok;
@@ -43,12 +45,13 @@ struct service_command {
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     char *output_path;  /* owned; where its output is, or NULL */
     uint64_t took_ms;
+    enum reload_verdict verdict;
 
     /* Private. */
     struct service *s; /* a reference */
     const struct trial *trial;
     bool is_job; /* of systemd (unit_job.h) */
-    bool is_reload, only_asks, awaits_program;
+    bool is_reload, has_guard, only_asks, awaits_program;
     struct hook *running;
     void (*done)(struct service_command *c);
 };

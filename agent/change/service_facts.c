@@ -47,6 +47,17 @@ bool service_verifies_stamp(const struct service *s)
     return false;
 }
 
+const char *service_proxy_program(const struct service *s)
+{
+    const struct command *commands[] = {&s->reload, &s->check, &s->files[0].check};
+    const char *program = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(commands) && program == NULL; i++) {
+        program = reload_guard_program_of(commands[i]->argv);
+    }
+    return program;
+}
+
 struct str_list service_units(const struct service *s)
 {
     struct str_list units = {0};
@@ -90,6 +101,6 @@ struct cycle_facts service_facts(
             former != NULL && former->verify.argv != NULL ? former->verify.timeout_ms : 0,
         .is_redefined = newest != s,
         .restarts = may_use_starts(newest),
-        .quiet_min_ms = newest->quiet_min_ms,
-        .quiet_max_ms = newest->quiet_max_ms};
+        .quiet_min_ms = newest->delays.quiet_min_ms,
+        .quiet_max_ms = newest->delays.quiet_max_ms};
 }

@@ -217,6 +217,8 @@ struct service *service_free(struct service *s)
         free(s->overrides);
         free(s->host);
         free(s->order);
+        free(s->proxy.pidfile);
+        free(s->proxy.socket);
         announce_spec_deinit(&s->announce);
         free(s->name);
         free(s);

@@ -152,11 +152,19 @@ struct service_instances {
     unsigned percent; /* as a share; count is 0 then */
 };
 
-/* When `verify` runs again after it has passed. */
+/* When a change begins, and when `verify` runs again after it has passed. */
 struct service_delays {
+    uint64_t quiet_min_ms; /* a change waits until keys have been quiet for so long ... */
+    uint64_t quiet_max_ms; /* ... but not longer than this */
     uint64_t settle_ms; /* a host in its turn verifies again after this time; 0: as other hosts */
     uint64_t second_verify_ms;   /* other hosts verify again after this time; 0: they do not */
     uint64_t verify_interval_ms; /* the longest time between two later runs; 0: there are none */
+};
+
+/* Options for nginx and HAProxy. Both are owned, or NULL. */
+struct service_proxy {
+    char *pidfile;
+    char *socket; /* of `update` */
 };
 
 struct service {
@@ -187,8 +195,7 @@ struct service {
     struct command reload; /* timeout_ms is 0 unless configured: a restart may take minutes */
     struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
     struct command restart; /* for `decree restart`; it has the timeout of reload */
-    uint64_t quiet_min_ms; /* a change waits until keys have been quiet for so long ... */
-    uint64_t quiet_max_ms; /* ... but not longer than this */
+    struct service_proxy proxy;
     struct announce_spec announce;
     struct rollout_policy rollout;
     struct service_delays delays;

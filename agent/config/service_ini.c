@@ -349,6 +349,15 @@ static int check_drain(struct parser *p)
     return fail(p, "drain takes the instance out of the catalog, so it needs announce = NAME");
 }
 
+static int check_proxy(struct parser *p)
+{
+    if (p->proxy_line == 0 || p->s.reload.argv != NULL) {
+        return 0;
+    }
+    p->line = p->proxy_line;
+    return fail(p, "pidfile and update need a reload below [service]");
+}
+
 static bool may_restart(const struct service *s)
 {
     for (size_t i = 0; i < s->n_files; i++) {
@@ -368,16 +377,16 @@ static int complete(struct parser *p)
         p->line = MAX(p->line, 1);
         return fail(p, "there is no section [file NAME]; a service has at least one file");
     }
-    if (s->quiet_max_ms == UINT64_MAX) { /* not given */
-        s->quiet_max_ms = 4 * s->quiet_min_ms;
-    } else if (s->quiet_max_ms < s->quiet_min_ms) {
+    if (s->delays.quiet_max_ms == UINT64_MAX) { /* not given */
+        s->delays.quiet_max_ms = 4 * s->delays.quiet_min_ms;
+    } else if (s->delays.quiet_max_ms < s->delays.quiet_min_ms) {
         return fail(p, "quiet_max is shorter than quiet_min");
     }
     if (split(p, &p->check, &s->check) < 0 || split(p, &p->reload, &s->reload) < 0 ||
         split(p, &p->verify, &s->verify) < 0 || split_own_reloads(p) < 0) {
         return -EINVAL;
     }
-    if (complete_restart(p) < 0 || check_drain(p) < 0) {
+    if (complete_restart(p) < 0 || check_drain(p) < 0 || check_proxy(p) < 0) {
         return -EINVAL;
     }
     reload = service_first_reload(s);
@@ -416,7 +425,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     p.s.delays.second_verify_ms = SECOND_VERIFY_MS;
     p.s.delays.verify_interval_ms = VERIFY_INTERVAL_MS;
     p.s.shrink_max_percent = SHRINK_MAX_PERCENT;
-    p.s.quiet_max_ms = UINT64_MAX;
+    p.s.delays.quiet_max_ms = UINT64_MAX;
     service_ini_set_group(&p, text);
     rc = read_lines(&p, text);
     if (rc == 0) {

@@ -47,7 +47,7 @@ struct parser {
     bool has_service;
     bool has_rollout;
     bool is_shell;
-    int drain_line;
+    int drain_line, proxy_line;
     struct command_line check, reload, verify, restart;
     struct command_line *own_reloads; /* owned */
     size_t n_own_reloads;

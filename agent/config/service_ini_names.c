@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "duration.h"
+#include "haproxy_update.h"
 #include "replace.h"
 #include "service_ini.h"
 #include "suggest.h"
@@ -377,6 +378,36 @@ static int set_instances_min(struct parser *p, const char *value)
     return 0;
 }
 
+static int set_pidfile(struct parser *p, const char *value)
+{
+    if (value[0] != '/') {
+        return fail(p, "pidfile is an absolute path, such as /run/nginx.pid; this is '%s'", value);
+    }
+    p->proxy_line = p->line;
+    p->s.proxy.pidfile = xstrdup(value);
+    (void)service_ini_fill_host(p, &p->s.proxy.pidfile);
+    return 0;
+}
+
+static int set_update(struct parser *p, const char *value)
+{
+    const size_t len = strlen(HAPROXY_UPDATE_PREFIX);
+
+    if (strncasecmp(value, HAPROXY_UPDATE_PREFIX, len) != 0 || value[len] != '/') {
+        return fail(p,
+            "update names HAProxy's stats socket, as in: update = " HAPROXY_UPDATE_PREFIX
+            "/run/haproxy/admin.sock; this is '%s'",
+            value);
+    }
+    p->proxy_line = p->line;
+    p->s.proxy.socket = xstrdup(value + len);
+    (void)service_ini_fill_host(p, &p->s.proxy.socket);
+    if (strlen(p->s.proxy.socket) > HAPROXY_SOCKET_PATH_MAX) {
+        return fail(p, "the path of a socket has at most %d bytes", HAPROXY_SOCKET_PATH_MAX);
+    }
+    return 0;
+}
+
 static int set_drift(struct parser *p, const char *value)
 {
     return set_choice(p, value, "report", "repair", MEMBER(p, bool));
@@ -410,13 +441,15 @@ static const struct row rows[] = {
     {"reload", SERVICE, set_command, AT(reload)},
     {"verify", SERVICE, set_command, AT(verify)},
     {"restart", SERVICE, set_command, AT(restart)},
+    {"pidfile", SERVICE, set_pidfile, 0},
+    {"update", SERVICE, set_update, 0},
     {"check_timeout", SERVICE, set_timeout, AT(s.check.timeout_ms)},
     {"reload_timeout", SERVICE, set_timeout, AT(s.reload.timeout_ms)},
     {"verify_timeout", SERVICE, set_timeout, AT(s.verify.timeout_ms)},
     {"verify_interval", SERVICE, set_interval, AT(s.delays.verify_interval_ms)},
     {"shell", SERVICE, set_yes, AT(is_shell)},
-    {"quiet_min", SERVICE, set_duration, AT(s.quiet_min_ms)},
-    {"quiet_max", SERVICE, set_duration, AT(s.quiet_max_ms)},
+    {"quiet_min", SERVICE, set_duration, AT(s.delays.quiet_min_ms)},
+    {"quiet_max", SERVICE, set_duration, AT(s.delays.quiet_max_ms)},
     {"shrink_max", SERVICE, set_shrink_max, 0},
     {"drift", SERVICE, set_drift, AT(s.repairs_drift)},
     {"report_output", SERVICE, set_yes, AT(s.reports_output)},
@@ -478,12 +511,24 @@ static int fail_unknown(struct parser *p, const char *name)
         near.best != NULL ? "'?" : "", section_names[p->section], strbuf_cstr(&known));
 }
 
+/* A key or a path, which may have the host's name. */
+static bool takes_text(const struct row *row)
+{
+    static int (*const setters[])(struct parser * p, const char *value) = {set_scopes, set_keys,
+        service_ini_set_src, service_ini_set_copy, service_ini_set_link, service_ini_set_dest,
+        set_each, set_prefix, set_when, set_pidfile, set_update};
+
+    for (size_t i = 0; i < ARRAY_SIZE(setters); i++) {
+        if (row->set == setters[i]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int take_value(struct parser *p, struct ini *ini)
 {
-    bool is_text = p->row->set == set_scopes || p->row->set == set_keys ||
-        p->row->set == service_ini_set_src || p->row->set == service_ini_set_copy ||
-        p->row->set == service_ini_set_link || p->row->set == service_ini_set_dest ||
-        p->row->set == set_each || p->row->set == set_prefix || p->row->set == set_when;
+    const bool is_text = takes_text(p->row);
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 

@@ -349,7 +349,10 @@ static void after_success(const struct attempt_step *s)
 
 static bool may_reload_again(const struct attempt_step *s)
 {
-    return s->a->is_told && !s->a->verify.is_second && !s->facts->policy.is_restart;
+    if (s->event->command.is_proven || s->facts->policy.is_restart) {
+        return false;
+    }
+    return s->a->is_told && !s->a->verify.is_second;
 }
 
 /* A service may need a moment until it answers, so verify is repeated until the judge gives up. */
@@ -378,12 +381,19 @@ static bool ignores_reload(const struct attempt_step *s)
     return s->facts->is_retired && s->a->files != FILES_BACK;
 }
 
+/* A service which has never run, or has lost its files in a reboot, was not stopped by anybody. */
+static bool only_follows_live_keys(const struct attempt *a)
+{
+    return a->is_live_only && a->staged.was_taken && !a->staged.is_first;
+}
+
 static void reload(const struct attempt_step *s)
 {
     struct attempt_memory *m = s->memory;
 
     move(s, ATTEMPT_RELOADING, WORK_RELOAD);
     s->action->is_back = s->a->files == FILES_BACK;
+    s->action->is_live = only_follows_live_keys(s->a) && !s->a->is_told;
     s->a->is_told = true;
     s->a->deadline_ms = s->facts->now_ms + RELOAD_LONG_MS;
     m->reloads_ms[m->n_reloads++ % ATTEMPT_RESTARTS_MAX] = s->facts->now_ms;
@@ -460,6 +470,7 @@ static void after_reload(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     const struct cycle_event *e = s->event;
+    const bool is_spared = only_follows_live_keys(a) && a->files != FILES_BACK;
 
     a->is_unproven = e->command.found_stopped;
     if (a->was_crashing && !a->is_live_only) { /* the previous process has lived until now */
@@ -467,7 +478,7 @@ static void after_reload(const struct attempt_step *s)
     }
     if (!e->ok && !ignores_reload(s)) {
         after_failed_reload(s);
-    } else if (a->is_unproven && s->facts->policy.is_restart) {
+    } else if (a->is_unproven && (s->facts->policy.is_restart || is_spared)) {
         conclude_working(s);
     } else if (a->stop != STOP_NONE && (has_verify(s) || a->needs_instance)) {
         stop_verifying(s);

@@ -156,6 +156,7 @@ struct cycle_event {
         bool timed_out;
         bool has_no_result; /* systemd did not run it to its end */
         bool found_stopped; /* ok, but only because it spares a stopped unit */
+        bool is_proven;     /* the program has loaded its files */
         bool is_final;      /* a repetition cannot succeed */
     } command;
 
@@ -224,6 +225,7 @@ struct cycle_action {
     uint64_t timeout_ms; /* VERIFY, CHECK_INSTANCE */
     bool is_former;      /* VERIFY: of the previous definition */
     bool is_back;        /* RELOAD: with the previous files */
+    bool is_live; /* RELOAD: the first try for live keys alone, which starts no stopped unit */
 
     const struct reason *refusal; /* REFUSE; NULL: the files may be tried again */
     bool stays_down;              /* REFUSE: the previous files fail too */

@@ -24,7 +24,7 @@ static void on_closed(uv_handle_t *timer)
     service_command_deinit(&r->command);
     service_command_deinit(&r->signs.verify);
     instance_check_reset(&r->signs.instance);
-    reloads_deinit(&r->reloads);
+    runner_deinit_reloads(r);
     err_clear(&r->job.error);
     finding_clear(&r->config_error);
     finding_clear(&r->no_trial);
@@ -75,6 +75,7 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     }
     if ((notices & NOTICE_ABANDON) != 0) {
         service_command_abandon(&r->command);
+        proxy_update_abandon(&r->updates.job);
     }
     if ((notices & NOTICE_UNDRAIN) != 0) {
         r->drain = drain_end(r->drain);

@@ -1,11 +1,6 @@
-/* Speaks to the program of a service: drains, reloads, and the signs of its health. The monitor's
+/* Speaks to the program of a service: drains, and the signs of its health. The monitor's
  * signs run beside the cycle, and give way to a change. */
-#include <inttypes.h>
-
-#include "change_undo.h"
-#include "clock.h"
 #include "drain.h"
-#include "log.h"
 #include "runner_impl.h"
 
 struct cycle_event runner_command_event(const struct service_command *c)
@@ -13,10 +8,10 @@ struct cycle_event runner_command_event(const struct service_command *c)
     return (struct cycle_event){.kind = EVENT_DONE,
         .ok = c->ok,
         .reason = service_command_reason(c),
-        .command = {c->timed_out, c->has_no_result, c->found_stopped, false}};
+        .command = {c->timed_out, c->has_no_result, .found_stopped = c->found_stopped}};
 }
 
-/* ---- drain and reload ---- */
+/* ---- the drain ---- */
 
 static void on_drained(void *data)
 {
@@ -36,72 +31,6 @@ bool runner_start_drain(struct runner *r)
             r->env->announcer, &announced->announce, r->s->announce.drain_ms, on_drained, r);
     }
     return !drain_is_over(r->drain);
-}
-
-/* A rollback does not depend on the commands of the version. But without other commands it tries
- * them, and ignores their failure. */
-static bool borrows_reload(const struct runner *r)
-{
-    return r->terms.undone != NULL && service_first_reload(r->s) == NULL;
-}
-
-static void on_reload(struct service_command *c);
-
-static void start_next_reload(struct runner *r)
-{
-    const struct reload *x = &r->reloads.list[r->reloads.next++];
-
-    service_command_start(&r->command, r->s, x->command, NULL, x->dest, NULL, on_reload);
-}
-
-static void on_reload(struct service_command *c)
-{
-    struct runner *r = container_of(c, struct runner, command);
-    struct cycle_event e = runner_command_event(c);
-
-    if (r->reloads.next < r->reloads.n &&
-        (c->ok || r->reloads.list[r->reloads.next - 1].may_fail)) {
-        start_next_reload(r);
-        return;
-    }
-    if (c->ok) {
-        log_info("%s%s service=%s rev=%" PRId64 " took_ms=%" PRIu64,
-            r->terms.policy.is_restart ? "restarted" : "reloaded",
-            c->request.is_back ? " with the previous files" : "", r->s->name, r->cycle.revision,
-            c->took_ms);
-        r->times.reloaded_ms = clock_wall_ms();
-    }
-    e.ok = e.ok || borrows_reload(r);
-    runner_take(r, e);
-}
-
-static void choose_reloads(struct runner *r, const struct cycle_action *a)
-{
-    struct change *undone = r->terms.undone;
-
-    if (r->terms.policy.is_restart) {
-        reloads_deinit(&r->reloads);
-        LIST_ADD(r->reloads.list, r->reloads.n) = (struct reload){.command = &r->s->restart};
-    } else if (undone != NULL) {
-        change_undo_add(undone, &r->job.change, a->is_back);
-        reloads_choose(&r->reloads, undone, borrows_reload(r) ? undone->s : r->s, true);
-    } else {
-        reloads_choose(&r->reloads, &r->job.change, r->s, a->is_back);
-    }
-}
-
-bool runner_start_reload(struct runner *r, const struct cycle_action *a)
-{
-    choose_reloads(r, a);
-    r->command.stamp = r->stamp;
-    r->command.request.is_back = r->reloads.is_back;
-    if (!r->reloads.is_back) {
-        r->times.tried_ms = clock_wall_ms();
-    }
-    if (r->reloads.n > 0) {
-        start_next_reload(r);
-    }
-    return r->reloads.n > 0;
 }
 
 /* ---- the signs of a change ---- */

@@ -43,6 +43,7 @@ void runner_set_terms(struct runner *r, const struct runner_terms *terms)
     decree_assert(r->feed.is_held && terms->s != NULL);
     cycle_put_aside(&r->cycle);
     if (terms->policy.is_single) {
+        runner_clear_evidence(r);
         cycle_adopt_values(
             &r->cycle, kept != NULL ? service_adopt_inputs(terms->s, kept) : NULL, true);
     }

@@ -45,6 +45,13 @@ struct inputs *runner_moved_values(const struct runner *r);
 
 /* ---- questions ---- */
 
+/* Of the last reload. */
+struct reload_evidence {
+    bool is_proven;       /* new workers have taken over */
+    struct str_list gaps; /* sentences about files which may not be in effect, with the remedy */
+};
+
+const struct reload_evidence *runner_evidence(const struct runner *r);
 /* The files of its terms have the newest live keys. */
 bool runner_has_live_keys(const struct runner *r);
 

@@ -7,6 +7,7 @@
 #include "file_job.h"
 #include "instance_check.h"
 #include "instance_sieve.h"
+#include "proxy_update.h"
 #include "reloads.h"
 #include "renderer.h"
 #include "runner_hold.h"
@@ -24,6 +25,12 @@ struct runner_signs {
     struct service_command verify;
     struct instance_check instance;
     struct cycle_action deferred; /* a verify or a swap that waits for the end of the run */
+};
+
+struct runner_updates {
+    struct proxy_update job;
+    struct update_counts counts;
+    char *why_reloaded; /* owned, or NULL */
 };
 
 struct runner {
@@ -70,10 +77,14 @@ struct runner {
 
     /* runner_commands.c */
     struct service_command command;
-    struct reloads reloads;
     struct instance_check instance;
     struct drain *drain; /* NULL while the instance is in the catalog */
     struct runner_signs signs;
+
+    /* runner_reloads.c */
+    struct reloads reloads;
+    struct reload_evidence evidence;
+    struct runner_updates updates;
 
     /* runner_hold.c. It has a reference to the values. */
     struct runner_terms terms; /* {0}: the configuration and the feed are its inputs */
@@ -143,10 +154,15 @@ void runner_init_commands(struct runner *r);
 struct cycle_event runner_command_event(const struct service_command *c);
 /* Returns whether the reload must wait. */
 bool runner_start_drain(struct runner *r);
-/* Returns false if the changed files need no reload. */
-bool runner_start_reload(struct runner *r, const struct cycle_action *a);
 /* WORK_VERIFY or WORK_SWAP. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);
+
+/* ---- runner_reloads.c ---- */
+
+/* Returns false if the changed files need no reload. */
+bool runner_start_reload(struct runner *r, const struct cycle_action *a);
+void runner_clear_evidence(struct runner *r);
+void runner_deinit_reloads(struct runner *r);
 
 #endif

@@ -55,6 +55,8 @@ struct service_line runner_status(const struct runner *r)
         .is_settled = cycle_is_settled(c, &facts),
         .is_redefined = status->is_redefined,
         .is_stale = r->values.is_stale && f->state != SERVICE_DENIED,
+        .updates = r->updates.counts,
+        .why_reloaded = r->updates.why_reloaded,
         .since_ms = (int64_t)r->times.since_ms,
         .success_ms = (int64_t)r->times.success_ms,
         .file_changed_ms = (int64_t)r->times.file_changed_ms,

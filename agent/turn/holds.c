@@ -222,9 +222,13 @@ bool holds_are_at_rest(const struct holds *h)
     return h->orders.slowest > HOLD_HALTING && h->set->runners.feeds->n_leaving == 0;
 }
 
-/* The second verify guards against an answer of the old process, which the stamp excludes. */
-static uint64_t settle_ms(const struct service *s, const struct host_call *call)
+/* The second verify guards against an answer of the old process. The stamp excludes this, and so
+ * does the proof of a reload. */
+static uint64_t settle_ms(const struct held_service *x, const struct host_call *call)
 {
+    const struct service *s = x->version.s;
+    const bool is_proven = x->entry != NULL && runner_evidence(x->entry->runner)->is_proven;
+    const bool is_loaded = is_proven || service_verifies_stamp(s);
     const struct sign_facts signs = service_signs(s);
 
     if (call->is_restart) {
@@ -233,7 +237,7 @@ static uint64_t settle_ms(const struct service *s, const struct host_call *call)
     if (s->delays.settle_ms != 0 && !call->is_revert) {
         return s->delays.settle_ms;
     }
-    if (s->delays.settle_ms == 0 && call->role == CALL_FOLLOWER && service_verifies_stamp(s)) {
+    if (s->delays.settle_ms == 0 && call->role == CALL_FOLLOWER && is_loaded) {
         return 0;
     }
     return signs.has_verify || signs.has_instance ? s->delays.second_verify_ms : 0;
@@ -245,8 +249,23 @@ uint64_t holds_settle_ms(const struct holds *h)
 
     holds_for_each (x, h) {
         if (h->orders.goal == GOAL_SWAP && x->machine.must_settle && !x->version.is_retired) {
-            ms = MAX(ms, settle_ms(x->version.s, h->orders.call));
+            ms = MAX(ms, settle_ms(x, h->orders.call));
         }
     }
     return ms;
+}
+
+void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *ret)
+{
+    holds_for_each (x, h) {
+        if (x->entry == NULL || !x->machine.has_checkpoint) {
+            continue;
+        }
+        const struct str_list *gaps = &runner_evidence(x->entry->runner)->gaps;
+
+        for (size_t i = 0; i < gaps->n && ret->reasons.n < CALL_GAPS_MAX; i++) {
+            texts_add(a, &ret->services, x->name);
+            texts_add(a, &ret->reasons, gaps->items[i]);
+        }
+    }
 }

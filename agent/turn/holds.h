@@ -43,5 +43,6 @@ void holds_finish(struct holds *h);
 /* As in struct participant_facts. */
 bool holds_are_at_rest(const struct holds *h);
 uint64_t holds_settle_ms(const struct holds *h);
+void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *ret);
 
 #endif

@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "log.h"
 #include "service_inputs.h"
+#include "unit_job.h"
 #include "why_keys.h"
 
 static const struct service *find_service(const struct turn_failure *t, const char *name)
@@ -55,6 +56,15 @@ static bool has_output(const struct finding *f)
     return f->reason.output_path != NULL && f->reason.output_path[0] != '\0';
 }
 
+/* A job of systemd has an output only if the program has rejected the reload. The journal would add
+ * only lines of success. */
+static bool has_words_of_program(const struct finding *f, const struct service *s)
+{
+    const bool is_job = s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0]);
+
+    return is_job && f->state == SERVICE_RELOAD_FAILED && has_output(f);
+}
+
 static void read_details(struct turn_failure *t, const struct finding *f, const struct service *s)
 {
     _cleanup_mask_ struct mask mask = {0};
@@ -71,6 +81,9 @@ static void read_details(struct turn_failure *t, const struct finding *f, const 
     t->output.len = MIN(t->output.len, (size_t)WHY_OUTPUT_BYTES_MAX);
     finding_setf(
         &t->finding, f->state, NULL, "%s", s->reports_output ? "see its output" : f->reason.cause);
+    if (has_words_of_program(f, s)) {
+        return;
+    }
     if (unit_journal_explains(s, f->state) && t->holds->set->stop == STOP_NONE) {
         unit_journal_start(&t->journal, s, (struct journal_span){t->began_ms, 0});
     }

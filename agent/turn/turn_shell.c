@@ -197,6 +197,7 @@ static void answer(struct turn_shell *t)
 {
     const struct participant *m = &t->machine;
     _cleanup_strbuf_ struct strbuf sealed = {0};
+    _cleanup_arena_ struct arena memory = {0};
     struct call_answer a = {.result = m->result,
         .round = m->round,
         .revision = t->now.revision,
@@ -210,6 +211,9 @@ static void answer(struct turn_shell *t)
     /* Only after a call-off is a service that stays down more important than the cause. */
     if (finding_is_set(&t->failure.finding) && (m->cause == NULL || m->result == CALL_BACK)) {
         add_failure(t, &a, &sealed);
+    }
+    if (m->result == CALL_PASSED) {
+        holds_list_gaps(&t->holds, &memory, &a.unproven);
     }
     call_link_answer(&t->link, a);
 }

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 
+#include "haproxy_diff.h"
 #include "replace.h"
 #include "scope.h"
 #include "secret_keys.h"
@@ -383,6 +384,29 @@ static void lint_reload(struct lint *l)
     }
 }
 
+static void lint_update(struct lint *l, const struct service_file *f)
+{
+    const struct tree_entry *source = tree_find(&l->site->files, bytes_str(f->src));
+    _cleanup_(haproxy_config_deinit) struct haproxy_config config =
+        haproxy_config_parse(source != NULL ? source->value : BYTES_LITERAL(""));
+
+    if (template_calls(f->template, "stamp")) {
+        warn(l, (struct template_place){f->src, 0},
+            "the stamp changes with each file, so each update becomes a reload; remove it, since "
+            "the agent proves the reloads of HAProxy by itself");
+    }
+    for (size_t i = 0; i < config.n_backends; i++) {
+        const char *obstacle = haproxy_backend_obstacle(&config.backends[i], config.defaults);
+
+        if (obstacle != NULL && config.backends[i].has_braces) {
+            warn(l, (struct template_place){f->src, 0},
+                "with %s, each new server needs a reload in place of an update; write the "
+                "options, and any id, on each server line",
+                obstacle);
+        }
+    }
+}
+
 /* The pattern of {{.key}}, the caller's; or NULL. */
 static char *member_of(const struct service_file *f)
 {
@@ -396,6 +420,9 @@ static void lint_file(struct lint *l, const struct service_file *f)
     template_survey(
         f->template, &(struct template_survey){l, member, check_scope, on_field, on_habit, NULL});
     check_private_key(l, f);
+    if (l->s->proxy.socket != NULL && f->kind == FILE_TEMPLATE) {
+        lint_update(l, f);
+    }
     if (f == l->s->files) {
         lint_reload(l);
     }

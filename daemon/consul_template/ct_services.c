@@ -131,8 +131,8 @@ static int add_times(const struct maker *m, struct service *s)
             wait->values[CT_WAIT_MAX]->origin);
     }
     if (ct_number(wait, CT_WAIT_ENABLED, 1) != 0) {
-        s->quiet_min_ms = MAX(s->quiet_min_ms, min_ms);
-        s->quiet_max_ms = MAX(s->quiet_max_ms, max_ms);
+        s->delays.quiet_min_ms = MAX(s->delays.quiet_min_ms, min_ms);
+        s->delays.quiet_max_ms = MAX(s->delays.quiet_max_ms, max_ms);
     }
     if (s->n_files == 0 || s->reload.timeout_ms != 0) { /* 0 is no limit */
         s->reload.timeout_ms = limit_ms != 0 ? MAX(s->reload.timeout_ms, limit_ms) : 0;

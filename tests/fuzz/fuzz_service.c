@@ -35,7 +35,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         decree_assert(e.text != NULL && s == NULL);
         return 0;
     }
-    decree_assert(s->n_files > 0 && s->quiet_min_ms <= s->quiet_max_ms);
+    decree_assert(s->n_files > 0 && s->delays.quiet_min_ms <= s->delays.quiet_max_ms);
     decree_assert(s->shrink_max_percent <= 100);
     for (size_t i = 0; i < s->n_files; i++) {
         check_file(&s->files[i]);

@@ -110,8 +110,8 @@ TEST(service, every_name_is_taken)
     assert_int_equal(s->check.timeout_ms, 90000);
     assert_int_equal(s->reload.timeout_ms, 500);
     assert_int_equal(s->verify.timeout_ms, 3600 * 1000);
-    assert_int_equal(s->quiet_min_ms, 2000);
-    assert_int_equal(s->quiet_max_ms, 3000);
+    assert_int_equal(s->delays.quiet_min_ms, 2000);
+    assert_int_equal(s->delays.quiet_max_ms, 3000);
     assert_int_equal(s->shrink_max_percent, 20);
     assert_true(s->rollout.mode == ROLLOUT_PERCENT && s->rollout.width == 25);
     assert_int_equal(s->delays.settle_ms, 30000);
@@ -143,7 +143,7 @@ TEST(service, defaults_fit_most_services)
     assert_int_equal(s->check.timeout_ms, 30000);
     assert_int_equal(s->reload.timeout_ms, 0);
     assert_int_equal(s->verify.timeout_ms, 10000);
-    assert_int_equal(s->quiet_max_ms, 4000);
+    assert_int_equal(s->delays.quiet_max_ms, 4000);
     assert_int_equal(s->shrink_max_percent, 50);
     assert_false(s->repairs_drift || s->reports_output);
     service_free(s);

@@ -61,8 +61,8 @@ TEST(ct_settings, templates_with_the_same_command_are_one_service)
     assert_int_equal(c.n, 2);
     assert_int_equal(c.services[0]->n_files, 2);
     assert_int_equal(c.services[0]->rollout.width, 25);
-    assert_int_equal(c.services[0]->quiet_max_ms, 4000);
-    assert_int_equal(c.services[1]->quiet_max_ms, 8000);
+    assert_int_equal(c.services[0]->delays.quiet_max_ms, 4000);
+    assert_int_equal(c.services[1]->delays.quiet_max_ms, 8000);
     assert_string_not_equal(c.services[0]->name, c.services[1]->name);
 }
 

@@ -1,0 +1,208 @@
+/* Tells the program of its files: runs the reloads of a change in their order, each under the guard
+ * which proves it (reload_guard.h). For live keys, `update` may take the place of the service's own
+ * reload. */
+#include <inttypes.h>
+
+#include "argv.h"
+#include "change_undo.h"
+#include "clock.h"
+#include "log.h"
+#include "runner_impl.h"
+#include "service_facts.h"
+#include "unit_command.h"
+
+/* A rollback does not depend on the commands of the version. But without other commands it tries
+ * them, and ignores their failure. */
+static bool borrows_reload(const struct runner *r)
+{
+    return r->terms.undone != NULL && service_first_reload(r->s) == NULL;
+}
+
+static const struct reload *current(const struct runner *r)
+{
+    return &r->reloads.list[r->reloads.next - 1];
+}
+
+static bool is_of_service(const struct runner *r, const struct reload *x)
+{
+    return argv_equal(x->command->argv, r->s->reload.argv);
+}
+
+/* ---- results ---- */
+
+static void note_missing_proof(struct runner *r)
+{
+    const struct service *s = r->s;
+    const char *program = service_proxy_program(s);
+    struct str_list *gaps = &r->evidence.gaps;
+
+    if (service_verifies_stamp(s) || unit_command_restarts(s->reload.argv)) {
+        return;
+    }
+    if (s->proxy.pidfile != NULL) {
+        LIST_ADD(gaps->items, gaps->n) =
+            xstrdup("nothing proves the reload, since pidfile names no master of nginx or HAProxy");
+    } else if (program != NULL) {
+        LIST_ADD(gaps->items, gaps->n) =
+            xasprintf("nothing proves that %s has loaded the files. Use reload = "
+                      "systemd:reload-or-restart %s, or name its master with pidfile = /run/%s.pid",
+                program, program, program);
+    }
+}
+
+static void count_reload(struct runner_updates *u, const char *service)
+{
+    u->counts.of[u->job.outcome]++;
+    if (u->job.outcome != UPDATE_NOT_LIVE) {
+        log_info("the update has become a reload: %s service=%s", u->job.cause, service);
+        free(u->why_reloaded);
+        u->why_reloaded = xstrdup(u->job.cause);
+    }
+}
+
+static void note_own_reload(struct runner *r, const struct service_command *c)
+{
+    r->evidence.is_proven = c->verdict == RELOAD_PROVEN;
+    if (c->ok && c->verdict == RELOAD_UNPROVEN && !r->terms.policy.is_live_only) {
+        note_missing_proof(r);
+    }
+    if (r->s->proxy.socket != NULL) {
+        count_reload(&r->updates, r->s->name);
+    }
+}
+
+static void log_success(struct runner *r, const char *deed, uint64_t took_ms)
+{
+    log_info("%s%s service=%s rev=%" PRId64 " took_ms=%" PRIu64, deed,
+        r->reloads.is_back ? " with the previous files" : "", r->s->name, r->cycle.revision,
+        took_ms);
+    r->times.reloaded_ms = clock_wall_ms();
+}
+
+/* ---- commands ---- */
+
+static void start_next(struct runner *r);
+
+static void on_reload(struct service_command *c)
+{
+    struct runner *r = container_of(c, struct runner, command);
+    struct cycle_event e = runner_command_event(c);
+
+    if (is_of_service(r, current(r)) && !c->found_stopped) {
+        note_own_reload(r, c);
+    }
+    if (r->reloads.next < r->reloads.n && (c->ok || current(r)->may_fail)) {
+        start_next(r);
+        return;
+    }
+    if (c->verdict == RELOAD_SPARED) {
+        log_info("left its stopped unit alone service=%s", r->s->name);
+    } else if (c->ok) {
+        log_success(r, r->terms.policy.is_restart ? "restarted" : "reloaded", c->took_ms);
+    }
+    e.ok = e.ok || borrows_reload(r);
+    e.command.is_proven = r->evidence.is_proven;
+    runner_take(r, e);
+}
+
+static void start_command(struct runner *r)
+{
+    const struct reload *x = current(r);
+    const struct reload_guard guard = {.pidfile = is_of_service(r, x) ? r->s->proxy.pidfile : NULL,
+        .spares_stopped = r->reloads.is_live,
+        .is_rollback = r->reloads.is_back};
+
+    r->command.guard = &guard;
+    service_command_start(&r->command, r->s, x->command, NULL, x->dest, NULL, on_reload);
+    r->command.guard = NULL;
+}
+
+static void on_update(struct proxy_update *u)
+{
+    struct runner *r = container_of(u, struct runner, updates.job);
+
+    if (u->outcome != UPDATE_DONE) {
+        start_command(r);
+        return;
+    }
+    r->updates.counts.of[UPDATE_DONE]++;
+    log_info("updated without a reload service=%s rev=%" PRId64, r->s->name, r->cycle.revision);
+    if (r->reloads.next < r->reloads.n) {
+        start_next(r);
+    } else {
+        runner_take(r, (struct cycle_event){.kind = EVENT_DONE, .ok = true});
+    }
+}
+
+static bool start_update(struct runner *r)
+{
+    struct proxy_update *u = &r->updates.job;
+
+    u->loop = r->command.loop;
+    u->done = on_update;
+    u->outcome = UPDATE_NOT_LIVE;
+    if (r->s->proxy.socket == NULL || !r->reloads.is_live) {
+        return false;
+    }
+    return is_of_service(r, current(r)) && proxy_update_start(u, &r->job.change);
+}
+
+static void start_next(struct runner *r)
+{
+    r->reloads.next++;
+    if (!start_update(r)) {
+        start_command(r);
+    }
+}
+
+static void choose_reloads(struct runner *r, const struct cycle_action *a)
+{
+    struct change *undone = r->terms.undone;
+
+    if (r->terms.policy.is_restart) {
+        reloads_deinit(&r->reloads);
+        LIST_ADD(r->reloads.list, r->reloads.n) = (struct reload){.command = &r->s->restart};
+    } else if (undone != NULL) {
+        change_undo_add(undone, &r->job.change, a->is_back);
+        reloads_choose(&r->reloads, undone, borrows_reload(r) ? undone->s : r->s, true);
+    } else {
+        reloads_choose(&r->reloads, &r->job.change, r->s, a->is_back);
+        r->reloads.is_live = a->is_live;
+    }
+}
+
+bool runner_start_reload(struct runner *r, const struct cycle_action *a)
+{
+    choose_reloads(r, a);
+    if (!r->terms.policy.is_live_only) { /* else the turn still needs the evidence of its version */
+        runner_clear_evidence(r);
+    }
+    r->command.stamp = r->stamp;
+    r->command.request.is_back = r->reloads.is_back;
+    if (!r->reloads.is_back) {
+        r->times.tried_ms = clock_wall_ms();
+    }
+    if (r->reloads.n > 0) {
+        start_next(r);
+    }
+    return r->reloads.n > 0;
+}
+
+void runner_clear_evidence(struct runner *r)
+{
+    str_list_deinit(&r->evidence.gaps);
+    r->evidence = (struct reload_evidence){0};
+}
+
+const struct reload_evidence *runner_evidence(const struct runner *r)
+{
+    return &r->evidence;
+}
+
+void runner_deinit_reloads(struct runner *r)
+{
+    runner_clear_evidence(r);
+    reloads_deinit(&r->reloads);
+    proxy_update_deinit(&r->updates.job);
+    free(r->updates.why_reloaded);
+}
