@@ -107,7 +107,7 @@ class FiveHosts(unittest.TestCase):
             until(LIMIT_S, "the port is taken", lambda: fourth.run("curl -s localhost:8081", check=False).returncode == 0, 0.1)
             done = first.run("cd /root; sed -i s/8080/8081/ site/values.yaml; decree apply site --yes", check=False)
             self.assertEqual(done.returncode, REFUSED, done.stdout)
-            self.assertRegex(done.stdout, r"(?s)failed +web4: nginx: verify-failed.*Nothing is written")
+            self.assertRegex(done.stdout, r"(?s)failed +web4: nginx: reload-failed.*Address already in use.*Nothing is written")
             self.assertEqual(state(), before)
             self.assertEqual(first.run("decree get --raw _decree/site/versions/head").stdout, "1")
 

@@ -1,0 +1,4 @@
+decree_integration_test(haproxy_updates)
+decree_integration_test(proven_reloads)
+decree_python_test(integration/haproxy_updates_long haproxy_updates LONG TIMEOUT 900 ENV DECREE_CHANGES=500)
+decree_python_test(integration/proven_reloads_long proven_reloads LONG TIMEOUT 1800 ENV DECREE_RELOADS=200)
