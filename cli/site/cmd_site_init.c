@@ -1,5 +1,5 @@
 /* site init writes the smallest site that shows the whole way: a value, a template, and a service
- * that checks, reloads and verifies. */
+ * that checks and reloads. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -24,12 +24,10 @@ static const struct {
         "  port: 8080\n"
         "  greeting: hello\n"},
     {"web/conf.d/nginx.conf",
-        "# A service of the group web. Its hosts need nginx and curl.\n"
+        "# A service of the group web. Its hosts need nginx.\n"
         "[service]\n"
-        "shell  = yes\n"
         "check  = nginx -t -q\n"
         "reload = systemd:reload-or-restart nginx.service\n"
-        "verify = curl -fsS http://127.0.0.1:8079/ | grep -q {{stamp}}\n"
         "\n"
         "[file hello]\n"
         "src  = hello.conf.tmpl\n"
@@ -40,13 +38,6 @@ static const struct {
         "    listen {{value \"/web/port\" | atoi}};\n"
         "    return 200 {{printf \"%s from %s\\n\" (value \"/web/greeting\") hostname | printf "
         "\"%q\"}};\n"
-        "}\n"
-        "\n"
-        "# verify reads the stamp here. It proves that nginx has loaded this very file.\n"
-        "server {\n"
-        "    listen 127.0.0.1:8079;\n"
-        "    access_log off;\n"
-        "    return 200 \"{{stamp}}\\n\";\n"
         "}\n"},
 };
 
@@ -83,7 +74,7 @@ static int run_init(struct cli *cli, const struct args *args)
         ? cmd_fail(r, &e)
         : cmd_say(cli, json_pack("{s:s}", "group", "web"),
               "%s has a site in which the group web serves a greeting on port 8080. Next:\n\n"
-              "  decree token create --agent --group web   # for each host with nginx and curl\n"
+              "  decree token create --agent --group web   # for each host with nginx\n"
               "  decree apply %s\n",
               word, word);
 }
