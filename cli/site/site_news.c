@@ -99,6 +99,9 @@ static void note_references(struct site_news *news, const struct site *s,
 /* Returns the name of a feature of release 0.4.0, or NULL. */
 static const char *feature_of_0_4(const struct service *s, const struct service_file *f)
 {
+    if (s->proxy.pidfile != NULL || s->proxy.socket != NULL) {
+        return s->proxy.socket != NULL ? "update" : "pidfile";
+    }
     if (f->tree != NULL && f->kind == FILE_LINK) {
         return "a link in a tree";
     }
