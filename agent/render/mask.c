@@ -55,6 +55,10 @@ static void add_quoted(struct mask *m, struct bytes value)
     _cleanup_strbuf_ struct strbuf html = {0};
     struct bytes inner = text != NULL ? bytes_make(text + 1, strlen(text) - 2) : (struct bytes){0};
 
+    add_lines(&m->pieces, inner, MASK_BYTES_MIN);
+    if (text == NULL || strpbrk(text, "<>&") == NULL) {
+        return;
+    }
     for (size_t i = 0; i < inner.len; i++) {
         if (strchr("<>&", inner.data[i]) != NULL) {
             strbuf_printf(&html, "\\u%04x", inner.data[i]);
@@ -62,10 +66,7 @@ static void add_quoted(struct mask *m, struct bytes value)
             strbuf_append(&html, inner.data + i, 1);
         }
     }
-    add_lines(&m->pieces, inner, MASK_BYTES_MIN);
-    if (html.len != inner.len) {
-        add_lines(&m->pieces, strbuf_bytes(&html), MASK_BYTES_MIN);
-    }
+    add_lines(&m->pieces, strbuf_bytes(&html), MASK_BYTES_MIN);
 }
 
 /* jansson limits the depth. */

@@ -7,10 +7,11 @@
 
 #include "alloc.h"
 
-/* The tags are small enough for the processor's cache, and spare most searches the slots. */
+/* Most searches end at the filter, which is small enough for the processor's cache. */
 struct run_set {
-    uint64_t *slots; /* owned */
-    uint8_t *tags;   /* owned; 0: the slot is free; else TAG_USED, bits of the hash, TAG_FOUND */
+    uint64_t *slots; /* owned, as are the next two */
+    uint8_t *tags;   /* of each slot: TAG_USED, TAG_FOUND and further bits of the hash */
+    uint8_t *filter; /* a bit for the hash of each run, 8 for each slot */
     unsigned bits;   /* of a position */
 };
 
@@ -18,13 +19,14 @@ enum { TAG_USED = 0x40, TAG_FOUND = 0x80, TAG_HASH_BITS = 6 };
 
 static struct run_set run_set_make(size_t n_runs)
 {
-    struct run_set set = {.bits = 14}; /* in a sparse set, most searches end at the first tag */
+    struct run_set set = {.bits = 14};
 
     while (((size_t)1 << set.bits) / 2 < n_runs) {
         set.bits++;
     }
     set.slots = xcalloc((size_t)1 << set.bits, sizeof(*set.slots));
     set.tags = xcalloc((size_t)1 << set.bits, sizeof(*set.tags));
+    set.filter = xcalloc((size_t)1 << set.bits, sizeof(*set.filter));
     return set;
 }
 
@@ -32,6 +34,7 @@ static void run_set_deinit(struct run_set *set)
 {
     free(set->slots);
     free(set->tags);
+    free(set->filter);
 }
 
 /* Returns the tag of the run, or NULL if the run is absent and is not added. */
@@ -41,7 +44,13 @@ static inline uint8_t *run_set_find(const struct run_set *set, uint64_t run, boo
     const uint64_t hash = mixed >> (64 - set->bits - TAG_HASH_BITS);
     const uint8_t tag = (uint8_t)(TAG_USED | hash % TAG_USED);
     size_t at = (size_t)(hash >> TAG_HASH_BITS);
+    const uint8_t bit = (uint8_t)(1U << hash % 8);
 
+    if (adds) {
+        set->filter[at] |= bit;
+    } else if ((set->filter[at] & bit) == 0) {
+        return NULL;
+    }
     for (; set->tags[at] != 0; at = (at + 1) & (((size_t)1 << set->bits) - 1)) {
         if ((set->tags[at] & ~TAG_FOUND) == tag && set->slots[at] == run) {
             return &set->tags[at];
