@@ -8,12 +8,13 @@ decree_library(cli
         common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         common/login_reach.c common/login_variable.c
+        common/cluster_name.c common/kept_logins.c common/named_login.c
         wait/arrival.c wait/awaited_write.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
         keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
-        trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c
+        trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c trees/encrypted.c
         locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/output_tail.c
         locks/lasting_lock.c locks/once_calendar.c locks/run_as.c locks/session.c locks/slot.c
@@ -31,7 +32,7 @@ decree_library(cli
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
-        cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/child.c cluster/new_file.c
+        cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/child.c cluster/new_file.c cluster/store_user.c
         command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format

@@ -32,6 +32,7 @@ const struct command_row commands[] = {
                     "decree site diff old/ site/ --rendered --hosts hosts.json\n"},
     {.command = &cmd_site_revert, .examples = "decree site revert\ndecree site revert 7\n"},
     {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
+    {.command = &cmd_site_cluster, .examples = "decree site cluster production\n"},
     {.command = &cmd_site_freeze,
         .examples = "decree site freeze -m 'sale until Monday' --for 3d\n"},
     {.command = &cmd_site_unfreeze, .examples = "decree site unfreeze\n"},

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster_name.h"
+#include "cmd_site.h"
 #include "command_table.h"
 #include "commands.h"
 #include "complete.h"
@@ -34,8 +36,51 @@ static const char *read_setting(const struct args *args, enum flag_id id, const 
     return args_has(args, id) ? args->values[id] : getenv(variable);
 }
 
+/* An empty flag is an error: a script has probably forgotten to set a variable. */
+static int read_cluster(struct cli *cli, const struct args *args, struct err *reterr)
+{
+    const char *name;
+
+    if (args_has(args, FLAG_TO)) { /* also for a gate, or the command of a lock */
+        (void)setenv(CLUSTER_VARIABLE, args->values[FLAG_TO], 1);
+    }
+    name = getenv(CLUSTER_VARIABLE);
+    if (name == NULL || (name[0] == '\0' && !args_has(args, FLAG_TO))) {
+        return 0;
+    }
+    if (cluster_name_check(name, reterr) < 0) {
+        err_prefix(reterr, "%s", args_has(args, FLAG_TO) ? "--to" : CLUSTER_VARIABLE);
+        return -EINVAL;
+    }
+    cli->cluster = name;
+    return 0;
+}
+
+/* The name that the store must have, or NULL. Some commands work without a store. */
+static const char *expected_cluster(
+    const struct cli *cli, const struct command *command, const struct args *args)
+{
+    static const struct command *const offline[] = {&cmd_site_init, &cmd_site_check,
+        &cmd_site_render, &cmd_snapshot_status, &cmd_snapshot_restore, &cmd_backup_status,
+        &cmd_backup_restore, &cmd_version};
+
+    for (size_t i = 0; i < ARRAY_SIZE(offline); i++) {
+        if (command == offline[i]) {
+            return NULL;
+        }
+    }
+    if (command == &cmd_login && login_is_token(args->words[0])) {
+        return NULL;
+    }
+    if (command == &cmd_pause || command == &cmd_unpause) {
+        return args->n_words > 0 || args_has(args, FLAG_ONLY_GROUP) ? cli->cluster : NULL;
+    }
+    return args_has(args, FLAG_RENDERED) ? NULL : cli->cluster;
+}
+
 /* Prepares the context of the command. cli->rpc is the caller's to free. */
-static int cli_prepare(struct cli *cli, const struct args *args, struct err *reterr)
+static int cli_prepare(
+    struct cli *cli, const struct command *command, const struct args *args, struct err *reterr)
 {
     const char *endpoints = read_setting(args, FLAG_ENDPOINTS, "DECREE_ENDPOINTS");
     int r;
@@ -45,7 +90,8 @@ static int cli_prepare(struct cli *cli, const struct args *args, struct err *ret
     cli->endpoints = cli->endpoints_given ? endpoints : "http://127.0.0.1:2379";
     cli->tls = tls_files_of(read_setting(args, FLAG_CACERT, "DECREE_CACERT"),
         read_setting(args, FLAG_CERT, "DECREE_CERT"), read_setting(args, FLAG_KEY, "DECREE_KEY"));
-    r = login_find_credentials(cli, args, reterr);
+    r = read_cluster(cli, args, reterr);
+    r = r < 0 ? r : login_find_credentials(cli, args, expected_cluster(cli, command, args), reterr);
     r = r < 0 ? r : read_format(args, &cli->format, reterr);
     r = r < 0 ? r : args_duration(args, FLAG_TIMEOUT, &cli->timeout_ms, reterr);
     if (r < 0) {
@@ -88,7 +134,11 @@ int main(int argc, char **argv)
     if (command == &cmd_help) {
         return help_explain(args.n_words, args.words);
     }
-    exit_code = cli_prepare(&cli, &args, &e) < 0 ? -EINVAL : login_begin(&cli, &args, &e);
+    exit_code = cli_prepare(&cli, command, &args, &e) < 0 ? -EINVAL : login_begin(&cli, &args, &e);
+    /* A login can read the name only when it has succeeded. */
+    if (exit_code == 0 && command != &cmd_login && expected_cluster(&cli, command, &args) != NULL) {
+        exit_code = cluster_name_expect(cli.rpc, cli.cluster, &e);
+    }
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
     login_advise(&cli, exit_code);
     rpc_free(cli.rpc);

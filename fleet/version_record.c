@@ -29,7 +29,8 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .digest = field_text(a, json, "digest"),
         .has_pieces = field_flag(json, "pieces"),
         .secret_shapes = field_bytes(a, json, "secret_shapes"),
-        .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors")},
+        .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors"),
+            field_flag(json, "uncommitted")},
         .left = field_count(json, "left"),
         .after = field_count(json, "after"),
         .restarted = field_text(a, json, "restarted"),
@@ -64,6 +65,7 @@ static json_t *common_json(const struct version_record *v)
     field_set_text(json, "release", v->release);
     field_set_text(json, "user", v->user);
     field_set_text(json, "commit", v->checkout.commit);
+    field_set_flag(json, "uncommitted", v->checkout.has_changes);
     field_set_texts(json, "failed", v->failed);
     if (v->number == 0) {
         field_set_text(json, "restarted", v->restarted);

@@ -18,6 +18,7 @@ struct version_secret {
 struct checkout {
     const char *commit;
     const char *ancestors; /* their first digits, each after a blank */
+    bool has_changes;      /* the site differs from the commit */
 };
 
 struct version_record {

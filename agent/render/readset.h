@@ -24,6 +24,8 @@ struct readset {
     struct bytes marks; /* of secrets; given, and borrowed for the next render */
     /* Given; as in struct template_env. May be NULL. */
     void (*on_derived)(void *data, struct bytes input, struct bytes output);
+    /* Given; gets each key and prefix of the store that a render asks for. May be NULL. */
+    void (*on_read)(void *data, struct bytes key, bool is_prefix);
     void *data;
 };
 

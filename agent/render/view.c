@@ -155,6 +155,9 @@ void view_note_read(struct view *v, struct bytes key, bool is_prefix)
     if (v->reads == NULL) {
         return;
     }
+    if (v->reads->on_read != NULL) {
+        v->reads->on_read(v->reads->data, key, is_prefix);
+    }
     is_news = is_prefix ? readset_add_prefix(v->reads, key) : readset_add_key(v->reads, key);
     kind = service_kind_of(v->s, key);
     v->begins_list = is_prefix && kind != INPUT_LIVE;

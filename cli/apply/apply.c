@@ -10,13 +10,23 @@
 #include "secret_marks.h"
 #include "site_freeze.h"
 
-static const struct version_record no_version = {.digest = "", .author = "", .checkout = {"", ""}};
+static const struct version_record no_version = {
+    .digest = "", .author = "", .checkout = {"", "", false}};
 
-static const char *keep_escaped(struct apply *a, const char *text)
+/* Cuts a long message between two characters. */
+static const char *keep_message(struct apply *a, const char *text)
 {
-    _cleanup_free_ char *escaped = text_escaped(bytes_str(text != NULL ? text : ""));
+    enum { MESSAGE_BYTES_MAX = 200 };
+    const struct bytes whole = bytes_str(text != NULL ? text : "");
+    _cleanup_strbuf_ struct strbuf kept = {0};
+    size_t len = MIN(whole.len, (size_t)MESSAGE_BYTES_MAX);
 
-    return text_keep(&a->memory, escaped);
+    while (len > 0 && (whole.data[len] & 0xc0) == 0x80) {
+        len--;
+    }
+    text_escape(&kept, bytes_make(whole.data, len));
+    strbuf_append_str(&kept, len < whole.len ? "…" : "");
+    return text_keep(&a->memory, strbuf_cstr(&kept));
 }
 
 static enum plan_manner manner_of(const struct apply_options *o)
@@ -44,7 +54,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .positions = json_object(),
         .unproven = json_object()};
     a->record.author = text_keep(&a->memory, author);
-    a->record.message = keep_escaped(a, options->message);
+    a->record.message = keep_message(a, options->message);
 }
 
 void apply_deinit(struct apply *a)
@@ -133,6 +143,20 @@ static int check_authentication(struct apply *a)
     return r;
 }
 
+/* A revert or a restart brings no new site, so it goes to any cluster. */
+static int check_cluster(struct apply *a)
+{
+    int r = cluster_name_read(a->cli->rpc, &a->cluster, &a->error);
+
+    if (r == 0 && a->options.directory != NULL) {
+        r = site_check_cluster(&a->site, a->cluster.text, &a->error);
+    }
+    if (r == 0 && a->cluster.text[0] != '\0') {
+        apply_say(a, "Cluster: %s\n\n", a->cluster.text);
+    }
+    return r;
+}
+
 int apply_check_freeze(struct apply *a)
 {
     const struct apply_options *o = &a->options;
@@ -150,6 +174,7 @@ int apply_read_store(struct apply *a)
     const struct version_record *head;
     int r = check_authentication(a);
 
+    r = r != 0 ? r : check_cluster(a);
     r = r != 0 ? r : open_plan_make_way(&a->plan, &a->error);
     r = r != 0 ? r : versions_read(rpc, &a->versions, &a->error);
     head = a->versions.n > 0 ? &a->versions.all[0] : NULL;

@@ -6,6 +6,7 @@
 
 #include "apply_options.h"
 #include "apply_result.h"
+#include "cluster_name.h"
 #include "commands.h"
 #include "open_plan.h"
 #include "plan_answers.h"
@@ -43,6 +44,7 @@ struct apply_groups {
     json_t *changed_at;  /* {GROUP: the revision of its last version} */
     json_t *touched;     /* {GROUP: true}: its hosts must read this version */
     struct texts failed; /* these hosts still have the files of an earlier version */
+    bool is_restored;    /* no version has followed the restore of a backup */
 };
 
 /* apply_publish.c fills it. */
@@ -72,6 +74,7 @@ struct apply {
     struct apply_revert revert;
 
     /* in the store */
+    struct cluster_name cluster;
     struct versions versions;
     const struct version_record *head; /* before the first version, it is all zero */
     struct site last;

@@ -39,6 +39,7 @@ static void take_group(struct apply *a, const struct tree *stored, const char *g
     }
     /* After a restore, its hosts wait for the next version. */
     if (revision_of(find_key(stored, group, SITE_RESTORED)) >= changed_at) {
+        a->reach.is_restored = true;
         touch(a, group);
     }
 }

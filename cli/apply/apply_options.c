@@ -6,7 +6,7 @@
 
 #include "arrival.h"
 
-enum { MESSAGE_BYTES_MAX = 200, GATE_INTERVAL_MS = 30 * 1000 };
+enum { GATE_INTERVAL_MS = 30 * 1000 };
 
 static int check(const struct apply_options *o, struct err *reterr)
 {
@@ -22,9 +22,6 @@ static int check(const struct apply_options *o, struct err *reterr)
     if (o->has_max_failures && o->writes_first) {
         return err_set(reterr, -EINVAL,
             "--max-failures counts failures before the write, and --write-first tests nothing");
-    }
-    if (o->message != NULL && strlen(o->message) > MESSAGE_BYTES_MAX) {
-        return err_set(reterr, -EINVAL, "--message has at most %d bytes", MESSAGE_BYTES_MAX);
     }
     return 0;
 }

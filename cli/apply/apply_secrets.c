@@ -257,6 +257,17 @@ static void find_shapes(struct apply *a, struct tree *ret)
     a->secrets.needs_record = !bytes_eq(a->record.secret_shapes, a->head->secret_shapes);
 }
 
+static void warn_of_restore(struct apply *a)
+{
+    const bool has_secrets = a->site.n_marks > 0 || a->last.secrets.values.n > 0;
+
+    if (a->reach.is_restored && has_secrets && a->options.secrets_path == NULL) {
+        apply_warn(a,
+            BYTES_LITERAL("the cluster was restored, so the hosts get the secrets of the backup. "
+                          "If a secret has changed since, apply the site with --secrets"));
+    }
+}
+
 int apply_read_secrets(struct apply *a)
 {
     _cleanup_shaped_ struct shaped all = {0};
@@ -270,8 +281,9 @@ int apply_read_secrets(struct apply *a)
     tree_add_all(&all.values, &a->secrets.supplied.values);
     find_shapes(a, &all.shapes);
     site_set_secrets(&a->site, &all);
+    warn_of_restore(a);
     if (!a->options.is_revert) {
-        site_lint_secrets(&a->site, &warnings);
+        site_lint_secrets(&a->site, &a->secrets.supplied.values, &warnings);
         apply_warn(a, strbuf_bytes(&warnings));
     }
     return 0;

@@ -46,7 +46,8 @@ static int confirm(struct apply *a, const char *question)
             "nobody can be asked, so nothing is written: add --yes or --dry-run");
     }
     plan_queue_leave(&a->plan.queue);
-    (void)fprintf(stderr, "%s [y/N] ", question);
+    (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->cluster.text[0] != '\0' ? " in " : "",
+        a->cluster.text);
     while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
     if (input.revents != 0 && fgets(answer, sizeof(answer), stdin) == NULL) {
         answer[0] = '\0';
@@ -67,7 +68,7 @@ static int ask_for_consent(struct run *run)
         return 0;
     }
     open_plan_end(&a->plan);
-    return confirm(a, a->options.is_revert ? "Go back to that version?" : "Apply this version?");
+    return confirm(a, a->options.is_revert ? "Go back to that version" : "Apply this version");
 }
 
 /* The hosts read the keys of the plan themselves. Without consent they go untested. */
@@ -85,7 +86,7 @@ static int grant_for_plan(struct apply *a)
         return 0;
     }
     if (!has_consent(a)) {
-        r = confirm(a, "Grant the new permissions, so that the hosts can test this version?");
+        r = confirm(a, "Grant the new permissions, so that the hosts can test this version");
     }
     return r != 0 ? r : apply_grant_early(a);
 }
@@ -356,13 +357,12 @@ static int run_revert(struct run *run)
 
 static int read_directory(struct apply *a)
 {
-    int r = site_read_directory(&a->site, a->options.directory, &a->error);
+    int r = site_load(&a->site, a->options.directory, a->cli->cluster, &a->error);
 
-    r = r != 0 ? r : site_parse(&a->site, &a->error);
     r = r != 0 ? r : site_check_sizes(&a->site, &a->error);
     if (r == 0) {
         site_lint(&a->site);
-        a->record.checkout = checkout_read(&a->memory, a->options.directory);
+        a->record.checkout = checkout_read(&a->memory, a->options.directory, &a->site.files);
     }
     apply_warn(a, strbuf_bytes(&a->site.warnings));
     return r != 0 ? r : check_faults(a, "");

@@ -12,6 +12,7 @@
 #include "apply.h"
 #include "list_diff.h"
 #include "secret_record.h"
+#include "shape.h"
 #include "site_derived.h"
 #include "site_diff.h"
 #include "table.h"
@@ -124,6 +125,22 @@ static bool may_be_older_secret(const struct apply *a, struct key_change k)
     return k.before != NULL && !site_is_default(tree_find(&a->last.values, k.key));
 }
 
+/* The same bytes mean something else with quotes around them. */
+static void name_new_type(struct apply *a, struct key_change k)
+{
+    const bool was_boolean = shapes_find(&a->last.secrets.shapes, k.key).kind == SHAPE_BOOL;
+    const bool is_boolean = shapes_find(&a->site.secrets.shapes, k.key).kind == SHAPE_BOOL;
+
+    if (was_boolean == is_boolean || tree_find(&a->last.secrets.values, k.key) == NULL) {
+        return;
+    }
+    if (same_value(k.before, k.after)) {
+        site_diff_value(k, NULL, k.key, a->result.values, &a->result.text);
+        strbuf_append_str(&a->result.text,
+            is_boolean ? "    a text becomes a boolean\n" : "    a boolean becomes a text\n");
+    }
+}
+
 static void compare_key(struct apply *a, struct bytes key, struct list_diff *rows)
 {
     const struct states s = states_of(a, key);
@@ -131,6 +148,7 @@ static void compare_key(struct apply *a, struct bytes key, struct list_diff *row
 
     if (tree_find(&a->secrets.supplied.values, key) != NULL) {
         secret_record_add(a, s, is_written);
+        name_new_type(a, s.k);
     }
     if (is_written && may_be_older_secret(a, s.k)) {
         secret_record_warn_of_older(a, s);

@@ -103,7 +103,7 @@ int backup_examine(struct backup *b, struct err *reterr)
 {
     int code;
     char input[] = "/dev/stdin";
-    json_auto_t *facts = snapshot_examine(input, b->fd, &code);
+    json_auto_t *facts = snapshot_examine(input, b->fd, true, &code);
 
     if (code != EXIT_DONE || !json_is_object(facts)) {
         return err_set(reterr, code == EXIT_SAID_NO ? CMD_SAID_NO : -EIO,

@@ -21,6 +21,7 @@
 #include "clock.h"
 #include "file.h"
 #include "new_file.h"
+#include "store_user.h"
 #include "table.h"
 
 enum {
@@ -191,7 +192,7 @@ static int run_save(struct cli *cli, const struct args *args)
 
 /* ---- what decreed does ---- */
 
-json_t *snapshot_examine(char *path, int in, int *ret_code)
+json_t *snapshot_examine(char *path, int in, bool is_scratch, int *ret_code)
 {
     int pipe_fds[2], status;
     json_t *reply;
@@ -204,6 +205,9 @@ json_t *snapshot_examine(char *path, int in, int *ret_code)
     if (pid == 0) {
         (void)dup2(in, STDIN_FILENO);
         (void)dup2(pipe_fds[1], STDOUT_FILENO);
+        if (is_scratch) {
+            store_user_become((const char *const[]){"decreed", "snapshot", "status", path, NULL});
+        }
         cmd_become("decreed", "snapshot", "status", &path, 1);
     }
     (void)close(pipe_fds[1]);
@@ -247,7 +251,7 @@ static void print_status(const struct cli *cli, const json_t *info)
 static int run_status(struct cli *cli, const struct args *args)
 {
     int code;
-    json_auto_t *info = snapshot_examine(args->words[0], STDIN_FILENO, &code);
+    json_auto_t *info = snapshot_examine(args->words[0], STDIN_FILENO, false, &code);
 
     if (code == EXIT_DONE && json_is_object(info)) {
         if (cli->format == OUTPUT_JSON) {

@@ -8,6 +8,7 @@
 #include "backup_report.h"
 #include "buf.h"
 #include "cmd_jobs.h"
+#include "cluster_name.h"
 #include "hosts_table.h"
 #include "lasting_lock.h"
 #include "member.h"
@@ -239,6 +240,21 @@ static void print_site(struct cli *cli)
     (void)putchar('\n');
 }
 
+static void show_name(const struct cli *cli, json_t *rows)
+{
+    struct cluster_name name;
+
+    if (cluster_name_read(cli->rpc, &name, NULL) != 0 || name.text[0] == '\0') {
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        (void)json_object_set_new(json_array_get(rows, i), "cluster", json_string(name.text));
+    }
+    if (cli->format != OUTPUT_JSON) {
+        (void)printf("Cluster: %s\n\n", name.text);
+    }
+}
+
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
     json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL;
@@ -250,6 +266,9 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     s.backups = backups = list != NULL ? backup_report_read(cli->rpc) : NULL;
     survey_ask_others(&s, cli);
     survey_mark_relays(&s);
+    if (list != NULL) {
+        show_name(cli, rows);
+    }
     if (list != NULL && cli->format != OUTPUT_JSON) {
         print_site(cli);
         jobs_print_troubled(cli);

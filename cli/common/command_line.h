@@ -28,6 +28,7 @@ enum exit_code {
 #define FLAGS(X)                                                                                   \
     X(ENDPOINTS, "endpoints", 0, "URLS",                                                           \
         "https://HOST:PORT, http://… or unix:///PATH, with commas between (DECREE_ENDPOINTS)")     \
+    X(TO, "to", 0, "CLUSTER", "use the login of this cluster, and fail at any other (DECREE_TO)")  \
     X(CACERT, "cacert", 0, "FILE",                                                                 \
         "CAs of https:// endpoints [the CAs of this host] (DECREE_CACERT)")                        \
     X(CERT, "cert", 0, "FILE", "your certificate, if the store asks for it (DECREE_CERT)")         \
@@ -81,6 +82,7 @@ enum exit_code {
         "in place of site.conf's: each wave goes up to a share of each group, as 10%,50%")         \
     X(BAKE, "bake", 0, "DURATION",                                                                 \
         "in place of site.conf's: the wait after the canaries, and after each wave")               \
+    X(REMOVE_NAME, "remove", 0, NULL, "take the name away")                                        \
     X(IGNORE_FREEZE, "ignore-freeze", 0, NULL, "apply although the site is frozen")                \
     X(REASON, "message", 'm', "REASON", "why; other operators see it")                             \
     X(HOLD_FOR, "for", 0, "DURATION", "end by itself after this time, like 2h [never]")            \
@@ -236,6 +238,7 @@ struct cli {
     struct rpc *rpc;
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;
+    const char *cluster; /* of --to or its variable; or NULL */
     struct tls_files tls;
     struct this_host *host; /* owned; `endpoints` and `tls` may point here */
     enum cli_standing standing;

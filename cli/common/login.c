@@ -1,9 +1,9 @@
 /* A kept login is a file in the user's home, readable by nobody else:
  *
- *     {"endpoints": "http://…", "token": "…", "members": […], "ca": "…"}
+ *     {"endpoints": "http://…", "token": "…", "members": […], "ca": "…", "cacert": "…"}
  *
  * Another cluster must not see the token (login_reach.h). A login with a token for joining
- * keeps a certificate beside this file (client/credentials.h). */
+ * keeps a certificate beside this file (kept_logins.h). */
 #include "login.h"
 
 #include <errno.h>
@@ -16,11 +16,11 @@
 #include "cert.h"
 #include "commands.h"
 #include "file.h"
+#include "kept_logins.h"
 #include "login_reach.h"
 #include "login_variable.h"
+#include "named_login.h"
 #include "this_host.h"
-
-#define NO_HOME "HOME is not set, so the login cannot be kept"
 
 enum { PASSWORD_LINE_MAX = 1024 };
 
@@ -111,37 +111,43 @@ int login_authenticate(struct cli *cli, const char *user, struct err *reterr)
 
 /* ---- the kept login ---- */
 
-/* The caller's; NULL without a home. */
-static char *login_directory(void)
-{
-    const char *home = getenv("HOME");
-
-    return home != NULL && home[0] == '/' ? xasprintf("%s/.config/decree", home) : NULL;
-}
-
 static char *kept_token(const struct cli *cli)
 {
-    _cleanup_free_ char *directory = login_directory();
-    _cleanup_free_ char *text = directory != NULL ? file_load(directory, "login") : NULL;
-    json_auto_t *kept = text != NULL ? json_loads(text, 0, NULL) : NULL;
+    _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_PASSWORD);
 
-    return login_reach_covers(cli, kept) ? xstrdup(v3_text(kept, "token")) : NULL;
+    for (size_t i = 0; i < places.n; i++) {
+        json_auto_t *kept = kept_login_read(places.items[i]);
+
+        if (login_reach_covers(cli, kept)) {
+            return xstrdup(v3_text(kept, "token"));
+        }
+    }
+    return NULL;
 }
 
 static int keep(const struct cli *cli, struct err *reterr)
 {
-    _cleanup_free_ char *directory = login_directory();
+    _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_PASSWORD);
     json_auto_t *kept = json_pack("{s:s, s:s}", "endpoints", cli->endpoints, "token", cli->token);
-    _cleanup_free_ char *text = NULL;
-    int r;
 
-    if (directory == NULL) {
-        return err_set(reterr, -EINVAL, NO_HOME);
-    }
     login_reach_note(cli, kept);
-    text = json_dumps(kept, JSON_COMPACT);
-    r = dir_make(directory, reterr);
-    return r < 0 ? r : file_save(directory, "login", bytes_str(text), reterr);
+    for (size_t i = 0; i < places.n; i++) {
+        json_auto_t *earlier = kept_login_read(places.items[i]);
+
+        if (login_reach_covers(cli, earlier)) {
+            kept_login_remove(places.items[i], LOGIN_PASSWORD);
+        }
+    }
+    return kept_logins_add_password(kept, reterr);
+}
+
+static void say_cluster(const char *kind)
+{
+    const struct cluster_name name = named_login_learn(kind);
+
+    if (name.text[0] != '\0') {
+        (void)printf("This is the cluster %s. To choose it, add --to %s\n", name.text, name.text);
+    }
 }
 
 /* ---- certificates ---- */
@@ -215,15 +221,32 @@ static void use(struct cli *cli, const struct args *args, const char *endpoints,
     cli->endpoints = cli->endpoints_given || endpoints == NULL ? cli->endpoints : endpoints;
 }
 
-static void find_on_host(struct cli *cli, const struct args *args)
+/* Known endpoints come first, since each test of a CA takes a connection. */
+static bool find_kept(struct cli *cli, const char *member_ca)
 {
-    _cleanup_free_ char *home = login_directory();
+    _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
+
+    for (size_t i = 0; i < places.n; i++) {
+        if (find_in(cli, places.items[i]) && is_kept_cluster(cli)) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < places.n; i++) {
+        if (find_in(cli, places.items[i]) && belongs_to_cluster(cli, member_ca)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void find_on_host(struct cli *cli, const struct args *args, bool takes_kept)
+{
     struct credentials *c = &cli->credentials;
     struct tls_files tls, member = {0};
     const char *endpoints = this_host_endpoints(cli->host, &tls);
     bool is_member = this_host_member_files(cli->host, cli->endpoints, &member);
 
-    if (find_in(cli, home) && belongs_to_cluster(cli, member.ca)) {
+    if (takes_kept && find_kept(cli, member.ca)) {
         if (cli->endpoints_given && login_reach_is_all_tls(cli->endpoints)) {
             prefer_endpoints(c, cli->endpoints);
         }
@@ -242,16 +265,47 @@ static void find_on_host(struct cli *cli, const struct args *args)
     }
 }
 
-int login_find_credentials(struct cli *cli, const struct args *args, struct err *reterr)
+/* Without a kept login for this cluster, the member or the agent of this host may belong to it. */
+static int find_named(
+    struct cli *cli, const struct args *args, const char *cluster, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf others = {0};
+    struct credentials *c = &cli->credentials;
+    const char *fallback = cli->endpoints;
+
+    if (named_login_find(cluster, c, &others)) {
+        if (c->cert != NULL) {
+            (void)credentials_refresh(c, NULL);
+        }
+        use(cli, args, c->endpoints, credentials_files(c));
+        return 0;
+    }
+    find_on_host(cli, args, false);
+    if (others.len == 0 || cli->endpoints != fallback) {
+        return 0;
+    }
+    return err_set(reterr, -EINVAL,
+        "you have no login for a cluster named %s, only for %s. Log in there with decree login, "
+        "or let root name the cluster with decree site cluster",
+        cluster, strbuf_cstr(&others));
+}
+
+int login_find_credentials(
+    struct cli *cli, const struct args *args, const char *cluster, struct err *reterr)
 {
     const char *word = getenv(LOGIN_VARIABLE);
+    /* The command that makes a new value must work while the old value is broken. */
+    const bool has_variable = word != NULL && word[0] != '\0' && !args_has(args, FLAG_PRINT_LOGIN);
+    const bool is_given = has_variable || cli->endpoints_given || cli->tls.cert != NULL;
 
+    if (cluster != NULL && !is_given) {
+        return find_named(cli, args, cluster, reterr);
+    }
     if (cli->tls.ca != NULL || cli->tls.cert != NULL) {
         return 0;
     }
-    /* The command that makes a new value must work while the old value is broken. */
-    if (word == NULL || word[0] == '\0' || args_has(args, FLAG_PRINT_LOGIN)) {
-        find_on_host(cli, args);
+    if (!has_variable) {
+        find_on_host(cli, args, true);
         return 0;
     }
     if (login_variable_read(word, &cli->credentials, reterr) < 0) {
@@ -314,29 +368,22 @@ static int print_login(const struct cli *cli, const char *text)
 
 static int login_with_token(const char *text)
 {
-    _cleanup_free_ char *home = login_directory(), *cert = NULL, *kept = NULL;
+    _cleanup_free_ char *cert = NULL;
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_credentials_ struct credentials c = {0};
     _cleanup_err_ struct err e = {0};
     struct cert_facts facts = {0};
     int r = parse_user_token(text, &token, &e);
 
-    if (r == 0 && home == NULL) {
-        r = err_set(&e, -EINVAL, NO_HOME);
-    }
-    if (r == 0) {
-        (void)credentials_init(&c, home);
-        r = credentials_join(&c, &(struct credentials_request){.token = &token, .name = ""}, &e);
-    }
+    r = r != 0 ? r : kept_logins_join(&token, &c, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    kept = xasprintf("%s/login", home);
-    (void)unlink(kept); /* its token would win over the certificate */
     cert = file_load(c.dir, CREDENTIALS_CERT);
     (void)cert_read(cert, &facts);
     (void)printf("Logged in as %s at %s\nOther programs need: --cacert %s --cert %s --key %s\n",
         facts.name, c.endpoints, c.ca, c.cert, c.key);
+    say_cluster(LOGIN_CERTIFICATE);
     return EXIT_DONE;
 }
 
@@ -365,20 +412,30 @@ static int login_with_password(struct cli *cli, const struct args *args)
     const char *user = args->words[0];
     int r = login_authenticate(cli, user, &e);
 
+    if (r == 0 && cli->cluster != NULL) {
+        r = cluster_name_expect(cli->rpc, cli->cluster, &e);
+    }
     r = r != 0 ? r : keep(cli, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
     (void)printf("Logged in as %.*s at %s\n", (int)strcspn(user, ":"), user, cli->endpoints);
+    say_cluster(LOGIN_PASSWORD);
     return EXIT_DONE;
+}
+
+bool login_is_token(const char *word)
+{
+    enum { NAME_BYTES_MAX = 64 }; /* a cut token should not be taken for a name */
+
+    return strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX;
 }
 
 static int run_login(struct cli *cli, const struct args *args)
 {
-    enum { NAME_BYTES_MAX = 64 }; /* a cut token should not be taken for a name */
     const char *word = args->words[0];
 
-    if (strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX) {
+    if (login_is_token(word)) {
         return args_has(args, FLAG_PRINT_LOGIN) ? print_login(cli, word) : login_with_token(word);
     }
     if (args_has(args, FLAG_PRINT_LOGIN)) {
@@ -401,6 +458,9 @@ const struct command cmd_login = {
                "With a TOKEN of decree token create --for USER, it keeps a certificate and the\n"
                "endpoints in ~/.config/decree/credentials. Later commands need no flags, and\n"
                "renew the certificate. Remove ~/.config/decree to log out.\n"
+               "\n"
+               "Logins at other clusters stay. --to or --endpoints chooses among them, and\n"
+               "otherwise the newest certificate serves. XDG_CONFIG_HOME replaces ~/.config.\n"
                "\n"
                "For CI, --print gives the same login as a single value. Any command uses it if\n"
                "it is in the variable DECREE_LOGIN.\n",

@@ -7,14 +7,18 @@
 
 /* Completes cli->endpoints and cli->tls: from DECREE_LOGIN, from the certificate of `decree login
  * TOKEN`, or from this host's member or agent. Flags and their variables win. Returns 0, or -EINVAL
- * for a broken DECREE_LOGIN. */
-int login_find_credentials(struct cli *cli, const struct args *args, struct err *reterr);
+ * for a broken DECREE_LOGIN, or if no login leads to `cluster`, which may be NULL. */
+int login_find_credentials(
+    struct cli *cli, const struct args *args, const char *cluster, struct err *reterr);
 /* After a command: explains a failure that may come from this host's member, agent or login. */
 void login_advise(const struct cli *cli, int exit_code);
 
 /* Logs in if the arguments or a kept login say so, and gives cli->rpc the token. A store without
  * authentication needs none. Outcomes as rpc_call. */
 int login_begin(struct cli *cli, const struct args *args, struct err *reterr);
+
+/* Whether the argument of `decree login` is a token, and no name. */
+bool login_is_token(const char *word);
 
 /* Splits "NAME:PASSWORD", or asks for the password: on a terminal without showing it, else a line
  * of standard input. is_new: asks twice. Both results are the caller's; wipe the password with

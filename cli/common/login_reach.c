@@ -82,6 +82,7 @@ void login_reach_note(const struct cli *cli, json_t *kept)
     json_auto_t *ca = trusted_ca(cli), *reply = NULL;
 
     (void)json_object_set_new(kept, "members", member_urls_of(cli));
+    (void)json_object_set(kept, "cacert", ca); /* for --to */
     if (ca != NULL && rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), &reply, &e) == 0 &&
         strstr(v3_text(reply, "cas"), json_string_value(ca)) != NULL) {
         (void)json_object_set(kept, "ca", ca);

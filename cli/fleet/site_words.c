@@ -42,6 +42,7 @@ char *site_entry_sentence(const struct site_entry *e)
     strbuf_printf(&text, ", %s ago", text_age((int64_t)clock_wall_ms() - v->time_ms).text);
     if (v->checkout.commit[0] != '\0') {
         strbuf_printf(&text, ", from commit %.8s", v->checkout.commit);
+        strbuf_append_str(&text, v->checkout.has_changes ? " with changes" : "");
     }
     if (v->message[0] != '\0') {
         strbuf_printf(&text, ": %s", v->message);

@@ -10,7 +10,7 @@
 #include "file.h"
 
 #define ANCESTORS_MAX "100"
-enum { SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 64 * 1024 };
+enum { SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 16 << 20 };
 
 /* Returns whether git has succeeded. */
 static bool run_git(const char *directory, const char *const words[4], struct strbuf *ret_output)
@@ -42,9 +42,26 @@ static bool is_commit(const char *text)
     return strlen(text) >= SHORT_DIGITS && text[strspn(text, "0123456789abcdef")] == '\0';
 }
 
-struct checkout checkout_read(struct arena *a, const char *directory)
+/* An untracked or ignored file counts only if it is a part of the site. */
+static bool has_changes(const char *directory, const struct tree *files)
 {
-    const struct checkout none = {"", ""};
+    _cleanup_strbuf_ struct strbuf untracked = {0};
+
+    if (!run_git(directory, (const char *[]){"diff", "--quiet", "HEAD", "."}, &untracked)) {
+        return true;
+    }
+    (void)run_git(directory, (const char *[]){"ls-files", "--others", "-z", "."}, &untracked);
+    for (struct bytes rest = strbuf_bytes(&untracked); rest.len > 0;) {
+        if (tree_find(files, bytes_cut(&rest, '\0')) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files)
+{
+    const struct checkout none = {"", "", false};
     _cleanup_strbuf_ struct strbuf output = {0}, ancestors = {0};
     _cleanup_free_ char *head = NULL;
     struct bytes rest;
@@ -59,7 +76,8 @@ struct checkout checkout_read(struct arena *a, const char *directory)
         strbuf_printf(&ancestors, " %.*s", SHORT_DIGITS, (const char *)bytes_cut(&rest, '\n').data);
     }
     return is_commit(head)
-        ? (struct checkout){text_keep(a, head), text_keep(a, strbuf_cstr(&ancestors))}
+        ? (struct checkout){text_keep(a, head), text_keep(a, strbuf_cstr(&ancestors)),
+              has_changes(directory, files)}
         : none;
 }
 

@@ -2,10 +2,11 @@
 #ifndef DECREE_CLI_CHECKOUT_H
 #define DECREE_CLI_CHECKOUT_H
 
+#include "tree.h"
 #include "version_record.h"
 
-/* Its texts are "" without git, and else lie in the arena. */
-struct checkout checkout_read(struct arena *a, const char *directory);
+/* Its texts are "" without git, and else lie in the arena. files: of the site, sorted. */
+struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files);
 /* Whether the checkout is provably older than the applied checkout. */
 bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied);
 

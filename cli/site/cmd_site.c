@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "cluster_name.h"
 #include "cmd_site.h"
 #include "colour.h"
 #include "commands.h"
@@ -29,8 +30,10 @@ static int read_side(struct cli *cli, const struct versions *records, const char
     int r;
 
     if (is_directory(word)) {
-        r = site_read_directory(ret, word, reterr);
-        return r != 0 ? r : site_parse(ret, reterr);
+        struct cluster_name name;
+
+        r = cluster_name_read(cli->rpc, &name, reterr);
+        return r != 0 ? r : site_load_older(ret, word, name.text, reterr);
     }
     r = word == NULL && back == records->n ? 0
                                            : versions_find(records, word, back, &record, reterr);
@@ -184,6 +187,9 @@ static int run_export(struct cli *cli, const struct args *args)
     r = r != 0 ? r : versions_find(&records, word_or_null(args, 1), 0, &record, &e);
     r = r != 0 ? r : versions_load(cli->rpc, record, NULL, &s, &e);
     r = r != 0 ? r : edit_secrets(cli, &s, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
+    if (r == 0 && s.clusters.n > 1) {
+        (void)fputs("decree: the export lacks the values of the site's other clusters\n", stderr);
+    }
     if (r == 0) {
         site_values_edit(&s, &edits);
         site_drop_own_files(&s);

@@ -82,6 +82,12 @@ static int read_hosts(const struct args *args, json_t **ret, struct err *reterr)
         return -EINVAL;
     }
     *ret = json_loads(strbuf_cstr(&decoded), 0, NULL);
+    v3_for_each (host, json_object_get(*ret, "hosts")) {
+        if (v3_text(host, "host")[0] == '\0') {
+            return err_set(reterr, -EINVAL,
+                "--hosts: an entry of %s has no name; give each entry the field \"host\"", path);
+        }
+    }
     return json_is_array(json_object_get(*ret, "hosts"))
         ? 0
         : err_set(reterr, -EINVAL, "--hosts: %s is not the output of decree hosts -o json", path);
@@ -96,7 +102,8 @@ static int run_check(struct cli *cli, const struct args *args)
     if (read_hosts(args, &hosts, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    f = site_check(&(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts});
+    f = site_check(&(struct site_input){
+        args->words[0], args->values[FLAG_SECRETS_FROM], hosts, args->values[FLAG_TO]});
     return finish(cli, &f, args_has(args, FLAG_NO_WARNINGS), "checked");
 }
 
@@ -143,7 +150,8 @@ static int run_render(struct cli *cli, const struct args *args)
     if (read_groups(args, &memory, &host, &e) < 0 || read_hosts(args, &hosts, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    f = site_render(&(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts},
+    f = site_render(
+        &(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts, cli->cluster},
         &host, args->values[FLAG_OUT]);
     return finish(cli, &f, false, "written");
 }
@@ -182,7 +190,8 @@ int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
         return cmd_fail(-EINVAL, &e);
     }
     f = site_diff_rendered(args->words[0],
-        &(struct site_input){args->words[1], args->values[FLAG_SECRETS_FROM], hosts}, diffs);
+        &(struct site_input){args->words[1], args->values[FLAG_SECRETS_FROM], hosts, cli->cluster},
+        diffs);
     if (cli->format == OUTPUT_JSON) {
         all = json_pack("{s:O, s:o, s:o, s:O, s:I}", "diffs", diffs, "mistakes",
             names_of(f.mistakes), "warnings", names_of(f.warnings), "unknown", f.unknown, "files",
@@ -209,7 +218,7 @@ const struct command cmd_site_check = {
     .details =
         "Reads the site as decree apply does, and renders each service. Runs no command of a\n"
         "service, and needs no login. Exits with 2 for a mistake; with --strict, with 1 for a\n"
-        "warning.\n",
+        "warning. It covers each cluster of site.conf, or only the cluster of --to.\n",
     .flags = {FLAG(NO_WARNINGS), FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_check,
 };
@@ -219,7 +228,7 @@ const struct command cmd_site_render = {
     .usage = "DIRECTORY",
     .summary = "write the files of a host below a directory, without a cluster",
     .details = "Each file lies below --out, at its dest, and has its mode. Runs no command of a\n"
-               "service, and needs no login.\n",
+               "service, and needs no login. --to chooses the values of a cluster.\n",
     .flags = {FLAG(HOST_NAME), FLAG(ITS_GROUPS), FLAG(OUT), FLAG(ITS_ADDRESS), FLAG(ITS_LABELS),
         FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_render,

@@ -44,7 +44,8 @@ static void add_row(struct table *t, const struct site_entry *e)
     }
     table_addf(t, "%s", site_entry_outcome(e));
     table_addf(t, "%s", site_entry_user(e));
-    table_addf(t, "%.8s", v->checkout.commit[0] != '\0' ? v->checkout.commit : "-");
+    table_addf(t, "%.8s%s", v->checkout.commit[0] != '\0' ? v->checkout.commit : "-",
+        v->checkout.has_changes ? "+changes" : "");
     table_addf(t, "%s", v->author);
     table_addf(t, "%s", notes);
 }
@@ -145,7 +146,8 @@ static void print_entry(const struct site_entry *e, struct bytes diff)
     print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
     print_field("user", xstrdup(v->user));
     print_field("author", xstrdup(v->author));
-    print_field("commit", xstrdup(v->checkout.commit));
+    print_field("commit",
+        xasprintf("%s%s", v->checkout.commit, v->checkout.has_changes ? " with changes" : ""));
     print_field("message", xstrdup(v->message));
     if (v->left != 0) {
         print_field("reverts", xasprintf("version %" PRId64, v->left));

@@ -8,6 +8,9 @@
 #include "site.h"
 #include "site_check.h"
 
+/* Of RFC 5737. */
+#define OFFLINE_ADDRESS "192.0.2.1"
+
 /* Begin with {0}. All owned. */
 struct offline {
     struct site site;
@@ -15,7 +18,8 @@ struct offline {
     struct tree keys;                      /* as in the store */
     const struct site_reference **of_host; /* the references that ask for facts of the host */
     size_t n_of_host;
-    bool hides_time; /* given */
+    const struct shaped *given_secrets; /* given and borrowed: --secrets is read already; or NULL */
+    bool hides_time;                    /* given */
     bool has_secrets, has_roster, is_read;
     json_t *unknown; /* as in struct findings */
 };
@@ -32,8 +36,11 @@ void offline_deinit(struct offline *o);
 /* The services of this host. only: of a single service; or NULL. */
 void offline_load(const struct offline *o, const struct host_facts *host, const char *only,
     struct services_config *ret);
-/* As service_render. Adds to o->unknown. *ret_is_guess: the result may rest on something unknown.
- */
+
+/* ---- offline_render.c ---- */
+
+/* As service_render, with masked messages. Adds to o->unknown. *ret_is_guess: each failed file, or
+ * each set with a member left out, has read something unknown. */
 int offline_render(struct offline *o, struct service *s, struct rendered *ret, bool *ret_is_guess,
     struct err *reterr);
 

@@ -7,6 +7,7 @@
 #include "host_files.h"
 #include "progress.h"
 #include "replace.h"
+#include "scope.h"
 #include "v3.h"
 
 struct comparison {
@@ -257,6 +258,41 @@ static void name_unplaced_files(
     }
 }
 
+static bool has_permission(const struct site_group *g, const char *key)
+{
+    const json_t *scopes;
+    const char *service;
+
+    json_object_foreach(g != NULL ? g->keys : NULL, service, scopes)
+    {
+        v3_for_each (scope, scopes) {
+            if (scope_covers(bytes_str(json_string_value(scope)), bytes_str(key))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* A deployer's apply would fail only after the merge. */
+static void note_new_permissions(struct comparison *c, const struct site_group *g)
+{
+    const struct site_group *older = site_find_group(&c->older.site, g->name);
+
+    for (size_t i = 0; i < g->config->n; i++) {
+        const struct service *s = g->config->services[i];
+        bool is_new = older == NULL;
+
+        v3_for_each (key, json_object_get(g->keys, s->name)) {
+            is_new = is_new || !has_permission(older, json_string_value(key));
+        }
+        if (is_new) {
+            offline_note(
+                &c->newer, s, "whether root must apply this version, to grant new permissions");
+        }
+    }
+}
+
 static void add_findings(json_t *to, json_t *messages)
 {
     const json_t *hosts;
@@ -298,6 +334,9 @@ static void compare_all(struct comparison *c, const json_t *hosts, struct findin
         name_unplaced_files(&c->newer.site, &c->older.site, f);
         name_unplaced_files(&c->older.site, &c->newer.site, f);
     }
+    for (size_t i = 0; i < c->newer.site.n_groups; i++) {
+        note_new_permissions(c, &c->newer.site.groups[i]);
+    }
     add_findings(f->mistakes, c->mistakes);
     add_findings(f->warnings, c->warnings);
     f->n_files = c->n_files;
@@ -314,7 +353,7 @@ struct findings site_diff_rendered(
         .mistakes = mistakes,
         .warnings = warnings};
     struct findings f = {.mistakes = json_object(), .warnings = json_object()};
-    const struct site_input older_input = {older, input->secrets, input->hosts};
+    const struct site_input older_input = {older, input->secrets, input->hosts, input->cluster};
     _cleanup_err_ struct err e = {0};
 
     if (offline_read(&c.newer, input, true, &e) < 0) {

@@ -48,6 +48,7 @@ static void forget_meaning(struct site *s)
     }
     packed_deinit(&s->rest);
     free(s->first);
+    str_list_deinit(&s->clusters);
     free(s->groups);
     tree_deinit(&s->values);
     tree_deinit(&s->shapes);
@@ -333,6 +334,9 @@ static char *group_of(const char *path)
     _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/"));
 
     if (strcmp(top, path) == 0 || strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
+        return NULL;
+    }
+    if (site_is_cluster_file(path)) {
         return NULL;
     }
     if (strcmp(top, SITE_VALUES_DIRECTORY) == 0 || strcmp(top, SITE_DEFAULTS_DIRECTORY) == 0) {

@@ -10,6 +10,7 @@
 #include "err.h"
 #include "pieces.h"
 #include "secret_keys.h"
+#include "str_list.h"
 #include "tree.h"
 #include "wave_rules.h"
 
@@ -18,6 +19,7 @@
 #define SITE_DEFAULTS_DIRECTORY "defaults.d"
 #define SITE_FILES_DIRECTORY "files"
 #define SITE_CONF_FILE "site.conf"
+#define SITE_CLUSTERS_DIRECTORY "clusters"
 #define SITE_HOSTS_DIRECTORY "hosts"
 /* The loader needs the valid name of a host. */
 #define SITE_ANY_HOST "NAME-OF-THE-HOST"
@@ -91,6 +93,7 @@ struct site {
     struct strbuf marks; /* as SECRET_MARKS */
     int *mark_lines;     /* in SITE_CONF_FILE */
     size_t n_marks;
+    struct str_list clusters;
     bool refuses_stale; /* an old checkout */
     char *first;        /* the group of the first canaries, or NULL */
     struct amount max_failures;
@@ -133,13 +136,15 @@ bool site_has_warning_at(const struct site *s, const char *line);
 /* ---- site_conf.c ---- */
 
 int site_conf_parse(struct site *s, struct bytes text, struct err *reterr);
+/* The option `clusters` of the site in this directory. site_parse reports the mistakes. */
+struct str_list site_conf_clusters(const char *directory);
 
 /* ---- site_lint.c ---- */
 
 /* Adds to `warnings`. */
 void site_lint(struct site *s);
 /* After site_set_secrets: appends the warnings that concern the secrets. */
-void site_lint_secrets(const struct site *s, struct strbuf *ret_lines);
+void site_lint_secrets(const struct site *s, const struct tree *supplied, struct strbuf *ret_lines);
 
 /* ---- site_typos.c ---- */
 
@@ -176,6 +181,8 @@ bool site_is_default(const struct tree_entry *e);
 const struct tree_entry *site_find_given(const struct site *s, struct bytes key);
 /* Adds the defaults that neither a value nor a secret hides to `values` and `shapes`. */
 void site_defaults_merge(struct site *s);
+/* Merges the values of a cluster into the values of a site, by the same rule. */
+void shaped_override(struct shaped *lower, const struct shaped *upper);
 /* Tells the site which secrets lie beside it, since they hide its defaults. */
 void site_set_secrets(struct site *s, const struct shaped *secrets);
 
@@ -201,8 +208,18 @@ int site_check_blanks(const struct tree *values, struct bytes marks, struct err 
 /* Fills `files`. Names the files that it leaves out on standard error. */
 int site_read_directory(struct site *s, const char *path, struct err *reterr);
 
+/* ---- site_clusters.c ---- */
+
+/* Reads and parses a new site for a cluster, which may be NULL unless the site has several. */
+int site_load(struct site *s, const char *directory, const char *cluster, struct err *reterr);
+/* The same for a site that is only compared. It need not list the cluster. */
+int site_load_older(struct site *s, const char *directory, const char *cluster, struct err *reterr);
+/* Refuses a site unless it is meant for the cluster with this name, which may be "". */
+int site_check_cluster(const struct site *s, const char *cluster, struct err *reterr);
+
 /* ---- site_values.c ---- */
 
+bool site_is_cluster_file(const char *path);
 bool site_is_values_file(const char *path);
 /* Makes `values` and `shapes`. */
 int site_values_parse(struct site *s, struct err *reterr);

@@ -8,6 +8,7 @@
 
 #include "escape.h"
 #include "offline.h"
+#include "progress.h"
 #include "scope.h"
 
 void findings_deinit(struct findings *f)
@@ -27,7 +28,7 @@ void findings_add(json_t *to, struct bytes text)
 }
 
 static void add_render_warnings(
-    const struct offline *o, const struct rendered *r, struct findings *f)
+    const struct offline *o, const struct rendered *r, bool is_guess, struct findings *f)
 {
     _cleanup_free_ char *left_out = rendered_describe_left_out(r);
 
@@ -36,7 +37,7 @@ static void add_render_warnings(
             findings_add(f->warnings, bytes_str(r->warnings[i]));
         }
     }
-    if (left_out != NULL) {
+    if (left_out != NULL && !is_guess) {
         findings_add(f->mistakes, bytes_str(left_out));
     }
 }
@@ -67,8 +68,8 @@ static bool try_service(
     bool is_guess;
     int rc = offline_render(o, s, &r, &is_guess, &e);
 
-    if (rc == 0 && !is_guess) {
-        add_render_warnings(o, &r, f);
+    if (rc == 0) {
+        add_render_warnings(o, &r, is_guess, f);
     }
     if (rc < 0 && is_guess) {
         _cleanup_free_ char *line = xasprintf("whether this fails there too: %s", e.text);
@@ -179,9 +180,9 @@ static void check_service(struct offline *o, struct service *s, struct findings 
     }
 }
 
-struct findings site_check(const struct site_input *input)
+static struct findings check_cluster(const struct site_input *input, const struct shaped *secrets)
 {
-    _cleanup_(offline_deinit) struct offline o = {0};
+    _cleanup_(offline_deinit) struct offline o = {.given_secrets = secrets};
     struct findings f = read_site(&o, input, true);
 
     for (size_t g = 0; g < o.site.n_groups && o.is_read; g++) {
@@ -190,6 +191,75 @@ struct findings site_check(const struct site_input *input)
         }
     }
     return f;
+}
+
+/* ---- all clusters ---- */
+
+/* all: {LINE: [CLUSTER, …]} */
+static void collect_lines(json_t *all, json_t *lines, const char *cluster)
+{
+    const json_t *unused;
+    const char *line;
+
+    json_object_foreach(lines, line, unused)
+    {
+        names_add(all, line, cluster);
+    }
+}
+
+/* Returns the lines, the caller's. A line names its clusters unless it holds for all of them. */
+static json_t *name_clusters(json_t *all, size_t n_clusters)
+{
+    json_t *ret = json_object();
+    const json_t *clusters;
+    const char *line;
+
+    json_object_foreach(all, line, clusters)
+    {
+        _cleanup_free_ char *names = names_brief(clusters);
+        _cleanup_free_ char *named = xasprintf("%s (in %s)", line, names);
+
+        (void)json_object_set_new(
+            ret, json_array_size(clusters) < n_clusters ? named : line, json_true());
+    }
+    return ret;
+}
+
+/* The secrets are read only once, since they may come through a pipe. */
+static struct findings check_clusters(struct site_input input, const struct str_list *clusters)
+{
+    _cleanup_shaped_ struct shaped secrets = {0};
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *mistakes = json_object(), *warnings = json_object();
+    const int r = input.secrets != NULL ? site_secrets_read(&secrets, input.secrets, &e) : 0;
+    struct findings all = {.unknown = json_object()};
+
+    for (size_t i = 0; i < clusters->n && r == 0; i++) {
+        _cleanup_(findings_deinit) struct findings f = {0};
+
+        input.cluster = clusters->items[i];
+        f = check_cluster(&input, &secrets);
+        collect_lines(mistakes, f.mistakes, input.cluster);
+        collect_lines(warnings, f.warnings, input.cluster);
+        (void)json_object_update(all.unknown, f.unknown);
+        all.n_files += f.n_files;
+    }
+    all.mistakes = name_clusters(mistakes, clusters->n);
+    all.warnings = name_clusters(warnings, clusters->n);
+    if (r != 0) {
+        findings_add(all.mistakes, bytes_str(e.text));
+    }
+    return all;
+}
+
+struct findings site_check(const struct site_input *input)
+{
+    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(input->directory);
+
+    if (input->cluster == NULL && clusters.n > 1) {
+        return check_clusters(*input, &clusters);
+    }
+    return check_cluster(input, NULL);
 }
 
 /* ---- render ---- */
@@ -263,8 +333,8 @@ static void render_host(
 
         if (offline_render(o, c.services[i], &r, &is_guess, &e) < 0) {
             findings_add(f->mistakes, bytes_str(e.text));
-        } else if (!is_guess) {
-            add_render_warnings(o, &r, f);
+        } else {
+            add_render_warnings(o, &r, is_guess, f);
         }
         write_files(&r, out, f);
     }

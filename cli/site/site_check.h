@@ -11,6 +11,7 @@ struct site_input {
     const char *directory;
     const char *secrets; /* the path of --secrets, or NULL */
     const json_t *hosts; /* the output of `decree hosts -o json`, or NULL */
+    const char *cluster; /* of --to, or NULL */
 };
 
 /* All owned. Objects, for the order of their lines without repetitions. */
@@ -22,6 +23,7 @@ struct findings {
 
 void findings_deinit(struct findings *f);
 
+/* Without input->cluster, it checks each cluster of the site. */
 struct findings site_check(const struct site_input *input);
 /* out: a new or empty directory. */
 struct findings site_render(

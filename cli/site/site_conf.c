@@ -1,7 +1,10 @@
-/* site.conf has the settings of the whole site: marks of secrets, the first group, the waves, the
- * failures that a version may pass, how files are stored, and what happens to an old checkout. */
+/* site.conf has the settings of the whole site: its clusters, marks of secrets, the first group,
+ * the waves, the failures that a version may pass, how files are stored, and what happens to an old
+ * checkout. */
 #include <errno.h>
 
+#include "cluster_name.h"
+#include "file.h"
 #include "groups.h"
 #include "ini_file.h"
 #include "secret_marks.h"
@@ -34,6 +37,29 @@ static int set_first(struct site *s, struct ini_value v, int line _unused_, stru
     }
     s->first = xstrdup(v.text);
     return groups_check_name(s->first, reterr) < 0 ? -EINVAL : 0;
+}
+
+static int set_clusters(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    const bool is_repeated = s->clusters.n > 0;
+
+    if (!is_repeated) {
+        s->clusters = str_list_split(v.text);
+    }
+    if (is_repeated || s->clusters.n == 0) {
+        return err_set(
+            reterr, -EINVAL, "put all names on one line: clusters = staging, production");
+    }
+    for (size_t i = 0; i < s->clusters.n; i++) {
+        if (cluster_name_check(s->clusters.items[i], reterr) < 0) {
+            return -EINVAL;
+        }
+        if (names_find(s->clusters.items, i, s->clusters.items[i]) >= 0) {
+            return err_set(
+                reterr, -EINVAL, "%s is listed twice; remove it once", s->clusters.items[i]);
+        }
+    }
+    return 0;
 }
 
 static int set_stale(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
@@ -96,7 +122,7 @@ static const struct site_option {
     int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
 } options[] = {{"secret", add_mark}, {"first", set_first}, {"waves", set_waves}, {"bake", set_bake},
     {"spread", set_spread}, {"max_failures", set_max_failures}, {"large_files", set_large_files},
-    {"stale_checkout", set_stale}};
+    {"stale_checkout", set_stale}, {"clusters", set_clusters}};
 
 static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
 {
@@ -114,7 +140,7 @@ static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
     }
     return err_set(reterr, -EINVAL,
         "this file has only lines such as: secret = /lb/certs/, first = staging, waves = 10%%, "
-        "bake "
+        "clusters = production, bake "
         "= 5m, spread = zone, max_failures = 1, large_files = yes, or stale_checkout = error");
 }
 
@@ -146,4 +172,26 @@ int site_conf_parse(struct site *s, struct bytes text, struct err *reterr)
         rc = take_pair(s, &ini, rc == INI_PAIR, reterr);
     }
     return rc;
+}
+
+struct str_list site_conf_clusters(const char *directory)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" SITE_CONF_FILE, directory);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_err_ struct err e = {0};
+    struct site s = {0};
+    struct stat st;
+
+    if (lstat(path, &st) < 0 || !S_ISREG(st.st_mode)) {
+        return s.clusters;
+    }
+    if (file_read(path, SITE_BYTES_MAX, &text, &e) < 0 ||
+        site_conf_parse(&s, strbuf_bytes(&text), &e) < 0) {
+        str_list_deinit(&s.clusters);
+        s.clusters = (struct str_list){0};
+    }
+    free(s.first);
+    free(s.mark_lines);
+    strbuf_deinit(&s.marks);
+    return s.clusters;
 }

@@ -2,7 +2,8 @@
  * both, by the rule of the layers: maps merge, and anything else hides the default. Hosts never
  * learn which values were defaults.
  *
- * A secret hides a default as a value does. */
+ * A secret hides a default as a value does. The values of a cluster hide the values for all hosts
+ * in the same way. */
 #include "shape.h"
 #include "site.h"
 
@@ -136,6 +137,34 @@ void site_defaults_merge(struct site *s)
     list_visible(s, &s->defaults.shapes, &visible.shapes);
     tree_add_all(&s->values, &visible.values);
     add_shapes(s, &visible.shapes);
+}
+
+static void override_entries(const struct shaped *upper, const struct tree *lower_shapes,
+    const struct tree *lower, struct tree *ret)
+{
+    for (size_t i = 0; i < lower->n; i++) {
+        if (!hides((struct upper){&upper->values, &upper->shapes}, lower_shapes,
+                lower->entries[i].key)) {
+            tree_add(ret, lower->entries[i]);
+        }
+    }
+}
+
+void shaped_override(struct shaped *lower, const struct shaped *upper)
+{
+    _cleanup_tree_ struct tree shapes = {0};
+    struct site merged = {0};
+
+    if (upper->values.n + upper->shapes.n == 0) {
+        return;
+    }
+    override_entries(upper, &lower->shapes, &lower->values, &merged.values);
+    override_entries(upper, &lower->shapes, &lower->shapes, &shapes);
+    tree_add_all(&merged.values, &upper->values);
+    tree_add_all(&merged.shapes, &upper->shapes);
+    add_shapes(&merged, &shapes);
+    shaped_deinit(lower);
+    *lower = (struct shaped){merged.values, merged.shapes};
 }
 
 static void drop_defaults(struct tree *t)

@@ -73,7 +73,7 @@ struct reading {
     size_t top_len; /* of the directory's path, with a slash */
     uint64_t bytes, text_bytes;
     unsigned mentions;
-    bool has_service;
+    bool has_service, has_clusters;
     char *inner_site; /* owned; a directory below the top that has a group with a service */
 };
 
@@ -87,6 +87,23 @@ static const struct rule *rule_of(const char *path)
         r++;
     }
     return r;
+}
+
+/* Without the option `clusters`, this directory is a group like any other. */
+static const struct rule *rule_with_clusters(const char *path)
+{
+    static const struct rule taken = {.use = USE_TAKE};
+    static const struct rule misnamed = {SITE_CLUSTERS_DIRECTORY "/*.[yj]*", USE_REFUSE,
+        "rename it to " SITE_CLUSTERS_DIRECTORY "/NAME.yaml"};
+    const struct rule *usual = rule_of(path);
+
+    if (usual->use != USE_MENTION) {
+        return usual;
+    }
+    if (site_is_cluster_file(path)) {
+        return &taken;
+    }
+    return fnmatch(misnamed.pattern, path, FNM_PATHNAME | FNM_CASEFOLD) == 0 ? &misnamed : usual;
 }
 
 /* A link to a directory, or a directory that cannot be read, may hide a whole group. */
@@ -147,7 +164,7 @@ static void note_service(struct reading *r, const FTSENT *e, const char *path, e
 
 static int read_file(struct reading *r, const FTSENT *e, const char *path, struct err *reterr)
 {
-    const struct rule *rule = rule_of(path);
+    const struct rule *rule = r->has_clusters ? rule_with_clusters(path) : rule_of(path);
 
     if (leftover_by_name(path) || leftover_by_ending(path)) {
         return 0;
@@ -263,7 +280,8 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr)
 {
     _cleanup_free_ char *top =
         xasprintf("%s%s", path, path[0] == '\0' || path[strlen(path) - 1] == '/' ? "" : "/");
-    struct reading r = {.site = s, .top_len = strlen(top)};
+    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(path);
+    struct reading r = {.site = s, .has_clusters = clusters.n > 0, .top_len = strlen(top)};
     FTS *walk = access(top, R_OK) == 0 ? fts_open((char *[]){top, NULL}, WALK_FLAGS, NULL) : NULL;
     int rc = 0;
 

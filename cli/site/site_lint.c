@@ -25,6 +25,7 @@ enum trap {
     TRAP_EMPTY_MAP,
     TRAP_FALSE,
     TRAP_QUOTED,
+    TRAP_SECRET_WORD,
     TRAP_LIST,
     TRAP_MAP,
     TRAP_TEMPLATE
@@ -37,6 +38,7 @@ static const char *const trap_texts[] = {
     [TRAP_EMPTY_MAP] = "misses an empty entry of %s",
     [TRAP_FALSE] = "gives %s as a text, so its false counts as true",
     [TRAP_QUOTED] = "gives %s as a text, which counts as true; remove its quotes",
+    [TRAP_SECRET_WORD] = "gives %s as a text, which counts as true; write a boolean in YAML: false",
     [TRAP_LIST] = "sees the list %s only as keys below it",
     [TRAP_MAP] = "sees the map %s only as keys below it",
     [TRAP_TEMPLATE] = "gives the text of %s without rendering it",
@@ -209,6 +211,8 @@ static bool falls_into(const struct template_read *read, const char *rest, enum 
         return is_at && asks_existence;
     case TRAP_TEMPLATE:
         return is_at && gives_texts(read->function);
+    case TRAP_SECRET_WORD:
+        return is_at && read->is_condition;
     case TRAP_FALSE:
     case TRAP_QUOTED:
         break;
@@ -227,8 +231,9 @@ static void try_traps(
         const char *setting = (const char *)e->key.data, *rest = after_match(pattern, setting);
         const enum trap trap = e->key.data[e->key.len - 1];
         const bool is_typed = strcmp(read->function, "value") == 0;
+        const bool traps_typed = trap == TRAP_QUOTED || trap == TRAP_SECRET_WORD;
 
-        if (rest != NULL && is_typed == (trap == TRAP_QUOTED) && falls_into(read, rest, trap)) {
+        if (rest != NULL && is_typed == traps_typed && falls_into(read, rest, trap)) {
             _cleanup_free_ char *value =
                 xasprintf("%s (%s%s%.0u)", setting, e->source, e->line != 0 ? ":" : "", e->line);
             _cleanup_free_ char *text = text_replace(trap_texts[trap], "%s", value);
@@ -580,11 +585,29 @@ void site_lint(struct site *s)
     site_find_typos(s, &s->warnings);
 }
 
-void site_lint_secrets(const struct site *s, struct strbuf *ret_lines)
+/* sops puts quotes around `no`, and each file in a directory of secrets is a text. */
+static void add_word_traps(struct lint *l, const struct tree *supplied)
+{
+    for (size_t i = 0; i < supplied->n; i++) {
+        const struct tree_entry *e = &supplied->entries[i];
+        const struct bytes setting = layered_key_parse(e->key).setting;
+        const struct bytes word =
+            bytes_make(e->value.data, strcspn((const char *)e->value.data, "\r\n"));
+        const bool is_false = shape_of_word(word) == SHAPE_BOOL && !shape_is_true(word);
+
+        if (is_false && shapes_find(&l->site->secrets.shapes, e->key).kind == SHAPE_TEXT) {
+            add_trap(l, setting, TRAP_SECRET_WORD, e);
+            add_trap(l, setting, TRAP_FALSE, e);
+        }
+    }
+}
+
+void site_lint_secrets(const struct site *s, const struct tree *supplied, struct strbuf *ret_lines)
 {
     struct lint l = {.site = s, .lines = json_object()};
 
     add_shape_traps(&l, &s->secrets.shapes);
+    add_word_traps(&l, supplied);
     (void)tree_sort(&l.traps);
     visit_files(&l, check_reads);
     finish(&l, ret_lines);

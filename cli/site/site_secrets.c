@@ -262,11 +262,11 @@ int site_check_blanks(const struct tree *values, struct bytes marks, struct err 
 {
     for (const struct tree_entry *e = values->entries; e < values->entries + values->n; e++) {
         if (e->is_blank && !site_is_default(e) && secret_is_marked(marks, e->key)) {
-            (void)text_refuse_key(reterr, e->key,
-                "this secret is empty. Put quotes around a value that begins with #, or write \"\" "
-                "if you mean it");
-            err_prefix(reterr, "%s:%u", e->source, e->line);
-            return -EINVAL;
+            /* YAML takes a password in braces for the name of an empty key. */
+            return err_set(reterr, -EINVAL,
+                "%s:%u: this secret is empty. Put quotes around a value that begins with # or {, "
+                "or write \"\" if you mean it",
+                e->source, e->line);
         }
     }
     return 0;

@@ -2,6 +2,7 @@
  *
  *     defaults.d/NAME.yaml                         /, unless the next line hides them
  *     values.yaml, values.d/NAME.yaml              /
+ *     clusters/NAME.yaml                           /, and hides both lines above
  *     web/values.yaml, web/values.d/NAME.yaml      /_group/web/
  *     hosts/web3.yaml                              /_host/web3/
  *
@@ -28,6 +29,13 @@ static bool is_defaults_file(const char *path)
     return matches(SITE_DEFAULTS_DIRECTORY "/*.yaml", path);
 }
 
+/* A group may be named "clusters" too. */
+bool site_is_cluster_file(const char *path)
+{
+    return matches(SITE_CLUSTERS_DIRECTORY "/?*.yaml", path) &&
+        !matches("*/" SITE_VALUES_FILE, path);
+}
+
 /* Returns the caller's prefix of the keys in this file, or NULL for another kind of file. */
 static char *layer_of(const char *path)
 {
@@ -35,8 +43,10 @@ static char *layer_of(const char *path)
         return xasprintf(SITE_HOST_VALUES "%.*s/", (int)(strlen(path) - strlen("hosts/.yaml")),
             path + strlen("hosts/"));
     }
-    if (strcmp(path, SITE_VALUES_FILE) == 0 || matches(SITE_VALUES_DIRECTORY "/*.yaml", path) ||
-        is_defaults_file(path)) {
+    if (strcmp(path, SITE_VALUES_FILE) == 0 || matches(SITE_VALUES_DIRECTORY "/*.yaml", path)) {
+        return xstrdup("/");
+    }
+    if (is_defaults_file(path) || site_is_cluster_file(path)) {
         return xstrdup("/");
     }
     return matches("*/" SITE_VALUES_FILE, path) ||
@@ -103,16 +113,29 @@ static size_t bytes_of(const struct shaped *s)
     return s->values.memory.used + s->shapes.memory.used;
 }
 
-static int parse_file(struct shaped *given, struct shaped *defaults, const struct tree_entry *file,
-    const char *layer, struct err *reterr)
+/* The values of all files, before they override each other. */
+struct sources {
+    struct shaped defaults, given, of_cluster;
+    size_t n_values, bytes;
+};
+
+static struct shaped *source_of(struct sources *sources, const char *path)
+{
+    if (site_is_cluster_file(path)) {
+        return &sources->of_cluster;
+    }
+    return is_defaults_file(path) ? &sources->defaults : &sources->given;
+}
+
+static int parse_file(
+    struct sources *sources, const struct tree_entry *file, const char *layer, struct err *reterr)
 {
     const char *path = (const char *)file->key.data;
-    struct shaped *all = is_defaults_file(path) ? defaults : given;
+    struct shaped *all = source_of(sources, path);
     _cleanup_shaped_ struct shaped read = {0};
-    const size_t used = bytes_of(given) + bytes_of(defaults), first = all->values.n;
-    const struct tree_shaping shaping = {&read.shapes,
-        SITE_VALUES_MAX - given->values.n - defaults->values.n,
-        VALUES_BYTES_MAX - MIN(used, (size_t)VALUES_BYTES_MAX)};
+    const size_t bytes_before = bytes_of(all), first = all->values.n;
+    const struct tree_shaping shaping = {&read.shapes, SITE_VALUES_MAX - sources->n_values,
+        VALUES_BYTES_MAX - MIN(sources->bytes, (size_t)VALUES_BYTES_MAX)};
     int rc = tree_text_read_shaped(&read.values, file->value, path, &shaping, reterr);
 
     if (rc == -E2BIG) {
@@ -125,6 +148,8 @@ static int parse_file(struct shaped *given, struct shaped *defaults, const struc
         return -EINVAL;
     }
     site_add_to_layer(all, layer, path, &read);
+    sources->n_values += read.values.n;
+    sources->bytes += bytes_of(all) - bytes_before;
     for (size_t i = first; i < all->values.n; i++) {
         if (site_is_reserved(bytes_skip(all->values.entries[i].key, strlen(layer) - 1))) {
             return err_set(reterr, -EINVAL,
@@ -192,19 +217,25 @@ static int merge_layers(struct shaped *all, struct err *reterr)
 
 int site_values_parse(struct site *s, struct err *reterr)
 {
-    struct shaped given = {0};
+    struct sources all = {0};
     int rc = 0;
 
     for (size_t i = 0; i < s->files.n && rc == 0; i++) {
         const struct tree_entry *file = &s->files.entries[i];
         _cleanup_free_ char *layer = layer_of((const char *)file->key.data);
 
-        rc = layer != NULL ? parse_file(&given, &s->defaults, file, layer, reterr) : 0;
+        rc = layer != NULL ? parse_file(&all, file, layer, reterr) : 0;
     }
-    rc = rc != 0 ? rc : merge_layers(&given, reterr);
-    rc = rc != 0 ? rc : merge_layers(&s->defaults, reterr);
-    s->values = given.values;
-    s->shapes = given.shapes;
+    rc = rc != 0 ? rc : merge_layers(&all.given, reterr);
+    rc = rc != 0 ? rc : merge_layers(&all.defaults, reterr);
+    rc = rc != 0 ? rc : merge_layers(&all.of_cluster, reterr);
+    if (rc == 0) {
+        shaped_override(&all.given, &all.of_cluster);
+    }
+    shaped_deinit(&all.of_cluster);
+    s->defaults = all.defaults;
+    s->values = all.given.values;
+    s->shapes = all.given.shapes;
     if (rc == 0) {
         site_defaults_merge(s);
     }

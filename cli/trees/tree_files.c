@@ -9,6 +9,7 @@
 #include <libgen.h>
 
 #include "commands.h"
+#include "encrypted.h"
 #include "file.h"
 #include "leftovers.h"
 #include "table.h"
@@ -111,7 +112,8 @@ static int read_text(
     if (shapes == NULL) {
         return tree_text_read(ret, text, name, reterr);
     }
-    r = tree_text_read_shaped(ret, text, name, &shaping, reterr);
+    r = encrypted_refuse(text, name, reterr);
+    r = r != 0 ? r : tree_text_read_shaped(ret, text, name, &shaping, reterr);
     return r == -E2BIG ? err_set(reterr, -EINVAL, "%s has too many values; give fewer", name) : r;
 }
 
@@ -135,7 +137,7 @@ static int read_any(
     }
     (void)tree_sort(ret);
     skip_leftovers(ret, path);
-    return r;
+    return r == 0 && shapes != NULL ? encrypted_refuse_files(ret, path, reterr) : r;
 }
 
 int tree_files_read(struct tree *ret, const char *prefix, const char *path, struct err *reterr)

@@ -2,6 +2,7 @@
  * between them. Packing and saving must give back what they were given. */
 #include "fuzz.h"
 
+#include "encrypted.h"
 #include "host_site.h"
 #include "offline.h"
 #include "site_derived.h"
@@ -67,13 +68,14 @@ static void check_render(struct site *s)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const paths[] = {"site.conf", "values.yaml", "hosts/a.yaml",
-        "web/conf.d/a.conf", "web/templates/a", "defaults.d/a.yaml"};
+        "web/conf.d/a.conf", "web/templates/a", "defaults.d/a.yaml", "clusters/a.yaml"};
     _cleanup_site_ struct site s = {0}, unpacked = {0};
     _cleanup_(host_site_deinit) struct host_site host = {0};
     _cleanup_err_ struct err e = {0};
     struct bytes rest = bytes_make(data, size);
 
     check_pieces(rest);
+    (void)encrypted_refuse(rest, "a", &e);
     (void)host_site_decode(rest, &host);
     (void)tree_unpack(&unpacked.files, rest);
     (void)site_parse(&unpacked, &e);

@@ -7,6 +7,7 @@
 #include "access.h"
 
 #include "catalog_rights.h"
+#include "cluster_keys.h"
 #include "joining.h"
 #include "secret_keys.h"
 #include "site_keys.h"
@@ -57,6 +58,9 @@ static int check_rule(struct store *s, const struct store_call *c, struct auth_p
     case STORE_RANGE:
         if (c->range.range_end.len == 0 && bytes_eq(c->range.key, BYTES_LITERAL(SECRET_MARKS))) {
             return 0; /* each user must know which values to mask */
+        }
+        if (c->range.range_end.len == 0 && bytes_is(c->range.key, CLUSTER_NAME_KEY)) {
+            return 0;
         }
         return auth_check_op(a, user, (struct txn_op){OP_RANGE, .range = c->range}, &keyspace, p);
     case STORE_PUT:

@@ -112,7 +112,7 @@ class Mistakes(unittest.TestCase):
 
     def test_an_empty_secret_is_refused(self):
         site = SiteFolder(self).write({"site.conf": "secret = /db/\n"})
-        self.assertIn("/db/pw", site.run("check", "--secrets", "-", input="db:\n  pw:\n", code=MISTAKE))
+        self.assertIn("input:2: this secret is empty", site.run("check", "--secrets", "-", input="db:\n  pw:\n", code=MISTAKE))
 
 
 class Render(unittest.TestCase):

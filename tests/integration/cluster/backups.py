@@ -100,6 +100,14 @@ class Backups(BackupCase):
         web1.follows(self.m1, "again")
         self.assertNotIn("does not fit", self.m1.log())
 
+    @machine.needs("root")
+    def test_the_check_runs_as_the_owner_of_the_store(self):
+        file, data = str(save(self.m1)), self.folder / "data"
+        data.mkdir()
+        os.chown(data, 65534, 65534)
+        run(self.m1, "backup", "status", file, data_dir=data, prefix=self.strace("-f", "-e", "trace=/setuid|execve"))
+        self.assertRegex((self.folder / "strace").read_text(), r'setuid\d*\(65534\) += 0\n.*"snapshot", "status"')
+
     def test_a_restore_replaces_no_store_unasked_and_deletes_nothing(self):
         file = str(save(self.m1))
         self.assertIn("--yes", run(self.m1, "backup", "restore", file, code=1))

@@ -61,6 +61,15 @@ class RestoredSites(unittest.TestCase):
         await_states(self.lab.store, web1="ok", web2="ok", web3="ok")
         self.assertEqual(set(self.lab.files()), {"v2 two -"})
 
+    def test_a_restore_keeps_the_name_and_an_apply_warns_of_old_secrets(self):
+        lab = self.lab
+        lab.root("site", "cluster", "production")
+        lab.write({"site.conf": "clusters = production\nsecret = /web/pw\n"})
+        self.lose_a_version()
+        self.assertNotIn("of the backup", lab.apply("--dry-run", "--secrets", "-", stdin=None, input="web: {pw: new}"))
+        self.assertIn("secrets of the backup", lab.apply("--to", "production"))
+        self.assertNotIn("of the backup", lab.apply())
+
     def test_consent_takes_the_hosts_back(self):
         self.lose_a_version()
         self.assertIn("go back", self.lab.root("backup", "accept"))

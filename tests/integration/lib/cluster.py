@@ -43,7 +43,7 @@ def program(name):
 def environment(**more):
     """The environment without the variables by which decreed, decree and etcd take their
     options."""
-    kept = {k: v for k, v in os.environ.items() if not k.startswith(("DECREE_", "ETCD"))}
+    kept = {k: v for k, v in os.environ.items() if not k.startswith(("DECREE_", "ETCD", "XDG_CONFIG_HOME"))}
     return {**kept, **more}
 
 

@@ -86,6 +86,15 @@ function adopt(overview) {
   }
 }
 
+const CLUSTER_NAME_KEY = OWN_KEYS + "cluster/name", CLUSTER_NAME_BYTES_MAX = 64;
+
+async function drawName() {
+  const reply = await call("v3/kv/range", {key: btoa(CLUSTER_NAME_KEY), serializable: true}, PULSE_TIMEOUT_MS);
+  const name = readable(unpack(reply.kvs?.[0].value).slice(0, CLUSTER_NAME_BYTES_MAX));
+  say($("name"), name ? `Decree · ${name}` : "Decree");
+  document.title = `Decree · ${name || location.host}`;
+}
+
 async function readCluster(overview) {
   const status = await call("v3/maintenance/status", {}, PULSE_TIMEOUT_MS);
   const {members} = status.isLearner
@@ -103,6 +112,7 @@ async function pulse() {
     adopt(overview);
     if (cluster) {
       drawMembers();
+      drawName().catch(() => {}); // the next pulse tries again
       if (!socket) connect();
       panels.filter(panel => panel.state === "failed" || !isLive()).forEach(panel => panel.refresh());
     }

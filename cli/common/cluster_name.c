@@ -1,0 +1,74 @@
+/* The name is a key of the store, so a backup keeps it. It also names a file of a site. */
+#include "cluster_name.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#include "cluster_keys.h"
+
+static bool is_name_byte(uint8_t c)
+{
+    return (isascii(c) && isalnum(c)) || c == '-' || c == '_';
+}
+
+int cluster_name_check(const char *name, struct err *reterr)
+{
+    size_t n = 0;
+
+    while (n < CLUSTER_NAME_BYTES_MAX && is_name_byte((uint8_t)name[n])) {
+        n++;
+    }
+    if (!isalnum((uint8_t)name[0]) || name[n] != '\0') {
+        return err_set(reterr, -EINVAL,
+            "\"%s\" is no name for a cluster: use up to %d letters, digits, - and _, and begin "
+            "with a letter or a digit",
+            name, CLUSTER_NAME_BYTES_MAX);
+    }
+    if (strcasecmp(name, "values") == 0) {
+        return err_set(reterr, -EINVAL,
+            "clusters/values.yaml has the values of a group: give the cluster another name");
+    }
+    return 0;
+}
+
+int cluster_name_read(struct rpc *rpc, struct cluster_name *ret, struct err *reterr)
+{
+    json_t *request = v3_keys(BYTES_LITERAL(CLUSTER_NAME_KEY), (struct bytes){0});
+    json_auto_t *reply = NULL;
+    _cleanup_free_ char *memory = NULL;
+    struct bytes value;
+    int r;
+
+    (void)json_object_set_new(request, "serializable", json_true());
+    r = rpc_call(rpc, V3_READ, "/kv/range", request, &reply, reterr);
+    value = v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &memory);
+    *ret = (struct cluster_name){0};
+    for (size_t i = 0; i < value.len && i < CLUSTER_NAME_BYTES_MAX; i++) {
+        ret->text[i] = (char)(is_name_byte(value.data[i]) ? value.data[i] : '?');
+    }
+    return r;
+}
+
+int cluster_name_expect(struct rpc *rpc, const char *name, struct err *reterr)
+{
+    struct cluster_name found;
+    const int r = cluster_name_read(rpc, &found, reterr);
+
+    if (r != 0) {
+        err_prefix(reterr, "cannot tell whether this is the cluster %s", name);
+        return r;
+    }
+    if (found.text[0] == '\0') {
+        return err_set(reterr, -EINVAL,
+            "the cluster at %s has no name, so nothing is done. If it is %s, let root run, "
+            "without --to and " CLUSTER_VARIABLE ": decree site cluster %s",
+            rpc_endpoint(rpc), name, name);
+    }
+    if (strcmp(found.text, name) != 0) {
+        return err_set(reterr, -EINVAL,
+            "the cluster at %s is %s, not %s, so nothing is done. Use a login of %s, or correct "
+            "--to or " CLUSTER_VARIABLE,
+            rpc_endpoint(rpc), found.text, name, name);
+    }
+    return 0;
+}
