@@ -207,6 +207,13 @@ class Page(unittest.TestCase):
         member.root("put", "_decree/catalog/alive/db2", "")
         browser.sees("2 of 2 passing")
 
+    def test_each_view_names_the_cluster(self):
+        member.root("site", "cluster", "production")
+        self.addCleanup(member.root, "site", "cluster", "--remove")
+        log_in("bob", "catalog")
+        browser.wait("the name shows", lambda: browser.run("return $('name').textContent") == "Decree · production")
+        self.fits("named")
+
     def test_secrets_are_masked_also_in_older_changes_and_dialogs(self):
         key = "/_group/web/db/password"
         member.root("put", key, "hunter1")
