@@ -11,8 +11,9 @@ decree_library(services
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
         config/host_facts.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
+        config/service_ini_job.c config/service_job.c
         config/service_scopes.c config/services_config.c config/toml.c
-    LIBS decree_announce decree_hooks decree_templates decree_trial)
+    LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial)
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c
@@ -39,13 +40,13 @@ decree_library(agent
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/check_run.c change/check_source.c
         change/change_edits.c change/file_job.c change/file_origin.c
-        change/instance_check.c change/kept_values.c change/renderer.c
+        change/instance_check.c change/job_check.c change/kept_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/shrink_guard.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
         runner/runner_reloads.c runner/runner_values.c runner/service_set.c
-        report/host_status.c report/pace.c report/reporter.c
+        report/host_jobs.c report/host_status.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
@@ -67,6 +68,7 @@ decree_unit_test(monitor LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)
 decree_unit_test(service_config LIBS decree_services)
+decree_unit_test(service_job LIBS decree_services)
 decree_unit_test(services_config LIBS decree_services)
 decree_unit_test(service_render LIBS decree_agent)
 decree_unit_test(toml LIBS decree_services)

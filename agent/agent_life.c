@@ -10,6 +10,7 @@
 #include "change_end.h"
 #include "host_pause.h"
 #include "host_status.h"
+#include "job_reporter.h"
 #include "log.h"
 #include "notify.h"
 #include "plan_desk.h"
@@ -36,6 +37,7 @@ struct agent {
     struct program *program;     /* of exec mode, or NULL */
     struct reporter *reporter;   /* NULL with --once, and without a store */
     struct plan_desk *plans;     /* likewise */
+    struct job_reporter *jobs;   /* likewise, and from the stop on */
     int exit_code;
 };
 
@@ -76,6 +78,7 @@ static void stop(struct agent *a)
     (void)uv_timer_stop(&a->interval_timer);
     host_pause_stop(&a->pause);
     announcer_end_drains(a->services.runners.announcer);
+    a->jobs = job_reporter_free(a->jobs);
     source_stop(a->source);
     plan_desk_stop(a->plans);
     service_set_stop(&a->services);
@@ -205,6 +208,9 @@ static void on_status(void *data, bool is_urgent)
 
     if (a->reporter != NULL && a->state != AGENT_STOPPING) {
         reporter_wake(a->reporter, is_urgent);
+    }
+    if (a->jobs != NULL) {
+        job_reporter_wake(a->jobs);
     }
     look_later(a);
     stop_if_idle(a);
@@ -408,6 +414,7 @@ static void start_services(struct agent *a)
             .reach = source_reach,
             .is_apart = is_ahead,
             .data = a->source});
+        a->jobs = job_reporter_new(&a->services);
         a->plans = plan_desk_new(&a->services, a->reporter);
     }
 }
@@ -505,6 +512,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->timer, NULL);
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
+    a->jobs = job_reporter_free(a->jobs);
     plan_desk_close(a->plans);
     service_set_deinit(&a->services);
     env->announcer = announcer_free(env->announcer);

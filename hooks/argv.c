@@ -8,6 +8,7 @@
 struct splitter {
     const char *line;
     const char *p;
+    const char *shell_advice;
     struct err *reterr;
     struct strbuf word;
 };
@@ -68,8 +69,8 @@ static int take_word(struct splitter *s)
             rc = fail_at(s, s->p, "nothing follows this \\");
         } else if (strchr("|&;<>$`", c) != NULL) {
             rc = err_set(s->reterr, -EINVAL,
-                "column %zu: %c needs a shell: set shell = yes, or put quotes around it",
-                (size_t)(s->p - s->line) + 1, c);
+                "column %zu: %c needs a shell: %s, or put quotes around it",
+                (size_t)(s->p - s->line) + 1, c, s->shell_advice);
         } else {
             s->p += c == '\\';
             strbuf_append_char(&s->word, *s->p++);
@@ -101,7 +102,12 @@ static int split(struct splitter *s, char **argv, size_t *n)
 
 int argv_split(const char *line, char ***ret, struct err *reterr)
 {
-    struct splitter s = {.line = line, .p = line, .reterr = reterr};
+    return argv_split_advising(line, "set shell = yes", ret, reterr);
+}
+
+int argv_split_advising(const char *line, const char *shell_advice, char ***ret, struct err *reterr)
+{
+    struct splitter s = {.line = line, .p = line, .shell_advice = shell_advice, .reterr = reterr};
     char **argv = xcalloc(HOOK_ARGV_MAX + 1, sizeof(*argv));
     size_t n = 0;
     int rc = split(&s, argv, &n);

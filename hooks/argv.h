@@ -16,6 +16,9 @@
 /* Splits line into at least one and at most HOOK_ARGV_MAX words. Returns 0 and a NULL-ended list,
  * the caller's (argv_free), or -EINVAL with a text and the column, from 1. */
 int argv_split(const char *line, char ***ret, struct err *reterr);
+/* The same, for an option with another way to a shell. */
+int argv_split_advising(
+    const char *line, const char *shell_advice, char ***ret, struct err *reterr);
 /* Both accept NULL. */
 char **argv_copy(char *const *argv);
 bool argv_equal(char *const *a, char *const *b);

@@ -104,8 +104,7 @@ static int ask(const char *option, const char *calendar, int64_t *ret_ms, struct
         return 0;
     }
     if (line == NULL || strptime(line, NEXT_LABEL "%a %Y-%m-%d %H:%M:%S", &time) == NULL) {
-        return err_set(
-            reterr, -EINVAL, "systemd rejects '%s'; write a calendar " EXAMPLES, calendar);
+        return err_set(reterr, -EINVAL, "systemd rejects it; write a calendar " EXAMPLES);
     }
     *ret_ms = (int64_t)timegm(&time) * 1000;
     return 0;

@@ -8,6 +8,7 @@
 #include "change_end.h"
 #include "change_swap.h"
 #include "file_origin.h"
+#include "job_check.h"
 #include "given_up.h"
 #include "tree.h"
 
@@ -407,7 +408,7 @@ int change_check_places(const struct change *c, struct err *reterr)
             rc = rc == 0 ? place_check_writable(&d, f->dest, attrs, reterr) : rc;
         }
     }
-    return rc;
+    return rc == 0 ? job_check_names(c, reterr) : rc;
 }
 
 /* ---- staging ---- */

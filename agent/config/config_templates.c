@@ -6,6 +6,7 @@
 #include "crc32c.h"
 #include "log.h"
 #include "path_clean.h"
+#include "service_job.h"
 #include "survey.h"
 
 enum { INCLUDE_DEPTH_MAX = 16 };
@@ -242,6 +243,22 @@ static int add_template(
     return 0;
 }
 
+static int add_contents(
+    struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
+{
+    _cleanup_free_ char *text = NULL;
+
+    if (f->kind != FILE_TEMPLATE) {
+        return loader_add_plain(l, f, ret_digest, reterr);
+    }
+    if (f->job == NULL) {
+        return add_template(l, f, ret_digest, reterr);
+    }
+    text = service_job_template(f);
+    f->reads_shapes = f->n_scopes > 0;
+    return template_parse(f->src, bytes_str(text), &f->template, reterr);
+}
+
 int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
     if (loader_expand_trees(l, path, s, reterr) < 0) {
@@ -249,8 +266,7 @@ int loader_add_templates(struct loader *l, const char *path, struct service *s, 
     }
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
         uint32_t digest = 0;
-        int rc =
-            (f->kind == FILE_TEMPLATE ? add_template : loader_add_plain)(l, f, &digest, reterr);
+        int rc = add_contents(l, f, &digest, reterr);
         const uint64_t digests[] = {s->digest, digest};
 
         if (rc < 0) {

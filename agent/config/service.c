@@ -7,6 +7,7 @@
 #include "gopath.h"
 #include "hook.h"
 #include "scope.h"
+#include "service_job.h"
 #include "template.h"
 
 struct service *service_new(const char *name, struct bytes text)
@@ -160,6 +161,7 @@ void service_file_deinit(struct service_file *f)
     free(f->each);
     free(f->when);
     free(f->tree);
+    service_job_unref(f->job);
     free(f->name_field);
     free(f->filter.field);
     free(f->filter.word);

@@ -87,6 +87,7 @@ struct service_file {
                  */
     char *each; /* of a set: a full key without a slash at its end; each key directly below it makes
                    a file. NULL for a single file */
+    struct service_job *job; /* a reference, or NULL; the service of a job follows its timer */
     char *when; /* the key of its condition, without the prefix; or NULL */
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
     struct template_filter filter; /* of a set: its `when` for each entry; the texts are owned */

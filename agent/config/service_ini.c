@@ -66,10 +66,23 @@ static int end_file(struct parser *p)
     return 0;
 }
 
+static int end_job(struct parser *p)
+{
+    if (service_ini_complete_timer(p) < 0 || end_file(p) < 0) {
+        return -EINVAL;
+    }
+    return service_ini_add_job_service(p) < 0 ? -EINVAL : end_file(p);
+}
+
 static int end_section(struct parser *p)
 {
-    int line = p->line, rc = p->section >= IN_FILE ? end_file(p) : 0;
+    int line = p->line, rc = 0;
 
+    if (p->section == IN_JOB) {
+        rc = end_job(p);
+    } else if (p->section >= IN_FILE) {
+        rc = end_file(p);
+    }
     if (rc == 0) {
         p->line = line;
     }
@@ -79,11 +92,12 @@ static int end_section(struct parser *p)
 static int fail_section(struct parser *p, const char *header)
 {
     if (strcmp(header, "file") == 0 || strcmp(header, "files") == 0 ||
-        strcmp(header, "tree") == 0) {
+        strcmp(header, "tree") == 0 || strcmp(header, "job") == 0) {
         return fail(p, "the section needs a name of its own, as [%s main]", header);
     }
     return fail(p,
-        "unknown section [%s]; there are [service], [file NAME], [files NAME] and [tree NAME]",
+        "unknown section [%s]; there are [service], [file NAME], [files NAME], [tree NAME] and "
+        "[job NAME]",
         header);
 }
 
@@ -147,6 +161,7 @@ static int begin_section(struct parser *p, const char *header)
         : len == 4 && memcmp(header, "file", len) == 0  ? IN_FILE
         : len == 5 && memcmp(header, "files", len) == 0 ? IN_FILES
         : len == 4 && memcmp(header, "tree", len) == 0  ? IN_TREE
+        : len == 3 && memcmp(header, "job", len) == 0   ? IN_JOB
                                                         : IN_NOTHING;
     if (p->section == IN_NOTHING) {
         return fail_section(p, header);
@@ -159,8 +174,13 @@ static int begin_section(struct parser *p, const char *header)
         p->has_service = true;
         return is_second ? fail(p, "there is a second section [service]") : 0;
     }
-    if (p->s.n_files == SERVICE_FILES_MAX) {
+    if (p->s.n_files >= SERVICE_FILES_MAX) {
         return fail(p, "more than %d files of one service", SERVICE_FILES_MAX);
+    }
+    if (p->section == IN_JOB) {
+        _cleanup_free_ char *header_name = xasprintf("job %s", name);
+
+        return add_section_file(p, header_name) < 0 ? -EINVAL : service_ini_begin_job(p, name);
     }
     return add_section_file(p, name);
 }

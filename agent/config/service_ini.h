@@ -7,7 +7,7 @@
 #include "ini_file.h"
 #include "service_impl.h"
 
-enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TREE, IN_TEMPLATE, SECTIONS };
+enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TREE, IN_JOB, IN_TEMPLATE, SECTIONS };
 
 /* Waits until `shell` is known: it decides how to split the text. */
 struct command_line {
@@ -78,6 +78,18 @@ int service_ini_set_dest(struct parser *p, const char *value);
 int service_ini_set_id(struct parser *p, const char *value);
 int service_ini_set_mode(struct parser *p, const char *value);
 int service_ini_complete_file(struct parser *p);
+
+/* service_ini_job.c */
+
+/* Makes the file of the section the timer of a job. */
+int service_ini_begin_job(struct parser *p, const char *name);
+int service_ini_set_on(struct parser *p, const char *value);
+int service_ini_set_run(struct parser *p, const char *value);
+int service_ini_set_user(struct parser *p, const char *value);
+int service_ini_set_job_timeout(struct parser *p, const char *value);
+/* Each readies a unit for the end of the section: first the timer, and then the new service. */
+int service_ini_complete_timer(struct parser *p);
+int service_ini_add_job_service(struct parser *p);
 
 /* service_ini_dest.c */
 

@@ -11,7 +11,7 @@
 #include "suggest.h"
 
 static const char *const section_names[] = {
-    "", "[service]", "[file NAME]", "[files NAME]", "[tree NAME]", "[template]"};
+    "", "[service]", "[file NAME]", "[files NAME]", "[tree NAME]", "[job NAME]", "[template]"};
 _Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
 
 enum { LABEL_MAX = 64 };
@@ -432,6 +432,7 @@ enum {
     PLAIN = 1 << IN_FILE | FILES,
     ANY_FILE = PLAIN | 1 << IN_TEMPLATE,
     TREE = 1 << IN_TREE,
+    JOB = 1 << IN_JOB,
 };
 
 #define AT(member) offsetof(struct parser, member)
@@ -487,7 +488,11 @@ static const struct row rows[] = {
     {"dialect", ANY_FILE, set_dialect, 0},
     {"delimiters", ANY_FILE, set_delimiters, 0},
     {"on_error", FILES, set_on_error, 0},
-    {"when", SERVICE | PLAIN | TREE, set_when, 0},
+    {"when", SERVICE | PLAIN | TREE | JOB, set_when, 0},
+    {"on", JOB, service_ini_set_on, 0},
+    {"run", JOB, service_ini_set_run, 0},
+    {"user", JOB, service_ini_set_user, 0},
+    {"timeout", JOB, service_ini_set_job_timeout, 0},
 };
 _Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
 
@@ -500,7 +505,7 @@ static int fail_unknown(struct parser *p, const char *name)
         if ((rows[i].sections & 1 << p->section) != 0) {
             strbuf_printf(&known, "%s%s", known.len > 0 ? ", " : "", rows[i].name);
             suggestion_offer(&near, name, rows[i].name);
-        } else if (strcmp(rows[i].name, name) == 0) {
+        } else if (strcmp(rows[i].name, name) == 0 && rows[i].sections != JOB) {
             int first = __builtin_ctz((unsigned)rows[i].sections);
 
             return fail(p, "'%s' belongs below %s", name, section_names[first]);
@@ -532,7 +537,7 @@ static int take_value(struct parser *p, struct ini *ini)
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 
-    if (p->row->set == set_command) {
+    if (p->row->set == set_command || p->row->set == service_ini_set_run) {
         v.text = ini_command(ini);
     } else if (ini->raw[strspn(ini->raw, " \t")] == '[' && p->row->set != set_delimiters) {
         return fail(p, "remove the brackets around the value of '%s'", ini->name);

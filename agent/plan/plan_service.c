@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "check_run.h"
+#include "job_check.h"
 #include "kept_values.h"
 #include "plan_files.h"
 #include "reloads.h"
@@ -45,6 +46,7 @@ struct plan_service {
     bool is_concerned; /* by the proposal; else it answers only for edits */
     bool is_unchanged; /* the host would neither write nor reload */
     struct strbuf diff;
+    struct strbuf due_times; /* of its changed jobs */
     int job_rc;
     struct err error;
 };
@@ -62,6 +64,7 @@ static void end_try(struct plan_service *t)
     t->line = (struct plan_line){.service = t->s->name};
     t->is_unchanged = false;
     strbuf_clear(&t->diff);
+    strbuf_clear(&t->due_times);
     err_clear(&t->error);
 }
 
@@ -73,6 +76,7 @@ static void on_closed(uv_handle_t *timer)
         t->env.data, t->has_line && !t->is_canceled ? &t->line : NULL, strbuf_bytes(&t->diff));
     end_try(t);
     strbuf_deinit(&t->diff);
+    strbuf_deinit(&t->due_times);
     other_dests_deinit(&t->env.others);
     service_free(t->s);
     service_free(t->present);
@@ -123,6 +127,7 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
         t->line.reason.left_out = (struct texts){t->rendered.left_out, t->rendered.n_left_out};
     }
     note = note[0] == '\0' && kept != NULL ? kept : note;
+    note = note[0] == '\0' ? strbuf_cstr(&t->due_times) : note;
     t->has_line = true;
     t->line.result = result;
     t->line.reason.cause = keep_text(t, note);
@@ -170,6 +175,12 @@ static void run_job(uv_work_t *work)
     t->job_rc = change_compare(&t->change, &t->error);
     if (t->job_rc == 0) {
         t->job_rc = describe(t);
+    }
+    if (t->job_rc == 0 && !t->question.is_revert) {
+        t->job_rc = job_check_plan(&t->change, &t->due_times, &t->error);
+        if (t->job_rc < 0) { /* any host may get the run, so no host is excused */
+            return;
+        }
     }
     if (t->job_rc == 0) {
         t->job_rc = change_check_places(&t->change, &t->error);

@@ -10,6 +10,7 @@
 #include "minimums.h"
 #include "replace.h"
 #include "service_impl.h"
+#include "service_job.h"
 #include "view.h"
 
 bool service_render_reads(const struct readset *reads, struct bytes key)
@@ -76,6 +77,9 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     v->n_found = v->n_missed = 0;
     v->has_empty_list = v->is_secret = false;
     rc = template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
+    if (rc == 0 && v->f->job != NULL) {
+        rc = service_job_render(v->s, v->f, &ret->contents, &e);
+    }
     ret->n_found = v->n_found;
     ret->n_missed = v->n_missed;
     ret->has_empty_list = v->has_empty_list;

@@ -105,6 +105,9 @@ static const char *feature_of_0_4(const struct service *s, const struct service_
     if (f->tree != NULL && f->kind == FILE_LINK) {
         return "a link in a tree";
     }
+    if (f->job != NULL) {
+        return "a section [job]";
+    }
     if (f->is_shadowed) {
         return "a section for a file of a tree";
     }

@@ -270,5 +270,5 @@ groups:
         annotations:
           summary: 'The job {{ $labels.name }} has the state {{ $labels.state }}.'
           description: >-
-            "decree jobs" shows its runs and their hosts. Check the timer and the output there.
-            "decree once" with --again repeats a run.
+            "decree jobs" shows its due time, its runs and their hosts. Check the timer and the
+            journal there. "decree once" with --again runs the job now.

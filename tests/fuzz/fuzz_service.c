@@ -31,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > SERVICE_TEXT_MAX) {
         return 0;
     }
-    if (service_parse_ini("fuzz", "fuzz.conf", bytes_make(data, size), &origin, &s, &e) < 0) {
+    if (service_parse_ini("fuzz", "/fuzz.conf", bytes_make(data, size), &origin, &s, &e) < 0) {
         decree_assert(e.text != NULL && s == NULL);
         return 0;
     }

@@ -1,0 +1,191 @@
+/* No apply runs a job, so without these tests a mistake would wait for the first due time. */
+#include "job_check.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <time.h>
+
+#include "calendar.h"
+#include "clock.h"
+#include "service_impl.h"
+#include "service_job.h"
+
+enum { USER_BYTES_MAX = 16 * 1024 };
+
+#define refuse(f, reterr, fmt, ...)                                                                \
+    err_set(reterr, -EINVAL, "%s:%d: " fmt, (f)->src, (f)->line, ##__VA_ARGS__)
+
+static const struct change_file *find_file(const struct change *c, const char *dest)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (strcmp(c->files[i].dest, dest) == 0) {
+            return &c->files[i];
+        }
+    }
+    return NULL;
+}
+
+/* NULL unless the change writes this unit of a job. */
+static const struct change_file *written_unit(const struct change *c, const struct service_file *f)
+{
+    const struct change_file *unit = f->job != NULL ? find_file(c, f->dest) : NULL;
+
+    if (unit == NULL || unit->is_lost || unit->is_absent) {
+        return NULL;
+    }
+    return unit->kind == CHANGE_CREATE || unit->kind == CHANGE_REPLACE ? unit : NULL;
+}
+
+/* An empty file is a mask. The unit of a job may come from another service. */
+static bool is_other_unit(const char *path)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_free_ char *job = NULL;
+
+    (void)file_read(path, SERVICE_TEXT_MAX, &text, NULL);
+    job = service_job_name_in(strbuf_bytes(&text));
+    return text.len > 0 && job == NULL;
+}
+
+static int check_name(const struct change *c, const struct service_file *f, struct err *reterr)
+{
+    static const char *const directories[] = {SERVICE_JOB_DIRECTORY, "/run/systemd/system/",
+        "/run/systemd/transient/", "/run/systemd/generator/", "/run/systemd/generator.late/",
+        "/usr/local/lib/systemd/system/", "/usr/lib/systemd/system/", "/lib/systemd/system/"};
+    const struct record_file *known = service_record_find(&c->record, f->dest);
+
+    if (known != NULL && !known->past.was_removed) {
+        return 0;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
+        _cleanup_free_ char *path = xasprintf("%s%s", directories[i], strrchr(f->dest, '/') + 1);
+
+        if (is_other_unit(path)) {
+            return refuse(f, reterr, "this host has another unit %s; rename the job", path);
+        }
+    }
+    return 0;
+}
+
+int job_check_names(const struct change *c, struct err *reterr)
+{
+    for (const struct service_file *f = c->s->files; f < c->s->files + c->s->n_files; f++) {
+        if (written_unit(c, f) != NULL && check_name(c, f, reterr) < 0) {
+            return -EINVAL;
+        }
+    }
+    return 0;
+}
+
+/* Fills only the ids of *ret. */
+static bool find_user(const char *user, struct passwd *ret)
+{
+    _cleanup_free_ char *memory = xmalloc(USER_BYTES_MAX);
+    struct passwd *found = NULL;
+    unsigned id;
+
+    if (service_parse_id(user, &id)) {
+        (void)getpwuid_r(id, ret, memory, USER_BYTES_MAX, &found);
+    } else {
+        (void)getpwnam_r(user, ret, memory, USER_BYTES_MAX, &found);
+    }
+    return found != NULL;
+}
+
+/* The user may be in the file's group, or have an entry in its ACL. */
+static bool may_run(struct file_attrs file, uid_t user)
+{
+    const mode_t of_owner = user == 0 || user == file.uid ? S_IXUSR : 0;
+
+    return (file.mode & (of_owner | S_IXGRP | S_IXOTH)) != 0;
+}
+
+static bool is_program(const struct change *c, const char *path, uid_t user)
+{
+    const struct change_file *own = find_file(c, path);
+    struct stat st;
+
+    if (own != NULL && !own->is_absent && !own->is_lost) {
+        return may_run(place_wanted_attrs(&own->now, &own->attrs), user);
+    }
+    if (stat(path, &st) < 0 || !S_ISREG(st.st_mode)) {
+        return false;
+    }
+    return may_run((struct file_attrs){st.st_mode, st.st_uid, st.st_gid}, user);
+}
+
+static bool has_program(const struct change *c, const char *program, uid_t user)
+{
+    static const char *const systemd_path[] = {
+        "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"};
+
+    if (program[0] == '/') {
+        return is_program(c, program, user);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(systemd_path); i++) {
+        _cleanup_free_ char *path = xasprintf("%s/%s", systemd_path[i], program);
+
+        if (is_program(c, path, user)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int check_command(const struct change *c, const struct service_file *f, struct err *reterr)
+{
+    const char *name = f->job->user != NULL ? f->job->user : "root";
+    struct passwd user;
+
+    if (!find_user(name, &user)) {
+        return refuse(f, reterr, "this host has no user '%s'; create the user first", name);
+    }
+    if (!has_program(c, f->job->argv[0], user.pw_uid)) {
+        return refuse(f, reterr,
+            "this host has no program '%s' that %s may run; install it first, or add it to this "
+            "service with mode = 0755",
+            f->job->argv[0], name);
+    }
+    return 0;
+}
+
+static int check_calendar(
+    const struct service_file *f, struct bytes timer, struct strbuf *note, struct err *reterr)
+{
+    _cleanup_free_ char *calendar = service_job_calendar_in(timer);
+    _cleanup_err_ struct err e = {0};
+    char text[sizeof("2026-01-31T23:59:59Z")] = "";
+    int64_t next_ms = 0;
+
+    if (calendar == NULL) { /* an edit by hand stays */
+        return 0;
+    }
+    if (calendar_next(calendar, (int64_t)clock_wall_ms(), &next_ms, &e) < 0) {
+        return refuse(f, reterr, "on = %s: %s", f->job->on, e.text);
+    }
+    if (next_ms == 0) {
+        return refuse(
+            f, reterr, "on = %s: this time never comes; to suspend a job, use when", f->job->on);
+    }
+    (void)strftime(
+        text, sizeof(text), "%FT%TZ", gmtime_r(&(time_t){next_ms / 1000}, &(struct tm){0}));
+    strbuf_printf(note, "%s%s is next due at %s", note->len > 0 ? "; " : "", f->job->name, text);
+    return 0;
+}
+
+int job_check_plan(const struct change *c, struct strbuf *ret_note, struct err *reterr)
+{
+    for (size_t i = 0; i < c->s->n_files; i++) {
+        const struct service_file *timer = &c->s->files[i], *service = timer + 1;
+
+        /* Each change of a job changes its service unit, which has the calendar too. */
+        if (!service_job_is_timer(timer) || written_unit(c, service) == NULL) {
+            continue;
+        }
+        if (check_calendar(timer, find_file(c, timer->dest)->contents, ret_note, reterr) < 0 ||
+            check_command(c, service, reterr) < 0) {
+            return -EINVAL;
+        }
+    }
+    return job_check_names(c, reterr);
+}

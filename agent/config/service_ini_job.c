@@ -1,0 +1,130 @@
+/* The section [job NAME]. The parser reads it as the file NAME.timer, and adds NAME.service at its
+ * end. service_ini_names.c has the rows of its names. */
+#include <ctype.h>
+#include <errno.h>
+
+#include "argv.h"
+#include "calendar.h"
+#include "duration.h"
+#include "service_ini.h"
+#include "service_job.h"
+
+enum { NAME_BYTES_MAX = 64 };
+
+static bool is_job_name(const char *name)
+{
+    for (const char *c = name; *c != '\0'; c++) {
+        if (!isalnum((unsigned char)*c) && strchr("-_", *c) == NULL) {
+            return false;
+        }
+    }
+    return name[0] != '-' && strlen(name) <= NAME_BYTES_MAX;
+}
+
+static void make_unit(struct parser *p, const char *name, const char *suffix)
+{
+    p->file->src = xstrdup(p->path);
+    p->file->dest = xasprintf(SERVICE_JOB_DIRECTORY "%s%s", name, suffix);
+    p->file->attrs.mode = 0644;
+}
+
+int service_ini_begin_job(struct parser *p, const char *name)
+{
+    const char *group = p->s.group;
+
+    if (!is_job_name(name)) {
+        return fail(p, "a job has a name of up to %d letters, digits, - and _, as [job invoices]",
+            NAME_BYTES_MAX);
+    }
+    make_unit(p, name, SERVICE_JOB_TIMER);
+    p->file->job = xmalloc(sizeof(*p->file->job));
+    *p->file->job = (struct service_job){
+        .name = group != NULL ? xasprintf("%s.%s", group, name) : xstrdup(name), .n_refs = 1};
+    return 0;
+}
+
+int service_ini_set_on(struct parser *p, const char *value)
+{
+    _cleanup_err_ struct err e = {0};
+
+    if (strstr(value, "{{") != NULL) {
+        return fail(p, "on is a calendar or a key without braces, as in: on = /report/at");
+    }
+    if (value[0] == '/' && value[strspn(value, "/")] != '\0') {
+        p->file->job->on = clean_key(value, strlen(value));
+        return 0;
+    }
+    if (calendar_clean(bytes_str(value), &p->file->job->on, &e) < 0) {
+        return fail(p, "on: %s", e.text);
+    }
+    return 0;
+}
+
+int service_ini_set_run(struct parser *p, const char *value)
+{
+    _cleanup_err_ struct err e = {0};
+    const char *program;
+
+    if (argv_split_advising(value, "write sh -c 'COMMAND'", &p->file->job->argv, &e) < 0) {
+        return fail(p, "the command cannot be split into words: %s", e.text);
+    }
+    program = p->file->job->argv[0];
+    if (program[0] != '/' && strchr(program, '/') != NULL) {
+        return fail(
+            p, "run begins with the name or the absolute path of a program; this is '%s'", program);
+    }
+    return 0;
+}
+
+int service_ini_set_user(struct parser *p, const char *value)
+{
+    p->file->job->user = xstrdup(value);
+    return 0;
+}
+
+int service_ini_set_job_timeout(struct parser *p, const char *value)
+{
+    static const struct duration_rule rule = {
+        .min_ms = 1000, .max_ms = UINT64_C(366) * 24 * 60 * 60 * 1000};
+    _cleanup_err_ struct err e = {0};
+
+    if (strcasecmp(value, "none") == 0) {
+        return 0;
+    }
+    if (duration_parse(value, &rule, &p->file->job->timeout_ms, &e) < 0) {
+        return fail(p, "timeout: %s", e.text);
+    }
+    return 0;
+}
+
+static int add_calendar_key(struct parser *p)
+{
+    const char *on = p->file->job->on;
+
+    return on[0] == '/' ? service_ini_add_key(p, xstrdup(on)) : 0;
+}
+
+int service_ini_complete_timer(struct parser *p)
+{
+    const struct service_job *job = p->file->job;
+
+    p->line = p->section_line;
+    if (job->on == NULL || job->argv == NULL) {
+        return fail(
+            p, "the section [%s] has no '%s'", p->file->name, job->on == NULL ? "on" : "run");
+    }
+    return add_calendar_key(p);
+}
+
+int service_ini_add_job_service(struct parser *p)
+{
+    const struct service_file timer = *p->file;
+    _cleanup_free_ char *name = xasprintf("%s" SERVICE_JOB_SERVICE, timer.name);
+
+    p->file = service_add_file(&p->s, name);
+    make_unit(p, timer.name + strlen("job "), SERVICE_JOB_SERVICE);
+    p->file->when = timer.when != NULL ? xstrdup(timer.when) : NULL;
+    p->file->job = timer.job;
+    timer.job->n_refs++;
+    return add_calendar_key(p);
+}

@@ -1,0 +1,147 @@
+/* Writes the two units of a job. A line in each unit names the job, so a host knows its jobs by its
+ * files alone. */
+#include "service_job.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "argv.h"
+#include "calendar.h"
+#include "job_record.h"
+
+#define NAME_LINE "X-Decree-Job="
+#define CALENDAR_LINE "OnCalendar="
+
+void service_job_unref(struct service_job *job)
+{
+    if (job != NULL && --job->n_refs == 0) {
+        free(job->name);
+        free(job->on);
+        free(job->user);
+        argv_free(job->argv);
+        free(job);
+    }
+}
+
+bool service_job_is_timer(const struct service_file *f)
+{
+    return f->job != NULL && strcmp(strrchr(f->dest, '.'), SERVICE_JOB_TIMER) == 0;
+}
+
+/* Templates and unit files share these escapes. */
+static void append_escaped(struct strbuf *out, char c)
+{
+    if (c == '"' || c == '\\') {
+        strbuf_printf(out, "\\%c", c);
+    } else if (c >= ' ' && c <= '~') {
+        strbuf_append_char(out, c);
+    } else {
+        strbuf_printf(out, "\\x%02x", (unsigned char)c);
+    }
+}
+
+char *service_job_template(const struct service_file *f)
+{
+    struct strbuf text = {0};
+
+    if (f->job->on[0] != '/') {
+        return xstrdup(f->job->on);
+    }
+    for (int line = 1; line < f->line; line++) { /* errors then name the line of the section */
+        strbuf_append_char(&text, '\n');
+    }
+    strbuf_append_str(&text, "{{- value \"");
+    for (const char *c = f->job->on; *c != '\0'; c++) {
+        append_escaped(&text, *c);
+    }
+    strbuf_append_str(&text, "\"}}");
+    return strbuf_take_cstr(&text);
+}
+
+/* See "Command lines" in systemd.service(5). */
+static void append_word(struct strbuf *out, const char *word)
+{
+    strbuf_append_str(out, " \"");
+    for (const char *c = word; *c != '\0'; c++) {
+        append_escaped(out, *c);
+        if (*c == '%' || *c == '$') {
+            strbuf_append_char(out, *c);
+        }
+    }
+    strbuf_append_char(out, '"');
+}
+
+static void append_timer(struct strbuf *out, const char *calendar)
+{
+    strbuf_printf(out, "\n[Timer]\n" CALENDAR_LINE "%s\n", calendar);
+    strbuf_append_str(out, "AccuracySec=1ms\nPersistent=true\n");
+    strbuf_append_str(out, "\n[Install]\nWantedBy=timers.target\n");
+}
+
+static void append_service(struct strbuf *out, const struct service *s,
+    const struct service_job *job, const char *calendar)
+{
+    strbuf_append_str(out, "Wants=network-online.target\n");
+    strbuf_append_str(out, "After=network-online.target decreed.service\n");
+    strbuf_append_str(out, "StartLimitIntervalSec=0\n");
+    strbuf_append_str(out, "\n[Service]\nType=oneshot\n");
+    strbuf_printf(out, "Environment=" JOB_VARIABLE "=%s\n", job->name);
+    strbuf_printf(out, "ExecStart=decree once %s --on", job->name);
+    append_word(out, calendar);
+    if (job->user != NULL) {
+        strbuf_append_str(out, " --as");
+        append_word(out, job->user);
+    }
+    strbuf_append_str(out, s->reports_output ? " --report-output --" : " --");
+    /* TimeoutStartSec= would count a substitute's wait, and pass a hanging job from host to host.
+     */
+    if (job->timeout_ms != 0) {
+        strbuf_printf(out, " timeout -k 10 %" PRIu64, (job->timeout_ms + 999) / 1000);
+    }
+    for (char **word = job->argv; *word != NULL; word++) {
+        append_word(out, *word);
+    }
+    strbuf_append_char(out, '\n');
+}
+
+int service_job_render(const struct service *s, const struct service_file *f,
+    struct strbuf *contents, struct err *reterr)
+{
+    const struct service_job *job = f->job;
+    _cleanup_free_ char *calendar = NULL;
+
+    if (calendar_clean(strbuf_bytes(contents), &calendar, reterr) < 0) {
+        err_prefix(reterr, "%s:%d: the value of %s", f->src, f->line, job->on);
+        return -EINVAL;
+    }
+    strbuf_clear(contents);
+    strbuf_printf(contents, "[Unit]\nDescription=Job %s\n" NAME_LINE "%s\n", job->name, job->name);
+    if (service_job_is_timer(f)) {
+        append_timer(contents, calendar);
+    } else {
+        append_service(contents, s, job, calendar);
+    }
+    return 0;
+}
+
+static char *find_line(struct bytes unit, struct bytes start)
+{
+    while (unit.len > 0) {
+        const struct bytes line = bytes_cut(&unit, '\n');
+
+        if (bytes_starts_with(line, start)) {
+            return xstrndup((const char *)line.data + start.len, line.len - start.len);
+        }
+    }
+    return NULL;
+}
+
+char *service_job_name_in(struct bytes unit)
+{
+    return find_line(unit, BYTES_LITERAL(NAME_LINE));
+}
+
+char *service_job_calendar_in(struct bytes unit)
+{
+    return find_line(unit, BYTES_LITERAL(CALENDAR_LINE));
+}

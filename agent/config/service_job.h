@@ -1,0 +1,36 @@
+/* A section [job NAME]. It stands for two files of its service: NAME.timer, and NAME.service with
+ * `decree once`. The template of both files only prints the calendar, so a calendar from a key
+ * follows the rules of all values. */
+#ifndef DECREE_AGENT_SERVICE_JOB_H
+#define DECREE_AGENT_SERVICE_JOB_H
+
+#include "service.h"
+
+#define SERVICE_JOB_DIRECTORY "/etc/systemd/system/"
+#define SERVICE_JOB_TIMER ".timer"
+#define SERVICE_JOB_SERVICE ".service"
+
+/* Owns all its members. */
+struct service_job {
+    char *name; /* in the store: GROUP.NAME, or NAME in a local service */
+    char *on;   /* a clean calendar, or a key */
+    char *user; /* or NULL */
+    char **argv;
+    uint64_t timeout_ms; /* 0: none */
+    unsigned n_refs;
+};
+
+/* NULL is accepted. */
+void service_job_unref(struct service_job *job);
+bool service_job_is_timer(const struct service_file *f);
+/* The text of the template, the caller's. */
+char *service_job_template(const struct service_file *f);
+/* Replaces the output of the template by the unit. Returns -EINVAL with a text for a bad value. */
+int service_job_render(const struct service *s, const struct service_file *f,
+    struct strbuf *contents, struct err *reterr);
+
+/* Both read a unit, and return a text, the caller's; or NULL if the unit has no such line. */
+char *service_job_name_in(struct bytes unit);
+char *service_job_calendar_in(struct bytes unit);
+
+#endif
