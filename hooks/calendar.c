@@ -3,20 +3,19 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <time.h>
 
 #include "alloc.h"
-#include "file.h"
+#include "buf.h"
+#include "subprocess.h"
 
 #define ANALYZE "systemd-analyze"
-#define NEXT_LABEL "  Next elapse: "
+#define NEXT_LABEL "Next elapse: "
 #define EXAMPLES "such as 03:30, Mon..Fri 18:00 Europe/Berlin, or *-*-01 03:30; see systemd.time(7)"
 
-enum { OUTPUT_BYTES_MAX = 64 * 1024, HOUR_MS = 60 * 60 * 1000 };
+enum { NOT_FOUND = 127 /* the exit code of env */, HOUR_MS = 60 * 60 * 1000 };
 
 /* Weekdays and words such as "daily" stand first, so any later word is a time zone. */
 static bool has_zone(const char *calendar)
@@ -60,54 +59,33 @@ int calendar_clean(struct bytes text, char **ret, struct err *reterr)
     return 0;
 }
 
-/* Appends the standard output, which is empty after a failure. Returns 0 or -errno. */
-static int analyze(const char *option, const char *calendar, struct strbuf *ret)
+static void on_line(void *ret_ms, const char *line)
 {
-    const char *const argv[] = {ANALYZE, "calendar", option, "--", calendar, NULL};
-    const char *const env[] = {"TZ=UTC", NULL};
-    posix_spawn_file_actions_t actions;
-    int ends[2], rc;
-    pid_t pid;
+    struct tm time = {0};
 
-    if (pipe2(ends, O_CLOEXEC) < 0) {
-        return -errno;
+    line += strspn(line, " ");
+    if (strncmp(line, NEXT_LABEL "never", strlen(NEXT_LABEL "never")) == 0) {
+        *(int64_t *)ret_ms = 0;
+    } else if (strptime(line, NEXT_LABEL "%a %Y-%m-%d %H:%M:%S", &time) != NULL) {
+        *(int64_t *)ret_ms = (int64_t)timegm(&time) * 1000;
     }
-    (void)posix_spawn_file_actions_init(&actions);
-    (void)posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-    (void)posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    rc = -posix_spawnp(&pid, ANALYZE, &actions, NULL, (char *const *)(uintptr_t)argv,
-        (char *const *)(uintptr_t)env);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    (void)close(ends[1]);
-    if (rc < 0) {
-        (void)close(ends[0]);
-        return rc;
-    }
-    rc = file_read_fd(ends[0], OUTPUT_BYTES_MAX, ret);
-    (void)close(ends[0]);
-    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) {}
-    return rc;
 }
 
 static int ask(const char *option, const char *calendar, int64_t *ret_ms, struct err *reterr)
 {
-    _cleanup_strbuf_ struct strbuf output = {0};
-    const int rc = analyze(option, calendar, &output);
-    const char *line = strstr(strbuf_cstr(&output), NEXT_LABEL);
-    struct tm time = {0};
+    const char *const argv[] = {
+        "env", "TZ=UTC", "SYSTEMD_COLORS=0", ANALYZE, "calendar", option, "--", calendar, NULL};
+    int64_t next_ms = -1;
+    const int status = subprocess_run(argv, on_line, &next_ms);
 
-    if (rc < 0) {
-        return err_set(reterr, -EINVAL, "a calendar needs " ANALYZE ": %s", strerror(-rc));
-    }
-    if (strstr(strbuf_cstr(&output), NEXT_LABEL "never") != NULL) {
-        *ret_ms = 0;
+    if (next_ms >= 0) {
+        *ret_ms = next_ms;
         return 0;
     }
-    if (line == NULL || strptime(line, NEXT_LABEL "%a %Y-%m-%d %H:%M:%S", &time) == NULL) {
-        return err_set(reterr, -EINVAL, "systemd rejects it; write a calendar " EXAMPLES);
+    if (status < 0 || WEXITSTATUS(status) == NOT_FOUND) {
+        return err_set(reterr, -EINVAL, "cannot run " ANALYZE "; a calendar needs systemd");
     }
-    *ret_ms = (int64_t)timegm(&time) * 1000;
-    return 0;
+    return err_set(reterr, -EINVAL, "systemd rejects it; write a calendar " EXAMPLES);
 }
 
 /* The answer has whole seconds, so the question skips the rest of the current second. */

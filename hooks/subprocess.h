@@ -1,4 +1,4 @@
-/* Runs a program and waits for it. Only for helper processes; the agent's loop uses hook.h. */
+/* Runs a program and waits for it. It blocks, so the agent's loop uses hook.h. */
 #ifndef DECREE_HOOKS_SUBPROCESS_H
 #define DECREE_HOOKS_SUBPROCESS_H
 
