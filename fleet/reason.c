@@ -98,6 +98,7 @@ struct reason reason_read(struct arena *a, const json_t *line, const char *name)
         .output_path = field_text(a, line, "output_path"),
         .left_out = field_texts(a, line, "left_out"),
         .is_cut = field_flag(line, "left_out_cut"),
+        .is_kept_edit = field_flag(line, "kept_edit"),
         .is_host_defect = field_flag(line, "host_defect")};
 }
 
@@ -113,5 +114,6 @@ void reason_write(const struct reason *r, json_t *line, const char *name)
         (void)json_object_set_new(line, "left_out", texts_json(names));
     }
     field_set_flag(line, "left_out_cut", r->is_cut || names.n < r->left_out.n);
+    field_set_flag(line, "kept_edit", r->is_kept_edit);
     field_set_flag(line, "host_defect", r->is_host_defect);
 }

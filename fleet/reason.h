@@ -13,6 +13,7 @@ struct reason {
     struct texts left_out;   /* the names of a set with on_error = skip that have failed */
     bool is_cut;             /* further names may be left out */
     bool is_host_defect;     /* such as a full disk: other files would fail too */
+    bool is_kept_edit;       /* a change has spared or restored exactly these edits */
 };
 
 /* The cause, and where the output is. host: NULL for "this host". The caller's. */

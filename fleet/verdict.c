@@ -287,10 +287,13 @@ static enum arrival_state blame_in_first_release(const struct written_change *c,
     return is_new || is_unchanged || state == ARRIVAL_BROKEN ? state : ARRIVAL_WAITING;
 }
 
-/* The host has taken the version, which leaves its edited files alone. */
+/* An edit fails no command once a change of its service has left it alone. */
 static bool keeps_only_edits(const struct service_line *s, struct goal g)
 {
-    return s->state == SERVICE_EDITED && g.is_of_site && g.is_changed;
+    if (s->state != SERVICE_EDITED) {
+        return false;
+    }
+    return s->reason.is_kept_edit || (g.is_of_site && g.is_changed);
 }
 
 static enum arrival_state judge(const struct written_change *c, const struct verdict_host *host,

@@ -132,6 +132,19 @@ void change_edits_drop_spared(struct change *c)
     }
 }
 
+uint64_t change_edits_digest(const struct change *c)
+{
+    uint64_t digest = 0;
+
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->edit.kind != EDIT_NONE && !f->edit.is_dropped) {
+            digest += bytes_hash(bytes_str(f->dest)) ^
+                (f->edit.kind == EDIT_SAVED ? f->digest : f->now.digest);
+        }
+    }
+    return digest;
+}
+
 bool change_edits_are_spared(const struct change *c)
 {
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {

@@ -15,5 +15,7 @@ void change_edits_spare(struct change *c);
 bool change_edits_try_without(struct change *c, size_t *n_tries);
 void change_edits_drop_spared(struct change *c);
 bool change_edits_are_spared(const struct change *c);
+/* Of the edits that are in place after the change; 0 without any. */
+uint64_t change_edits_digest(const struct change *c);
 
 #endif

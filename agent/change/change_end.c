@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "change_edits.h"
 #include "file_origin.h"
 #include "log.h"
 #include "old_stages.h"
@@ -48,6 +49,8 @@ static struct service_record next_record(const struct change *c, bool is_owed)
         .is_off = c->is_off,
         .stamp = c->stamp,
         .timeless = c->is_look ? c->record.timeless : c->timeless,
+        .kept_edits =
+            c->only_drift && !c->repairs_drift ? c->record.kept_edits : change_edits_digest(c),
         .refusal = xstrdup("")};
 
     for (size_t i = 0; i < c->n; i++) {

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "change_edits.h"
 #include "change_end.h"
 #include "change_swap.h"
 #include "check_run.h"
@@ -140,6 +141,9 @@ struct cycle_event file_job_event(const struct file_job *job, struct arena *a)
                 job->rc == -ENOSPC || job->rc == -EDQUOT || job->rc == -EROFS || job->rc == -EIO},
         .staged = job->staged};
 
+    if (job->staged.as == STAGED_LEFT && job->change.record.kept_edits != 0) {
+        e.reason.is_kept_edit = change_edits_digest(&job->change) == job->change.record.kept_edits;
+    }
     if (e.ok && job->work == WORK_STAGE && job->staged.as == STAGED_REFUSED) {
         e.reason =
             reason_of_sentence(a, job->change.record.refusal); /* all releases keep this text */

@@ -68,6 +68,7 @@ static void decode_trailer(struct bytes rest, uint32_t crc, struct service_recor
         }
     }
     r->is_off = dec_left(&d) > 0 && dec_u8(&d) != 0;
+    r->kept_edits = dec_left(&d) > 0 ? dec_u64(&d) : 0;
 }
 
 static void encode_trailer(const struct service_record *r, struct strbuf *b)
@@ -89,6 +90,7 @@ static void encode_trailer(const struct service_record *r, struct strbuf *b)
         enc_u8(&trailer, f->past.was_removed);
     }
     enc_u8(&trailer, r->is_off);
+    enc_u64(&trailer, r->kept_edits);
     enc_bytes(b, strbuf_bytes(&trailer));
     enc_u32(b, crc32c(crc, trailer.data, trailer.len));
 }

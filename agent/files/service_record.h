@@ -50,6 +50,7 @@ struct service_record {
     bool is_off;               /* its condition was false */
     struct digest_id stamp;    /* of the files; empty: none, or unknown */
     uint64_t timeless;         /* as in struct rendered; 0: none */
+    uint64_t kept_edits;       /* digest of the edits that the last change has left; 0: none */
     uint64_t refused;          /* digest of the refused set of files; 0: none */
     char *refusal;             /* owned; why; "" if `refused` is 0 */
     struct record_file *files; /* owned; sorted by dest */

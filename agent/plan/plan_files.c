@@ -125,13 +125,34 @@ void plan_files_warn(const struct change *c, struct rendered *r)
     }
 }
 
+/* Whether all users may read the file. Above a tree's directory, the way to it does not count. */
+static bool is_public(const struct change *c, const char *dest, const struct place_look *look)
+{
+    _cleanup_free_ char *path = xstrdup(dest);
+    size_t top = strlen(dest);
+    struct stat st;
+
+    for (const struct service_file *f = c->s->files; f < c->s->files + c->s->n_files; f++) {
+        if (f->tree != NULL && strncmp(f->dest, dest, f->dirs.from + 1) == 0) {
+            top = MIN(top, f->dirs.from);
+        }
+    }
+    for (char *slash; (slash = strrchr(path + top, '/')) != NULL;) {
+        *slash = '\0';
+        if (stat(path, &st) < 0 || (st.st_mode & S_IXOTH) == 0) {
+            return false;
+        }
+    }
+    return (look->st.st_mode & S_IROTH) != 0;
+}
+
 /* A key chooses the name in a set, and must not fetch any file of the directory. */
 static bool hides(const struct change *c, const struct change_file *f,
     const struct place_look *look, enum plan_sight sight, struct strbuf *diff)
 {
     if (!look->exists || sight == SEES_ALL_FILES ||
         service_record_find(&c->record, f->dest) != NULL ||
-        (sight == SEES_PUBLIC_FILES && (look->st.st_mode & S_IROTH) != 0)) {
+        (sight == SEES_PUBLIC_FILES && is_public(c, f->dest, look))) {
         return false;
     }
     strbuf_printf(diff, "# the agent has not written %s, and hides its lines%s\n", f->dest,

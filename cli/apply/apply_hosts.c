@@ -44,7 +44,7 @@ static bool is_failing(const struct service_line *s, const struct plan_line *lin
 /* The service works, but the host may be unable to take the new files. */
 static bool is_stuck(const struct service_line *s, const struct plan_line *line)
 {
-    if (s == NULL) {
+    if (s == NULL || s->reason.is_kept_edit) {
         return false;
     }
     return s->state == SERVICE_WRITE_FAILED || (s->state == SERVICE_EDITED && !line->is_edit);

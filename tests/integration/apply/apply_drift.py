@@ -3,7 +3,9 @@
 import os
 import pathlib
 import re
+import subprocess
 import unittest
+from unittest import mock
 
 import machine
 from cluster import until
@@ -72,6 +74,9 @@ class Drift(unittest.TestCase):
         self.assertEqual([p.parent.name for p in pathlib.Path(self.lab.folder).glob("*/etc.reloads")], ["h2"])
         self.assertEqual((self.top / "a").stat().st_ino, inode)
         self.assertEqual(self.apply("--dry-run"), ["extra old h2"])
+        pathlib.Path(self.lab.folder, "h2/etc").chmod(0o700)
+        self.assertNotIn("forgotten", self.lab.apply("--dry-run", "--diff", "h2"))
+        self.assertIn("forgotten", self.lab.apply("--dry-run", "--diff", "h2", "--with-secrets"))
 
     def test_an_equal_host_still_runs_check_and_verify(self):
         for word in "bad", "deadly":
@@ -85,9 +90,11 @@ class Drift(unittest.TestCase):
         self.by_hand(a="fix")
         (self.top / "a").chmod(0o640)
         self.wait_edited()
+        self.assertNotEqual(self.lab.store.attempt("apply", str(self.lab.site), "--strict", "--wait-timeout=1s").returncode, 0)
         self.assertEqual(self.apply(b="2"), ["keep a h1"])
         self.expect(a="fix", b="2", c="1")
         self.wait_edited()
+        self.apply()
         self.site(b="deadly")
         self.lab.apply(code=REFUSED)
         self.expect(a="fix", b="2", c="1")
@@ -115,6 +122,19 @@ class Drift(unittest.TestCase):
         self.expect(a="fix", b="1", c="2")
         self.revert()
         self.expect(a="fix", b="1", c="1")
+
+    @machine.needs("root")
+    def test_a_host_without_trials_overwrites_only_edits_that_fail(self):
+        self.lab.agents[0].stop()
+        start = subprocess.Popen
+        with mock.patch("subprocess.Popen", lambda words, **more: start(["setpriv", "--bounding-set=-sys_admin", *words], **more)):
+            self.top = self.join("h2")
+        self.assertIn("not checked", self.lab.apply())
+        for edit, left, version in ("fix", "fix", "2"), ("bad", "1", "3"):
+            self.by_hand(a=edit)
+            self.site(b=version)
+            self.lab.apply()
+            self.expect(a=left, b=version, c="1")
 
     def test_an_edit_outlives_a_put_a_missing_file_and_a_missed_version(self):
         self.join("h2")

@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import FOURTH, THIRD, programs_of
+from releases import FOURTH, PREVIOUS, THIRD, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
@@ -63,6 +63,32 @@ class Previous(unittest.TestCase):
         with released("secure"):
             self.restart(a)
         self.refuse_and_correct("back")
+
+    def test_a_tree_with_an_original_and_an_edit_passes_between_releases(self):
+        lab = self.lab
+        with released("secure", PREVIOUS):
+            agent, = lab.join("a")
+        lab.apply()
+        file = pathlib.Path(agent.dir, "etc", "x")
+        file.parent.mkdir()
+        file.write_text("original")
+        lab.write({"web/conf.d/t.conf": f"[tree t]\nsrc = t\ndest = {file.parent}\n", "web/files/t/x": "1", "web/files/t/y": "1"})
+        link = lab.site / "web/files/t/link"
+        link.symlink_to("x")
+        self.assertRegex(lab.apply(code=1), "too old for a link in a tree .* on a.*0.4.0")
+        link.unlink()
+        lab.apply("--strict")
+        self.restart(agent)
+        file.write_text("edit")
+        lab.write({"web/files/t/y": "2"})
+        with released("cluster", PREVIOUS):
+            lab.apply("--strict")
+        self.assertEqual(file.read_text(), "1")
+        with released("secure", PREVIOUS):
+            self.restart(agent)
+        self.restart(agent)
+        lab.run("site", "revert", "1", "--strict")
+        self.assertEqual(file.read_text(), "original")
 
     def test_the_agent_ends_a_change_that_a_released_agent_has_begun(self):
         lab = self.lab

@@ -1,0 +1,59 @@
+/* Hosts with the same difference share a row, so a large fleet gives a short list. */
+#include "drift_rows.h"
+
+#include <inttypes.h>
+#include <limits.h>
+
+#include "progress.h"
+#include "table.h"
+
+enum { ROWS_MAX = 500 }; /* more than a person reads */
+
+static char *shown(const char *text)
+{
+    return text_escaped(bytes_make(text, strnlen(text, PATH_MAX)));
+}
+
+void drift_rows_add(json_t *rows, const char *host, const struct plan_line *line)
+{
+    for (size_t i = 0; i < line->n_drift; i++) {
+        const struct plan_drift *d = &line->drift[i];
+        _cleanup_free_ char *path = shown(d->path);
+        _cleanup_strbuf_ struct strbuf row = {0};
+
+        strbuf_printf(&row, "%-8s %s", drift_kind_names[d->kind], path);
+        if (d->n_added > 0 || d->n_removed > 0) {
+            strbuf_printf(&row, "  +%" PRId64 " -%" PRId64, d->n_added, d->n_removed);
+        }
+        names_add(rows, strbuf_cstr(&row), host);
+    }
+    if (line->n_unnamed_drift > 0) {
+        _cleanup_free_ char *service = shown(line->service);
+        _cleanup_free_ char *row =
+            xasprintf("and %" PRId64 " more in %s", line->n_unnamed_drift, service);
+
+        names_add(rows, row, host);
+    }
+}
+
+void drift_rows_print(json_t *rows, FILE *out)
+{
+    const json_t *hosts;
+    const char *row;
+    size_t n = 0;
+
+    json_object_foreach(rows, row, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        if (n++ < ROWS_MAX) {
+            text_printf(out, "%s  on %s\n", row, names);
+        }
+    }
+    if (n > ROWS_MAX) {
+        text_printf(out, "and %zu more; -o json lists them\n", n - ROWS_MAX);
+    }
+    if (n > 0) {
+        (void)fputc('\n', out);
+    }
+}
