@@ -22,7 +22,8 @@ const struct command_row commands[] = {
         .examples = "decree apply site/\n"
                     "decree apply site/ --dry-run --diff web1\n"
                     "decree apply site/ --yes -m 'raise the timeouts'\n"},
-    {.command = &cmd_site_init, .examples = "decree site init site/\n"},
+    {.command = &cmd_site_init,
+        .examples = "decree site init site/\ndecree site init site/ --from /etc/nginx\n"},
     {.command = &cmd_site_check, .examples = "decree site check site/ --strict\n"},
     {.command = &cmd_site_render,
         .examples = "decree site render site/ --host web1 --group web,common --out /tmp/web1\n"},

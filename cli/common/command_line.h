@@ -107,6 +107,8 @@ enum exit_code {
     X(SHOW_SECRETS, "with-secrets", 0, NULL,                                                       \
         "let --diff show hand-made files that are not world-readable")                             \
     X(NO_WARNINGS, "strict", 0, NULL, "exit with 1 if there is a warning")                         \
+    X(COPY_FROM, "from", 0, "PATH", "copy this directory or file of this machine into the site") \
+    X(FOR_GROUP, "group", 0, "NAME", "with --from: the group of the new service [web]") \
     X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
     X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \
     X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \

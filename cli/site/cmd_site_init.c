@@ -7,6 +7,7 @@
 #include "cmd_site.h"
 #include "commands.h"
 #include "file.h"
+#include "init_from.h"
 #include "shell_word.h"
 #include "site.h"
 #include "site_check.h"
@@ -64,7 +65,7 @@ static int write_site(const char *path, struct err *reterr)
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot write into %s", path);
 }
 
-static int run_init(struct cli *cli, const struct args *args)
+static int write_example(struct cli *cli, const struct args *args)
 {
     _cleanup_free_ char *word = shell_word(args->words[0]);
     _cleanup_err_ struct err e = {0};
@@ -79,10 +80,29 @@ static int run_init(struct cli *cli, const struct args *args)
               word, word);
 }
 
+static int run_init(struct cli *cli, const struct args *args)
+{
+    const char *group = args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : "web";
+    _cleanup_err_ struct err e = {0};
+
+    if (args_has(args, FLAG_COPY_FROM)) {
+        return init_from_run(
+            cli, (struct init_request){args->words[0], args->values[FLAG_COPY_FROM], group});
+    }
+    if (args_has(args, FLAG_FOR_GROUP)) {
+        return cmd_fail(err_set(&e, -EINVAL, "--group needs --from PATH"), &e);
+    }
+    return write_example(cli, args);
+}
+
 const struct command cmd_site_init = {
     .name = "site init",
     .usage = "DIRECTORY",
-    .summary = "write a small site that works, as a start for your own",
-    .details = "It has a value, a template and a service for nginx.\n",
+    .summary = "write a small site that works, or copy a server's files into a site",
+    .details = "The small site has a value, a template and a service for nginx.\n"
+               "\n"
+               "--from instead adds a service with the files, links, owners and modes of PATH to\n"
+               "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n",
+    .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP)},
     .run = run_init,
 };

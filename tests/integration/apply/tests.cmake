@@ -24,6 +24,8 @@ foreach(name absent_hosts crashing_units drill_autoscaler held_versions late_hos
     decree_integration_test(${name})
 endforeach()
 decree_integration_test(apply_drift)
+decree_integration_test(site_from)
+decree_integration_test(adoption_guide)
 decree_integration_test(distant_store LONG)
 decree_integration_test(drill_autoscaler_long LONG TIMEOUT 5400)
 decree_integration_test(hidden_secrets)

@@ -1,0 +1,309 @@
+/* A directory becomes a tree with the most frequent owner and mode of its files. A file with other
+ * attributes, or in a directory with other attributes, also gets a section, which wins over the
+ * tree. A secret stays out of the tree, and gets a template that only prints it. */
+#include "adoption.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+
+#include "link_mark.h"
+#include "place.h"
+#include "scope.h"
+#include "site.h"
+
+enum { NAME_BYTES_MAX = 100 }; /* of a service or a section, which also name files */
+
+static const struct {
+    const char *directory, *commands;
+} programs[] = {
+    {"/etc/nginx", "check  = nginx -t -q\nreload = systemd:reload-or-restart nginx\n"},
+    {"/etc/haproxy",
+        "check  = haproxy -c -f /etc/haproxy/haproxy.cfg\n"
+        "reload = systemd:reload-or-restart haproxy\n"},
+};
+
+struct drafting {
+    struct adoption *a;
+    struct originals *o;
+    const char *group;
+    struct file_attrs usual; /* of the tree's files */
+    json_t *names;           /* {SECTION: the number of files that have wanted this name} */
+    bool has_tree;
+};
+
+/* ---- words ---- */
+
+/* Fits a key, a file and a section. The caller's. */
+static char *plain_name(struct bytes text)
+{
+    struct strbuf name = {0};
+
+    for (size_t i = 0; i < text.len && name.len < NAME_BYTES_MAX; i++) {
+        if (isascii(text.data[i]) && isalnum(text.data[i])) {
+            strbuf_append(&name, &text.data[i], 1);
+        } else if (name.len > 0 && name.data[name.len - 1] != '-') {
+            strbuf_append_char(&name, '-');
+        }
+    }
+    strbuf_append_str(&name, name.len == 0 ? "file" : "");
+    return strbuf_take_cstr(&name);
+}
+
+/* No plain name has an underscore. */
+static char *unique_name(struct drafting *d, const char *path)
+{
+    _cleanup_free_ char *name = plain_name(bytes_str(path));
+    const json_int_t n = json_integer_value(json_object_get(d->names, name)) + 1;
+
+    (void)json_object_set_new(d->names, name, json_integer(n));
+    return n == 1 ? TAKE_PTR(name) : xasprintf("%s_%d", name, (int)n);
+}
+
+static bool can_quote(const char *text)
+{
+    json_auto_t *as_utf8 = json_string(text);
+
+    if (as_utf8 == NULL || strpbrk(text, "\n\r") != NULL || strstr(text, "{{") != NULL) {
+        return false;
+    }
+    return strchr(text, '"') == NULL || strchr(text, '\'') == NULL;
+}
+
+static const char *quote_for(const char *text)
+{
+    for (const char *c = text; *c != '\0'; c++) {
+        if (!isalnum((unsigned char)*c) && strchr("/._-", *c) == NULL) {
+            return strchr(text, '"') == NULL ? "\"" : "'";
+        }
+    }
+    return "";
+}
+
+static void add_option(struct strbuf *out, const char *name, const char *value)
+{
+    strbuf_printf(out, "%-5s = %s%s%s\n", name, quote_for(value), value, quote_for(value));
+}
+
+/* ---- attributes ---- */
+
+static int by_attrs(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct file_attrs));
+}
+
+static struct file_attrs usual_attrs(const struct originals *o)
+{
+    _cleanup_free_ struct file_attrs *all = xcalloc(o->n + 1, sizeof(*all));
+    struct file_attrs usual = {0644, 0, 0};
+    size_t n = 0, longest = 0;
+
+    for (const struct original *f = o->files; f < o->files + o->n; f++) {
+        if (!f->is_link && !f->is_secret) {
+            all[n++] = f->attrs;
+        }
+    }
+    qsort(all, n, sizeof(*all), by_attrs);
+    for (size_t i = 0, run = 0; i < n; i++) {
+        run = i > 0 && by_attrs(&all[i - 1], &all[i]) == 0 ? run + 1 : 1;
+        if (run > longest) {
+            longest = run;
+            usual = all[i];
+        }
+    }
+    return usual;
+}
+
+/* Names are better than numbers, which differ between hosts. */
+static void add_attrs(struct strbuf *out, const char *prefix, const struct file_attrs *attrs)
+{
+    const struct passwd *user = getpwuid(attrs->uid);
+    const struct group *group = getgrgid(attrs->gid);
+    _cleanup_free_ char *uid = xasprintf("%u", attrs->uid), *gid = xasprintf("%u", attrs->gid);
+
+    strbuf_printf(out, "%sowner = %s\n", prefix, user != NULL ? user->pw_name : uid);
+    strbuf_printf(out, "%sgroup = %s\n", prefix, group != NULL ? group->gr_name : gid);
+    strbuf_printf(out, "%smode  = %04o\n", prefix, (unsigned)attrs->mode);
+}
+
+/* Whether a new host gives the directory its attributes without any option. */
+static bool is_default(const struct drafting *d, const struct original_dir *dir)
+{
+    const struct file_attrs of_agent = {0755, 0, 0};
+    const struct original_dir *top = d->o->top_dir != NULL ? d->o->top_dir : dir;
+
+    return by_attrs(&dir->attrs, &of_agent) == 0 && by_attrs(&top->attrs, &of_agent) == 0;
+}
+
+/* A section sets the attributes of its own directory only. */
+static void name_bare_parents(struct drafting *d, const struct original_dir *own)
+{
+    for (const struct original_dir *dir = own->parent; dir != NULL; dir = dir->parent) {
+        if (!dir->has_files && !is_default(d, dir)) {
+            originals_leave_out(
+                d->o, dir->path, "only its owner and mode, so create it on a new host");
+        }
+    }
+}
+
+/* ---- sections ---- */
+
+static void add_entry(struct tree *t, char *path_consume, struct bytes contents)
+{
+    tree_add(t, (struct tree_entry){.key = bytes_str(path_consume), .value = contents});
+    free(path_consume);
+}
+
+static bool needs_section(const struct drafting *d, const struct original *f)
+{
+    if (f->is_secret || d->o->top_dir == NULL) {
+        return true;
+    }
+    if (by_attrs(&f->dir->attrs, &d->o->top_dir->attrs) != 0) {
+        return true;
+    }
+    return !f->is_link && by_attrs(&f->attrs, &d->usual) != 0;
+}
+
+static void add_secret(
+    struct drafting *d, const struct original *f, const char *name, struct strbuf *out)
+{
+    struct adoption *a = d->a;
+    _cleanup_free_ char *template = xasprintf("{{value \"%s%s\" -}}\n", a->mark, name);
+
+    add_entry(&a->secrets, xasprintf("%s%s", a->mark + 1, name), f->contents);
+    add_entry(&a->files, xasprintf("%s/templates/%s/%s.tmpl", d->group, a->service, name),
+        bytes_str(template));
+    strbuf_printf(out, "src   = %s/%s.tmpl\n", a->service, name);
+    strbuf_printf(out, "keys  = %.*s\n", (int)strlen(a->mark) - 1, a->mark);
+}
+
+/* rest: the file's path below the source. */
+static void add_section(
+    struct drafting *d, const struct original *f, const char *rest, struct strbuf *out)
+{
+    _cleanup_free_ char *name = unique_name(d, rest),
+                        *source = xasprintf("%s/%s", d->a->service, rest);
+
+    strbuf_printf(out, "\n[file %s]\n", name);
+    if (f->is_secret) {
+        add_secret(d, f, name, out);
+    } else if (f->is_link) {
+        add_option(out, "link", (const char *)f->contents.data);
+    } else {
+        add_option(out, "copy", source);
+    }
+    add_option(out, "dest", f->path);
+    if (!f->is_link) {
+        add_attrs(out, "", &f->attrs);
+    }
+    if (is_default(d, f->dir)) {
+        add_option(out, "mkdir", "yes");
+    } else {
+        add_attrs(out, "dir_", &f->dir->attrs);
+    }
+    name_bare_parents(d, f->dir);
+}
+
+static void add_original(struct drafting *d, const struct original *f, struct strbuf *sections)
+{
+    const char *rest =
+        d->o->top_dir != NULL ? f->path + strlen(d->o->top) + 1 : place_name(f->path);
+
+    if (needs_section(d, f)) {
+        if (!can_quote(f->path) || (f->is_link && !can_quote((const char *)f->contents.data))) {
+            originals_leave_out(
+                d->o, f->path, "a service file cannot spell its name or its target");
+            return;
+        }
+        add_section(d, f, rest, sections);
+    }
+    if (!f->is_secret) {
+        add_entry(&d->a->files,
+            xasprintf("%s/%s%s", d->a->source_path, rest, f->is_link ? SITE_LINK_MARK : ""),
+            f->contents);
+        d->has_tree = d->o->top_dir != NULL;
+    }
+    d->a->n_files++;
+}
+
+static void add_tree(struct drafting *d, struct strbuf *out)
+{
+    _cleanup_free_ char *name = unique_name(d, d->a->service);
+
+    strbuf_printf(out, "\n[tree %s]\n", name);
+    add_option(out, "src", d->a->service);
+    add_option(out, "dest", d->o->top);
+    add_attrs(out, "", &d->usual);
+    if (!is_default(d, d->o->top_dir)) {
+        add_attrs(out, "dir_", &d->o->top_dir->attrs);
+    }
+}
+
+/* ---- the service ---- */
+
+static void add_commands(struct drafting *d, struct strbuf *out)
+{
+    strbuf_append_str(out, "[service]\n");
+    for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
+        if (scope_covers(bytes_str(programs[i].directory), bytes_str(d->o->top))) {
+            strbuf_append_str(out, programs[i].commands);
+            d->a->has_commands = true;
+            return;
+        }
+    }
+    strbuf_printf(out,
+        "# check  = COMMAND that fails if the files are wrong\n"
+        "# reload = systemd:reload-or-restart %s\n",
+        d->a->service);
+}
+
+/* A file loses its extension. */
+static char *service_name(const struct originals *o)
+{
+    const char *name = place_name(o->top), *dot = strrchr(name, '.');
+    const bool has_extension = o->top_dir == NULL && dot != NULL && dot != name;
+
+    return plain_name(bytes_make(name, has_extension ? (size_t)(dot - name) : strlen(name)));
+}
+
+int adoption_make(struct adoption *a, struct originals *o, const char *group, struct err *reterr)
+{
+    json_auto_t *names = json_object();
+    struct drafting d = {.a = a, .o = o, .group = group, .usual = usual_attrs(o), .names = names};
+    _cleanup_strbuf_ struct strbuf conf = {0}, sections = {0};
+
+    if (!can_quote(o->top)) {
+        return err_set(
+            reterr, -EINVAL, "a service file cannot spell the path %s; rename it", o->top);
+    }
+    a->service = service_name(o);
+    a->conf_path = xasprintf("%s/conf.d/%s.conf", group, a->service);
+    a->source_path = xasprintf("%s/" SITE_FILES_DIRECTORY "/%s", group, a->service);
+    a->mark = xasprintf("/private/%s/%s/", group, a->service);
+    for (size_t i = 0; i < o->n; i++) {
+        add_original(&d, &o->files[i], &sections);
+    }
+    if (a->n_files == 0) {
+        return err_set(
+            reterr, -EINVAL, "%s has no file that a site can hold; name another path", o->top);
+    }
+    add_commands(&d, &conf);
+    if (d.has_tree) {
+        add_tree(&d, &conf);
+    }
+    strbuf_append_bytes(&conf, strbuf_bytes(&sections));
+    add_entry(&a->files, xstrdup(a->conf_path), strbuf_bytes(&conf));
+    return 0;
+}
+
+void adoption_deinit(struct adoption *a)
+{
+    free(a->service);
+    free(a->conf_path);
+    free(a->source_path);
+    free(a->mark);
+    tree_deinit(&a->files);
+    tree_deinit(&a->secrets);
+}

@@ -1,0 +1,22 @@
+/* The service that reproduces a set of originals, as files for a site. Nothing here writes. */
+#ifndef DECREE_CLI_ADOPTION_H
+#define DECREE_CLI_ADOPTION_H
+
+#include "originals.h"
+
+/* All owned. Begin with {0}. */
+struct adoption {
+    char *service;
+    char *conf_path, *source_path; /* in the site: the service's file, and its tree or its copy */
+    char *mark;                    /* the prefix of its secrets */
+    struct tree files;             /* as in struct site; not sorted */
+    struct tree secrets;           /* by their paths in a directory for --secrets */
+    size_t n_files;                /* on a host */
+    bool has_commands;
+};
+
+/* Adds to o->left_out. Returns 0, or -EINVAL with a text. */
+int adoption_make(struct adoption *a, struct originals *o, const char *group, struct err *reterr);
+void adoption_deinit(struct adoption *a);
+
+#endif

@@ -1,0 +1,306 @@
+/* The new service is put together in memory, and parsed with the existing site, before anything is
+ * written. Each file is new, but for a line at the end of site.conf. A failed write removes the new
+ * files again, so the command can be repeated. */
+#include "init_from.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+
+#include "adoption.h"
+#include "fleet_json.h"
+#include "groups.h"
+#include "link_mark.h"
+#include "place.h"
+#include "scope.h"
+#include "shell_word.h"
+#include "site.h"
+#include "site_check.h"
+#include "table.h"
+
+#define SECRETS_ENDING "-secrets"
+
+enum { FILE_MODE = 0644 };
+
+/* All owned, but for the request. The three paths are absolute, and have no links. */
+struct init {
+    struct init_request request;
+    char *source, *site, *secrets;
+    struct originals originals;
+    struct adoption adoption;
+    struct strbuf conf_lines; /* for the end of site.conf */
+    struct tree written;      /* each path, with the directory that it was written into */
+    struct err error;
+};
+
+static void init_deinit(struct init *x)
+{
+    free(x->source);
+    free(x->site);
+    free(x->secrets);
+    originals_deinit(&x->originals);
+    adoption_deinit(&x->adoption);
+    strbuf_deinit(&x->conf_lines);
+    tree_deinit(&x->written);
+    err_clear(&x->error);
+}
+
+/* ---- before the write ---- */
+
+/* As realpath, but the last part may be missing. */
+static char *resolve(const char *path)
+{
+    _cleanup_free_ char *for_parent = xstrdup(path), *for_name = xstrdup(path), *parent = NULL;
+    char *whole = realpath(path, NULL);
+
+    if (whole != NULL || errno != ENOENT || path[0] == '\0') {
+        return whole;
+    }
+    parent = realpath(dirname(for_parent), NULL);
+    if (parent == NULL) {
+        return NULL;
+    }
+    return xasprintf("%s/%s", parent[1] != '\0' ? parent : "", basename(for_name));
+}
+
+static bool is_in_source(const struct init *x, const char *path)
+{
+    return strcmp(x->source, "/") == 0 || scope_covers(bytes_str(x->source), bytes_str(path));
+}
+
+static int find_places(struct init *x)
+{
+    x->source = realpath(x->request.from, NULL);
+    if (x->source == NULL) {
+        return err_set(
+            &x->error, -EINVAL, "--from: cannot read %s: %s", x->request.from, strerror(errno));
+    }
+    x->site = resolve(x->request.directory);
+    if (x->site == NULL) {
+        return err_set(&x->error, -EINVAL, "cannot make the directory %s: %s", x->request.directory,
+            strerror(errno));
+    }
+    x->secrets = xasprintf("%s" SECRETS_ENDING, x->site);
+    if (is_in_source(x, x->site) || is_in_source(x, x->secrets) ||
+        scope_covers(bytes_str(x->site), bytes_str(x->source))) {
+        return err_set(&x->error, -EINVAL,
+            "the site %s overlaps with %s; name a directory elsewhere", x->site, x->source);
+    }
+    return 0;
+}
+
+static int check_is_new(struct init *x, const char *in_site)
+{
+    _cleanup_free_ char *path = xasprintf("%s/%s", x->site, in_site);
+    struct stat st;
+
+    if (lstat(path, &st) < 0) {
+        return 0;
+    }
+    return err_set(&x->error, -EINVAL, "%s exists; rename it, or name another --group", path);
+}
+
+/* Fills conf_lines, and adds them to the site in memory. */
+static int extend_conf(struct init *x, struct site *s)
+{
+    const struct tree_entry *found = tree_find(&s->files, BYTES_LITERAL(SITE_CONF_FILE));
+    const struct bytes conf = found != NULL ? found->value : BYTES_LITERAL("");
+    const char *line_end = memchr(conf.data, '\r', conf.len) != NULL ? "\r\n" : "\n";
+    const char *mark = x->adoption.mark;
+    _cleanup_strbuf_ struct strbuf whole = {0};
+
+    if (s->files.n == 0) {
+        strbuf_append_str(&x->conf_lines, "large_files = yes\n");
+    }
+    if (x->adoption.secrets.n > 0 && !secret_is_marked(strbuf_bytes(&s->marks), bytes_str(mark))) {
+        const bool is_open = conf.len > 0 && conf.data[conf.len - 1] != '\n';
+
+        if (memchr(conf.data, '\0', conf.len) != NULL) {
+            return err_set(&x->error, -EINVAL,
+                "%s/" SITE_CONF_FILE
+                " is UTF-16; add the line \"secret = %s\" yourself, and try again",
+                x->site, mark);
+        }
+        strbuf_printf(&x->conf_lines, "%ssecret = %s%s", is_open ? line_end : "", mark, line_end);
+    }
+    strbuf_append_bytes(&whole, conf);
+    strbuf_append_bytes(&whole, strbuf_bytes(&x->conf_lines));
+    tree_add(&s->files,
+        (struct tree_entry){.key = BYTES_LITERAL(SITE_CONF_FILE), .value = strbuf_bytes(&whole)});
+    return 0;
+}
+
+/* Finds a dest that another service has, and a site that becomes too large. */
+static int check_whole_site(struct init *x)
+{
+    _cleanup_site_ struct site s = {0};
+
+    if (site_read_directory(&s, x->site, &x->error) < 0 && s.files.n > 0) {
+        return -EINVAL;
+    }
+    if (site_parse(&s, &x->error) < 0 || extend_conf(x, &s) < 0) {
+        return -EINVAL;
+    }
+    tree_add_all(&s.files, &x->adoption.files);
+    if (site_parse(&s, &x->error) < 0 || site_check_sizes(&s, &x->error) < 0) {
+        return -EINVAL;
+    }
+    if (s.faults.len > 0) {
+        return err_set(&x->error, -EINVAL, "%.*s", (int)s.faults.len - 1, strbuf_cstr(&s.faults));
+    }
+    return 0;
+}
+
+/* ---- the write ---- */
+
+static int cannot_write(struct init *x, const char *path, int error)
+{
+    return err_set(&x->error, -EINVAL, "cannot write %s: %s", path, strerror(error));
+}
+
+static int write_files(struct init *x, const char *top, const struct tree *files, mode_t mode)
+{
+    _cleanup_close_ int fd = open(top, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd < 0) {
+        return cannot_write(x, top, errno);
+    }
+    for (const struct tree_entry *e = files->entries; e < files->entries + files->n; e++) {
+        const char *key = (const char *)e->key.data;
+        const bool is_link = path_has_link_mark(key);
+        _cleanup_free_ char *name =
+            xstrndup(key, e->key.len - (is_link ? strlen(SITE_LINK_MARK) : 0));
+        _cleanup_free_ char *path = xasprintf("%s/%s", top, name);
+        int rc;
+
+        if (faccessat(fd, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0) {
+            return err_set(&x->error, -EINVAL, "%s exists; move it away", path);
+        }
+        tree_add(&x->written, (struct tree_entry){.key = bytes_str(path), .value = bytes_str(top)});
+        rc = site_write_file(fd, name, e->value, is_link ? PLACE_LINK_MODE : mode);
+        if (rc < 0) {
+            return cannot_write(x, path, -rc);
+        }
+    }
+    return 0;
+}
+
+/* The site's repository may also enclose this directory. */
+static int write_secrets(struct init *x)
+{
+    _cleanup_tree_ struct tree for_git = {0};
+
+    if (mkdir(x->secrets, S_IRWXU) == 0) {
+        tree_add(&for_git,
+            (struct tree_entry){.key = bytes_str(".gitignore"), .value = bytes_str("*\n")});
+        if (write_files(x, x->secrets, &for_git, FILE_MODE) < 0) {
+            return -EINVAL;
+        }
+    } else if (errno != EEXIST) {
+        return cannot_write(x, x->secrets, errno);
+    }
+    return write_files(x, x->secrets, &x->adoption.secrets, file_attrs_private.mode);
+}
+
+static int append_to_conf(struct init *x)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" SITE_CONF_FILE, x->site);
+    _cleanup_close_ int fd =
+        open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
+    const int rc = fd >= 0 ? file_write_all(fd, strbuf_bytes(&x->conf_lines)) : -errno;
+
+    return rc == 0 ? 0 : cannot_write(x, path, -rc);
+}
+
+static int write_all(struct init *x)
+{
+    if (mkdir(x->site, ACCESSPERMS) < 0 && errno != EEXIST) {
+        return cannot_write(x, x->site, errno);
+    }
+    if (x->adoption.secrets.n > 0 && write_secrets(x) < 0) {
+        return -EINVAL;
+    }
+    if (write_files(x, x->site, &x->adoption.files, FILE_MODE) < 0) {
+        return -EINVAL;
+    }
+    return x->conf_lines.len > 0 ? append_to_conf(x) : 0;
+}
+
+/* Also removes the directories that become empty. */
+static void remove_written(const struct init *x)
+{
+    for (size_t i = 0; i < x->written.n; i++) {
+        _cleanup_free_ char *path = xstrdup((const char *)x->written.entries[i].key.data);
+
+        (void)unlink(path);
+        while (strlen(path) > x->written.entries[i].value.len) {
+            *strrchr(path, '/') = '\0';
+            (void)rmdir(path);
+        }
+    }
+}
+
+/* ---- the report ---- */
+
+static json_t *list_left_out(struct tree *left_out, struct strbuf *text)
+{
+    json_t *list = json_array();
+
+    (void)tree_sort(left_out);
+    for (size_t i = 0; i < left_out->n; i++) {
+        _cleanup_free_ char *path = text_escaped(left_out->entries[i].key);
+        const char *why = (const char *)left_out->entries[i].value.data;
+
+        strbuf_printf(text, "left out %s: %s\n", path, why);
+        json_array_append_new(list, json_pack("{s:s, s:s}", "path", path, "reason", why));
+    }
+    return list;
+}
+
+static int report(struct cli *cli, struct init *x)
+{
+    const struct adoption *a = &x->adoption;
+    _cleanup_free_ char *site = shell_word(x->request.directory), *secrets = shell_word(x->secrets);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    json_t *json =
+        json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service", a->service, "files",
+            (json_int_t)a->n_files, "left_out", list_left_out(&x->originals.left_out, &text));
+
+    strbuf_printf(&text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
+        a->n_files == 1 ? "" : "s");
+    if (!a->has_commands) {
+        strbuf_append_str(&text, "Fill in its check and its reload.\n");
+    }
+    if (a->secrets.n > 0) {
+        field_set_text(json, "secrets", x->secrets);
+        strbuf_printf(&text, "%zu private file%s in %s; keep this directory out of git.\n",
+            a->secrets.n, a->secrets.n == 1 ? " is" : "s are", secrets);
+    }
+    strbuf_printf(&text,
+        "Next, see how the hosts of the group %s differ:\n\n  decree apply %s --dry-run",
+        x->request.group, site);
+    if (a->secrets.n > 0) { /* the hosts need a permission for the time of the plan */
+        strbuf_printf(&text, " --yes --secrets %s", secrets);
+    }
+    return cmd_say(cli, json, "%s\n", strbuf_cstr(&text));
+}
+
+int init_from_run(struct cli *cli, struct init_request request)
+{
+    _cleanup_(init_deinit) struct init x = {.request = request};
+    int rc = groups_check_name(request.group, &x.error);
+
+    rc = rc != 0 ? rc : find_places(&x);
+    rc = rc != 0 ? rc : originals_read(&x.originals, x.source, &x.error);
+    rc = rc != 0 ? rc : adoption_make(&x.adoption, &x.originals, request.group, &x.error);
+    rc = rc != 0 ? rc : check_is_new(&x, x.adoption.conf_path);
+    rc = rc != 0 ? rc : check_is_new(&x, x.adoption.source_path);
+    rc = rc != 0 ? rc : check_whole_site(&x);
+    rc = rc != 0 ? rc : write_all(&x);
+    if (rc != 0) {
+        remove_written(&x);
+        err_prefix(&x.error, "nothing is written");
+        return cmd_fail(rc, &x.error);
+    }
+    return report(cli, &x);
+}

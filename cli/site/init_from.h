@@ -1,0 +1,14 @@
+/* site init --from: copies a directory or a file of this machine into a site. */
+#ifndef DECREE_CLI_INIT_FROM_H
+#define DECREE_CLI_INIT_FROM_H
+
+#include "commands.h"
+
+struct init_request {
+    const char *directory, *from, *group;
+};
+
+/* Returns the exit code. */
+int init_from_run(struct cli *cli, struct init_request request);
+
+#endif

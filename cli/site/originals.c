@@ -1,0 +1,231 @@
+/* A walk lists the files and checks the limits, and only then are the files read. So a mistaken
+ * path such as /usr is rejected at once. No link is followed. */
+#include "originals.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <limits.h>
+
+#include "fleet_json.h"
+#include "leftovers.h"
+#include "service.h"
+#include "site.h"
+
+enum {
+    ENTRIES_MAX = 2 * SERVICE_FILES_MAX, /* with directories, and with files that are left out */
+    SECRET_BYTES_MAX = 1 << 20,          /* a value must fit into a request */
+};
+
+void originals_leave_out(struct originals *o, const char *path, const char *why)
+{
+    tree_add(&o->left_out, (struct tree_entry){.key = bytes_str(path), .value = bytes_str(why)});
+}
+
+void originals_deinit(struct originals *o)
+{
+    free(o->files);
+    tree_deinit(&o->left_out);
+    arena_deinit(&o->memory);
+}
+
+static int cannot_read(const char *path, int error, struct err *reterr)
+{
+    return err_set(reterr, -EINVAL, "cannot read %s: %s%s", path, strerror(error),
+        error == EACCES ? "; run the command as root" : "");
+}
+
+/* ---- the walk ---- */
+
+static const char *why_left_out(const FTSENT *e)
+{
+    json_auto_t *as_utf8 = json_string(e->fts_name);
+
+    if (e->fts_level > 0 && leftover_on_disk(e->fts_path)) {
+        return "a leftover of an editor or a tool";
+    }
+    if (strpbrk(e->fts_name, "\n\r") != NULL || strstr(e->fts_name, "{{") != NULL) {
+        return "its name has a line break or braces";
+    }
+    if (as_utf8 == NULL || e->fts_namelen > SERVICE_FILE_NAME_MAX) {
+        return "its name is too long, or not UTF-8";
+    }
+    if (e->fts_info == FTS_F) {
+        return (e->fts_statp->st_mode & ALLPERMS) > ACCESSPERMS ? "it has a set-id or sticky bit"
+                                                                : NULL;
+    }
+    return e->fts_info == FTS_DEFAULT || e->fts_info == FTS_DC ? "a special file" : NULL;
+}
+
+static struct file_attrs attrs_of(const struct stat *st)
+{
+    return (struct file_attrs){st->st_mode & ACCESSPERMS, st->st_uid, st->st_gid};
+}
+
+static struct original_dir *add_directory(
+    struct originals *o, const char *path, const struct stat *st, struct original_dir *parent)
+{
+    struct original_dir *d = arena_calloc(&o->memory, 1, sizeof(*d));
+
+    *d = (struct original_dir){.path = text_keep(&o->memory, path),
+        .parent = parent,
+        .attrs = attrs_of(st),
+        .is_private = (st->st_mode & S_IXOTH) == 0 || (parent != NULL && parent->is_private)};
+    return d;
+}
+
+static int add_file(
+    struct originals *o, const FTSENT *e, struct original_dir *dir, struct err *reterr)
+{
+    if (dir == NULL) {
+        _cleanup_free_ char *path = xstrndup(o->top, (size_t)(place_name(o->top) - o->top));
+        struct stat st;
+
+        if (stat(path, &st) < 0) {
+            return cannot_read(path, errno, reterr);
+        }
+        dir = add_directory(o, path, &st, NULL);
+    }
+    dir->has_files = true;
+    LIST_ADD(o->files, o->n) = (struct original){.path = text_keep(&o->memory, e->fts_path),
+        .dir = dir,
+        .attrs = attrs_of(e->fts_statp),
+        .is_link = e->fts_info == FTS_SL,
+        .device = e->fts_statp->st_dev,
+        .inode = e->fts_statp->st_ino};
+    return 0;
+}
+
+static int visit(struct originals *o, FTS *walk, FTSENT *e, struct err *reterr)
+{
+    struct original_dir *parent = e->fts_level > 0 ? e->fts_parent->fts_pointer : NULL;
+    const struct original_dir *own = e->fts_pointer;
+    const char *why;
+
+    if (e->fts_errno != 0) {
+        return cannot_read(e->fts_path, e->fts_errno, reterr);
+    }
+    if (e->fts_info == FTS_DP) {
+        if (own != NULL && !own->has_entries) {
+            originals_leave_out(o, own->path, "an empty directory");
+        }
+        return 0;
+    }
+    if (parent != NULL) {
+        parent->has_entries = true;
+    }
+    why = why_left_out(e);
+    if (why != NULL) {
+        originals_leave_out(o, e->fts_path, why);
+        (void)fts_set(walk, e, FTS_SKIP);
+        return 0;
+    }
+    if (e->fts_info != FTS_D) {
+        return add_file(o, e, parent, reterr);
+    }
+    e->fts_pointer = add_directory(o, e->fts_path, e->fts_statp, parent);
+    if (parent == NULL) {
+        o->top_dir = e->fts_pointer;
+    }
+    return 0;
+}
+
+static int by_name(const FTSENT **a, const FTSENT **b)
+{
+    return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+static int list_files(struct originals *o, struct err *reterr)
+{
+    FTS *walk = fts_open((char *[]){(char *)o->top, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, by_name);
+    uint64_t bytes = 0, n_entries = 0;
+    int rc = 0;
+
+    if (walk == NULL) {
+        return cannot_read(o->top, errno, reterr);
+    }
+    for (FTSENT *e; rc == 0 && (e = fts_read(walk)) != NULL;) {
+        const size_t n_before = o->n;
+
+        rc = visit(o, walk, e, reterr);
+        bytes += o->n > n_before ? (uint64_t)e->fts_statp->st_size : 0;
+        if (o->n > SERVICE_FILES_MAX || ++n_entries > ENTRIES_MAX ||
+            bytes > SITE_LARGE_GROUP_BYTES_MAX) {
+            rc = err_set(reterr, -EINVAL,
+                "%s has more than %d files or %d MiB; name a smaller directory or a file", o->top,
+                SERVICE_FILES_MAX, SITE_LARGE_GROUP_BYTES_MAX >> 20);
+        }
+    }
+    (void)fts_close(walk);
+    return rc;
+}
+
+/* ---- the contents ---- */
+
+static int read_link(struct originals *o, struct original *f, struct err *reterr)
+{
+    char target[PATH_MAX];
+    const ssize_t len = readlink(f->path, target, sizeof(target));
+
+    if (len < 0) {
+        return cannot_read(f->path, errno, reterr);
+    }
+    f->contents = arena_copy(&o->memory, bytes_make(target, (size_t)len));
+    return 0;
+}
+
+static bool is_secret(const struct original *f)
+{
+    if (f->contents.len == 0) {
+        return false;
+    }
+    return (f->attrs.mode & S_IROTH) == 0 || f->dir->is_private ||
+        secret_has_private_key(f->contents);
+}
+
+static int read_file(struct originals *o, struct original *f, struct err *reterr)
+{
+    _cleanup_close_ int fd = open(f->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    _cleanup_strbuf_ struct strbuf contents = {0};
+    struct stat st;
+    int rc;
+
+    if (fd < 0 || fstat(fd, &st) < 0) {
+        return cannot_read(f->path, errno, reterr);
+    }
+    /* The owner of a directory could have led the path to a private file of root meanwhile. */
+    if (st.st_dev != f->device || st.st_ino != f->inode) {
+        return err_set(reterr, -EINVAL, "%s was replaced during the copy; try again", f->path);
+    }
+    rc = file_read_fd(fd, SITE_LARGE_GROUP_BYTES_MAX, &contents);
+    if (rc < 0) {
+        return cannot_read(f->path, -rc, reterr);
+    }
+    f->contents = arena_copy(&o->memory, strbuf_bytes(&contents));
+    f->is_secret = is_secret(f);
+    return 0;
+}
+
+int originals_read(struct originals *o, const char *top, struct err *reterr)
+{
+    size_t secret_bytes = 0;
+
+    o->top = top;
+    if (list_files(o, reterr) < 0) {
+        return -EINVAL;
+    }
+    for (struct original *f = o->files; f < o->files + o->n; f++) {
+        if ((f->is_link ? read_link : read_file)(o, f, reterr) < 0) {
+            return -EINVAL;
+        }
+        secret_bytes += f->is_secret ? f->contents.len : 0;
+        if (f->is_secret &&
+            (f->contents.len > SECRET_BYTES_MAX || secret_bytes > SITE_TEXT_BYTES_MAX)) {
+            return err_set(reterr, -EINVAL,
+                "%s is private, but a secret has at most %d MiB, and all secrets %d MiB; name a "
+                "directory without this file",
+                f->path, SECRET_BYTES_MAX >> 20, SITE_TEXT_BYTES_MAX >> 20);
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,44 @@
+/* The files of this machine that `site init --from` copies. */
+#ifndef DECREE_CLI_ORIGINALS_H
+#define DECREE_CLI_ORIGINALS_H
+
+#include <sys/stat.h>
+
+#include "file.h"
+#include "tree.h"
+
+struct original_dir {
+    const char *path;
+    struct original_dir *parent; /* NULL at the top */
+    struct file_attrs attrs;
+    bool is_private;  /* other users cannot enter it, or a parent */
+    bool has_files;   /* directly */
+    bool has_entries; /* also directories, and files that are left out */
+};
+
+struct original {
+    const char *path;
+    const struct original_dir *dir;
+    struct file_attrs attrs;
+    struct bytes contents; /* of a link, the target */
+    bool is_link, is_secret;
+    dev_t device;
+    ino_t inode;
+};
+
+/* Begin with {0}. All paths are absolute. */
+struct originals {
+    const char *top;
+    const struct original_dir *top_dir; /* NULL: the top is a single file */
+    struct original *files;             /* owned */
+    size_t n;
+    struct tree left_out; /* the reason for each path; not sorted */
+    struct arena memory;
+};
+
+/* top has no links, and is borrowed. Returns 0, or -EINVAL with a text. */
+int originals_read(struct originals *o, const char *top, struct err *reterr);
+void originals_leave_out(struct originals *o, const char *path, const char *why);
+void originals_deinit(struct originals *o);
+
+#endif
