@@ -3,6 +3,7 @@
 #include "unit_bus.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdio.h>
 #include <uv.h>
@@ -87,6 +88,44 @@ bool unit_is_oneshot(struct unit u)
         unit_number(u, OF_SERVICE, "RemainAfterExit", 'b') == 0;
 }
 
+/* TriggeredBy lacks a timer which systemd has not loaded. */
+bool unit_is_job(struct unit u)
+{
+    const char *kind = strrchr(u.name, '.');
+    _cleanup_free_ char *timer = xasprintf("%.*s.timer", (int)(kind - u.name), u.name);
+    _cleanup_str_list_ struct str_list triggers = unit_texts(u, OF_UNIT, "TriggeredBy");
+
+    for (size_t i = 0; i < triggers.n; i++) {
+        if (fnmatch("*.timer", triggers.items[i], 0) == 0) {
+            return true;
+        }
+    }
+    return unit_has((struct unit){u.bus, timer}, MANAGER_NAME ".Timer", "Unit", u.name);
+}
+
+bool unit_is_masked(struct unit u)
+{
+    return unit_has(u, OF_UNIT, "LoadState", "masked");
+}
+
+struct str_list unit_list_loaded(sd_bus *bus, const char *pattern)
+{
+    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+    struct str_list names = {0};
+    const char *name;
+
+    if (sd_bus_call_method(bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
+            "ListUnitsByPatterns", NULL, &reply, "asas", 0, 1, pattern) < 0) {
+        return names;
+    }
+    (void)sd_bus_message_enter_container(reply, 'a', "(ssssssouso)");
+    while (sd_bus_message_read(reply, "(ssssssouso)", &name, NULL, NULL, NULL, NULL, NULL, NULL,
+               NULL, NULL, NULL) > 0) {
+        LIST_ADD(names.items, names.n) = xstrdup(name);
+    }
+    return names;
+}
+
 uint64_t unit_active_since_us(struct unit u)
 {
     return unit_number(u, OF_UNIT, "ActiveEnterTimestampMonotonic", 't');
@@ -137,6 +176,23 @@ void unit_fail(struct unit u, const char *trouble)
     (void)fprintf(
         stderr, "%s: %s; the unit is %s; see journalctl -u %s", u.name, trouble, state, u.name);
     _exit(1);
+}
+
+/* ---- links ---- */
+
+int unit_enable(struct unit u, struct err *reterr)
+{
+    _cleanup_(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
+    const int rc = sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
+        "EnableUnitFiles", &error, NULL, "asbb", 1, u.name, false, false);
+
+    return rc >= 0 ? 0 : err_set(reterr, rc, "cannot enable %s: %s", u.name, error.message);
+}
+
+void unit_disable(struct unit u)
+{
+    (void)sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
+        "DisableUnitFiles", NULL, NULL, "asb", 1, u.name, false);
 }
 
 /* ---- jobs ---- */

@@ -29,6 +29,11 @@ bool unit_is_active(struct unit u);
 bool unit_is_stopped(struct unit u);
 /* It does some work, and is then inactive again. */
 bool unit_is_oneshot(struct unit u);
+/* A timer starts it. */
+bool unit_is_job(struct unit u);
+bool unit_is_masked(struct unit u);
+/* The loaded units which match a pattern of fnmatch(3). */
+struct str_list unit_list_loaded(sd_bus *bus, const char *pattern);
 uint64_t unit_active_since_us(struct unit u);
 /* Waits until the unit has been active for a second, and returns false if it is not. */
 bool unit_stays_active(struct unit u);
@@ -39,6 +44,10 @@ _noreturn_ void unit_fail(struct unit u, const char *trouble);
 
 /* Also resets the counter of the start limit. */
 void unit_reset_failed(struct unit u);
+
+/* Makes or removes the links of [Install]. Returns 0, or -errno with a text. */
+int unit_enable(struct unit u, struct err *reterr);
+void unit_disable(struct unit u);
 
 struct unit_request {
     const char *unit, *method; /* borrowed; a method such as "RestartUnit" */

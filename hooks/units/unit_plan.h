@@ -1,0 +1,45 @@
+/* Decides which units a change of their files starts, restarts and stops. All calls block. */
+#ifndef DECREE_HOOKS_UNIT_PLAN_H
+#define DECREE_HOOKS_UNIT_PLAN_H
+
+#include "err.h"
+#include "unit_bus.h"
+#include "unit_tasks.h"
+
+/* The contents of a link are its target. */
+struct unit_edit {
+    const char *path;
+    struct strbuf before, after; /* owned */
+    bool is_removed;
+};
+
+enum unit_direction { UNITS_FORWARD, UNITS_REVERT, UNITS_ROLLBACK };
+
+/* Begin with the first three members. */
+struct unit_change {
+    int state_fd;
+    const char *service;
+    enum unit_direction direction;
+    struct unit_edit *edits; /* owned */
+    size_t n;
+};
+
+/* Begin with `change` and saves_undo. */
+struct unit_plan {
+    const struct unit_change *change;
+    sd_bus *bus;
+    struct unit_tasks pending; /* of an earlier swap, which systemd may not show yet */
+    struct unit_tasks tasks;
+    bool saves_undo;
+};
+
+/* Returns false if this process cannot manage units. */
+bool unit_plan_make(struct unit_plan *p);
+void unit_plan_deinit(struct unit_plan *p);
+
+/* The unit of an owned file, or its instances. None if the file is absent. */
+struct str_list unit_plan_units_of(sd_bus *bus, const char *path);
+/* Adds a restart for each daemon of these files, unless it is stopped. */
+void unit_plan_refresh(sd_bus *bus, const struct str_list *paths, struct unit_tasks *tasks);
+
+#endif

@@ -1,0 +1,22 @@
+/* The part of systemd in a swap of files. The same order serves apply, rollback and revert:
+ *
+ *     unit_change_begin    stops the units which go, and saves the other tasks
+ *     (the swap)
+ *     unit_helper.h        enables, runs daemon-reload, restarts, and judges
+ *
+ * All calls block. They do nothing without systemd, or without root. */
+#ifndef DECREE_HOOKS_UNIT_SWAP_H
+#define DECREE_HOOKS_UNIT_SWAP_H
+
+#include "unit_plan.h"
+
+/* Reads the present file, and leaves `after` to the caller. path is borrowed. Returns NULL if it is
+ * no file of systemd. */
+struct unit_edit *unit_change_add(struct unit_change *c, const char *path);
+void unit_change_deinit(struct unit_change *c);
+/* Changes nothing. The units of the `refreshed` files restart too, as by unit_plan_refresh. */
+struct unit_tasks unit_change_preview(const struct unit_change *c, const struct str_list *refreshed);
+/* Returns 0, or -errno with a text; no unit has stopped then. */
+int unit_change_begin(const struct unit_change *c, struct err *reterr);
+
+#endif

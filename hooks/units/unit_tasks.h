@@ -1,0 +1,60 @@
+/* The work which changed unit files still need, and the states of units before their changes. Both
+ * lie in STATEDIR/units. All calls with a state_fd block. */
+#ifndef DECREE_HOOKS_UNIT_TASKS_H
+#define DECREE_HOOKS_UNIT_TASKS_H
+
+#include "buf.h"
+
+#define UNIT_TASKS_DIRECTORY "units"
+
+/* If two files concern the same unit, the later value wins. Both enums are stored as numbers. */
+enum unit_run {
+    RUN_NOTHING,
+    RUN_NAME,  /* name it as untested, unless a command restarts it */
+    RUN_JUDGE, /* it is stopped, but another unit may start it */
+    RUN_START,
+    RUN_RESTART,
+    RUN_STOP,
+    RUN_MASKED,
+};
+
+enum unit_links { LINKS_KEEP, LINKS_ENABLE, LINKS_RENEW, LINKS_DISABLE };
+
+struct unit_task {
+    char *unit; /* owned */
+    enum unit_run run;
+    enum unit_links links;
+    uint64_t active_since_us; /* before the change; 0: it was not active */
+};
+
+/* Begin with {0}. */
+struct unit_tasks {
+    struct unit_task *list;
+    size_t n;
+    bool needs_daemon_reload;
+};
+
+static inline bool unit_task_starts(const struct unit_task *t)
+{
+    return t->run == RUN_START || t->run == RUN_RESTART;
+}
+
+/* NULL if the unit has no task. */
+struct unit_task *unit_tasks_find(const struct unit_tasks *all, const char *unit);
+/* Adds an empty task if needed. The pointer is valid until the next call. */
+struct unit_task *unit_tasks_get(struct unit_tasks *all, const char *unit);
+void unit_tasks_deinit(struct unit_tasks *all);
+#define _cleanup_unit_tasks_ _cleanup_(unit_tasks_deinit)
+
+bool unit_tasks_exist(int state_fd, const char *service);
+struct unit_tasks unit_tasks_load(int state_fd, const char *service);
+/* Returns 0 or -errno. */
+int unit_tasks_save(int state_fd, const char *service, const struct unit_tasks *all);
+void unit_tasks_remove(int state_fd, const char *service);
+
+/* The task which undoes the last change of the unit away from the file with this digest. A task
+ * with RUN_NOTHING and LINKS_KEEP says nothing. Its `unit` is not used. */
+struct unit_task unit_undo_load(int state_fd, const char *unit, uint32_t digest);
+void unit_undo_save(int state_fd, const char *unit, uint32_t digest, struct unit_task undo);
+
+#endif
