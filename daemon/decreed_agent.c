@@ -28,6 +28,7 @@
 #include "services_config.h"
 #include "store_unused.h"
 #include "trial.h"
+#include "unit_helper.h"
 #include "unit_job.h"
 
 enum { LOG_LINES = 10000 /* in a minute: a thousand files change at once */ };
@@ -326,6 +327,9 @@ int main(int argc, char **argv)
     }
     if (argc == 3 && strcmp(argv[1], HAPROXY_UPDATE_WORD) == 0) {
         haproxy_update_main(argv[2]);
+    }
+    if (argc > UNIT_HELPER_WORDS_MIN && unit_helper_is_named(argv[1])) {
+        unit_helper_main(argv + 1);
     }
     if (argc > 1 && unit_job_is_named(argv[1])) {
         unit_job_main(argv + 1);

@@ -1,4 +1,4 @@
-set(layers haproxy .)
+set(layers haproxy . units)
 
 decree_library(hooks
     SOURCES argv.c calendar.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
@@ -6,6 +6,8 @@ decree_library(hooks
         master.c master_log.c reload_guard.c subprocess.c unit_bus.c
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
+        unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
+        units/unit_swap.c units/unit_tasks.c
     LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 decree_unit_test(calendar LIBS decree_hooks)
 decree_unit_test(hook LIBS decree_hooks)
