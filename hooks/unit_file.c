@@ -106,8 +106,10 @@ static bool asks_for_start(const char *setting)
     targets = str_list_split(strchr(setting, '=') + 1);
     for (size_t i = 0; i < targets.n; i++) {
         if (!matches(targets.items[i],
-                "@(sleep|suspend|hibernate|hybrid-sleep|suspend-then-hibernate|shutdown|reboot|halt|"
-                "poweroff|kexec|umount|final|rescue|emergency|system-update|factory-reset).target")) {
+                "@(sleep|suspend|hibernate|hybrid-sleep|suspend-then-hibernate|shutdown|reboot|"
+                "halt|"
+                "poweroff|kexec|umount|final|rescue|emergency|system-update|factory-reset)."
+                "target")) {
             return true;
         }
     }

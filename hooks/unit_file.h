@@ -9,7 +9,9 @@
 #include "str_list.h"
 
 #define UNIT_FILE_DIRECTORY "/etc/systemd/system/"
-#define UNIT_FILE_MASK "/dev/null" /* the target of the link with which an operator masks a unit */
+#define UNIT_FILE_MASK                                                                             \
+    "/dev/null" /* the target of the link with which an operator masks a unit                      \
+                 */
 
 enum { UNIT_FILE_BYTES_MAX = 4 * 1024 * 1024, UNIT_INSTANCES_MAX = 1000 };
 

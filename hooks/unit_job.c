@@ -113,12 +113,14 @@ static _noreturn_ void report(struct unit u, char *const *options)
     char **argv = NULL;
     size_t n = 0;
 
-    (void)fprintf(stderr, "%s is now %s", u.name, unit_describe_state(u));
-    (void)fputs(
-        unit_is_active(u) ? ". It may have its own log besides this journal:\n" : ". Its journal:\n",
-        stderr);
     LIST_ADD(argv, n) = xstrdup("journalctl");
-    LIST_ADD(argv, n) = xasprintf("--unit=%s", u.name);
+    if (strcmp(u.name, UNIT_JOB_ANY) == 0) {
+        (void)fputs("The journal of its units:\n", stderr);
+    } else {
+        (void)fprintf(stderr, "%s is now %s. %s:\n", u.name, unit_describe_state(u),
+            unit_is_active(u) ? "It may have its own log besides this journal" : "Its journal");
+        LIST_ADD(argv, n) = xasprintf("--unit=%s", u.name);
+    }
     for (; *options != NULL; options++) {
         LIST_ADD(argv, n) = *options;
     }

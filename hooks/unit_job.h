@@ -14,6 +14,7 @@
 /* Only the agent names this command: UNIT_JOB_REPORT UNIT [OPTION OF JOURNALCTL]… prints a line with
  * the state of the unit, and then becomes journalctl. Its output may have secrets. */
 #define UNIT_JOB_REPORT "systemd:report"
+#define UNIT_JOB_ANY "*.service" /* as its UNIT: the options name the units */
 
 /* Does this command line, or first word, begin with "systemd:"? */
 bool unit_job_is_named(const char *text);

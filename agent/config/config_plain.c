@@ -277,7 +277,7 @@ int loader_add_plain(
         (void)template_parse("", BYTES_LITERAL(""), &l->blank, NULL);
     }
     f->template = template_ref(l->blank);
-    f->reads_shapes = f->each != NULL;
+    f->reads_shapes = f->each != NULL || f->instances != NULL;
     return 0;
 }
 

@@ -239,6 +239,7 @@ static int add_template(
         template_survey(t, &(struct template_survey){.data = f, .on_field = note_field});
     }
     f->reads_shapes = reads_fields || f->has_value_field || template_calls(t, "value");
+    f->reads_shapes = f->reads_shapes || f->instances != NULL;
     *ret_digest = x.digest;
     return 0;
 }

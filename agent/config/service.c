@@ -161,6 +161,8 @@ void service_file_deinit(struct service_file *f)
     free(f->each);
     free(f->when);
     free(f->tree);
+    free(f->unit);
+    free(f->instances);
     service_job_unref(f->job);
     free(f->name_field);
     free(f->filter.field);
@@ -274,6 +276,21 @@ bool service_has_conditions(const struct service *s)
         }
     }
     return s->when != NULL;
+}
+
+bool service_owns_units(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].unit != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool service_is_told(const struct service *s)
+{
+    return service_first_reload(s) != NULL || service_owns_units(s);
 }
 
 bool service_reads_shapes(const struct service *s)

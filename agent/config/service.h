@@ -89,6 +89,8 @@ struct service_file {
                    a file. NULL for a single file */
     struct service_job *job; /* a reference, or NULL; the service of a job follows its timer */
     char *when; /* the key of its condition, without the prefix; or NULL */
+    char *unit; /* of a [unit NAME]: the name of the unit, also for a drop-in; else NULL */
+    char *instances; /* of a template unit: the key of their list, without the prefix; or NULL */
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
     struct template_filter filter; /* of a set: its `when` for each entry; the texts are owned */
     char *id_patterns[FILE_IDS]; /* of a set: users and groups with SERVICE_SET_NAME, or NULL */
@@ -258,6 +260,10 @@ void service_scopes_clear(struct service_scopes *list);
 
 /* Whether the service or any of its files has a condition. */
 bool service_has_conditions(const struct service *s);
+/* Whether it has a [unit NAME]. */
+bool service_owns_units(const struct service *s);
+/* Whether a command, or the restart of an owned unit, follows a change. */
+bool service_is_told(const struct service *s);
 /* Whether the service needs the shapes of its values. */
 bool service_reads_shapes(const struct service *s);
 /* Whether a template of the service names this function. */

@@ -11,6 +11,7 @@
 #include "scope.h"
 #include "service_ini.h"
 #include "unit_command.h"
+#include "unit_file.h"
 #include "unit_job.h"
 
 enum { DRAIN_PERCENT = 25 }; /* of the hosts, at a time */
@@ -18,17 +19,30 @@ enum { SHRINK_MAX_PERCENT = 50, SECOND_VERIFY_MS = 1000, VERIFY_INTERVAL_MS = 60
 
 /* ---- sections ---- */
 
+static const char *const section_words[SECTIONS] = {[IN_FILE] = "file",
+    [IN_FILES] = "files",
+    [IN_TREE] = "tree",
+    [IN_UNIT] = "unit",
+    [IN_JOB] = "job"};
+
+/* Of a section with a name; else IN_NOTHING. */
+static enum section section_of(struct bytes word)
+{
+    for (enum section s = IN_FILE; s < IN_TEMPLATE; s++) {
+        if (bytes_is(word, section_words[s])) {
+            return s;
+        }
+    }
+    return IN_NOTHING;
+}
+
 static int end_file(struct parser *p)
 {
     struct service_file *f = p->file;
     bool has_keys = p->n_keys > 0 || f->prefix != NULL || f->each != NULL;
     _cleanup_free_ char *header = p->section == IN_TEMPLATE
         ? xstrdup("template")
-        : xasprintf("%s %s",
-              p->section == IN_FILES      ? "files"
-                  : p->section == IN_TREE ? "tree"
-                                          : "file",
-              f->name);
+        : xasprintf("%s %s", section_words[p->section], f->name);
 
     p->line = p->section_line;
     if (f->src == NULL || f->dest == NULL || (p->section == IN_FILES && f->each == NULL)) {
@@ -56,6 +70,9 @@ static int end_file(struct parser *p)
         (void)service_ini_add_key(p, xstrdup(""));
     }
     if (f->when != NULL && service_ini_add_key(p, xstrdup(f->when)) < 0) {
+        return -EINVAL;
+    }
+    if (f->instances != NULL && service_ini_add_key(p, xstrdup(f->instances)) < 0) {
         return -EINVAL;
     }
     if (service_ini_name_keys(p) < 0) {
@@ -91,13 +108,12 @@ static int end_section(struct parser *p)
 
 static int fail_section(struct parser *p, const char *header)
 {
-    if (strcmp(header, "file") == 0 || strcmp(header, "files") == 0 ||
-        strcmp(header, "tree") == 0 || strcmp(header, "job") == 0) {
+    if (section_of(bytes_str(header)) != IN_NOTHING) {
         return fail(p, "the section needs a name of its own, as [%s main]", header);
     }
     return fail(p,
-        "unknown section [%s]; there are [service], [file NAME], [files NAME], [tree NAME] and "
-        "[job NAME]",
+        "unknown section [%s]; there are [service], [file NAME], [files NAME], [tree NAME], "
+        "[unit NAME] and [job NAME]",
         header);
 }
 
@@ -158,11 +174,7 @@ static int begin_section(struct parser *p, const char *header)
     name += strspn(name, " \t");
     p->section = strcmp(header, "service") == 0         ? IN_SERVICE
         : name[0] == '\0'                               ? IN_NOTHING
-        : len == 4 && memcmp(header, "file", len) == 0  ? IN_FILE
-        : len == 5 && memcmp(header, "files", len) == 0 ? IN_FILES
-        : len == 4 && memcmp(header, "tree", len) == 0  ? IN_TREE
-        : len == 3 && memcmp(header, "job", len) == 0   ? IN_JOB
-                                                        : IN_NOTHING;
+        : section_of(bytes_make(header, len));
     if (p->section == IN_NOTHING) {
         return fail_section(p, header);
     }
@@ -182,7 +194,10 @@ static int begin_section(struct parser *p, const char *header)
 
         return add_section_file(p, header_name) < 0 ? -EINVAL : service_ini_begin_job(p, name);
     }
-    return add_section_file(p, name);
+    if (add_section_file(p, name) < 0) {
+        return -EINVAL;
+    }
+    return p->section == IN_UNIT ? service_ini_begin_unit(p, name) : 0;
 }
 
 static int read_lines(struct parser *p, struct bytes text)
@@ -273,6 +288,9 @@ static int place_check(struct parser *p)
     p->line = p->check.line;
     if (command_try_expansion(&s->check, &e) < 0) {
         return fail(p, "%s", e.text);
+    }
+    if (service_owns_units(s)) {
+        return fail(p, "a [unit] has its own check; in a further check, write the path of the file");
     }
     if (s->n_files > 1 || s->files[0].each != NULL || s->files[0].tree != NULL ||
         s->files[0].kind > FILE_COPY) {
@@ -381,6 +399,11 @@ static int check_proxy(struct parser *p)
 static bool may_restart(const struct service *s)
 {
     for (size_t i = 0; i < s->n_files; i++) {
+        const char *unit = s->files[i].unit;
+
+        if (unit != NULL && !unit_name_is(unit, ".timer") && s->files[i].job == NULL) {
+            return true;
+        }
         if (unit_command_restarts(s->files[i].reload.argv)) {
             return true;
         }
@@ -413,11 +436,12 @@ static int complete(struct parser *p)
     if (s->verify.argv == NULL && reload != NULL && unit_job_is_named(reload->argv[0])) {
         s->verify.argv = unit_job_verification(reload->argv);
     }
-    if (!p->has_rollout && reload != NULL) {
+    service_ini_complete_units(s);
+    if (!p->has_rollout && service_is_told(s)) {
         s->rollout.mode = ROLLOUT_CANARY;
         s->rollout.is_paced = may_restart(s);
     }
-    if (!p->has_rollout && reload != NULL && s->announce.drain_ms != 0) {
+    if (!p->has_rollout && service_is_told(s) && s->announce.drain_ms != 0) {
         s->rollout = (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = DRAIN_PERCENT};
     }
     s->rollout.is_chosen = p->has_rollout;

@@ -7,7 +7,17 @@
 #include "ini_file.h"
 #include "service_impl.h"
 
-enum section { IN_NOTHING, IN_SERVICE, IN_FILE, IN_FILES, IN_TREE, IN_JOB, IN_TEMPLATE, SECTIONS };
+enum section {
+    IN_NOTHING,
+    IN_SERVICE,
+    IN_FILE,
+    IN_FILES,
+    IN_TREE,
+    IN_UNIT,
+    IN_JOB,
+    IN_TEMPLATE,
+    SECTIONS
+};
 
 /* Waits until `shell` is known: it decides how to split the text. */
 struct command_line {
@@ -95,6 +105,13 @@ int service_ini_add_job_service(struct parser *p);
 
 /* Prepares SERVICE_DEST in a file's own reload. Returns whether the command has it. */
 bool service_ini_mark_dest(char **command, bool is_shell);
+
+/* service_ini_unit.c */
+
+int service_ini_begin_unit(struct parser *p, const char *name);
+int service_ini_set_instances(struct parser *p, const char *value);
+/* Adds the commands which each file with a `unit` implies. */
+void service_ini_complete_units(struct service *s);
 
 /* service_ini_site.c */
 

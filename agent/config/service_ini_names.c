@@ -11,7 +11,7 @@
 #include "suggest.h"
 
 static const char *const section_names[] = {
-    "", "[service]", "[file NAME]", "[files NAME]", "[tree NAME]", "[job NAME]", "[template]"};
+    "", "[service]", "[file NAME]", "[files NAME]", "[tree NAME]", "[unit NAME]", "[job NAME]", "[template]"};
 _Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
 
 enum { LABEL_MAX = 64 };
@@ -431,6 +431,7 @@ enum {
     FILES = 1 << IN_FILES,
     PLAIN = 1 << IN_FILE | FILES,
     ANY_FILE = PLAIN | 1 << IN_TEMPLATE,
+    UNIT = 1 << IN_UNIT,
     TREE = 1 << IN_TREE,
     JOB = 1 << IN_JOB,
 };
@@ -468,27 +469,28 @@ static const struct row rows[] = {
     {"announce_check", SERVICE, set_announce, ANNOUNCE_CHECK},
     {"announce_interval", SERVICE, set_announce, ANNOUNCE_INTERVAL},
     {"drain", SERVICE, set_drain, AT(s.announce.drain_ms)},
-    {"src", ANY_FILE | TREE, service_ini_set_src, 0},
-    {"copy", PLAIN, service_ini_set_copy, 0},
+    {"src", ANY_FILE | TREE | UNIT, service_ini_set_src, 0},
+    {"copy", PLAIN | UNIT, service_ini_set_copy, 0},
     {"link", PLAIN, service_ini_set_link, 0},
     {"absent", PLAIN, service_ini_set_absent, 0},
     {"dest", ANY_FILE | TREE, service_ini_set_dest, 0},
+    {"instances", UNIT, service_ini_set_instances, 0},
     {"each", FILES, set_each, 0},
     {"name", FILES, set_name, 0},
-    {"keys", ANY_FILE, set_keys, 0},
-    {"prefix", ANY_FILE, set_prefix, 0},
+    {"keys", ANY_FILE | UNIT, set_keys, 0},
+    {"prefix", ANY_FILE | UNIT, set_prefix, 0},
     {"owner", ANY_FILE | TREE, service_ini_set_id, ID_OWNER},
     {"group", ANY_FILE | TREE, service_ini_set_id, ID_GROUP},
-    {"mode", ANY_FILE | TREE, service_ini_set_mode, false},
+    {"mode", ANY_FILE | TREE | UNIT, service_ini_set_mode, false},
     {"dir_owner", ANY_FILE | TREE, service_ini_set_id, ID_DIR_OWNER},
     {"dir_group", ANY_FILE | TREE, service_ini_set_id, ID_DIR_GROUP},
     {"dir_mode", ANY_FILE | TREE, service_ini_set_mode, true},
     {"reload", PLAIN | TREE, set_command, 0},
     {"mkdir", ANY_FILE, set_mkdir, 0},
-    {"dialect", ANY_FILE, set_dialect, 0},
-    {"delimiters", ANY_FILE, set_delimiters, 0},
+    {"dialect", ANY_FILE | UNIT, set_dialect, 0},
+    {"delimiters", ANY_FILE | UNIT, set_delimiters, 0},
     {"on_error", FILES, set_on_error, 0},
-    {"when", SERVICE | PLAIN | TREE | JOB, set_when, 0},
+    {"when", SERVICE | PLAIN | TREE | JOB | UNIT, set_when, 0},
     {"on", JOB, service_ini_set_on, 0},
     {"run", JOB, service_ini_set_run, 0},
     {"user", JOB, service_ini_set_user, 0},
@@ -521,7 +523,7 @@ static bool takes_text(const struct row *row)
 {
     static int (*const setters[])(struct parser * p, const char *value) = {set_scopes, set_keys,
         service_ini_set_src, service_ini_set_copy, service_ini_set_link, service_ini_set_dest,
-        set_each, set_prefix, set_when, set_pidfile, set_update};
+        set_each, set_prefix, set_when, set_pidfile, set_update, service_ini_set_instances};
 
     for (size_t i = 0; i < ARRAY_SIZE(setters); i++) {
         if (row->set == setters[i]) {

@@ -104,6 +104,7 @@ int service_ini_name_keys(struct parser *p)
 
     (void)service_ini_fill_host(p, &p->file->each);
     (void)service_ini_fill_host(p, &p->file->when);
+    (void)service_ini_fill_host(p, &p->file->instances);
     for (size_t i = 0; i < p->n_keys; i++) {
         bool is_own = service_ini_fill_host(p, &p->keys[i]) || is_prefix_own;
         _cleanup_free_ char *key = xasprintf("%s%s", p->file->prefix, p->keys[i]);

@@ -11,6 +11,7 @@
 #include "replace.h"
 #include "service_impl.h"
 #include "service_job.h"
+#include "unit_mark.h"
 #include "view.h"
 
 bool service_render_reads(const struct readset *reads, struct bytes key)
@@ -313,10 +314,16 @@ static int render_files(struct view given, struct err *reterr)
     given.shapes = &shapes;
     for (size_t i = 0; i < s->n_files; i++) {
         _cleanup_(view_deinit) struct view v = given;
+        const size_t n_before = ret->n;
         int rc;
 
         v.f = &s->files[i];
         rc = render_section(&v, ret);
+        if (rc == 0 && v.f->unit != NULL && ret->n > n_before) {
+            const struct template_env env = view_env(&v);
+
+            rc = unit_mark_append(&env, &ret->files[n_before]);
+        }
         lacks_scopes = lacks_scopes || v.lacks_scopes; /* an error may come from the empty values */
         n_failed += rc < 0;
         ret->timeless = ret->timeless * 31 + v.found_digest;

@@ -181,8 +181,9 @@ static void give_up(struct listing *l, const char *section, const char *dest)
 {
     const struct apply *a = l->a;
     bool is_moved = l->wanted != NULL && json_object_get(l->wanted->sections, section) != NULL;
-    bool is_removed =
-        !a->options.keeps_files && (a->options.is_revert || is_moved || a->options.removes_files);
+    bool goes_by_itself = is_moved || v3_bool(json_object_get(l->last->sections, section), "unit");
+    bool is_removed = !a->options.keeps_files &&
+        (a->options.is_revert || goes_by_itself || a->options.removes_files);
 
     json_array_append_new(a->result.given_up,
         json_pack("{s:s, s:s, s:s}", "action", is_removed ? "remove" : "keep", "group",

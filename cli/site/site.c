@@ -194,8 +194,8 @@ static int add_file(
 
         rc |= json_object_set_new(g->dests, json_string_value(last), json_integer(attrs));
         (void)json_object_set_new_nocheck(g->sections, name,
-            json_pack("{s:O, s:i, s:b}", "dest", last, "attrs", attrs, "when",
-                s->when != NULL || f->when != NULL));
+            json_pack("{s:O, s:i, s:b, s:b}", "dest", last, "attrs", attrs, "unit", f->unit != NULL,
+                "when", s->when != NULL || f->when != NULL));
     }
     return rc;
 }

@@ -108,6 +108,9 @@ static const char *feature_of_0_4(const struct service *s, const struct service_
     if (f->job != NULL) {
         return "a section [job]";
     }
+    if (f->unit != NULL) {
+        return "[unit]";
+    }
     if (f->is_shadowed) {
         return "a section for a file of a tree";
     }

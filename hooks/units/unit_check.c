@@ -29,7 +29,8 @@ static bool is_about(const char *line, const struct str_list *paths)
 
 static void on_line(void *data, const char *line)
 {
-    static const char *const signs[] = {": Unknown ", "Failed to parse", ", ignoring", ". Ignoring"};
+    static const char *const signs[] = {
+        ": Unknown ", "Failed to parse", ", ignoring", ". Ignoring"};
     struct check *c = data;
     const bool is_own = is_about(line, c->paths);
 

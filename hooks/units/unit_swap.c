@@ -101,7 +101,8 @@ static void stop_units(const struct unit_plan *p)
 
 int unit_change_begin(const struct unit_change *c, struct err *reterr)
 {
-    _cleanup_(unit_plan_deinit) struct unit_plan p = {c, .saves_undo = c->direction != UNITS_ROLLBACK};
+    _cleanup_(unit_plan_deinit) struct unit_plan p = {
+        c, .saves_undo = c->direction != UNITS_ROLLBACK};
     int rc;
 
     if (c->n == 0 || !unit_plan_make(&p)) {

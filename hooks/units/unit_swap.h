@@ -15,7 +15,8 @@
 struct unit_edit *unit_change_add(struct unit_change *c, const char *path);
 void unit_change_deinit(struct unit_change *c);
 /* Changes nothing. The units of the `refreshed` files restart too, as by unit_plan_refresh. */
-struct unit_tasks unit_change_preview(const struct unit_change *c, const struct str_list *refreshed);
+struct unit_tasks unit_change_preview(
+    const struct unit_change *c, const struct str_list *refreshed);
 /* Returns 0, or -errno with a text; no unit has stopped then. */
 int unit_change_begin(const struct unit_change *c, struct err *reterr);
 

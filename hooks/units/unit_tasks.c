@@ -71,8 +71,8 @@ static void read_line(struct unit_tasks *all, const char *line)
     run = strtoul(words.items[1], NULL, 10);
     links = strtoul(words.items[2], NULL, 10);
     if (run <= RUN_MASKED && links <= LINKS_DISABLE) {
-        LIST_ADD(all->list, all->n) = (struct unit_task){xstrdup(words.items[0]), (enum unit_run)run,
-            (enum unit_links)links, strtoull(words.items[3], NULL, 10)};
+        LIST_ADD(all->list, all->n) = (struct unit_task){xstrdup(words.items[0]),
+            (enum unit_run)run, (enum unit_links)links, strtoull(words.items[3], NULL, 10)};
     }
 }
 

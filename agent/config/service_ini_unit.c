@@ -1,0 +1,61 @@
+/* [unit NAME] is a file below /etc/systemd/system, with a check, a verify and a restart which need
+ * not be written (unit_helper.h). */
+#include <errno.h>
+#include <fnmatch.h>
+
+#include "argv.h"
+#include "service_ini.h"
+#include "unit_file.h"
+#include "unit_helper.h"
+
+int service_ini_begin_unit(struct parser *p, const char *name)
+{
+    struct service_file *f = p->file;
+    _cleanup_free_ char *dest = xasprintf(UNIT_FILE_DIRECTORY "%s", name);
+
+    f->unit = unit_of_path(dest);
+    if (f->unit == NULL ||
+        fnmatch("*[!-].@(service|timer|socket|path|target)", f->unit, FNM_EXTMATCH) != 0) {
+        return fail(p,
+            "[unit NAME] takes the full name of a service, timer, socket, path or target, such as "
+            "app.service, or a drop-in such as nginx.service.d/limits.conf; this is '%s'",
+            name);
+    }
+    f->makes_dir = true;
+    return service_file_set_dest(f, dest) < 0 ? fail(p, "the name of the drop-in is too long") : 0;
+}
+
+int service_ini_set_instances(struct parser *p, const char *value)
+{
+    if (!unit_name_is_template(p->file->unit) || unit_path_is_drop_in(p->file->dest)) {
+        return fail(p, "instances belongs to a template unit, such as [unit app@.service]");
+    }
+    if (value[0] != '/' || value[1] == '\0' || strchr(value, ',') != NULL) {
+        return fail(p,
+            "instances is the key of a list or a map, as in: instances = /app/workers; this is "
+            "'%s'",
+            value);
+    }
+    p->file->instances = clean_key(value, strlen(value));
+    return 0;
+}
+
+static void imply(struct command *c, const char *word)
+{
+    if (c->argv == NULL) {
+        (void)argv_split(word, &c->argv, NULL);
+    }
+}
+
+/* Equal checks of several files run only once. */
+void service_ini_complete_units(struct service *s)
+{
+    for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        if (f->unit != NULL) {
+            imply(&f->check, UNITS_CHECK);
+            f->check.timeout_ms = s->check.timeout_ms;
+            imply(&s->verify, UNITS_VERIFY);
+            imply(&s->restart, UNITS_RESTART);
+        }
+    }
+}
