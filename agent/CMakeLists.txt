@@ -12,13 +12,13 @@ decree_library(services
         config/host_facts.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_job.c config/service_job.c
-        config/service_scopes.c config/services_config.c config/toml.c
+        config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial)
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c
         render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
-        render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c
+        render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c
         render/mask.c render/mask_search.c
     LIBS decree_consul_mirror decree_fleet decree_services
     PRIVATE_LIBS decree_cert decree_tree resolv)
@@ -38,14 +38,14 @@ decree_library(agent
         source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
-        change/change_tests.c change/change_undo.c change/check_run.c change/check_source.c
+        change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
         change/change_edits.c change/file_job.c change/file_origin.c
         change/instance_check.c change/job_check.c change/kept_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/shrink_guard.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
-        runner/runner_reloads.c runner/runner_values.c runner/service_set.c
+        runner/runner_reloads.c runner/runner_units.c runner/runner_values.c runner/service_set.c
         report/host_jobs.c report/host_status.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c

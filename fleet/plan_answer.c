@@ -16,7 +16,18 @@ const char *const plan_result_names[PLAN_RESULTS] = {
 const char *const drift_kind_names[DRIFT_KINDS] = {
     "differs", "missing", "keep", "restore", "extra"};
 
+const char *const plan_unit_verb_names[PLAN_UNIT_VERBS] = {"stop", "start", "restart", "masked"};
+
 /* ---- reading ---- */
+
+static void read_units(struct arena *a, const json_t *json, struct plan_line *line)
+{
+    const json_t *units = json_object_get(json, "units");
+
+    for (size_t i = 0; units != NULL && i < PLAN_UNIT_VERBS; i++) {
+        line->units[i] = field_texts(a, units, plan_unit_verb_names[i]);
+    }
+}
 
 static struct plan_canary read_canary(struct arena *a, const json_t *json)
 {
@@ -112,6 +123,7 @@ struct plan_answer plan_answer_parse(struct bytes text)
     }
     for (size_t i = 0; i < json_array_size(lines); i++) {
         LIST_ADD(a.lines, a.n_lines) = read_line(&a.memory, json_array_get(lines, i));
+        read_units(&a.memory, json_array_get(lines, i), &a.lines[i]);
         read_drift(&a.memory, json_array_get(lines, i), &a.lines[i]);
     }
     return a;
@@ -176,6 +188,18 @@ static json_t *drift_json(const struct plan_line *line)
     return list;
 }
 
+static void write_units(const struct plan_line *line, json_t *json)
+{
+    json_auto_t *units = json_object();
+
+    for (size_t i = 0; i < PLAN_UNIT_VERBS; i++) {
+        field_set_texts(units, plan_unit_verb_names[i], line->units[i]);
+    }
+    if (json_object_size(units) > 0) {
+        (void)json_object_set(json, "units", units);
+    }
+}
+
 json_t *plan_line_json(const struct plan_line *line, const char *host)
 {
     _cleanup_free_ char *note = plan_line_note(line, host);
@@ -194,6 +218,7 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     if (line->warnings.n > 0) {
         (void)json_object_set_new(json, "warnings", texts_json(line->warnings));
     }
+    write_units(line, json);
     if (line->n_drift > 0) {
         (void)json_object_set_new(json, "drift", drift_json(line));
     }

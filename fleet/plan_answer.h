@@ -60,6 +60,17 @@ struct plan_drift {
     int64_t n_added, n_removed; /* lines, from the host's file to the wanted file */
 };
 
+enum plan_unit_verb {
+    PLAN_UNIT_STOP,
+    PLAN_UNIT_START,
+    PLAN_UNIT_RESTART,
+    PLAN_UNIT_MASKED,
+    PLAN_UNIT_VERBS
+};
+extern const char *const plan_unit_verb_names[PLAN_UNIT_VERBS];
+
+enum { PLAN_UNITS_MAX = 200 }; /* for each verb in a line */
+
 /* A service that would change. All is borrowed; texts are as in struct reason. */
 struct plan_line {
     const char *service; /* "": the line concerns the whole host */
@@ -74,6 +85,7 @@ struct plan_line {
     bool is_diff_sealed;   /* see SITE_PROPOSED_READER */
     bool is_edit;          /* the files differ only because somebody has edited them */
     struct texts warnings;
+    struct texts units[PLAN_UNIT_VERBS];
     struct plan_drift *drift;
     size_t n_drift;
     int64_t n_unnamed_drift;

@@ -8,9 +8,10 @@
 #include "change_end.h"
 #include "change_swap.h"
 #include "file_origin.h"
-#include "job_check.h"
 #include "given_up.h"
+#include "job_check.h"
 #include "tree.h"
+#include "unit_file.h"
 
 /* ---- what differs ---- */
 
@@ -89,6 +90,17 @@ static void list_originals(const struct service_record *r, struct tree *ret)
     }
 }
 
+/* Of a file which is not wanted: a false condition removes a unit. */
+static bool is_switched_off_unit(const struct change *c, const char *dest)
+{
+    for (size_t i = 0; !c->is_retired && i < c->s->n_files && unit_path_is_of_systemd(dest); i++) {
+        if (c->s->files[i].unit != NULL && strcmp(c->s->files[i].dest, dest) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
 static void add_removed(struct change *c)
 {
@@ -99,7 +111,7 @@ static void add_removed(struct change *c)
     for (size_t i = 0; i < c->record.n_files; i++) {
         const struct record_file *f = &c->record.files[i];
         const struct service_file *set;
-        bool is_given_up;
+        bool is_given_up, is_off_unit;
 
         while (at < n && strcmp(c->files[at].dest, f->dest) < 0) {
             at++;
@@ -113,13 +125,15 @@ static void add_removed(struct change *c)
             LIST_ADD(c->removed, c->n_removed) = f;
             continue;
         }
-        is_given_up = is_given_up_by_site(c, f, set);
-        if (is_given_up || (set != NULL && set->kind != FILE_ABSENT)) {
+        is_off_unit = is_switched_off_unit(c, f->dest);
+        is_given_up = is_off_unit ? c->s->group != NULL : is_given_up_by_site(c, f, set);
+        if (is_given_up || is_off_unit || (set != NULL && set->kind != FILE_ABSENT)) {
             c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
             c->files[c->n++] = (struct change_file){.dest = f->dest,
                 .set = f->set,
                 .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
-                .is_plain = set != NULL && set->tree != NULL,
+                .is_plain = is_off_unit || (set != NULL && set->tree != NULL),
+                .is_unit = is_off_unit,
                 .may_skip = set != NULL && set->each != NULL && set_names_directory(set->dest),
                 .n_emptied = count_own_directories(f, set, &originals),
                 .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
@@ -151,6 +165,9 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
     }
     if (left == NULL && !f->now.exists) {
         file_origin_recall_attrs(c, f);
+    }
+    if (change_file_is_masked(f)) {
+        f->is_left_out = true;
     }
     if (f->is_left_out) {
         return 0;

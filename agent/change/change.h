@@ -57,6 +57,7 @@ struct change_file {
     bool is_plain;    /* no template makes it, so no deleted key can shrink it */
     bool may_skip;    /* its directory may belong to a user, and a trouble there leaves it out */
     bool is_left_out; /* the file stays as it is, or absent */
+    bool is_unit; /* of a [unit] section */
     bool keeps_backup;
     bool has_source_check; /* its check names {{.src}} */
 
@@ -163,6 +164,8 @@ void change_drop_left_out(struct change *c);
 bool change_knows_file(const struct change *c, const struct change_file *f);
 /* After a look: makes a secret private, unless it has a mode or keeps the mode of a trusted file. */
 void change_file_protect_secret(struct change_file *f);
+/* After a look: an operator has replaced the file of a [unit] with a link to /dev/null. */
+bool change_file_is_masked(const struct change_file *f);
 /* An undecided change stays for the next change_stage. */
 void change_deinit(struct change *c);
 

@@ -204,7 +204,7 @@ static int end_log(
         return rc;
     }
     r->is_owed = r->is_owed || rc > 0;
-    rc = rollback_run(log, dir->replaced_fd, &e);
+    rc = rollback_run(log, dir, &e);
     if (rc < 0 && rc != -EBADMSG) {
         return err_set(reterr, rc, "%s", e.text);
     }

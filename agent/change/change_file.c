@@ -1,6 +1,7 @@
 /* Rules about a single file of a change. The comparison and the swap both apply them, since the
  * swap looks at each file again. */
 #include "change.h"
+#include "unit_file.h"
 
 void change_file_protect_secret(struct change_file *f)
 {
@@ -14,4 +15,9 @@ bool change_knows_file(const struct change *c, const struct change_file *f)
     const struct record_file *left = service_record_find(&c->record, f->dest);
 
     return left != NULL && left->digest == f->now.digest;
+}
+
+bool change_file_is_masked(const struct change_file *f)
+{
+    return f->is_unit && f->now.digest == digest_of_link(bytes_str(UNIT_FILE_MASK));
 }

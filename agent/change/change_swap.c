@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "change_end.h"
+#include "change_units.h"
 #include "file_origin.h"
 #include "file_put.h"
 #include "relabel.h"
@@ -275,6 +276,7 @@ static int put_files(struct change *c, struct err *reterr)
     size_t n = 0;
     int rc = make_missing_directories(c, reterr);
 
+    rc = rc == 0 ? change_units_begin(c, reterr) : rc;
     if (rc < 0) {
         return rc;
     }
@@ -313,7 +315,7 @@ static int make_backups(const struct change *c, struct err *reterr)
 /* If the rollback fails too, the log stays for the next change_stage. */
 static void undo(struct change *c)
 {
-    if (rollback_run(&c->log, c->dir->replaced_fd, NULL) == 0) {
+    if (rollback_run(&c->log, c->dir, NULL) == 0) {
         undo_log_remove(&c->log);
     }
 }
@@ -338,7 +340,7 @@ int change_swap(struct change *c, struct err *reterr)
 
 int change_restore(struct change *c, struct err *reterr)
 {
-    return rollback_run(&c->log, c->dir->replaced_fd, reterr);
+    return rollback_run(&c->log, c->dir, reterr);
 }
 
 int change_swap_again(struct change *c, struct err *reterr)

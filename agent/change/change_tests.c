@@ -127,6 +127,7 @@ static struct change_file change_file_of(const struct rendered_file *f)
         .is_absent = f->file->kind == FILE_ABSENT,
         .is_plain = f->file->kind != FILE_TEMPLATE,
         .may_skip = f->file->skips_failed && set_names_directory(f->file->dest),
+        .is_unit = f->file->unit != NULL,
         .keeps_backup = f->file->keeps_backup,
         .has_source_check = f->file->check.argv != NULL && command_names_src(&f->file->check),
         .makes_dir = f->file->makes_dir,
@@ -179,6 +180,9 @@ char *change_describe_kept(const struct change *c)
     size_t n = 0;
 
     for (size_t i = 0; i < c->n; i++) {
+        if (change_file_is_masked(&c->files[i])) {
+            return xasprintf("%s is masked, and is left alone", place_name(c->files[i].dest));
+        }
         first = first == NULL && c->files[i].is_kept ? c->files[i].dest : first;
         n += c->files[i].is_kept;
     }

@@ -28,8 +28,10 @@ void change_undo_add(struct change *undone, const struct change *later, bool is_
         const struct change_file *f = &later->files[i];
 
         if (f->kind != CHANGE_NONE) {
-            add_file(undone, f->dest, f->set)->now.exists =
-                is_back ? f->now.exists : f->kind != CHANGE_REMOVE;
+            struct change_file *added = add_file(undone, f->dest, f->set);
+
+            added->is_rewritten = false;
+            added->now.exists = is_back ? f->now.exists : f->kind != CHANGE_REMOVE;
         }
     }
 }
@@ -47,12 +49,16 @@ static void list_files(struct change *undone, int logs_fd, const struct service_
     for (size_t i = 0; i < log.n; i++) {
         const struct undo_entry *e = &log.entries[i];
         const struct record_file *known = service_record_find(before, e->dest);
+        const size_t n_before = undone->n;
+        struct change_file *f;
 
         if (e->kind == UNDO_NOTHING) {
             continue;
         }
         known = known != NULL ? known : service_record_find(&after, e->dest);
-        (void)add_file(undone, e->dest, known != NULL ? known->set : NULL);
+        f = add_file(undone, e->dest, known != NULL ? known->set : NULL);
+        f->is_rewritten =
+            e->old_digest == e->new_digest && (f->is_rewritten || undone->n > n_before);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "change_end.h"
 #include "change_swap.h"
 #include "check_run.h"
+#include "unit_tasks.h"
 
 static enum staged_as leave(struct file_job *job, enum service_state why)
 {
@@ -58,7 +59,7 @@ static enum staged_as judge(struct file_job *job, int outcome)
 static struct staged describe(const struct change *c)
 {
     struct staged s = {.is_first = c->is_first,
-        .is_owed = c->is_owed,
+        .is_owed = c->is_owed || unit_tasks_exist(c->dir->fd, c->s->name),
         .was_taken = c->record.taken_ms != 0,
         .is_refused = c->is_refused,
         .has_refusal = c->record.refused != 0,
@@ -84,7 +85,9 @@ static int stage(struct file_job *job)
     job->staged.as = judge(job, rc);
     if (job->staged.as == STAGED_READY && !service_has_check(c->s) && !c->stays_staged) {
         rc = change_swap(c, &job->error);
-        job->staged.as = service_has_hooks(c->s) ? STAGED_SWAPPED : STAGED_ACCEPTED;
+        job->staged.as = service_has_hooks(c->s) || unit_tasks_exist(c->dir->fd, c->s->name)
+            ? STAGED_SWAPPED
+            : STAGED_ACCEPTED;
         if (rc == 0 && job->staged.as == STAGED_ACCEPTED) {
             (void)change_accept(c, &job->error); /* a failure is only a warning */
         }

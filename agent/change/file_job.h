@@ -14,6 +14,7 @@ struct file_job {
     struct change change;
     const struct rendered *rendered; /* borrowed */
     bool is_guarded;                 /* against shrinking */
+    char *refusal;                   /* owned; for change.why */
 
     /* Found. */
     enum cycle_work work;

@@ -4,6 +4,7 @@
 #include "argv.h"
 #include "replace.h"
 #include "unit_command.h"
+#include "unit_file.h"
 
 static void add(struct reloads *r, const struct command *command, bool may_fail)
 {
@@ -80,6 +81,60 @@ static size_t add_own(
     return needs_all ? 0 : n;
 }
 
+static const struct service_file *section_of(const struct service *s, const struct change_file *f)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (is_of(f, &s->files[i])) {
+            return &s->files[i];
+        }
+    }
+    return NULL;
+}
+
+/* A removed unit has no section any more. */
+static bool is_unit(const struct service *s, const struct change_file *f)
+{
+    const struct service_file *section = section_of(s, f);
+
+    return section != NULL ? section->unit != NULL : unit_path_is_of_systemd(f->dest);
+}
+
+static size_t count_units(const struct change *c, const struct service *s)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n && !c->is_owed; i++) {
+        n += c->files[i].kind != CHANGE_NONE && !c->files[i].is_rewritten &&
+            is_unit(s, &c->files[i]);
+    }
+    return n;
+}
+
+static bool has_changed(const struct change_file *f)
+{
+    if (f->is_rewritten) {
+        return f->now.is_file && !place_attrs_match(&f->now, &f->attrs);
+    }
+    return f->kind != CHANGE_NONE;
+}
+
+static bool has_other_change(const struct change *c, const struct service *s)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        const struct change_file *f = &c->files[i];
+        const struct service_file *section;
+
+        if ((!c->is_owed && !has_changed(f)) || unit_path_is_of_systemd(f->dest)) {
+            continue;
+        }
+        section = section_of(s, f);
+        if (section == NULL || section->reload.argv == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void reloads_choose(
     struct reloads *r, const struct change *c, const struct service *judge, bool is_back)
 {
@@ -93,6 +148,10 @@ void reloads_choose(
         (void)add_own(r, c, c->s, true);
     }
     n_own = add_own(r, c, judge, false);
+    if (service_owns_units(judge)) {
+        n_own += count_units(c, judge);
+        r->restarts_units = judge->reload.argv == NULL && has_other_change(c, judge);
+    }
     if (n_own == 0 || n_own < c->n_changed) {
         add(r, &judge->reload, false);
     }

@@ -19,8 +19,11 @@ struct reload {
 struct reloads {
     struct reload *list; /* owned */
     size_t n, next;
+    uint64_t took_ms;
     bool is_back;
-    bool is_live; /* as in struct cycle_action */
+    bool restarts_units; /* another file has changed, and the service has no reload for it */
+    bool found_stopped;  /* by the last command of the service */
+    bool is_live;        /* as in struct cycle_action */
 };
 
 /* judge: the definition whose commands count. It is c->s, or the former definition for a rollback.

@@ -9,6 +9,8 @@
 #include "outside.h"
 #include "replace.h"
 #include "service_impl.h"
+#include "unit_command.h"
+#include "unit_helper.h"
 #include "unit_job.h"
 
 /* ---- the result ---- */
@@ -110,6 +112,9 @@ static void on_hook(void *data, const struct hook_result *whole)
     c->found_stopped = c->ok && c->is_job && bytes_eq(r->output, bytes_str(UNIT_JOB_STOPPED_TEXT));
     c->found_stopped = c->found_stopped || c->verdict == RELOAD_SPARED;
     c->took_ms = r->took_ms;
+    if (c->ok && c->is_job && r->output.len > 0) {
+        c->remarks = xstrndup((const char *)r->output.data, r->output.len);
+    }
     free(c->error);
     c->error = c->ok ? NULL : describe(c, r, cause);
     if (c->program != NULL && c->is_reload && (c->ok || program_recovers(c->program))) {
@@ -134,6 +139,32 @@ static const char *stamp_of(const struct service_command *c)
     return c->stamp.text[0] != '\0' ? c->stamp.text : SERVICE_STAMP_PLACEHOLDER;
 }
 
+/* The arguments of unit_helper.h. */
+static struct str_list words_of_units(const struct service_command *c)
+{
+    const bool is_live = c->guard != NULL && c->guard->spares_stopped;
+    char *state_dir = realpath(c->state_dir, NULL);
+    struct str_list words = {0};
+
+    LIST_ADD(words.items, words.n) = state_dir != NULL ? state_dir : xstrdup(c->state_dir);
+    LIST_ADD(words.items, words.n) = xstrdup(c->s->name);
+    LIST_ADD(words.items, words.n) = xstrdup(is_live ? UNITS_LIVE : UNITS_ALL);
+    for (size_t i = 0; i < c->s->n_files; i++) {
+        if (c->s->files[i].unit != NULL) {
+            LIST_ADD(words.items, words.n) = xstrdup(c->s->files[i].dest);
+        }
+    }
+    unit_command_list_by_verb(c->s->reload.argv, UNIT_RESTARTS, &words);
+    return words;
+}
+
+static void add_words(char ***argv, size_t *n, const struct str_list *words)
+{
+    for (size_t i = 0; i < words->n; i++) {
+        LIST_ADD(*argv, *n) = xstrdup(words->items[i]);
+    }
+}
+
 /* The words of the command, after the words of the helpers that it needs. */
 static char **make_argv(const struct service_command *c, const struct command *command,
     const struct str_list *guard, const char *src, const char *dest)
@@ -142,22 +173,21 @@ static char **make_argv(const struct service_command *c, const struct command *c
     size_t n = 0;
 
     /* A job too: it may still wait for its result when the agent stops. */
-    if (c->is_sandboxed && !unit_job_only_asks(command->argv)) {
+    if (c->is_sandboxed && !c->only_asks) {
         LIST_ADD(argv, n) = service_command_helper("decreed-agent");
         LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
     }
     if (guard->n > 0) {
         LIST_ADD(argv, n) = service_command_helper("decreed-agent");
+        add_words(&argv, &n, guard);
     }
-    for (size_t i = 0; i < guard->n; i++) {
-        LIST_ADD(argv, n) = xstrdup(guard->items[i]);
-    }
-    if (c->is_job) {
-        LIST_ADD(argv, n) = service_command_helper("decreed-agent");
-    } else if (c->trial != NULL) {
+    if (c->trial != NULL) {
         LIST_ADD(argv, n) = service_command_helper("decreed-trial");
         LIST_ADD(argv, n) = xstrdup(TRIAL_WORD);
+    }
+    if (c->is_job || unit_helper_is_named(command->argv[0])) {
+        LIST_ADD(argv, n) = service_command_helper("decreed-agent");
     }
     for (char *const *words = command->argv; *words != NULL; words++) {
         _cleanup_free_ char *text =
@@ -175,8 +205,18 @@ static char **make_argv(const struct service_command *c, const struct command *c
         }
         LIST_ADD(argv, n) = strbuf_take_cstr(&word);
     }
+    if (unit_helper_is_named(command->argv[0])) {
+        _cleanup_str_list_ struct str_list words = words_of_units(c);
+
+        add_words(&argv, &n, &words);
+    }
     LIST_ADD(argv, n) = NULL;
     return argv;
+}
+
+static bool is_job(const char *word)
+{
+    return unit_job_is_named(word) || (unit_helper_is_named(word) && strcmp(word, UNITS_CHECK) != 0);
 }
 
 void service_command_start(struct service_command *c, const struct service *s,
@@ -201,7 +241,7 @@ void service_command_start(struct service_command *c, const struct service *s,
     decree_assert(c->running == NULL && command->argv != NULL);
     service_command_deinit(c);
     c->s = service_ref(s);
-    c->only_asks = unit_job_only_asks(command->argv);
+    c->only_asks = unit_job_only_asks(command->argv) || unit_helper_only_asks(command->argv[0]);
     if (c->guard != NULL) {
         guard = reload_guard_words(c->guard, command->argv);
     }
@@ -217,7 +257,7 @@ void service_command_start(struct service_command *c, const struct service *s,
         ask_program(c, false);
         return;
     }
-    c->is_job = unit_job_is_named(command->argv[0]);
+    c->is_job = is_job(command->argv[0]);
     argv = make_argv(c, command, &guard, src, dest);
     spec.argv = (const char *const *)argv;
     c->running = hook_start(c->loop, &spec, on_hook, c);
@@ -239,9 +279,13 @@ struct reason service_command_reason(const struct service_command *c)
  * would only keep it down for longer. */
 bool service_command_is_final(const struct service_command *c, const struct service *s)
 {
-    return (s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0]) && c->only_asks &&
-               !c->has_no_result) ||
-        (c->program != NULL && program_recovers(c->program));
+    const bool awaits_job =
+        s->reload.argv != NULL ? unit_job_is_named(s->reload.argv[0]) : service_owns_units(s);
+
+    if (awaits_job && c->only_asks && !c->has_no_result) {
+        return true;
+    }
+    return c->program != NULL && program_recovers(c->program);
 }
 
 void service_command_cancel(struct service_command *c)
@@ -269,5 +313,6 @@ void service_command_deinit(struct service_command *c)
     free(c->error);
     c->error = NULL;
     free(TAKE_PTR(c->output_path));
+    free(TAKE_PTR(c->remarks));
     c->s = service_free(c->s);
 }

@@ -44,6 +44,7 @@ struct service_command {
     bool is_impossible; /* the trial's mounts could not be made; the command did not run */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     char *output_path;  /* owned; where its output is, or NULL */
+    char *remarks;      /* owned; the output of a successful job, or NULL */
     uint64_t took_ms;
     enum reload_verdict verdict;
 

@@ -7,6 +7,7 @@
 
 #include "argv.h"
 #include "service_command.h"
+#include "unit_file.h"
 #include "unit_job.h"
 #include "why_keys.h"
 
@@ -27,7 +28,7 @@ static const char *unit_of(const struct service *s)
             return words[1];
         }
     }
-    return NULL;
+    return service_owns_units(s) ? UNIT_JOB_ANY : NULL;
 }
 
 bool unit_journal_explains(const struct service *s, enum service_state state)
@@ -43,6 +44,9 @@ bool unit_journal_is_shared(const struct service *a, const struct service *b)
 
     if (unit == NULL || other == NULL) {
         return false;
+    }
+    if (strcmp(unit, UNIT_JOB_ANY) == 0) {
+        return strcmp(a->name, b->name) == 0;
     }
     /* "nginx" is short for "nginx.service". */
     return strncmp(unit, other, MIN(strlen(unit), strlen(other))) == 0;
@@ -102,6 +106,14 @@ void unit_journal_start(struct unit_journal *j, const struct service *s, struct 
     LIST_ADD(argv, n) = xstrdup(unit_of(s));
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         LIST_ADD(argv, n) = xstrdup(options[i]);
+    }
+    for (size_t i = 0; i < s->n_files; i++) {
+        _cleanup_free_ char *pattern =
+            s->files[i].unit != NULL ? unit_name_with(s->files[i].unit, "*") : NULL;
+
+        if (pattern != NULL) {
+            LIST_ADD(argv, n) = xasprintf("--unit=%s", pattern);
+        }
     }
     if (span.since_ms != 0) {
         LIST_ADD(argv, n) = time_option("since", span.since_ms);

@@ -1,6 +1,6 @@
 /* The state and the last journal lines of a service's unit. A failed verify shows only the symptom,
- * while the program has told the journal the cause. Only a service with a `systemd:` job has a
- * known unit. */
+ * while the program has told the journal the cause. Only a service with a `systemd:` job or a
+ * [unit] section has known units. */
 #ifndef DECREE_AGENT_UNIT_JOURNAL_H
 #define DECREE_AGENT_UNIT_JOURNAL_H
 

@@ -38,7 +38,7 @@ static int undo_inner(const struct state_dir *dir, const char *service, struct e
         return rc == -ENOENT ? 0
                              : err_because(reterr, rc, "cannot read an undo log in %s", dir->path);
     }
-    rc = rollback_run(&inner, dir->replaced_fd, &e);
+    rc = rollback_run(&inner, dir, &e);
     if (rc < 0 && rc != -EBADMSG) { /* a lost copy would block the checkpoint for ever */
         return err_set(reterr, rc, "%s", e.text);
     }

@@ -10,6 +10,8 @@
 
 #include "file_put.h"
 #include "log.h"
+#include "unit_file.h"
+#include "unit_swap.h"
 
 struct rollback {
     const struct undo_log *log;
@@ -205,10 +207,32 @@ static void remove_new_directories(const struct undo_log *log)
     }
 }
 
-int rollback_run(const struct undo_log *log, int replaced_fd, struct err *reterr)
+/* A file which was never swapped counts too, since its unit may have been stopped already. */
+static void begin_units(const struct undo_log *log, int state_fd)
+{
+    _cleanup_(unit_change_deinit) struct unit_change units = {
+        state_fd, log->service, .direction = UNITS_ROLLBACK};
+    _cleanup_err_ struct err why = {0};
+
+    for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
+        const bool differs = e->kind != UNDO_NOTHING && e->old_digest != e->new_digest;
+        struct unit_edit *edit = differs ? unit_change_add(&units, e->dest) : NULL;
+
+        if (edit != NULL && e->kind == UNDO_REMOVE) {
+            edit->is_removed = true;
+        } else if (edit != NULL) {
+            (void)file_read_at(log->fd, e->copy, UNIT_FILE_BYTES_MAX, &edit->after, NULL);
+        }
+    }
+    if (unit_change_begin(&units, &why) < 0) {
+        log_warn("%s; restart them by hand service=%s", why.text, log->service);
+    }
+}
+
+int rollback_run(const struct undo_log *log, const struct state_dir *dir, struct err *reterr)
 {
     enum { ROUNDS_MAX = 8 }; /* a file that cannot get its former owner is written in each round */
-    struct rollback r = {.log = log, .replaced_fd = replaced_fd, .dir.fd = -1};
+    struct rollback r = {.log = log, .replaced_fd = dir->replaced_fd, .dir.fd = -1};
     _cleanup_free_ const struct undo_entry **work = NULL;
     const int rc = check_copies(&r, reterr);
     bool is_done;
@@ -217,6 +241,7 @@ int rollback_run(const struct undo_log *log, int replaced_fd, struct err *reterr
     if (rc < 0) {
         return rc;
     }
+    begin_units(log, dir->fd);
     work = find_work(&r, &n);
     is_done = put_together(&r, work, n) && r.rc == 0;
     for (int round = 0; !is_done && round < ROUNDS_MAX; round++) {

@@ -2,15 +2,16 @@
 #ifndef DECREE_AGENT_ROLLBACK_H
 #define DECREE_AGENT_ROLLBACK_H
 
+#include "state_dir.h"
 #include "undo_log.h"
 
 /* Gives each destination its previous file, with all attributes, and removes hidden files and new
  * directories. It can be repeated, and may begin at any step of a change. A file that somebody has
- * edited since the change is first copied to replaced_fd, with the suffix ".edit". A previous file
+ * edited since the change is first copied to replaced/, with the suffix ".edit". A previous file
  * that can never come back goes there too, with ".unrestored".
  *
  * After an error each file is whole, and as many files as possible are back. -EBADMSG: a copy is
  * lost, and no file has been touched. */
-int rollback_run(const struct undo_log *log, int replaced_fd, struct err *reterr);
+int rollback_run(const struct undo_log *log, const struct state_dir *dir, struct err *reterr);
 
 #endif

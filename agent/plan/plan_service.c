@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "change_units.h"
 #include "check_run.h"
 #include "job_check.h"
 #include "kept_values.h"
@@ -161,6 +162,16 @@ static bool has_dropped_edits(const struct plan_service *t)
     return t->checks.result == CHECK_PASSED && t->checks.n_tries_without_edits > 0;
 }
 
+static void describe_units(struct plan_service *t)
+{
+    _cleanup_(reloads_deinit) struct reloads all = {0};
+
+    if (t->change.n_changed > 0 && (!t->change.only_drift || t->question.repairs)) {
+        reloads_choose(&all, &t->change, t->s, false);
+        change_units_describe(&t->change, all.restarts_units, &t->line, &t->memory);
+    }
+}
+
 static void run_job(uv_work_t *work)
 {
     struct plan_service *t = container_of(work, struct plan_service, work);
@@ -183,6 +194,7 @@ static void run_job(uv_work_t *work)
         }
     }
     if (t->job_rc == 0) {
+        describe_units(t);
         t->job_rc = change_check_places(&t->change, &t->error);
     }
     /* If another host can place the file, the fault lies with this host. */
@@ -336,7 +348,7 @@ static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
 
-    t->line.canary.restarts = reloads_restart(c, t->present);
+    t->line.canary.restarts = t->line.canary.restarts || reloads_restart(c, t->present);
     t->line.canary.pace = reloads_pace(t->s, t->line.canary.restarts);
     t->line.is_edit =
         t->job_rc == 0 && c->only_drift && t->question.wants_edits && t->s->group != NULL;
@@ -429,7 +441,7 @@ static void on_present_check(struct service_command *c)
 static void check_present_files(struct plan_service *t)
 {
     const struct service *s = t->s;
-    const struct service_file *only = s->files[0].check.argv != NULL ? &s->files[0] : NULL;
+    const struct service_file *only = s->check.argv == NULL && s->files[0].check.argv != NULL ? &s->files[0] : NULL;
     const struct command *check = only != NULL ? &only->check : &s->check;
     const char *dest = only != NULL ? only->dest : NULL;
     const bool is_file_off = only != NULL && only->when != NULL && access(dest, F_OK) < 0;

@@ -25,6 +25,7 @@ static void on_closed(uv_handle_t *timer)
     service_command_deinit(&r->signs.verify);
     instance_check_reset(&r->signs.instance);
     runner_deinit_reloads(r);
+    str_list_deinit(&r->units.owned);
     err_clear(&r->job.error);
     finding_clear(&r->config_error);
     finding_clear(&r->no_trial);
@@ -32,7 +33,7 @@ static void on_closed(uv_handle_t *timer)
         (void)service_free(all[i]);
     }
     (void)buf_unref(r->given_up);
-    free(r->refusal);
+    free(r->job.refusal);
     free(r->cohort);
     free(r);
 }
@@ -275,8 +276,10 @@ void runner_tell(struct runner *r, struct cycle_event e)
 void runner_take_crash(struct runner *r, const char *unit)
 {
     _cleanup_str_list_ struct str_list units = service_units(r->s);
+    const bool is_concerned = names_find(units.items, units.n, unit) >= 0 ||
+        names_find(r->units.owned.items, r->units.owned.n, unit) >= 0;
 
-    if (!r->s->is_off && !runner_is_retired(r) && names_find(units.items, units.n, unit) >= 0) {
+    if (!r->s->is_off && !runner_is_retired(r) && is_concerned) {
         log_warn("its unit has crashed unit=%s service=%s", unit, r->s->name);
         step(r, (struct cycle_event){.kind = EVENT_CRASH, .unit = unit});
     }

@@ -40,8 +40,9 @@ struct runner_env {
     void (*on_status)(void *data);
     /* A file of a tree or of a set, whose directory may be new. */
     void (*on_file)(void *data, const char *dest);
-    void (*on_condition)(void *data); /* is_off of the service has changed */
-    void (*on_retired)(void *data);   /* runner_retire is complete */
+    void (*on_unit)(void *data, const char *unit); /* its crashes concern the service */
+    void (*on_condition)(void *data);              /* is_off of the service has changed */
+    void (*on_retired)(void *data);                /* runner_retire is complete */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
 };

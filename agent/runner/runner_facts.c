@@ -67,6 +67,7 @@ struct cycle_facts runner_facts(const struct runner *r)
     struct cycle_facts f = runner_has_terms(r) ? facts_by_terms(r) : facts_by_store(r);
 
     f.now_ms = clock_boot_ms();
+    f.has_reload = f.has_reload || r->units.has_tasks;
     f.host = env->host;
     f.cohort = r->cohort;
     f.uses_lookups = r->renderer.lookups != NULL && lookups_are_used(r->renderer.lookups);

@@ -51,6 +51,7 @@ void runner_stage(struct runner *r, const struct cycle_action *a)
 {
     struct change *c = &r->job.change;
 
+    runner_watch_units(r);
     change_deinit(c);
     *c = change_of(r->s, &r->renderer.files, r->env->dir);
     c->revision = r->cycle.revision;
@@ -71,8 +72,8 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
 {
     struct change *c = &r->job.change;
 
-    free(r->refusal);
-    c->why = r->refusal = a->refusal != NULL ? reason_sentence(a->refusal, NULL) : NULL;
+    free(r->job.refusal);
+    c->why = r->job.refusal = a->refusal != NULL ? reason_sentence(a->refusal, NULL) : NULL;
     c->stays_down = a->stays_down;
     c->taken_ms = r->times.reloaded_ms;
     file_job_start(&r->job, a->work);
@@ -139,6 +140,7 @@ static void on_job(struct file_job *job)
     if (is_stage) {
         after_stage(r);
     }
+    runner_find_unit_tasks(r);
     log_files(r, has_swapped);
     if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
         (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {

@@ -24,6 +24,7 @@ void runner_recall_files(struct runner *r, bool is_new)
     decree_assert(cycle_is_halted(&r->cycle));
     (void)service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL);
     r->stamp = record.stamp;
+    runner_find_unit_tasks(r);
     if (is_new || record.revision == 0) {
         service_replace(&r->installed, NULL);
     } else if (r->installed != NULL) {

@@ -33,6 +33,12 @@ struct runner_updates {
     char *why_reloaded; /* owned, or NULL */
 };
 
+struct runner_units {
+    bool has_tasks;              /* changed files of systemd wait for unit_helper.h */
+    struct str_list owned;       /* the service units of the last render */
+    struct command apply, judge; /* of the running reloads */
+};
+
 struct runner {
     /* runner.c */
     const struct runner_env *env;
@@ -68,7 +74,6 @@ struct runner {
     /* runner_files.c */
     struct file_job job;
     struct shrink_guard shrink;
-    char *refusal;          /* owned; for the job */
     struct digest_id stamp; /* of the live files */
 
     /* runner_checks.c */
@@ -85,6 +90,9 @@ struct runner {
     struct reloads reloads;
     struct reload_evidence evidence;
     struct runner_updates updates;
+
+    /* runner_units.c */
+    struct runner_units units;
 
     /* runner_hold.c. It has a reference to the values. */
     struct runner_terms terms; /* {0}: the configuration and the feed are its inputs */
@@ -164,5 +172,14 @@ void runner_start_sign(struct runner *r);
 bool runner_start_reload(struct runner *r, const struct cycle_action *a);
 void runner_clear_evidence(struct runner *r);
 void runner_deinit_reloads(struct runner *r);
+
+/* ---- runner_units.c ---- */
+
+/* After the files may have changed. */
+void runner_find_unit_tasks(struct runner *r);
+/* After a render. */
+void runner_watch_units(struct runner *r);
+/* Surrounds the chosen reloads with the steps for units. */
+void runner_add_unit_steps(struct runner *r);
 
 #endif

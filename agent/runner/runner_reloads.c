@@ -15,7 +15,7 @@
  * them, and ignores their failure. */
 static bool borrows_reload(const struct runner *r)
 {
-    return r->terms.undone != NULL && service_first_reload(r->s) == NULL;
+    return r->terms.undone != NULL && !service_is_told(r->s);
 }
 
 static const struct reload *current(const struct runner *r)
@@ -47,6 +47,20 @@ static void note_missing_proof(struct runner *r)
             xasprintf("nothing proves that %s has loaded the files. Use reload = "
                       "systemd:reload-or-restart %s, or name its master with pidfile = /run/%s.pid",
                 program, program, program);
+    }
+}
+
+static void note_unproven_units(struct runner *r, char *lines)
+{
+    struct str_list *gaps = &r->evidence.gaps;
+
+    while (lines != NULL && lines[0] != '\0') {
+        const char *line = strsep(&lines, "\n");
+
+        log_info("%s service=%s", line, r->s->name);
+        if (!r->terms.policy.is_live_only) {
+            LIST_ADD(gaps->items, gaps->n) = xstrdup(line);
+        }
     }
 }
 
@@ -83,24 +97,39 @@ static void log_success(struct runner *r, const char *deed, uint64_t took_ms)
 
 static void start_next(struct runner *r);
 
+/* The tasks for units end only with the last step. */
+static bool may_fail(const struct runner *r)
+{
+    const bool is_ignored = runner_is_retired(r) || r->s->is_off || borrows_reload(r);
+
+    return current(r)->may_fail || (is_ignored && r->units.has_tasks);
+}
+
 static void on_reload(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, command);
     struct cycle_event e = runner_command_event(c);
 
+    r->reloads.took_ms += c->took_ms;
     if (is_of_service(r, current(r)) && !c->found_stopped) {
         note_own_reload(r, c);
     }
-    if (r->reloads.next < r->reloads.n && (c->ok || current(r)->may_fail)) {
+    if (current(r)->command == &r->units.judge) {
+        note_unproven_units(r, c->remarks);
+    } else {
+        r->reloads.found_stopped = c->found_stopped;
+    }
+    if (r->reloads.next < r->reloads.n && (c->ok || may_fail(r))) {
         start_next(r);
         return;
     }
     if (c->verdict == RELOAD_SPARED) {
         log_info("left its stopped unit alone service=%s", r->s->name);
     } else if (c->ok) {
-        log_success(r, r->terms.policy.is_restart ? "restarted" : "reloaded", c->took_ms);
+        log_success(r, r->terms.policy.is_restart ? "restarted" : "reloaded", r->reloads.took_ms);
     }
     e.ok = e.ok || borrows_reload(r);
+    e.command.found_stopped = e.ok && r->reloads.found_stopped;
     e.command.is_proven = r->evidence.is_proven;
     runner_take(r, e);
 }
@@ -174,6 +203,7 @@ static void choose_reloads(struct runner *r, const struct cycle_action *a)
 bool runner_start_reload(struct runner *r, const struct cycle_action *a)
 {
     choose_reloads(r, a);
+    runner_add_unit_steps(r);
     if (!r->terms.policy.is_live_only) { /* else the turn still needs the evidence of its version */
         runner_clear_evidence(r);
     }

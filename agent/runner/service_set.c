@@ -98,6 +98,11 @@ static void on_file(void *data, const char *dest)
     }
 }
 
+static void on_unit(void *data, const char *unit)
+{
+    crash_watch_add(((struct service_entry *)data)->set->crashes, unit);
+}
+
 static void on_status(void *data)
 {
     struct service_entry *e = data;
@@ -557,6 +562,7 @@ void service_set_init(struct service_set *set)
     env->on_step = on_step;
     env->on_status = on_status;
     env->on_file = on_file;
+    env->on_unit = on_unit;
     env->on_condition = on_condition;
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;

@@ -14,8 +14,21 @@ static char *shown(const char *text)
     return text_escaped(bytes_make(text, strnlen(text, PATH_MAX)));
 }
 
+static void add_unit_rows(json_t *rows, const char *host, const struct plan_line *line)
+{
+    for (size_t verb = 0; verb < PLAN_UNIT_VERBS; verb++) {
+        for (size_t i = 0; i < line->units[verb].n; i++) {
+            _cleanup_free_ char *unit = shown(line->units[verb].items[i]);
+            _cleanup_free_ char *row = xasprintf("%-8s %s", plan_unit_verb_names[verb], unit);
+
+            names_add(rows, row, host);
+        }
+    }
+}
+
 void drift_rows_add(json_t *rows, const char *host, const struct plan_line *line)
 {
+    add_unit_rows(rows, host, line);
     for (size_t i = 0; i < line->n_drift; i++) {
         const struct plan_drift *d = &line->drift[i];
         _cleanup_free_ char *path = shown(d->path);
