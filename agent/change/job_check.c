@@ -49,7 +49,7 @@ static bool is_other_unit(const char *path)
 
 static int check_name(const struct change *c, const struct service_file *f, struct err *reterr)
 {
-    static const char *const directories[] = {SERVICE_JOB_DIRECTORY, "/run/systemd/system/",
+    static const char *const directories[] = {UNIT_FILE_DIRECTORY, "/run/systemd/system/",
         "/run/systemd/transient/", "/run/systemd/generator/", "/run/systemd/generator.late/",
         "/usr/local/lib/systemd/system/", "/usr/lib/systemd/system/", "/lib/systemd/system/"};
     const struct record_file *known = service_record_find(&c->record, f->dest);
@@ -58,7 +58,7 @@ static int check_name(const struct change *c, const struct service_file *f, stru
         return 0;
     }
     for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
-        _cleanup_free_ char *path = xasprintf("%s%s", directories[i], strrchr(f->dest, '/') + 1);
+        _cleanup_free_ char *path = xasprintf("%s%s", directories[i], f->unit);
 
         if (is_other_unit(path)) {
             return refuse(f, reterr, "this host has another unit %s; rename the job", path);

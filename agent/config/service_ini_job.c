@@ -24,7 +24,8 @@ static bool is_job_name(const char *name)
 static void make_unit(struct parser *p, const char *name, const char *suffix)
 {
     p->file->src = xstrdup(p->path);
-    p->file->dest = xasprintf(SERVICE_JOB_DIRECTORY "%s%s", name, suffix);
+    p->file->unit = xasprintf("%s%s", name, suffix);
+    p->file->dest = xasprintf(UNIT_FILE_DIRECTORY "%s", p->file->unit);
     p->file->attrs.mode = 0644;
 }
 
@@ -69,6 +70,9 @@ int service_ini_set_run(struct parser *p, const char *value)
         return fail(p, "the command cannot be split into words: %s", e.text);
     }
     program = p->file->job->argv[0];
+    if (program[0] != '/' && strchr(program, ' ') != NULL) {
+        return fail(p, "quotes make the whole command the name of a program; remove the quotes");
+    }
     if (program[0] != '/' && strchr(program, '/') != NULL) {
         return fail(
             p, "run begins with the name or the absolute path of a program; this is '%s'", program);

@@ -5,8 +5,8 @@
 #define DECREE_AGENT_SERVICE_JOB_H
 
 #include "service.h"
+#include "unit_file.h"
 
-#define SERVICE_JOB_DIRECTORY "/etc/systemd/system/"
 #define SERVICE_JOB_TIMER ".timer"
 #define SERVICE_JOB_SERVICE ".service"
 

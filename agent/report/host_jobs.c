@@ -44,7 +44,7 @@ static void find_timers(struct host_jobs *found)
 {
     glob_t paths = {0};
 
-    (void)glob(SERVICE_JOB_DIRECTORY "*" SERVICE_JOB_TIMER, 0, NULL, &paths);
+    (void)glob(UNIT_FILE_DIRECTORY "*" SERVICE_JOB_TIMER, 0, NULL, &paths);
     for (size_t i = 0; i < paths.gl_pathc; i++) {
         _cleanup_strbuf_ struct strbuf text = {0};
         _cleanup_free_ char *name = NULL, *on = NULL;

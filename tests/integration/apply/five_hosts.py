@@ -58,7 +58,8 @@ class FiveHosts(unittest.TestCase):
             self.assertEqual(lb.run("stat -c %a /etc/haproxy/certs/shop.pem").stdout, "600\n")
             for web in webs:
                 web.run("systemctl is-active heartbeat; systemctl is-active report.timer; systemctl start report")
-            self.assertEqual(sum("the report is done" in web.journal("-t decree") for web in webs), 1)
+            self.assertEqual(sum("the report is done" in web.journal("-t decree") for web in webs), 0)
+            self.assertRegex(first.run("decree jobs").stdout, "web.report .* scheduled")
 
             def times(path):
                 return [web.run(f"stat -c %z {path}").stdout for web in webs]

@@ -92,6 +92,7 @@ TEST(service_job, each_mistake_has_its_line)
         {"[job a]\non = {{value \"/at\"}}\n", ":2: on is a calendar or a key"},
         {JOB "run = ./a\n", ":3: run begins with"},
         {JOB "run = a 'b\n", ":3: the command cannot be split"},
+        {JOB "run = 'a b'\n", ":3: quotes make"},
         {JOB "usr = bob\n", ":3: unknown name 'usr', did you mean 'user'"},
         {JOB "timeout = 5\n", ":3: timeout:"},
         {JOB "run = a\n" JOB, ":4: two sections"},
