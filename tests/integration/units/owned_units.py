@@ -134,7 +134,7 @@ class Singleton(FleetCase):
                 "systemd-cgls -u scheduler.service | grep '[0-9] sleep infinity'", check=False).stdout]
 
         self.start_fleet(3)
-        self.decree("group remove web web1 --yes")
+        self.decree("group remove web web1")
         example = pathlib.Path(TOP, "packaging/examples/worker")
         said = self.apply({f"web/{path.relative_to(example)}": path.read_text().replace("worker.", "web.") for path in example.glob("*/*")})
         self.assertIn("scheduler.service only waits for its lock", said)
