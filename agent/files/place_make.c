@@ -2,6 +2,8 @@
  * leaves its new directories empty, and so they go again. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/vfs.h>
 
 #include "place.h"
 #include "service_record.h"
@@ -86,6 +88,13 @@ static int refuse_protected(const char *dest, const char *path, struct err *rete
         dest, path);
 }
 
+static bool is_of_kernel(int fd)
+{
+    struct statfs fs;
+
+    return fstatfs(fd, &fs) == 0 && (fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC);
+}
+
 int place_check_writable(
     const struct place_dir *d, const char *dest, const struct file_attrs *want, struct err *reterr)
 {
@@ -98,6 +107,9 @@ int place_check_writable(
     d = d->fd < 0 ? &nearest : d;
     if (rc == 0 && is_protected(d->fd, ".")) {
         return refuse_protected(dest, d->path, reterr);
+    }
+    if (rc == 0 && is_of_kernel(d->fd)) {
+        return err_set(reterr, -EPERM, "cannot write %s: only the kernel makes files there", dest);
     }
     if (rc == 0 && faccessat(d->fd, ".", W_OK, 0) < 0 && (errno == EROFS || errno == EACCES)) {
         return errno == EACCES
