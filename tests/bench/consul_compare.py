@@ -18,7 +18,7 @@ import sides  # finds the modules below
 from cluster import Cluster, b64, free_ports, rss_mb, until
 from consul_lab import ENABLED, LIMIT_S, ConsulServer
 from gateway_process import ConsulGateway, listens, request, running
-from secure import Lab
+from secure_lab import Lab
 from v2_compare import cpu_s
 
 CONNECTIONS, SERVICES, CATALOG_READS = 64, 20, 40

@@ -20,7 +20,7 @@ sys.path[:0] = [str(pathlib.Path(__file__).parent.parent / "integration" / d) fo
 from agent_host import Host
 from certificates import Authority
 from cluster import Cluster, b64, free_ports, program, until
-from consul_checks import answer_http, serving
+from consul_gateway_lab import answer_http, serving
 from consul_lab import ENABLED, Api, ConsulServer
 from gateway_process import Backend, ConsulGateway, Gateway, query, running
 from v2_compare import cpu_s

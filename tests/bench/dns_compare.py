@@ -16,7 +16,7 @@ import time
 
 sys.path += map(str, pathlib.Path(__file__).resolve().parents[1].glob("integration/*"))
 from cluster import Cluster, free_ports, rss_mb, until
-from dns_records import put_all
+from gateway_process import put_all
 from gateway_process import DOMAIN, LIMIT_S, ConsulGateway, Gateway, dns, key_of, listens, running
 from v2_compare import cpu_s
 

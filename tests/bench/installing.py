@@ -16,7 +16,7 @@ sys.path[0:0] = glob.glob(os.path.join(os.path.dirname(os.path.abspath(__file__)
 
 from booted import ENVIRONMENT, Host, connect
 from cluster import TOP
-from packages import APT, BOTH, await_greeting, bring, build, join_command, nginx_commands
+from packages_lab import APT, BOTH, await_greeting, bring, build, join_command, nginx_commands
 
 # Three clients write until standard input ends. Each knows a single member, and repeats no call.
 CLIENTS = """

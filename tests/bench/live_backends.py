@@ -9,7 +9,7 @@ import time
 
 from sides import say  # first: finds the other modules
 from cluster import b64, until
-from unequal_hosts import LIVE, Balancers
+from unequal_hosts_lab import LIVE, Balancers
 
 HOSTS, ROUNDS = 5, 20
 

@@ -18,7 +18,7 @@ import time
 from pathlib import Path
 
 import sides  # finds the programs, and the modules below
-from api_tls import HERE, TlsMember
+from api_tls_lab import HERE, TlsMember
 from certificates import Authority
 from cluster import Cluster, b64, end_process, free_ports, until
 

@@ -12,9 +12,8 @@ import socket
 import struct
 import time
 
-from api_grpc import field, frame
-from api_hostile import (DATA, END_HEADERS, HEADERS, PREFACE, RST, SETTINGS, WINDOW_UPDATE,
-                         grpc_headers, h2, request)
+from api_grpc_lab import field, frame
+from api_hostile_lab import DATA, END_HEADERS, HEADERS, PREFACE, RST, SETTINGS, WINDOW_UPDATE, grpc_headers, h2, request
 from cluster import b64
 
 PACE_HZ = 10

@@ -8,7 +8,7 @@ import struct
 from meter import DATA, END_HEADERS, END_STREAM, HEADERS, WINDOW_BYTES, Grpc, drain, field, h2
 
 # pylint: disable=wrong-import-order
-from api_hostile import SETTINGS, header
+from api_hostile_lab import SETTINGS, header
 
 
 def set_windows(c, size):

@@ -7,7 +7,7 @@ import resource
 from meter import Grpc, field
 
 # pylint: disable=wrong-import-order
-from api_websocket import TEXT, WebSocket, frame, text
+from api_websocket_lab import TEXT, WebSocket, frame, text
 from cluster import b64, rss_mb, until
 from v2_client import V2
 

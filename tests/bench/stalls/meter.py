@@ -10,8 +10,8 @@ import time
 from sides import Cluster, killed_at_end, program
 
 # pylint: disable=wrong-import-order
-from api_grpc import field, frame
-from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, WINDOW_UPDATE, grpc_headers, h2, header
+from api_grpc_lab import field, frame
+from api_hostile_lab import DATA, END_HEADERS, END_STREAM, H2, HEADERS, WINDOW_UPDATE, grpc_headers, h2, header
 
 FRAME_BYTES, WINDOW_BYTES = 16384, 2**31 - 1
 QUIET_S, SETTLE_MAX_S = 0.2, 20

@@ -7,7 +7,7 @@ import signal
 from meter import DATA, END_HEADERS, END_STREAM, HEADERS, Grpc, drain, field, frame, h2
 
 # pylint: disable=wrong-import-order
-from api_hostile import grpc_headers, header
+from api_hostile_lab import grpc_headers, header
 from cluster import until
 
 PER_CONNECTION = 1000

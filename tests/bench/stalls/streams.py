@@ -6,7 +6,7 @@ from meter import Grpc, drain, field, frame
 from watchers import count
 
 # pylint: disable=wrong-import-order
-from api_hostile import DATA, END_HEADERS, END_STREAM, HEADERS, RST, grpc_headers, h2
+from api_hostile_lab import DATA, END_HEADERS, END_STREAM, HEADERS, RST, grpc_headers, h2
 from cluster import until
 
 PROGRESS, NOTIFY = field(3, b""), field(4, 1)

@@ -11,7 +11,7 @@ from meter import killed_at_end
 # pylint: disable=wrong-import-order
 from certificates import Authority, costly_handshake
 from cluster import until
-from secure import Agent, Lab
+from secure_lab import Agent, Lab
 
 
 @contextlib.contextmanager

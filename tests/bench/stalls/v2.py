@@ -6,7 +6,7 @@ import json
 from meter import END_HEADERS, END_STREAM, HEADERS, Grpc, drain, field, h2
 
 # pylint: disable=wrong-import-order
-from api_hostile import header
+from api_hostile_lab import header
 from api_server import Stream
 from cluster import b64, until
 from v2_client import V2

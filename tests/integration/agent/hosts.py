@@ -7,9 +7,9 @@ import signal
 import unittest
 
 import agent_host
-import agent_rights
+import agent_rights_lab
 from cluster import Cluster, EtcdMember, Member, decree, until
-from secure import LIMIT_S, Agent, Lab
+from secure_lab import LIMIT_S, Agent, Lab
 
 
 class Listing(unittest.TestCase):
@@ -84,7 +84,7 @@ class Listing(unittest.TestCase):
 class Rights(unittest.TestCase):
     def test_the_printed_remedy_gives_the_keys_and_the_canary(self):
         with Lab() as lab:
-            h = agent_rights.Host(lab)
+            h = agent_rights_lab.Host(lab)
             h.member.root("put", "/it's", "top")
             h.add("db", "/db, /it's", "[service]\nreload = true\n")
             h.join()

@@ -11,19 +11,10 @@ import unittest
 import machine
 from agent_host import Host
 from cluster import b64, decree, environment, program, unb64, until
-from secure import LIMIT_S, Agent, Lab, flags, read
+from secure_lab import LIMIT_S, Agent, Lab, flags, read
+from plan_lab import ANSWERS, Case, OPEN, SECRET, keys, needs_trials, run
 
-OPEN, ANSWERS, SECRET = (f"_decree/plan/{name}" for name in ("open", "answers/", "secret/"))
 NGINX = shutil.which("nginx", path="/usr/sbin:/usr/bin")
-needs_trials = machine.needs("trials")
-
-
-def run(h, *words, text=""):
-    return decree(*words, endpoints=h.endpoints, stdin=None, input=text)
-
-
-def keys(h, prefix):
-    return run(h, "get", "--prefix", "--keys-only", prefix).stdout.split()
 
 
 @contextlib.contextmanager
@@ -75,13 +66,6 @@ def configure_nginx(conf, out):
             "templates/site": "{{getv .key}}\n"}.items():
         with open(f"{conf}/{path}", "w", encoding="ascii") as f:
             f.write(text)
-
-
-class Case(unittest.TestCase):
-    def says(self, done, code, pattern=""):
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        self.assertRegex(done.stdout + done.stderr, "(?s)" + pattern)
-        return done.stdout + done.stderr
 
 
 class Plans(Case):

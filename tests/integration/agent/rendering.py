@@ -5,11 +5,11 @@ import os
 import subprocess
 import unittest
 
-import agent_rights
+import agent_rights_lab
 import machine
 from agent_host import Host
 from cluster import environment, program
-from secure import Lab
+from secure_lab import Lab
 
 CONSUL = "dialect = consul-template\n"
 
@@ -157,7 +157,7 @@ class Dialect(unittest.TestCase):
 
     def test_a_host_with_few_rights_follows_what_it_may_read(self):
         with Lab() as lab:
-            h = agent_rights.Host(lab)
+            h = agent_rights_lab.Host(lab)
             for path, text in (
                     ("conf.d/t.conf", f"[file f]\nsrc = t\ndest = {h.dir}/t\n{CONSUL}"),
                     ("templates/t", '{{range tree "web"}}{{key .Value}}{{end}} {{len services}}')):
@@ -165,6 +165,6 @@ class Dialect(unittest.TestCase):
                     f.write(text)
             h.join().has("t", "/web/a", "0")
             h.member.root("put", "/web/a", "db/a")
-            h.logs(agent_rights.remedy("/db/"))
-            agent_rights.grant(h.member, "/db/")
+            h.logs(agent_rights_lab.remedy("/db/"))
+            agent_rights_lab.grant(h.member, "/db/")
             h.has("t", "/db/a", "0")

@@ -6,8 +6,8 @@ import os
 
 from agent_host import Host
 from cluster import b64, decree, environment
-from plan import Case, needs_trials, run
-from waiting import REFUSED, wait
+from plan_lab import Case, needs_trials, run
+from waiting_lab import REFUSED, wait
 
 
 def journal_bytes(h):

@@ -15,11 +15,11 @@ import threading
 import unittest
 
 import api_server
-from api_grpc import field, frame
-from api_hostile import (DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, PING, PREFACE, RST,
-                         SETTINGS, WINDOW_UPDATE, grpc_headers, h2, header, request)
-from api_websocket import CREATE as CREATE_JSON, TEXT, WebSocket, text
-from api_websocket import frame as frame_of_websocket
+from api_grpc_lab import field, frame
+from api_hostile_lab import (DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, PING, PREFACE, RST, SETTINGS,
+                             WINDOW_UPDATE, grpc_headers, h2, header, request)
+from api_websocket_lab import CREATE as CREATE_JSON, TEXT, WebSocket, text
+from api_websocket_lab import frame as frame_of_websocket
 from cluster import Cluster, Refused, b64, program, until
 
 PRIORITY = 2

@@ -9,24 +9,10 @@ import unittest
 
 import api_server
 from cluster import b64, etcdctl
+from api_grpc_lab import normal
 
 # For FailedPrecondition etcd 3.4 has 412; newer versions have 400, like Decree.
 KNOWN_400 = {412: 400}
-
-
-def normal(value, key=None):
-    """The reply without the values that differ between two clusters."""
-    if isinstance(value, dict):  # etcd gives no reason beside a compact_revision
-        return {k: normal(v, k) for k, v in value.items()
-                if k != "cancel_reason" or "compact_revision" not in value}
-    if isinstance(value, list):
-        return [normal(v, key) for v in value]
-    if key in ("cluster_id", "member_id", "raft_term", "leader", "raftIndex", "raftTerm",
-               "raftAppliedIndex", "dbSize", "dbSizeInUse"):
-        return "*"
-    if key == "message":
-        return value.partition(";")[0]  # Decree's advice follows etcd's text
-    return value
 
 
 def error_code(answer):

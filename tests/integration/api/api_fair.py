@@ -8,8 +8,8 @@ import threading
 import time
 import unittest
 
-from api_grpc import etcdctl_watch, field, frame
-from api_hostile import DATA, H2, HEADERS, WINDOW_UPDATE, h2, request
+from api_grpc_lab import etcdctl_watch, field, frame
+from api_hostile_lab import DATA, H2, HEADERS, WINDOW_UPDATE, h2, request
 from cluster import Cluster, b64, etcdctl, program, rss_mb, unb64, until
 
 KEYS = 12000

@@ -6,19 +6,11 @@ import pathlib
 import ssl
 import unittest
 
+from auth_lab import ask
 from certificates import Authority
 from cluster import Client, Cluster, b64, connect, decree, free_ports, until
 
 KEY = json.dumps({"key": b64("/a")})
-
-
-def ask(port, line, body=None, tls=None, headers=None):
-    """Status and text, on a new connection. The status is 0 without an answer."""
-    with contextlib.closing(connect("127.0.0.1", port, 30, tls)) as c, contextlib.suppress(OSError):
-        c.request(*line.split(), body, headers or {})
-        response = c.getresponse()
-        return response.status, response.read().decode()
-    return 0, ""
 
 
 def start(cluster, *words):

@@ -5,8 +5,8 @@ import pathlib
 import time
 import unittest
 
-from api_tls import Lab
-from auth import CHEAP, Watch, call, login, secure
+from api_tls_lab import Lab
+from auth_lab import CHEAP, Watch, call, login, secure
 from cluster import Cluster, b64, decree, unb64, until
 
 ROOT = "--user=root:top"

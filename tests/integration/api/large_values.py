@@ -9,12 +9,12 @@ import socket
 import struct
 import unittest
 
-from api_grpc import field, frame
-from api_hostile import DATA, END_HEADERS, END_STREAM, H2, HEADERS, RST, SETTINGS, WINDOW_UPDATE
-from api_hostile import grpc_headers, h2, header, request
+from api_grpc_lab import field, frame
+from api_hostile_lab import DATA, END_HEADERS, END_STREAM, H2, HEADERS, RST, SETTINGS, WINDOW_UPDATE
+from api_hostile_lab import grpc_headers, h2, header, request
 from cluster import Cluster, Refused, b64, until
-from peer_tls import lab
-from snapshot_restore import decree, restore
+from peer_tls_lab import lab
+from snapshot_restore_lab import decree, restore
 from v2_client import V2
 
 PUT, TXN, RANGE = (b"/etcdserverpb.KV/" + name for name in (b"Put", b"Txn", b"Range"))

@@ -7,10 +7,10 @@ import subprocess
 import tempfile
 import unittest
 
-import api_grpc
+import api_grpc_lab
 import api_server
-import auth
-from api_grpc import field, frame
+import auth_lab
+from api_grpc_lab import field, frame
 from cluster import Cluster, b64, environment, unb64, until
 
 LOCK, ELECTION = "/v3lockpb.Lock/", "/v3electionpb.Election/"
@@ -19,14 +19,14 @@ LEASES = itertools.count(0xa00)
 
 def grant(member, lease=None, token=None):
     lease = lease or next(LEASES)
-    assert auth.call(member, "/lease/grant", {"ID": lease, "TTL": 600}, token)[0] == 200
+    assert auth_lab.call(member, "/lease/grant", {"ID": lease, "TTL": 600}, token)[0] == 200
     return lease
 
 
 def wait_for_queue(member, name, n, token=None):
     body = {"key": b64(name + "/"), "range_end": b64(name + "0")}
     until(60, f"{n} keys in the queue", lambda: int(
-        auth.call(member, "/kv/range", body, token)[1].get("count", 0)) == n)
+        auth_lab.call(member, "/kv/range", body, token)[1].get("count", 0)) == n)
 
 
 def wait_for_watchers(member, n):
@@ -64,12 +64,12 @@ class Calls(unittest.TestCase):
 class BesideEtcd(Calls):
     """Both servers get the same writes, so revisions are compared too."""
 
-    call = api_grpc.Grpc.call
+    call = api_grpc_lab.GrpcCalls.call
 
     @classmethod
     def setUpClass(cls):
         cls.servers = [cls.enterClassContext(api_server.etcd()),
-                       cls.enterClassContext(Cluster(1, [auth.CHEAP])).start()]
+                       cls.enterClassContext(Cluster(1, [auth_lab.CHEAP])).start()]
         cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
 
     def equal(self, answers):
@@ -78,7 +78,7 @@ class BesideEtcd(Calls):
         return ours
 
     def same(self, path, **body):
-        answers = [auth.call(s, path, body) for s in self.servers]
+        answers = [auth_lab.call(s, path, body) for s in self.servers]
         return self.equal({"http": status, "path": path, **a} for status, a in answers)
 
     def same_grpc(self, path, message):
@@ -158,19 +158,19 @@ class BesideEtcd(Calls):
     def test_z_rights(self):  # the last test: authentication stays on
         def story(s):
             grant(s, 77)
-            auth.secure(s)
-            for token in auth.login(s, "u", "pw"), None, "wrong":
+            auth_lab.secure(s)
+            for token in auth_lab.login(s, "u", "pw"), None, "wrong":
                 for path in "/lock/lock", "/election/campaign", "/election/leader":
-                    yield auth.call(s, path, {"name": b64("x"), "lease": 77}, token)
-                yield auth.call(s, "/lock/unlock", {"key": b64("x")}, token)
+                    yield auth_lab.call(s, path, {"name": b64("x"), "lease": 77}, token)
+                yield auth_lab.call(s, "/lock/unlock", {"key": b64("x")}, token)
         self.equal(list(story(s)) for s in self.servers)
 
 
 class Waiters(Calls):
-    call = api_grpc.Grpc.call
+    call = api_grpc_lab.GrpcCalls.call
 
     def start(self, n=1):
-        self.cluster = self.enterClassContext(Cluster(n, [auth.CHEAP]))
+        self.cluster = self.enterClassContext(Cluster(n, [auth_lab.CHEAP]))
         self.folder = self.cluster.folder
         leader = self.cluster.start()
         return [leader] + [m for m in self.cluster.members if m is not leader]
@@ -264,16 +264,16 @@ class Waiters(Calls):
         self.unlock(one, last)
 
     def test_waiters_and_observers_end_with_their_rights(self):
-        with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(1, [auth.CHEAP]) as cluster:
+        with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(1, [auth_lab.CHEAP]) as cluster:
             m = cluster.start()
-            auth.secure(m)
-            user, root = auth.login(m, "u", "pw"), auth.login(m, "root", "top")
-            self.assertEqual(auth.call(m, "/lock/lock", {"name": b64("u")}, user)[0], 200)
+            auth_lab.secure(m)
+            user, root = auth_lab.login(m, "u", "pw"), auth_lab.login(m, "root", "top")
+            self.assertEqual(auth_lab.call(m, "/lock/lock", {"name": b64("u")}, user)[0], 200)
             calls = [pool.submit(api_server.call, m.client_port, "POST", path,
                                  json.dumps({"name": b64("u")}), {"Authorization": user}, 60)
                      for path in ("/v3/lock/lock", "/v3/election/observe")]
             until(60, "both wait", lambda: "mvcc_watcher_total 2" in api_server.call(
                 m.client_port, "GET", "/metrics", None, {"Authorization": root})[2])
-            auth.call(m, "/auth/user/revoke", {"name": "u", "role": "r"}, root)
+            auth_lab.call(m, "/auth/user/revoke", {"name": "u", "role": "r"}, root)
             for call in calls:
                 self.assertIn("permission denied", call.result()[2])

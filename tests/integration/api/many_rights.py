@@ -9,7 +9,7 @@ import threading
 import unittest
 
 import api_server
-from auth import CHEAP, Watch, call, login
+from auth_lab import CHEAP, Watch, call, login
 from cluster import NO_ANSWER, Cluster, b64, decree
 from v2_client import V2
 

@@ -14,8 +14,8 @@ import urllib.parse
 import urllib.request
 
 from cluster import TOP, Cluster, end_process, free_ports, until
-from relays import add_relay
-from secure import Agent, Lab, read
+from relays_lab import add_relay
+from secure_lab import Agent, Lab, read
 
 LIMIT_S = 60
 FILES = f"{TOP}/packaging/monitoring"

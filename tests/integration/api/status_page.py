@@ -9,8 +9,8 @@ import urllib.request
 
 from browser import CONTROL, ENTER, LIMIT_S, RELEASE, TAB, Browser, leave_host_network
 from cluster import Cluster, b64, free_ports, unb64, until
-from disk_faults import FDATASYNC, HANG, Shim
-from secure import Agent, Lab
+from disk_faults_lab import FDATASYNC, HANG, Shim
+from secure_lab import Agent, Lab
 
 PASSWORD = "a long password"
 MARKUP = "<img src=x onerror=alert(1)>"

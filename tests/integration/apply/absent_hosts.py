@@ -1,52 +1,12 @@
 """Silence is no consent: hosts that stall, are paused, lose the store or arrive during an apply."""
 
-import json
-import pathlib
 import signal
-import subprocess
 import time
 
+from absent_hosts_lab import AbsenceCase
 from agent_host import Proxy
-from apply_bakes import FOR_EVER, BakeCase
-from cluster import until
+from apply_bakes_lab import FOR_EVER
 from site_lab import LIMIT_S, REFUSED, SiteLab
-
-
-class AbsenceCase(BakeCase):
-    def freeze(self, process):
-        process.send_signal(signal.SIGSTOP)
-        self.addCleanup(process.send_signal, signal.SIGCONT)
-
-    def connect(self, agent, url):
-        agent.stop()
-        until(LIMIT_S, "it is silent", lambda: "silent" in self.lab.store.attempt("hosts", agent.name).stdout, 0.1)
-        agent.start("--services-from-store", "--endpoints", url)
-        self.await_ok(agent.name)
-
-    def await_ok(self, host):
-        def is_ok():
-            hosts = json.loads(self.lab.store.attempt("hosts", host, "-o", "json").stdout)["hosts"]
-            return [(h["state"], len(h["services"])) for h in hosts] == [("ok", 1)]
-
-        until(LIMIT_S, f"{host} is ok", is_ok, 0.1)
-
-    def fail_on(self, host, word="deadly"):
-        self.lab.write({"web/templates/app": f'v2 {{{{if eq hostname "{host}"}}}}{word}{{{{end}}}}\n'})
-
-    def start_held(self, *words):
-        """Returns the process when its canary has passed. It goes on after open_gate."""
-        gate = pathlib.Path(self.lab.folder, "gate")
-        script = f"mkdir {gate}.$PPID 2>&- || exit 0; touch {gate}; while test -e {gate} && kill -0 $PPID; do sleep 0.05; done"
-        process = self.lab.start_apply("--yes", "--gate", script, *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        until(LIMIT_S, "the gate runs", gate.exists)
-        return process
-
-    def expect_end(self, process, code, pattern):
-        self.lab.open_gate()
-        told, seen = self.end_of(process)
-        self.assertEqual(seen, code, told)
-        self.assertRegex(told, pattern)
-        return told
 
 
 class Silence(AbsenceCase):

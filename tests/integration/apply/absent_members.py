@@ -1,71 +1,14 @@
 """The agent on a member's host uses the other members while its own member is away."""
 
-import contextlib
 import json
 import os
 import pathlib
-import shutil
-import signal
 import unittest
 
+from absent_hosts_lab import WebMembers, await_log, frozen, is_on_socket, start_agent, stopped
 from cluster import until
-from secure import Agent, flags
-from site_lab import LIMIT_S, SiteLab
-
-
-@contextlib.contextmanager
-def stopped(member):
-    member.stop()
-    yield
-    member.up()
-
-
-@contextlib.contextmanager
-def frozen(member):
-    os.kill(member.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(member.pid, signal.SIGCONT)
-
-
-def start_agent(agent, member, *words):
-    return agent.start("--data-dir", member.data_dir, *words)
-
-
-def await_log(agent, text):
-    until(LIMIT_S, f"{agent.name} logs '{text}'", lambda: text in agent.log(), 0.1)
-
-
-def is_on_socket(agent):
-    return agent.log().rpartition("following the store endpoint=")[2].startswith("unix:")
-
-
-class WebMembers(SiteLab):
-    """Three members, each with an agent of the group web."""
-
-    def __init__(self, *options):
-        super().__init__(3, options)
-
-    def deploy(self):
-        for member in self.members:
-            agent = Agent(self, member.name, f"host-{member.name}")
-            shutil.rmtree(f"{agent.dir}/conf.d")
-            start_agent(agent, member, "--services-from-store")
-        self.root("token", "create", "--agent", "--group", "web")
-        for agent in self.agents:
-            await_log(agent, "the store has members=")
-            until(LIMIT_S, "the host is in its group",
-                  lambda agent=agent: self.store.attempt("group", "add", "web", agent.name).returncode == 0, 0.1)
-        self.apply()
-        until(LIMIT_S, "all hosts have files", lambda: self.files() == ["v1 one"] * 3)
-        self.write({"values.yaml": "web:\n  a: two\n"})
-
-    def service(self, *words, **more):
-        return super().service(*words, **more).replace("{{.host}}", "host-{{.host}}")
-
-    def login_everywhere(self):
-        return [*flags(self.store.file("")), "--endpoints", ",".join(member.url for member in self.members)]
+from secure_lab import Agent
+from site_lab import LIMIT_S
 
 
 class AbsentMembers(unittest.TestCase):

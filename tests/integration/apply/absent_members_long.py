@@ -5,9 +5,9 @@ import subprocess
 import time
 import unittest
 
-from absent_members import WebMembers, await_log, frozen, is_on_socket, start_agent, stopped
+from absent_hosts_lab import WebMembers, await_log, frozen, is_on_socket, start_agent, stopped
 from cluster import until
-from secure import Agent, read
+from secure_lab import Agent, read
 from site_lab import LIMIT_S
 
 ABSENCE_S = 30

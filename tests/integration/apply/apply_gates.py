@@ -4,7 +4,7 @@ import pathlib
 import signal
 
 import machine
-from apply_canaries import CanaryCase
+from apply_canaries_lab import CanaryCase
 from cluster import until
 from site_lab import LIMIT_S, REFUSED
 

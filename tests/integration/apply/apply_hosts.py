@@ -8,7 +8,7 @@ import unittest
 
 import machine
 from cluster import environment, program, until
-from secure import flags
+from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, TIME_IS_OVER, SiteLab
 
 

@@ -11,9 +11,9 @@ import ssl
 import unittest
 
 import machine
-from backups import restore, save
+from backups_lab import restore, save
 from cluster import until
-from secure import flags
+from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 OPTION = {"site.conf": "large_files = yes\n"}

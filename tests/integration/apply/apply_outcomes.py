@@ -4,7 +4,7 @@ import pathlib
 import unittest
 
 import machine
-from secure import flags
+from secure_lab import flags
 from site_lab import REFUSED, SiteLab
 
 

@@ -6,9 +6,9 @@ import subprocess
 import unittest
 
 from cluster import until
-from secure import flags
+from secure_lab import flags
+from site_folder import KEY
 from site_lab import LIMIT_S, SiteLab
-from site_traps import KEY
 
 OWNER, GUEST = {"login": "owner", "admin": True}, {"login": "guest", "pin": "007"}
 

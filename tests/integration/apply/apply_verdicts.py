@@ -4,7 +4,7 @@ import pathlib
 import unittest
 
 import machine
-from disk_full import MIB, fill, small_disk
+from disk_faults_lab import MIB, fill, small_disk
 from site_lab import REFUSED, SiteLab
 
 

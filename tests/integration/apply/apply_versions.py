@@ -4,7 +4,7 @@ import json
 import subprocess
 import unittest
 
-from secure import Lab
+from secure_lab import Lab
 from site_lab import SiteLab
 
 

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 import machine
-from apply_canaries import CanaryCase
+from apply_canaries_lab import CanaryCase
 from cluster import until
 from site_lab import LIMIT_S, REFUSED, TIME_IS_OVER
 

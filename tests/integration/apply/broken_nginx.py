@@ -7,9 +7,9 @@ import unittest
 
 from booted import Host, connect
 from browser import CLONE_NEWNET, ENTER, TAB, Browser
-from packages import join_command
+from packages_lab import join_command
+from shipped_units import install, wait
 from site_lab import REFUSED
-from under_systemd import install, wait
 
 # Without a check, a wrong file reaches nginx.
 SERVICE = """[service]

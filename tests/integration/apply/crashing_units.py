@@ -3,8 +3,8 @@
 import unittest
 
 from booted import Host
+from shipped_units import install, wait
 from site_lab import REFUSED
-from under_systemd import install, wait
 
 UNIT = "[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStart=/bin/sh /etc/app\nRestart=always\n"
 SERVICE = "[service]\nreload = systemctl restart app\nverify = true\n[file app]\ncopy = app\ndest = /etc/app\n"

@@ -6,7 +6,7 @@ import socket
 import threading
 import time
 
-import absent_hosts
+import absent_hosts_lab
 from agent_host import Proxy
 
 ROUND_TRIP_S = 0.5
@@ -32,7 +32,7 @@ class LongLink(Proxy):
         on_the_way.put(None)
 
 
-class DistantStore(absent_hosts.AbsenceCase):
+class DistantStore(absent_hosts_lab.AbsenceCase):
     def test_a_strict_apply_passes(self):
         lab = self.lab
         self.begin(*"abc")

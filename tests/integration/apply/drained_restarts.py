@@ -8,8 +8,8 @@ import unittest
 
 from booted import Host, connect
 from cluster import TOP, until
-from packages import LIMIT_S, join_command
-from under_systemd import install, wait
+from packages_lab import LIMIT_S, join_command
+from shipped_units import install, wait
 
 EXAMPLES = pathlib.Path(TOP, "packaging/examples")
 APPLY = "decree apply /root/site --yes --strict"

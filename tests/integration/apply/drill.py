@@ -11,16 +11,9 @@ import unittest
 
 import machine
 from cluster import end_process, until
-from nginx_fleet import NGINX, NginxFleet
+from nginx_fleet import HOSTS_MAX, HOSTS_MIN, MISTAKES, NGINX, PARTLY_GOOD, NginxFleet
 from site_lab import LIMIT_S, REFUSED
 
-HOSTS_MIN, HOSTS_MAX = 5, 8
-# Each with the number of hosts on which visitors may meet it. Only root's workers are another user.
-MISTAKES = {"port": 1, "value": 1, "syntax": 0, "dest": 1, "command": 0, "announce": 1, "own_value": 1,
-            "new_service": 1, "odd_host": 1, "late": 1, "firewall": 0,
-            **({"mode": 1, "owner": 1} if os.getuid() == 0 else {})}
-# With these, other hosts may serve the version well until the bad one fails.
-PARTLY_GOOD = ("own_value", "announce", "new_service", "odd_host", "late", "firewall")
 EVENTS = ("revert", "kill_apply", "kill_in_wave", "restart_agent", "add_host", "kill_leader", "fail_in_wave", "pause")
 
 
@@ -181,3 +174,9 @@ class Drill(unittest.TestCase):
         until(LIMIT_S, "the dead host is not ok", lambda: set(lab.nginx) - set(lab.hosts_called_ok()) == {"13"}, 0.2)
         lab.start_nginx("13")
         lab.await_health(self.page)
+
+
+class LongDrill(Drill):
+    """The drill with 100 good and 100 bad versions in its two tests, and a new seed in each run."""
+
+    seed, rounds = random.randrange(10**6), 50

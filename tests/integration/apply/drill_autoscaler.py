@@ -10,8 +10,8 @@ import random
 import subprocess
 import unittest
 
-import drill
 import machine
+import nginx_fleet
 from cluster import end_process, until
 from nginx_fleet import NGINX, NginxFleet
 from site_lab import LIMIT_S, REFUSED
@@ -73,9 +73,9 @@ class Autoscaler(unittest.TestCase):
         self.assertEqual(process.returncode, code, told)
 
     def keep_size(self):
-        if len(self.lab.agents) < drill.HOSTS_MIN:
+        if len(self.lab.agents) < nginx_fleet.HOSTS_MIN:
             self.add()
-        elif len(self.lab.agents) >= drill.HOSTS_MAX:
+        elif len(self.lab.agents) >= nginx_fleet.HOSTS_MAX:
             self.scale("stop", None)
         while self.ended:
             self.lab.root("del", f"_decree/alive/{self.ended.pop()}")  # as its lease does after a minute
@@ -89,8 +89,8 @@ class Autoscaler(unittest.TestCase):
         odd.touch()
         self.assertEqual(lab.versions(), before)
         lab.await_health(self.page)
-        harmed = self.visitors.harmed(self.page, *[page] * (kind in drill.PARTLY_GOOD))
-        self.assertLessEqual(len(harmed), drill.MISTAKES[kind], harmed)
+        harmed = self.visitors.harmed(self.page, *[page] * (kind in nginx_fleet.PARTLY_GOOD))
+        self.assertLessEqual(len(harmed), nginx_fleet.MISTAKES[kind], harmed)
 
     def apply_good(self, page, event):
         self.lab.write_version(page, self.chance.choice(["new_value", "new_template", "new_file"]))
@@ -103,7 +103,7 @@ class Autoscaler(unittest.TestCase):
     @machine.needs("trials")
     def test_no_good_version_fails_and_no_bad_version_is_written(self):
         lab = self.lab
-        hosts = [lab.add_host() for _ in range(drill.HOSTS_MIN)]
+        hosts = [lab.add_host() for _ in range(nginx_fleet.HOSTS_MIN)]
         lab.write_version(self.page, "new_value")
         lab.apply()
         for host in hosts:
@@ -115,3 +115,9 @@ class Autoscaler(unittest.TestCase):
             self.keep_size()
             self.apply_bad(f"bad{n}", kind, next(events))
             self.keep_size()
+
+
+class LongAutoscaler(Autoscaler):
+    """The drill of the autoscaler with 100 good and 100 bad versions, and a new seed in each run."""
+
+    seed, rounds = random.randrange(10**6), 100

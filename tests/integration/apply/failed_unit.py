@@ -3,8 +3,8 @@
 import unittest
 
 from booted import Host
+from shipped_units import install, wait
 from site_lab import REFUSED
-from under_systemd import install, wait
 
 UNIT = "[Service]\nExecStart=/bin/sleep infinity\nExecReload=/bin/sh -c 'tee -a /run/seen </etc/app | grep -v bad'\n"
 

@@ -8,7 +8,7 @@ import unittest
 
 from booted import ENVIRONMENT, Host, connect
 from cluster import until
-from packages import BOTH, LIMIT_S, await_greeting, bring, build, join_command
+from packages_lab import BOTH, LIMIT_S, await_greeting, bring, build, join_command
 from site_lab import REFUSED
 
 APPLY = "decree apply /root/site --yes --strict --secrets /root/secrets"

@@ -6,13 +6,13 @@ import os
 import signal
 import unittest
 
-import held_versions
+import held_versions_lab
 from cluster import free_ports, until
 from nginx_fleet import NGINX, NginxFleet
 from site_lab import LIMIT_S, REFUSED
 
 
-class LateHosts(held_versions.HeldCase):
+class LateHosts(held_versions_lab.HeldCase):
     def miss(self, *agents):
         for agent in agents:
             agent.stop()

@@ -5,7 +5,7 @@ import subprocess
 import time
 import unittest
 
-from apply_bakes import BakeCase
+from apply_bakes_lab import BakeCase
 from cluster import environment, program
 from site_lab import SiteLab
 

@@ -4,7 +4,7 @@ import itertools
 import unittest
 
 from booted import Host
-from under_systemd import install, wait
+from shipped_units import install, wait
 
 UNIT = "[Service]\nExecStartPre=/bin/sh -c 'echo 1 >>/run/steps; sleep 0.5; echo -1 >>/run/steps'\nExecStart=/bin/sleep infinity\n"
 

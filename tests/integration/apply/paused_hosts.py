@@ -4,9 +4,9 @@ import json
 import pathlib
 import unittest
 
-from apply_bakes import FOR_EVER, SAID_NO, USAGE, BakeCase
+from apply_bakes_lab import FOR_EVER, SAID_NO, USAGE, BakeCase
 from cluster import until
-from secure import flags
+from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED
 
 DENIED = 4

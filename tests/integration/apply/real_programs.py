@@ -7,7 +7,7 @@ import unittest
 
 from booted import Host, connect
 from cluster import until
-from packages import BOTH, LIMIT_S, bring, build, join_command
+from packages_lab import BOTH, LIMIT_S, bring, build, join_command
 from site_lab import REFUSED
 
 GROUPS = "ssh,db,monitor,static"

@@ -5,7 +5,7 @@ import json
 import pathlib
 import unittest
 
-from apply_canaries import CanaryCase
+from apply_canaries_lab import CanaryCase
 from cluster import program, until
 from site_lab import LIMIT_S, REFUSED
 

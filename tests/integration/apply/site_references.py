@@ -5,8 +5,7 @@ import random
 import re
 import unittest
 
-from site_folder import MISTAKE, SiteFolder
-from site_values import LAYERS, merged, random_value
+from site_folder import LAYERS, MISTAKE, SiteFolder, merged, random_value
 
 N_NAMES = 30
 

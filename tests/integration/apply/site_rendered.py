@@ -4,8 +4,7 @@ import json
 import shutil
 import unittest
 
-from site_folder import MISTAKE, SiteFolder, write_files
-from site_traps import KEY
+from site_folder import KEY, MISTAKE, SiteFolder, write_files
 
 HOSTS = {"hosts": [*({"host": f"web{i}", "groups": ["web"]} for i in range(1, 4)), {"host": "db1", "groups": ["db"]}]}
 

@@ -2,9 +2,7 @@
 
 import unittest
 
-from site_folder import MISTAKE, SiteFolder
-
-KEY = "-----BEGIN PRIVATE KEY-----\nbm90IGEga2V5\n-----END PRIVATE KEY-----\n"
+from site_folder import KEY, MISTAKE, SiteFolder
 
 
 class Traps(unittest.TestCase):

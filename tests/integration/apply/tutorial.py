@@ -13,7 +13,7 @@ import unittest
 
 from booted import ENVIRONMENT, Host, connect
 from cluster import until
-from packages import LIMIT_S, build
+from packages_lab import LIMIT_S, build
 from transcripts import matches, transcript
 
 QUESTION = b"[y/N] "

@@ -4,13 +4,13 @@ import itertools
 import pathlib
 import subprocess
 
-import absent_hosts
-from apply_bakes import FOR_EVER, SAID_NO
+import absent_hosts_lab
+from apply_bakes_lab import FOR_EVER, SAID_NO
 from cluster import until
 from site_lab import LIMIT_S, REFUSED
 
 
-class Waiting(absent_hosts.AbsenceCase):
+class Waiting(absent_hosts_lab.AbsenceCase):
     def queue(self, value, awaited="waiting for the apply"):
         self.lab.write({"values.yaml": f"web/a: {value}"})
         process = self.lab.start_apply("--yes", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

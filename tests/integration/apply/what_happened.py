@@ -15,7 +15,7 @@ import termios
 import unittest
 
 import machine
-from apply_bakes import FOR_EVER, BakeCase
+from apply_bakes_lab import FOR_EVER, BakeCase
 from cluster import environment, program, until
 from site_lab import LIMIT_S, REFUSED
 

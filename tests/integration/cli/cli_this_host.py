@@ -5,7 +5,7 @@ import pathlib
 import unittest
 
 from cluster import Cluster, decree, environment
-from secure import Agent, Lab
+from secure_lab import Agent, Lab
 
 
 def on_host(lab, conf, *words):

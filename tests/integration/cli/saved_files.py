@@ -7,7 +7,7 @@ import random
 import re
 import subprocess
 
-from cli_trees import TreeTest
+from cli_trees_lab import TreeTest
 from cluster import environment, program
 
 

@@ -10,28 +10,10 @@ import subprocess
 import unittest
 
 import machine
-from cluster import Cluster, decree, environment, program, until
-from relay_faults import metrics
-from relays import add_relay, ca_key, rotate
-from secure import LIMIT_S, Agent, Lab, read
-
-
-def run(member, *words, code=0, prefix=(), stdin=subprocess.DEVNULL, **options):
-    """Runs decree on the member's host, with these lines in its decree.conf."""
-    folder = member.cluster.folder
-    conf = pathlib.Path(folder, "decree.conf")
-    lines = {"name": member.name, "data_dir": member.data_dir, "backup_dir": f"{folder}/backups", **options}
-    conf.write_text("".join(f"{key.replace('_', '-')} = {value}\n" for key, value in lines.items()))
-    env = environment(DECREE_CONFIG_FILE=str(conf), TMPDIR=folder)
-    done = subprocess.run([*prefix, program("decree"), *words], env=env, stdin=stdin,
-                          capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
-    assert not list(pathlib.Path(folder).glob("decree-snapshot-*")), "a temporary file is left"
-    return done.stdout + ("" if "json" in words else done.stderr)
-
-
-def save(member, **options):
-    return pathlib.Path(json.loads(run(member, "backup", "save", "-o", "json", **options))["file"])
+from backups_lab import restore, run, save
+from cluster import Cluster, decree, until
+from relays_lab import add_relay, ca_key, metrics, rotate
+from secure_lab import LIMIT_S, Agent, Lab, read
 
 
 def staying(files, n):
@@ -43,15 +25,6 @@ def staying(files, n):
 def dated(file, time):
     """The name that this backup would have at another time."""
     return file.with_name(re.sub(r"\d{8}T\d{6}", time, file.name))
-
-
-def restore(member, file, *words):
-    """The member loses its disk, and comes back from the file."""
-    member.kill9()
-    shutil.rmtree(member.data_dir)
-    said = run(member, "backup", "restore", str(file), *words)
-    member.up("--secure")
-    return said
 
 
 class BackupCase(unittest.TestCase):

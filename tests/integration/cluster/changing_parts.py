@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from cluster import end_process, environment, program, until
-from secure import Agent, SecureMember, read
+from secure_lab import Agent, SecureMember, read
 from site_lab import LIMIT_S, SiteLab
 
 

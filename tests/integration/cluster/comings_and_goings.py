@@ -8,9 +8,9 @@ import subprocess
 import unittest
 
 import machine
+from backups_lab import await_states, hosts
 from cluster import decree, environment, program, until
-from restored_sites import await_states, hosts
-from secure import LIMIT_S, Agent, Lab, read
+from secure_lab import LIMIT_S, Agent, Lab, read
 from site_lab import SiteLab
 
 

@@ -1,40 +1,14 @@
 """A member on a full disk: a small tmpfs, filled by the test. Skipped without the right to
 mount."""
 
-import contextlib
 import os
-import subprocess
 import unittest
 
 from cluster import NO_ANSWER, Cluster, Refused, until
-from disk_faults import is_healthy, keys
+from disk_faults_lab import is_healthy, keys
+from disk_faults_lab import MIB, fill, small_disk
 
 FAST = ["--heartbeat-interval=50", "--election-timeout=500", "--snapshot-count=15"]
-MIB = 1 << 20
-
-
-@contextlib.contextmanager
-def small_disk(path, size):
-    os.makedirs(path)
-    mount = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size},mode=0700", "tmpfs", path],
-                           capture_output=True, check=False)
-    if mount.returncode != 0:
-        raise unittest.SkipTest("no right to mount a tmpfs")
-    try:
-        yield
-    finally:
-        subprocess.run(["umount", "-l", path], check=True)
-
-
-def fill(path):
-    """Fills the disk with a file."""
-    with open(path, "wb", buffering=0) as f:
-        with contextlib.suppress(OSError):
-            while True:
-                f.write(bytes(65536))
-        with contextlib.suppress(OSError):
-            while True:
-                f.write(bytes(512))
 
 
 def put(member, key, value):

@@ -5,8 +5,8 @@ import http.client
 import json
 import unittest
 
-from cluster import Cluster, EtcdMember, Member, Refused, b64, decree, etcdctl, until
-from releases import SECOND, programs_of
+from cluster import Cluster, EtcdMember, Refused, b64, decree, etcdctl, until
+from member_changes_lab import OldMember
 
 MARGIN = 10**9
 RAISED = ["--max-txn-ops=10000", "--max-request-bytes=10485760"]
@@ -136,12 +136,6 @@ class Limits(unittest.TestCase):
                 if i == 50:
                     member.call("/v3/kv/range", {"key": b64("/a"), "revision": 2})
             until(20, "a warning", lambda: "raise --quota-backend-bytes" in member.log())
-
-
-class OldMember(Member):
-    def command(self):
-        programs = programs_of(SECOND)
-        return [programs + "/decreed", "--role=store"]
 
 
 class PreviousRelease(unittest.TestCase):

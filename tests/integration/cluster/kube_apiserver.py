@@ -12,7 +12,7 @@ import subprocess
 import sys
 import unittest
 
-from as_in_etcd import ask
+from auth_lab import ask
 from certificates import openssl
 from cluster import Cluster, EtcdMember, b64, decree, free_ports, until
 

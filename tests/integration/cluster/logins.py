@@ -10,7 +10,7 @@ import threading
 import unittest
 
 from cluster import Cluster, environment, program, until
-from secure import Lab
+from secure_lab import Lab
 from site_lab import LIMIT_S, SiteLab
 
 

@@ -5,73 +5,14 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import unittest
 
-import cluster
-from cluster import (Cluster, EtcdMember, Member, Refused, b64, environment, etcdctl, free_ports,
-                     program, until)
+from cluster import Cluster, EtcdMember, Refused, b64, etcdctl, free_ports, until
 from writers import Load
+from member_changes_lab import Growing, Joiner, MemberCommands, decree, start_replace, wait_voters
 
 
-class Growing(Cluster):
-    """A cluster which members join and leave."""
-
-    def __init__(self, n=1, options=()):
-        super().__init__(n, options)
-        self.founders = list(self.members)
-
-    def start(self, limit_s=20):
-        leader = super().start(limit_s)
-        self.wait_published()
-        return leader
-
-    def newcomer(self, name):
-        self.members.append(Joiner(self, name))
-        return self.members[-1]
-
-    def retire(self, member):
-        """Waits until a removed member has ended by itself. Returns its exit code."""
-        self.members.remove(member)
-        return member.wait_end()
-
-
-class Joiner(Member):
-    """A member which joins an existing cluster."""
-
-    def arguments(self):
-        return [*super().arguments(), "--initial-cluster-state", "existing"]
-
-
-def decree(c, *words, endpoints=None):
-    return cluster.decree(*words, endpoints=endpoints or c.endpoints())
-
-
-def wait_voters(member, n):
-    """Clients cannot see whether an added voter has its vote yet, but the log shows it."""
-    until(60, f"{n} members vote", lambda: f"has changed n={n} learners=0" in member.log())
-
-
-def start_replace(c, *words):
-    """Starts decree member replace. Returns it and its output, as soon as it waits for the new
-    member."""
-    process = subprocess.Popen([program("decree"), "member", "replace", *words],
-                               stdout=subprocess.PIPE,
-                               text=True, env=environment(DECREE_ENDPOINTS=c.endpoints()))
-    seen = ""
-    for line in process.stdout:
-        seen += line
-        if "Waiting until the new member is started" in line:
-            break
-    return process, seen
-
-
-class MemberChanges(unittest.TestCase):
-    def ok(self, c, *words, **more):
-        done = decree(c, *words, **more)
-        self.assertEqual(done.returncode, 0, f"{words}: {done.stdout}{done.stderr}")
-        return done.stdout
-
+class MemberChanges(MemberCommands, unittest.TestCase):
     def add(self, c, member, *flags):
         """Adds and starts a member. The command must print the options to start it with."""
         text = self.ok(c, "member", "add", member.name, "--peer-urls", member.peer_url, *flags)
@@ -83,9 +24,6 @@ class MemberChanges(unittest.TestCase):
     def promote(self, c, member):
         until(20, f"{member.name} is promoted",
               lambda: decree(c, "member", "promote", member.name).returncode == 0, 0.1)
-
-    def rows(self, c, **more):
-        return json.loads(self.ok(c, "member", "list", "-o", "json", **more))["members"]
 
     def has(self, member, key, value):
         def probe():

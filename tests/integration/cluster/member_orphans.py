@@ -6,11 +6,10 @@ import shutil
 import threading
 import unittest
 
-import member_changes
+import member_changes_lab
 from cluster import until
-from disk_faults import (HANG, PAGE, PWRITE, begun_segments, flip_bit, is_repairing,
-                         start_with_shims, used_bytes)
-from member_changes import Growing, Joiner, decree, wait_voters
+from disk_faults_lab import HANG, PAGE, PWRITE, begun_segments, flip_bit, is_repairing, start_with_shims, used_bytes
+from member_changes_lab import Growing, Joiner, decree, wait_voters
 
 
 def add_uncommitted(leader, joiner):
@@ -24,8 +23,8 @@ def add_uncommitted(leader, joiner):
 
 
 class Orphans(unittest.TestCase):
-    ok = member_changes.MemberChanges.ok
-    rows = member_changes.MemberChanges.rows
+    ok = member_changes_lab.MemberCommands.ok
+    rows = member_changes_lab.MemberCommands.rows
 
     def test_a_member_cannot_join_before_its_addition_is_committed(self):
         with Growing(3) as c:

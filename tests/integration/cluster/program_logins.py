@@ -7,9 +7,9 @@ import socket
 import subprocess
 import unittest
 
-from as_in_etcd import ask
+from auth_lab import ask
 from cluster import Cluster, decree, end_process, environment, free_ports, until
-from secure import Lab
+from secure_lab import Lab
 
 
 def etcdctl(lines, words):

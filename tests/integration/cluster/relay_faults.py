@@ -2,21 +2,14 @@
 
 import re
 import signal
-import ssl
 import subprocess
 import unittest
 
 from cluster import until
-from relays import add_relay, wait_serves
-from secure import Agent, Lab, read
+from relays_lab import add_relay, metrics, wait_serves
+from secure_lab import Agent, Lab, read
 
 LIMIT_S = 90
-
-
-def metrics(member):
-    member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
-    member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
-    return member.metrics()
 
 
 def watchers(member):

@@ -5,38 +5,13 @@ import pathlib
 import re
 import unittest
 
-from cluster import decree, until
-from secure import LIMIT_S, Lab, flags, read
-
-
-def add_relay(lab, name):
-    relay = lab.newcomer(name)
-    relay.up("--join", lab.members[0].token("--relay"))
-    until(LIMIT_S, f"{name} is listed", lambda: relay.url in lab.members[0].root("member", "list"))
-    return relay
-
-
-def ca_key(member):
-    """A line from the secret part of the present key."""
-    return re.search(r"BEGIN PRIVATE KEY-----\n.*\n(.*)", read(member.file("authority")))[1].encode()
+from relays_lab import add_relay, ca_key, rotate, wait_serves
+from secure_lab import Lab
 
 
 def files_with(member, text):
     return [path.name for path in pathlib.Path(member.data_dir).rglob("*")
             if path.is_file() and text in path.read_bytes()]
-
-
-def rotate(voter):
-    before = read(voter.file("ca.crt"))
-    voter.root("ca", "rotate")
-    until(LIMIT_S, "a new CA", lambda: read(voter.file("ca.crt")) != before)
-    return ca_key(voter)
-
-
-def wait_serves(relay, voter):
-    """For a client that knows only the newest CA."""
-    until(LIMIT_S, f"{relay.name} serves", lambda: decree(
-        "put", "a", "1", *flags(voter.file("")), endpoints=relay.url).returncode == 0, 0.3)
 
 
 class Relays(unittest.TestCase):

@@ -4,20 +4,11 @@ import json
 import shutil
 import unittest
 
-from backups import restore, save
+from backups_lab import await_states, hosts, restore, save
 from cluster import until
-from relay_faults import metrics
-from secure import read
+from relays_lab import metrics
+from secure_lab import read
 from site_lab import LIMIT_S, SiteLab
-
-
-def hosts(member):
-    return {h["host"]: h for h in json.loads(member.attempt("hosts", "-o", "json").stdout)["hosts"]}
-
-
-def await_states(member, **states):
-    until(2 * LIMIT_S, f"the states {states}", lambda: states.items() <= {
-        name: host["state"] for name, host in hosts(member).items()}.items(), 0.2)
 
 
 class RestoredSites(unittest.TestCase):

@@ -9,7 +9,7 @@ import subprocess
 import time
 import unittest
 
-from cli_locks import HOLD, WAIT_S, YEARLY, Scene
+from cli_locks_lab import HOLD, WAIT_S, YEARLY, Scene
 from cluster import decree, environment, program, until
 from site_lab import SiteLab
 

@@ -6,7 +6,7 @@ import shlex
 import unittest
 
 from cluster import until
-from secure import LIMIT_S, Agent, Lab
+from secure_lab import LIMIT_S, Agent, Lab
 
 WARNING = "all other hosts"
 

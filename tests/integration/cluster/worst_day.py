@@ -10,7 +10,7 @@ import unittest
 
 from booted import ENVIRONMENT, Host, connect
 from cluster import until
-from packages import BOTH, LIMIT_S, await_greeting, bring, build, commands, join_command
+from packages_lab import BOTH, LIMIT_S, await_greeting, bring, build, commands, join_command
 
 NAME = "decree.example.org"
 # Arguments: a file to append to, and the URLs.

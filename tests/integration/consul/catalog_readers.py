@@ -3,8 +3,8 @@
 import pathlib
 
 from cluster import decree, environment, until
-from plan import OPEN, Case
-from secure import LIMIT_S, Agent, Lab
+from plan_lab import OPEN, Case
+from secure_lab import LIMIT_S, Agent, Lab
 
 
 class Rights(Case):

@@ -9,7 +9,7 @@ import unittest
 
 from cluster import Cluster, b64, decree, until
 from consul_lab import ENABLED, LIMIT_S, Api, add_user, enable_auth, run
-from secure import Agent, Lab, flags
+from secure_lab import Agent, Lab, flags
 
 CATALOG = "_decree/catalog/"
 

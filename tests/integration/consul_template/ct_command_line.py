@@ -4,8 +4,7 @@ import os
 import signal
 import unittest
 
-from ct_host import TemplateHost, end_of
-from exec_mode import PROGRAM, wait_events
+from ct_host import PROGRAM, TemplateHost, end_of, wait_events
 
 
 class CommandLine(unittest.TestCase):

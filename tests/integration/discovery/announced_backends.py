@@ -7,9 +7,9 @@ import unittest
 
 from booted import Host, connect
 from cluster import TOP, until
-from gateway_units import follow_manual, install_gateway
-from packages import LIMIT_S, join_command
-from under_systemd import install, wait
+from gateway_units_lab import follow_manual, install_gateway
+from packages_lab import LIMIT_S, join_command
+from shipped_units import install, wait
 
 EXAMPLES = pathlib.Path(TOP, "packaging/examples")
 

@@ -1,20 +1,15 @@
 """The checks of decree-consul, as today's clients of Consul register them."""
 
-import contextlib
 import pathlib
 import shutil
-import socket
-import ssl
 import struct
 import subprocess
 import tempfile
-import threading
-import time
 
 import machine
 from certificates import Authority
 from cluster import until
-from consul_gateway import REGISTER, Lab
+from consul_gateway_lab import REGISTER, Lab, answer_http, serving
 from gateway_process import LIMIT_S, Backend, ConsulGateway
 
 
@@ -31,34 +26,6 @@ class Redirects(Backend.Handler):
         return self.end_headers()
 
     do_POST = do_GET
-
-
-@contextlib.contextmanager
-def serving(answer, certificate=None, pause_s=0):
-    """Calls answer with each connection, after the pause and the handshake. Gives the port."""
-    def serve(connection):
-        with contextlib.suppress(OSError), connection:
-            time.sleep(pause_s)
-            with context.wrap_socket(connection, server_side=True) if certificate else connection as s:
-                answer(s)
-
-    def accept():
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=serve, args=(listener.accept()[0],), daemon=True).start()
-
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    if certificate:
-        context.load_cert_chain(f"{certificate}.crt", f"{certificate}.key")
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=accept, daemon=True).start()
-        yield listener.getsockname()[1]
-        listener.shutdown(socket.SHUT_RDWR)
-
-
-def answer_http(s):
-    s.recv(9000)
-    s.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 
 
 def answer_grpc(s):

@@ -12,24 +12,8 @@ import unittest
 import unittest.mock
 
 from cluster import Cluster, b64, decree, end_process, until
+from consul_gateway_lab import REGISTER, Lab, statuses
 from gateway_process import LIMIT_S, Backend, ConsulGateway, listens, request
-
-REGISTER = "agent/service/register"
-
-
-def statuses(gateway, service):
-    return {c["CheckID"]: c["Status"] for c in gateway.get(f"health/checks/{service}")}
-
-
-class Lab(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(1, ["--enable-consul"]))
-        cls.member = cls.cluster.start()
-        cls.g = cls.enterClassContext(ConsulGateway(cls.member.url, "--node=n1"))
-
-    def await_statuses(self, service, *wanted):
-        until(LIMIT_S, wanted, lambda: tuple(statuses(self.g, service).values()) == wanted, 0.1)
 
 
 class ForgottenFlag(unittest.TestCase):

@@ -8,10 +8,9 @@ import subprocess
 import unittest
 
 from cluster import decree, end_process, environment, free_ports, program, until
-from gateway_process import (DOMAIN, LIMIT_S, Backend, ConsulGateway, Gateway, key_of, listens, request,
-                             running)
-from packages import commands
-from secure import Lab, flags
+from gateway_process import DOMAIN, LIMIT_S, Backend, ConsulGateway, Gateway, key_of, listens, request, running
+from packages_lab import commands
+from secure_lab import Lab, flags
 
 NAME = "app.service.decree.internal"
 

@@ -1,7 +1,6 @@
 """decree-dns on a real store: SkyDNS's records, the wire, and life without the store."""
 
 import contextlib
-import json
 import random
 import socket
 import struct
@@ -9,7 +8,7 @@ import subprocess
 import unittest
 
 from cluster import Cluster, b64, environment, program, until
-from gateway_process import DOMAIN, LIMIT_S, Gateway, dns, key_of, query
+from gateway_process import DOMAIN, LIMIT_S, Gateway, dns, key_of, put_all, query
 
 STORE = {
     "a.shop": {"host": "10.1.0.1", "port": 80, "weight": 300},
@@ -67,14 +66,6 @@ ANSWERS = [
     *((question, "NXDOMAIN", "") for question in (
         "none SOA", "none ANY", "no.bad A", "shop/a A", "sho A", "*.none A")),
 ]
-
-
-def put_all(member, records):
-    items = list(records.items())
-    for i in range(0, len(items), 100):
-        member.call("/v3/kv/txn", {"success": [
-            {"request_put": {"key": b64(key_of(name)), "value": b64(json.dumps(record))}}
-            for name, record in items[i:i + 100]]})
 
 
 def shown(section):

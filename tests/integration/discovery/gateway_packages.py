@@ -4,9 +4,9 @@ import tempfile
 import unittest
 
 from booted import Host
-from gateway_units import SOURCES, follow_manual, try_gateways
-from packages import BOTH, bring, build
-from under_systemd import wait_show
+from gateway_units_lab import SOURCES, follow_manual, try_gateways
+from packages_lab import BOTH, bring, build
+from shipped_units import wait_show
 
 NAMES = sorted(path.stem for path in SOURCES.glob("*.service"))
 DEBS = " ".join(f"/tmp/{name}_*.deb" for name in NAMES)

@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 from agent_host import Host
-from packages import commands
+from packages_lab import commands
 
 INSTANCES = {"n1/app-80": "10.0.0.1", "n1/again": "10.0.0.1", "n2/a/b@c+d=e,f": "10.0.0.2", "n3/app-80": "2001:db8::1"}
 

@@ -10,9 +10,9 @@ import unittest
 
 from booted import Host, connect
 from cluster import until
-from gateway_units import follow_manual
-from packages import BOTH, LIMIT_S, bring, build, join_command
-from under_systemd import wait
+from gateway_units_lab import follow_manual
+from packages_lab import BOTH, LIMIT_S, bring, build, join_command
+from shipped_units import wait
 
 GATEWAYS = "/tmp/decree-dns_*.deb /tmp/decree-consul_*.deb"
 OUTAGE_S = 60

@@ -10,8 +10,7 @@ import unittest
 
 from browser import CONTROL, ENTER, LIMIT_S, TAB, Browser, leave_host_network
 from cluster import b64, until
-from many_hosts import trust
-from secure import Agent, Lab, read
+from secure_lab import Agent, Lab, read, trust
 
 MARKUP = "<img src=x onerror=alert(1)>"
 lab = member = browser = None

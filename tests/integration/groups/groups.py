@@ -5,7 +5,7 @@ import shlex
 import unittest
 
 from cluster import Cluster, decree, until
-from secure import LIMIT_S, Agent, Lab, flags
+from secure_lab import LIMIT_S, Agent, Lab, flags
 
 SITE = "_decree/site/"
 

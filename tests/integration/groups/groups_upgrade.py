@@ -3,10 +3,9 @@
 import unittest
 
 from cluster import Cluster, Refused, decree, until
-from etcd_move import OldMember
 from host_keys import join_hosts
-from many_hosts import LONG_PREFIXES, trust
-from secure import Lab
+from member_changes_lab import OldMember
+from secure_lab import LONG_PREFIXES, Lab, trust
 
 KEY = "_decree/site/hosts/h1"
 

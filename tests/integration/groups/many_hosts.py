@@ -6,20 +6,11 @@ import os
 import pathlib
 import pty
 import shutil
-import ssl
 import unittest
 
 from cluster import b64, decree, until
 from host_keys import join_hosts
-from secure import LIMIT_S, Agent, Lab
-
-LONG_PREFIXES = ",".join(f"/{i}{'x' * 1000}/" for i in range(30))  # 180 KB in a role
-
-
-def trust(member):
-    member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
-    member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
-    return member
+from secure_lab import LIMIT_S, LONG_PREFIXES, Agent, Lab, trust
 
 
 def on_terminal(member, *words):

@@ -8,7 +8,7 @@ import pathlib
 import socket
 import unittest
 
-from apply_bakes import BakeCase
+from apply_bakes_lab import BakeCase
 from browser import ENTER, TAB, Browser, leave_host_network
 
 CLONE_NEWUTS = 0x04000000

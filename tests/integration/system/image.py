@@ -13,22 +13,11 @@ import tempfile
 import unittest
 
 import machine
-import packages
+import packages_lab
 from cluster import TOP, program, until
 from outputs import must, run
+from packages_lab import ENTER, NETWORK
 
-# An address and a default route, as a runtime gives them. The route leads nowhere.
-NETWORK = """ip link add eth0 type veth peer end
-for link in lo eth0 end; do ip link set $link up; done
-ip address add 10.88.0.2/24 dev eth0
-ip route add default via 10.88.0.1
-exec "$@"
-"""
-ENTER = """
-for name in null urandom; do mount --bind /dev/$name "$0/dev/$name"; done
-mount -t proc proc "$0/proc"
-exec chroot "$0" "$@"
-"""
 # A part of the capabilities that Podman and Docker give each container.
 CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"]
 
@@ -38,7 +27,7 @@ class Image(unittest.TestCase):
     def setUpClass(cls):
         machine.require("mounts", "networks")
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        debs = os.environ.get("DECREE_PACKAGES") or packages.build(cls.folder)[0].parent
+        debs = os.environ.get("DECREE_PACKAGES") or packages_lab.build(cls.folder)[0].parent
         must("unshare", "--mount", f"{TOP}/packaging/build-image", "--packages", debs,
              "--base", program("../image-base.tar"), cls.folder / "image.tar")
         must("tar", "-xf", "image.tar", "--one-top-level", cwd=cls.folder)

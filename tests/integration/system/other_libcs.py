@@ -12,10 +12,10 @@ import shlex
 import shutil
 import unittest
 
-import tarball
+import tarball_lab
 from cluster import TOP, program, until
 from outputs import must, run
-from tarball import APPLY, INSTALL, REMOVE, SITE
+from tarball_lab import APPLY, INSTALL, REMOVE, SITE
 
 # Stands in for sssd. Like its module, it links to the host's libpthread.
 DIRECTORY_MODULE = """#include <nss.h>
@@ -45,7 +45,7 @@ def sysroot(version):
 class BareRoots(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        tarball.build(cls)
+        tarball_lab.build(cls)
 
     def make_root(self, name):
         root = self.folder / name
@@ -72,7 +72,7 @@ class BareRoots(unittest.TestCase):
         return root
 
     def check_cluster(self, root, libc, owner, bundle):
-        sh = tarball.enter(self, root)
+        sh = tarball_lab.enter(self, root)
         # Debian's BusyBox cannot add users.
         self.assertIn("Create the user", sh(INSTALL, run).stderr)
         sh("echo decree:x:99:99::/:/bin/false >>/etc/passwd; echo decree:x:99: >>/etc/group")

@@ -6,15 +6,14 @@ import pathlib
 import re
 import unittest
 
-import packages
-import tarball
+import packages_lab
+import tarball_lab
 from booted import Host, connect
 from cluster import TOP, until
 from outputs import must, run
-from packages import APT, LIMIT_S, UNITS, join_command
-from repeated_joins import await_app
-from tarball import APPLY, INSTALL, REMOVE, SITE
+from packages_lab import APT, LIMIT_S, UNITS, await_app, join_command
 from shipped_units import wait
+from tarball_lab import APPLY, INSTALL, REMOVE, SITE
 
 # Debian's rpm has an empty database, which lacks even /bin/sh.
 RPM = "rpm --nodeps --force-debian"
@@ -32,7 +31,7 @@ def hold_package_lock(host):
 class Portable(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        tarball.build(cls)
+        tarball_lab.build(cls)
         cls.rpm, cls.deb = cls.build("1")
         cls.next_rpm, cls.next_deb = cls.build("2")
 
@@ -88,9 +87,9 @@ class Portable(unittest.TestCase):
 
     def test_the_deb_takes_the_place_of_debians_packages(self):
         with Host() as host:
-            packages.bring(host, pathlib.Path(self.debs).glob("*_*.deb"))
+            packages_lab.bring(host, pathlib.Path(self.debs).glob("*_*.deb"))
             host.copy(self.deb, "/tmp/1/")
-            host.run(f"{APT} install {packages.BOTH}; decree put /a kept; {APT} install /tmp/1/*.deb;"
+            host.run(f"{APT} install {packages_lab.BOTH}; decree put /a kept; {APT} install /tmp/1/*.deb;"
                      f"decree get /a | grep kept; systemctl is-enabled {UNITS};"
                      "grep /usr/lib/decree/libuv /proc/$(systemctl show --value -p MainPID decreed)/maps")
 

@@ -5,7 +5,7 @@ import unittest
 
 from booted import Host, connect
 from cluster import TOP, until
-from under_systemd import WAIT_S, install, wait
+from shipped_units import WAIT_S, install, wait
 
 TAKE = "decree lock --group reboot --wait 0"
 DISK = "etc/machine-id var/lib/decree-agent"

@@ -6,14 +6,10 @@ import unittest
 
 from booted import Host, connect
 from cluster import until
-from packages import BOTH, LIMIT_S, bring, build, join_command
-from tarball import APPLY, SITE
+from packages_lab import BOTH, LIMIT_S, await_app, bring, build, join_command
+from tarball_lab import APPLY, SITE
 
 FILES = "cd /; stat -c '%n %i %y' etc/decree/decree.conf var/lib/decree-agent/credentials/own.*; find var/lib/decree* -name 'replaced-*'"
-
-
-def await_app(host, text):
-    until(LIMIT_S, f"{host.name} has {text}", lambda: host.run("cat /etc/app", check=False).stdout == text + "\n", 0.1)
 
 
 def state_of(host):

@@ -4,13 +4,14 @@ import os
 import unittest.mock
 
 import machine
-import unequal_hosts
+import rollout_lab
+import unequal_hosts_lab
 from cluster import until
 from releases import SECOND, programs_of
-from rollout import LIMIT_S
+from rollout_lab import LIMIT_S
 
 
-class Waits(unequal_hosts.Balancers):
+class Waits(unequal_hosts_lab.Balancers):
     def test_a_reload_that_failed_by_chance_is_tried_once_more(self):
         for host in self.begin("", ""):
             host.write("refuses-two", "")
@@ -39,7 +40,7 @@ class Waits(unequal_hosts.Balancers):
 
     def test_a_file_follows_the_address_of_a_name(self):
         self.template = '{{range lookupIP "db.test"}}{{.}}\n{{end}}'
-        host = unequal_hosts.rollout.Host(self.cluster, "h1", "")
+        host = rollout_lab.Host(self.cluster, "h1", "")
         host.write("templates/app.tmpl", self.template)
         host.write("hosts", "192.0.2.1 db.test\n")
         self.addCleanup(host.stop)
@@ -50,7 +51,7 @@ class Waits(unequal_hosts.Balancers):
         host.has("192.0.2.2")
 
 
-class Releases(unequal_hosts.rollout.Fleet):
+class Releases(rollout_lab.Fleet):
     @classmethod
     def setUpClass(cls):
         cls.programs = programs_of(SECOND)  # a first build outlasts the test's idle connection

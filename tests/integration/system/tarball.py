@@ -7,36 +7,13 @@ The roots come from the mirror DEBIAN_MIRROR, and stay in the build directory fo
 import os
 import pathlib
 import shutil
-import subprocess
-import tempfile
 import unittest
 
-import machine
-import packages
-from booted import ENVIRONMENT, Host, connect
+import packages_lab
+from booted import Host, connect
 from cluster import TOP, program, until
-from image import ENTER, NETWORK
 from outputs import must, run
-
-PATH = "PATH=/usr/local/sbin:/usr/local/bin:$PATH\n"
-INSTALL = "cd /tmp; tar -xzf decree-*.tar.gz; ./decree-*/install"
-REMOVE = "/usr/local/lib/decree/install --remove"
-SITE = """mkdir -p /site/web/conf.d /site/web/templates
-cat >/site/web/conf.d/app.conf <<'END'
-[service]
-shell  = yes
-check  = grep -qv bad /etc/app
-reload = env >/reloaded
-
-[file app]
-src   = app
-dest  = /etc/app
-owner = nobody
-keys  = /web/
-END
-echo '{{getv "/web/greeting"}}' >/site/web/templates/app
-"""
-APPLY = "echo 'web: {greeting: %s}' >/site/values.yaml; decree apply /site --yes"
+from tarball_lab import APPLY, INSTALL, PATH, REMOVE, SITE, build, enter
 
 
 def bare_root(suite):
@@ -47,27 +24,6 @@ def bare_root(suite):
              suite, f"{archive}.new", *os.environ.get("DEBIAN_MIRROR", "").split())
         os.rename(f"{archive}.new", archive)
     return archive
-
-
-def build(test_class):
-    """Sets the attributes folder, debs and tarball."""
-    machine.require("mounts", "networks")
-    folder = test_class.folder = pathlib.Path(test_class.enterClassContext(tempfile.TemporaryDirectory()))
-    test_class.debs = os.environ.get("DECREE_PACKAGES") or packages.build(folder)[0].parent
-    test_class.tarball = pathlib.Path(must(f"{TOP}/packaging/build-tarball", test_class.debs, folder).split("\n")[-1])
-
-
-def enter(test, root):
-    """Returns a function that runs shell commands in this root, with its own processes and network."""
-    outer = subprocess.Popen(["unshare", "--net", "sh", "-ec", NETWORK, "sh", "unshare", "--mount", "--pid",
-                              "--kill-child", "sh", "-ec", ENTER, root, "sh", "-c", "echo; exec sleep 99999"],
-                             env=ENVIRONMENT, stdout=subprocess.PIPE)
-    test.enterContext(outer)
-    test.addCleanup(outer.kill)
-    test.assertTrue(outer.stdout.readline())
-    pid = must("pgrep", "-P", str(outer.pid))
-    return lambda script, how=must: how("nsenter", "-t", pid, "-m", "-n", "-p", "-r", "-w", "sh", "-ec",
-                                        "cd /\n" + PATH + script, env=ENVIRONMENT)
 
 
 class FullDisk(unittest.TestCase):
@@ -213,16 +169,16 @@ class Tarball(unittest.TestCase):
             host.run("grep '^initial-cluster-state = existing' /etc/decree/decree.conf")
 
     def test_a_host_changes_to_the_packages_and_back(self):
-        install = f"{packages.APT} install {packages.BOTH}"
+        install = f"{packages_lab.APT} install {packages_lab.BOTH}"
         serves = PATH + "decree get /a | grep kept; systemctl is-enabled decreed decreed-agent"
         with Host() as host:
-            packages.bring(host, pathlib.Path(self.debs).glob("*.deb"))
+            packages_lab.bring(host, pathlib.Path(self.debs).glob("*.deb"))
             host.copy(self.tarball, "/tmp/")
             host.run(PATH + INSTALL + "; decree put /a kept")
             self.assertIn(REMOVE, host.run(f"! {install} 2>&1").stdout)
-            host.run(f"{REMOVE}; {install}\n{serves}; {packages.APT} remove decreed")
+            host.run(f"{REMOVE}; {install}\n{serves}; {packages_lab.APT} remove decreed")
             self.assertIn("apt purge", host.run(INSTALL, check=False).stderr)
-            host.run(f"cp /etc/decree/decree.conf /root; {packages.APT} purge decreed decree;"
+            host.run(f"cp /etc/decree/decree.conf /root; {packages_lab.APT} purge decreed decree;"
                      f"install -D -m 644 /root/decree.conf /etc/decree/decree.conf; {INSTALL}\n{serves}")
 
     def test_the_installer_changes_nothing_where_it_cannot_work(self):

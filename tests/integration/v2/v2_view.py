@@ -16,7 +16,7 @@ import threading
 import unittest
 
 from cluster import Cluster, b64, decree, unb64, until
-from secure import Agent, Lab, flags
+from secure_lab import Agent, Lab, flags
 from v2_client import V2
 
 OPTIONS = ["--enable-v2", "--bcrypt-cost=4"]

@@ -5,9 +5,9 @@ import subprocess
 
 from agent_host import Host
 from cluster import environment
-from plan import Case, run
+from plan_lab import Case, run
 from releases import SECOND, programs_of
-from waiting import REFUSED, two_hosts, wait
+from waiting_lab import REFUSED, two_hosts, wait
 
 
 def previous(name):

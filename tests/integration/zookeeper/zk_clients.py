@@ -12,7 +12,7 @@ import unittest
 import zk_raw as z
 from agent_host import Host
 from cluster import Cluster, b64, end_process, free_ports, unb64, until
-from secure import Lab
+from secure_lab import Lab
 from zk_servers import JAVA, Gateway, class_path, kazoo, need
 
 

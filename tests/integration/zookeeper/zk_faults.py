@@ -8,7 +8,7 @@ import unittest
 
 import zk_raw as z
 from agent_host import Proxy
-from backups import run, save
+from backups_lab import run, save
 from cluster import Cluster, b64, until
 from zk_servers import Gateway
 

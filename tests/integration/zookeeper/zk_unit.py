@@ -4,8 +4,8 @@ import re
 import unittest
 
 from booted import Host
-from gateway_units import follow_manual, install_gateway
-from under_systemd import install, wait_show
+from gateway_units_lab import follow_manual, install_gateway
+from shipped_units import install, wait_show
 
 
 class Unit(unittest.TestCase):

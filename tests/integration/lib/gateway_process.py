@@ -16,6 +16,7 @@ from cluster import end_process, environment, free_ports, program, until
 sys.path.append("/usr/lib/python3/dist-packages")  # dnspython, also for another Python than Debian's
 import dns.query
 import dns.reversename
+from cluster import b64
 
 LIMIT_S = 60
 DOMAIN = "site.internal"
@@ -173,3 +174,11 @@ class ConsulGateway(Gateway):
 
     def get(self, path, token=None):
         return self.put(path, None, token, "GET")
+
+
+def put_all(member, records):
+    items = list(records.items())
+    for i in range(0, len(items), 100):
+        member.call("/v3/kv/txn", {"success": [
+            {"request_put": {"key": b64(key_of(name)), "value": b64(json.dumps(record))}}
+            for name, record in items[i:i + 100]]})

@@ -203,3 +203,12 @@ class NginxFleet(SiteLab):
             set(self.visitors.pages().values()) == {page} for _ in range(20)), 0.2)
         with self.backends_rest:  # agents report at a limited pace, and would always seem to be behind
             until(LIMIT_S, "all hosts are ok", lambda: self.hosts_called_ok() == sorted(self.nginx), 0.2)
+
+
+HOSTS_MIN, HOSTS_MAX = 5, 8
+# Each with the number of hosts on which visitors may meet it. Only root's workers are another user.
+MISTAKES = {"port": 1, "value": 1, "syntax": 0, "dest": 1, "command": 0, "announce": 1, "own_value": 1,
+            "new_service": 1, "odd_host": 1, "late": 1, "firewall": 0,
+            **({"mode": 1, "owner": 1} if os.getuid() == 0 else {})}
+# With these, other hosts may serve the version well until the bad one fails.
+PARTLY_GOOD = ("own_value", "announce", "new_service", "odd_host", "late", "firewall")

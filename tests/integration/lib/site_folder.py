@@ -54,3 +54,34 @@ class SiteFolder:
     def text(self, *words, **more):
         self.render(*words, **more)
         return (self.out / "etc/app").read_text()
+
+
+KEY = "-----BEGIN PRIVATE KEY-----\nbm90IGEga2V5\n-----END PRIVATE KEY-----\n"
+
+
+SCALARS = [("yes", True), ("no", False), ("true", True), ("Off", False), ('"no"', "no"), ("7", 7), ("-1.5", -1.5),
+           ('"7"', "7"), ("0644", "0644"), ("word", "word"), ('""', ""), ('"a: b\\n"', "a: b\n"), ("grün", "grün")]
+NAMES = ["a", "b", "c", "0", "1", "10", "2", "a.b", "a b", "é"]
+LAYERS = ["hosts/h1.yaml", "web/values.yaml", "more/values.yaml", "values.yaml"]
+
+
+def random_value(rng, depth):
+    """Returns the text in YAML's flow style, and its meaning."""
+    kind = rng.choice("sslmmm" if depth > 0 else "s")
+    if kind == "l":
+        items = [random_value(rng, rng.randrange(depth)) for _ in range(rng.choice([0, 1, 2, 3, 12]))]
+        return f"[{', '.join(text for text, _ in items)}]", [meaning for _, meaning in items]
+    if kind == "m":
+        names = rng.sample(NAMES + ["10.0.0.0/8"], rng.randrange(5))
+        items = {name: random_value(rng, depth - 1) for name in names}
+        return ("{" + ", ".join(f'"{name}": {text}' for name, (text, _) in items.items()) + "}",
+                {name: meaning for name, (_, meaning) in items.items()})
+    return rng.choice(SCALARS)
+
+
+def merged(layers):
+    """The model. Maps merge; anything else ends the search."""
+    if not isinstance(layers[0], dict):
+        return layers[0]
+    maps = layers[:next((i for i, layer in enumerate(layers) if not isinstance(layer, dict)), len(layers))]
+    return {name: merged([m[name] for m in maps if name in m]) for m in maps for name in m}

@@ -107,3 +107,21 @@ class TemplateHost(Host):
         self.put(f"_decree/catalog/services/{service}/{node}/{service}", json.dumps({
             "service": service, "address": "127.0.0.1", "port": port, "tags": tags, "leased": True,
             "checks": [{"id": "c", "status": status}]}))
+
+
+# Notes each reading of its file, and dies of the value "bad".
+PROGRAM = """cd "$(dirname "$0")"
+load() { read -r v <out/app; echo "$1:$v" >>events; [ "$v" != bad ] || exit 3; }
+trap 'load hup' HUP
+trap 'echo usr1 >>events' USR1
+trap 'exit 7' USR2
+trap 'exit 0' TERM
+(trap '' HUP; exec sleep 600) &
+trap "kill $!" EXIT
+load start
+while :; do wait; done
+"""
+
+
+def wait_events(host, events):
+    until(30, f"the program has seen {events}", lambda: (host.read("events") or "").split() == events.split())

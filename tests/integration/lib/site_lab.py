@@ -11,7 +11,7 @@ import ssl
 import subprocess
 
 from cluster import decree, end_process, environment, program, until
-from secure import Agent, Lab, flags, read
+from secure_lab import Agent, Lab, flags, read
 from site_folder import write_files
 
 LIMIT_S = 60
