@@ -441,6 +441,15 @@ struct file_past file_origin_past(const struct change *c, const struct change_fi
     return past;
 }
 
+/* A revert decides once. If a newer edit has won, no later put may bring the saved edit back. */
+static bool ends_saved_edit(const struct change *c, const struct change_file *f)
+{
+    if (f->edit.kind == EDIT_NONE || overwrites_edit(c, f)) {
+        return false;
+    }
+    return f->edit.kind == EDIT_SAVED || c->version.reverts_to != 0;
+}
+
 void file_origin_note(
     const struct change *c, const struct change_file *f, const struct record_file *left)
 {
@@ -449,7 +458,7 @@ void file_origin_note(
     } else if (f->is_given_up ? !f->is_kept : f->kind == CHANGE_REMOVE && f->is_lost) {
         remove_kept(c, f, past_suffix);
     }
-    if (f->edit.kind == EDIT_SAVED && !overwrites_edit(c, f)) {
+    if (ends_saved_edit(c, f)) {
         remove_kept(c, f, edit_meta_suffix);
     }
     if (f->first != NULL && f->is_given_up) {

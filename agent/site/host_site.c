@@ -82,8 +82,8 @@ struct version_place host_site_version_place(
     if (p == NULL || p->revision == 0) {
         return (struct version_place){0};
     }
-    return (struct version_place){
-        .planned_at = p->plan != 0 ? p->plan : p->revision - 1, .reverts_to = p->reverts_to};
+    return (struct version_place){.planned_at = p->plan != 0 ? p->plan : p->revision - 1,
+        .reverts_to = p->repairs ? 0 : p->reverts_to};
 }
 
 bool host_site_has_services(const struct host_site *s, const char *group)

@@ -115,6 +115,26 @@ class Drift(unittest.TestCase):
         self.revert("1")
         self.expect(a="fix", b="1", c="1")
 
+    def test_a_revert_with_repair_leaves_no_edit(self):
+        self.apply()
+        for flags in (), ("--write-first",):
+            self.by_hand(a="overwritten", b="spared")
+            self.apply(a="2")
+            self.expect(a="2", b="spared", c="1")
+            self.revert("--repair", *flags)
+            self.expect(a="1", b="1", c="1")
+
+    def test_a_put_brings_back_no_edit_that_the_revert_has_passed_over(self):
+        self.apply(sections=TREE + "[file c]\nsrc = app\ndest = TOP/c\nkeys = /web\n")
+        self.by_hand(a="older")
+        self.apply("--repair", b="2")
+        self.by_hand(a="newer")
+        self.revert()
+        self.assertEqual((self.top / "a").read_text(), "newer")
+        self.by_hand(a="1")
+        self.lab.run("put", "/web/a", "two", "--wait")
+        self.expect(a="1", b="1", c="v1 two\n")
+
     def test_only_the_edit_that_fails_the_check_is_overwritten(self):
         self.apply()
         self.by_hand(a="fix", b="bad")
