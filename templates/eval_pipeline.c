@@ -11,12 +11,15 @@ struct operands {
     const struct node *args; /* linked by next */
     size_t n;
     const struct value *piped; /* NULL when nothing is piped in */
+    bool may_be_missing;       /* a path may name a field that its record lacks */
 };
 
 static const struct operands no_operands = {0};
 
 static bool eval_arg(
     struct render *r, const struct value *dot, char param, const struct node *n, struct value *ret);
+static bool eval_operand(struct render *r, const struct value *dot, const struct node *n,
+    const struct operands *ops, struct value *ret);
 
 bool eval_step(struct render *r)
 {
@@ -189,6 +192,20 @@ static uint64_t call_steps(const struct call *call)
     return steps;
 }
 
+static bool eval_call_arg(struct render *r, const struct value *dot, const struct function *fn,
+    char param, const struct node *n, struct value *ret)
+{
+    const bool is_path = n->kind == NODE_FIELD || n->kind == NODE_VARIABLE || n->kind == NODE_CHAIN;
+    bool ok;
+
+    if (fn->run != function_defined || !is_path) {
+        return eval_arg(r, dot, param, n, ret);
+    }
+    ok = eval_enter(r) && eval_operand(r, dot, n, &(struct operands){.may_be_missing = true}, ret);
+    r->depth--;
+    return ok;
+}
+
 /* Calls fn, which stands at the node `at`. self: see struct call. */
 static bool eval_call(struct render *r, const struct value *dot, const struct function *fn,
     const struct value *self, const struct node *at, const struct operands *ops, struct value *ret)
@@ -214,7 +231,7 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
         }
     }
     for (const struct node *arg = ops->args; arg != NULL; arg = arg->next, i++) {
-        if (!eval_arg(r, dot, fn->params[MIN(i, fixed)], arg, &args[i])) {
+        if (!eval_call_arg(r, dot, fn, fn->params[MIN(i, fixed)], arg, &args[i])) {
             return false;
         }
     }
@@ -285,6 +302,11 @@ static bool eval_field(struct render *r, const struct value *dot, const struct v
         return !r->t->syntax.fails_on_missing_field ||
             render_fail(r, "a missing value has no .%.*s", TEXT_ARG(name));
     case VALUE_MAP:
+        if (ops->may_be_missing && v->u.map->record != NULL &&
+            value_map_get(v->u.map, name) == NULL) {
+            *ret = value_none();
+            return true;
+        }
         return eval_entry(r, v->u.map, name, ret);
     case VALUE_PAIR:
         if (bytes_eq(name, BYTES_LITERAL("Key"))) {
@@ -310,12 +332,14 @@ static bool eval_field(struct render *r, const struct value *dot, const struct v
 static bool eval_fields(struct render *r, const struct value *dot, struct value v,
     const struct node *n, size_t first_name, const struct operands *ops, struct value *ret)
 {
+    const struct operands inner = {.may_be_missing = ops->may_be_missing};
+
     decree_assert(first_name < n->u.path.n_names);
     r->at = n;
     for (size_t i = first_name; i + 1 < n->u.path.n_names; i++) {
         struct value field;
 
-        if (!eval_field(r, dot, &v, n->u.path.names[i], n, &no_operands, &field)) {
+        if (!eval_field(r, dot, &v, n->u.path.names[i], n, &inner, &field)) {
             return false;
         }
         v = field;

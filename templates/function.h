@@ -91,6 +91,8 @@ enum { TRIM_LEFT = 1, TRIM_RIGHT = 2, TRIM_BOTH = 3 };
 bool function_trim(struct render *r, const struct call *c, struct value *ret);
 bool function_trim_prefix(struct render *r, const struct call *c, struct value *ret);
 bool function_indent(struct render *r, const struct call *c, struct value *ret);
+bool function_defined(struct render *r, const struct call *c, struct value *ret);
+enum { DIGEST_SHA256, DIGEST_SHA1, DIGEST_MD5 }; /* the variants of function_digest */
 bool function_digest(struct render *r, const struct call *c, struct value *ret);
 
 /* function_regex.c */

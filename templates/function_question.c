@@ -12,7 +12,7 @@ static bool is_defined(const struct value *v)
     return !value_is_nil(v) && !v->is_stand_in;
 }
 
-static bool function_defined(struct render *r _unused_, const struct call *c, struct value *ret)
+bool function_defined(struct render *r _unused_, const struct call *c, struct value *ret)
 {
     *ret = value_bool(is_defined(&c->args[0]));
     return true;

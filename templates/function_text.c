@@ -69,14 +69,15 @@ bool function_indent(struct render *r, const struct call *c, struct value *ret)
     return return_scratch(r, true, ret);
 }
 
-/* Variant: true for MD5, false for SHA-256. */
 bool function_digest(struct render *r, const struct call *c, struct value *ret)
 {
+    const EVP_MD *const kinds[] = {
+        [DIGEST_SHA256] = EVP_sha256(), [DIGEST_SHA1] = EVP_sha1(), [DIGEST_MD5] = EVP_md5()};
     uint8_t sum[EVP_MAX_MD_SIZE];
     unsigned len;
 
-    if (EVP_Digest(c->args[0].u.s.data, c->args[0].u.s.len, sum, &len,
-            c->variant ? EVP_md5() : EVP_sha256(), NULL) != 1) {
+    if (EVP_Digest(c->args[0].u.s.data, c->args[0].u.s.len, sum, &len, kinds[c->variant], NULL) !=
+        1) {
         return call_fail(r, "OpenSSL on this host does not offer this digest");
     }
     for (unsigned i = 0; i < len; i++) {
@@ -113,8 +114,10 @@ const struct function functions_text[] = {
     {"hasPrefix", "ss", has_end, false},
     {"hasSuffix", "ss", has_end, true},
     {"nindent", "is", function_indent, true},
-    {"sha256", "s", function_digest, false},
-    {"sha256sum", "s", function_digest, false},
+    {"sha256", "s", function_digest, DIGEST_SHA256},
+    {"sha256sum", "s", function_digest, DIGEST_SHA256},
+    {"sha1sum", "s", function_digest, DIGEST_SHA1},
+    {"md5sum", "s", function_digest, DIGEST_MD5},
     {"toJson", "a", function_to_json, 0},
     {"toPrettyJson", "a", function_to_json, ENCODE_PRETTY},
     {"toYaml", "a", function_to_yaml, 0},

@@ -96,6 +96,14 @@ static void note_references(struct site_news *news, const struct site *s,
     }
 }
 
+static const char *function_of_0_4(const struct template *t)
+{
+    if (template_calls(t, "sha1sum")) {
+        return "the function sha1sum";
+    }
+    return template_calls(t, "md5sum") ? "the function md5sum" : NULL;
+}
+
 /* Returns the name of a feature of release 0.4.0, or NULL. */
 static const char *feature_of_0_4(const struct service *s, const struct service_file *f)
 {
@@ -122,6 +130,9 @@ static const char *feature_of_0_4(const struct service *s, const struct service_
             return "two sets with the same dest";
         }
     }
+    if (f->kind == FILE_TEMPLATE && f->dialect != TEMPLATE_CONSUL) {
+        return function_of_0_4(f->template);
+    }
     return NULL;
 }
 
@@ -134,6 +145,22 @@ static void note_0_4(struct site_news *news, const struct service *s)
         if (feature != NULL) {
             news->text =
                 xasprintf("%s (%s/conf.d/%s.conf:%d)", feature, s->group, s->name, f->line);
+            news->release = "0.4.0";
+        }
+    }
+}
+
+static void note_references_of_0_4(struct site_news *news, const struct site *s,
+    const struct site_group *g, const char *host, const json_t *groups)
+{
+    for (size_t i = 0; i < s->n_references && news->text == NULL; i++) {
+        const struct site_reference *value = &s->references[i];
+        const char *function = function_of_0_4(value->template);
+        const struct bytes key = bytes_str(value->key);
+
+        if (function != NULL && is_in_layers(key, host, groups) &&
+            site_group_reader(g, key) != NULL) {
+            news->text = xasprintf("%s (%s)", function, value->key);
             news->release = "0.4.0";
         }
     }
@@ -153,6 +180,7 @@ struct site_news site_find_news(
         for (size_t i = 0; i < g->config->n; i++) {
             note_0_4(&news, g->config->services[i]);
         }
+        note_references_of_0_4(&news, s, g, host, groups);
         if (strverscmp(release, "0.3.0") < 0) {
             note_services(&news, g);
             note_references(&news, s, g, host, groups);

@@ -47,7 +47,7 @@ class Previous(unittest.TestCase):
         self.assertEqual(self.lab.files("app.seen"), seen)
 
     def test_a_fleet_is_upgraded_host_by_host_and_goes_back(self):
-        with released("secure"):
+        with released("secure_lab"):
             a, b = self.lab.join("a", "b")
         self.lab.apply()
         self.refuse_and_correct("old")
@@ -60,13 +60,22 @@ class Previous(unittest.TestCase):
         self.restart(b)
         with released("cluster"):
             self.refuse_and_correct("new")
-        with released("secure"):
+        with released("secure_lab"):
             self.restart(a)
         self.refuse_and_correct("back")
 
+    def test_a_new_function_is_kept_from_a_released_agent(self):
+        lab = self.lab
+        with released("secure_lab", PREVIOUS):
+            lab.join("a")
+        lab.write({"values.yaml": "web: {a: !template '{{md5sum `x`}}'}", "web/templates/app": '{{value "/web/a"}}'})
+        self.assertRegex(lab.apply(code=1), "too old for the function md5sum .* on a.*0.4.0")
+        lab.write({"values.yaml": "web: {a: x}", "web/templates/app": '{{value "/web/a" | sha1sum}}'})
+        self.assertRegex(lab.apply(code=1), "too old for the function sha1sum .* on a.*0.4.0")
+
     def test_a_tree_with_an_original_and_an_edit_passes_between_releases(self):
         lab = self.lab
-        with released("secure", PREVIOUS):
+        with released("secure_lab", PREVIOUS):
             agent, = lab.join("a")
         lab.apply()
         file = pathlib.Path(agent.dir, "etc", "x")
@@ -84,7 +93,7 @@ class Previous(unittest.TestCase):
         with released("cluster", PREVIOUS):
             lab.apply("--strict")
         self.assertEqual(file.read_text(), "1")
-        with released("secure", PREVIOUS):
+        with released("secure_lab", PREVIOUS):
             self.restart(agent)
         self.restart(agent)
         lab.run("site", "revert", "1", "--strict")
@@ -92,7 +101,7 @@ class Previous(unittest.TestCase):
 
     def test_the_agent_ends_a_change_that_a_released_agent_has_begun(self):
         lab = self.lab
-        with released("secure"):
+        with released("secure_lab"):
             agent, = lab.join("a")
         top = pathlib.Path(agent.dir, "etc")
         top.mkdir()
@@ -108,7 +117,7 @@ class Previous(unittest.TestCase):
                     f"[tree t]\nsrc = t\ndest = {top}\n")
 
         for step in "check", "reload":
-            with released("secure"):
+            with released("secure_lab"):
                 lab.write({"web/conf.d/app.conf": service(step), "web/files/t/a": "one", "web/files/t/b": "one"})
                 lab.apply("--strict")
                 before = names()
@@ -126,13 +135,13 @@ class Previous(unittest.TestCase):
             until(LIMIT_S, "the host is ok", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
             lab.write({"web/files/t/c": None, "web/files/t/d": None})
             agent.stop()
-            with released("secure"):
+            with released("secure_lab"):
                 agent.start("--services-from-store")
             until(LIMIT_S, "the host is back", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
 
     def test_large_files_stops_released_programs_until_it_is_off_again(self):
         lab, option = self.lab, "large_files = yes\n"
-        with released("secure"):
+        with released("secure_lab"):
             old, = lab.join("old")
         lab.write({"web/files/big": "1" * 100_000, "web/conf.d/big.conf": f"[file b]\ncopy = big\ndest = {old.dir}/big\n"})
         with released("cluster"):
@@ -146,7 +155,7 @@ class Previous(unittest.TestCase):
             self.assertIn("Upgrade decree", lab.apply(code=1))
         self.assertIn("web/files/big", lab.run("site", "diff", "1", "2", code=1))
         lab.run("site", "revert", "1", "--strict")
-        with released("secure"):
+        with released("secure_lab"):
             self.restart(old)
         with released("cluster"):
             for word in "three", "four", "five":
@@ -159,7 +168,7 @@ class Previous(unittest.TestCase):
 
     def test_news_are_refused_only_while_a_concerned_agent_is_old(self):
         lab = self.lab
-        with released("secure"):
+        with released("secure_lab"):
             old, = lab.join("old")
         lab.join("new", groups="fresh")
         lab.write({"defaults.d/a.yaml": "web: {b: [1]}\n", "web/templates/app": '{{value "/web" | toJson}}',
@@ -179,7 +188,7 @@ class Previous(unittest.TestCase):
             return lab.apply("--secrets", "-", stdin=None, input="web: {pw: {admin: false, pem: first}}\n")
 
         lab = self.lab
-        with released("secure"):
+        with released("secure_lab"):
             lab.join("old")
         lab.write({"site.conf": "secret = /web/pw/\n", "web/templates/app": '{{value "/web/pw" | toJson}}'})
         with released("cluster"):
@@ -218,7 +227,7 @@ class Previous(unittest.TestCase):
 
     def test_released_programs_beside_pauses_restarts_and_bakes(self):
         lab = self.lab
-        with released("secure"):
+        with released("secure_lab"):
             lab.join("old")
         lab.join("new")
         lab.write({"web/conf.d/app.conf": lab.service("app")})

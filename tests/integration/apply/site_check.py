@@ -144,6 +144,13 @@ class Render(unittest.TestCase):
         self.assertEqual(site.text("--secrets", site.folder / "secrets", "--hosts", site.folder / "hosts"), "hunter2 0 b")
         self.assertEqual((site.out / "etc/app").stat().st_mode & 0o777, 0o600)
 
+    def test_only_defined_may_name_a_field_that_a_host_lacks(self):
+        site = SiteFolder(self, '{{range $h := groupHosts "web"}}{{defined .name}} {{defined $h.a.b}} {{defined .Name}}{{end}}')
+        write_files(site.folder, {"hosts": json.dumps({"hosts": [{"host": "b", "groups": ["web"]}]})})
+        self.assertEqual(site.text("--hosts", site.folder / "hosts"), "false false true")
+        site.write({"web/templates/t": '{{range groupHosts "web"}}{{.name}}{{end}}'})
+        self.assertIn("a host has no .name", site.run("check", code=2))
+
     def test_a_link_of_the_site_leads_no_file_out_of_the_directory(self):
         site = SiteFolder(self, "text")
         site.write({"web/conf.d/a.conf": f"[file l]\nlink = {site.folder}\ndest = /etc\n"}).render(code=MISTAKE)

@@ -15,6 +15,8 @@ static const char *const own_cases[][2] = {
     {"{{hasPrefix \"ab\" \"a\"}} {{hasSuffix \"ab\" \"a\"}}{{\"a\\n\\nb\" | nindent 2}}",
         "true false\n  a\n\n  b"},
     {"{{sha256 \"abc\" | printf \"%.16s\"}}", "ba7816bf8f01cfea"},
+    {"{{sha1sum \"abc\"}}", "a9993e364706816aba3e25717850c26c9cd0d89d"},
+    {"{{md5sum \"abc\"}}", "900150983cd24fb0d6963f7d28e17f72"},
     {"{{list 1 1e6 1e21 1e-7 0.1 nil \"<\\n\\xff\" (get \"/top\") | toJson}}",
         "[1,1000000,1e+21,1e-7,0.1,null,\"<\\n\\ufffd\",{\"Key\":\"/top\",\"Value\":\"t\"}]"},
     {"{{map \"b\" list \"a\" (list true) | toPrettyJson}}",
