@@ -8,6 +8,7 @@
 #include <grp.h>
 #include <pwd.h>
 
+#include "encrypted.h"
 #include "link_mark.h"
 #include "place.h"
 #include "scope.h"
@@ -170,9 +171,12 @@ static void add_secret(
     struct drafting *d, const struct original *f, const char *name, struct strbuf *out)
 {
     struct adoption *a = d->a;
-    _cleanup_free_ char *template = xasprintf("{{value \"%s%s\" -}}\n", a->mark, name);
+    /* An apply accepts an encrypted secret only with such an ending. */
+    const char *ending = encrypted_refuse(f->contents, f->path, NULL) < 0 ? ".enc" : "";
+    _cleanup_free_ char *key = xasprintf("%s%s%s", a->mark, name, ending);
+    _cleanup_free_ char *template = xasprintf("{{value \"%s\" -}}\n", key);
 
-    add_entry(&a->secrets, xasprintf("%s%s", a->mark + 1, name), f->contents);
+    add_entry(&a->secrets, xstrdup(key + 1), f->contents);
     add_entry(&a->files, xasprintf("%s/templates/%s/%s.tmpl", d->group, a->service, name),
         bytes_str(template));
     strbuf_printf(out, "src   = %s/%s.tmpl\n", a->service, name);

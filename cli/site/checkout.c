@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 
 #include "file.h"
+#include "link_mark.h"
 
 #define ANCESTORS_MAX "100"
 enum { SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 16 << 20 };
@@ -52,7 +53,11 @@ static bool has_changes(const char *directory, const struct tree *files)
     }
     (void)run_git(directory, (const char *[]){"ls-files", "--others", "-z", "."}, &untracked);
     for (struct bytes rest = strbuf_bytes(&untracked); rest.len > 0;) {
-        if (tree_find(files, bytes_cut(&rest, '\0')) != NULL) {
+        const struct bytes path = bytes_cut(&rest, '\0');
+        _cleanup_free_ char *link =
+            xasprintf("%.*s" SITE_LINK_MARK, (int)path.len, (const char *)path.data);
+
+        if (tree_find(files, path) != NULL || tree_find(files, bytes_str(link)) != NULL) {
             return true;
         }
     }

@@ -138,6 +138,10 @@ static int check_whole_site(struct init *x)
     if (site_read_directory(&s, x->site, &x->error) < 0 && s.files.n > 0) {
         return -EINVAL;
     }
+    for (struct tree_entry *e = s.files.entries; e < s.files.entries + s.files.n; e++) {
+        /* The clusters give different values to the same keys. */
+        e->is_deleted = site_is_cluster_file((const char *)e->key.data);
+    }
     if (site_parse(&s, &x->error) < 0 || extend_conf(x, &s) < 0) {
         return -EINVAL;
     }
@@ -257,10 +261,29 @@ static json_t *list_left_out(struct tree *left_out, struct strbuf *text)
     return list;
 }
 
+/* Files below a home directory are rarely secrets, so the operator must decide. */
+static void name_private_parent(const struct init *x, json_t *json, struct strbuf *text)
+{
+    _cleanup_free_ char *path = xstrdup(x->source);
+    struct stat st;
+
+    for (char *slash; (slash = strrchr(path, '/')) != path;) {
+        *slash = '\0';
+        if (stat(path, &st) == 0 && (st.st_mode & S_IXOTH) == 0) {
+            field_set_text(json, "private_parent", path);
+            strbuf_append_str(text, "Other users cannot enter ");
+            text_escape(text, bytes_str(path));
+            strbuf_append_str(text, ", so look for passwords in the site before you commit it.\n");
+            return;
+        }
+    }
+}
+
 static int report(struct cli *cli, struct init *x)
 {
     const struct adoption *a = &x->adoption;
     _cleanup_free_ char *site = shell_word(x->request.directory), *secrets = shell_word(x->secrets);
+    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
     _cleanup_strbuf_ struct strbuf text = {0};
     json_t *json =
         json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service", a->service, "files",
@@ -276,9 +299,15 @@ static int report(struct cli *cli, struct init *x)
         strbuf_printf(&text, "%zu private file%s in %s; keep this directory out of git.\n",
             a->secrets.n, a->secrets.n == 1 ? " is" : "s are", secrets);
     }
+    if (a->secrets.n < a->n_files) {
+        name_private_parent(x, json, &text);
+    }
     strbuf_printf(&text,
         "Next, see how the hosts of the group %s differ:\n\n  decree apply %s --dry-run",
         x->request.group, site);
+    if (clusters.n > 1) {
+        strbuf_printf(&text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");
+    }
     if (a->secrets.n > 0) { /* the hosts need a permission for the time of the plan */
         strbuf_printf(&text, " --yes --secrets %s", secrets);
     }

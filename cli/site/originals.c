@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
+#include <sys/xattr.h>
 
 #include "fleet_json.h"
 #include "leftovers.h"
@@ -71,6 +72,13 @@ static struct original_dir *add_directory(
         .parent = parent,
         .attrs = attrs_of(st),
         .is_private = (st->st_mode & S_IXOTH) == 0 || (parent != NULL && parent->is_private)};
+    if ((st->st_mode & (S_ISVTX | S_ISGID)) != 0) {
+        originals_leave_out(o, path, "only its set-id or sticky bit, so create it on a new host");
+    }
+    /* Without the sticky bit, each writer could replace the files of root. */
+    if ((st->st_mode & S_ISVTX) != 0) {
+        d->attrs.mode &= ~(mode_t)(S_IWGRP | S_IWOTH);
+    }
     return d;
 }
 
@@ -119,6 +127,9 @@ static int visit(struct originals *o, FTS *walk, FTSENT *e, struct err *reterr)
         originals_leave_out(o, e->fts_path, why);
         (void)fts_set(walk, e, FTS_SKIP);
         return 0;
+    }
+    if (lgetxattr(e->fts_path, "system.posix_acl_access", NULL, 0) > 0) {
+        originals_leave_out(o, e->fts_path, "only its ACL, so check its permissions on a new host");
     }
     if (e->fts_info != FTS_D) {
         return add_file(o, e, parent, reterr);

@@ -210,6 +210,12 @@ class OneCluster(Laptop):
             self.assertIn("with changes", lab.root("status"))
             self.sh(COMMIT + "next")
 
+    def test_the_log_names_an_uncommitted_link(self):
+        self.write({"web/conf.d/t.conf": f"[tree t]\nsrc = t\ndest = {self.home}/t\n", "web/files/t/a": "1"})
+        self.sh(f"git init -q; {COMMIT} first; ln -s a site/web/files/t/b")
+        self.staging.apply()
+        self.assertIn("with changes", self.staging.root("status"))
+
     def test_the_diff_names_a_service_that_needs_new_permissions(self):
         self.sh("cp -R site old")
         for keys, is_new in ("/web/a", False), ("/web, /db", True):

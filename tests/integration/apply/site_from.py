@@ -5,6 +5,7 @@ import os
 import pathlib
 import random
 import shutil
+import struct
 import unittest
 
 import machine
@@ -93,6 +94,33 @@ class Guards(unittest.TestCase):
         self.assertEqual((report["files"], len(report["left_out"])), (2, len(odd) + 2))
         self.assertEqual(os.listdir(self.site.site / "web/files/shop"), ["public"])
         self.assertEqual(os.stat(report["secrets"]).st_mode & 0o777, 0o700)
+
+    def test_it_names_permissions_that_a_site_cannot_hold(self):
+        self.source.chmod(0o1777)
+        self.site.folder.chmod(0o750)
+        told = self.site.run("init", "--from", self.source)
+        self.assertIn("shop: only its set-id or sticky bit", told)
+        self.assertIn(f"cannot enter {self.site.folder},", told)
+        self.assertNotIn("0777", (self.site.site / "web/conf.d/shop.conf").read_text())
+
+    def test_it_names_an_acl(self):
+        readers = b"".join(struct.pack("<HHI", tag, 4, os.getuid()) for tag in (1, 2, 4, 16, 32))
+        try:
+            os.setxattr(self.source / "public", "system.posix_acl_access", struct.pack("<I", 2) + readers)
+        except OSError:
+            self.skipTest("needs ACLs")
+        self.assertIn("public: only its ACL", self.site.run("init", "--from", self.source))
+
+    def test_it_adds_to_a_site_for_several_clusters(self):
+        self.site.write({"site.conf": "clusters = a, b\n", "clusters/a.yaml": "x: 1", "clusters/b.yaml": "x: 2"})
+        self.assertIn("--dry-run --to b", self.site.run("init", "--from", self.source, "--to", "b"))
+
+    def test_an_encrypted_file_arrives_as_it_is(self):
+        text, out = "$ANSIBLE_VAULT;1.1;AES256\n3031\n", self.site.folder / "out"
+        (self.source / "private").write_text(text)
+        self.site.run("init", "--from", self.source, "--group", "lb")
+        self.site.run("render", "--host", "a", "--group", "lb", "--out", out, "--secrets", f"{self.site.site}-secrets")
+        self.assertEqual(pathlib.Path(f"{out}{self.source}/private").read_text(), text)
 
     def test_it_only_appends_to_the_settings(self):
         self.site.write({"site.conf": "bake = 1s".encode("utf-16")})
