@@ -3,6 +3,7 @@
 #include "service.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -12,8 +13,13 @@ static void check_file(const struct service_file *f)
 {
     const char *name = strstr(f->dest, SERVICE_SET_NAME);
 
-    decree_assert(f->dest[0] == '/' && f->src[0] == '/' &&
-        (f->attrs.mode <= 0777 || f->attrs.mode == (mode_t)-1));
+    decree_assert(f->dest[0] == '/');
+    if (f->kind == FILE_LINK) {
+        decree_assert(f->src != NULL && S_ISLNK(f->attrs.mode));
+    } else {
+        decree_assert(f->src[0] == (f->kind == FILE_ABSENT ? '\0' : '/'));
+        decree_assert(f->attrs.mode <= 0777 || f->attrs.mode == (mode_t)-1);
+    }
     decree_assert(f->prefix != NULL);
     decree_assert((f->each != NULL) == (name != NULL));
     for (size_t i = 0; i < f->n_scopes; i++) {
