@@ -1,5 +1,5 @@
 decree_integration_test(backups LONG)
-foreach(name comings_and_goings restored_sites watched_jobs wide_grants)
+foreach(name backup_unit comings_and_goings restored_sites watched_jobs wide_grants)
     decree_integration_test(${name} LONG)
 endforeach()
 decree_integration_test(scheduled_jobs LONG NEEDS decreed-trial TIMEOUT 900)
