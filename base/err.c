@@ -62,6 +62,15 @@ int err_set(struct err *e, int code, const char *fmt, ...)
     return code;
 }
 
+int err_copy(struct err *e, const struct err *from)
+{
+    if (e != NULL) {
+        (void)err_set(e, from->code, "%s", from->text);
+        e->cause = from->cause;
+    }
+    return from->code;
+}
+
 int err_because(struct err *e, int code, const char *fmt, ...)
 {
     _cleanup_free_ char *text = NULL;

@@ -121,8 +121,11 @@ int err_grpc_status(int code);
 struct err {
     int code;
     char *text; /* owned; NULL while there is no error */
+    int cause;  /* if `code` is only the outcome of a request: the code of its reply; else 0 */
 };
 
+/* Fills e like `from`, and returns its code. */
+int err_copy(struct err *e, const struct err *from);
 /* Fills e and returns code:
  *     return err_set(reterr, -EINVAL, "unknown mode %s", mode); */
 _printf_(3, 4) int err_set(struct err *e, int code, const char *fmt, ...);

@@ -282,6 +282,7 @@ static void request_free(struct v3_request *r)
 
 static void finish(struct v3_request *r, struct v3_reply reply)
 {
+    reply.code = reply.outcome != V3_OK ? v3_error_code(reply.error) : 0;
     r->client->has_been_served |= reply.outcome == V3_OK;
     list_del(&r->link);
     r->on_reply(r->data, &reply);

@@ -257,7 +257,7 @@ static int outcome_of(const struct credentials_request *q, const struct v3_reply
     if (reply->grpc_code == GRPC_ALREADY_EXISTS) {
         return CREDENTIALS_NAME_TAKEN;
     }
-    return q->is_dry && strstr(reply->error, err_text(DECREE_EJOIN_TOKEN)) != NULL
+    return q->is_dry && reply->code == DECREE_EJOIN_TOKEN
         ? CREDENTIALS_TOKEN_EXPIRED
         : (int)reply->outcome;
 }
@@ -269,7 +269,7 @@ static const char *remedy_of(const struct credentials_request *q, const struct v
     if (q == NULL || reply->outcome != V3_UNREACHABLE) {
         return "";
     }
-    if (strstr(reply->error, V3_HTTP_OTHER_NAME) != NULL) {
+    if (reply->code == V3_EOTHER_NAME) {
         return ". Behind NAT or a proxy, add this address to host-whitelist in the decree.conf of "
                "each member, and restart the members";
     }
@@ -280,11 +280,11 @@ static const char *remedy_of(const struct credentials_request *q, const struct v
 
 static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
 {
-    bool is_busy = strstr(reply->error, err_text(DECREE_ETOO_MANY_REQUESTS)) != NULL;
+    bool is_busy = reply->code == DECREE_ETOO_MANY_REQUESTS;
     uint64_t now = uv_now(r->timer.loop);
 
     if (r->repeats && !r->is_returning && r->c->secret.len > 0 &&
-        strstr(reply->error, err_text(DECREE_ECERT_REVOKED)) != NULL) {
+        reply->code == DECREE_ECERT_REVOKED) {
         r->is_returning = true;
         (void)uv_timer_start(&r->timer, ask, 0, 0);
         return;

@@ -25,6 +25,7 @@
 #ifndef DECREE_CLIENT_V3_H
 #define DECREE_CLIENT_V3_H
 
+#include <errno.h>
 #include <jansson.h>
 #include <uv.h>
 
@@ -133,6 +134,15 @@ enum v3_outcome {
     V3_ENDED,       /* a stream had begun and ended; open a new stream from the last result on */
 };
 
+enum {
+    V3_EOLD_MEMBER = -EPROTONOSUPPORT, /* a member is down, or too old for the request */
+    V3_EOTHER_NAME = -EKEYREJECTED,    /* the server's certificate lacks the endpoint's name */
+};
+
+/* The DECREE_E or V3_E code of an error, or of the end of a watch. 0 for NULL, for an unknown text,
+ * and if a member is merely unavailable. */
+int v3_error_code(const char *text);
+
 /* How a request ended. Everything in it is valid until the callback returns. */
 struct v3_reply {
     enum v3_outcome outcome;
@@ -142,6 +152,7 @@ struct v3_reply {
                         * the last one did not serve the request, NULL when there were none. */
     const char *reason; /* of the endpoint asked last, without its name; NULL when V3_OK */
     bool answered;      /* an endpoint answered, perhaps only "I cannot serve this" */
+    int code;           /* v3_error_code of the failure; 0 when V3_OK */
     bool maybe_done;    /* V3_UNREACHABLE: the request may have been carried out all the same */
 };
 

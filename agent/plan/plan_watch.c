@@ -66,7 +66,7 @@ static void on_look(void *data, const struct v3_reply *reply)
 
     w->look = NULL;
     if (reply->outcome != V3_OK) {
-        if (!sync_is_denial(reply->error)) {
+        if (reply->code != DECREE_EPERMISSION_DENIED) {
             (void)uv_timer_start(&w->timer, on_timer, SYNC_BACKOFF_MAX_MS, 0);
         }
         return;

@@ -296,7 +296,7 @@ static void on_sent(struct answer_sender *sender, const struct v3_reply *reply)
         return;
     }
     log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->number);
-    if (sync_is_denial(reply->error)) {
+    if (reply->code == DECREE_EPERMISSION_DENIED) {
         end_round(p);
     } else {
         step_later(p, PLANNER_ANSWERING, RETRY_MS);

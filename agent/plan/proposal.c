@@ -106,7 +106,7 @@ static void on_proposed(void *data, const struct v3_reply *reply)
         return;
     }
     log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->env.number);
-    if (sync_is_denial(reply->error) || reply->grpc_code == GRPC_OUT_OF_RANGE) {
+    if (reply->code == DECREE_EPERMISSION_DENIED || reply->grpc_code == GRPC_OUT_OF_RANGE) {
         p->env.handler.done(p->env.handler.data, reply->error);
     } else {
         go_on(p, fetch_proposed, RETRY_MS);

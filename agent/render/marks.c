@@ -75,7 +75,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
 
         marks_cancel(w);
         /* etcd and members of 0.1.0 know no marks, and may deny the key. */
-        w->has_failed = reply->outcome != V3_OK && !sync_is_denial(reply->error);
+        w->has_failed = reply->outcome != V3_OK && reply->code != DECREE_EPERMISSION_DENIED;
         done(w);
     }
     m->request = NULL; /* not earlier: a callback may ask again */

@@ -113,7 +113,7 @@ static void take_failure(struct rollout *r, const struct v3_reply *reply)
     /* After a restore or a long outage, all hosts have lost their leases, and no host is listed. */
     if (needs_no_turn(r) &&
         (r->host.wish.is_first ||
-            strstr(reply->error, err_text(DECREE_ELEASE_NOT_FOUND)) == NULL)) {
+            reply->code != DECREE_ELEASE_NOT_FOUND)) {
         rollout_answer_go(r, ROLE_FOLLOWER);
     }
 }
@@ -134,13 +134,13 @@ static void on_reply(void *data, const struct v3_reply *reply)
     r->all->n_requests--;
     wake_stalled(r->all);
     rollout_wake(r);
-    if (r->move == MOVE_READING && (reply->outcome == V3_OK || sync_is_denial(reply->error))) {
+    if (r->move == MOVE_READING && (reply->outcome == V3_OK || reply->code == DECREE_EPERMISSION_DENIED)) {
         r->former = rollout_txn_read_record(reply->body);
         r->move = MOVE_INHERITING;
         return;
     }
     if (reply->outcome != V3_OK) {
-        if (sync_is_denial(reply->error)) {
+        if (reply->code == DECREE_EPERMISSION_DENIED) {
             take_denial(r);
         } else {
             take_failure(r, reply);

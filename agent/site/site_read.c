@@ -362,8 +362,7 @@ static bool is_answer(const struct site_read *r, const struct v3_reply *reply)
 {
     return reply->outcome == V3_OK ||
         ((r->state == READ_GROUPS || r->state == READ_ROLE) && reply->outcome == V3_REFUSED &&
-            (sync_is_denial(reply->error) ||
-                strstr(reply->error, err_text(DECREE_EROLE_NOT_FOUND)) != NULL));
+            (reply->code == DECREE_EPERMISSION_DENIED || reply->code == DECREE_EROLE_NOT_FOUND));
 }
 
 static void take_groups(struct site_read *r, const json_t *body)

@@ -188,8 +188,9 @@ static void on_answer(void *data, const struct v3_reply *reply)
 {
     struct rights *r = data;
     bool is_allowed = reply->outcome == V3_OK;
-    enum sync_contact contact =
-        is_allowed || sync_is_denial(reply->error) ? SYNC_ONLINE : sync_contact_of(reply->error);
+    enum sync_contact contact = is_allowed || reply->code == DECREE_EPERMISSION_DENIED
+        ? SYNC_ONLINE
+        : sync_contact_of(reply->code);
 
     r->request = NULL;
     if (contact != r->contact) {

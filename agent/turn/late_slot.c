@@ -54,7 +54,7 @@ static void on_left(void *data, const struct v3_reply *reply)
     struct late_slot *s = data;
 
     drop_puts(s->leave);
-    if (reply->outcome == V3_OK || sync_is_denial(reply->error)) {
+    if (reply->outcome == V3_OK || reply->code == DECREE_EPERMISSION_DENIED) {
         json_decref(TAKE_PTR(s->leave));
     }
     go_on(s, reply);

@@ -136,7 +136,7 @@ static int write_parts(struct apply *a, json_t *unused)
     }
     u.r = u.r != 0 ? u.r : put_batch_flush(&u.batch, &a->error);
     put_batch_deinit(&u.batch);
-    if (u.r == V3_REFUSED && strstr(a->error.text, err_text(DECREE_EPERMISSION_DENIED)) != NULL) {
+    if (u.r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
         err_prefix(&a->error, "only the roles root and " SITE_DEPLOY_ROLE " may write services");
     }
     if (u.r != 0) { /* it is unknown which parts have arrived */

@@ -95,7 +95,7 @@ static int read_authority(const struct saving *s, json_t **ret, struct err *rete
         int r = rpc_call(s->cli->rpc, V3_READ, "/auth/ca", json_object(), &reply, reterr);
 
         if (r != 0) {
-            return r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_ENO_CA)) != NULL ? 0 : r;
+            return r == V3_REFUSED && reterr->cause == DECREE_ENO_CA ? 0 : r;
         }
         if (!this_host_read_credential(
                 s->cli->host, s->cli->endpoints, CREDENTIALS_AUTHORITY, &file)) {

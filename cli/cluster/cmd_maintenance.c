@@ -107,7 +107,7 @@ static int run_compact(struct cli *cli, const struct args *args)
     }
     r = rpc_call(cli->rpc, V3_WRITE, "/kv/compaction",
         json_pack("{s:o}", "revision", v3_from_int(revision)), &reply, &e);
-    if (r == V3_REFUSED && strstr(e.text, "compacted") != NULL) {
+    if (r == V3_REFUSED && e.cause == DECREE_ECOMPACTED) {
         /* The leader compacts by itself, perhaps just now. A daily job must not fail because of
          * that. */
         if (cli->format != OUTPUT_JSON) {

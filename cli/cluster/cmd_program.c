@@ -67,7 +67,7 @@ static int add_user(struct program *p, const struct args *args)
     p->has_user = r == 0;
     r = r != 0 ? r : change(p, "/auth/role/add", json_pack("{s:s}", "name", p->name));
     p->has_role = r == 0;
-    if (r == V3_REFUSED && strstr(p->err->text, "already exists") != NULL) {
+    if (p->err->cause == DECREE_EUSER_EXISTS || p->err->cause == DECREE_EROLE_EXISTS) {
         err_prefix(p->err, "choose another name, or run decree %s delete %s",
             p->has_user ? "role" : "user", p->name);
     }
@@ -163,7 +163,7 @@ static int run_add(struct cli *cli, const struct args *args)
 
     if (r == 0) {
         r = add_with_certificate(&p, args);
-    } else if (r == V3_REFUSED && strstr(e.text, err_text(DECREE_ENO_CA)) != NULL) {
+    } else if (r == V3_REFUSED && e.cause == DECREE_ENO_CA) {
         err_clear(&e);
         r = add_with_password(&p, args);
     }

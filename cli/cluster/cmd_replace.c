@@ -279,7 +279,7 @@ static int promote_new(struct replace *x, uint64_t wait_ms)
             say(x, "promoted %s (%" PRIx64 ")\n", x->name, x->new_id);
             return look(x);
         }
-        if (x->e.text == NULL || strstr(x->e.text, "in sync with leader") == NULL) {
+        if (x->e.cause != DECREE_ELEARNER_NOT_READY) {
             return r;
         }
         err_clear(&x->e);

@@ -259,7 +259,7 @@ static int run_create(struct cli *cli, const struct args *args)
                 kind == JOIN_USER ? args->values[FLAG_FOR] : "", "read", prefixes),
             &token, &e);
     }
-    if (r != 0 && strstr(e.text, err_text(DECREE_EUSER_NOT_FOUND)) != NULL) {
+    if (r != 0 && e.cause == DECREE_EUSER_NOT_FOUND) {
         err_prefix(
             &e, "add the user first (decree user add %s --no-password)", args->values[FLAG_FOR]);
     }

@@ -399,7 +399,7 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
         return 0;
     }
     r = login_authenticate(cli, args->values[FLAG_USER], reterr);
-    if (r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_EAUTH_NOT_ENABLED)) != NULL) {
+    if (r == V3_REFUSED && reterr->cause == DECREE_EAUTH_NOT_ENABLED) {
         err_clear(reterr);
         return 0;
     }

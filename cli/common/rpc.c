@@ -221,6 +221,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
         after = "; is it running? Start decreed, name it with --endpoints, or run decree login";
     }
     err_set(&a->error, (int)reply->outcome, "%s%s%s", before, reply->error, after);
+    a->error.cause = reply->code;
 }
 
 static void on_reply(void *data, const struct v3_reply *reply)
@@ -242,7 +243,7 @@ static void rpc_answer_deinit(struct rpc_answer *a)
 
 static int outcome_of(const struct rpc_answer *a, struct err *reterr)
 {
-    return a->error.code != 0 ? err_set(reterr, a->error.code, "%s", a->error.text) : V3_OK;
+    return a->error.code != 0 ? err_copy(reterr, &a->error) : V3_OK;
 }
 
 /* ---- calls ---- */
@@ -282,9 +283,9 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
         _cleanup_err_ struct err e = {0};
         int r = call_once(c, kind, path, json_incref(request), ret, &e);
 
-        if (r != V3_REFUSED || strstr(e.text, "a member is down or runs version") == NULL ||
+        if (r != V3_REFUSED || e.cause != V3_EOLD_MEMBER ||
             pauses == PAUSES_MAX || rpc_idle(c, PAUSE_MS) != 0) {
-            return r != 0 ? err_set(reterr, r, "%s", e.text) : 0;
+            return r != 0 ? err_copy(reterr, &e) : 0;
         }
     }
 }

@@ -39,10 +39,9 @@ int secret_marks_read(struct rpc *rpc, struct strbuf *ret, struct err *reterr)
     int r = read_marks(rpc, ret, NULL, &e);
 
     /* etcd and members of 0.1.0 know no marks, and may deny the key. */
-    return r == 0 ||
-            (r == V3_REFUSED && strstr(e.text, err_text(DECREE_EPERMISSION_DENIED)) != NULL)
+    return r == 0 || (r == V3_REFUSED && e.cause == DECREE_EPERMISSION_DENIED)
         ? 0
-        : err_set(reterr, r, "%s", e.text);
+        : err_copy(reterr, &e);
 }
 
 int secret_marks_check(const char *prefix, struct err *reterr)

@@ -41,7 +41,7 @@ int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_cons
     rpc_prefer_grpc(rpc, true);
     r = rpc_call(rpc, V3_WRITE, "/site/txn", txn_consume, ret, reterr);
     rpc_prefer_grpc(rpc, false);
-    if (r == V3_REFUSED && strstr(reterr->text, "unknown service") != NULL) {
+    if (r == V3_REFUSED && reterr->cause == DECREE_EUNIMPLEMENTED) {
         return err_set(reterr, CMD_SAID_NO,
             "a change of more than %d values or %d KiB needs members of release 0.3.0. Nothing is "
             "written: upgrade the members, or apply the change in smaller steps",

@@ -35,7 +35,7 @@ static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
                     "see: decree user list\n",
                     name);
             }
-        } else if (strstr(reterr->text, err_text(calls[i].absent)) != NULL) {
+        } else if (reterr->cause == calls[i].absent) {
             err_clear(reterr);
         }
     }
@@ -97,7 +97,7 @@ static bool shut_out(struct cli *cli, const char *name)
             json_pack("{s:[o, o]}", "success", delete_op(denied),
                 v3_put_operation(bytes_str(forgotten), BYTES_LITERAL(""), 0)),
             &reply, &e) != 0 &&
-        strstr(e.text, err_text(DECREE_EPERMISSION_DENIED)) == NULL) {
+        e.cause != DECREE_EPERMISSION_DENIED) {
         text_printf(stderr,
             "decree: warning: a token with --forget-after can bring %s back. Revoke the token, or "
             "repeat this command later: %s\n",

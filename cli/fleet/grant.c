@@ -28,7 +28,7 @@ bool grant_call(
         return false;
     }
     g->outcome = rpc_call(g->rpc, V3_READ, path, request_consume, ret, &g->err);
-    if (g->outcome == V3_REFUSED && harmless != 0 && strstr(g->err.text, err_text(harmless))) {
+    if (g->outcome == V3_REFUSED && harmless != 0 && g->err.cause == harmless) {
         g->outcome = 0;
         err_clear(&g->err);
         return false;

@@ -141,7 +141,7 @@ int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr)
     ensure_guard(&g);
     ensure_deploy_role(&g);
     ensure_group_role(&g, group);
-    if (g.outcome == V3_REFUSED && strstr(g.err.text, err_text(DECREE_EPERMISSION_DENIED))) {
+    if (g.outcome == V3_REFUSED && g.err.cause == DECREE_EPERMISSION_DENIED) {
         err_prefix(&g.err, "only root can set up the group %s", group);
     }
     return grant_outcome(&g, reterr);

@@ -75,7 +75,7 @@ static int read_ranges(const struct lag *lag, void **iterator, size_t n_max, str
 
 static bool clear_denial(int outcome, struct err *e)
 {
-    if (outcome != V3_REFUSED || strstr(e->text, err_text(DECREE_EPERMISSION_DENIED)) == NULL) {
+    if (outcome != V3_REFUSED || e->cause != DECREE_EPERMISSION_DENIED) {
         return false;
     }
     err_clear(e);

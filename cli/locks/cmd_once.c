@@ -280,7 +280,7 @@ static uint64_t patience_end_ms(const struct job *j)
 
 static bool may_join_again(int outcome, const struct err *e)
 {
-    if (outcome == V3_REFUSED && strstr(e->text, err_text(DECREE_ELEASE_NOT_FOUND)) != NULL) {
+    if (outcome == V3_REFUSED && e->cause == DECREE_ELEASE_NOT_FOUND) {
         return true;
     }
     return outcome == SESSION_LOST || session_may_retry(outcome, e);

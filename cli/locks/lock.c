@@ -100,15 +100,13 @@ static char *role_of(const struct cli *cli)
 int lock_advise(
     const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr)
 {
-    const char *denied = err_text(DECREE_EPERMISSION_DENIED);
-
-    if (outcome == V3_REFUSED && strncmp(reterr->text, denied, strlen(denied)) == 0) {
+    if (outcome == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_DENIED) {
         _cleanup_free_ char *role = role_of(cli), *role_word = shell_word(role);
         _cleanup_free_ char *prefix = xasprintf("%s/", name), *word = shell_word(prefix);
 
         err_set(reterr, outcome,
             "%s. Root can allow it, on a member: decree role grant-permission %s %s --prefix %s%s",
-            denied, role_word, rights, prefix[0] == '-' ? "-- " : "", word);
+            err_text(DECREE_EPERMISSION_DENIED), role_word, rights, prefix[0] == '-' ? "-- " : "", word);
     }
     return outcome;
 }

@@ -95,7 +95,7 @@ static void on_timer(uv_timer_t *timer)
 
 static bool is_refusal(int outcome, const struct err *e, int code)
 {
-    return outcome == V3_REFUSED && strstr(e->text, err_text(code)) != NULL;
+    return outcome == V3_REFUSED && e->cause == code;
 }
 
 bool session_may_retry(int outcome, const struct err *e)
@@ -153,6 +153,7 @@ int session_open(
     }
     if (is_refusal(r, reterr, DECREE_EPERMISSION_DENIED)) {
         err_prefix(reterr, "no lease (with an agent's login, --ttl is at most 10m)");
+        reterr->cause = 0; /* no permission for the lock would help */
     }
     if (r != 0) {
         return r;

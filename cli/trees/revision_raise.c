@@ -16,9 +16,9 @@ enum {
     PAUSE_MS = 300,
 };
 
-static bool is_refusal(int outcome, const struct err *e, const char *text)
+static bool is_refusal(int outcome, const struct err *e, int code)
 {
-    return outcome == V3_REFUSED && strstr(e->text, text) != NULL;
+    return outcome == V3_REFUSED && e->cause == code;
 }
 
 /* The call may be repeated: "compacted" means that the store has reached the goal. */
@@ -33,15 +33,15 @@ static int jump(struct rpc *rpc, int64_t goal, struct err *reterr)
             json_pack("{s:o, s:o}", "revision", v3_from_uint(INT64_MAX), "raise_to",
                 v3_from_uint((uint64_t)goal)),
             NULL, reterr);
-    } while (is_refusal(r, reterr, "a member is down") && ++tries < TRIES_MAX &&
+    } while (is_refusal(r, reterr, V3_EOLD_MEMBER) && ++tries < TRIES_MAX &&
         rpc_pause(rpc, PAUSE_MS) == 0);
-    if (is_refusal(r, reterr, err_text(DECREE_EFUTURE_REV))) {
+    if (is_refusal(r, reterr, DECREE_EFUTURE_REV)) {
         return err_set(reterr, r, "%s cannot raise it: upgrade all members", rpc_endpoint(rpc));
     }
-    if (is_refusal(r, reterr, err_text(DECREE_EPERMISSION_DENIED))) {
+    if (is_refusal(r, reterr, DECREE_EPERMISSION_DENIED)) {
         return err_set(reterr, r, "only root may raise it: log in as root");
     }
-    return is_refusal(r, reterr, err_text(DECREE_ECOMPACTED)) ? 0 : r;
+    return is_refusal(r, reterr, DECREE_ECOMPACTED) ? 0 : r;
 }
 
 int revision_raise(const struct changes *c, int64_t source_revision, const struct cli *cli,

@@ -190,7 +190,7 @@ static int read_cluster(
         ? login_authenticate(&etcd, args->values[FLAG_ETCD_USER], reterr)
         : 0;
     r = r != 0 ? r : tree_store_read(ret, etcd.rpc, s, 0, reterr);
-    if (r == V3_REFUSED && strstr(reterr->text, err_text(DECREE_EUSER_EMPTY)) != NULL) {
+    if (r == V3_REFUSED && reterr->cause == DECREE_EUSER_EMPTY) {
         (void)err_set(reterr, r, "etcd asks for a login: add --etcd-user NAME");
     }
     rpc_free(etcd.rpc);

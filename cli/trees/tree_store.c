@@ -213,7 +213,7 @@ int tree_store_read(
     int r = read_pages(ret, rpc, s, revision, reterr);
 
     if (r != V3_REFUSED || revision == 0 || strlen(s.key) >= JOURNAL_KEY_BYTES_MAX ||
-        strstr(reterr->text, err_text(DECREE_ECOMPACTED)) == NULL) {
+        reterr->cause != DECREE_ECOMPACTED) {
         return r;
     }
     err_clear(reterr);

@@ -61,7 +61,7 @@ static void on_reply(void *data, const char *key, const struct v3_reply *reply)
     a->logged = reply->outcome;
     if (reply->outcome == V3_OK) {
         log_info("the store takes announcements again");
-    } else if (key != NULL && strstr(reply->error, err_text(DECREE_EPERMISSION_DENIED)) != NULL) {
+    } else if (key != NULL && reply->code == DECREE_EPERMISSION_DENIED) {
         log_denial(a, key);
     } else if (reply->outcome == V3_REFUSED) {
         log_error("cannot announce: %s", reply->error);

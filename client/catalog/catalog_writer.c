@@ -119,7 +119,7 @@ static void on_written(void *data, const struct v3_reply *reply)
         told = (struct v3_reply){
             V3_UNREACHABLE, .error = w->guard.trouble, .reason = w->guard.trouble};
     }
-    if (told.outcome == V3_REFUSED && strstr(told.error, err_text(DECREE_ELEASE_NOT_FOUND))) {
+    if (told.outcome == V3_REFUSED && told.code == DECREE_ELEASE_NOT_FOUND) {
         w->lease = e->value != NULL ? 0 : w->lease;
         told.outcome = V3_UNREACHABLE;
     }

@@ -7,16 +7,14 @@
 #include "plan_keys.h"
 #include "sync_impl.h"
 
-bool sync_is_denial(const char *error)
+static bool is_denial(const char *error)
 {
-    return strstr(error, err_text(DECREE_EPERMISSION_DENIED)) != NULL;
+    return v3_error_code(error) == DECREE_EPERMISSION_DENIED;
 }
 
-enum sync_contact sync_contact_of(const char *error)
+enum sync_contact sync_contact_of(int code)
 {
-    return strstr(error, err_text(DECREE_EUSER_EMPTY)) != NULL ||
-            strstr(error, err_text(DECREE_EAUTH_FAILED)) != NULL ||
-            strstr(error, err_text(DECREE_ECERT_REVOKED)) != NULL
+    return code == DECREE_EUSER_EMPTY || code == DECREE_EAUTH_FAILED || code == DECREE_ECERT_REVOKED
         ? SYNC_REFUSED
         : SYNC_SILENT;
 }
@@ -31,10 +29,10 @@ static void set_contact(struct sync *s, enum sync_contact contact, const char *e
 
 void sync_tell_error(struct sync *s, const char *error)
 {
-    if (sync_is_denial(error)) {
+    if (is_denial(error)) {
         s->handler.on_denied(s->data);
     } else {
-        set_contact(s, sync_contact_of(error), error);
+        set_contact(s, sync_contact_of(v3_error_code(error)), error);
     }
 }
 
@@ -124,13 +122,13 @@ static void on_end(void *data, const char *error)
     struct sync *s = data;
 
     /* A denial names no key. If the next watch is denied too, a region is the reason. */
-    s->skips_plans = watches_plans(s) && sync_is_denial(error);
+    s->skips_plans = watches_plans(s) && is_denial(error);
     if (s->skips_plans) {
         s->watch = v3_watch_close(s->watch);
         open_watch(s);
         return;
     }
-    if (s->state == SYNC_OPENING || sync_is_denial(error)) {
+    if (s->state == SYNC_OPENING || is_denial(error)) {
         sync_tell_error(s, error);
     }
     sync_pause(s, error);

@@ -86,9 +86,7 @@ bool sync_is_following(const struct sync *s);
 /* A read is under way, and the store has either not failed yet, or has sent a part of it. */
 bool sync_is_reading(const struct sync *s);
 
-/* Both judge the text of an error: a canceled watch has no code. A denial means that a right for
- * some key is missing. Any other error means SYNC_SILENT or SYNC_REFUSED. */
-bool sync_is_denial(const char *error);
-enum sync_contact sync_contact_of(const char *error);
+/* SYNC_SILENT or SYNC_REFUSED, for the code of a failure other than a denial. */
+enum sync_contact sync_contact_of(int code);
 
 #endif

@@ -80,7 +80,7 @@ static void on_probe(void *data, const struct v3_reply *reply)
         r->is_asked = false;
     }
     if (reply->outcome != V3_OK) { /* events may wait for this answer */
-        if (sync_is_denial(reply->error)) {
+        if (reply->code == DECREE_EPERMISSION_DENIED) {
             s->handler.on_denied(s->data);
         }
         (void)uv_timer_start(&s->probe_timer, sync_on_probe_timer, SYNC_BACKOFF_MAX_MS, 0);

@@ -85,7 +85,7 @@ static bool shrink_page(struct sync *s, const struct v3_reply *reply)
     bool is_too_large = reply->outcome == V3_REFUSED &&
         (reply->grpc_code == 0 || reply->grpc_code == GRPC_RESOURCE_EXHAUSTED);
 
-    if (ranges > 1 && strstr(reply->error, err_text(DECREE_ETOO_MANY_OPS)) != NULL) {
+    if (ranges > 1 && reply->code == DECREE_ETOO_MANY_OPS) {
         s->page_ranges = s->ranges_max = ranges / 2; /* etcd's --max-txn-ops */
         return true;
     }

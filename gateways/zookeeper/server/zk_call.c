@@ -18,8 +18,7 @@ static enum zk_error error_of(const struct v3_reply *reply)
         return ZK_NO_AUTH;
     case GRPC_INVALID_ARGUMENT:
     case GRPC_RESOURCE_EXHAUSTED:
-        return strstr(reply->error, err_text(DECREE_ENO_SPACE)) != NULL ? ZK_SYSTEM_ERROR
-                                                                        : ZK_BAD_ARGUMENTS;
+        return reply->code == DECREE_ENO_SPACE ? ZK_SYSTEM_ERROR : ZK_BAD_ARGUMENTS;
     default:
         return ZK_OK;
     }
@@ -27,9 +26,8 @@ static enum zk_error error_of(const struct v3_reply *reply)
 
 static void take_failure(struct zk_session *s, const struct v3_reply *reply)
 {
-    bool may_repeat = reply->outcome == V3_UNREACHABLE
-        ? !reply->maybe_done
-        : strstr(reply->error, err_text(DECREE_ETOO_MANY_REQUESTS)) != NULL;
+    bool may_repeat = reply->outcome == V3_UNREACHABLE ? !reply->maybe_done
+                                                       : reply->code == DECREE_ETOO_MANY_REQUESTS;
 
     s->server->counts.store_failures++;
     if (s->phase == WRITING && may_repeat) {

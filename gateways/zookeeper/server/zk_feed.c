@@ -102,7 +102,7 @@ static void interrupt(struct zk_feed *f, const char *why)
     static const struct backoff backoff = {50, 1000}; /* short, since sessions wait */
     _cleanup_free_ char *before = f->trouble;
 
-    if (strstr(why, err_text(DECREE_EPERMISSION_DENIED)) != NULL) {
+    if (v3_error_code(why) == DECREE_EPERMISSION_DENIED) {
         f->trouble = xasprintf(
             "permission denied: let this user read and write %s and " ZK_MARKERS, f->tree->prefix);
     } else {
