@@ -41,6 +41,7 @@ int service_ini_begin_job(struct parser *p, const char *name)
     p->file->job = xmalloc(sizeof(*p->file->job));
     *p->file->job = (struct service_job){
         .name = group != NULL ? xasprintf("%s.%s", group, name) : xstrdup(name), .n_refs = 1};
+    service_ini_note_release(p, "a section [job]", "0.4.0");
     return 0;
 }
 

@@ -21,6 +21,7 @@ int service_ini_begin_unit(struct parser *p, const char *name)
             "app.service, or a drop-in such as nginx.service.d/limits.conf; this is '%s'",
             name);
     }
+    service_ini_note_release(p, "a section [unit]", "0.4.0");
     f->makes_dir = true;
     return service_file_set_dest(f, dest) < 0 ? fail(p, "the name of the drop-in is too long") : 0;
 }

@@ -5,7 +5,6 @@
 #include "shape.h"
 #include "site.h"
 #include "survey.h"
-#include "unit_job.h"
 #include "v3.h"
 
 static void note(struct site_news *news, bool is_misread, char *text_consume)
@@ -55,15 +54,6 @@ static void note_services(struct site_news *news, const struct site_group *g)
     for (size_t i = 0; i < g->config->n; i++) {
         const struct service *s = g->config->services[i];
 
-        if (service_has_conditions(s)) {
-            note(news, false, xasprintf("when (%s/conf.d/%s.conf)", s->group, s->name));
-        }
-        if (s->announce.drain_ms != 0) {
-            note(news, false, xasprintf("drain (%s/conf.d/%s.conf)", s->group, s->name));
-        }
-        if (s->restart.argv != NULL && !unit_job_is_named(s->restart.argv[0])) {
-            note(news, false, xasprintf("restart (%s/conf.d/%s.conf)", s->group, s->name));
-        }
         for (size_t k = 0; k < s->n_files; k++) {
             note_file(news, s, &s->files[k]);
         }
@@ -104,20 +94,11 @@ static const char *function_of_0_4(const struct template *t)
     return template_calls(t, "md5sum") ? "the function md5sum" : NULL;
 }
 
-/* Returns the name of a feature of release 0.4.0, or NULL. */
+/* Returns the name of a feature of release 0.4.0 which has no option of its own, or NULL. */
 static const char *feature_of_0_4(const struct service *s, const struct service_file *f)
 {
-    if (s->proxy.pidfile != NULL || s->proxy.socket != NULL) {
-        return s->proxy.socket != NULL ? "update" : "pidfile";
-    }
     if (f->tree != NULL && f->kind == FILE_LINK) {
         return "a link in a tree";
-    }
-    if (f->job != NULL) {
-        return "a section [job]";
-    }
-    if (f->unit != NULL) {
-        return "[unit]";
     }
     if (f->is_shadowed) {
         return "a section for a file of a tree";
@@ -166,6 +147,16 @@ static void note_references_of_0_4(struct site_news *news, const struct site *s,
     }
 }
 
+static void note_options(struct site_news *news, const struct service *s, const char *release)
+{
+    const struct service_feature *f = &s->newest;
+
+    if (news->text == NULL && f->release != NULL && strverscmp(release, f->release) < 0) {
+        news->text = xasprintf("%s (%s/conf.d/%s.conf:%d)", f->name, s->group, s->name, f->line);
+        news->release = f->release;
+    }
+}
+
 struct site_news site_find_news(
     const struct site *s, const char *host, const char *release, const json_t *groups)
 {
@@ -174,6 +165,9 @@ struct site_news site_find_news(
     v3_for_each (name, groups) {
         const struct site_group *g = site_find_group(s, json_string_value(name));
 
+        for (size_t i = 0; g != NULL && i < g->config->n; i++) {
+            note_options(&news, g->config->services[i], release);
+        }
         if (g == NULL || strverscmp(release, "0.4.0") >= 0) {
             continue;
         }
