@@ -12,12 +12,13 @@
 
 const struct command cmd_help = {
     .name = "help",
-    .usage = "[GROUP] [COMMAND]",
-    .summary = "list the commands, or explain a command",
+    .usage = "[TOPIC] [COMMAND]",
+    .summary = "list the commands of a topic or all, or explain a command",
 };
 
 const struct command_row commands[] = {
     {.heading = "Deploy a site",
+        .topic = "deploy",
         .command = &cmd_apply,
         .examples = "decree apply site/\n"
                     "decree apply site/ --dry-run --diff web1\n"
@@ -44,6 +45,7 @@ const struct command_row commands[] = {
     {.command = &cmd_unpause, .examples = "decree unpause\ndecree unpause --group web\n"},
 
     {.heading = "See what the hosts do",
+        .topic = "inspect",
         .command = &cmd_hosts,
         .examples = "decree hosts\ndecree hosts 'web*' --state refused,down\n"
                     "decree hosts --limit 10\n"},
@@ -57,6 +59,7 @@ const struct command_row commands[] = {
     {.command = &cmd_rollout_abort, .examples = "decree rollout abort nginx\n"},
 
     {.heading = "Add and remove hosts",
+        .topic = "join",
         .command = &cmd_token_create,
         .examples = "decree token create --agent --group web\ndecree token create --for ann\n"},
     {.command = &cmd_token_list, .examples = "decree token list\n"},
@@ -72,6 +75,7 @@ const struct command_row commands[] = {
         .examples = "decree hosts forget web7\ndecree hosts forget --state silent\n"},
 
     {.heading = "Read and write keys",
+        .topic = "keys",
         .command = &cmd_put,
         .examples = "decree put /web/port 8080 --wait\ndecree put /web/tls/key --file key.pem\n"},
     {.command = &cmd_get, .examples = "decree get --prefix /web/\n"},
@@ -97,7 +101,7 @@ const struct command_row commands[] = {
     {.command = &cmd_lease_timetolive},
     {.command = &cmd_lease_list},
 
-    {.heading = "Coordinate programs", .command = &cmd_announce},
+    {.heading = "Coordinate programs", .topic = "coordinate", .command = &cmd_announce},
     {.command = &cmd_catalog},
     {.command = &cmd_catalog_allow},
     {.command = &cmd_lock},
@@ -107,7 +111,7 @@ const struct command_row commands[] = {
     {.command = &cmd_once},
     {.command = &cmd_jobs},
 
-    {.heading = "Run the cluster", .command = &cmd_status},
+    {.heading = "Run the cluster", .topic = "cluster", .command = &cmd_status},
     {.command = &cmd_backup_save},
     {.command = &cmd_backup_status},
     {.command = &cmd_backup_restore},
@@ -128,7 +132,7 @@ const struct command_row commands[] = {
     {.command = &cmd_defrag},
     {.command = &cmd_log_level},
 
-    {.heading = "Users and permissions", .command = &cmd_login},
+    {.heading = "Users and permissions", .topic = "access", .command = &cmd_login},
     {.command = &cmd_program_add},
     {.command = &cmd_user_add},
     {.command = &cmd_user_delete},

@@ -9,6 +9,7 @@ struct command_row {
     const struct command *command;
     const char *examples; /* command lines, each ended by a newline; or NULL */
     const char *heading;  /* begins a section of the help; else NULL */
+    const char *topic;    /* the name of this section for `decree help`; or NULL */
 };
 
 /* The last row has no command. */

@@ -25,7 +25,7 @@ static const char *other_name(const char *word)
     static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
         {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
         {"endpoint", "status"}, {"restore", "backup restore"}, {"rollback", "site revert"},
-        {"deploy", "apply"}, {"resume", "unpause"}};
+        {"deploy", "apply"}, {"resume", "unpause"}, {"init", "site init"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {

@@ -8,6 +8,8 @@
 #include "alloc.h"
 #include "command_table.h"
 
+#define HELP_ALL "all"
+
 static void print_flags(const char *title, const struct command *command, flag_set flags)
 {
     (void)printf("\n%s:\n", title);
@@ -27,6 +29,47 @@ static void print_flags(const char *title, const struct command *command, flag_s
 static void print_summary(const struct command *command)
 {
     (void)printf("  %-22s  %s\n", command->name, command->summary);
+}
+
+/* It fits a terminal of 24 lines and 80 columns. */
+static void print_daily_commands(void)
+{
+    (void)printf("decree: deploy configuration files to many hosts, with canaries and rollback\n\n"
+                 "Daily commands:\n"
+                 "  site init DIR   start a site; --from /etc/nginx copies a server's files\n"
+                 "  site check DIR  find its mistakes, without a cluster\n"
+                 "  apply DIR       test it on the hosts, and make it live on all or on none\n"
+                 "  site log        list the last applies\n"
+                 "  site revert     roll back to the last version that worked\n"
+                 "  status          show whether the store, the hosts and the jobs are well\n"
+                 "  hosts           list the hosts with their states\n"
+                 "  why             show why a host has refused a change\n"
+                 "  jobs            show the last and the next run of each job\n\n"
+                 "More with \"decree help COMMAND\", or with one of these topics:\n");
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        if (row->topic != NULL) {
+            (void)printf("  %-14s  %s\n", row->topic, row->heading);
+        }
+    }
+    (void)printf("  %-14s  All commands, their common flags, and the exit codes\n", HELP_ALL);
+}
+
+/* Returns false if there is no such topic. */
+static bool print_topic(const char *topic)
+{
+    const struct command_row *row = commands;
+
+    while (row->command != NULL && (row->topic == NULL || strcmp(row->topic, topic) != 0)) {
+        row++;
+    }
+    if (row->command == NULL) {
+        return false;
+    }
+    (void)printf("%s:\n", row->heading);
+    do {
+        print_summary(row++->command);
+    } while (row->command != NULL && row->heading == NULL);
+    return true;
 }
 
 static void print_program(void)
@@ -88,7 +131,7 @@ static void print_examples(const struct command *command)
 void help_print(const struct command *command)
 {
     if (command == NULL) {
-        print_program();
+        (isatty(STDOUT_FILENO) == 1 ? print_daily_commands : print_program)();
         return;
     }
     (void)printf("decree %s: %s\n\nUsage: decree %s%s%s\n", command->name, command->summary,
@@ -115,7 +158,9 @@ int help_explain(int n, char *const *words)
         help_print(row != NULL ? row->command : NULL);
     } else if (n == 1 && command_group_exists(words[0])) {
         print_group(words[0]);
-    } else {
+    } else if (n == 1 && strcmp(words[0], HELP_ALL) == 0) {
+        print_program();
+    } else if (n > 1 || !print_topic(words[0])) {
         (void)fprintf(stderr, "decree: there is no command \"%s\"; see decree help\n", words[0]);
         return EXIT_USAGE;
     }

@@ -2,9 +2,10 @@
 
 import pathlib
 import re
+import subprocess
 import unittest
 
-from cluster import TOP, decree
+from cluster import TOP, decree, program
 
 MAIN_JOB = ["Deploy a site", "See what the hosts do", "Add and remove hosts"]
 
@@ -27,6 +28,20 @@ class Help(unittest.TestCase):
         self.assertEqual(found[MAIN_JOB[0]][0], "apply")
         for name in (name for heading in MAIN_JOB for name in found[heading]):
             self.assertIn(f"\nExamples:\n  decree {name}", decree("help", *name.split()).stdout)
+
+    def test_a_terminal_gets_one_screen_whose_topics_lead_to_all_commands(self):
+        def at_terminal(words):
+            return subprocess.run(["script", "-qc", f"{program('decree')} {words}", "/dev/null"], stdin=subprocess.DEVNULL,
+                                  capture_output=True, text=True, check=False).stdout
+
+        screen, names = at_terminal("help"), {name for names in sections().values() for name in names}
+        self.assertEqual((at_terminal(""), at_terminal("help all")), (screen, decree("help").stdout))
+        self.assertLess(len(screen.splitlines()), 24)
+        self.assertLessEqual(max(map(len, screen.splitlines())), 80)
+        daily, topics = (re.findall(r"^  ([a-z ]+?)(?: DIR)?  ", part, re.M) for part in screen.split("topics:"))
+        self.assertLess(set(daily), names)
+        reached = {name for topic in topics[:-1] for name in re.findall(r"^  (.+?)  ", decree("help", topic).stdout, re.M)}
+        self.assertEqual(names - reached, {"help", "version"})
 
     def test_a_dry_run_that_runs_checks_says_so(self):
         for command in "apply", "site revert", "group add":
