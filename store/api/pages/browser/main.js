@@ -1,8 +1,7 @@
 // ---- views ----
 
-const OVERVIEW_HOSTS = 6, OVERVIEW_CHANGES = 3;
-const overviewView = () => [summaryPanel(), hostsPanel(OVERVIEW_HOSTS), jobsPanel(),
-  changesPanel("Latest changes", below(""), OVERVIEW_CHANGES), membersSection];
+const OVERVIEW_HOSTS = 6;
+const overviewView = () => [summaryPanel(), hostsPanel(OVERVIEW_HOSTS), jobsPanel(), membersSection];
 
 // By the name behind #: [its tab, the function that makes it].
 const VIEWS = {overview: ["overview", overviewView], site: ["site", siteView], version: ["site", versionView],
