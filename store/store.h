@@ -21,7 +21,7 @@ struct store;
 
 /* ---- kinds of calls ----
  *
- * CONTRIBUTING.md ("Add a request") lists all places that a new kind needs. */
+ * docs/internals/changing-the-store.md lists all places that a new kind needs. */
 
 /* What a caller needs while authentication is on. */
 enum store_right {

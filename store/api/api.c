@@ -1,5 +1,5 @@
 /* The API server as a whole: an HTTP server, and the list of its APIs. Only this file knows them
- * all. CONTRIBUTING.md ("Add an API") names the places for another API. */
+ * all. docs/internals/changing-the-store.md names the places for another API. */
 #include "api.h"
 
 #include "browser.h"
