@@ -1,4 +1,4 @@
-"""The templates of docs/guides/discovery.md, under the checks of a real HAProxy and a real nginx."""
+"""The templates of the guides, under the checks of a real HAProxy and a real nginx."""
 
 import json
 import subprocess
@@ -16,12 +16,12 @@ class Recipes(unittest.TestCase):
             for path, address in INSTANCES.items():
                 h.put(f"_decree/catalog/services/app/{path}",
                       json.dumps({"service": "app", "address": address, "port": 80, "leased": True}))
-            h.service("haproxy", "frontend f\n bind 127.0.0.1:1\n default_backend app\n" + commands("guides/discovery.md", "backend app"))
+            h.service("haproxy", commands("guides/proxies.md", "listen app"))
             h.service("nginx", f"pid {h.path('pid')}; events {{}} http {{ access_log off;\n" +
                       commands("guides/discovery.md", "upstream app") + "}\n")
             self.assertEqual(h.run("--once")[0], 0)
             for name, check in ("haproxy", "haproxy -c -f"), ("nginx", f"nginx -e {h.path('log')} -t -c"):
                 done = subprocess.run([*check.split(), h.dest(name)], capture_output=True, text=True, check=False)
                 self.assertEqual(done.returncode, 0, done.stderr)
-                self.assertEqual(h.read(f"out/{name}").count(":80"), len(INSTANCES))
+                self.assertEqual(h.read(f"out/{name}").replace(":8001", "").count(":80"), len(INSTANCES))
                 self.assertIn(" [2001:db8::1]:80", h.read(f"out/{name}"))
