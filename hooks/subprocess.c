@@ -42,6 +42,7 @@ int subprocess_run(
         (void)posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
         (void)posix_spawn_file_actions_adddup2(&actions, ends[1], STDERR_FILENO);
     }
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the prototype lacks const */
     rc = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ);
     (void)posix_spawn_file_actions_destroy(&actions);
     if (on_line != NULL) {

@@ -78,11 +78,14 @@ static void table_deinit(struct table *t)
     free(t->rows);
 }
 
+static int compare_with_row(const void *name, const void *row)
+{
+    return strcmp(name, ((const struct row *)row)->name);
+}
+
 static struct row *find(const struct table *t, const char *name)
 {
-    const struct row key = {.name = (char *)(uintptr_t)name};
-
-    return t->n > 0 ? bsearch(&key, t->rows, t->n, sizeof(*t->rows), by_name) : NULL;
+    return t->n > 0 ? bsearch(name, t->rows, t->n, sizeof(*t->rows), compare_with_row) : NULL;
 }
 
 /* ---- the memo ---- */
