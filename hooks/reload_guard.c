@@ -235,12 +235,24 @@ static enum reload_verdict end_proof(const struct proof *p)
 
 /* ---- the helper ---- */
 
+/* Lasting connections make systemd kill a stopping proxy, and its unit then counts as failed. After
+ * the timeout of a start, the unit has not been active. */
+static bool has_outlasted_stop(struct unit u)
+{
+    if (!unit_has(u, OF_SERVICE, "Result", "timeout")) {
+        return false;
+    }
+    return unit_number(u, OF_UNIT, "ActiveExitTimestampMonotonic", 't') >
+        unit_number(u, OF_UNIT, "InactiveExitTimestampMonotonic", 't');
+}
+
 static bool are_stopped(sd_bus *bus, const struct str_list *names)
 {
     for (size_t i = 0; i < names->n; i++) {
         const struct unit u = {bus, names->items[i]};
+        const bool is_stopped = unit_is_stopped(u) || has_outlasted_stop(u);
 
-        if (!unit_is_stopped(u) || unit_is_oneshot(u)) {
+        if (!is_stopped || unit_is_oneshot(u)) {
             return false;
         }
         if (unit_has(u, OF_UNIT, "LoadState", "not-found")) {
@@ -273,6 +285,16 @@ static void run_command(char *const *command)
     }
 }
 
+/* A script may do other work too. Its failure says nothing, since a stopped unit cannot reload. */
+static _noreturn_ void spare(char *const *command)
+{
+    if (unit_command_leaves_stopped(command)) {
+        (void)signal(SIGTERM, on_terminate);
+        (void)subprocess_run((const char *const *)command, NULL, NULL);
+    }
+    conclude(RELOAD_SPARED, "");
+}
+
 /* Returns the command. */
 static char *const *read_options(char *const *words, struct str_list options[OPTIONS])
 {
@@ -298,7 +320,7 @@ void reload_guard_main(char *const *words)
 
     if (sd_booted() > 0 && manager_open(&bus) == 0) {
         if (are_stopped(bus, &options[OPTION_SPARE])) {
-            conclude(RELOAD_SPARED, "");
+            spare(command);
         }
         for (size_t i = 0; i < options[OPTION_RESET].n; i++) {
             unit_reset_failed((struct unit){bus, options[OPTION_RESET].items[i]});

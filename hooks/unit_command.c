@@ -11,6 +11,7 @@
 
 struct findings {
     bool restarts;
+    bool names_service, may_start_service;
     unsigned verbs; /* their units are listed */
     struct str_list *units;
 };
@@ -34,13 +35,25 @@ static unsigned verb_of(const char *word)
     return names_find(uses, ARRAY_SIZE(uses), word) >= 0 ? UNIT_USES : 0;
 }
 
-static void note_unit(struct findings *f, unsigned verb, const char *name)
+static bool may_start(const char *word)
 {
+    static const char *const starts[] = {"start", "restart", "reload-or-restart", "force-reload"};
+
+    return names_find(starts, ARRAY_SIZE(starts), word) >= 0;
+}
+
+static void note_unit(struct findings *f, const char *word, const char *name)
+{
+    const unsigned verb = verb_of(word);
     _cleanup_free_ char *unit = unit_job_full_name(name);
     const char *kind = strrchr(unit, '.');
 
     if (verb == UNIT_RESTARTS && strcmp(kind, ".timer") != 0) {
         f->restarts = true;
+    }
+    if (verb != 0 && strcmp(kind, ".service") == 0) {
+        f->names_service = true;
+        f->may_start_service = f->may_start_service || may_start(word);
     }
     if ((verb & f->verbs) == 0) {
         return;
@@ -53,11 +66,11 @@ static void note_unit(struct findings *f, unsigned verb, const char *name)
 /* The units follow the verb, up to a redirection or a comment. */
 static void read_systemctl(struct findings *f, char *const *words, size_t n)
 {
-    unsigned verb = 0;
+    const char *verb = "";
 
     for (size_t i = 0; i < n && strpbrk(words[i], "<>#") == NULL; i++) {
-        if (verb == 0) {
-            verb = verb_of(words[i]);
+        if (verb_of(verb) == 0) {
+            verb = words[i];
         } else if (words[i][0] != '-') {
             note_unit(f, verb, words[i]);
         }
@@ -82,7 +95,7 @@ static void read_simple_command(struct findings *f, char *text)
             return;
         }
         if (strcmp(program, "service") == 0 && i + 2 < n) {
-            note_unit(f, verb_of(words[i + 2]), words[i + 1]);
+            note_unit(f, words[i + 2], words[i + 1]);
         }
     }
 }
@@ -96,7 +109,7 @@ static void read_command(struct findings *f, char *const *argv)
         return;
     }
     if (unit_job_is_named(argv[0]) && argv[1] != NULL) {
-        note_unit(f, verb_of(strchr(argv[0], ':') + 1), argv[1]);
+        note_unit(f, strchr(argv[0], ':') + 1, argv[1]);
         return;
     }
     for (; *argv != NULL; argv++) {
@@ -114,6 +127,14 @@ bool unit_command_restarts(char *const *argv)
 
     read_command(&f, argv);
     return f.restarts;
+}
+
+bool unit_command_leaves_stopped(char *const *argv)
+{
+    struct findings f = {0};
+
+    read_command(&f, argv);
+    return f.names_service && !f.may_start_service;
 }
 
 void unit_command_list_services(char *const *argv, struct str_list *units)

@@ -122,6 +122,23 @@ class Proof(FleetCase):
         self.first.run("systemctl start haproxy")
         self.expect_pages("three")
 
+    def test_a_proxy_stays_stopped_although_its_stop_has_timed_out(self):
+        self.begin("nginx", commands="reload = systemd:reload-or-restart nginx\nlive = /web/word\nmin_keys = /web/word 0")
+        self.first.write("/srv/half", "exec 3<>/dev/tcp/127.0.0.1/8080; echo 'GET / HTTP/1.1' >&3; curl -s 127.0.0.1:8080; systemctl stop nginx")
+        self.first.write("/etc/systemd/system/nginx.service.d/stop.conf", "[Service]\nTimeoutStopSec=1\n")
+        self.first.run("systemctl daemon-reload; bash /srv/half; decree put /web/word two")
+        self.assertIn("Failed with result 'timeout'", self.first.journal("-u nginx"))
+        wait(self.first, "journalctl -u decreed-agent | grep 'left its stopped unit alone'")
+        self.assertEqual(self.first.show("nginx", "MainPID"), "0")
+
+    def test_a_script_that_starts_nothing_runs_beside_a_stopped_proxy(self):
+        self.begin("nginx", commands="shell = yes\nreload = cp /etc/nginx/conf.d/a.conf /srv/copy && systemctl reload nginx\n"
+                                     "live = /web/word\nmin_keys = /web/word 0")
+        self.first.run("systemctl stop nginx; decree put /web/word two")
+        wait(self.first, "journalctl -u decreed-agent | grep 'left its stopped unit alone'")
+        self.first.run("! systemctl is-active nginx")
+        self.assertIn("two", self.first.run("cat /srv/copy").stdout)
+
 
 if __name__ == "__main__":
     unittest.main()
