@@ -7,11 +7,11 @@
 #include "change_edits.h"
 #include "change_end.h"
 #include "change_swap.h"
+#include "change_units.h"
 #include "file_origin.h"
 #include "given_up.h"
 #include "job_check.h"
 #include "tree.h"
-#include "unit_file.h"
 
 /* ---- what differs ---- */
 
@@ -90,17 +90,6 @@ static void list_originals(const struct service_record *r, struct tree *ret)
     }
 }
 
-/* Of a file which is not wanted: a false condition removes a unit. */
-static bool is_switched_off_unit(const struct change *c, const char *dest)
-{
-    for (size_t i = 0; !c->is_retired && i < c->s->n_files && unit_path_is_of_systemd(dest); i++) {
-        if (c->s->files[i].unit != NULL && strcmp(c->s->files[i].dest, dest) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
 static void add_removed(struct change *c)
 {
@@ -125,8 +114,8 @@ static void add_removed(struct change *c)
             LIST_ADD(c->removed, c->n_removed) = f;
             continue;
         }
-        is_off_unit = is_switched_off_unit(c, f->dest);
-        is_given_up = is_off_unit ? c->s->group != NULL : is_given_up_by_site(c, f, set);
+        is_off_unit = change_units_is_off(c, f);
+        is_given_up = c->s->group != NULL && (is_off_unit || is_given_up_by_site(c, f, set));
         if (is_given_up || is_off_unit || (set != NULL && set->kind != FILE_ABSENT)) {
             c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
             c->files[c->n++] = (struct change_file){.dest = f->dest,
@@ -367,6 +356,7 @@ static int compare(struct change *c, bool is_record_current, struct err *reterr)
             !c->is_proposed);
     c->repairs_drift = c->repairs_drift || c->repair_revision > c->record.revision;
     add_removed(c);
+    change_units_add_inherited(c);
     for (size_t i = 0; i < c->n; i++) {
         struct change_file *f = &c->files[i];
         int rc = look_or_skip(c, &d, f, reterr);

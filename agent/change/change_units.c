@@ -2,8 +2,70 @@
  * move to another service. */
 #include "change_units.h"
 
+#include "given_up.h"
 #include "unit_file.h"
 #include "unit_swap.h"
+
+/* ---- units to remove ---- */
+
+static bool has_mark(const char *path)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_(unit_file_deinit) struct unit_file file = {0};
+
+    (void)file_read(path, UNIT_FILE_BYTES_MAX, &text, NULL);
+    file = unit_file_parse(strbuf_bytes(&text));
+    return file.is_owned;
+}
+
+bool change_units_is_off(const struct change *c, const struct record_file *f)
+{
+    if (c->is_retired || !unit_path_is_of_systemd(f->dest)) {
+        return false;
+    }
+    for (size_t i = 0; i < c->s->n_files; i++) {
+        if (c->s->files[i].unit != NULL && strcmp(c->s->files[i].dest, f->dest) == 0) {
+            return true;
+        }
+    }
+    if (c->s->group != NULL || f->set[0] != '\0') {
+        return false;
+    }
+    return given_up_has(c->given_up, GIVEN_UP_FILE, f->dest) && has_mark(f->dest);
+}
+
+static bool is_inherited(const struct change *c, const struct service_file *section)
+{
+    if (section->unit == NULL || service_record_find(&c->record, section->dest) != NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        if (strcmp(c->files[i].dest, section->dest) == 0) {
+            return false;
+        }
+    }
+    return has_mark(section->dest);
+}
+
+void change_units_add_inherited(struct change *c)
+{
+    for (size_t i = 0; i < c->s->n_files && !c->is_retired; i++) {
+        if (!is_inherited(c, &c->s->files[i])) {
+            continue;
+        }
+        c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
+        c->files[c->n++] = (struct change_file){.dest = c->s->files[i].dest,
+            .set = "",
+            .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
+            .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
+            .is_plain = true,
+            .is_unit = true,
+            .is_lost = true,
+            .is_given_up = c->s->group != NULL};
+    }
+}
+
+/* ---- tasks ---- */
 
 /* Later puts have the same version, but are no part of its revert. */
 static bool is_revert(const struct change *c)

@@ -252,8 +252,11 @@ static bool goes_with_original(const struct change *c, struct change_file *f, st
 
 void file_origin_give_up(const struct change *c, const struct place_dir *d, struct change_file *f)
 {
-    const struct file_past past = past_of(c, f);
+    struct file_past past = past_of(c, f);
 
+    if (service_record_find(&c->record, f->dest) == NULL) { /* it comes from another service */
+        (void)load_past(c, f, &past);
+    }
     f->is_gone = !f->is_edited && goes_with_original(c, f, past);
     if (f->is_gone || (!f->is_edited && past.origin == FILE_CREATED)) {
         f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;

@@ -2,6 +2,7 @@
 #include "given_up.h"
 
 #include "replace.h"
+#include "unit_file.h"
 
 static bool matches(const char *dest, const char *path)
 {
@@ -56,6 +57,15 @@ struct buf *given_up_collect(const struct config_sources *from, const struct cla
         }
     }
     return all.len > 0 ? buf_copy(strbuf_bytes(&all)) : NULL;
+}
+
+struct buf *given_up_local_units(const struct claims *claims)
+{
+    _cleanup_strbuf_ struct strbuf all = {0};
+
+    strbuf_append_str(&all, GIVEN_UP_FILE " " UNIT_FILE_DIRECTORY "\n");
+    add_claimed(&all, UNIT_FILE_DIRECTORY, claims);
+    return buf_copy(strbuf_bytes(&all));
 }
 
 uint64_t given_up_digest_of_gone(const struct buf *list)

@@ -17,6 +17,8 @@
 
 /* The lines of all bundles for this host, without the files that a service claims; or NULL. */
 struct buf *given_up_collect(const struct config_sources *from, const struct claims *claims);
+/* The list for local services, which have no versions: all unit files without a claim. */
+struct buf *given_up_local_units(const struct claims *claims);
 /* A digest of the lines `gone`; 0 without such lines. */
 uint64_t given_up_digest_of_gone(const struct buf *list);
 /* list may be NULL. The dest of a set matches all its members, and a dest that ends with a slash

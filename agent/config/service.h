@@ -184,7 +184,7 @@ struct service {
     char *when;      /* owned; the full key of its condition, or NULL */
     bool is_off;     /* the condition is false on this host, or not yet known. Its runner sets it */
     struct host_facts *host;    /* owned; may be NULL */
-    struct buf *given_up;       /* of a service from the store (given_up.h); a reference, or NULL */
+    struct buf *given_up;       /* see given_up.h; a reference, or NULL */
     struct service_file *files; /* owned, at least one */
     size_t n_files;
     char **scopes; /* all that the agent follows for it: sorted, none within another; may be none */

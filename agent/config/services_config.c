@@ -214,6 +214,18 @@ static void load_bundle(
     }
 }
 
+static void give_up_local_units(struct services_config *c)
+{
+    struct buf *list = given_up_local_units(&c->claims);
+
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->services[i]->group == NULL) {
+            c->services[i]->given_up = buf_ref(list);
+        }
+    }
+    (void)buf_unref(list);
+}
+
 int services_config_load(
     const struct config_sources *from, struct services_config *ret, struct err *reterr)
 {
@@ -225,6 +237,10 @@ int services_config_load(
         load_bundle(from, &from->bundles[i], ret);
     }
     config_settle(ret);
+    /* A section may have moved into a service file which is wrong, or was not read. */
+    if (ret->n_faults == 0 && from->only == NULL) {
+        give_up_local_units(ret);
+    }
     ret->given_up = from->n_bundles > 0 ? given_up_collect(from, &ret->claims) : NULL;
     for (size_t i = 0; i < ret->n && ret->given_up != NULL; i++) {
         struct service *s = ret->services[i];

@@ -265,6 +265,19 @@ static void add_service(struct proposal *p, const struct service *s)
     }
 }
 
+/* Such a service would put its own file back while the other service holds the version. */
+static bool hands_over_unit(const struct services_config *c, const struct service *s)
+{
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        const struct claim *claim = f->unit != NULL ? claims_find(&c->claims, f->dest) : NULL;
+
+        if (claim != NULL && strcmp(claim->service, s->name) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* c: the proposed site, which takes the place of the present services from the store; or NULL. */
 static void add_present_services(struct proposal *p, const struct services_config *c)
 {
@@ -281,6 +294,8 @@ static void add_present_services(struct proposal *p, const struct services_confi
             if (p->given_up != NULL && is_wanted(p, s, true)) {
                 LIST_ADD(p->services, p->n) = (struct proposed_service){service_ref(s), true, true};
             }
+        } else if (hands_over_unit(c, s)) {
+            LIST_ADD(p->leaving, p->n_leaving) = xstrdup(s->name);
         }
     }
     go_on(p, read_values, 0);

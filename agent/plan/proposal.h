@@ -43,7 +43,7 @@ struct proposal {
     struct host_site site; /* empty without proposed bundles */
     struct buf *given_up;  /* or NULL */
     json_t *reader;        /* SITE_PROPOSED_READER; or NULL */
-    char **leaving;        /* the present services that the proposal lacks */
+    char **leaving;        /* present services which go, or give a unit to another service */
     size_t n_leaving;
 
     /* Private. */

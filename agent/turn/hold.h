@@ -23,7 +23,7 @@
 enum hold_role {
     HOLD_CHANGES,
     HOLD_RESTARTS,
-    HOLD_RESTS, /* the version lacks this service, and may give its files to another */
+    HOLD_RESTS, /* the version may give files of this service to another service */
 };
 
 enum hold_goal {

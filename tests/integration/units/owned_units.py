@@ -103,6 +103,44 @@ class Units(FleetCase):
         self.first.run(f"timeout 30 sh -c 'echo done >/run/gate'; ! find {UNITS} | grep job")
         wait(self.first, "grep done /srv/runs")
 
+    def test_a_section_moves_while_its_condition_turns_false(self):
+        self.apply(owned({"app.service": sleeps(901), "b.service": sleeps(902)}))
+        moved = {**owned({"b.service": sleeps(902)}), **owned({"app.service": sleeps(901)}, "when = /on\n", "other")}
+        self.assertRegex(self.apply({**moved, "values.yaml": "'on': false\n"}, **REFUSED), "stop +app.service")
+        self.assertEqual(self.state(), ["enabled", "901"])
+        self.assertNotIn("by hand", self.apply({}, "--strict"))
+        self.assertEqual(self.state(), [])
+        self.decree("site revert 2 --yes")
+        self.assertEqual(self.state(), ["enabled", "901"])
+
+    def test_a_local_service_removes_the_unit_of_a_removed_section(self):
+        def configure(**services):
+            for name, text in services.items():
+                self.first.write(f"/etc/decree/conf.d/{name}.conf", text)
+            self.first.run("systemctl reload decreed-agent")
+
+        goes, moves = (f"[unit {name}.service]\nsrc = unit\n" for name in ("goes", "moves"))
+        stays = "[file f]\nsrc = unit\ndest = /srv/f\n"
+        others = f"[job night]\non = 2090-01-01\nrun = true\n[file p]\nsrc = unit\ndest = {UNITS}/plain.service\n"
+        self.first.write("/etc/decree/templates/unit", sleeps(901))
+        configure(a=goes + moves + stays + others)
+        wait(self.first, "journalctl -u decreed-agent | grep 'reloaded service=a '")
+        pid = self.first.show("moves", "MainPID")
+        configure(a=stays, b=moves)
+        wait(self.first, f"! find {UNITS} | grep -e goes -e night")
+        self.assertEqual((self.state("goes"), self.first.show("night.timer", "ActiveState")), ([], "inactive"))
+        self.assertEqual((self.state("moves"), self.first.show("moves", "MainPID")), (["enabled", "901"], pid))
+        self.first.run(f"test -e {UNITS}/plain.service")
+
+    def test_a_crash_of_the_agent_leaves_no_unit_with_an_untested_version(self):
+        crash = "/bin/sh -c 'if rm /run/crash; then systemctl kill -s KILL decreed-agent; fi'"
+        self.apply(owned({"app.service": sleeps(901), "b.service": sleeps(902, f"ExecStop={crash}\n{INSTALL}")}))
+        for units in {"app.service": sleeps(903)}, {"app.service": sleeps(903), "b.service": sleeps(904)}:
+            self.first.run("touch /run/crash")
+            self.apply(owned(units), **REFUSED)
+            until(60, "the previous units run", lambda: self.state() + self.state("b") == ["enabled", "901", "enabled", "902"])
+            self.first.run("test ! -e /run/crash")
+
     def test_fifty_units_cost_one_daemon_reload(self):
         def count():
             return len(re.findall(r"Reloading\.", self.first.journal("_PID=1")))
