@@ -1,6 +1,6 @@
 # Who changed what and when, on this member's disk.
 decree_library(journal
-    SOURCES journal.c journal_record.c journal_ring.c journal_search.c
+    SOURCES journal.c journal_orders.c journal_record.c journal_ring.c journal_search.c
     LIBS decree_request PkgConfig::UV)
 
 decree_unit_test(journal LIBS decree_journal)

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 #include "file.h"
-#include "journal_search.h"
+#include "journal_orders.h"
 #include "list.h"
 #include "log.h"
 #include "thread.h"
@@ -166,12 +166,16 @@ static void write_file(struct journal *j, enum journal_section section)
     f->owes_gap = f->owes_gap || (err < 0 && records.len != 0);
 }
 
-static void search_file(const struct file *f, struct journal_query *q)
+static void search_file(const struct journal *j, struct journal_query *q)
 {
+    const struct file *f = &j->files[q->filter.section];
+
     if (q->filter.cursor == 0 && (f->owes_gap || f->ring.fd < 0)) {
         add_error_gap(&q->found);
     }
-    q->cursor = journal_search(&f->ring, &q->filter, &q->found);
+    q->cursor = q->filter.section == JOURNAL_STATUS
+        ? journal_search_with_orders(&f->ring, &j->files[JOURNAL_ADMIN].ring, &q->filter, &q->found)
+        : journal_search(&f->ring, &q->filter, &q->found);
 }
 
 static void *work(void *data)
@@ -187,7 +191,7 @@ static void *work(void *data)
             write_file(j, s);
         }
         if (j->job.query != NULL) {
-            search_file(&j->files[j->job.query->filter.section], j->job.query);
+            search_file(j, j->job.query);
         }
         is_last = j->job.is_last;
         (void)sem_post(&j->done);
@@ -303,18 +307,14 @@ void journal_applied(struct journal *j, uint64_t index)
     mark_dirty(j);
 }
 
-void journal_add(
+static void enqueue(
     struct journal *j, enum journal_section section, uint64_t index, const struct journal_record *r)
 {
     struct queue *q = &j->queues[section];
     size_t share = (size_t)QUEUE_BYTES_MAX / 8 * sections[section].eighths;
 
-    if (index != 0) {
-        journal_expect(j, index);
-        j->at.step++;
-        if (!journal_place_is_after(j->at, q->known)) {
-            return;
-        }
+    if (index != 0 && !journal_place_is_after(j->at, q->known)) {
+        return;
     }
     if (q->records.len < share) {
         journal_record_encode(r, index != 0 ? j->at : nowhere, &q->records);
@@ -331,6 +331,19 @@ void journal_add(
     /* The thread is still busy. A queue that grew step by step would copy megabytes at once. */
     if (q->records.len >= BATCH_BYTES && q->records.cap < share) {
         (void)strbuf_reserve(&q->records, share - q->records.len + 2 * JOURNAL_RECORD_BYTES_MAX);
+    }
+}
+
+void journal_add(
+    struct journal *j, enum journal_section section, uint64_t index, const struct journal_record *r)
+{
+    if (index != 0) {
+        journal_expect(j, index);
+        j->at.step++;
+    }
+    enqueue(j, section, index, r);
+    if (section == JOURNAL_STATUS && journal_is_order(r->fields[JOURNAL_KEY])) {
+        enqueue(j, JOURNAL_ADMIN, index, r);
     }
 }
 

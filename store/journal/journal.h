@@ -22,7 +22,7 @@
 enum journal_section {
     JOURNAL_KEYS,     /* changes of keys */
     JOURNAL_STATUS,   /* changes of keys below _decree/, where agents report */
-    JOURNAL_ADMIN,    /* changes of users, roles and members */
+    JOURNAL_ADMIN,    /* changes of users, roles and members; copies, see journal_orders.h */
     JOURNAL_REFUSALS, /* by this member */
     JOURNAL_SECTIONS
 };
@@ -68,6 +68,7 @@ struct journal_filter {
     struct bytes key, range_end; /* as in a range request; an empty key matches all records */
     uint64_t limit;              /* of records; 0: as many as fit into an answer */
     uint64_t cursor;             /* of the previous answer; 0: begin with the newest record */
+    struct journal_place copies_before; /* private; if set, only earlier copies of orders match */
 };
 
 /* records: for journal_record_decode, the newest first, valid during the callback. cursor: 0 at the

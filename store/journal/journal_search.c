@@ -30,6 +30,19 @@ static bool matches(const struct journal_filter *filter, const struct journal_re
     return key_range_contains(&range, key);
 }
 
+/* Of the records in JOURNAL_ADMIN, only a copy has both a revision and one of Decree's own keys. */
+static bool is_of_section(
+    const struct journal_filter *filter, const struct journal_record *r, struct journal_place place)
+{
+    const bool is_status = r->revision != 0 && journal_record_has(r, JOURNAL_KEY) &&
+        journal_section_of(r->fields[JOURNAL_KEY]) == JOURNAL_STATUS;
+
+    if (filter->copies_before.index != 0) {
+        return is_status && journal_place_is_after(filter->copies_before, place);
+    }
+    return filter->section != JOURNAL_ADMIN || !is_status;
+}
+
 struct search {
     const struct journal_ring *ring;
     const struct journal_filter *filter;
@@ -54,12 +67,15 @@ static size_t search_page(struct search *s, uint64_t number, size_t count)
     while (n < count && dec_left(&d) != 0) {
         const uint8_t *start = d.p;
         struct journal_record r;
+        bool is_hit;
 
         if (!journal_record_decode(&d, &r)) {
             is_intact = false;
             break;
         }
-        hits[n++] = matches(s->filter, &r) ? start : NULL;
+        is_hit =
+            is_of_section(s->filter, &r, journal_record_place(start)) && matches(s->filter, &r);
+        hits[n++] = is_hit ? start : NULL;
     }
     if (!is_intact && count == ALL) {
         add_gap(s, "a page of the journal is torn or corrupt");
