@@ -7,6 +7,8 @@
  *     VERSIONS_UNWRITTEN TIME    the record of an apply that has written nothing, or still runs
  *     VERSIONS_RESTARTS TIME     the same for `decree restart`
  *     VERSIONS_REPORTS TIME …    the diff of each record, and its results (fleet/apply_report.h)
+ *     VERSIONS_SECRETS           empty; written with each version that changes a secret. A revert
+ *                                needs the history before it, so compaction for bytes spares it
  *     VERSIONS_UNDO              the page of release 0.2.0 reverts with this transaction
  *
  * Earlier releases take the newest entry of VERSIONS_LOG for the present version, so all other
@@ -28,6 +30,7 @@
 #define VERSIONS_REPORTS SITE_VERSIONS "reports/"
 #define VERSIONS_REPORT_DIFF "/diff"
 #define VERSIONS_REPORT_HOSTS "/hosts"
+#define VERSIONS_SECRETS SITE_VERSIONS "secrets"
 #define VERSIONS_UNDO SITE_VERSIONS "undo"
 
 enum { VERSIONS_KEPT = 20 }; /* in each list */

@@ -226,6 +226,17 @@ int apply_check_unchanged(struct apply *a)
     return check_unchanged(a, &unused);
 }
 
+static bool changes_secret(const struct apply *a)
+{
+    for (const struct tree_entry *e = a->writes.entries; e < a->writes.entries + a->writes.n; e++) {
+        if (tree_find(&a->last.secrets.values, e->key) != NULL ||
+            tree_find(&a->secrets.supplied.values, e->key) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void add_findings(const struct apply *a, json_t *list)
 {
     const struct version_record *oldest =
@@ -243,6 +254,9 @@ static void add_findings(const struct apply *a, json_t *list)
     }
     if (a->head->number != 0) {
         add_text(list, outcome_key(a->head->number), version_outcome_names[a->head->outcome]);
+    }
+    if (a->head->number != 0 && changes_secret(a)) {
+        add_text(list, xstrdup(VERSIONS_SECRETS), "");
     }
     add_text(list, unwritten_key(a->record.time_ms), NULL);
 }

@@ -12,15 +12,20 @@
  *
  * Only the first limit spares the last accepted revision of a rollout (fleet_keys.h). Agents write
  * that number, so the member measures its age by itself. Beyond a day, only a rollout that still
- * has hosts counts. */
+ * has hosts counts.
+ *
+ * The reports of a large fleet fill the share of bytes within a few applies. So the second limit
+ * spares the secrets before the last version that has changed any, up to a larger share. */
 #include "alarm_rules.h"
 #include "fleet_keys.h"
 #include "proposals.h"
 #include "retention.h"
+#include "version_keys.h"
 
 enum {
     SAY_MS = 60 * 1000,    /* between two lines about bytes: a busy store compacts often */
     STEP_PARTS = 8,        /* a compaction for bytes leaves this part of the share free */
+    SECRETS_SHARES = 8,    /* half of the free quota */
     DIGITS_MAX = 18,       /* fit in an int64_t */
     ROLLOUT_VISITS = 4096, /* versions of records in one look: less than a millisecond */
     HOST_VISITS = 64,      /* after so many hosts that have left, a rollout counts as having more */
@@ -185,15 +190,36 @@ static void tick(struct store *s)
     }
 }
 
+/* Lowers the goal to the revision from which a revert takes its secrets. */
+static int64_t spare_secrets(struct store *s, int64_t goal)
+{
+    const struct range_request mark = {.key = BYTES_LITERAL(VERSIONS_SECRETS)};
+    _cleanup_arena_ struct arena memory = {0};
+    struct range_reply found = {0};
+
+    (void)mvcc_range(s->mvcc, &mark, &memory, &found);
+    if (found.n_kvs == 0 || found.kvs[0].mod_revision <= mvcc_compacted(s->mvcc)) {
+        return goal;
+    }
+    return MIN(goal, found.kvs[0].mod_revision - 1);
+}
+
 static bool turn(struct store *s)
 {
     struct auto_compaction *x = s->auto_compaction;
     uint64_t history = history_bytes(s);
-    uint64_t max = retention_shares(&s->o.retention) *
-        retention_bytes_max(s->o.quota_bytes, mvcc_live_bytes(s->mvcc));
+    uint64_t share = retention_bytes_max(s->o.quota_bytes, mvcc_live_bytes(s->mvcc));
+    uint64_t max = retention_shares(&s->o.retention) * share;
+    int64_t goal_max = INT64_MAX;
 
     decree_assert(history <= mvcc_bytes(s->mvcc));
     if (history <= max || !may_compact(s)) {
+        return false;
+    }
+    if (history <= SECRETS_SHARES * share) {
+        goal_max = spare_secrets(s, goal_max);
+    }
+    if (goal_max <= mvcc_compacted(s->mvcc)) {
         return false;
     }
     MARK("history_fills_its_share");
@@ -207,7 +233,7 @@ static bool turn(struct store *s)
                                      : "",
             history, max, s->o.quota_bytes);
     }
-    compact(s, mvcc_compact_goal(s->mvcc, history - max + max / STEP_PARTS));
+    compact(s, MIN(goal_max, mvcc_compact_goal(s->mvcc, history - max + max / STEP_PARTS)));
     return false;
 }
 
