@@ -49,6 +49,7 @@ struct plan_question {
     const char *marks;     /* of secret keys */
     bool wants_control;    /* a failed check runs again with the current files */
     bool wants_progress;   /* a host with slow checks reports its progress */
+    bool is_patient;       /* ... and may do so less often */
     bool has_calls;        /* calls follow, so a host tests its health and keeps the proposal */
     bool tries_refused;    /* an earlier refusal of the same files does not fail the plan */
     bool is_revert;        /* no guard of a new version applies */

@@ -1,5 +1,5 @@
-/* A lease that nobody holds is not renewed. It serves further answers while it is young, so the
- * claim that follows a plan needs no second grant. */
+/* A lease without a holder serves further answers while it is young. An older lease is renewed
+ * first: a new lease would cost two entries in the log, for its grant and for its end. */
 #include "answer_key.h"
 
 #include "clock.h"
@@ -34,6 +34,7 @@ static void put(struct answer_sender *s)
     json_t *puts = json_array();
 
     s->used_lease = s->lease->id;
+    s->lease->has_further = s->lease->has_further || s->keys.n > 1;
     for (const struct tree_entry *e = s->keys.entries; e < s->keys.entries + s->keys.n; e++) {
         (void)json_array_append_new(puts, v3_put_operation(e->key, e->value, s->used_lease));
     }
@@ -54,9 +55,48 @@ static void on_granted(void *data, const struct v3_reply *reply)
     if (!has_usable_lease(s)) { /* else this lease ends unused */
         s->lease->id = v3_int(reply->body, "ID");
         s->lease->ttl_s = s->lease_s;
+        s->lease->has_further = false;
         s->lease->renewed_ms = s->sent_ms;
     }
     put(s);
+}
+
+static void grant(struct answer_sender *s)
+{
+    s->sent_ms = clock_boot_ms();
+    s->request = v3_post(s->lease->client, V3_READ, "/lease/grant",
+        json_pack("{s:i}", "TTL", s->lease_s), on_granted, s);
+}
+
+static bool can_renew(const struct answer_sender *s)
+{
+    const struct answer_lease *lease = s->lease;
+
+    if (lease->id == 0 || lease->has_further || lease->ttl_s != s->lease_s) {
+        return false;
+    }
+    return clock_boot_ms() - lease->renewed_ms < (uint64_t)lease->ttl_s * 1000;
+}
+
+static void on_renewed(void *data, const struct v3_reply *reply)
+{
+    struct answer_sender *s = data;
+
+    if (v3_int(json_object_get(reply->body, "result"), "TTL") <= 0 ||
+        s->lease->id != s->used_lease) {
+        grant(s);
+        return;
+    }
+    s->lease->renewed_ms = MAX(s->lease->renewed_ms, s->sent_ms);
+    put(s);
+}
+
+static void renew(struct answer_sender *s)
+{
+    s->sent_ms = clock_boot_ms();
+    s->used_lease = s->lease->id;
+    s->request = v3_post(s->lease->client, V3_READ, "/lease/keepalive",
+        json_pack("{s:o}", "ID", v3_from_int(s->used_lease)), on_renewed, s);
 }
 
 void answer_send(struct answer_sender *s, struct answer answer)
@@ -74,9 +114,7 @@ void answer_send(struct answer_sender *s, struct answer answer)
         put(s);
         return;
     }
-    s->sent_ms = clock_boot_ms();
-    s->request = v3_post(s->lease->client, V3_READ, "/lease/grant",
-        json_pack("{s:i}", "TTL", s->lease_s), on_granted, s);
+    (can_renew(s) ? renew : grant)(s);
 }
 
 bool answer_is_under_way(const struct answer_sender *s)

@@ -12,6 +12,7 @@ struct answer_lease {
     int64_t id; /* 0: none */
     int ttl_s;
     uint64_t renewed_ms; /* when its last grant or renewal was sent */
+    bool has_further;    /* keys, such as diffs; later answers must not keep these alive */
     bool is_held;        /* the owner of a call renews it, so no other lease may replace it */
 };
 

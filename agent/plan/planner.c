@@ -477,7 +477,7 @@ static void begin_round(struct planner *p)
     r->plan_lease = open->lease;
     if (r->question.wants_progress) {
         (void)uv_timer_start(
-            &p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS, PLAN_PROGRESS_MS);
+            &p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS, r->question.is_patient ? PLAN_PATIENT_PROGRESS_MS : PLAN_PROGRESS_MS);
     } else {
         (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
     }

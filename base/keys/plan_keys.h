@@ -58,6 +58,7 @@ enum {
     PLAN_TTL_S = 10,                  /* so long a killed command keeps the next plan waiting */
     PLAN_TIME_MAX_MS = 5 * 60 * 1000, /* of `decree plan`: ten checks that use up their time */
     PLAN_PROGRESS_MS = 1500,          /* so often a host with slow checks says that it is working */
+    PLAN_PATIENT_PROGRESS_MS = 5000,  /* the same after the first time, for a patient command */
 };
 
 #endif

@@ -37,11 +37,15 @@ static json_t *watch_request(const struct open_plan *p, const char *key, const c
 static int open_watch(struct open_plan *p, struct err *reterr)
 {
     json_t *requests = json_pack("[o]", watch_request(p, PLAN_ANSWERS, PLAN_ANSWERS_END));
+    int r;
 
     if (p->queue.manner != PLAN_WAITS_BRIEFLY) {
         json_array_append_new(requests, watch_request(p, PLAN_OPEN, ""));
     }
-    return rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
+    rpc_prefer_grpc(p->rpc, p->has_many_hosts);
+    r = rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
+    rpc_prefer_grpc(p->rpc, false);
+    return r;
 }
 
 static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
@@ -297,6 +301,9 @@ void open_plan_end(struct open_plan *p)
 {
     p->stream = rpc_stream_free(p->stream);
     (void)plan_lease_revoke(p->renewals);
-    *p = (struct open_plan){
-        .rpc = p->rpc, .queue = p->queue, .lease_s = p->lease_s, .last_number = p->last_number};
+    *p = (struct open_plan){.rpc = p->rpc,
+        .queue = p->queue,
+        .lease_s = p->lease_s,
+        .has_many_hosts = p->has_many_hosts,
+        .last_number = p->last_number};
 }

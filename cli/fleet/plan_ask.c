@@ -2,6 +2,7 @@
 #include "plan_ask.h"
 
 #include "clock.h"
+#include "key_pages.h"
 #include "plan_keys.h"
 #include "progress.h"
 #include "seal.h"
@@ -25,7 +26,7 @@ struct asking {
     size_t n_asked;
     uint64_t began_ms, heard_ms; /* of the last news */
     uint64_t returning_ms;       /* when a host was last rolling back */
-    size_t n_needed;             /* of the awaited hosts */
+    size_t n_needed, n_working;  /* of the awaited hosts */
 };
 
 /* The host names the key, and must not make this user read any other key. */
@@ -66,6 +67,8 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
 static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
 {
     _cleanup_free_ char *host = open_plan_host_of(kv), *memory = NULL;
+    const struct plan_host *before = plan_answers_find(a->answers, host);
+    const bool was_working = before != NULL && before->is_working;
     const struct plan_host *h =
         plan_answers_take(a->answers, host, a->plan->number, v3_bytes(kv, "value", &memory));
     int r = 0;
@@ -76,6 +79,8 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
     }
     a->heard_ms = clock_boot_ms();
     a->n_needed -= h->is_needed && !h->is_awaited;
+    a->n_working += h->is_awaited;
+    a->n_working -= was_working;
     if (h->is_returning) {
         a->returning_ms = MIN(a->heard_ms, a->began_ms + RETURNING_MS);
     }
@@ -91,6 +96,9 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
 /* If most hosts are mute, the cause is rather a busy member, or the way to another member. */
 static uint64_t patience_ms(const struct asking *a)
 {
+    if (a->n_working > 0 && !a->q->is_urgent) {
+        return 3 * PLAN_PATIENT_PROGRESS_MS;
+    }
     return a->answers->n_awaited > a->n_asked / 2 ? FAILOVER_MS : MUTE_MS;
 }
 
@@ -177,7 +185,9 @@ int plan_ask_in(struct open_plan *plan, const struct plan_request *q, struct pla
     question.asks_all = answers->scopes == NULL;
     question.has_site = question.has_site || parts.n > 0;
     question.lacks_values = q->proposal->n == 0;
+    question.is_patient = question.wants_progress && !q->is_urgent;
     question.takes_why = answers->n_old == 0;
+    plan->has_many_hosts = answers->n > KEY_PAGE_KEYS;
     r = open_plan_begin(
         plan, (struct plan_contents){&question, q->proposal, &parts}, q->wait_ms, reterr);
     return r != 0 ? r : collect(&a, reterr);
