@@ -29,7 +29,7 @@ decree_library(agent
         files/state_dir.c files/undo_log.c
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
-        rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c
+        rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/txn_pool.c
         health/finding.c health/judge.c health/monitor.c health/sign.c
         cycle/attempt.c cycle/cycle.c cycle/cycle_status.c cycle/cycle_values.c cycle/turn.c
         render/local_values.c render/marks.c

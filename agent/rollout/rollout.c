@@ -129,15 +129,19 @@ static void wake_stalled(struct rollouts *all)
 static void on_reply(void *data, const struct v3_reply *reply)
 {
     struct rollout *r = data;
+    bool is_whole;
 
+    r->all->n_requests -= r->request != NULL;
     r->request = NULL;
-    r->all->n_requests--;
+    r->pooled = NULL;
     wake_stalled(r->all);
     rollout_wake(r);
     if (r->move == MOVE_READING && (reply->outcome == V3_OK || reply->code == DECREE_EPERMISSION_DENIED)) {
-        r->former = rollout_txn_read_record(reply->body);
+        r->former = rollout_txn_read_former(reply->body);
         r->move = MOVE_INHERITING;
-        return;
+        if (reply->outcome != V3_OK) { /* perhaps only the former record is denied */
+            return;
+        }
     }
     if (reply->outcome != V3_OK) {
         if (reply->code == DECREE_EPERMISSION_DENIED) {
@@ -150,12 +154,13 @@ static void on_reply(void *data, const struct v3_reply *reply)
         return;
     }
     r->host.has_restarted = r->host.has_restarted || r->reading.revision == 0;
-    rollout_txn_read(reply->body, &r->reading);
+    is_whole = rollout_txn_read(reply->body, &r->reading);
     r->host.has_restarted =
         r->host.has_restarted && rollout_turn_is_own(&r->reading.view.record.trial, &r->host);
-    r->fresh_until_ms = clock_boot_ms() + LOOK_UNWATCHED_MS;
+    r->fresh_until_ms = is_whole ? clock_boot_ms() + LOOK_UNWATCHED_MS : 0;
     if (r->request_lease != 0 && json_is_true(json_object_get(reply->body, "succeeded"))) {
         r->keys_lease = r->request_lease;
+        r->is_arriving = false;
         r->failures = 0;
         if (r->request_tells) {
             rollout_verdict_told(&r->host);
@@ -166,13 +171,37 @@ static void on_reply(void *data, const struct v3_reply *reply)
     }
 }
 
+/* A version may move all services of a host at once, and nobody waits for these requests. */
+static bool only_moves(const struct rollout *r)
+{
+    if (r->host.phase == ROLLOUT_ASKS || r->host.verdict.outcome != ROLLOUT_NO_VERDICT) {
+        return false;
+    }
+    return r->is_arriving || r->has_moved;
+}
+
+/* A second run of the request is harmless: its conditions hold only once. */
+static void send_txn(struct rollout *r, const struct rollout_step *s)
+{
+    struct rollouts *all = r->all;
+    json_t *txn = rollout_txn_make(&r->names, &r->reading, &(struct rollout_request){.step = s,
+        .host = r->host.name.text,
+        .lease = all->lease,
+        .counts_hosts = s != NULL || r->reading.view.n_slots == 0,
+        .may_be_brief = only_moves(r),
+        .former_record = r->move == MOVE_READING ? strbuf_cstr(&r->former_key) : NULL});
+
+    if (only_moves(r)) {
+        r->pooled = txn_pool_post(all->pool, txn, s != NULL, on_reply, r);
+    } else {
+        all->n_requests++;
+        r->request = v3_post(all->env.client, V3_READ, "/kv/txn", txn, on_reply, r);
+    }
+}
+
 static void post(struct rollout *r, const struct rollout_step *s)
 {
     struct rollouts *all = r->all;
-    const struct rollout_request request = {.step = s,
-        .host = r->host.name.text,
-        .lease = all->lease,
-        .counts_hosts = s != NULL || r->reading.view.n_slots == 0};
 
     if (s != NULL && all->lease == 0) {
         if (needs_no_turn(r) &&
@@ -185,15 +214,10 @@ static void post(struct rollout *r, const struct rollout_step *s)
         list_add_tail(&all->stalled, &r->stalled_link);
     } else {
         rollout_watch_close(r);
-        all->n_requests++;
         r->request_lease = s != NULL ? all->lease : 0;
         r->request_tells = s != NULL && s->writes_record && r->move == MOVE_NONE &&
             r->host.verdict.outcome != ROLLOUT_NO_VERDICT;
-        /* A second run of the request is harmless: its conditions hold only once. */
-        r->request = v3_post(all->env.client, V3_READ, "/kv/txn",
-            r->move == MOVE_READING ? rollout_txn_ask_record(strbuf_cstr(&r->former_key))
-                                    : rollout_txn_make(&r->names, &r->reading, &request),
-            on_reply, r);
+        send_txn(r, s);
         if (s != NULL && s->role == ROLE_CANARY && s->writes_record && r->claim == CLAIM_NONE) {
             r->claim = CLAIM_ANNOUNCED;
             r->handler->on_claim(r->data);
@@ -221,6 +245,7 @@ static void rollout_close(struct rollout *r)
 {
     decree_assert(r->s == NULL);
     v3_cancel(r->request);
+    txn_pool_cancel(r->pooled);
     list_del(&r->link);
     uv_close((uv_handle_t *)&r->timer, on_closed);
 }
@@ -313,7 +338,7 @@ static void on_swept(void *data, const struct v3_reply *reply _unused_)
 {
     struct rollout *r = data;
 
-    r->request = NULL;
+    r->pooled = NULL;
     rollout_wake(r);
 }
 
@@ -325,8 +350,7 @@ static void sweep_or_close(struct rollout *r)
     if (r->has_moved && v->n_listed == 0 && r->reading.record_revision != 0 &&
         !rollout_record_is_open(&v->record)) {
         r->has_moved = false;
-        r->request = v3_post(r->all->env.client, V3_READ, "/kv/txn",
-            rollout_txn_sweep(&r->names, &r->reading), on_swept, r);
+        r->pooled = txn_pool_post(r->all->pool, rollout_txn_sweep(&r->names, &r->reading), true, on_swept, r);
     } else {
         rollout_close(r);
     }
@@ -394,7 +418,7 @@ static void rollout_step(uv_timer_t *timer)
     struct rollout *r = timer->data;
     uint64_t now = clock_boot_ms();
 
-    if (r->request != NULL || r->past_state == PAST_READING) {
+    if (r->request != NULL || r->pooled != NULL || r->past_state == PAST_READING) {
         return;
     }
     list_del(&r->stalled_link);
@@ -458,6 +482,7 @@ struct rollout *rollout_configure(struct rollouts *all, struct rollout *old,
         (void)uv_timer_init(all->env.loop, &r->timer);
         r->timer.data = r;
         r->verdict_at_ms = clock_boot_ms();
+        r->is_arriving = old != NULL && old->has_moved;
         move_begin(r);
     }
     r->s = s;
@@ -473,6 +498,7 @@ struct rollouts *rollouts_new(const struct rollouts_env *env)
 
     all->env = *env;
     all->name = xstrdup(env->host);
+    all->pool = txn_pool_new(env->loop, env->client);
     list_init(&all->all);
     list_init(&all->stalled);
     return all;
@@ -488,6 +514,7 @@ static void rename_host(struct rollout *r)
 {
     r->all->n_requests -= r->request != NULL;
     r->request = v3_cancel(r->request);
+    r->pooled = txn_pool_cancel(r->pooled);
     rollout_names_deinit(&r->names);
     rollout_names_init(&r->names, r->s, r->all->name);
     r->host.name = rollout_text_of(bytes_str(r->all->name));
@@ -521,6 +548,7 @@ struct rollouts *rollouts_free(struct rollouts *all)
         list_for_each_safe (it, &all->all) {
             rollout_close(list_entry(it, struct rollout, link));
         }
+        (void)txn_pool_free(all->pool);
         free(all->name);
         free(all);
     }

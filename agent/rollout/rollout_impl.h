@@ -6,13 +6,15 @@
 #include "list.h"
 #include "rollout.h"
 #include "rollout_txn.h"
+#include "txn_pool.h"
 
 enum { LOOK_UNWATCHED_MS = 1000 };
 
 struct rollouts {
     struct rollouts_env env;
     struct list all;
-    struct list stalled; /* by REQUESTS_MAX, the oldest first */
+    struct list stalled;   /* by REQUESTS_MAX, the oldest first */
+    struct txn_pool *pool; /* owned */
     size_t n_requests, n_watches;
     char *name; /* owned; in the keys of this host */
     int64_t lease;
@@ -38,6 +40,7 @@ struct rollout {
     uv_timer_t timer;
     struct rollout_names names;
     bool has_moved;     /* to another cohort, and has yet to delete a deserted record */
+    bool is_arriving;   /* from another cohort, and has written nothing here yet */
     bool trusts_proofs; /* of the record, although the files are from another store */
 
     enum move_state move;
@@ -52,9 +55,10 @@ struct rollout {
     struct rollout_reading reading;
     uint64_t fresh_until_ms;
     struct v3_request *request;
-    int64_t request_lease; /* 0: the request only reads */
-    bool request_tells;    /* the verdict */
-    int64_t keys_lease;    /* of the last write */
+    struct pooled_txn *pooled; /* in the place of `request` */
+    int64_t request_lease;     /* 0: the request only reads */
+    bool request_tells;        /* the verdict */
+    int64_t keys_lease;        /* of the last write */
     unsigned failures;
     uint64_t retry_at_ms, denied_until_ms;
     char *failure, *denial; /* owned, or NULL */

@@ -17,6 +17,8 @@ enum read {
     READ_END
 };
 
+static const enum read brief_reads[] = {READ_RECORD, READ_HOSTS, READ_HOSTS_BEFORE};
+
 /* ---- names ---- */
 
 static struct rollout_list list_make(const char *group, const char *name, const char *own)
@@ -113,14 +115,43 @@ static json_t *conditions_make(
     return all;
 }
 
+static bool only_lists(const struct rollout_step *s, struct rollout_keys own)
+{
+    if (s->writes_record || s->keys.is_queued || s->keys.has_slot) {
+        return false;
+    }
+    return !own.is_queued && !own.has_slot;
+}
+
+/* The reads of a write lie in the log, and each member checks their permissions. */
+static json_t *brief_make(
+    const struct rollout_names *n, const struct rollout_request *request, const json_t *reads)
+{
+    json_t *all = json_pack("[o]", set_own(&n->hosts, request->step->keys.is_listed, request));
+
+    for (size_t i = 0; i < ARRAY_SIZE(brief_reads); i++) {
+        (void)json_array_append(all, json_array_get(reads, brief_reads[i]));
+    }
+    return json_pack("{s:o}", "success", all);
+}
+
 json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_reading *last,
     const struct rollout_request *request)
 {
     const struct rollout_step *s = request->step;
-    json_t *reads = reads_make(n, request->counts_hosts), *writes;
+    json_auto_t *reads = reads_make(n, request->counts_hosts);
+    json_t *writes;
 
+    if (request->former_record != NULL) {
+        decree_assert(s == NULL && request->counts_hosts);
+        (void)json_array_append_new(reads,
+            json_pack("{s:{s:o}}", "request_range", "key", key_json(request->former_record)));
+    }
     if (s == NULL) {
-        return json_pack("{s:o}", "success", reads);
+        return json_pack("{s:O}", "success", reads);
+    }
+    if (request->may_be_brief && only_lists(s, last->view.own)) {
+        return brief_make(n, request, reads);
     }
     writes = json_pack("[ooo]", set_own(&n->hosts, s->keys.is_listed, request),
         set_own(&n->queue, s->keys.is_queued, request),
@@ -132,7 +163,7 @@ json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_rea
             writes, v3_put_operation(bytes_str(n->record), bytes_str(text), 0));
     }
     (void)json_array_extend(writes, reads);
-    return json_pack("{s:o*, s:o, s:o}", "compare",
+    return json_pack("{s:o*, s:o, s:O}", "compare",
         s->writes_record || s->keys.has_slot ? conditions_make(n, last, s) : NULL, "success",
         writes, "failure", reads);
 }
@@ -145,11 +176,6 @@ json_t *rollout_txn_sweep(const struct rollout_names *n, const struct rollout_re
         v3_compare_mod(record, "EQUAL", last->record_revision),
         none_created(n->hosts.start, n->hosts.end, 0), none_created(n->slots.start, n->slots.end, 0),
         "success", "request_delete_range", "key", key_json(n->record));
-}
-
-json_t *rollout_txn_ask_record(const char *key)
-{
-    return json_pack("{s:[{s:{s:o}}]}", "success", "request_range", "key", key_json(key));
 }
 
 /* ---- the reply ---- */
@@ -181,24 +207,21 @@ static struct rollout_record record_of(const json_t *range)
         v3_bytes(kv_of(range), "value", &memory), v3_int(kv_of(range), "mod_revision"));
 }
 
-struct rollout_record rollout_txn_read_record(const json_t *reply)
+static const json_t *range_at(const json_t *responses, size_t i)
 {
-    return record_of(
-        json_object_get(json_array_get(json_object_get(reply, "responses"), 0), "response_range"));
+    return json_object_get(json_array_get(responses, i), "response_range");
 }
 
-void rollout_txn_read(const json_t *reply, struct rollout_reading *reading)
+struct rollout_record rollout_txn_read_former(const json_t *reply)
 {
-    const json_t *responses = json_object_get(reply, "responses"), *at[READ_END] = {0};
+    return record_of(range_at(json_object_get(reply, "responses"), READ_END));
+}
+
+static void read_turns(const json_t *const at[READ_END], struct rollout_reading *reading)
+{
     struct rollout_view *v = &reading->view;
 
-    for (size_t i = 0, n = 0; i < json_array_size(responses) && n < READ_END; i++) {
-        at[n] = json_object_get(json_array_get(responses, i), "response_range");
-        n += at[n] != NULL;
-    }
-    v->revision = reading->revision = v3_int(json_object_get(reply, "header"), "revision");
-    reading->record_revision = v3_int(kv_of(at[READ_RECORD]), "mod_revision");
-    v->record = record_of(at[READ_RECORD]);
+    reading->revision = v->revision;
     v->own = (struct rollout_keys){.is_listed = kv_of(at[READ_OWN_HOST]) != NULL,
         .is_queued = kv_of(at[READ_OWN_QUEUE]) != NULL,
         .has_slot = kv_of(at[READ_OWN_SLOT]) != NULL};
@@ -209,9 +232,35 @@ void rollout_txn_read(const json_t *reply, struct rollout_reading *reading)
     reading->previous_host = host_of(at[READ_QUEUE_BEFORE]);
     strbuf_clear(&reading->previous_key);
     (void)v3_append_bytes(kv_of(at[READ_QUEUE_BEFORE]), "key", &reading->previous_key);
+}
+
+/* After a brief request, reading->revision stays. So the conditions of the next write still notice
+ * each slot that the view lacks. */
+bool rollout_txn_read(const json_t *reply, struct rollout_reading *reading)
+{
+    const json_t *responses = json_object_get(reply, "responses"), *at[READ_END] = {0};
+    const bool is_brief = json_array_size(responses) == 1 + ARRAY_SIZE(brief_reads);
+    struct rollout_view *v = &reading->view;
+
+    v->revision = v3_revision(reply);
+    if (is_brief) {
+        for (size_t i = 0; i < ARRAY_SIZE(brief_reads); i++) {
+            at[brief_reads[i]] = range_at(responses, 1 + i);
+        }
+        v->own.is_listed = json_object_get(json_array_get(responses, 0), "response_put") != NULL;
+    } else {
+        for (size_t i = 0, n = 0; i < json_array_size(responses) && n < READ_END; i++) {
+            at[n] = range_at(responses, i);
+            n += at[n] != NULL;
+        }
+        read_turns(at, reading);
+    }
+    reading->record_revision = v3_int(kv_of(at[READ_RECORD]), "mod_revision");
+    v->record = record_of(at[READ_RECORD]);
     if (at[READ_HOSTS] != NULL) {
         v->n_listed = count_others(at[READ_HOSTS], v->own.is_listed);
         v->n_listed_before = count_others(at[READ_HOSTS_BEFORE], false);
         reading->first_host = host_of(at[READ_HOSTS]);
     }
+    return !is_brief;
 }

@@ -30,6 +30,8 @@ struct rollout_request {
     const char *host;
     int64_t lease;
     bool counts_hosts; /* costs the store a look at each host; else the old numbers stay */
+    bool may_be_brief; /* a step that only lists or unlists the host reads neither queue nor slots */
+    const char *former_record; /* without a step: this key is read too; or NULL */
 };
 
 void rollout_names_init(struct rollout_names *n, const struct service *s, const char *host);
@@ -37,11 +39,10 @@ void rollout_names_deinit(struct rollout_names *n);
 /* The body for "/kv/txn", the caller's. The step was decided on `last`. */
 json_t *rollout_txn_make(const struct rollout_names *n, const struct rollout_reading *last,
     const struct rollout_request *request);
-/* Brings the reading up to date. */
-void rollout_txn_read(const json_t *reply, struct rollout_reading *reading);
-/* The same pair for a single record. The reply may be NULL. */
-json_t *rollout_txn_ask_record(const char *key);
-struct rollout_record rollout_txn_read_record(const json_t *reply);
+/* Brings the reading up to date. Returns false after a brief request: the view is partly old. */
+bool rollout_txn_read(const json_t *reply, struct rollout_reading *reading);
+/* For a request with former_record. The reply may be NULL. */
+struct rollout_record rollout_txn_read_former(const json_t *reply);
 
 /* Deletes the record of the last reading, unless the cohort has a host by now. */
 json_t *rollout_txn_sweep(const struct rollout_names *n, const struct rollout_reading *last);
