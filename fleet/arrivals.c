@@ -90,8 +90,18 @@ void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text
     struct arrival_host *h = with_news(a, find(a, name));
 
     (void)host_record_free(h->record);
-    h->record = host_record_parse(text);
+    h->record = host_models_parse(&a->models, name, text);
     h->has_old_record = false;
+}
+
+void arrivals_take_host(struct arrivals *a, struct host_record *record_consume)
+{
+    struct arrival_host *h = with_news(a, find(a, record_consume->head.name));
+
+    (void)host_record_free(h->record);
+    h->record = record_consume;
+    h->is_alive = record_consume->is_alive;
+    h->has_old_record = h->has_old_sign = false;
 }
 
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive)
@@ -128,6 +138,7 @@ void arrivals_deinit(struct arrivals *a)
         free(h);
     }
     hmap_deinit(&a->by_name);
+    host_models_deinit(&a->models);
     free(a->hosts);
     free(a->news);
     free(a->lost_service);

@@ -3,7 +3,7 @@
 #ifndef DECREE_FLEET_ARRIVALS_H
 #define DECREE_FLEET_ARRIVALS_H
 
-#include "hmap.h"
+#include "host_models.h"
 #include "verdict.h"
 
 enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, OUTCOME_OPEN };
@@ -50,6 +50,7 @@ struct arrivals {
 
     /* Private. */
     struct hmap by_name;
+    struct host_models models;
     struct arrival_host **news; /* owned */
     size_t n_news;
     uint64_t moved_ms;
@@ -65,6 +66,8 @@ void arrivals_begin_read(struct arrivals *a);
 void arrivals_end_read(struct arrivals *a);
 /* An empty text: the record is gone. */
 void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text);
+/* Sets the record and the sign of life. */
+void arrivals_take_host(struct arrivals *a, struct host_record *record_consume);
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive);
 
 /* Judges the hosts with news. is_over: the time to wait has passed. */

@@ -135,6 +135,9 @@ struct host_record *host_record_free(struct host_record *r)
 {
     if (r != NULL) {
         host_record_drop_lines(r);
+        if (r->source != NULL) {
+            r->source->unref(r->source);
+        }
         arena_deinit(&r->memory);
         free((void *)r->text.data);
         free(r);
@@ -149,11 +152,15 @@ struct parsed_lines {
     struct arena memory;
 };
 
-static struct parsed_lines *parse_lines(struct bytes text)
+static struct parsed_lines *parse_lines(const struct host_record *r)
 {
     struct parsed_lines *p = xcalloc(1, sizeof(*p));
+    struct bytes text = r->text;
     struct service_line line;
 
+    if (r->source != NULL) {
+        p->lines = r->source->make(r, &p->memory);
+    }
     while (text.len > 0) {
         if (service_line_parse(&p->memory, bytes_cut(&text, '\n'), &line) &&
             line.state_name[0] != '\0') {
@@ -165,11 +172,11 @@ static struct parsed_lines *parse_lines(struct bytes text)
 
 struct service_lines host_record_lines(const struct host_record *r)
 {
-    if (r == NULL || r->text.len == 0) {
+    if (r == NULL || (r->text.len == 0 && r->source == NULL)) {
         return (struct service_lines){0};
     }
-    if (r->parsed == NULL) { /* a record with a text lies on the heap */
-        ((struct host_record *)r)->parsed = parse_lines(r->text);
+    if (r->parsed == NULL) { /* a record with lines lies on the heap */
+        ((struct host_record *)r)->parsed = parse_lines(r);
     }
     return r->parsed->lines;
 }

@@ -84,6 +84,14 @@ struct service_lines {
     size_t n;
 };
 
+struct host_record;
+
+/* Makes the lines of a record without a text; see host_models.h. */
+struct line_source {
+    struct service_lines (*make)(const struct host_record *r, struct arena *memory);
+    void (*unref)(struct line_source *source);
+};
+
 /* Most of a record are the lines of its services, and many readers need only the head. So the lines
  * stay text until host_record_lines asks for them. */
 struct host_record {
@@ -93,6 +101,8 @@ struct host_record {
 
     /* Private. */
     struct bytes text;           /* of the lines; owned */
+    struct line_source *source;  /* a reference, in the place of the text; or NULL */
+    const int64_t *revisions;    /* for the source */
     struct parsed_lines *parsed; /* owned; NULL until the lines are needed */
 };
 

@@ -103,11 +103,22 @@ static void add_keys(const struct written_change *c, struct goal *g, const struc
     }
 }
 
-/* Many hosts have the same scopes, and a change may have many keys. */
+static struct goal find_goal(const struct written_change *c, const struct service_line *s)
+{
+    struct goal g = {0};
+
+    add_keys(c, &g, s, &c->changed, true);
+    g.is_changed = g.kinds != 0;
+    /* The first release reports no put of the same value. */
+    add_keys(c, &g, s, &c->unchanged, !s->is_of_first_release);
+    return g;
+}
+
+/* Many hosts have the same scopes, and a change may have many keys. But a service of a site has its
+ * host's own layer among its scopes, so no other host could use its goal. */
 static struct goal goal_of_keys(struct written_change *c, const struct service_line *s)
 {
-    _cleanup_free_ char *id = json_take_text(json_pack("[o, o, o, b, b]", texts_json(s->keys),
-        texts_json(s->live), texts_json(s->own), s->from[0] != '\0', s->is_of_first_release));
+    _cleanup_free_ char *id = NULL;
     struct goal g = {0};
 
     if (c->goals == NULL) {
@@ -115,14 +126,16 @@ static struct goal goal_of_keys(struct written_change *c, const struct service_l
         (void)tree_sort(&c->changed);
         (void)tree_sort(&c->unchanged);
     }
+    if (s->from[0] != '\0') {
+        return find_goal(c, s);
+    }
+    id = json_take_text(json_pack("[o, o, o, b]", texts_json(s->keys), texts_json(s->live),
+        texts_json(s->own), s->is_of_first_release));
     if (json_unpack(json_object_get(c->goals, id), "[Iii]", &g.revision, &g.kinds, &g.is_changed) ==
         0) {
         return g;
     }
-    add_keys(c, &g, s, &c->changed, true);
-    g.is_changed = g.kinds != 0;
-    /* The first release reports no put of the same value. */
-    add_keys(c, &g, s, &c->unchanged, !s->is_of_first_release);
+    g = find_goal(c, s);
     (void)json_object_set_new(c->goals, id, json_pack("[Iii]", g.revision, g.kinds, g.is_changed));
     return g;
 }

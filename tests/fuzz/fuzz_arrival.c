@@ -24,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     arrivals_expect(&a, &(struct site_host){.name = "a", .revision = 5});
     arrivals_begin_read(&a);
     arrivals_set_record(&a, "a", text);
+    arrivals_set_record(&a, "a", text); /* now from its summary, if it has any */
     arrivals_set_alive(&a, "a", true);
     arrivals_end_read(&a);
     decree_assert(arrivals_judge(&a, 1, true) != OUTCOME_OPEN);
