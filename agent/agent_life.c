@@ -377,10 +377,32 @@ static char *describe_host(void *data, const char *name)
     return host_status_describe(&a->services, &a->pause, name);
 }
 
+static bool is_in_turn(void *data)
+{
+    return plan_desk_is_busy(((struct agent *)data)->plans);
+}
+
+static bool is_well(void *data)
+{
+    const struct agent *a = data;
+
+    if (a->pause.order.is_set) {
+        return false;
+    }
+    service_set_for_each (e, &a->services) {
+        const enum service_state state = runner_status(e->runner).state;
+
+        if (state != SERVICE_OK && state != SERVICE_RELOADING) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void start_services(struct agent *a)
 {
     static const struct reporter_handler reporter_handler = {
-        describe_host, on_standing, on_refused};
+        describe_host, on_standing, on_refused, is_in_turn, is_well};
     const struct agent_options *o = a->o;
     struct v3_client *client = source_client(a->source);
     struct runner_env *env = &a->services.runners;

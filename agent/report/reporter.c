@@ -15,6 +15,7 @@
 #include "file.h"
 #include "fleet_keys.h"
 #include "grpc.h"
+#include "host_summary.h"
 #include "log.h"
 #include "pace.h"
 
@@ -54,6 +55,9 @@ struct reporter {
         written;        /* hashes of the last record, and of the record in the store; 0: unknown */
     uint64_t rested_ms; /* not before this time, because of the size of the record */
     struct pace pace;
+    bool is_calm;           /* the last record had a summary, and no key has changed since */
+    uint64_t waits_since_ms; /* for the end of a turn; 0: not at present */
+    uint64_t settles_until_ms; /* after this wait */
 
     void (*stopped)(void *data);
     void *stopped_data;
@@ -296,10 +300,26 @@ static void on_written(struct reporter *r, const json_t *body)
         r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
     } else if (r->name_state == NAME_FREE) {
         r->name_state = NAME_OURS;
-        r->name_revision = v3_int(json_object_get(body, "header"), "revision");
         r->has_had_name = true;
         set_may_write(r, true);
     }
+}
+
+static json_t *condition_for(const struct reporter *r, struct bytes alive)
+{
+    if (r->name_state == NAME_OURS) {
+        return v3_compare_lease(alive, r->lease);
+    }
+    return v3_compare_mod(v3_keys(alive, (struct bytes){0}), "EQUAL", r->name_revision);
+}
+
+/* The value of the key below FLEET_ALIVE, the caller's. */
+static char *sign_of(const struct reporter *r, const struct host_summary *summary)
+{
+    json_t *sign = json_pack("{s:s, s:s}", "machine", r->machine, "process", r->process);
+
+    host_summary_write(summary, sign);
+    return json_take_text(sign);
 }
 
 static void write_record(struct reporter *r)
@@ -308,8 +328,17 @@ static void write_record(struct reporter *r)
     _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", r->name);
     _cleanup_free_ char *text = r->handler->describe(r->data, r->name);
     uint64_t hash = bytes_hash(bytes_str(text));
-    json_t *condition, *puts;
+    _cleanup_arena_ struct arena memory = {0};
+    const struct host_summary summary = host_summary_make(&memory, r->name, bytes_str(text));
+    _cleanup_free_ char *sign = sign_of(r, &summary);
+    const bool has_summary = summary.pattern[0] != '\0';
 
+    if (!has_summary && clock_boot_ms() < r->settles_until_ms && r->handler->is_well(r->data)) {
+        r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
+        return;
+    }
+    r->is_calm = has_summary;
+    r->waits_since_ms = r->settles_until_ms = 0;
     r->write_at_ms = UINT64_MAX;
     if (r->name_state == NAME_OURS && hash == r->written) {
         return;
@@ -318,22 +347,31 @@ static void write_record(struct reporter *r)
     r->written = 0;
     r->rested_ms = clock_boot_ms() + strlen(text) / REPORTER_BYTES_PER_MS;
     pace_note_write(&r->pace, clock_boot_ms());
-    condition = json_pack("{s:s, s:s, s:o, s:o}", "target", "MOD", "result", "EQUAL", "key",
-        v3_from_bytes(bytes_str(alive)), "mod_revision", v3_from_int(r->name_revision));
-    puts = json_pack("[o]", v3_put_operation(bytes_str(host), bytes_str(text), 0));
-    if (r->name_state == NAME_FREE) {
-        _cleanup_free_ char *owner =
-            xasprintf("{\"machine\":\"%s\",\"process\":\"%s\"}", r->machine, r->process);
+    post(r, "/kv/txn",
+        json_pack("{s:[o], s:[o, o]}", "compare", condition_for(r, bytes_str(alive)), "success",
+            v3_put_operation(bytes_str(host), bytes_str(text), 0),
+            v3_put_operation(bytes_str(alive), bytes_str(sign), r->lease)),
+        on_written);
+}
 
-        (void)json_array_append_new(
-            puts, v3_put_operation(bytes_str(alive), bytes_str(owner), r->lease));
+/* So a host reports once for an apply, after the write of the version. */
+static bool waits_for_turn(struct reporter *r, uint64_t now)
+{
+    const bool is_store_current = r->name_state == NAME_OURS && r->written != 0;
+
+    if (!is_store_current || !r->is_calm || !r->handler->is_in_turn(r->data)) {
+        return false;
     }
-    post(
-        r, "/kv/txn", json_pack("{s:[o], s:o}", "compare", condition, "success", puts), on_written);
+    if (r->waits_since_ms == 0) {
+        r->waits_since_ms = now;
+    }
+    r->settles_until_ms = MIN(now + REPORTER_SETTLE_MS, r->waits_since_ms + REPORTER_TURN_MS);
+    return now < r->settles_until_ms && r->handler->is_well(r->data);
 }
 
 bool reporter_note_change(struct reporter *r, int64_t revision, struct bytes key)
 {
+    r->is_calm = false;
     return pace_note_change(&r->pace, revision, key, clock_boot_ms());
 }
 
@@ -367,6 +405,8 @@ static void reporter_step(struct reporter *r)
         post(r, "/lease/grant", json_pack("{s:i}", "TTL", REPORTER_TTL_S), on_granted);
     } else if (now >= r->write_at_ms && r->name_state == NAME_UNKNOWN) {
         look_at_name(r);
+    } else if (now >= r->write_at_ms && waits_for_turn(r, now)) {
+        r->write_at_ms = now + REPORTER_COLLECT_MS;
     } else if (now >= r->write_at_ms) {
         write_record(r);
     }

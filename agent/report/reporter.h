@@ -16,6 +16,8 @@ enum {
     REPORTER_COLLECT_MS = 50,      /* short enough to look immediate to a person */
     REPORTER_BYTES_PER_MS = 1000,  /* a record with a thousand services is written less often */
     REPORTER_LOOK_AGAIN_MS = 5000, /* at a name in use */
+    REPORTER_TURN_MS = 15 * 1000,  /* so long a report may wait for the end of a good turn */
+    REPORTER_SETTLE_MS = 2000,     /* and then for its services to settle */
     REPORTER_REVOKE_MS = 1000,     /* how long a clean stop may wait for the store */
 };
 
@@ -34,6 +36,10 @@ struct reporter_handler {
     void (*on_standing)(void *data, struct standing standing);
     /* The store does not know the login. */
     void (*on_refused)(void *data);
+    /* The host has a turn in an apply. The command hears of it through the answers. */
+    bool (*is_in_turn)(void *data);
+    /* It is not paused, and each service is ok, or reloads. */
+    bool (*is_well)(void *data);
 };
 
 /* client and handler must outlive the reporter. */

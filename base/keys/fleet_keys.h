@@ -2,7 +2,7 @@
  *
  *     _decree/hosts/NAME   its record (fleet/host_record.h); stays until `decree hosts forget NAME`
  *     _decree/alive/NAME   has a lease, and is there as long as the agent lives. It names the
- *                          machine and the process */
+ *                          machine and the process, and has a summary (fleet/host_summary.h) */
 #ifndef DECREE_BASE_FLEET_KEYS_H
 #define DECREE_BASE_FLEET_KEYS_H
 

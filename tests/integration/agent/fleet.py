@@ -123,7 +123,7 @@ class Fleet(unittest.TestCase):
         until(10, "the clone writes its file", lambda: clone.read("app") == "one\n")
         self.store.put("/app", "two")
         self.wait_hosts(h1="ok")
-        self.assertEqual(self.alive("h1"), owner)
+        self.assertEqual(self.alive("h1")["lease"], owner["lease"])
         h1.stop()
         until(15, "the clone has the name", lambda: self.alive("h1") is not None)
 
