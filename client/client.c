@@ -714,7 +714,7 @@ static void ask(struct v3_request *r)
         .body_max = c->options.reply_bytes_max,
         .timeout_ms = c->options.timeout_ms != 0 ? c->options.timeout_ms : V3_TIMEOUT_MS,
         .limits_silence = c->options.timeout_ms == 0,
-        .once = r->kind == V3_WRITE,
+        .never_repeats = r->kind == V3_WRITE,
         .closes = c->options.closes,
         .data = r,
     };

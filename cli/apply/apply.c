@@ -3,10 +3,14 @@
 
 #include "arrival.h"
 #include "clock.h"
+#include "cluster_keys.h"
+#include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "groups.h"
 #include "outcomes.h"
+#include "plan_keys.h"
 #include "release.h"
+#include "secret_keys.h"
 #include "secret_marks.h"
 #include "site_freeze.h"
 
@@ -167,6 +171,37 @@ int apply_check_freeze(struct apply *a)
     return site_freeze_check(a->cli->rpc, &a->error);
 }
 
+/* For apply_read_store, and for the steps up to the comparison. */
+static int read_ahead(struct apply *a)
+{
+    static const struct range_ahead ranges[] = {{.key = CLUSTER_NAME_KEY}, {.key = PLAN_OPEN},
+        {.key = PLAN_TICKETS}, {.key = VERSIONS_LOG}, {.key = VERSIONS_OUTCOMES},
+        {.key = SITE_HOSTS}, {SITE_GROUPS, .keys_only = true}, {.key = SECRET_MARKS},
+        {FLEET_HOSTS, .keys_only = true}, {.key = FLEET_ALIVE}, {.key = SITE_FREEZE},
+        {SITE_GROUPS, .keys_only = true}, {VERSIONS_PARTS, .keys_only = true},
+        {SITE_VERSIONS_PIECES, .keys_only = true}};
+
+    return rpc_read_ahead(a->cli->rpc, ranges, ARRAY_SIZE(ranges), &a->error);
+}
+
+static int make_way(struct apply *a)
+{
+    const int r = open_plan_make_way(&a->plan, &a->error);
+    const bool has_waited = a->plan.queue.arrived_at != 0;
+
+    return r == 0 && has_waited ? read_ahead(a) : r;
+}
+
+static int read_fleet(struct apply *a)
+{
+    const int r = fleet_read_brief(a->cli->rpc, &a->fleet, &a->error);
+
+    if (r == V3_REFUSED) {
+        (void)arrival_try(a->cli, &a->error); /* names the missing permission */
+    }
+    return r;
+}
+
 /* The head comes first: its guard then covers all later reads. */
 int apply_read_store(struct apply *a)
 {
@@ -174,8 +209,9 @@ int apply_read_store(struct apply *a)
     const struct version_record *head;
     int r = check_authentication(a);
 
+    r = r != 0 ? r : read_ahead(a);
     r = r != 0 ? r : check_cluster(a);
-    r = r != 0 ? r : open_plan_make_way(&a->plan, &a->error);
+    r = r != 0 ? r : make_way(a);
     r = r != 0 ? r : versions_read(rpc, &a->versions, &a->error);
     head = a->versions.n > 0 ? &a->versions.all[0] : NULL;
     a->head = head != NULL ? head : &no_version;
@@ -187,6 +223,5 @@ int apply_read_store(struct apply *a)
     find_used_groups(a);
     r = r != 0 ? r : groups_read_current(rpc, &a->current, &a->error);
     r = r != 0 ? r : secret_marks_read(rpc, &a->marks, &a->error);
-    r = r != 0 ? r : arrival_try(a->cli, &a->error);
-    return r != 0 ? r : fleet_read(a->cli, NULL, &a->fleet, &a->error);
+    return r != 0 ? r : read_fleet(a);
 }

@@ -4,8 +4,13 @@
 
 #include "plan_ask.h"
 #include "plan_keys.h"
+#include "values_txn.h"
 
-enum { TXN_HOSTS_MAX = 100, TXN_BYTES_MAX = 512 * 1024 };
+enum {
+    TXN_HOSTS_MAX = 100, /* in a plain txn. A withdrawal has a guard, which cannot be nested */
+    NESTED_HOSTS_MAX = 1000,
+    TXN_BYTES_MAX = 512 * 1024,
+};
 
 struct calls_txn {
     json_t *guards, *operations;
@@ -40,7 +45,7 @@ static void add_put(struct apply_calls *c, struct calls_txn *txn, const char *ke
 {
     json_array_append_new(
         txn->operations, v3_put_operation(bytes_str(key), bytes_str(text), c->a->plan.lease));
-    txn->bytes += strlen(text);
+    txn->bytes += strlen(key) + strlen(text);
 }
 
 static void add_question(struct apply_calls *c, struct calls_txn *txn, struct host_list withdrawn)
@@ -103,12 +108,13 @@ static int send_all(
     struct apply_calls *c, struct host_list hosts, bool withdraws, bool *ret_is_done)
 {
     struct apply *a = c->a;
+    const bool is_nested = !withdraws && hosts.n > TXN_HOSTS_MAX;
     int r = 0;
 
     *ret_is_done = true;
     for (size_t i = 0; i < hosts.n && r == 0 && *ret_is_done;) {
         struct calls_txn txn = {json_pack("[o]", open_plan_guard(&a->plan)), json_array(), 0};
-        const size_t end = MIN(hosts.n, i + TXN_HOSTS_MAX);
+        const size_t end = MIN(hosts.n, i + (is_nested ? NESTED_HOSTS_MAX : TXN_HOSTS_MAX));
         bool needs_question = !c->is_running;
         json_auto_t *reply = NULL;
 
@@ -119,9 +125,12 @@ static int send_all(
         if (needs_question) {
             add_question(c, &txn, (struct host_list){hosts.hosts, withdraws ? i : 0});
         }
+        txn.operations = is_nested ? txn_nest(txn.operations) : txn.operations;
+        rpc_prefer_grpc(a->cli->rpc, is_nested);
         r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
             json_pack("{s:o, s:o}", "compare", txn.guards, "success", txn.operations), &reply,
             &a->error);
+        rpc_prefer_grpc(a->cli->rpc, false);
         *ret_is_done = v3_bool(reply, "succeeded");
         c->is_running = c->is_running || *ret_is_done;
     }

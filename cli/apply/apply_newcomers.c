@@ -114,7 +114,8 @@ static void admit(struct apply *a, const struct host_record *record, json_t *gro
 static int admit_running(struct apply *a, const char *pattern, json_t *absent)
 {
     _cleanup_fleet_ struct fleet now = {0};
-    const int r = fleet_read(a->cli, pattern, &now, &a->error);
+    const int r = pattern != NULL ? fleet_read(a->cli, pattern, &now, &a->error)
+                                  : fleet_read_brief(a->cli->rpc, &now, &a->error);
 
     for (size_t i = 0; i < now.n && r == 0; i++) {
         const char *name = now.hosts[i]->head.name;

@@ -240,6 +240,7 @@ static int run_steps(struct run *run, int r)
     int code = EXIT_DONE;
 
     r = r != 0 ? r : apply_compare(a);
+    rpc_drop_ahead(a->cli->rpc);
     rpc_catch_interrupts(a->cli->rpc);
     if (r == 0 && !a->result.is_changed) {
         find_work_on_hosts(a);

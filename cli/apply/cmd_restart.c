@@ -152,6 +152,7 @@ static int read_site(struct apply *a)
 {
     const int r = apply_read_store(a);
 
+    rpc_drop_ahead(a->cli->rpc);
     site_deinit(&a->site);
     a->site = a->last;
     a->last = (struct site){0};

@@ -5,6 +5,7 @@
 int key_pages_next(struct key_pages *p, json_t **ret_kvs, struct err *reterr)
 {
     const bool is_first = p->n_pages++ == 0;
+    const bool is_long = !is_first && (p->keys_only || p->has_small_values);
     json_t *request =
         v3_keys(is_first ? bytes_str(p->start) : strbuf_bytes(&p->next), bytes_str(p->end));
     json_auto_t *reply = NULL;
@@ -12,8 +13,8 @@ int key_pages_next(struct key_pages *p, json_t **ret_kvs, struct err *reterr)
     int r;
 
     (void)json_object_update_new(request,
-        json_pack("{s:i, s:b, s:b}", "limit", KEY_PAGE_KEYS, "serializable", p->is_serializable,
-            "keys_only", p->keys_only));
+        json_pack("{s:i, s:b, s:b}", "limit", is_long ? KEY_PAGE_SMALL_KEYS : KEY_PAGE_KEYS,
+            "serializable", p->is_serializable, "keys_only", p->keys_only));
     rpc_prefer_grpc(p->rpc, !is_first);
     r = rpc_call(p->rpc, V3_READ, "/kv/range", request, &reply, reterr);
     rpc_prefer_grpc(p->rpc, false);

@@ -5,13 +5,16 @@
 
 #include "rpc.h"
 
-enum { KEY_PAGE_KEYS = 500 };
+enum {
+    KEY_PAGE_KEYS = 500,
+    KEY_PAGE_SMALL_KEYS = 5000, /* after the first page, if the values are small or absent */
+};
 
 /* Begin with the first block. Each page has the state of the store at the time of its read. */
 struct key_pages {
     struct rpc *rpc;
     const char *start, *end; /* borrowed */
-    bool is_serializable, keys_only;
+    bool is_serializable, keys_only, has_small_values;
 
     size_t n_pages;
     int64_t revision; /* of the first page */

@@ -22,6 +22,7 @@ struct rpc {
     bool defers_interrupts;
     struct v3_client *client;
     bool is_foreign;
+    struct read_ahead ahead;
 };
 
 /* A healthy member tells its status at once, a dead member never does, and a person waits. */
@@ -90,6 +91,7 @@ struct rpc *rpc_free(struct rpc *c)
         (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* closes its handles */
         (void)uv_loop_close(&c->loop);
         cleanup_close_(&c->signal_fd);
+        read_ahead_deinit(&c->ahead);
         free(c->endpoints);
         free(c);
     }
@@ -278,7 +280,12 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
 {
     enum { PAUSE_MS = 250, PAUSES_MAX = 6 };
     json_auto_t *request = request_consume;
+    json_t *known = ret != NULL ? read_ahead_answer(&c->ahead, path, request) : NULL;
 
+    if (known != NULL) {
+        *ret = known;
+        return 0;
+    }
     for (unsigned pauses = 0;; pauses++) {
         _cleanup_err_ struct err e = {0};
         int r = call_once(c, kind, path, json_incref(request), ret, &e);
@@ -288,6 +295,21 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
             return r != 0 ? err_copy(reterr, &e) : 0;
         }
     }
+}
+
+int rpc_read_ahead(struct rpc *c, const struct range_ahead *ranges, size_t n, struct err *reterr)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *reply = NULL;
+    int r = call_once(c, V3_READ, "/kv/txn", read_ahead_begin(&c->ahead, ranges, n), &reply, &e);
+
+    read_ahead_keep(&c->ahead, reply);
+    return r == 0 || r == V3_REFUSED ? 0 : err_set(reterr, r, "%s", e.text);
+}
+
+void rpc_drop_ahead(struct rpc *c)
+{
+    read_ahead_deinit(&c->ahead);
 }
 
 void rpc_prefer_grpc(struct rpc *c, bool is_on)

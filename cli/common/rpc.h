@@ -3,6 +3,7 @@
 #ifndef DECREE_CLI_RPC_H
 #define DECREE_CLI_RPC_H
 
+#include "read_ahead.h"
 #include "v3.h"
 
 /* Beside the outcomes of enum v3_outcome. */
@@ -49,6 +50,12 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     json_t **ret, struct err *reterr);
 /* The same for a txn that writes. It travels as gRPC if its JSON may exceed JSON_TEXT_BYTES_MAX. */
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr);
+
+/* Reads the ranges in a single txn. The next call for each of them gets this result, until
+ * rpc_drop_ahead. If the store rejects the txn, the calls ask by themselves and find the cause.
+ * Other outcomes as rpc_call. */
+int rpc_read_ahead(struct rpc *c, const struct range_ahead *ranges, size_t n, struct err *reterr);
+void rpc_drop_ahead(struct rpc *c);
 
 /* While it is on, calls and new streams travel as gRPC, if the endpoint serves it. Long replies are
  * much cheaper so, but errors lack the member's advice. */

@@ -31,6 +31,11 @@ bool fleet_selects(const char *pattern, const char *name)
     return pattern == NULL || fnmatch(pattern, name, 0) == 0 || strcmp(pattern, name) == 0;
 }
 
+bool fleet_is_single(const char *pattern)
+{
+    return pattern != NULL && strpbrk(pattern, "*?[\\") == NULL;
+}
+
 struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern)
 {
     return (struct fleet_pages){.pattern = pattern,
@@ -41,25 +46,34 @@ struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern)
 void fleet_pages_deinit(struct fleet_pages *p)
 {
     key_pages_deinit(&p->records);
+    brief_hosts_deinit(&p->brief);
 }
 
-static void add_host(const struct fleet_pages *p, const json_t *kv, struct fleet *to)
+static void add_host(void *data, const char *name, struct host_record *host_consume)
 {
-    _cleanup_free_ char *name = key_behind(kv, FLEET_HOSTS), *memory = NULL;
+    const struct fleet_pages *p = data;
     const bool is_selected = fleet_selects(p->pattern, name);
-    struct host_record *host =
-        is_selected || p->keeps_others ? host_record_parse(v3_bytes(kv, "value", &memory)) : NULL;
 
-    if (host == NULL && is_selected) {
+    if (host_consume == NULL && is_selected) {
         _cleanup_free_ char *shown = text_escaped(bytes_str(name));
 
         (void)fprintf(stderr, "decree: " FLEET_HOSTS "%s is not the record of a host\n", shown);
     }
-    if (host == NULL) {
+    if (host_consume == NULL || (!is_selected && !p->keeps_others)) {
+        (void)host_record_free(host_consume);
         return;
     }
-    host->head.name = (const char *)arena_copy(&host->memory, bytes_str(name)).data;
-    LIST_ADD(to->hosts, to->n) = host;
+    host_consume->head.name = text_keep(&host_consume->memory, name);
+    LIST_ADD(p->to->hosts, p->to->n) = host_consume;
+}
+
+static void add_pair(struct fleet_pages *p, const json_t *kv)
+{
+    _cleanup_free_ char *name = key_behind(kv, FLEET_HOSTS), *memory = NULL;
+
+    if (p->keeps_others || fleet_selects(p->pattern, name)) {
+        add_host(p, name, host_record_parse(v3_bytes(kv, "value", &memory)));
+    }
 }
 
 static int mark_living(const struct fleet_pages *p, const struct fleet *page, struct err *reterr)
@@ -86,31 +100,81 @@ static int mark_living(const struct fleet_pages *p, const struct fleet *page, st
     return r;
 }
 
-int fleet_pages_next(struct fleet_pages *p, struct fleet *to, struct err *reterr)
+static int read_whole(struct fleet_pages *p, struct key_pages *records, struct err *reterr)
 {
+    const struct fleet *to = p->to;
     const size_t first = to->n;
     json_auto_t *kvs = NULL;
-    int r = key_pages_next(&p->records, &kvs, reterr);
+    int r = key_pages_next(records, &kvs, reterr);
 
-    to->has_majority = p->has_majority;
+    p->is_done = records->is_done;
     v3_for_each (kv, kvs) {
-        add_host(p, kv, to);
+        add_pair(p, kv);
     }
     return r != 0 || to->n == first
         ? r
         : mark_living(p, &(struct fleet){.hosts = to->hosts + first, .n = to->n - first}, reterr);
 }
 
-int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
+static int read_single(struct fleet_pages *p, struct err *reterr)
 {
-    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, pattern);
+    _cleanup_free_ char *key = xasprintf(FLEET_HOSTS "%s", p->pattern);
+    _cleanup_key_pages_ struct key_pages record = {
+        p->records.rpc, key, "", .is_serializable = true};
+
+    return read_whole(p, &record, reterr);
+}
+
+static int read_brief(struct fleet_pages *p, struct err *reterr)
+{
+    int r;
+
+    if (p->brief.rpc == NULL) {
+        p->brief = (struct brief_hosts){p->records.rpc, .is_serializable = true, add_host, p};
+    }
+    r = brief_hosts_next(&p->brief, reterr);
+    p->is_done = p->brief.is_done;
+    return r;
+}
+
+int fleet_pages_next(struct fleet_pages *p, struct fleet *to, struct err *reterr)
+{
+    p->to = to;
+    to->has_majority = p->has_majority;
+    if (fleet_is_single(p->pattern) && !p->keeps_others) {
+        return read_single(p, reterr);
+    }
+    return p->is_brief ? read_brief(p, reterr) : read_whole(p, &p->records, reterr);
+}
+
+static int read_all(struct fleet_pages *pages, struct fleet *ret, struct err *reterr)
+{
     int r = 0;
 
     *ret = (struct fleet){0};
-    while (r == 0 && !pages.records.is_done) {
-        r = fleet_pages_next(&pages, ret, reterr);
+    while (r == 0 && !pages->is_done) {
+        r = fleet_pages_next(pages, ret, reterr);
     }
     return r;
+}
+
+int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
+{
+    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, pattern);
+
+    return read_all(&pages, ret, reterr);
+}
+
+struct fleet_pages fleet_pages_begin_brief(struct rpc *rpc)
+{
+    return (struct fleet_pages){.is_brief = true, .has_majority = true, .records.rpc = rpc};
+}
+
+int fleet_read_brief(struct rpc *rpc, struct fleet *ret, struct err *reterr)
+{
+    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin_brief(rpc);
+
+    return read_all(&pages, ret, reterr);
 }
 
 json_t *fleet_read_denied(struct cli *cli, const char *pattern)

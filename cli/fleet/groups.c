@@ -176,7 +176,8 @@ static json_t *membership_of(const json_t *kv)
 int groups_read_memberships(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf end = {0};
-    _cleanup_key_pages_ struct key_pages pages = {rpc, .start = SITE_HOSTS};
+    _cleanup_key_pages_ struct key_pages pages = {
+        rpc, .start = SITE_HOSTS, .has_small_values = true};
     int r = 0;
 
     scope_end(BYTES_LITERAL(SITE_HOSTS), &end);

@@ -213,12 +213,33 @@ static int read_page(struct reading *r, struct fleet_pages *pages, struct err *r
             LIST_ADD(selected.hosts, selected.n) = TAKE_PTR(page.hosts[i]);
         }
     }
-    outcome = outcome != 0 ? outcome : lag_mark(pages->records.rpc, &selected, reterr);
+    outcome = outcome != 0 ? outcome : lag_mark(r->cli->rpc, &selected, reterr);
     for (size_t i = 0; i < selected.n; i++) {
         if (lone_hosts_is_alone(&r->lone, selected.hosts[i])) {
             LIST_ADD(r->waiting.hosts, r->waiting.n) = TAKE_PTR(selected.hosts[i]);
         } else {
             add_row(r, selected.hosts[i]);
+        }
+    }
+    return outcome;
+}
+
+/* For a single host. Reads summaries only until each of its cohorts has another host. */
+static int find_companions(struct reading *r, const struct host_record *host, struct err *reterr)
+{
+    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin_brief(r->cli->rpc);
+    int outcome = 0;
+
+    pages.pattern = host->head.name;
+    pages.keeps_others = true;
+    while (outcome == 0 && !pages.is_done && lone_hosts_is_alone(&r->lone, host)) {
+        _cleanup_fleet_ struct fleet page = {0};
+
+        outcome = fleet_pages_next(&pages, &page, reterr);
+        for (size_t i = 0; i < page.n; i++) {
+            if (strcmp(page.hosts[i]->head.name, host->head.name) != 0) {
+                lone_hosts_count(&r->lone, page.hosts[i]);
+            }
         }
     }
     return outcome;
@@ -235,10 +256,14 @@ int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
     struct reading r = {.all = all, .cli = cli, .wants_json = cli->format == OUTPUT_JSON};
     int outcome = 0;
 
-    pages.keeps_others = true; /* they count for the cohorts */
+    pages.keeps_others = !fleet_is_single(all->pattern); /* they count for the cohorts */
+    pages.is_brief = !r.wants_json;
     all->has_majority = pages.has_majority;
-    while (outcome == 0 && !pages.records.is_done) {
+    while (outcome == 0 && !pages.is_done) {
         outcome = read_page(&r, &pages, reterr);
+    }
+    if (outcome == 0 && !pages.keeps_others && r.waiting.n > 0) {
+        outcome = find_companions(&r, r.waiting.hosts[0], reterr);
     }
     for (size_t i = 0; i < r.waiting.n; i++) {
         lone_hosts_mark(&r.lone, r.waiting.hosts[i]);

@@ -7,8 +7,12 @@
 
 #include <inttypes.h>
 
+#include "key_pages.h"
 #include "request_limits.h"
 #include "scope.h"
+#include "site_keys.h"
+
+enum { LAYER_KEYS_USUAL = 4 }; /* with more keys in its own layer, a host costs less by itself */
 
 struct lag {
     struct rpc *rpc;
@@ -16,22 +20,30 @@ struct lag {
     json_t *past; /* by "REVISION RANGE": the count, or -1 if the store lacks the revision */
 };
 
-/* Returns an array, the caller's. */
-static json_t *ranges_of(const struct service_line *s)
+/* Returns NULL behind the last range. Begin with *position 0. The text lasts until the next call.
+ */
+static const char *next_range(const struct service_line *s, size_t *position, struct strbuf *memory)
 {
-    json_t *ranges = json_array();
+    while (*position < 2 * s->keys.n && s->state == SERVICE_OK) {
+        const char *scope = s->keys.items[*position / 2];
+        const bool is_below = (*position)++ % 2 == 0;
 
-    for (size_t i = 0; i < s->keys.n && s->state == SERVICE_OK; i++) {
-        const char *scope = s->keys.items[i];
-        _cleanup_free_ char *below = scope_below(scope);
-
-        (void)json_array_append_new(ranges, json_string(below));
-        if (strcmp(scope, below) != 0 &&
+        if (scope[0] != '\0' && scope[strlen(scope) - 1] == '/') {
+            (*position)++;
+            return scope;
+        }
+        if (is_below) {
+            strbuf_clear(memory);
+            strbuf_append_str(memory, scope);
+            strbuf_append_char(memory, '/');
+            return strbuf_cstr(memory);
+        }
+        if (scope[0] != '\0' &&
             (s->key_counts.items == NULL || tallies_find(s->key_counts, scope) != NULL)) {
-            (void)json_array_append_new(ranges, json_string(scope));
+            return scope;
         }
     }
-    return ranges;
+    return NULL;
 }
 
 static json_t *request_for(const char *range, json_t *options_consume)
@@ -100,24 +112,96 @@ static int read_batch(const struct lag *lag, void **iterator, struct err *reterr
     return 0;
 }
 
+/* The length of "/_host/NAME/" at the beginning of the key, or 0. */
+static size_t layer_len(const char *key)
+{
+    const size_t top = strlen(SITE_HOST_VALUES);
+    const char *end = strncmp(key, SITE_HOST_VALUES, top) == 0 ? strchr(key + top, '/') : NULL;
+
+    return end != NULL ? (size_t)(end + 1 - key) : 0;
+}
+
+/* Gives the layer of the key the form of a reply in lag->now. */
+static void count_in_layer(json_t *layers, json_t *kv)
+{
+    _cleanup_free_ char *key = key_behind(kv, "");
+    json_t *layer = json_object_getn(layers, key, layer_len(key));
+    const json_t *newest = json_array_get(json_object_get(layer, "kvs"), 0);
+
+    if (v3_int(kv, "mod_revision") > v3_int(newest, "mod_revision")) {
+        (void)json_object_set_new(layer, "kvs", json_pack("[O]", kv));
+    }
+    (void)json_object_set_new(layer, "count", json_integer(v3_int(layer, "count") + 1));
+}
+
+/* Reads the own layers of many hosts as a single range, and returns them as in lag->now. NULL: each
+ * layer needs its own range. */
+static json_t *read_layers(const struct lag *lag)
+{
+    json_auto_t *layers = json_object(), *reply = NULL;
+    const char *range, *first = NULL, *last = NULL;
+    _cleanup_strbuf_ struct strbuf end = {0};
+    json_t *unused, *request;
+
+    json_object_foreach(lag->now, range, unused)
+    {
+        if (layer_len(range) == strlen(range)) {
+            first = first == NULL || strcmp(range, first) < 0 ? range : first;
+            last = last == NULL || strcmp(range, last) > 0 ? range : last;
+            (void)json_object_set_new_nocheck(layers, range, json_object());
+        }
+    }
+    if (last == NULL || json_object_size(layers) < TXN_OPS_MAX) {
+        return NULL;
+    }
+    scope_end(bytes_str(last), &end);
+    request = v3_keys(bytes_str(first), strbuf_bytes(&end));
+    (void)json_object_update_new(request,
+        json_pack("{s:i, s:b, s:b}", "limit", (int)json_object_size(layers) * LAYER_KEYS_USUAL,
+            "keys_only", 1, "serializable", 1));
+    if (rpc_call(lag->rpc, V3_READ, "/kv/range", request, &reply, NULL) != 0 ||
+        v3_bool(reply, "more")) {
+        return NULL;
+    }
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        count_in_layer(layers, kv);
+    }
+    return json_incref(layers);
+}
+
+static void list_ranges(const struct lag *lag, const struct host_record *host)
+{
+    _cleanup_strbuf_ struct strbuf memory = {0};
+    const char *range;
+
+    host_record_for_each (service, host) {
+        for (size_t i = 0; (range = next_range(service, &i, &memory)) != NULL;) {
+            (void)json_object_set_new_nocheck(lag->now, range, json_null());
+        }
+    }
+}
+
 static int read_present(const struct lag *lag, const struct fleet *f, struct err *reterr)
 {
+    json_auto_t *layers = NULL;
+    const json_t *unused;
+    const char *range;
     int r = 0;
 
     for (size_t i = 0; i < f->n; i++) {
-        host_record_for_each (service, f->hosts[i]) {
-            json_auto_t *ranges = ranges_of(service);
-
-            v3_for_each (range, ranges) {
-                (void)json_object_set_new(lag->now, json_string_value(range), json_null());
-            }
-        }
+        list_ranges(lag, f->hosts[i]);
     }
     rpc_prefer_grpc(lag->rpc, json_object_size(lag->now) > TXN_OPS_MAX);
+    layers = read_layers(lag);
+    json_object_foreach(layers, range, unused)
+    {
+        (void)json_object_del(lag->now, range);
+    }
     for (void *iterator = json_object_iter(lag->now); iterator != NULL && r == 0;) {
         r = read_batch(lag, &iterator, reterr);
     }
     rpc_prefer_grpc(lag->rpc, false);
+    (void)json_object_update(lag->now, layers);
     return r;
 }
 
@@ -149,13 +233,14 @@ static int count_at(
 static int mark_service(const struct lag *lag, struct service_line *service, struct err *reterr)
 {
     int64_t rendered = service->rendered_revision;
-    json_auto_t *ranges = ranges_of(service);
+    _cleanup_strbuf_ struct strbuf memory = {0};
+    const char *range;
     uint64_t n_before = 0, n_now = 0; /* sums: an agent counts the key "/web/" as "/web" */
     bool is_behind = service->state == SERVICE_OK && service->is_redefined;
     int r = 0;
 
-    for (size_t i = 0; i < json_array_size(ranges) && r == 0 && !is_behind; i++) {
-        const char *range = json_string_value(json_array_get(ranges, i));
+    for (size_t i = 0;
+         r == 0 && !is_behind && (range = next_range(service, &i, &memory)) != NULL;) {
         const json_t *now = json_object_get(lag->now, range);
         const json_t *newest = json_array_get(json_object_get(now, "kvs"), 0);
         const struct tally *count = tallies_find(service->key_counts, range);

@@ -98,16 +98,20 @@ char *unwritten_key(int64_t time_ms)
     return key_in_list(VERSIONS_UNWRITTEN, time_ms);
 }
 
-static int read_pairs(
-    struct rpc *rpc, const char *prefix, enum v3_kind kind, json_t **ret, struct err *reterr)
+static json_t *newest_first(const char *prefix)
 {
     json_t *request = selection_keys((struct selection){prefix, true});
-    json_auto_t *reply = NULL;
-    int r;
 
     json_object_update_new(
         request, json_pack("{s:s, s:s}", "sort_order", "DESCEND", "sort_target", "CREATE"));
-    r = rpc_call(rpc, kind, "/kv/range", request, &reply, reterr);
+    return request;
+}
+
+static int read_pairs(struct rpc *rpc, const char *prefix, json_t **ret, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(rpc, V3_READ, "/kv/range", newest_first(prefix), &reply, reterr);
+
     *ret = json_incref(json_object_get(reply, "kvs"));
     return r;
 }
@@ -122,7 +126,7 @@ static struct version_record record_of(struct arena *a, const json_t *kv)
 static int read_list(struct rpc *rpc, const char *prefix, struct versions *ret, struct err *reterr)
 {
     json_auto_t *pairs = NULL;
-    int r = read_pairs(rpc, prefix, V3_READ, &pairs, reterr);
+    int r = read_pairs(rpc, prefix, &pairs, reterr);
 
     v3_for_each (kv, pairs) {
         LIST_ADD(ret->all, ret->n) = record_of(&ret->memory, kv);
@@ -144,7 +148,8 @@ static void add_to_list(
     struct rpc *rpc, const char *prefix, int64_t time_ms, struct version_record record)
 {
     _cleanup_free_ char *key = key_in_list(prefix, time_ms), *head = NULL, *text = NULL;
-    json_auto_t *pairs = NULL, *reply = NULL;
+    json_auto_t *reply = NULL, *written = NULL;
+    const json_t *listed, *pairs;
 
     if (rpc_call(rpc, V3_WRITE, "/kv/range",
             v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, NULL) != 0) {
@@ -154,8 +159,12 @@ static void add_to_list(
         record.after = strtoll(head, NULL, 10);
     }
     text = version_record_format(&record);
-    (void)put(rpc, key, text);
-    (void)read_pairs(rpc, prefix, V3_WRITE, &pairs, NULL);
+    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+        json_pack("{s:[o, {s:o}]}", "success", v3_put_operation(bytes_str(key), bytes_str(text), 0),
+            "request_range", newest_first(prefix)),
+        &written, NULL);
+    listed = json_array_get(json_object_get(written, "responses"), 1);
+    pairs = json_object_get(json_object_get(listed, "response_range"), "kvs");
     for (size_t i = VERSIONS_KEPT; i < json_array_size(pairs); i++) {
         forget(rpc, json_array_get(pairs, i));
     }
@@ -194,7 +203,7 @@ static bool newest_read(struct rpc *rpc, int64_t version, struct newest *ret)
 {
     json_auto_t *pairs = NULL;
 
-    (void)read_pairs(rpc, VERSIONS_UNWRITTEN, V3_READ, &pairs, NULL);
+    (void)read_pairs(rpc, VERSIONS_UNWRITTEN, &pairs, NULL);
     ret->record = record_of(&ret->memory, json_array_get(pairs, 0));
     (void)v3_bytes(json_array_get(pairs, 0), "key", &ret->key);
     return json_array_size(pairs) > 0 && ret->record.after == version;

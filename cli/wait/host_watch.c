@@ -2,9 +2,9 @@
  * stream, the next step begins again with the read. */
 #include "host_watch.h"
 
+#include "brief_hosts.h"
 #include "clock.h"
 #include "fleet_keys.h"
-#include "key_pages.h"
 
 enum {
     SILENCE_MS = 15 * 1000, /* a member that is cut off from the leader keeps its watches open */
@@ -45,32 +45,24 @@ static void take_pair(struct host_watch *w, const json_t *kv, bool exists)
     }
 }
 
-static int take_pages(struct host_watch *w, struct key_pages *pages, struct err *reterr)
+static void take_host(void *data, const char *name _unused_, struct host_record *record_consume)
 {
-    int r = 0;
-
-    while (r == 0 && !pages->is_done) {
-        json_auto_t *kvs = NULL;
-
-        r = key_pages_next(pages, &kvs, reterr);
-        v3_for_each (kv, kvs) {
-            take_pair(w, kv, true);
-        }
+    if (record_consume != NULL) {
+        arrivals_take_host(data, record_consume);
     }
-    return r;
 }
 
 /* Later pages may be newer than the first. The watch repeats their changes, in order. */
 static int begin(struct host_watch *w, struct err *reterr)
 {
-    _cleanup_key_pages_ struct key_pages records = {w->rpc, FLEET_HOSTS, .end = FLEET_HOSTS_END};
-    _cleanup_key_pages_ struct key_pages signs = {
-        w->rpc, FLEET_ALIVE, FLEET_ALIVE_END, .keys_only = true};
-    int r;
+    _cleanup_brief_hosts_ struct brief_hosts records = {
+        w->rpc, .on_host = take_host, .data = w->arrivals};
+    int r = 0;
 
     arrivals_begin_read(w->arrivals);
-    r = take_pages(w, &records, reterr);
-    r = r != 0 ? r : take_pages(w, &signs, reterr);
+    while (r == 0 && !records.is_done) {
+        r = brief_hosts_next(&records, reterr);
+    }
     if (r != 0) {
         return r;
     }
