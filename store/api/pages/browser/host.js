@@ -26,7 +26,7 @@ function serviceRow(s) {
 async function hostContent(name) {
   const [kv, site] = await Promise.all([readKey(HOSTS + name), readSiteWithGroups()]);
   if (!kv) return [h("h1", keyText(name)), card([], "No host has reported under this name.")];
-  const [host] = await judgeHosts([kv], true);
+  const [host] = await judgeHosts([kv], await readSigns([kv]), true);
   return [h("div.bar", h("h1", keyText(name)), h(`span.state.${TONES[host.state]}`, host.state)),
     host.state === "silent" && h("p.note.warn", "No agent reports from this host. This is its last report."),
     host.pause && h("p.note.warn", host.pause),

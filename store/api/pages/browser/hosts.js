@@ -86,13 +86,17 @@ function hostOf({key, value}, hasDetails) {
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
 
+// Maps the names of a page of records to their signs of life.
+async function readSigns(records) {
+  const signOf = kv => ALIVE + kv.key.slice(HOSTS.length);
+  const {kvs} = await readAll({from: signOf(records[0]), to: signOf(records.at(-1)) + "\0"});
+  return new Map(kvs.map(kv => [kv.key.slice(ALIVE.length), kv]));
+}
+
 // The hosts of a page of records, without what only the verdict needs.
-async function judgeHosts(records, hasDetails = false) {
+async function judgeHosts(records, alive, hasDetails = false) {
   const hosts = records.map(kv => hostOf(kv, hasDetails));
-  const [leases, newest] = await Promise.all([
-    readAll({from: ALIVE + hosts[0].name, to: ALIVE + hosts.at(-1).name + "\0"}, {keys_only: true}),
-    newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)))]);
-  const alive = new Set(leases.kvs.map(kv => kv.key.slice(ALIVE.length)));
+  const newest = await newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)));
   for (const host of hosts) {
     for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
     host.revision = host.services.filter(s => s.from && !hasNewestFiles(s))
@@ -105,8 +109,11 @@ async function judgeHosts(records, hasDetails = false) {
 }
 
 async function readHosts() {
-  const hosts = [];
-  for await (const records of pagesOf(below(HOSTS))) hosts.push(...await judgeHosts(records));
+  const hosts = [], patterns = new Map();
+  for await (const keys of pagesOf(below(HOSTS), {keys_only: true})) {
+    const signs = await readSigns(keys);
+    hosts.push(...await judgeHosts(await recordsOf(keys, signs, patterns), signs));
+  }
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 
