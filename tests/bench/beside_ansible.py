@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The main job, by Decree and by Ansible: a new template reaches the nginx of each host.
 
-Both render it, run `nginx -t`, reload, and ask nginx until it serves the new file. Both try one host
+Both render it, run `nginx -t`, reload, make sure that nginx has the new file, and ask it. Both try one host
 first, and put that host back if it fails. After each run, a visitor asks each nginx.
 
 Ansible gets its best usual settings: SSH with pipelining and kept connections, no facts, and a fork for
@@ -32,14 +32,14 @@ AFTERMATH_S = 1.5  # old workers of nginx end, and agents report
 GOOD, WITHOUT_PAUSE = "a good change", "a good change, with settle = 0"
 NGINX = """pid nginx.pid; error_log error.log; events {}
 http { access_log off; server { listen 127.0.0.1:%(port)s;
-    location /stamp { return 200 "%(stamp)s"; }
     location / { return %(status)s "%(text)s"; } } }
 """
 SERVICE = """[service]
 shell  = yes
 check  = nginx -t -q -p %(top)s/{{.host}} -c nginx.conf
 reload = nginx -s reload -p %(top)s/{{.host}} -c nginx.conf
-verify = read url <%(top)s/{{.host}}/url && curl -fsS $url/ $url/stamp | grep -q 'version .*{{stamp}}'
+verify = read url <%(top)s/{{.host}}/url && curl -fsS $url/
+pidfile = %(top)s/{{.host}}/nginx.pid
 verify_timeout = 2s
 [file main]
 src  = nginx.conf
@@ -97,7 +97,7 @@ def visit(port):
 def start_nginx(stack, directory, port):
     directory.mkdir(parents=True)
     (directory / "url").write_text(f"http://127.0.0.1:{port}\n")
-    (directory / "nginx.conf").write_text(NGINX % {"port": port, "stamp": "", "status": 200, "text": "by hand"})
+    (directory / "nginx.conf").write_text(NGINX % {"port": port, "status": 200, "text": "by hand"})
     subprocess.run(["nginx", "-p", directory, "-c", "nginx.conf"], check=True)
     pid_file = directory / "nginx.pid"
     stack.callback(os.kill, int(until(LIMIT_S, "nginx runs", lambda: pid_file.exists() and pid_file.read_text())),
@@ -115,11 +115,11 @@ class Decree:
 
     def change(self, text, status=200):
         self.lab.write({"web/templates/nginx.conf": NGINX % {
-            "port": '{{getv "/web/port"}}', "stamp": "{{stamp}}", "status": status, "text": text}})
+            "port": '{{getv "/web/port"}}', "status": status, "text": text}})
         self.lab.apply("--strict", code=0 if status == 200 else REFUSED)
 
     def drop_pause(self):
-        """The stamp proves the reload, so the second verify may go."""
+        """The pidfile proves the reload, so the second verify may go."""
         self.lab.write({"web/conf.d/nginx.conf": self.service.replace("[file", "settle = 0\n[file")})
         self.lab.apply("--strict")
 
@@ -152,7 +152,7 @@ class Ansible:
 
     def change(self, text, status=200):
         (self.top / "nginx.conf.j2").write_text(NGINX % {
-            "port": "{{ nginx_port }}", "stamp": "", "status": status, "text": text})
+            "port": "{{ nginx_port }}", "status": status, "text": text})
         done = subprocess.run(["ansible-playbook", "playbook.yml", "-e", json.dumps({"text": text})], cwd=self.top,
                               env={"PATH": "/usr/sbin:/usr/bin", "HOME": self.top, "LC_ALL": "C.UTF-8"},
                               input="", capture_output=True, text=True, check=False)

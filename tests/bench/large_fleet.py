@@ -3,18 +3,17 @@
 
     hosts   `decree hosts`, `decree status` and the page, for copies of a real agent's record on a single member
     apply   a new template, with plan and canary, on three members with TLS. Real agents are the canaries.
-            The other hosts are simulated in a single thread (site_swarm.py)
+            `decree-bench hosts` simulates the other hosts. Then the same with a round trip of 80 ms
+    afar    the same change on three real agents. Its round trips are the further time at 80 ms, divided by 80 ms
 
 Needs: packaging/install-dependencies test long bench"""
 
 import argparse
+import collections
 import contextlib
 import ctypes
-import gc
 import os
 import resource
-import shutil
-import ssl
 import statistics
 import subprocess
 import tempfile
@@ -22,16 +21,15 @@ import time
 
 import sides  # finds the modules below
 from browser import ENTER, TAB, Browser
-from cluster import b64, environment, program, until
-from host_keys import join_hosts
-from host_swarm import Swarm
-from simulated_agents import SERVICES
-from site_lab import SiteLab
-from site_swarm import TURN_LEASE_S, SiteHost, record_of
+from cluster import environment, program, until
+from long_link import LongLink
+from  import flags
+from simulated_fleet import CANARIES, LIMIT_S, Swarm, add_copies, site_on
 
-LIMIT_S, CANARIES, TXN_HOSTS = 600, 5, 40
-# A single thread does the handshakes of all hosts. With thousands at once, each would pass the member's time limit.
-CONNECTING_MAX = 200
+FAR_MS = 80
+AFTERMATH_S = 1  # the hosts move to their new cohorts
+ANSWER_LEASE_S = 20
+IDLE_METHODS = "Range", "MemberList"  # with a renewal in 22 s, a host sends these without an apply too
 
 
 def processor_s(pid):
@@ -40,55 +38,31 @@ def processor_s(pid):
     return time.clock_gettime(clock.value)
 
 
-@contextlib.contextmanager
-def site_on(n_members):
-    with SiteLab(n_members) as lab:
-        shutil.rmtree(lab.site)
-        lab.write({"values.yaml": "".join(f"{s}/v: x\n" for s in SERVICES)})
-        for s in SERVICES:
-            lab.write({f"web/conf.d/{s}.conf": lab.service(s, f"/{s}"), f"web/templates/{s}": f'{{{{getv "/{s}/v"}}}}\n'})
-        lab.join(*(f"canary{i}" for i in range(CANARIES)))
-        lab.apply()
-        yield lab
-
-
-def sample_of(lab, prefix, has):
-    def read():
-        text = lab.value(prefix + "canary0") or ""
-        return has(text) and text.replace("canary0", "@HOST")
-    return until(LIMIT_S, f"a real agent writes below {prefix}", read, 0.1)
-
-
-def sample_record(lab):
-    return sample_of(lab, "_decree/hosts/", lambda text: text.count('"key_counts"') == len(SERVICES))
-
-
-def run(lab, command, expected, *words):
-    """Returns its seconds, its seconds of processor time, and its peak of memory in MB. time(1) stands
-    between, since the peak of a process begins with the memory of its parent."""
+def run(lab, expected, *words):
+    """time(1) stands between, since the peak of a process begins with the memory of its parent."""
     began = time.monotonic()
-    done = subprocess.run(["time", "-f", "%U %S %M", command, *words], capture_output=True, text=True, check=False,
+    done = subprocess.run(["time", "-f", "%U %S %M", program("decree"), *words], capture_output=True, text=True, check=False,
                           env=environment(DECREE_ENDPOINTS=f"unix://{lab.store.data_dir}/agent.sock"))
     took = time.monotonic() - began
-    assert done.returncode == 0 and expected in done.stdout, done.stdout[-2000:] + done.stderr
+    assert done.returncode == 0 and expected in done.stdout and "untested" not in done.stdout, done.stdout[-2000:] + done.stderr[-2000:]
     user, system, kb = map(float, done.stderr.split()[-3:])
-    return took, user + system, kb * 1.024e-3
+    return {"s": took, "s of CPU": user + system, "MB": kb * 1.024e-3}
 
 
 def row(title, runs):
-    took, cpu, mb, *more = map(statistics.median, zip(*runs))
-    print(f"| {title} | {took:.2f} s | {cpu:.2f} s | {mb:.0f} MB |" + "".join(f" {s:.1f} s |" for s in more), flush=True)
+    print(f"{title}: " + "; ".join(f"{statistics.median(r[unit] for r in runs):.3g} {unit}" for unit in runs[0]), flush=True)
 
 
-def add_records(lab, names):
-    sample = sample_record(lab)
-    with lab.store.client(LIMIT_S) as client:
-        for first in range(0, len(names), TXN_HOSTS):
-            revision = int(client.status()["header"]["revision"]) + 1
-            client.call("/v3/kv/txn", {"success": [
-                {"request_put": {"key": b64(key), "value": b64(value)}} for name in names[first:first + TXN_HOSTS]
-                for key, value in ((f"_decree/hosts/{name}", record_of(sample, name, revision)),
-                                   (f"_decree/alive/{name}", "x"), (f"/_host/{name}/.notice", "x"))]})
+def counts_of(lab):
+    """Entries and log are those of a single member. Each open lease will cost a further entry."""
+    counts, pages = collections.Counter(), [m.metrics() for m in lab.members]
+    for page in pages:
+        counts["requests"] += sum(n for name, n in page.items() if name.startswith("grpc_server_started_total") and
+                                  not any(f'"{method}"' in name for method in IDLE_METHODS))
+        counts["KB sent"] += page["etcd_network_client_grpc_sent_bytes_total"] / 1000
+    counts["entries"] = pages[0]["etcd_server_proposals_committed_total"] + pages[0]["decree_leases"]
+    counts["KB of log"] = pages[0]["etcd_disk_wal_write_bytes_total"] / 1000
+    return counts
 
 
 def page_s(lab, n):
@@ -102,97 +76,89 @@ def page_s(lab, n):
         return time.monotonic() - began
 
 
+def list_once(lab, n, line):
+    before = counts_of(lab)
+    own = run(lab, f'"h{n - 1}"' if "json" in line else f"{n} hosts, {n} ok", *line.split())
+    return {**own, "KB for each host": (counts_of(lab) - before)["KB sent"] / n}
+
+
 def measure_hosts(given):
-    print("| | time | CPU | memory |\n|---|---|---|---|")
     with site_on(1) as lab:
         lab.root("user", "add", "ann:secret")
         lab.root("user", "grant-role", "ann", "root")
         before = CANARIES
         for n in given.hosts or [10_000, 50_000]:
-            add_records(lab, [f"h{i}" for i in range(before, n)])
+            add_copies(lab, [f"h{i}" for i in range(before, n)])
             before = n
-            for command in program("decree"), *given.beside:
-                for line, expected in (("hosts", f"{n} hosts, {n} ok"), ("hosts -o json", f'"h{n - 1}"'),
-                                       ("status", "ENDPOINT")):
-                    row(f"{n} hosts, {command} {line}",
-                        [run(lab, command, expected, *line.split()) for _ in range(given.rounds)])
-            took = statistics.median(page_s(lab, n) for _ in range(given.rounds))
-            print(f"| {n} hosts, the page | {took:.2f} s | | |", flush=True)
+            for line in "hosts", "hosts -o json", "status":
+                row(f"{n} hosts, decree {line}", [list_once(lab, n, line) for _ in range(given.rounds)])
+            row(f"{n} hosts, the page", [{"s": page_s(lab, n)}])
 
 
-def host_tls(*files):
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
-    tls.set_ecdh_curve("prime256v1")  # openssl.cnf may prefer P-384, which costs several times as much
-    tls.load_cert_chain(*files)
-    return tls
+def apply_new_template(lab, n, link):
+    lab.write({"web/templates/s0": f"{time.time()}\n"})
+    return run(lab, f"live on {n} of {n} hosts", "apply", lab.site, "--yes", "--strict",
+               "--endpoints", link.url, *flags(lab.store.file("")))
 
 
-def join_simulated(lab, n):
-    """Returns the TLS context of each host, by its name."""
-    own, printed = lab.site.with_name("own.pem"), lab.root("token", "create", "--agent", "--group", "web").split()
-    contexts = {}
-    for name, pem in join_hosts(lab.members, printed[printed.index("--join") + 1], [f"h{i}" for i in range(n)]).items():
-        own.write_text(pem)
-        contexts[name] = host_tls(own)
-    return contexts
+def apply_once(lab, swarm, process, link):
+    def usage():
+        return {"s of the members' CPU": sum(processor_s(m.pid) for m in lab.members),
+                "s of the simulation's CPU": processor_s(process.pid), "requests beyond 5 s": swarm.count("late")}
 
-
-@contextlib.contextmanager
-def swarm_of(lab, contexts, ports):
-    swarm = Swarm(sample_record(lab), None)
-    lab.write({"web/templates/s0": "a sample\n"})
-    lab.apply("--dry-run")
-    swarm.answer = sample_of(lab, "_decree/plan/answers/", bool)
-    swarm.hosts = [SiteHost(swarm, name, tls, ports[i % len(ports)]) for i, (name, tls) in enumerate(contexts.items())]
-    swarm.start()
-    try:
-        for n, host in enumerate(swarm.hosts):
-            until(LIMIT_S, "the hosts report", lambda n=n: n - len(swarm.connected) < CONNECTING_MAX)
-            host.connect(0)
-        until(LIMIT_S, "all hosts report", lambda: len(swarm.connected) == len(swarm.hosts))
-        yield swarm
-    finally:
-        swarm.must_end = True
-        swarm.join()
-
-
-def apply_once(lab, n, text):
-    def others():
-        return sum(processor_s(m.pid) for m in lab.members), processor_s(os.getpid())
-
-    lab.write({"web/templates/s0": text})
-    before = others()
-    own = run(lab, program("decree"), f"live on {n} of {n} hosts", "apply", lab.site, "--yes", "--strict")
-    return *own, *(now - then for now, then in zip(others(), before))
+    n = swarm.n + CANARIES
+    counted, used = counts_of(lab), usage()
+    figures = apply_new_template(lab, n, link)
+    time.sleep(AFTERMATH_S)
+    figures.update((unit, now - used[unit]) for unit, now in usage().items())
+    figures.update((f"{unit} for each host", total / n) for unit, total in (counts_of(lab) - counted).items())
+    return figures
 
 
 def measure_apply(given):
-    gc.disable()  # a collection would stop all hosts
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    print("| | time | CPU | memory | CPU of the members | of the simulated hosts |\n" + 6 * "|---" + "|")
     for n in given.hosts or [1000, 10_000]:
         sides.say(f"{n} hosts join")
-        with site_on(3) as lab, swarm_of(lab, join_simulated(lab, n - CANARIES), [m.client_port for m in lab.members]) as swarm:
-            runs, lost = [], swarm.failures.total()
-            for i in range(given.rounds):
-                time.sleep(TURN_LEASE_S + 2)  # the leases of the last answers end
-                runs.append(apply_once(lab, n, f"version {i}\n"))
-            row(f"{n} hosts, an apply", runs)
-            sides.say(f"connections lost meanwhile: {swarm.failures.total() - lost}")
+        with site_on(3) as lab, contextlib.closing(LongLink(lab.store.client_port, FAR_MS / 1000)) as link:
+            swarm = Swarm(lab, n - CANARIES)
+            with swarm.running([m.client_port for m in lab.members]) as process:
+                pause_s = AFTERMATH_S
+                for ms, way in (0, lab.store), (FAR_MS, link):
+                    swarm.set_round_trip(ms)
+                    runs = []
+                    for _ in range(given.rounds):
+                        time.sleep(pause_s)
+                        runs.append(apply_once(lab, swarm, process, way))
+                        pause_s = ANSWER_LEASE_S
+                    row(f"{n} hosts, an apply at {ms} ms", runs)
+
+
+def measure_afar(given):
+    n, took = 3, {}
+    with site_on(1, n) as lab, contextlib.closing(LongLink(lab.store.client_port, 0)) as link:
+        for agent in lab.agents:
+            agent.stop()
+            agent.start("--services-from-store", "--endpoints", link.url)
+        until(LIMIT_S, "the agents are back", lambda: lab.store.attempt("hosts").returncode == 0, 0.1)
+        for ms in 0, FAR_MS:
+            link.round_trip_s = ms / 1000
+            took[ms] = statistics.median(apply_new_template(lab, n, link)["s"] for _ in range(given.rounds))
+    row(f"{n} hosts, an apply", [{**{f"s at {ms} ms": s for ms, s in took.items()},
+                                  "round trips": (took[FAR_MS] - took[0]) * 1000 / FAR_MS}])
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("part", choices=["hosts", "apply"])
+    parser.add_argument("part", choices=["hosts", "apply", "afar"])
     parser.add_argument("--hosts", type=int, nargs="+", help="sizes, the smallest first [10000 50000; for apply 1000 10000]")
     parser.add_argument("--rounds", type=int, default=3, help="[3]")
-    parser.add_argument("--beside", nargs="+", default=[], metavar="PROGRAM", help="for hosts: other builds of decree")
+    parser.add_argument("--programs", metavar="DIR", help="measure this other build, from 0.3.0 on, by the same method")
     given = parser.parse_args()
     if given.rounds < 1 or min(given.hosts or [CANARIES + 1]) <= CANARIES:
         parser.error(f"it needs a round, and more hosts than its {CANARIES} real agents")
     tempfile.tempdir = "/var/tmp"  # /tmp may be in memory
-    {"hosts": measure_hosts, "apply": measure_apply}[given.part](given)
+    os.environ["DECREE_BIN"] = given.programs or os.environ["DECREE_BIN"]
+    {"hosts": measure_hosts, "apply": measure_apply, "afar": measure_afar}[given.part](given)
 
 
 if __name__ == "__main__":

@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """An HAProxy with 1,000 servers gets a new backend from a live key: by `update`, and by a reload.
 Prints the median time until the backend has its first request, and the CPU of agent, commands and HAProxy."""
 
@@ -9,6 +10,7 @@ import statistics
 import threading
 import time
 
+import sides  # finds the module below
 from updated_haproxy import change, updated_haproxy
 
 ROUNDS = 15
@@ -57,5 +59,7 @@ def measure(has_update: bool) -> tuple[float, float]:
 
 
 if __name__ == "__main__":
+    os.environ["PATH"] += ":/usr/sbin"
+    sides.say(f"{ROUNDS} rounds each")
     for name, update, reload in zip(("time", "CPU"), measure(True), measure(False)):
         print(f"{name}: update {update:.0f} ms, reload {reload:.0f} ms, ratio {update / reload:.2f}")

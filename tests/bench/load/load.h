@@ -3,6 +3,7 @@
 #define DECREE_BENCH_LOAD_H
 
 #include "histogram.h"
+#include "macros.h"
 #include "server_usage.h"
 
 /* identifier, name, default, name of the value (NULL = a switch), help */
@@ -23,7 +24,7 @@
     X(WATCHERS, "watchers", "100", "N", "number of watchers, all of the same key")                 \
     X(SERVER_PID, "server-pid", "", "PIDS",                                                        \
         "also print CPU, memory and written bytes of these servers")                               \
-    X(DIR, "dir", ".", "DIR", "directory in which floor writes")                                   \
+    X(DIR, "dir", ".", "DIR", "floor writes here, and hosts reads")                                \
     X(JSON, "json", NULL, NULL, "print a JSON object instead of text")
 
 enum setting_id {
@@ -76,6 +77,8 @@ enum kv_mode { KV_PUT, KV_RANGE, KV_TXN, KV_FILL };
 void load_kv(enum kv_mode mode, const struct settings *s, struct load_result *ret);
 void load_watch(const struct settings *s, struct load_result *ret);
 void load_floor(const struct settings *s, struct load_result *ret);
+/* Runs until a signal ends the program. */
+_noreturn_ void load_hosts(const struct settings *s);
 
 /* Writes the key with this number as 8 digits. */
 enum { KEY_BYTES = 8 };

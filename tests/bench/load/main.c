@@ -30,6 +30,8 @@ int main(int argc, char **argv)
         load_watch(&settings, &result);
     } else if (strcmp(name, "floor") == 0) {
         load_floor(&settings, &result);
+    } else if (strcmp(name, "hosts") == 0) {
+        load_hosts(&settings);
     } else {
         die("unknown mode %s; see decree-bench help", name);
     }

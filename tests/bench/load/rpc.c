@@ -209,7 +209,7 @@ static void conn_epoll(struct rpc_conn *c, int op, bool writable)
     c->writable_wanted = writable;
 }
 
-static void conn_open(struct rpc_net *net)
+static void conn_open(struct rpc_net *net, const struct tls_context *tls)
 {
     const struct endpoint *e = &net->endpoints[net->n % net->n_endpoints];
     struct rpc_conn *c = xcalloc(1, sizeof(*c));
@@ -228,7 +228,7 @@ static void conn_open(struct rpc_net *net)
     if (e->addr.ss_family != AF_UNIX) {
         (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
     }
-    c->tls = e->host != NULL ? tls_session_new(net->tls, e->host) : NULL;
+    c->tls = e->host != NULL ? tls_session_new(tls, e->host) : NULL;
     session_start(c);
     conn_epoll(c, EPOLL_CTL_ADD, false);
     conn_mark(c);
@@ -449,7 +449,7 @@ struct rpc_net *rpc_net_new(
             capacity < streams && first != 0 ? (streams - capacity + per_conn - 1) / per_conn : 0;
 
         for (uint64_t want = net->n < conns ? conns - net->n : missing; want > 0; want--) {
-            conn_open(net);
+            conn_open(net, net->tls);
         }
         net_await_settings(net);
         for (unsigned i = first; i < net->n; i++) {
@@ -488,6 +488,20 @@ struct rpc_net *rpc_net_free(struct rpc_net *net)
 unsigned rpc_net_conns(const struct rpc_net *net)
 {
     return net->n;
+}
+
+struct rpc_conn *rpc_net_connect_as(struct rpc_net *net, const char *pem_file)
+{
+    const struct tls_options options = {pem_file, pem_file, .is_proof_optional = true};
+    struct tls_context *tls;
+    struct err e = {0};
+
+    if (tls_context_new_client(&options, &tls, &e) < 0) {
+        die("%s", e.text);
+    }
+    conn_open(net, tls);
+    tls_context_free(tls);
+    return net->conns[net->n - 1];
 }
 
 struct rpc_conn *rpc_net_assign(struct rpc_net *net)

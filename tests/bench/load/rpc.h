@@ -42,6 +42,9 @@ struct rpc_net *rpc_net_new(
 /* Ends running calls without a callback. Accepts and returns NULL. */
 struct rpc_net *rpc_net_free(struct rpc_net *net);
 unsigned rpc_net_conns(const struct rpc_net *net);
+/* Opens a further connection, with the key and the certificate in this file. To stay cheap, it
+ * does not verify the server. */
+struct rpc_conn *rpc_net_connect_as(struct rpc_net *net, const char *pem_file);
 /* The connection for a further call: distributes the calls evenly, within the server's limit. */
 struct rpc_conn *rpc_net_assign(struct rpc_net *net);
 

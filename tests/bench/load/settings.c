@@ -82,6 +82,7 @@ void settings_help(void)
                  "  fill    write every key from 0 to --keys once, in batches\n"
                  "  watch   write a key with --watchers watchers, and wait for the last event\n"
                  "  floor   append 512 bytes to a file and fdatasync: no serial put can be faster\n"
+                 "  hosts   simulate --conns agents, for tests/bench/large_fleet.py\n"
                  "\nFlags:\n");
     for (int i = 0; i < SETTING_END_; i++) {
         (void)printf("  --%s%s%-*s %s%s%s%s\n", rows[i].name, rows[i].value != NULL ? " " : "",

@@ -1,19 +1,16 @@
-"""The simulated host of the benchmark (tests/bench/site_swarm.py) sends the requests of a real agent.
+"""The simulated host of the benchmark (decree-bench hosts) sends the requests of a real agent.
 Both follow the same change of a template, each behind a tap."""
 
 import collections
 import contextlib
-import os
 import re
-import sys
+import ssl
 import unittest
 
 import machine
-from cluster import TOP, until
+from cluster import until
 from grpc_tap import Tap
-
-sys.path.append(os.path.join(TOP, "tests", "bench"))
-import large_fleet  # noqa: E402
+from simulated_fleet import Swarm, site_on
 
 LIMIT_S = 60
 JOINS_COHORT = r"put\(key=_decree/turns/_group/web/s0@COHORT/hosts/"
@@ -23,7 +20,7 @@ FOUNDS_COHORT = r"put\(key=_decree/rollouts/"
 IGNORED = re.compile(
     r"MemberList|LeaseGrant|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
     r"Txn\(success\(request_range\(key=_decree/plan/open\)\)|"
-    r"Txn\(compare.*request_delete_range\(key=_decree/rollouts/")
+    r"Txn\((success\(request_txn\()?compare.*request_delete_range\(key=_decree/rollouts/")
 # A slow host sends more of these requests: an agent collects its news for a moment.
 UNCOUNTED = re.compile(r".*request_put\(key=_decree/hosts/")
 
@@ -41,13 +38,20 @@ def form_of(request, host):
     text = text_of(*request)
     # The random name of the lab's folder may contain that of a host.
     for pattern, form in ((r"decree-it-\w+", "LAB"), (host, "HOST"), (r'value=\{"host".*\\n', "value=RECORD"),
-                          (r"@[0-9a-f]{8}", "@COHORT"), (r'(?<=":)\d+', "N")):
+                          (r'value=\{"machine"[^}]*}', "value=SIGN"), (r"@[0-9a-f]{8}", "@COHORT"), (r'(?<=":)\d+', "N")):
         text = re.sub(pattern, form, text)
     return text
 
 
+def parts_of(request):
+    """An agent joins the nested txns that are ready at the same moment."""
+    method, fields = request
+    is_nested = method == "Txn" and all(value[0][0] == "request_txn" for _, value in fields)
+    return [(method, [field]) for field in fields] if is_nested else [request]
+
+
 def forms_of(tap, host):
-    return [form_of(request, host) for request in list(tap.requests)]
+    return [form_of(part, host) for request in list(tap.requests) for part in parts_of(request)]
 
 
 def count(forms):
@@ -61,7 +65,10 @@ def listing(title, counts):
 
 
 class Follower(unittest.TestCase):
-    def tap(self, lab, tls):
+    def tap(self, lab, *files):
+        tls = ssl.create_default_context(cafile=lab.store.file("ca.crt"))
+        tls.check_hostname = False
+        tls.load_cert_chain(*files)
         return self.enterContext(contextlib.closing(Tap(lab.store, tls)))
 
     def change_template(self, lab, taps, text):
@@ -77,15 +84,15 @@ class Follower(unittest.TestCase):
 
     @machine.needs("trials")
     def test_the_simulated_host_sends_the_requests_of_a_real_agent(self):
-        lab = self.enterContext(large_fleet.site_on(1))
+        lab = self.enterContext(site_on(1))
         agent = lab.agents[-1]
-        (simulated, tls), = large_fleet.join_simulated(lab, 1).items()
-        taps = {simulated: self.tap(lab, tls),
-                agent.name: self.tap(lab, large_fleet.host_tls(f"{agent.credentials}/own.crt", f"{agent.credentials}/own.key"))}
+        simulated, swarm = "h0", Swarm(lab, 1)
+        taps = {simulated: self.tap(lab, swarm.folder / "h0.pem"),
+                agent.name: self.tap(lab, f"{agent.credentials}/own.crt", f"{agent.credentials}/own.key")}
         agent.stop()
         agent.start("--endpoints", f"https://127.0.0.1:{taps[agent.name].port}", "--services-from-store")
         until(LIMIT_S, "the agent is back", lambda: re.search(JOINS_COHORT, "".join(forms_of(taps[agent.name], agent.name))))
-        self.enterContext(large_fleet.swarm_of(lab, {simulated: tls}, [taps[simulated].port]))
+        self.enterContext(swarm.running([taps[simulated].port]))
         self.change_template(lab, taps, "the requests of the start end here\n")
         earlier = forms_of(taps[agent.name], agent.name)  # their second join may come late
 
@@ -95,7 +102,7 @@ class Follower(unittest.TestCase):
         if re.search(FOUNDS_COHORT, "".join(earlier + sent[1])):  # the agent has overtaken the canary
             sent = [[form for form in forms if not re.search(JOINS_COHORT, form)] for forms in sent]
         ours, real = map(count, sent)
-        self.assertTrue(ours == real, "adapt tests/bench/site_swarm.py:" + listing("only the agent sends", real - ours) +
+        self.assertTrue(ours == real, "adapt tests/bench/load/host_requests.c:" + listing("only the agent sends", real - ours) +
                         listing("only the simulated host sends", ours - real))
 
 
