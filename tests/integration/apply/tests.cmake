@@ -1,7 +1,7 @@
 foreach(name apply_adoption apply_bakes apply_canaries apply_commands apply_files apply_gates apply_hosts apply_large
         apply_layers apply_outcomes apply_plain
         apply_reverts apply_values apply_verdicts apply_versions apply_waves failed_unit last_good_list paged_hosts
-        paused_hosts restarts simulated_host site_check site_values what_happened)
+        paused_hosts restarts site_check site_values what_happened)
     decree_integration_test(${name})
 endforeach()
 decree_python_test(integration/drill drill.Drill TIMEOUT 900)
@@ -31,3 +31,7 @@ decree_python_test(integration/drill_autoscaler drill_autoscaler.Autoscaler TIME
 decree_python_test(integration/drill_autoscaler_long drill_autoscaler.LongAutoscaler LONG TIMEOUT 5400)
 decree_integration_test(hidden_secrets)
 decree_integration_test(site_clusters)
+decree_integration_test(fleet_costs)
+decree_integration_test(simulated_host NEEDS decree-bench)
+decree_integration_test(mixed_fleet LONG TIMEOUT 1800) # builds a release
+decree_integration_test(summaries_page LONG)
