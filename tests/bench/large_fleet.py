@@ -23,7 +23,7 @@ import sides  # finds the modules below
 from browser import ENTER, TAB, Browser
 from cluster import environment, program, until
 from long_link import LongLink
-from  import flags
+from secure_lab import flags
 from simulated_fleet import CANARIES, LIMIT_S, Swarm, add_copies, site_on
 
 FAR_MS = 80
