@@ -1,12 +1,16 @@
 /* site diff and site export. They only read versions. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 
 #include "cluster_name.h"
 #include "cmd_site.h"
 #include "colour.h"
 #include "commands.h"
+#include "link_mark.h"
+#include "place.h"
 #include "secret_marks.h"
+#include "site_check.h"
 #include "site_diff.h"
 #include "table.h"
 #include "tree_files.h"
@@ -175,6 +179,35 @@ static int edit_secrets(
     return r;
 }
 
+/* A version stores each link of a tree as a file with a marked name. */
+static int restore_links(const struct tree *files, const char *top, struct err *reterr)
+{
+    _cleanup_close_ int fd = open(top, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0) {
+        return err_set(reterr, -EINVAL, "cannot open %s: %s", top, strerror(errno));
+    }
+    for (const struct tree_entry *e = files->entries; e < files->entries + files->n; e++) {
+        const char *marked = (const char *)e->key.data;
+        _cleanup_free_ char *name = NULL;
+        int rc;
+
+        if (!path_has_link_mark(marked)) {
+            continue;
+        }
+        name = xstrndup(marked, e->key.len - strlen(SITE_LINK_MARK));
+        rc = site_write_file(fd, name, e->value, PLACE_LINK_MODE);
+        if (rc == 0 && unlinkat(fd, marked, 0) < 0) {
+            rc = -errno;
+        }
+        if (rc < 0) {
+            return err_set(
+                reterr, -EINVAL, "cannot make the link %s/%s: %s", top, name, strerror(-rc));
+        }
+    }
+    return 0;
+}
+
 static int run_export(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -195,6 +228,7 @@ static int run_export(struct cli *cli, const struct args *args)
         site_drop_own_files(&s);
         r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
     }
+    r = r != 0 ? r : restore_links(&s.files, args->words[0], &e);
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
 

@@ -66,7 +66,9 @@ class RandomTrees(unittest.TestCase):
             shutil.rmtree(top)
             top.mkdir()
             lab.join("new")
-            lab.apply()
+            shutil.rmtree(lab.site)
+            lab.run("site", "export", str(lab.site))
+            self.assertIn("Version 1 is unchanged", lab.apply())
             self.assertEqual(state_of(top).items() ^ before.items(), set())
 
 
