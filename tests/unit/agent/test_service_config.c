@@ -416,7 +416,7 @@ TEST(manual, each_name_has_a_row_with_an_example_that_works)
     }
 }
 
-/* Examples are indented by four blanks. A service begins with its section [service]. */
+/* Examples are indented by four blanks. A service begins with a section. */
 TEST(manual, its_services_are_accepted)
 {
     _cleanup_strbuf_ struct strbuf manual = {0}, text = {0};
@@ -431,7 +431,7 @@ TEST(manual, its_services_are_accepted)
         if (next != NULL) {
             *next++ = '\0';
         }
-        if (strcmp(line, "    [service]") == 0 || (text.len > 0 && strncmp(line, "    ", 4) == 0)) {
+        if (strncmp(line, "    [", 5) == 0 || (text.len > 0 && strncmp(line, "    ", 4) == 0)) {
             strbuf_printf(&text, "%s\n", line);
         } else if (text.len > 0 && line[0] != '\0') {
             service_free(parsed(strbuf_cstr(&text)));
