@@ -192,9 +192,9 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
         }
         if (reads_keys) {
             return err_set(reterr, -EINVAL,
-                "%s:%d: the section [file %s] has neither 'keys' nor 'prefix': name the keys that "
-                "the template may read",
-                path, f->line, f->name);
+                "%s:%d: the section [%s %s] has neither 'keys' nor 'prefix': name the keys that "
+                "the template may read, as in keys = /app",
+                path, f->line, f->unit != NULL ? "unit" : "file", f->name);
         }
     }
     return 0;

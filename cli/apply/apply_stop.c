@@ -11,6 +11,20 @@ static const struct apply_host *failed_canary(const struct apply *a)
     return NULL;
 }
 
+static bool starts_units(const struct apply *a, const char *host, const char *service)
+{
+    const struct plan_host *asked = plan_answers_find(&a->answers, host);
+
+    for (size_t i = 0; asked != NULL && i < asked->answer.n_lines; i++) {
+        const struct plan_line *line = &asked->answer.lines[i];
+
+        if (strcmp(line->service, service) == 0) {
+            return line->units[PLAN_UNIT_START].n + line->units[PLAN_UNIT_RESTART].n > 0;
+        }
+    }
+    return false;
+}
+
 /* A reload cannot start a program that has never had its files. */
 static bool may_need_files_first(
     const struct apply *a, const struct apply_host *h, const struct turn_row *failure)
@@ -18,6 +32,9 @@ static bool may_need_files_first(
     const struct host_record *record = fleet_find(&a->fleet, h->candidate.host);
     const bool is_new = host_record_service(record, failure->service) == NULL;
 
+    if (starts_units(a, h->candidate.host, failure->service)) {
+        return false;
+    }
     return apply_host_is_broken(h) || (is_new && failure->state == SERVICE_RELOAD_FAILED);
 }
 

@@ -242,7 +242,9 @@ static int run_jobs(struct cli *cli, const struct args *args)
     const bool are_well = list_jobs(rows, kvs, is_single ? LIST_RUNS : LIST_JOBS);
 
     if (r == 0 && is_single && json_array_size(rows) == 0) {
-        r = err_set(&e, CMD_SAID_NO, "the job %s has never run", args->words[0]);
+        r = err_set(&e, CMD_SAID_NO,
+            "the job %s has never run; decree jobs lists the names, such as GROUP.NAME",
+            args->words[0]);
     }
     if (r != 0) {
         return cmd_fail(lock_advise(cli, r, "read", scope, &e), &e);
