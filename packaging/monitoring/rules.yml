@@ -149,7 +149,7 @@ groups:
           summary: 'The leader {{ $labels.instance }} sends its heartbeats late.'
           description: >-
             Check its host for swapping and for a lack of processor time. See "Is it overloaded?" in
-            docs/operations/monitoring.md.
+            docs/operations/troubleshooting.md.
 
       - alert: DecreeClientsRefused
         expr: |
