@@ -14,17 +14,29 @@ static const struct {
     {"unknown service", DECREE_EUNIMPLEMENTED},
 };
 
+/* The text may have the errors of several endpoints, of which an unavailable member says the least.
+ * And some texts begin with another text. */
+static size_t rank_of(int code)
+{
+    enum { ABOVE_ANY_LENGTH = 1000 };
+
+    return strlen(err_text(code)) +
+        (err_grpc_status(code) != GRPC_UNAVAILABLE ? ABOVE_ANY_LENGTH : 0);
+}
+
 int v3_error_code(const char *text)
 {
-    for (int code = -DECREE_E_FIRST_ - 1; text != NULL && code > -DECREE_E_END_; code--) {
-        if (err_grpc_status(code) != GRPC_UNAVAILABLE && strstr(text, err_text(code)) != NULL) {
-            return code;
-        }
-    }
-    for (size_t i = 0; text != NULL && i < ARRAY_SIZE(others); i++) {
+    int best = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         if (strstr(text, others[i].part) != NULL) {
             return others[i].code;
         }
     }
-    return 0;
+    for (int code = -DECREE_E_FIRST_ - 1; code > -DECREE_E_END_; code--) {
+        if (strstr(text, err_text(code)) != NULL && (best == 0 || rank_of(code) > rank_of(best))) {
+            best = code;
+        }
+    }
+    return best;
 }

@@ -139,8 +139,7 @@ enum {
     V3_EOTHER_NAME = -EKEYREJECTED,    /* the server's certificate lacks the endpoint's name */
 };
 
-/* The DECREE_E or V3_E code of an error, or of the end of a watch. 0 for NULL, for an unknown text,
- * and if a member is merely unavailable. */
+/* The DECREE_E or V3_E code of an error, or of the end of a watch; 0 for an unknown text. */
 int v3_error_code(const char *text);
 
 /* How a request ended. Everything in it is valid until the callback returns. */

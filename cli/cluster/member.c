@@ -209,7 +209,7 @@ void member_print_start(struct cli *cli, struct member_start s, FILE *out)
 }
 
 /* Advice for the refusals of member changes, by the text of the refusal. */
-static const char *advice(const char *text)
+static const char *advice(int code)
 {
     static const struct {
         int code;
@@ -235,10 +235,8 @@ static const char *advice(const char *text)
         {DECREE_ETOO_MANY_LEARNERS, "promote or remove the learner in decree member list first"},
     };
 
-    /* ENOT_LEARNER's text is the beginning of ELEARNER_NOT_READY's, so the longer text comes first.
-     */
-    for (size_t i = 0; text != NULL && i < ARRAY_SIZE(table); i++) {
-        if (strstr(text, err_text(table[i].code)) != NULL) {
+    for (size_t i = 0; i < ARRAY_SIZE(table); i++) {
+        if (table[i].code == code) {
             return table[i].advice;
         }
     }
@@ -248,7 +246,7 @@ static const char *advice(const char *text)
 int member_fail(int outcome, const struct err *e)
 {
     int code = cmd_fail(outcome, e);
-    const char *more = outcome > 0 ? advice(e->text) : NULL;
+    const char *more = outcome > 0 ? advice(e->cause) : NULL;
 
     if (more != NULL) {
         (void)fprintf(stderr, "  %s\n", more);

@@ -15,10 +15,9 @@
 #include "table.h"
 
 /* What to do when the store asks for a user. */
-static const char *login_advice(const char *text)
+static const char *login_advice(int cause)
 {
-    return strstr(text, err_text(DECREE_EUSER_EMPTY)) != NULL ||
-            strstr(text, err_text(DECREE_EINVALID_TOKEN)) != NULL
+    return cause == DECREE_EUSER_EMPTY || cause == DECREE_EINVALID_TOKEN
         ? ": log in with decree login NAME, or add --user NAME"
         : "";
 }
@@ -28,7 +27,7 @@ int cmd_fail(int outcome, const struct err *e)
     const char *text = e->text != NULL ? e->text : "failed";
 
     (void)fflush(stdout);
-    text_printf(stderr, "decree: %s%s\n", text, login_advice(text));
+    text_printf(stderr, "decree: %s%s\n", text, login_advice(e->cause));
     switch (outcome) {
     case CMD_SAID_NO:
         return EXIT_SAID_NO;
