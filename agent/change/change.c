@@ -12,6 +12,7 @@
 #include "given_up.h"
 #include "job_check.h"
 #include "tree.h"
+#include "unit_swap.h"
 
 /* ---- what differs ---- */
 
@@ -216,7 +217,8 @@ static bool is_equal(const struct change_file *f)
  * reloaded just for that. */
 static void add_rewritten(struct change *c)
 {
-    const bool needs_all = c->has_new_commands && !c->is_adoption;
+    const bool needs_all =
+        c->has_new_commands && (!c->is_adoption || unit_awaits_command(c->s->reload.argv));
 
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
         f->is_rewritten = is_equal(f) && (needs_all || !place_attrs_match(&f->now, &f->attrs));

@@ -1,5 +1,5 @@
-/* A plan and a swap ask the same rules. Files with equal contents concern no unit, so a section may
- * move to another service. */
+/* A plan and a swap ask the same rules. Files with equal contents need only a daemon-reload, so a
+ * section may move to another service. */
 #include "change_units.h"
 
 #include "given_up.h"
@@ -85,9 +85,7 @@ static struct unit_change edits_of(const struct change *c)
         return units;
     }
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
-        const bool differs = f->kind != CHANGE_REPLACE || f->digest != f->now.digest;
-        struct unit_edit *edit =
-            f->kind != CHANGE_NONE && differs ? unit_change_add(&units, f->dest) : NULL;
+        struct unit_edit *edit = f->kind != CHANGE_NONE ? unit_change_add(&units, f->dest) : NULL;
 
         if (edit != NULL && f->kind == CHANGE_REMOVE) {
             edit->is_removed = true;

@@ -304,7 +304,7 @@ int rpc_read_ahead(struct rpc *c, const struct range_ahead *ranges, size_t n, st
     int r = call_once(c, V3_READ, "/kv/txn", read_ahead_begin(&c->ahead, ranges, n), &reply, &e);
 
     read_ahead_keep(&c->ahead, reply);
-    return r == 0 || r == V3_REFUSED ? 0 : err_set(reterr, r, "%s", e.text);
+    return r == 0 || r == V3_REFUSED ? 0 : err_copy(reterr, &e);
 }
 
 void rpc_drop_ahead(struct rpc *c)

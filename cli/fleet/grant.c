@@ -15,9 +15,11 @@ void grant_deinit(struct grant *g)
 
 int grant_outcome(const struct grant *g, struct err *reterr)
 {
-    return g->outcome != 0
-        ? err_set(reterr, g->outcome, "%s", g->err.text != NULL ? g->err.text : "interrupted")
-        : 0;
+    if (g->outcome == 0) {
+        return 0;
+    }
+    return g->err.text != NULL ? err_copy(reterr, &g->err)
+                               : err_set(reterr, g->outcome, "interrupted");
 }
 
 bool grant_call(

@@ -30,7 +30,9 @@ static void judge_task(struct unit u, const struct unit_task *t)
         (void)usleep(POLL_US);
     }
     if (!unit_stays_active(u)) {
-        unit_fail(u, "does not stay active");
+        unit_fail(u,
+            unit_is_active(u) ? "has exited within a second, and was restarted"
+                              : "does not stay active");
     }
 }
 

@@ -264,13 +264,20 @@ static void add_instances(struct str_list *units, const char *template, const st
     }
 }
 
+/* A rollback also undoes the stop before a swap which never came. */
+static bool only_rewrites(const struct unit_plan *p, const struct unit_edit *edit)
+{
+    return p->change->direction != UNITS_ROLLBACK &&
+        bytes_eq(strbuf_bytes(&edit->before), strbuf_bytes(&edit->after));
+}
+
 static void plan_edit(struct unit_plan *p, const struct unit_edit *edit)
 {
     _cleanup_free_ char *name = unit_of_path(edit->path);
     _cleanup_str_list_ struct str_list units = units_of(p->bus, edit->path);
     struct subject s = {.edit = edit, .name = name};
 
-    if (name == NULL) {
+    if (name == NULL || only_rewrites(p, edit)) {
         return;
     }
     s.before = unit_file_parse(strbuf_bytes(&edit->before));

@@ -3,9 +3,11 @@
 #include "unit_swap.h"
 
 #include <limits.h>
+#include <systemd/sd-daemon.h>
 
 #include "file.h"
 #include "log.h"
+#include "unit_command.h"
 #include "unit_file.h"
 
 /* A unit may take longer than systemd's default of 90 s. Its stop then goes on beside the swap. */
@@ -118,4 +120,24 @@ int unit_change_begin(const struct unit_change *c, struct err *reterr)
     }
     stop_units(&p);
     return 0;
+}
+
+bool unit_awaits_command(char *const *command)
+{
+    _cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
+    _cleanup_str_list_ struct str_list units = {0};
+
+    unit_command_list_by_verb(command, UNIT_STARTS | UNIT_RELOADS | UNIT_RESTARTS, &units);
+    if (unit_command_leaves_stopped(command)) {
+        return false;
+    }
+    if (units.n == 0 || sd_booted() <= 0 || manager_open(&bus) < 0) {
+        return false;
+    }
+    for (size_t i = 0; i < units.n; i++) {
+        if (!unit_is_active((struct unit){bus, units.items[i]})) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -19,5 +19,7 @@ struct unit_tasks unit_change_preview(
     const struct unit_change *c, const struct str_list *refreshed);
 /* Returns 0, or -errno with a text; no unit has stopped then. */
 int unit_change_begin(const struct unit_change *c, struct err *reterr);
+/* Whether the command would start a unit which is not active. command may be NULL. */
+bool unit_awaits_command(char *const *command);
 
 #endif

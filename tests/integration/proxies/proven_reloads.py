@@ -104,6 +104,13 @@ class Proof(FleetCase):
         self.assertNotIn("untested", said)
         self.expect_pages("one")
 
+    def test_the_first_version_starts_a_stopped_nginx_with_equal_files(self):
+        self.start_fleet()
+        self.first.write("/etc/nginx/conf.d/a.conf", "server { listen 8080; return 200 one; }\n")
+        self.decree("site init /srv/site --from /etc/nginx")
+        self.apply({})
+        self.expect_pages("one")
+
     def test_services_share_a_master(self):
         self.begin("nginx")
         others = {f"web/conf.d/{name}.conf": service("nginx")["web/conf.d/proxy.conf"].replace("a.conf", f"{name}.conf")

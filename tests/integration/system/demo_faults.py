@@ -34,7 +34,7 @@ class Faults(unittest.TestCase):
         fleet, files, times = self.fleet, self.files(), self.change_times()
         template = fleet.folder / "site/web/templates/nginx.conf.tmpl"
         good = template.read_text()
-        template.write_text(good.replace("return 200", "return 500"))
+        template.write_text(good.replace("return 200", f"listen {fleet.hosts[2].address}:{fleet.taken_port}; return 500"))
         fleet.run("apply", "site", "--yes", code=6)
         self.assertEqual((self.files(), len(self.change_times() - times)), (files, 1))
         fleet.await_pages("hello")

@@ -141,6 +141,12 @@ class Units(FleetCase):
             until(60, "the previous units run", lambda: self.state() + self.state("b") == ["enabled", "901", "enabled", "902"])
             self.first.run("test ! -e /run/crash")
 
+    def test_a_new_command_restarts_no_unit(self):
+        self.apply(owned({"app.service": sleeps(901)}))
+        pid = self.first.show("app", "MainPID")
+        self.apply(owned({"app.service": sleeps(901)}, "[service]\nverify = true\n"))
+        self.assertEqual([self.first.show("app", name) for name in ("MainPID", "NeedDaemonReload")], [pid, "no"])
+
     def test_fifty_units_cost_one_daemon_reload(self):
         def count():
             return len(re.findall(r"Reloading\.", self.first.journal("_PID=1")))
