@@ -61,7 +61,8 @@ struct str_list reload_guard_words(const struct reload_guard *g, char *const *co
     if (g->spares_stopped) {
         add_option(&words, OPTION_SPARE, told.items, told.n);
     }
-    if (g->is_rollback && unit_command_restarts(command)) {
+    /* After a reset, `try-restart` would take a failed unit for a stopped unit. */
+    if (g->is_rollback && !unit_command_leaves_stopped(command)) {
         add_option(&words, OPTION_RESET, told.items, told.n);
     }
     if (words.n > 0) {
