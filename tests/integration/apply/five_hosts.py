@@ -46,12 +46,12 @@ class FiveHosts(unittest.TestCase):
             for web in webs[1:]:
                 web.run(join_command(first, "--agent --group web"))
             first.run("cd /root; cp -r /usr/share/decree/examples site; mkdir -p secrets/lb/certs;"
-                      "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -keyout - >secrets/lb/certs/shop;"
-                      f"decree put /lb/backends/web3 {webs[2].address}:8080")
+                      "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -keyout - >secrets/lb/certs/shop")
             until(LIMIT_S, "all hosts report", lambda: first.run(
                 "decree get --prefix _decree/hosts/").stdout.count('"takes_site"') == 4, 0.1)
             first.run(APPLY)
             await_greeting(webs[0], "hello from web1")
+            first.run(f"decree put /lb/backends/web3 {webs[2].address}:8080")
             until(LIMIT_S, "HAProxy has seen its backend", lambda: first.run(
                 f"curl -sk https://{lb.address}:8443/").stdout == "good day from web3\n", 0.1)
             self.assertEqual(first.run(f"curl -s -H 'Host: shop.example' {lb.address}:8000").stdout, "the shop\n")
