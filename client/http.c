@@ -60,6 +60,7 @@ struct v3_http_request {
     enum host_cas cas_left; /* to try if the server's certificate is not trusted */
     char *first_error;      /* owned; of the pass with the other CAs, or NULL */
     bool was_sending;
+    bool has_reconnected; /* after sending: a later error says nothing about the request */
     struct strbuf in;
     bool done;
     bool too_large;
@@ -247,8 +248,8 @@ static struct v3_http_result result_of(const struct v3_http_request *r)
     (void)curl_easy_getinfo(r->easy, CURLINFO_REQUEST_SIZE, &bytes_sent);
     result.answered = result.status != 0 || tls_error != NULL;
     /* A client of TLS 1.3 may send the request before the server refuses the certificate. */
-    result.sent =
-        (bytes_sent > 0 || (r->spec.never_repeats && r->was_sending)) && tls_error == NULL;
+    result.sent = (bytes_sent > 0 || (r->spec.never_repeats && r->was_sending)) &&
+        (tls_error == NULL || r->has_reconnected);
     result.error = tls_error != NULL ? tls_error->meaning
         : r->code != CURLE_OK        ? error_of(r, result.sent)
                                      : NULL;
@@ -426,6 +427,7 @@ static int on_socket_made(void *data, curl_socket_t fd, curlsocktype purpose _un
     struct v3_http_request *r = data;
     unsigned ms = r->spec.limits_all ? 0 : V3_HTTP_DEAD_PEER_MS;
 
+    r->has_reconnected = r->spec.never_repeats && r->was_sending;
     if (r->lookup != LOOKUP_NONE) {
         r->lookup = LOOKUP_FOUND;
         return CURL_SOCKOPT_ERROR;

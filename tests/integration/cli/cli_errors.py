@@ -5,11 +5,13 @@ import http.server
 import json
 import os
 import socket
+import ssl
 import subprocess
 import tempfile
 import threading
 import unittest
 
+from certificates import Authority
 from cli_store import CliTest
 from cluster import b64, decree, environment, free_ports, program
 
@@ -194,6 +196,36 @@ class NoServer(unittest.TestCase):
             self.assertIn("the write may have been done all the same", done.stderr)
             with self.assertRaises(TimeoutError):
                 second.accept()
+
+    def test_a_write_on_a_kept_connection_stays_unsure_if_the_next_handshake_fails(self):
+        ca = Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
+        valid, expired = ca.issue("valid", "IP:127.0.0.1"), ca.issue("expired", "IP:127.0.0.1", -7200, -3600)
+        writes = []
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+
+            def do_POST(self):
+                if b64("the value").encode() in self.rfile.read(int(self.headers["Content-Length"])):
+                    writes.append(self.path)
+                    self.server.socket.context.load_cert_chain(f"{expired}.crt", f"{expired}.key")
+                    self.close_connection = True
+                else:
+                    self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+
+        def serve():
+            server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.num_tickets = 0  # a resumed session shows no certificate
+            context.load_cert_chain(f"{valid}.crt", f"{valid}.key")
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+            self.addCleanup(server.shutdown)
+            return f"https://127.0.0.1:{server.server_port}"
+
+        done = decree("put", "/a", "the value", "--wait", f"--cacert={ca.path}.crt", endpoints=f"{serve()},{serve()}")
+        self.assertEqual((len(writes), done.returncode), (1, 3), done.stderr)
+        self.assertIn("the write may have been done all the same", done.stderr)
 
     def test_agent_render_without_the_agent(self):
         with tempfile.TemporaryDirectory() as folder:
