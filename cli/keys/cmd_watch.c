@@ -123,8 +123,10 @@ static int take_response(struct watch *w, const json_t *response, struct err *re
                 "then watch with --rev %" PRId64,
                 compacted, compacted);
         }
-        return err_set(reterr, V3_REFUSED, "the server ended the watch%s%s",
+        (void)err_set(reterr, V3_REFUSED, "the server ended the watch%s%s",
             reason[0] != 0 ? ": " : "", reason);
+        reterr->cause = v3_error_code(reason);
+        return V3_REFUSED;
     }
     if (w->cli->format == OUTPUT_JSON && w->command == NULL && json_array_size(events) > 0) {
         cmd_print_json(response);

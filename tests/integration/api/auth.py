@@ -217,6 +217,7 @@ class Secured(unittest.TestCase):
                 return decree(*words, env=environment(HOME=home, DECREE_ENDPOINTS=endpoints), **more)
 
             self.assertIn("log in with decree login", run("get", "u").stderr)
+            self.assertIn("log in with decree login", run("watch", "u").stderr)
             wrong = run("login", "u", stdin=None, input="no\n")
             self.assertEqual((wrong.returncode, os.listdir(home)), (4, []))
             self.assertEqual(run("login", "u", stdin=None, input="pw\n").returncode, 0)
