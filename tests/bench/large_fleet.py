@@ -104,7 +104,8 @@ def apply_new_template(lab, n, link):
 def apply_once(lab, swarm, process, link):
     def usage():
         return {"s of the members' CPU": sum(processor_s(m.pid) for m in lab.members),
-                "s of the simulation's CPU": processor_s(process.pid), "requests beyond 5 s": swarm.count("late")}
+                "s of the simulation's CPU": processor_s(process.pid), "requests beyond 5 s": swarm.count("late"),
+                "rejected requests": swarm.count("rejected")}
 
     n = swarm.n + CANARIES
     counted, used = counts_of(lab), usage()

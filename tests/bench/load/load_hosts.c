@@ -2,10 +2,12 @@
  *
  * A script is a list of requests, sent one after the other. Events of the watch start scripts, and
  * so do the agent's timers: an overloaded store thus gets more requests, as in a real fleet. A
- * failed request ends the program, and a request beyond the agent's timeout prints "late". */
+ * request that a busy member rejects prints "rejected", and goes again after a second. Any other
+ * failure ends the program. A request beyond the agent's timeout prints "late". */
 #include "clock.h"
 #include "die.h"
 #include "file.h"
+#include "grpc.h"
 #include "host_requests.h"
 #include "load.h"
 #include "participant.h"
@@ -19,6 +21,7 @@ enum {
     MEMBERS_MS = 10000,
     RENEWAL_MS = 22500,
     TIMEOUT_MS = 5000,
+    RETRY_MS = 1000,
 };
 
 #define SCRIPT(name, ...) static const enum host_request name[] = {__VA_ARGS__, ASK_END}
@@ -50,7 +53,7 @@ enum { TURN_REPORT_MS = 15000 };
 
 struct swarm {
     struct host_samples samples;
-    struct list delayed; /* tasks, by their time */
+    struct list delayed, rejected; /* tasks, by their time */
     uint64_t delay_ms, now_ms;
     size_t n_ready;
 };
@@ -241,6 +244,12 @@ static void on_done(struct rpc *rpc)
 {
     struct task *t = container_of(rpc, struct task, rpc);
 
+    if (rpc->status == GRPC_RESOURCE_EXHAUSTED || rpc->status == GRPC_UNAVAILABLE) {
+        (void)puts("rejected");
+        t->sent_ms = t->host->swarm->now_ms + RETRY_MS;
+        list_add_tail(&t->host->swarm->rejected, &t->link);
+        return;
+    }
     if (rpc->status != 0 || t->request == ASK_WATCH) {
         die("%s: %s has failed: %s", t->host->knows.name, t->path, strbuf_cstr(&rpc->status_text));
     }
@@ -303,9 +312,9 @@ static void run_timers(struct host *hosts, size_t n)
 
 /* Each request waits for a whole round trip, so replies and events need no delay. Returns the time
  * until the next request. */
-static uint64_t send_due(struct swarm *swarm)
+static uint64_t send_due(const struct swarm *swarm, struct list *tasks)
 {
-    list_for_each_safe (it, &swarm->delayed) {
+    list_for_each_safe (it, tasks) {
         struct task *t = list_entry(it, struct task, link);
 
         if (t->sent_ms + swarm->delay_ms > swarm->now_ms) {
@@ -354,6 +363,7 @@ void load_hosts(const struct settings *s)
 
     swarm.samples.is_previous = strstr(swarm.samples.record, "\"version\":\"0.3.") != NULL;
     list_init(&swarm.delayed);
+    list_init(&swarm.rejected);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     for (;;) {
         swarm.now_ms = clock_boot_ms();
@@ -371,7 +381,9 @@ void load_hosts(const struct settings *s)
             swarm.delay_ms = strtoull(delay, NULL, 10);
             tick_ms = swarm.now_ms + TICK_MS;
             run_timers(hosts, n_started);
+            (void)send_due(&swarm, &swarm.rejected);
         }
-        rpc_net_turn(net, (int64_t)MIN(send_due(&swarm), (uint64_t)TICK_MS) * 1000000);
+        rpc_net_turn(
+            net, (int64_t)MIN(send_due(&swarm, &swarm.delayed), (uint64_t)TICK_MS) * 1000000);
     }
 }
