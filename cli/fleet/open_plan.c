@@ -14,6 +14,7 @@
 enum {
     REOPEN_MS = 200,
     LATE_MS = PLAN_TTL_S * 1000, /* so long after its time, the lease has surely ended */
+    SILENCE_MS = 20 * 1000,      /* a proxy may drop an idle watch without a word */
     LOOK_MS = 1000,              /* at the lease */
 };
 
@@ -45,6 +46,7 @@ static int open_watch(struct open_plan *p, struct err *reterr)
     rpc_prefer_grpc(p->rpc, p->has_many_hosts);
     r = rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
     rpc_prefer_grpc(p->rpc, false);
+    p->heard_ms = clock_boot_ms();
     return r;
 }
 
@@ -59,6 +61,9 @@ static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
     }
     /* The renewals have left that member, so its watch may be stuck. */
     if (p->stream != NULL && strcmp(rpc_endpoint(p->rpc), rpc_stream_endpoint(p->stream)) != 0) {
+        p->stream = rpc_stream_free(p->stream);
+    }
+    if (p->number != 0 && now - p->heard_ms >= SILENCE_MS) {
         p->stream = rpc_stream_free(p->stream);
     }
     if (p->stream == NULL) {
@@ -103,6 +108,9 @@ static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
         json_auto_t *result = NULL;
         int r = next_result(p, deadline_ms, &result, reterr);
 
+        if (result != NULL) {
+            p->heard_ms = clock_boot_ms();
+        }
         if (r == V3_UNREACHABLE && open_plan_is_lost(p)) {
             return r;
         }

@@ -22,6 +22,7 @@ struct open_plan {
     struct plan_lease *renewals;
     int64_t read_revision; /* all answers up to here were read without the watch */
     struct rpc_stream *stream;
+    uint64_t heard_ms; /* of the last result of the watch */
 };
 
 struct plan_contents {
