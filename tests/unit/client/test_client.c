@@ -274,8 +274,7 @@ TEST(client, the_only_endpoint_refuses_what_a_learner_cannot_do)
     world_deinit(&w);
 }
 
-/* libcurl repeats a request by itself when a kept connection turns out to be dead. */
-TEST(client, writes_open_a_new_connection_and_reads_keep_one)
+TEST(client, reads_and_writes_share_a_connection)
 {
     struct world w;
 
@@ -284,7 +283,7 @@ TEST(client, writes_open_a_new_connection_and_reads_keep_one)
     (void)ask(&w, V3_READ);
     assert_int_equal(w.servers[0].connections, 1);
     (void)ask(&w, V3_WRITE);
-    assert_int_equal(w.servers[0].connections, 2);
+    assert_int_equal(w.servers[0].connections, 1);
     world_deinit(&w);
 }
 
@@ -437,7 +436,7 @@ TEST_MAIN(UNIT(client, request_goes_on_as_its_kind_allows),
     UNIT(client, unhealthy_cluster_refuses_a_change_but_not_a_read),
     UNIT(client, each_endpoint_is_asked_once_and_named_with_its_reason),
     UNIT(client, the_only_endpoint_refuses_what_a_learner_cannot_do),
-    UNIT(client, writes_open_a_new_connection_and_reads_keep_one),
+    UNIT(client, reads_and_writes_share_a_connection),
     UNIT(client, stream_begins_where_it_is_served_and_stays),
     UNIT(watch, results_reach_their_callbacks),
     UNIT(json, numbers_are_read_as_strings_and_as_numbers))
