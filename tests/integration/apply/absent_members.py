@@ -11,18 +11,24 @@ from secure_lab import Agent
 from site_lab import LIMIT_S
 
 
+def alive_since(lab):
+    """Each report rewrites the value."""
+    key, = json.loads(lab.root("get", "_decree/alive/m3", "-o", "json"))["kvs"]
+    return key["create_revision"], key["lease"]
+
+
 class AbsentMembers(unittest.TestCase):
     def test_a_host_takes_a_version_without_its_member_and_returns(self):
         with WebMembers() as lab:
             lab.deploy()
-            alive = json.loads(lab.root("get", "_decree/alive/m3", "-o", "json"))["kvs"]
+            alive = alive_since(lab)
             with stopped(lab.members[2]):
                 self.assertIn("3 of 3 hosts", lab.apply("--strict"))
                 self.assertEqual(lab.files(), ["v1 two"] * 3)
                 self.assertTrue(json.loads(lab.value("_decree/hosts/m3").splitlines()[0])["beside_member"])
             await_log(lab.agents[2], "returns to its member")
             until(LIMIT_S, "the agent follows its member", lambda: is_on_socket(lab.agents[2]), 0.1)
-            self.assertEqual(json.loads(lab.root("get", "_decree/alive/m3", "-o", "json"))["kvs"], alive)
+            self.assertEqual(alive_since(lab), alive)
 
     def test_an_agent_leaves_a_frozen_member(self):
         with WebMembers() as lab:
