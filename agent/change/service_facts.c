@@ -6,7 +6,7 @@
 #include "unit_job.h"
 
 /* A generous guess, for systemd's start limit alone: a wrong guess only delays the fifth reload
- * within ten seconds. A job follows the real limit of its unit. */
+ * within ten seconds. A job resets the limit of its unit. */
 static bool may_use_start(const struct command *c)
 {
     static const char word[] = "restart", either[] = "reload-or-";
