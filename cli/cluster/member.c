@@ -208,7 +208,7 @@ void member_print_start(struct cli *cli, struct member_start s, FILE *out)
         took_site(cli, s.predecessor) ? " --services-from-store" : "");
 }
 
-/* Advice for the refusals of member changes, by the text of the refusal. */
+/* Advice for the refusals of member changes. */
 static const char *advice(int code)
 {
     static const struct {

@@ -273,12 +273,26 @@ static int call_once(struct rpc *c, enum v3_kind kind, const char *path, json_t 
     return outcome_of(&a, reterr);
 }
 
-/* A member that has just joined or started tells its version within a second. Until then the other
- * members refuse new formats (store/node/node_format.c), and write nothing. */
+enum { RETRY_PAUSE_MS = 250 };
+
+/* How long a rejected request is repeated. After both causes the store has written nothing. */
+static unsigned patience_ms(int cause)
+{
+    /* A member that has just joined or started tells its version within a second. Until then the
+     * other members refuse new formats (store/node/node_format.c). */
+    if (cause == V3_EOLD_MEMBER) {
+        return 1500;
+    }
+    /* The answers of a large fleet can fill the queue of a member. */
+    if (cause == DECREE_ETOO_MANY_REQUESTS) {
+        return V3_TIMEOUT_MS;
+    }
+    return 0;
+}
+
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr)
 {
-    enum { PAUSE_MS = 250, PAUSES_MAX = 6 };
     json_auto_t *request = request_consume;
     json_t *known = ret != NULL ? read_ahead_answer(&c->ahead, path, request) : NULL;
 
@@ -286,12 +300,12 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
         *ret = known;
         return 0;
     }
-    for (unsigned pauses = 0;; pauses++) {
+    for (unsigned waited_ms = 0;; waited_ms += RETRY_PAUSE_MS) {
         _cleanup_err_ struct err e = {0};
         int r = call_once(c, kind, path, json_incref(request), ret, &e);
 
-        if (r != V3_REFUSED || e.cause != V3_EOLD_MEMBER ||
-            pauses == PAUSES_MAX || rpc_idle(c, PAUSE_MS) != 0) {
+        if (r != V3_REFUSED || waited_ms >= patience_ms(e.cause) ||
+            rpc_idle(c, RETRY_PAUSE_MS) != 0) {
             return r != 0 ? err_copy(reterr, &e) : 0;
         }
     }

@@ -75,6 +75,7 @@ class WrongArguments(unittest.TestCase):
         self.refused("put -- in front of words that begin with a dash", "put", "/a", "-x1")
         self.refused("decree does not know --verbose", "--verbose")
         self.refused('did you mean "del"?', "rm", "/a")
+        self.refused('did you mean "help join"?', "join")
         self.refused("not enough arguments: decree del KEY", "del", "--prefix")
 
     def test_values_of_flags(self):
@@ -175,6 +176,24 @@ class NoServer(unittest.TestCase):
             thread.join()
             self.assertEqual(done.returncode, 4)
             self.assertIn("is that a decreed or etcd client address?", done.stderr)
+
+    def test_a_busy_member_is_asked_again_unless_it_may_have_written(self):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                status, reply = replies.pop(0)
+                self.send_response_only(status)
+                self.end_headers()
+                self.wfile.write(json.dumps(reply).encode())
+
+        busy, written = (429, {"error": "etcdserver: too many requests", "code": 8}), (200, {"header": {"revision": "2"}})
+        unsure = 503, {"error": "etcdserver: request timed out", "code": 14}
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+            threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+            for replies, left in ([busy, busy, written], []), ([busy, unsure, written], [written]):
+                done = decree("put", "/a", "1", endpoints=f"http://127.0.0.1:{server.server_port}")
+                self.assertEqual((replies, done.returncode == 0), (left, not left), done.stderr)
+            server.shutdown()
 
     def test_a_write_is_never_sent_twice(self):
         seen = []
