@@ -1,14 +1,12 @@
 /* A page begins with the names of the records, and the signs of life. A summary counts only if it
  * has the revision of its record. Then come the whole records: of each host without a summary, and
- * of the first host with each new pattern. If such a host has changed meanwhile, the other hosts
- * with its pattern are read too. */
+ * of the first host with each new pattern. They are read at the revision of the list, since all
+ * hosts change their patterns after an apply. If this fails, each record is read as it is now. */
 #include "brief_hosts.h"
 
 #include "fleet_keys.h"
 #include "key_pages.h"
 #include "request_limits.h"
-
-enum { MODEL_TRIES = 2 }; /* for each pattern */
 
 struct listed_host {
     const char *name;
@@ -20,6 +18,7 @@ struct listed_host {
 struct page {
     struct listed_host *hosts; /* in the arena */
     size_t n;
+    int64_t revision;
     struct arena memory;
 };
 
@@ -120,7 +119,8 @@ static int read_list(struct brief_hosts *b, struct page *p, struct err *reterr)
     note_cut(b, records, FLEET_HOSTS);
     note_cut(b, signs, FLEET_ALIVE);
     b->is_done = b->last == NULL || (previous != NULL && strcmp(b->last, previous) <= 0);
-    b->revision = b->n_pages == 1 ? v3_revision(reply) : b->revision;
+    p->revision = v3_revision(reply);
+    b->revision = b->n_pages == 1 ? p->revision : b->revision;
     p->hosts = arena_calloc(
         &p->memory, json_array_size(json_object_get(records, "kvs")) + 1, sizeof(*p->hosts));
     v3_for_each (kv, json_object_get(records, "kvs")) {
@@ -135,8 +135,8 @@ static int read_list(struct brief_hosts *b, struct page *p, struct err *reterr)
 
 /* ---- whole records ---- */
 
-static int read_records(
-    struct brief_hosts *b, struct listed_host *const *hosts, size_t n, struct err *reterr)
+static int read_records(struct brief_hosts *b, struct listed_host *const *hosts, size_t n,
+    int64_t revision, struct err *reterr)
 {
     json_auto_t *reply = NULL;
     json_t *reads = json_array();
@@ -146,11 +146,11 @@ static int read_records(
         _cleanup_free_ char *key = xasprintf(FLEET_HOSTS "%s", hosts[i]->name);
 
         (void)json_array_append_new(reads,
-            json_pack("{s:{s:o, s:b}}", "request_range", "key", v3_from_bytes(bytes_str(key)),
-                "serializable", b->is_serializable));
+            json_pack("{s:{s:o, s:b, s:o}}", "request_range", "key", v3_from_bytes(bytes_str(key)),
+                "serializable", b->is_serializable, "revision", v3_from_int(revision)));
     }
     r = send_reads(b, reads, &reply, reterr);
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0; i < n && r == 0; i++) {
         const json_t *kv =
             json_array_get(json_object_get(response_at(reply, i, "response_range"), "kvs"), 0);
         _cleanup_free_ char *memory = NULL;
@@ -167,6 +167,7 @@ static int read_records(
 static int read_missing(
     struct brief_hosts *b, struct page *p, bool seeks_models, struct err *reterr)
 {
+    const int64_t revision = seeks_models ? p->revision : 0;
     struct listed_host *missing[TXN_OPS_MAX];
     json_auto_t *asked = json_object();
     size_t n = 0;
@@ -186,11 +187,11 @@ static int read_missing(
         }
         missing[n++] = h;
         if (n == ARRAY_SIZE(missing)) {
-            r = read_records(b, missing, n, reterr);
+            r = read_records(b, missing, n, revision, reterr);
             n = 0;
         }
     }
-    return n > 0 ? read_records(b, missing, n, reterr) : r;
+    return n > 0 ? read_records(b, missing, n, revision, reterr) : r;
 }
 
 int brief_hosts_next(struct brief_hosts *b, struct err *reterr)
@@ -200,9 +201,11 @@ int brief_hosts_next(struct brief_hosts *b, struct err *reterr)
 
     b->n_pages++;
     r = read_list(b, &p, reterr);
-    for (unsigned i = 0; i <= MODEL_TRIES && r == 0; i++) {
-        r = read_missing(b, &p, i < MODEL_TRIES, reterr);
+    if (r != 0) {
+        return r;
     }
+    (void)read_missing(b, &p, true, NULL); /* the revision may be compacted */
+    r = read_missing(b, &p, false, reterr);
     for (struct listed_host *h = p.hosts; h < p.hosts + p.n && r == 0; h++) {
         if (h->record != NULL) {
             h->record->is_alive = h->is_alive;
