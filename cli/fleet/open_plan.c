@@ -47,6 +47,9 @@ static int open_watch(struct open_plan *p, struct err *reterr)
     r = rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
     rpc_prefer_grpc(p->rpc, false);
     p->heard_ms = clock_boot_ms();
+    if (r == 0) { /* the watch has taken the connection; this opens the next while the hosts work */
+        plan_lease_renew_now(p->renewals);
+    }
     return r;
 }
 

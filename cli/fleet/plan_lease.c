@@ -52,6 +52,13 @@ int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct
     return 0;
 }
 
+void plan_lease_renew_now(struct plan_lease *l)
+{
+    if (l != NULL && l->request == NULL && !l->has_ended) {
+        (void)uv_timer_start(&l->timer, renew, 0, 0);
+    }
+}
+
 static void on_closed(uv_handle_t *timer)
 {
     free(timer->data);

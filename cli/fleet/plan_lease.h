@@ -19,6 +19,8 @@ struct plan_lease {
 
 /* Outcomes as rpc_call. *ret is the caller's. */
 int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr);
+/* During the next wait. NULL is accepted. */
+void plan_lease_renew_now(struct plan_lease *l);
 /* Deletes its keys, also after Ctrl-C. NULL is accepted; returns NULL. */
 struct plan_lease *plan_lease_revoke(struct plan_lease *l);
 
