@@ -3,7 +3,8 @@
 
     hosts   `decree hosts`, `decree status` and the page, for copies of a real agent's record on a single member
     apply   a new template, with plan and canary, on three members with TLS. Real agents are the canaries.
-            `decree-bench hosts` simulates the other hosts. Then the same with a round trip of 80 ms
+            `decree-bench hosts` simulates the other hosts. Then the same with a round trip of 80 ms.
+            It also shows what the hosts cost before, and counts the round trips of the command
     afar    the same change on three real agents. Its round trips are the further time at 80 ms, divided by 80 ms
 
 Needs: packaging/install-dependencies test long bench"""
@@ -13,6 +14,7 @@ import collections
 import contextlib
 import ctypes
 import os
+import pathlib
 import resource
 import statistics
 import subprocess
@@ -29,6 +31,8 @@ from simulated_fleet import CANARIES, LIMIT_S, Swarm, add_copies, site_on
 FAR_MS = 80
 AFTERMATH_S = 1  # the hosts move to their new cohorts
 ANSWER_LEASE_S = 20
+IDLE_S = 10
+HANDSHAKE_TRIPS = 2  # TCP and TLS
 IDLE_METHODS = "Range", "MemberList"  # with a renewal in 22 s, a host sends these without an apply too
 
 
@@ -36,6 +40,15 @@ def processor_s(pid):
     clock = ctypes.c_int()
     assert ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) == 0
     return time.clock_gettime(clock.value)
+
+
+def members_s(lab):
+    return sum(processor_s(m.pid) for m in lab.members)
+
+
+def members_kb(lab):
+    texts = [pathlib.Path(f"/proc/{m.pid}/status").read_text("ascii") for m in lab.members]
+    return sum(int(text.partition("RssAnon:")[2].split()[0]) for text in texts) * 1.024
 
 
 def run(lab, expected, *words):
@@ -46,6 +59,8 @@ def run(lab, expected, *words):
     took = time.monotonic() - began
     assert done.returncode == 0 and expected in done.stdout and "untested" not in done.stdout, done.stdout[-2000:] + done.stderr[-2000:]
     user, system, kb = map(float, done.stderr.split()[-3:])
+    if "--debug" in words:
+        return {"requests": done.stderr.count("> POST ")}
     return {"s": took, "s of CPU": user + system, "MB": kb * 1.024e-3}
 
 
@@ -95,15 +110,15 @@ def measure_hosts(given):
             row(f"{n} hosts, the page", [{"s": page_s(lab, n)}])
 
 
-def apply_new_template(lab, n, link):
+def apply_new_template(lab, n, link, *words):
     lab.write({"web/templates/s0": f"{time.time()}\n"})
-    return run(lab, f"live on {n} of {n} hosts", "apply", lab.site, "--yes", "--strict",
+    return run(lab, f"live on {n} of {n} hosts", "apply", lab.site, "--yes", "--strict", *words,
                "--endpoints", link.url, *flags(lab.store.file("")))
 
 
 def apply_once(lab, swarm, process, link):
     def usage():
-        return {"s of the members' CPU": sum(processor_s(m.pid) for m in lab.members),
+        return {"s of the members' CPU": members_s(lab),
                 "s of the simulation's CPU": processor_s(process.pid), "requests beyond 5 s": swarm.count("late"),
                 "rejected requests": swarm.count("rejected")}
 
@@ -116,22 +131,49 @@ def apply_once(lab, swarm, process, link):
     return figures
 
 
+def count_round_trips(lab, n):
+    """The command's own, including the renewals of its lease."""
+    with contextlib.closing(LongLink(lab.store.client_port, 0)) as link:
+        requests = apply_new_template(lab, n, link, "--debug")["requests"]
+        connections = len(link.sockets) // 2
+    return {"requests": requests, "connections": connections, "round trips": requests + HANDSHAKE_TRIPS * connections}
+
+
+@contextlib.contextmanager
+def phase(lab, n, title):
+    began, cpu_s, kb = time.monotonic(), members_s(lab), members_kb(lab)
+    yield
+    row(f"{n} hosts {title}", [{"s": time.monotonic() - began,
+                               "ms of the members' CPU for each host": (members_s(lab) - cpu_s) * 1000 / n,
+                               "KB of their memory for each host": (members_kb(lab) - kb) / n}])
+
+
+def measure_fleet(stack, n, rounds):
+    lab = stack.enter_context(site_on(3))
+    link = stack.enter_context(contextlib.closing(LongLink(lab.store.client_port, FAR_MS / 1000)))
+    with phase(lab, n, "join"):
+        swarm = Swarm(lab, n - CANARIES)
+    with phase(lab, n, "connect"):
+        process = stack.enter_context(swarm.running([m.client_port for m in lab.members]))
+        time.sleep(AFTERMATH_S)
+    with phase(lab, n, "are idle"):
+        time.sleep(IDLE_S)
+    row(f"{n} hosts, the command", [count_round_trips(lab, n)])
+    for ms, way in (0, lab.store), (FAR_MS, link):
+        swarm.set_round_trip(ms)
+        runs = []
+        for _ in range(rounds):
+            time.sleep(ANSWER_LEASE_S)
+            runs.append(apply_once(lab, swarm, process, way))
+        row(f"{n} hosts, an apply at {ms} ms", runs)
+
+
 def measure_apply(given):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     for n in given.hosts or [1000, 10_000]:
-        sides.say(f"{n} hosts join")
-        with site_on(3) as lab, contextlib.closing(LongLink(lab.store.client_port, FAR_MS / 1000)) as link:
-            swarm = Swarm(lab, n - CANARIES)
-            with swarm.running([m.client_port for m in lab.members]) as process:
-                pause_s = AFTERMATH_S
-                for ms, way in (0, lab.store), (FAR_MS, link):
-                    swarm.set_round_trip(ms)
-                    runs = []
-                    for _ in range(given.rounds):
-                        time.sleep(pause_s)
-                        runs.append(apply_once(lab, swarm, process, way))
-                        pause_s = ANSWER_LEASE_S
-                    row(f"{n} hosts, an apply at {ms} ms", runs)
+        sides.say(f"measuring {n} hosts")
+        with contextlib.ExitStack() as stack:
+            measure_fleet(stack, n, given.rounds)
 
 
 def measure_afar(given):
