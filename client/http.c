@@ -405,6 +405,10 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *data)
 
     if ((shares ? r->h->body_bytes : r->in.len) + size * n > r->spec.body_max) {
         r->too_large = true;
+        if (shares) { /* at once, or the other answers of this turn would fail too */
+            r->h->body_bytes -= r->in.len;
+            strbuf_deinit(&r->in);
+        }
         return 0; /* ends the transfer */
     }
     (void)curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
