@@ -9,11 +9,15 @@ SOCKET = "/var/lib/decree/agent.sock"
 WAIT_S = 60
 
 
-def install(host, options="secure = yes\n"):
+def copy_programs(host, programs=None, source=TOP):
     for name in "decree", "decreed", "decreed-agent", "decreed-trial":
-        host.copy(program(name), "/usr/bin/" if name == "decree" else "/usr/sbin/")
-    for unit in glob.glob(f"{TOP}/packaging/systemd/decreed*"):
+        host.copy(f"{programs}/{name}" if programs else program(name), "/usr/bin/" if name == "decree" else "/usr/sbin/")
+    for unit in glob.glob(f"{source}/packaging/systemd/decreed*"):
         host.copy(unit, "/lib/systemd/system/")
+
+
+def install(host, options="secure = yes\n", **release):
+    copy_programs(host, **release)
     for unit in "decreed", "decreed-agent":  # the search for leaks needs ptrace
         host.write(f"/etc/systemd/system/{unit}.service.d/test.conf",
                    "[Service]\nEnvironment=ASAN_OPTIONS=detect_leaks=0\nRestartSec=200ms\n"

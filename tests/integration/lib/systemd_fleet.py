@@ -8,18 +8,18 @@ from shipped_units import install, wait
 
 
 class FleetCase(unittest.TestCase):
-    def start_fleet(self, count=1):
+    def start_fleet(self, count=1, **release):
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
         self.hosts = [stack.enter_context(Host(f"web{i + 1}")) for i in range(count)]
         self.first = self.hosts[0]
         connect(*self.hosts)
-        install(self.first, "secure = yes\nservices-from-store = yes\n")
+        install(self.first, "secure = yes\nservices-from-store = yes\n", **release)
         self.first.run("systemctl start decreed decreed-agent")
         token = self.first.run("decree token create --agent --group web").stdout.split()[-1]
         wait(self.first, "decree group add web web1")
         for host in self.hosts[1:]:
-            install(host, f"role = agent\nservices-from-store = yes\njoin = {token}\n")
+            install(host, f"role = agent\nservices-from-store = yes\njoin = {token}\n", **release)
             host.run("systemctl start decreed-agent")
         wait(self.first, f"""test $(decree get --prefix _decree/hosts/ | grep -c '"groups":."web"') = {count}""")
         return self.hosts
