@@ -112,14 +112,15 @@ class Tarball(unittest.TestCase):
             self.assertIn("copyright", (top / "share/doc/decreed/licences" / package).read_text("utf-8").lower())
             self.assertRegex(source, r".=\d")
 
-    def test_a_program_that_needs_a_newer_glibc_stops_the_build(self):
+    def test_a_program_that_needs_a_newer_glibc_stops_a_release(self):
         folder, deb = self.folder / "newer", next(pathlib.Path(self.debs).glob("decree-zk_*.deb"))
         shutil.copytree(self.debs, folder, ignore=lambda _, names: [n for n in names if not n.endswith(".deb")])
         must("dpkg-deb", "--raw-extract", deb, folder / "zk")
         must("cc", "-xc", "-", "-o", folder / "zk/usr/sbin/decree-zk",
              input="#include <stdlib.h>\nint main(void) { return arc4random(); }")
         must("dpkg-deb", "--build", folder / "zk", folder / deb.name)
-        self.assertIn("sbin/decree-zk needs GLIBC_2.36", run(f"{TOP}/packaging/build-tarball", folder, folder).stderr)
+        done = run("env", "DECREE_GLIBC=2.34", f"{TOP}/packaging/build-tarball", folder, folder)
+        self.assertIn("but a release promises 2.34", done.stderr)
         self.assertEqual(list(folder.glob("*.tar.gz")), [])
 
     def test_the_same_packages_give_the_same_tarball(self):
