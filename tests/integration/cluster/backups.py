@@ -78,7 +78,8 @@ class Backups(BackupCase):
         file, data = str(save(self.m1)), self.folder / "data"
         data.mkdir()
         os.chown(data, 65534, 65534)
-        run(self.m1, "backup", "status", file, data_dir=data, prefix=self.strace("-f", "-e", "trace=/setuid|execve"))
+        # strace leaves the check at its start, since a sanitizer cannot search for leaks under ptrace.
+        run(self.m1, "backup", "status", file, data_dir=data, prefix=self.strace("-f", "-b", "execve", "-e", "trace=/setuid|execve"))
         self.assertRegex((self.folder / "strace").read_text(), r'setuid\d*\(65534\) += 0\n.*"snapshot", "status"')
 
     def test_a_restore_replaces_no_store_unasked_and_deletes_nothing(self):
