@@ -72,12 +72,13 @@ class Updates(unittest.TestCase):
                            for _ in range(chance.randrange(6)))
 
         with updated_haproxy(config()) as (host, proxy):
-            fresh, workers = Haproxy(host, "fresh"), {proxy.worker()}
+            fresh, workers = Haproxy(host, "fresh"), [proxy.worker()]
             for step in range(CHANGES):
                 name = chance.choice(["cfg", "cfg", "cfg", "map", "list"])
                 revision = change(host, name, f"# {step}\n" + (config() if name == "cfg" else entries()))
                 self.expect_state_of_files(proxy, fresh, f"seed {SEED}, step {step}")
-                workers.add(proxy.worker())
+                if proxy.worker() != workers[-1]:  # the kernel may reuse an earlier number
+                    workers.append(proxy.worker())
             status = host.wait_applied(revision, 60)
             print(status["updates"])
             self.assertEqual(status["updates"]["done"], CHANGES + 1 - len(workers))
