@@ -25,9 +25,9 @@ static const char *other_name(const char *word)
     static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
         {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
         {"endpoint", "status"}, {"restore", "backup restore"}, {"rollback", "site revert"},
-        {"deploy", "apply"}, {"resume", "unpause"}, {"init", "site init"},
-        {"join", "help join"}, {"keys", "help keys"}, {"inspect", "help inspect"},
-        {"cluster", "help cluster"}, {"access", "help access"}};
+        {"deploy", "apply"}, {"resume", "unpause"}, {"init", "site init"}, {"join", "help join"},
+        {"keys", "help keys"}, {"inspect", "help inspect"}, {"cluster", "help cluster"},
+        {"access", "help access"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {
