@@ -1,7 +1,7 @@
 /* A page begins with the names of the records, and the signs of life. A summary counts only if it
  * has the revision of its record. Then come the whole records: of each host without a summary, and
  * of the first host with each new pattern. They are read at the revision of the list, since all
- * hosts change their patterns after an apply. If this fails, each record is read as it is now. */
+ * hosts change their patterns after an apply. If it is gone, each record is read as it is now. */
 #include "brief_hosts.h"
 
 #include "fleet_keys.h"
@@ -197,6 +197,7 @@ static int read_missing(
 int brief_hosts_next(struct brief_hosts *b, struct err *reterr)
 {
     _cleanup_(page_deinit) struct page p = {0};
+    _cleanup_err_ struct err e = {0};
     int r;
 
     b->n_pages++;
@@ -204,7 +205,10 @@ int brief_hosts_next(struct brief_hosts *b, struct err *reterr)
     if (r != 0) {
         return r;
     }
-    (void)read_missing(b, &p, true, NULL); /* the revision may be compacted */
+    r = read_missing(b, &p, true, &e);
+    if (r != 0 && r != V3_REFUSED) { /* the store refuses a compacted revision */
+        return err_copy(reterr, &e);
+    }
     r = read_missing(b, &p, false, reterr);
     for (struct listed_host *h = p.hosts; h < p.hosts + p.n && r == 0; h++) {
         if (h->record != NULL) {

@@ -4,8 +4,10 @@ import contextlib
 import json
 import re
 import unittest
+from types import SimpleNamespace
 
-from cluster import until
+from agent_host import Proxy
+from cluster import Cluster, b64, decree, until
 from long_link import LongLink
 from simulated_fleet import SERVICES, add_copies, samples_of, site_on
 from site_lab import LIMIT_S, SiteLab
@@ -53,6 +55,28 @@ class Summaries(unittest.TestCase):
         samples = samples_of(self.lab)
         add_copies(self.lab, ["a", "b", "c"], {**samples, "record": samples["record"].replace('"/s0/":1', '"/s0/":2')})
         self.assertEqual(self.troubled(), dict.fromkeys("abc", "behind"))
+
+    def test_records_come_from_the_revision_of_the_list_unless_it_is_compacted(self):
+        cluster = self.enterContext(Cluster())  # without TLS, so the proxy can hold a request back
+        cluster.start()
+        store = cluster.wait_leader()
+        proxy = self.enterContext(contextlib.closing(Proxy(store.client_port)))
+
+        def listed(compacts):
+            def remove_host():
+                proxy.delayed = None
+                revision = store.call("/v3/kv/deleterange", {"key": b64("_decree/hosts/h1")})["header"]["revision"]
+                if compacts:
+                    store.call("/v3/kv/compaction", {"revision": revision})
+
+            add_copies(SimpleNamespace(store=store), ["h1", "h2"], samples_of(self.lab))
+            proxy.delayed, proxy.released.wait = b64("_decree/hosts/h1").encode(), remove_host
+            done = decree("hosts", endpoints=proxy.url)
+            self.assertIsNone(proxy.delayed)
+            return re.findall(r"^h\d", done.stdout, re.M)
+
+        self.assertEqual(listed(compacts=False), ["h1", "h2"])
+        self.assertEqual(listed(compacts=True), ["h2"])
 
 
 class Applies(unittest.TestCase):
