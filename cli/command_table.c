@@ -211,3 +211,13 @@ bool command_group_exists(const char *group)
     }
     return false;
 }
+
+const struct command_row *command_topic_find(const char *topic)
+{
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        if (row->topic != NULL && strcmp(row->topic, topic) == 0) {
+            return row;
+        }
+    }
+    return NULL;
+}

@@ -24,5 +24,7 @@ const struct command_row *command_find(int n, char *const *words, int *ret_n_nam
 /* "agent status" belongs to the group "agent". */
 bool command_is_in_group(const struct command *command, const char *group);
 bool command_group_exists(const char *group);
+/* Returns the first row of the topic, or NULL. */
+const struct command_row *command_topic_find(const char *topic);
 
 #endif

@@ -225,6 +225,16 @@ static void offer_commands(struct typed t, int n, char *const *words)
     }
 }
 
+static void offer_help(struct typed t, int n, char *const *words)
+{
+    offer_commands(t, n, words);
+    for (const struct command_row *row = commands; n == 0 && row->command != NULL; row++) {
+        if (row->topic != NULL) {
+            offer(t, row->topic, row->heading);
+        }
+    }
+}
+
 /* The name of an argument in the usage, the caller's. "" behind the last argument. */
 static char *argument_name(const char *usage, int position)
 {
@@ -282,7 +292,7 @@ int complete(int n, char **words, const struct command **ret_command, struct arg
     } else if (t.word[0] == '-') {
         offer_flags(t, command);
     } else if (command == &cmd_help) {
-        offer_commands(t, ret->n_words - 1, words + 1);
+        offer_help(t, ret->n_words - 1, words + 1);
     } else {
         offer_commands(t, ret->n_words, words);
         names = command != NULL && command->usage != NULL

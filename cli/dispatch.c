@@ -25,9 +25,7 @@ static const char *other_name(const char *word)
     static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
         {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
         {"endpoint", "status"}, {"restore", "backup restore"}, {"rollback", "site revert"},
-        {"deploy", "apply"}, {"resume", "unpause"}, {"init", "site init"}, {"join", "help join"},
-        {"keys", "help keys"}, {"inspect", "help inspect"}, {"cluster", "help cluster"},
-        {"access", "help access"}};
+        {"deploy", "apply"}, {"resume", "unpause"}, {"init", "site init"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {
@@ -42,6 +40,7 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
     struct suggestion s = {0};
     _cleanup_strbuf_ struct strbuf group = {0};
     _cleanup_free_ char *two = n > 1 ? xasprintf("%s %s", words[0], words[1]) : xstrdup(words[0]);
+    _cleanup_free_ char *help_command = xasprintf("help %s", words[0]);
 
     for (const struct command_row *row = commands; row->command != NULL; row++) {
         suggestion_offer(&s, words[0], row->command->name);
@@ -56,6 +55,8 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
     }
     if (other_name(words[0]) != NULL) {
         s.best = other_name(words[0]);
+    } else if (command_topic_find(words[0]) != NULL) {
+        s.best = help_command;
     }
     if (s.best != NULL) {
         return err_set(

@@ -57,12 +57,9 @@ static void print_daily_commands(void)
 /* Returns false if there is no such topic. */
 static bool print_topic(const char *topic)
 {
-    const struct command_row *row = commands;
+    const struct command_row *row = command_topic_find(topic);
 
-    while (row->command != NULL && (row->topic == NULL || strcmp(row->topic, topic) != 0)) {
-        row++;
-    }
-    if (row->command == NULL) {
+    if (row == NULL) {
         return false;
     }
     (void)printf("%s:\n", row->heading);

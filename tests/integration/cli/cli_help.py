@@ -42,6 +42,7 @@ class Help(unittest.TestCase):
         self.assertLess(set(daily), names)
         reached = {name for topic in topics[:-1] for name in re.findall(r"^  (.+?)  ", decree("help", topic).stdout, re.M)}
         self.assertEqual(names - reached, {"help", "version"})
+        self.assertLessEqual(set(topics[:-1]), set(re.findall(r"^\w+", decree("--complete", "help", "").stdout, re.M)))
 
     def test_a_dry_run_that_runs_checks_says_so(self):
         for command in "apply", "site revert", "group add":
