@@ -156,6 +156,7 @@ static int check_calendar(
     _cleanup_err_ struct err e = {0};
     char text[sizeof("2026-01-31T23:59:59Z")] = "";
     int64_t next_ms = 0;
+    time_t next_s;
 
     if (calendar == NULL) { /* an edit by hand stays */
         return 0;
@@ -167,8 +168,8 @@ static int check_calendar(
         return refuse(
             f, reterr, "on = %s: this time never comes; to suspend a job, use when", f->job->on);
     }
-    (void)strftime(
-        text, sizeof(text), "%FT%TZ", gmtime_r(&(time_t){next_ms / 1000}, &(struct tm){0}));
+    next_s = (time_t)(next_ms / 1000);
+    (void)strftime(text, sizeof(text), "%FT%TZ", gmtime_r(&next_s, &(struct tm){0}));
     strbuf_printf(note, "%s%s is next due at %s", note->len > 0 ? "; " : "", f->job->name, text);
     return 0;
 }
