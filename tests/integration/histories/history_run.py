@@ -1,0 +1,246 @@
+"""Runs a history with real processes. After each step, all hosts must satisfy their oracles and report the truth."""
+
+import contextlib
+import json
+import os
+import shutil
+import signal
+import time
+
+from cluster import end_process, until
+from history_host import COMMANDS, Host
+from history_oracle import KEEPS_FILES, Rules
+from history_site import Impossible, Site, line_of, need
+from history_steps import HOSTS
+from site_lab import LIMIT_S, REFUSED
+
+PATIENCE_S = float(os.environ.get("DECREE_PATIENCE", LIMIT_S))
+POISON = {"check": "no directive;\n", "verify": "return 500;\n", "gate": line_of("unwritten")}
+RENAMES = "rename", "rename_service", "move", "extract"
+
+
+def expect(faults):
+    """Waits until the function finds no fault."""
+    deadline, pause_s = time.monotonic() + PATIENCE_S, 0.02
+    while found := faults():
+        assert time.monotonic() < deadline, "\n".join(found)
+        time.sleep(pause_s)
+        pause_s = min(pause_s * 1.5, 0.5)
+
+
+class Run:
+    def __init__(self, lab):
+        self.lab, self.site, self.rules, self.done = lab, Site(False), KEEPS_FILES, []
+        self.versions = []  # (number, site), also for an apply without a change
+        self.keys = {"/put/word": "w0", "/live/backend": "b0", "/put/on": "yes"}
+        for key, value in self.keys.items():
+            lab.root("put", key, value)
+        self.hosts = {name: Host(lab, name, groups) for name, groups in HOSTS.items()}
+        self.check()
+
+    def play(self, history):
+        for step in [*history, "finish"]:
+            head, _, edits = step.partition(": ")
+            verb, *words = head.split()
+            self.done.append(step)
+            try:
+                getattr(self, verb)(*[edits.split(", ")] * bool(edits), *words)
+            except Impossible:
+                self.done.pop()
+
+    # ---- judging ----
+
+    def running(self):
+        return [host for host in self.hosts.values() if not host.absence]
+
+    def reports(self):
+        return {row["host"]: row for row in json.loads(self.lab.store.attempt("hosts", "-o", "json").stdout or "{}").get("hosts", [])}
+
+    def untrue_reports(self):
+        reports = self.reports()
+        for host in self.hosts.values():
+            row, files = reports.get(host.name, {}), host.files()
+            is_edited = any(files.get(path) in host.oracle.edits[path] for path in host.oracle.wanted)
+            state = host.absence or ("edited" if is_edited else "ok")
+            if state != "stopped" and row.get("state") != state:
+                yield f"{host.name} is {state}, and reports {row}"
+            if not host.absence and host.oracle.wanted and str(row.get("site_version")) != str(self.versions[-1][0]):
+                yield f"{host.name} has version {self.versions[-1][0]}, and reports {row}"
+
+    def faults(self):
+        reports = list(self.untrue_reports())
+        return [f"{host.name}: {fault}" for host in self.hosts.values() for fault in host.faults()] + reports
+
+    def check(self, version=None):
+        expect(self.faults)
+        for host in self.running():
+            host.oracle.accept(host.files(), version)
+
+    def follow(self, rules):
+        for host in self.hosts.values():
+            host.oracle.follow(self.site, self.keys, rules)
+
+    # ---- versions ----
+
+    def write(self, site, poison=None):
+        top = self.lab.folder + "/{{.host}}"
+        files = site.files(COMMANDS.replace("TOP", top), top)
+        if poison:
+            service, group = min(site.groups.items())
+            files[f"{group}/conf.d/{service}.conf"] += f"[file bad]\ncopy = bad\ndest = {top}/etc/conf/bad\n"
+            files[f"{group}/files/bad"] = poison
+        shutil.rmtree(self.lab.site)
+        self.lab.write(files)
+
+    def take_version(self, site, rules, report):
+        self.versions.append((int(report["version"]), site))
+        if report["written"]:
+            self.site, self.rules = site, rules
+            self.follow(rules)
+        self.check(int(report["version"]) if report["written"] else None)
+
+    def remove_files(self):
+        self.site.removes_files = True
+
+    def apply(self, edits, *flags):
+        site, keeps = self.site.edited(edits), "--keep-files" in flags
+        reloads = [host.n_reloads() for host in self.running()]
+        self.write(site)
+        removes = not keeps and (site.removes_files or "--remove-files" in flags)
+        self.take_version(site, Rules(removes, not keeps), self.lab.report("--prune", *flags))
+        if all(edit.split()[0] in RENAMES for edit in edits):
+            assert reloads == [host.n_reloads() for host in self.running()], "a new name has caused a reload"
+        assert not self.lab.report("--prune", *flags)["written"], "the same apply again has written a version"
+
+    def bad_apply(self, edits, fault):
+        before = [(host.files(), host.modes()) for host in self.running()]
+        self.write(self.site.edited(edits), POISON[fault])
+        assert not self.lab.report("--prune", "--gate=false", code=REFUSED)["written"], "a bad version is written"
+        self.check()
+        assert before == [(host.files(), host.modes()) for host in self.running()], "a bad version has left a trace"
+
+    def crash_in_apply(self, edits, name, n_lines):
+        """The agent dies after so many further lines of its log. The operator applies again if that has stopped the version."""
+        host, site = self.host(name, None), self.site.edited(edits)
+        self.write(site)
+        goal, before = host.agent.log().count("\n") + int(n_lines), self.lab.versions()
+        process = self.lab.start_apply("--yes", "--prune")
+        until(LIMIT_S, "the agent works", lambda: host.agent.log().count("\n") >= goal or process.poll() is not None, 0.002)
+        end_process(host.agent.process, signal.SIGKILL)
+        host.start()
+        if process.wait(2 * LIMIT_S) != 0 and self.lab.versions() == before:
+            self.check()
+        report = self.lab.report("--prune")
+        self.take_version(site, Rules(site.removes_files, True), {**report, "written": self.lab.versions() != before})
+
+    def revert(self, distance, *flags):
+        need(0 < int(distance) < len(self.versions))
+        number, site = self.versions[-1 - int(distance)]
+        report = json.loads(self.lab.run("site", "revert", str(number), "--wait-timeout=40s", "-o", "json", *flags))
+        self.take_version(site, Rules(not flags, not flags, number), report)
+
+    # ---- keys ----
+
+    def put(self, key, value):
+        need(self.versions)
+        self.lab.run("put", key, value, "--wait", "--wait-timeout=40s")
+        self.keys[key] = value
+        for host in self.hosts.values():
+            host.oracle.versions.clear()  # a revert does not undo a put
+        self.follow(self.rules)
+        self.check()
+
+    def switch(self):
+        self.put("/put/on", "" if self.keys["/put/on"] else "yes")
+
+    def bad_put(self):
+        need(any(s.kind == "put" for s in self.hosts["h1"].oracle.wanted.values()))
+        self.lab.run("put", "/put/word", 'a" b "c', "--wait", "--wait-timeout=40s", code=REFUSED)
+        expect(lambda: [fault for host in self.running() for fault in host.faults()])
+        self.put("/put/word", self.keys["/put/word"])
+
+    def kill_store(self):
+        self.lab.store.kill9()
+        self.lab.store.up()
+        self.put("/live/backend", self.keys["/live/backend"] + "k")
+
+    # ---- hosts ----
+
+    def host(self, name, absence):
+        need(self.hosts[name].absence == absence)
+        return self.hosts[name]
+
+    def stop(self, name):
+        assert self.host(name, None).agent.stop() == 0, f"the agent of {name} has not ended cleanly"
+        self.hosts[name].absence = "stopped"
+
+    def kill(self, name):
+        """Its lease is revoked, so that no step waits a minute for the expiry."""
+        end_process(self.host(name, None).agent.process, signal.SIGKILL)
+        self.hosts[name].absence = "stopped"
+        alive, = json.loads(self.lab.root("get", f"_decree/alive/{name}", "-o", "json"))["kvs"]
+        self.lab.root("lease", "revoke", f"{int(alive['lease']):x}")
+
+    def start(self, name):
+        self.host(name, "stopped").start()
+        self.check()
+
+    def fail_late(self, name):
+        """The host returns, and any new file fails its verify. If it reports that it keeps its files, it must have them all."""
+        host = self.host(name, "stopped")
+        before = host.files(), host.modes()
+        shutil.copytree(host.top / "etc", host.top / "allergy")
+        host.start()
+        until(LIMIT_S, f"{name} has a result", lambda: self.reports()[name]["state"] not in ("behind", "silent"), 0.1)
+        if "has failed the current version" in self.lab.store.attempt("hosts", "show", name).stdout:
+            expect(lambda: [f"{name} has a part of the version: {host.files()}"] * (before != (host.files(), host.modes())))
+        shutil.rmtree(host.top / "allergy")
+        host.agent.process.send_signal(signal.SIGHUP)
+        self.check()
+
+    def pause(self, name):
+        self.host(name, None).absence = "paused"
+        self.lab.run("pause", name, "-m", "history")
+        self.check()
+
+    def unpause(self, name):
+        self.host(name, "paused").absence = None
+        self.lab.run("unpause", name)
+        self.check()
+
+    def edit(self, name, path, text):
+        host = self.host(name, None)
+        need(path in host.oracle.wanted and host.oracle.wanted[path].kind not in ("link", "absent"))
+        (host.top / "etc" / path).write_text(line_of(text))
+        host.nginx.send_signal(signal.SIGHUP)
+        host.oracle.edit(path, text)
+        self.check()
+
+    def regroup(self, name, group):
+        oracle = self.host(name, None).oracle
+        need(oracle.groups != [group] and self.versions)
+        self.lab.run("group", "remove" if group in oracle.groups else "add", group, name)
+        oracle.groups = sorted({*oracle.groups} ^ {group})
+        oracle.versions.clear()
+        oracle.follow(self.site, self.keys, KEEPS_FILES)
+        self.check()
+
+    # ---- the end ----
+
+    def stale_keys(self):
+        keys = self.lab.store.attempt("get", "--prefix", "_decree/rollouts/", "--keys-only").stdout.split()
+        return [f"the key {key} is left over" for key in keys if key.split("/")[-1].partition("@")[0] not in self.site.groups]
+
+    def finish(self):
+        """All hosts return. A brand-new host gets the wanted files, and nothing else."""
+        need(self.versions)
+        for name in HOSTS:
+            for come_back in self.start, self.unpause:
+                with contextlib.suppress(Impossible):
+                    come_back(name)
+        self.hosts["new"] = Host(self.lab, "new", HOSTS["h1"])
+        self.hosts["new"].oracle.follow(self.site, self.keys, self.rules)
+        self.check()
+        expect(self.stale_keys)
+        for name in self.hosts:
+            self.stop(name)

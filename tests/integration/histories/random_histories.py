@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+"""Drives a store, four agents and four nginx through random histories of a site. DECREE_BIN names the programs.
+
+    random_histories.py 1-300 -j 4     runs these seeds
+    random_histories.py 17 --shrink    prints the fewest steps that still fail
+    random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
+
+DECREE_PATIENCE is the number of seconds after which a wrong file counts as a fault."""
+
+import argparse
+import concurrent.futures
+import contextlib
+import io
+import os
+import pathlib
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
+
+import machine
+from history_run import Run
+from history_steps import history_of, shrink
+from site_lab import SiteLab
+
+
+def failure_of(history, shows_logs=False):
+    """The steps up to the fault, and the fault; or None."""
+    run = None
+    try:
+        with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), SiteLab() as lab:
+            run = Run(lab)
+            run.play(history)
+    except AssertionError as fault:
+        return run.done if run else [], str(fault)
+    return None
+
+
+def judge(name, shrinks=False, shows_logs=False):
+    """Returns the report of a failure, or an empty text."""
+    history = history_of(name) if isinstance(name, int) else pathlib.Path(name).read_text().strip().splitlines()
+    failure = failure_of([step.strip() for step in history if not step.startswith("#")], shows_logs)
+    if failure and shrinks:
+        failure = failure_of(shrink([step for step in failure[0] if step != "finish"], failure_of)) or failure
+    return "\n    ".join([f"history {name}:", *failure[0]]) + f"\n{failure[1]}\n" if failure else ""
+
+
+def expand(word):
+    first, _, last = word.partition("-")
+    return range(int(first), int(last or first) + 1) if first.isdigit() else [word]
+
+
+class Histories(unittest.TestCase):
+    def hold(self, names):
+        machine.require("trials")
+        for name in names:
+            with self.subTest(name):
+                if report := judge(name, shows_logs=True):
+                    self.fail(report)
+
+    def test_random_histories_hold(self):
+        self.hold(expand(os.environ.get("DECREE_SEEDS", "1-4")))
+
+    def test_the_histories_of_fixed_bugs_hold(self):
+        self.hold(sorted(pathlib.Path(__file__).with_name("scripts").iterdir()))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("histories", nargs="+")
+    parser.add_argument("-j", type=int, default=1)
+    parser.add_argument("--shrink", action="store_true")
+    parser.add_argument("--logs", action="store_true")
+    args = parser.parse_args()
+    with concurrent.futures.ProcessPoolExecutor(args.j) as pool:
+        runs = [pool.submit(judge, name, args.shrink, args.logs) for word in args.histories for name in expand(word)]
+        for run in concurrent.futures.as_completed(runs):
+            print(run.result(), end="", flush=True)
+    n_failed = sum(bool(run.result()) for run in runs)
+    print(f"{len(runs) - n_failed} of {len(runs)} histories hold")
+    return int(n_failed > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
