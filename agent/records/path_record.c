@@ -1,0 +1,194 @@
+/* A record keeps its encoding, and its texts point into these bytes. So equal records have equal
+ * bytes, and the store writes them without further work. A later release may append fields. */
+#include "path_record.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+struct shared_record {
+    struct path_record record;
+    atomic_uint n_refs;
+    struct saved_file *kept; /* owned */
+    size_t len;
+    uint8_t encoded[];
+};
+
+static struct shared_record *shared_of(const struct path_record *r)
+{
+    return container_of((struct path_record *)r, struct shared_record, record);
+}
+
+void saved_file_name(struct saved_file *f, const char *kind)
+{
+    (void)snprintf(f->suffix, sizeof(f->suffix), ".%s-%" PRIx64, kind, f->digest);
+}
+
+/* ---- encoding ---- */
+
+static void encode_text(const char *text, struct strbuf *out)
+{
+    enc_bytes(out, bytes_make(text, strlen(text) + 1));
+}
+
+static void encode_saved(const struct saved_file *f, struct strbuf *out)
+{
+    enc_u8(out, f->is_set);
+    if (!f->is_set) {
+        return;
+    }
+    encode_text(f->suffix, out);
+    enc_u64(out, f->digest);
+    enc_bytes(out, f->meta);
+    enc_u64(out, f->rendered);
+    enc_varint(out, (uint64_t)f->written_at);
+    enc_varint(out, (uint64_t)f->replaced_at);
+}
+
+void path_record_encode(const struct path_record *draft, struct strbuf *out)
+{
+    encode_text(draft->path, out);
+    enc_u8(out, (uint8_t)draft->state);
+    encode_text(draft->service, out);
+    encode_text(draft->group, out);
+    encode_text(draft->section, out);
+    encode_text(draft->set, out);
+    enc_u64(out, draft->digest);
+    enc_varint(out, draft->lines);
+    enc_varint(out, (uint64_t)draft->written_at);
+    enc_u8(out, draft->was_kept);
+    enc_u8(out, (uint8_t)draft->past.origin);
+    enc_u8(out, (uint8_t)draft->past.set_attrs);
+    enc_varint(out, draft->past.attrs.mode);
+    enc_varint(out, draft->past.attrs.uid);
+    enc_varint(out, draft->past.attrs.gid);
+    enc_u8(out, draft->past.was_removed);
+    encode_saved(&draft->original, out);
+    encode_saved(&draft->edit, out);
+    enc_bytes(out, draft->removed_meta);
+    enc_u8(out, (uint8_t)draft->n_kept);
+    for (size_t i = 0; i < draft->n_kept; i++) {
+        encode_saved(&draft->kept[i], out);
+    }
+}
+
+/* ---- decoding ---- */
+
+static const char *decode_text(struct dec *d)
+{
+    const struct bytes b = dec_bytes(d);
+
+    if (b.len == 0 || strnlen((const char *)b.data, b.len) != b.len - 1) {
+        d->bad = true;
+        return "";
+    }
+    return (const char *)b.data;
+}
+
+static uint8_t decode_at_most(struct dec *d, uint8_t max)
+{
+    const uint8_t value = dec_u8(d);
+
+    d->bad = d->bad || value > max;
+    return d->bad ? 0 : value;
+}
+
+static struct saved_file decode_saved(struct dec *d)
+{
+    struct saved_file f = {.is_set = dec_u8(d) != 0};
+
+    if (!f.is_set) {
+        return f;
+    }
+    (void)snprintf(f.suffix, sizeof(f.suffix), "%s", decode_text(d));
+    f.digest = dec_u64(d);
+    f.meta = dec_bytes(d);
+    f.rendered = dec_u64(d);
+    f.written_at = (int64_t)dec_varint(d);
+    f.replaced_at = (int64_t)dec_varint(d);
+    return f;
+}
+
+static void decode_fields(struct dec *d, struct shared_record *shared)
+{
+    struct path_record *r = &shared->record;
+
+    r->path = decode_text(d);
+    r->state = decode_at_most(d, PATH_RELEASED);
+    r->service = decode_text(d);
+    r->group = decode_text(d);
+    r->section = decode_text(d);
+    r->set = decode_text(d);
+    r->digest = dec_u64(d);
+    r->lines = (size_t)dec_varint(d);
+    r->written_at = (int64_t)dec_varint(d);
+    r->was_kept = dec_u8(d) != 0;
+    r->past.origin = decode_at_most(d, FILE_ADOPTED_LINK);
+    r->past.set_attrs = dec_u8(d);
+    r->past.attrs.mode = (mode_t)dec_varint(d);
+    r->past.attrs.uid = (uid_t)dec_varint(d);
+    r->past.attrs.gid = (gid_t)dec_varint(d);
+    r->past.was_removed = dec_u8(d) != 0;
+    r->original = decode_saved(d);
+    r->edit = decode_saved(d);
+    r->removed_meta = dec_bytes(d);
+    for (size_t n = decode_at_most(d, PATH_KEPT_FILES_MAX); n > 0; n--) {
+        LIST_ADD(shared->kept, r->n_kept) = decode_saved(d);
+    }
+    r->kept = shared->kept;
+}
+
+const struct path_record *path_record_decode(struct bytes encoded)
+{
+    struct shared_record *shared;
+    struct dec d;
+
+    if (encoded.len == 0) {
+        return NULL;
+    }
+    shared = xcalloc(1, sizeof(*shared) + encoded.len);
+    atomic_init(&shared->n_refs, 1);
+    shared->len = encoded.len;
+    memcpy(shared->encoded, encoded.data, encoded.len);
+    d = dec_make(path_record_bytes(&shared->record));
+    decode_fields(&d, shared);
+    if (d.bad || shared->record.path[0] != '/') {
+        path_record_unref(&shared->record);
+        return NULL;
+    }
+    return &shared->record;
+}
+
+/* ---- life ---- */
+
+const struct path_record *path_record_new(const struct path_record *draft)
+{
+    _cleanup_strbuf_ struct strbuf encoded = {0};
+    const struct path_record *ret;
+
+    path_record_encode(draft, &encoded);
+    ret = path_record_decode(strbuf_bytes(&encoded));
+    decree_assert(ret != NULL);
+    return ret;
+}
+
+struct bytes path_record_bytes(const struct path_record *r)
+{
+    return bytes_make(shared_of(r)->encoded, shared_of(r)->len);
+}
+
+const struct path_record *path_record_ref(const struct path_record *r)
+{
+    (void)atomic_fetch_add(&shared_of(r)->n_refs, 1);
+    return r;
+}
+
+void path_record_unref(const struct path_record *r)
+{
+    struct shared_record *shared = shared_of(r);
+
+    if (atomic_fetch_sub(&shared->n_refs, 1) == 1) {
+        free(shared->kept);
+        free(shared);
+    }
+}
