@@ -1,0 +1,325 @@
+/* Two questions decide about a path.
+ *
+ * Which service is responsible? The service with a section that may want the path, since only its
+ * render can tell. Else the last service that had the path. If the host has lost that service too,
+ * the service with the nearest path, whose program most likely reads the same directory.
+ *
+ * What becomes of the file? An entry that has left a set or a tree is deleted. Any other file is
+ * kept, unless the site has given it up (given_up.h). */
+#include "path_work.h"
+
+#include "unit_file.h"
+
+/* ---- the lines of the site ---- */
+
+/* A host that has left a group keeps its files, whatever the other groups say. */
+static bool concerns(const struct given_up_line *line, const struct path_record *r)
+{
+    return strcmp(r->group, line->group) == 0 || strcmp(r->group, PATH_ANY_GROUP) == 0;
+}
+
+static bool names(const struct given_up_line *line, const struct path_record *r)
+{
+    if (r->section[0] == '\0') {
+        return pattern_matches(line->dest, r->path);
+    }
+    return strcmp(line->dest, r->path) == 0 || strcmp(line->dest, r->section) == 0;
+}
+
+/* The last line about the path or its section; or NULL. */
+static const struct given_up_line *find_line(
+    const struct given_up *list, const struct path_record *r)
+{
+    for (size_t i = list->n; i-- > 0;) {
+        const struct given_up_line *line = &list->lines[i];
+
+        if (line->kind <= GIVEN_UP_MOVED && concerns(line, r) && names(line, r)) {
+            return line;
+        }
+    }
+    return NULL;
+}
+
+bool path_was_kept(const struct wanted_paths *wanted, const struct path_record *r)
+{
+    for (size_t i = 0; wanted != NULL && i < wanted->given_up.n; i++) {
+        const struct given_up_line *line = &wanted->given_up.lines[i];
+
+        if (line->kind == GIVEN_UP_KEPT && r->written_at < line->revision && names(line, r)) {
+            return r->state <= PATH_KEPT;
+        }
+    }
+    return r->was_kept;
+}
+
+/* ---- the responsible service ---- */
+
+/* The record may not know its set or tree: it is old, or the host has missed the move. */
+static const struct wanted_path *find_section(
+    const struct wanted_paths *w, const struct path_record *r)
+{
+    _cleanup_free_ char *directory = NULL;
+    const struct wanted_path *found = NULL;
+
+    if (r->section[0] != '\0') {
+        return wanted_paths_find(w, r->section, r->service);
+    }
+    for (size_t i = 0; i < w->n_patterns; i++) {
+        const bool is_better = found == NULL || strcmp(w->patterns[i].service, r->service) == 0;
+
+        if (is_better && pattern_matches(w->patterns[i].dest, r->path)) {
+            found = &w->patterns[i];
+        }
+    }
+    directory = xstrdup(r->path);
+    for (size_t len = strlen(directory); len > 0 && found == NULL; len--) {
+        directory[len] = '\0';
+        found = directory[len - 1] == '/' ? wanted_paths_find(w, directory, r->service) : NULL;
+    }
+    return found;
+}
+
+static const char *find_heir(const struct wanted_paths *w, const struct path_record *r)
+{
+    const bool is_local = r->group[0] == '\0';
+    const struct wanted_path *nearest;
+
+    for (size_t i = 0; i < w->n_patterns; i++) {
+        if (w->patterns[i].is_local == is_local && pattern_matches(w->patterns[i].dest, r->path)) {
+            return w->patterns[i].service;
+        }
+    }
+    if (r->service[0] != '\0' || is_local) {
+        return r->service;
+    }
+    nearest = wanted_paths_nearest(w, r->path);
+    return nearest != NULL ? nearest->service : "";
+}
+
+/* The switched-on set or tree that has had the path; or NULL. */
+static const struct service_file *find_set(const struct path_view *v, const struct path_record *r)
+{
+    const struct service_file *found = NULL;
+
+    for (size_t i = 0; i < v->n_sets; i++) {
+        const char *pattern = service_file_pattern(v->sets[i]);
+        const bool has_had = r->section[0] != '\0' ? strcmp(pattern, r->section) == 0
+                                                   : pattern_matches(pattern, r->path);
+
+        if (!has_had || v->sets[i]->kind == FILE_ABSENT) {
+            continue;
+        }
+        if (found == NULL || strcmp(service_file_set(v->sets[i]), r->set) == 0) {
+            found = v->sets[i];
+        }
+    }
+    return found;
+}
+
+static bool has_unit_section(const struct path_view *v, const char *path)
+{
+    if (v->is_retired || !unit_path_is_of_systemd(path)) {
+        return false;
+    }
+    for (size_t i = 0; i < v->s->n_files; i++) {
+        if (v->s->files[i].unit != NULL && strcmp(v->s->files[i].dest, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the fate of the file ---- */
+
+static struct path_work keep(const struct path_record *r)
+{
+    return (struct path_work){r->state == PATH_MANAGED ? FATE_KEPT : FATE_NONE, .state = PATH_KEPT};
+}
+
+static struct path_work delete_entry(const struct path_record *r)
+{
+    const enum path_state state = r->past.origin >= FILE_ADOPTED ? PATH_DELETED : PATH_RELEASED;
+
+    if (r->state > PATH_KEPT) {
+        return keep(r);
+    }
+    /* A set with `absent` has had it, so a file at the path is not Decree's. */
+    if (r->digest == DIGEST_OF_NO_FILE) {
+        return (struct path_work){FATE_KEPT, .state = state};
+    }
+    return (struct path_work){FATE_DELETED, .state = state};
+}
+
+static struct path_work give_up(const struct path_record *r, bool is_gone)
+{
+    if (r->state == PATH_RELEASED || (r->state == PATH_DELETED && is_gone)) {
+        return keep(r);
+    }
+    if (r->past.origin == FILE_CREATED) {
+        return (struct path_work){FATE_GIVEN_UP, .state = PATH_RELEASED};
+    }
+    if (!r->original.is_set) {
+        return (struct path_work){FATE_GIVEN_UP, .state = PATH_FORGOTTEN};
+    }
+    /* An original that was equal to the site's first file is just an old state of that file. */
+    if (is_gone && r->original.digest == r->original.rendered) {
+        return (struct path_work){FATE_GIVEN_UP, .state = PATH_DELETED};
+    }
+    return (struct path_work){FATE_GIVEN_UP, .comes_back = &r->original, .state = PATH_RELEASED};
+}
+
+/* Returns true if the version of this revision has kept the file. */
+static bool revert_to_kept(const struct wanted_paths *w, const struct path_record *r,
+    int64_t revision, struct path_work *ret)
+{
+    *ret = keep(r);
+    for (size_t i = 0; i < r->n_kept; i++) {
+        const struct saved_file *f = &r->kept[i];
+
+        if (f->written_at >= revision || revision > f->replaced_at) {
+            continue;
+        }
+        if (r->state != PATH_KEPT || r->digest != f->digest) {
+            *ret = (struct path_work){FATE_GIVEN_UP, .state = PATH_KEPT};
+            ret->comes_back = f->digest != DIGEST_OF_NO_FILE ? f : NULL;
+        }
+        return true;
+    }
+    return r->written_at < revision && (r->state == PATH_DELETED || path_was_kept(w, r));
+}
+
+static struct path_work follow_line(
+    const struct wanted_paths *w, const struct path_record *r, const struct given_up_line *line)
+{
+    struct path_work work;
+
+    if (line == NULL) {
+        return keep(r);
+    }
+    if (revert_to_kept(w, r, line->reverts_to, &work)) {
+        return work;
+    }
+    /* Only a revert to an earlier version ends the decision to keep a file. */
+    if (line->kind == GIVEN_UP_KEPT &&
+        (line->reverts_to == 0 || line->reverts_to > line->revision)) {
+        return keep(r);
+    }
+    if (line->kind == GIVEN_UP_OFF && r->state == PATH_KEPT && line->reverts_to == 0) {
+        return keep(r);
+    }
+    return give_up(r, line->is_gone);
+}
+
+/* Only a revert has a line for a tree that stays. It brings back what the files have replaced. */
+static struct path_work leave_set(
+    const struct wanted_paths *w, const struct path_record *r, const struct service_file *set)
+{
+    const struct given_up_line *line = NULL;
+    struct path_work work;
+
+    if (w != NULL && set->tree != NULL && !r->past.was_removed) {
+        line = given_up_find(&w->given_up, GIVEN_UP_FILE, r->path);
+    }
+    if (line != NULL && given_up_find(&w->given_up, GIVEN_UP_EXCEPT, r->path) == NULL) {
+        work = follow_line(w, r, line);
+    } else {
+        work = delete_entry(r);
+    }
+    work.set = set;
+    return work;
+}
+
+/* A unit with a false condition goes without a line, since it would go on running. */
+static struct path_work switch_off_unit(const struct path_view *v, const struct path_record *r)
+{
+    const struct given_up_line *line =
+        v->wanted != NULL ? given_up_find(&v->wanted->given_up, GIVEN_UP_OFF, r->path) : NULL;
+    const bool is_gone = line != NULL ? line->is_gone : r->state == PATH_DELETED;
+    struct path_work work = v->s->group != NULL ? give_up(r, is_gone) : delete_entry(r);
+
+    work.is_unit = true;
+    return work;
+}
+
+/* ---- both questions ---- */
+
+static bool is_own(const struct path_view *v, const char *service)
+{
+    return strcmp(v->s->name, service) == 0;
+}
+
+static struct path_work leave_to_other(const struct path_view *v, const struct path_record *r)
+{
+    const bool was_own = r->state == PATH_MANAGED && is_own(v, r->service);
+
+    return (struct path_work){.fate = was_own ? FATE_HANDED_OVER : FATE_NONE};
+}
+
+static struct path_work decide(const struct path_view *v, const struct path_record *r)
+{
+    const struct wanted_paths *w = v->wanted;
+    const struct wanted_path *file = wanted_paths_find(w, r->path, r->service);
+    const struct wanted_path *section = file != NULL ? file : find_section(w, r);
+    const struct service_file *set = find_set(v, r);
+
+    if (!is_own(v, section != NULL ? section->service : find_heir(w, r))) {
+        return leave_to_other(v, r);
+    }
+    if (has_unit_section(v, r->path)) {
+        return switch_off_unit(v, r);
+    }
+    if (set != NULL && (file == NULL || strcmp(file->section, service_file_pattern(set)) != 0)) {
+        return leave_set(w, r, set);
+    }
+    if (v->s->group == NULL) {
+        return keep(r);
+    }
+    if (section != NULL) {
+        return follow_line(w, r, given_up_find(&w->given_up, GIVEN_UP_OFF, r->path));
+    }
+    if (w->has_unknown_dest) {
+        return (struct path_work){.fate = FATE_NONE};
+    }
+    return follow_line(w, r, find_line(&w->given_up, r));
+}
+
+static struct path_work decide_alone(const struct path_view *v, const struct path_record *r)
+{
+    const struct service_file *set = find_set(v, r);
+
+    if (!is_own(v, r->service) || r->state != PATH_MANAGED) {
+        return (struct path_work){.fate = FATE_NONE};
+    }
+    if (has_unit_section(v, r->path)) {
+        return switch_off_unit(v, r);
+    }
+    return set != NULL && set->tree == NULL ? leave_set(NULL, r, set)
+                                            : (struct path_work){.fate = FATE_NONE};
+}
+
+struct path_work path_work_of(const struct path_view *v, const struct path_record *r)
+{
+    const bool is_of_other = r->service[0] != '\0' && !is_own(v, r->service);
+    const struct given_up_line *line;
+    struct path_record moved;
+    struct path_work work;
+
+    /* A turn commits its files just before the other services learn of its version. */
+    if (r->state == PATH_FORGOTTEN || (is_of_other && r->written_at > v->revision)) {
+        return (struct path_work){.fate = FATE_NONE};
+    }
+    if (v->wanted == NULL) {
+        return decide_alone(v, r);
+    }
+    line = r->set[0] == '\0' ? find_line(&v->wanted->given_up, r) : NULL;
+    if (line == NULL || line->kind != GIVEN_UP_MOVED) {
+        return decide(v, r);
+    }
+    moved = *r;
+    moved.section = "";
+    work = decide(v, &moved);
+    if (work.comes_back == &moved.original) {
+        work.comes_back = &r->original;
+    }
+    return work;
+}
