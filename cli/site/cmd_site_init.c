@@ -17,8 +17,9 @@ static const struct {
 } files[] = {
     {SITE_CONF_FILE,
         "# Store each file once, and send a host only the files that it lacks.\n"
-        "# Release 0.2.0 cannot read a site with this option.\n"
-        "large_files = yes\n"},
+        "large_files = yes\n"
+        "# A file leaves the hosts when its section leaves the site, unless you add --keep-files.\n"
+        "remove_files = yes\n"},
     {SITE_VALUES_FILE,
         "# Values for all hosts. Those in web/values.yaml and hosts/NAME.yaml would win.\n"
         "web:\n"

@@ -110,7 +110,7 @@ static int extend_conf(struct init *x, struct site *s)
     _cleanup_strbuf_ struct strbuf whole = {0};
 
     if (s->files.n == 0) {
-        strbuf_append_str(&x->conf_lines, "large_files = yes\n");
+        strbuf_append_str(&x->conf_lines, "large_files = yes\nremove_files = yes\n");
     }
     if (x->adoption.secrets.n > 0 && !secret_is_marked(strbuf_bytes(&s->marks), bytes_str(mark))) {
         const bool is_open = conf.len > 0 && conf.data[conf.len - 1] != '\n';

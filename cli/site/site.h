@@ -95,6 +95,7 @@ struct site {
     size_t n_marks;
     struct str_list clusters;
     bool refuses_stale; /* an old checkout */
+    bool removes_files; /* each apply has --remove-files */
     char *first;        /* the group of the first canaries, or NULL */
     struct amount max_failures;
     struct wave_rules waves;

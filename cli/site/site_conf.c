@@ -87,6 +87,15 @@ static int set_large_files(
     return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "large_files is yes or no");
 }
 
+static int set_remove_files(
+    struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    const int meaning = ini_boolean(v.text);
+
+    s->removes_files = meaning == 1;
+    return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "remove_files is yes or no");
+}
+
 static int name_option(int rc, const char *name, struct err *reterr)
 {
     if (rc < 0) {
@@ -122,7 +131,7 @@ static const struct site_option {
     int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
 } options[] = {{"secret", add_mark}, {"first", set_first}, {"waves", set_waves}, {"bake", set_bake},
     {"spread", set_spread}, {"max_failures", set_max_failures}, {"large_files", set_large_files},
-    {"stale_checkout", set_stale}, {"clusters", set_clusters}};
+    {"stale_checkout", set_stale}, {"clusters", set_clusters}, {"remove_files", set_remove_files}};
 
 static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
 {
@@ -140,8 +149,8 @@ static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
     }
     return err_set(reterr, -EINVAL,
         "this file has only lines such as: secret = /lb/certs/, first = staging, waves = 10%%, "
-        "clusters = production, bake "
-        "= 5m, spread = zone, max_failures = 1, large_files = yes, or stale_checkout = error");
+        "clusters = production, bake = 5m, spread = zone, max_failures = 1, large_files = yes, "
+        "remove_files = yes, or stale_checkout = error");
 }
 
 static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)
