@@ -1,8 +1,8 @@
-set(layers files config rollout health cycle render site source change runner report plan turn .)
+set(layers files records config rollout health cycle render site source change runner report plan turn .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
-    SOURCES files/path_follow.c files/place.c files/service_record.c files/trial.c files/trial_mounts.c
+    SOURCES files/path_follow.c files/place.c files/trial.c files/trial_mounts.c
         files/file_copy.c files/file_meta.c files/place_make.c
     LIBS decree_base)
 # Reads services and templates. Also for the `decree` command.
@@ -13,6 +13,7 @@ decree_library(services
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
+        config/wanted_paths.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial)
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
@@ -25,8 +26,10 @@ decree_library(render
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
 decree_library(agent
     SOURCES
-        files/checkpoint.c files/drift.c files/file_put.c files/old_stages.c files/relabel.c files/rollback.c
-        files/state_dir.c files/undo_log.c
+        files/drift.c files/file_put.c files/relabel.c files/rollback.c
+        files/state_dir.c files/state_queue.c files/undo_log.c
+        records/checkpoint.c records/old_records.c records/old_stages.c records/path_record.c
+        records/record_set.c records/record_store.c records/service_record.c
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/txn_pool.c
@@ -39,7 +42,7 @@ decree_library(agent
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
-        change/change_edits.c change/file_job.c change/file_origin.c
+        change/change_edits.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/kept_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/shrink_guard.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
@@ -52,7 +55,7 @@ decree_library(agent
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c turn/turn_shell.c
-        agent_life.c readiness.c signals.c
+        agent_life.c downgrade.c readiness.c signals.c
     LIBS decree_notify decree_render
     PRIVATE_LIBS decree_cert)
 

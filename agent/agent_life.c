@@ -13,10 +13,12 @@
 #include "job_reporter.h"
 #include "log.h"
 #include "notify.h"
+#include "old_records.h"
 #include "plan_desk.h"
 #include "preview.h"
 #include "readiness.h"
 #include "signals.h"
+#include "state_queue.h"
 
 enum agent_state { AGENT_STARTING, AGENT_RUNNING, AGENT_STOPPING, AGENT_STOPPED };
 
@@ -432,13 +434,22 @@ static void start_services(struct agent *a)
         env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = client,
             .host = o->name,
-            .groups_fd = a->dir.groups_fd,
+            .dir = &a->dir,
             .reach = source_reach,
             .is_apart = is_ahead,
             .data = a->source});
         a->jobs = job_reporter_new(&a->services);
         a->plans = plan_desk_new(&a->services, a->reporter);
     }
+}
+
+static int open_state(struct agent *a, struct err *reterr)
+{
+    int rc = state_dir_open(&a->dir, reterr);
+
+    state_queue_open(&a->dir, &a->loop);
+    rc = rc == 0 ? record_store_open(&a->dir, reterr) : rc;
+    return rc == 0 ? old_records_import(&a->dir, reterr) : rc;
 }
 
 /* Only an agent that takes part in applies can hold the files that its predecessor has left. */
@@ -463,7 +474,7 @@ static int start(struct agent *a, struct err *reterr)
             reterr, -EINVAL, "the agent's name '%s' is part of a key: no slash in it", a->o->name);
     }
     rc = a->o->takes_site ? 0 : source_load_config(a->source, NULL, &c, reterr);
-    rc = rc == 0 && a->o->preview == PREVIEW_NONE ? state_dir_open(&a->dir, reterr) : rc;
+    rc = rc == 0 && a->o->preview == PREVIEW_NONE ? open_state(a, reterr) : rc;
     if (rc == 0 && a->o->preview == PREVIEW_NONE) {
         recover_files(a, &leftovers);
         rc = load_pause(a, reterr);
@@ -569,6 +580,8 @@ int agent_run(const struct agent_options *o)
     plan_desk_free(a.plans);
     source_free(a.source);
     host_pause_deinit(&a.pause);
+    state_queue_close(&a.dir);
+    record_store_close(&a.dir);
     state_dir_close(&a.dir);
     if (rc == 0) {
         log_info("stopped");

@@ -1,4 +1,4 @@
-/* Compares the wanted files with the live files and with the service's record, and finds out what a
+/* Compares the wanted files with the live files and with their records, and finds out what a
  * change must do. change_swap.c and change_end.c do it. */
 #include "change.h"
 
@@ -6,138 +6,18 @@
 
 #include "change_edits.h"
 #include "change_end.h"
+#include "change_paths.h"
+#include "change_records.h"
 #include "change_swap.h"
-#include "change_units.h"
-#include "file_origin.h"
-#include "given_up.h"
 #include "job_check.h"
-#include "tree.h"
 #include "unit_swap.h"
 
 /* ---- what differs ---- */
 
-/* Returns the set, or the first file of the tree; or NULL if the service does not manage it. */
-static const struct service_file *find_set(const struct change *c, const char *name)
-{
-    if (c->is_off || (c->off_sets != NULL && tree_find(c->off_sets, bytes_str(name)) != NULL)) {
-        return NULL;
-    }
-    for (const struct service_file *f = c->s->files;
-         f < c->s->files + c->s->n_files && !c->is_retired; f++) {
-        if (service_file_set(f) != NULL && strcmp(service_file_set(f), name) == 0) {
-            return f;
-        }
-    }
-    return NULL;
-}
-
-static bool is_in_tree(const struct service_file *tree, const char *dest)
-{
-    return strncmp(tree->dest, dest, tree->dirs.from + 1) == 0;
-}
-
-/* An original that a tree has removed once stays removed until the whole tree is given up. */
-static bool may_give_up(const struct record_file *f, const struct service_file *set)
-{
-    return set == NULL || (set->kind != FILE_TEMPLATE && !f->past.was_removed);
-}
-
-static bool is_given_up_by_site(
-    const struct change *c, const struct record_file *f, const struct service_file *set)
-{
-    if (set == NULL && given_up_has(c->given_up, GIVEN_UP_OFF, f->dest)) {
-        return true;
-    }
-    return may_give_up(f, set) && given_up_has(c->given_up, GIVEN_UP_FILE, f->dest);
-}
-
-static bool stays_removed(
-    const struct change *c, const struct record_file *f, const struct service_file *set)
-{
-    if (!f->past.was_removed || f->digest != DIGEST_OF_NO_FILE) {
-        return false;
-    }
-    return set != NULL || given_up_has(c->given_up, GIVEN_UP_GONE, f->dest);
-}
-
-static bool has_key_below(const struct tree *t, struct bytes prefix)
-{
-    const size_t i = tree_seek(t, prefix);
-
-    return i < t->n && bytes_starts_with(t->entries[i].key, prefix);
-}
-
-/* The directories between a tree and its file, as far as no original has been below them. */
-static unsigned count_own_directories(
-    const struct record_file *f, const struct service_file *set, const struct tree *originals)
-{
-    unsigned n = 0;
-
-    if (set == NULL || set->tree == NULL) {
-        return 0;
-    }
-    for (size_t at = set->dirs.from + 1; f->dest[at] != '\0'; at++) {
-        n += f->dest[at] == '/' && !has_key_below(originals, bytes_make(f->dest, at + 1));
-    }
-    return n;
-}
-
-static void list_originals(const struct service_record *r, struct tree *ret)
-{
-    for (size_t i = 0; i < r->n_files; i++) {
-        if (r->files[i].past.origin >= FILE_ADOPTED) {
-            tree_add(ret, (struct tree_entry){.key = bytes_str(r->files[i].dest)});
-        }
-    }
-}
-
-/* Appends the files without a key in their set, and given-up files. Both lists are sorted. */
-static void add_removed(struct change *c)
-{
-    _cleanup_tree_ struct tree originals = {0};
-    size_t n = c->n, at = 0;
-
-    list_originals(&c->record, &originals);
-    for (size_t i = 0; i < c->record.n_files; i++) {
-        const struct record_file *f = &c->record.files[i];
-        const struct service_file *set;
-        bool is_given_up, is_off_unit;
-
-        while (at < n && strcmp(c->files[at].dest, f->dest) < 0) {
-            at++;
-        }
-        if (at < n && strcmp(c->files[at].dest, f->dest) == 0) {
-            continue;
-        }
-        set = find_set(c, f->set);
-        set = set != NULL && set->tree != NULL && !is_in_tree(set, f->dest) ? NULL : set;
-        if (stays_removed(c, f, set)) {
-            LIST_ADD(c->removed, c->n_removed) = f;
-            continue;
-        }
-        is_off_unit = change_units_is_off(c, f);
-        is_given_up = c->s->group != NULL && (is_off_unit || is_given_up_by_site(c, f, set));
-        if (is_given_up || is_off_unit || (set != NULL && set->kind != FILE_ABSENT)) {
-            c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
-            c->files[c->n++] = (struct change_file){.dest = f->dest,
-                .set = f->set,
-                .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
-                .is_plain = is_off_unit || (set != NULL && set->tree != NULL),
-                .is_unit = is_off_unit,
-                .may_skip = set != NULL && set->each != NULL && set_names_directory(set->dest),
-                .n_emptied = count_own_directories(f, set, &originals),
-                .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
-                .makes_dir = is_given_up && f->past.was_removed,
-                .is_lost = true,
-                .is_given_up = is_given_up};
-        }
-    }
-}
-
 /* Compares a file with its new contents. */
 static int look(struct change *c, struct place_dir *d, struct change_file *f, struct err *reterr)
 {
-    const struct record_file *left = service_record_find(&c->record, f->dest);
+    const struct path_record *left;
     _cleanup_strbuf_ struct strbuf bytes = {0};
     int rc = f->makes_dir || f->is_absent ? place_dir_visit_any(d, f->dest, reterr)
                                           : place_dir_visit(d, f->dest, reterr);
@@ -146,16 +26,17 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
         return 0;
     }
     if (!f->is_lost) {
-        file_origin_restore_attrs(c, f);
+        change_paths_restore_attrs(c, f);
     }
     rc = rc == 0 ? place_look(d, f->dest, f->attrs.uid, &f->now, &bytes, reterr) : rc;
+    if (rc == 0 && f->record == NULL) {
+        change_paths_recall(c, f);
+    }
     change_file_protect_secret(f);
     if (rc < 0) {
         return rc;
     }
-    if (left == NULL && !f->now.exists) {
-        file_origin_recall_attrs(c, f);
-    }
+    left = f->known;
     if (change_file_is_masked(f)) {
         f->is_left_out = true;
     }
@@ -165,7 +46,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
     f->is_edited = left != NULL && f->now.digest != left->digest;
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
     if (f->is_given_up) {
-        file_origin_give_up(c, d, f);
+        change_paths_give_up(c, d, f);
         return 0;
     }
     if (f->is_lost) {
@@ -198,7 +79,10 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
 static bool is_adoption(const struct change *c)
 {
     for (size_t i = 0; i < c->n && c->record.revision == 0; i++) {
-        if (file_origin_adopts(c, &c->files[i])) {
+        const struct change_file *f = &c->files[i];
+        const bool was_handed_back = f->is_edited && !f->is_lost && !change_file_is_managed(c, f);
+
+        if (change_file_adopts(c, f) || (was_handed_back && f->now.exists)) {
             return true;
         }
     }
@@ -249,6 +133,18 @@ static void append_command(struct strbuf *all, const struct command *c)
     }
 }
 
+static bool has_managed_files(const struct change *c)
+{
+    for (size_t i = 0; i < c->record.n_paths; i++) {
+        const struct path_record *r = c->record.paths[i];
+
+        if (r->state == PATH_MANAGED && strcmp(r->service, c->s->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Puts the findings about single files together. */
 static void sum_up(struct change *c)
 {
@@ -256,11 +152,11 @@ static void sum_up(struct change *c)
     bool differs_from_record = false;
 
     c->only_drift = true;
-    /* A record without files means that the sets were empty, or that the service was off. */
-    c->is_first = c->record.revision == 0 || c->record.n_files > 0 || c->s->when != NULL;
+    /* A known service without files had empty sets, or was off. */
+    c->is_first = c->record.revision == 0 || has_managed_files(c) || c->s->when != NULL;
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-        const struct record_file *left = service_record_find(&c->record, f->dest);
+        const struct path_record *left = f->known;
         strbuf_append(&all, f->dest, strlen(f->dest) + 1);
         strbuf_append(&all, &f->digest, sizeof(f->digest));
         c->n_changed += f->kind != CHANGE_NONE;
@@ -271,7 +167,7 @@ static void sum_up(struct change *c)
                 (f->kind != CHANGE_CREATE && left != NULL && !f->is_lost && !f->is_rewritten &&
                     (c->is_look || left->digest == f->digest)));
         differs_from_record = differs_from_record ||
-            (f->is_edited && !f->is_given_up && f->kind == CHANGE_NONE);
+            (f->is_edited && !f->is_given_up && f->kind == CHANGE_NONE && change_file_is_managed(c, f));
     }
     c->only_drift = c->only_drift && c->n_changed > 0;
     append_command(&all, &c->s->check);
@@ -292,10 +188,10 @@ static void sum_up(struct change *c)
         (c->record.is_owed || ((c->n_changed == 0 || c->only_drift) && differs_from_record));
 }
 
-static int check_users_file(const struct change *c, const struct place_dir *d,
+static int check_users_file(const struct place_dir *d,
     const struct change_file *f, struct err *reterr)
 {
-    if (f->now.is_file && f->now.st.st_size > PLACE_USERS_FILE_MAX && !change_knows_file(c, f)) {
+    if (f->now.is_file && f->now.st.st_size > PLACE_USERS_FILE_MAX && !change_file_is_known(f)) {
         return err_set(reterr, -EFBIG,
             "%s has more than %d MiB, and the agent has not written it; remove it", f->dest,
             PLACE_USERS_FILE_MAX >> 20);
@@ -311,7 +207,7 @@ static int look_or_skip(
     int rc = look(c, d, f, &e);
 
     rc = rc == 0 && f->may_skip && f->kind != CHANGE_NONE
-        ? check_users_file(c, d, f, &e)
+        ? check_users_file(d, f, &e)
         : rc;
     if (rc < 0 && (f->may_skip || f->is_left_out) && place_is_users_fault(rc)) {
         f->now = (struct place_look){0};
@@ -357,8 +253,7 @@ static int compare(struct change *c, bool is_record_current, struct err *reterr)
         (c->timeless != 0 && c->timeless == c->record.timeless && !c->renews_time &&
             !c->is_proposed);
     c->repairs_drift = c->repairs_drift || c->repair_revision > c->record.revision;
-    add_removed(c);
-    change_units_add_inherited(c);
+    change_paths_match(c);
     for (size_t i = 0; i < c->n; i++) {
         struct change_file *f = &c->files[i];
         int rc = look_or_skip(c, &d, f, reterr);
@@ -390,9 +285,10 @@ static int compare(struct change *c, bool is_record_current, struct err *reterr)
 int change_compare(struct change *c, struct err *reterr)
 {
     const bool was_changing = undo_log_exists(c->dir->undo_fd, c->s->name);
-    int rc = service_record_load(c->dir->services_fd, c->s->name, &c->record, reterr);
+    int rc;
 
-    rc = rc == 0 ? compare(c, !was_changing, reterr) : rc;
+    change_paths_select(c);
+    rc = compare(c, !was_changing, reterr);
     /* During a real change the record lags behind the files, so a difference is no edit. */
     if (was_changing || undo_log_exists(c->dir->undo_fd, c->s->name)) {
         c->only_drift = false;
@@ -422,39 +318,35 @@ int change_check_places(const struct change *c, struct err *reterr)
 
 /* ---- staging ---- */
 
-/* Whether the record has the file, in its present set: a section may have a new name. */
-static bool is_remembered(const struct change *c, const struct change_file *f)
+static bool has_current_records(const struct change *c)
 {
-    const struct record_file *left = service_record_find(&c->record, f->dest);
+    _cleanup_record_set_ struct record_set next = change_records_next(c, c->is_owed);
 
-    return left != NULL && strcmp(left->set, f->set != NULL ? f->set : "") == 0;
+    if (c->record.revision == 0 || c->record.revision < c->repair_revision) {
+        return false;
+    }
+    return next.n_paths == 0 && c->record.is_off == c->is_off &&
+        strcmp(c->record.stamp.text, c->stamp.text) == 0;
 }
 
 /* A correction of owner or mode writes a new file, since the present file may be a link to a file
  * of root by now. It needs a swap, as does the copy of an original. */
 static int finish_same(struct change *c, struct err *reterr)
 {
-    bool is_known = c->record.n_files == c->n + c->n_removed && c->record.revision != 0 &&
-        c->record.revision >= c->repair_revision && c->record.is_off == c->is_off &&
-        strcmp(c->record.stamp.text, c->stamp.text) == 0;
     bool needs_swap = false;
     int rc = 0;
 
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
-        const bool has_new_digest = f->is_edited && f->edit.kind != EDIT_PRESENT;
-
-        is_known = is_known && !has_new_digest && !f->is_given_up && is_remembered(c, f) &&
-            file_origin_is_noted(c, f);
         f->needs_attrs = has_wrong_attrs(f);
         if (f->needs_attrs) {
             f->digest = digest_of(f->contents);
         }
-        needs_swap = needs_swap || f->needs_attrs || file_origin_adopts(c, f);
+        needs_swap = needs_swap || f->needs_attrs || change_file_adopts(c, f);
     }
     if (needs_swap) {
         rc = change_swap(c, reterr);
     }
-    if (rc == 0 && (needs_swap || !is_known)) {
+    if (rc == 0 && (needs_swap || !has_current_records(c))) {
         rc = change_settle(c, c->is_owed, reterr);
     }
     return rc < 0 ? rc : CHANGE_SAME;
@@ -465,7 +357,7 @@ static bool has_new_contents(const struct change *c)
 {
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-        const struct record_file *left = service_record_find(&c->record, f->dest);
+        const struct path_record *left = f->known;
 
         if (f->kind != CHANGE_NONE && (left == NULL || f->is_lost || left->digest != f->digest)) {
             return true;
@@ -474,11 +366,34 @@ static bool has_new_contents(const struct change *c)
     return false;
 }
 
+/* Whether a late host would take a part of its missed version, even without new contents. */
+static bool has_quiet_change(const struct change *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (has_wrong_attrs(&c->files[i])) {
+            return true;
+        }
+    }
+    return c->paths.n_gained > 0;
+}
+
+static int load_records(struct change *c, struct err *reterr)
+{
+    _cleanup_record_set_ struct record_set recovered = {0};
+    int rc;
+
+    change_paths_select(c);
+    if (checkpoint_is_open(c->checkpoint)) {
+        return checkpoint_load_records(c->checkpoint, &c->record, reterr);
+    }
+    rc = change_recover(c->dir, c->s->name, &recovered, reterr);
+    record_set_update(&c->record, &recovered);
+    return rc;
+}
+
 int change_stage(struct change *c, struct err *reterr)
 {
-    int rc = checkpoint_is_open(c->checkpoint)
-        ? checkpoint_load_record(c->checkpoint, &c->record, reterr)
-        : change_recover(c->dir, c->s->name, &c->record, reterr);
+    int rc = load_records(c, reterr);
 
     rc = rc == 0 ? compare(c, true, reterr) : rc;
     if (rc < 0) {
@@ -489,6 +404,10 @@ int change_stage(struct change *c, struct err *reterr)
     }
     if (c->only_drift) {
         change_edits_spare(c);
+    }
+    if (c->needs_turn && c->is_late && has_quiet_change(c)) {
+        c->only_drift = false;
+        return CHANGE_WAITS;
     }
     if (c->n_changed == 0) {
         return finish_same(c, reterr);
@@ -531,10 +450,11 @@ void change_deinit(struct change *c)
         file_meta_deinit(&f->earlier);
         file_meta_deinit(&f->meta);
     }
-    buf_unref(c->given_up);
+    wanted_paths_replace(&c->paths.wanted, NULL);
+    record_set_deinit(&c->paths.kept);
     free(c->files);
-    free(c->removed);
+    arena_deinit(&c->memory);
     undo_log_close(&c->log);
-    service_record_deinit(&c->record);
+    record_set_deinit(&c->record);
     *c = (struct change){0};
 }

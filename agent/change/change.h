@@ -11,7 +11,7 @@
  * copy while a command runs. Edits by hand come back with a restore.
  *
  * A crash at any moment leaves, after the next start: all new files, or all previous files and an
- * owed reload. STATEDIR/services/NAME is the record of the service (service_record.h).
+ * owed reload. record_store.h has the records of the service and of its paths.
  *
  * Directories on the way to a destination are opened step by step. A symbolic link counts only if
  * root alone could have made it. A file that belongs to a stranger gives the new file neither its
@@ -20,12 +20,8 @@
 #define DECREE_AGENT_CHANGE_H
 
 #include "checkpoint.h"
-#include "place.h"
-#include "service.h"
-#include "service_record.h"
-#include "state_dir.h"
+#include "path_work.h"
 #include "tree.h"
-#include "undo_log.h"
 #include "version_place.h"
 
 enum change_kind { CHANGE_NONE, CHANGE_REPLACE, CHANGE_CREATE, CHANGE_REMOVE };
@@ -47,6 +43,7 @@ struct file_edit {
 struct change_file {
     /* The wanted file. Borrowed until change_deinit. */
     const char *dest;
+    const char *section; /* as service_file_pattern */
     const char *set; /* the section of a set of files or of a tree, else NULL */
     struct bytes contents;
     bool is_secret; /* a new file is private, unless attrs has a mode */
@@ -76,21 +73,35 @@ struct change_file {
     bool is_lost;     /* the service no longer has it: a set has lost its key, or ... */
     bool is_given_up; /* ... the site gives it up */
     bool is_kept;     /* it is given up, but edited or of unknown origin, and so stays */
-    bool is_gone;     /* it is given up, and its original stays in the state directory */
+    struct path_work work; /* of a lost file */
+    const struct path_record *record; /* of its path, or NULL */
+    const struct path_record *known;  /* the same, unless the file is new to this service */
     struct file_edit edit;
 
     /* Private. */
     bool is_rewritten;   /* only because of is_proposed */
     unsigned set_attrs;  /* by the service */
     bool needs_attrs;    /* CHANGE_NONE, but the file gets another owner or mode */
-    bool is_adopted;     /* the undo log has its original */
     unsigned n_emptied;  /* as in struct undo_entry */
     uint64_t digest;     /* of contents */
-    char *first;         /* owned; the original in STATEDIR/replaced that comes back, or NULL */
+    char *first;         /* owned; the copy in STATEDIR/replaced that comes back, or NULL */
     struct strbuf first_bytes;
-    struct file_meta earlier; /* of that original, or of a removed file that comes back; or {0} */
+    struct file_meta earlier; /* of that copy, or of a removed file that comes back; or {0} */
     struct file_meta meta;    /* of the new file */
     const char *copy;         /* of the present file, in the undo log; or NULL */
+    struct bytes previous_meta; /* of the same file, as in struct saved_file */
+};
+
+struct change_paths {
+    /* Given, as in struct path_view. `wanted` is a reference. */
+    struct wanted_paths *wanted;
+    int64_t revision;
+    const struct service_file *const *sets;
+    size_t n_sets;
+
+    /* Found by change_stage. */
+    size_t n_gained, n_handed_over; /* paths that move between this service and another */
+    struct record_set kept;         /* the next records of unwanted files that stay */
 };
 
 struct change {
@@ -99,7 +110,7 @@ struct change {
     const struct service *s;      /* borrowed: its name, its sets and whether it has commands */
     struct change_file *files;    /* owned, sorted by dest; change_stage appends files to remove */
     size_t n;
-    struct buf *given_up;   /* a reference, or NULL */
+    struct change_paths paths;
     struct digest_id stamp; /* of the files; empty if they have none */
     uint64_t timeless;      /* as in struct rendered */
     bool renews_time;       /* a difference in the time alone counts too */
@@ -110,12 +121,12 @@ struct change {
     bool retries_refused; /* an operator asks: is_refused stays false */
     bool repairs_drift;   /* edits by hand are replaced, although no value has changed */
     bool needs_turn;      /* new contents are only compared */
+    bool is_late;         /* with needs_turn: so are new attributes and gained paths */
     bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does, unless is_adoption */
     bool is_retired;       /* the service has no sets any more */
-    bool is_off;           /* both as in struct rendered */
-    const struct tree *off_sets; /* borrowed, or NULL */
+    bool is_off;           /* as in struct rendered */
     struct checkpoint *checkpoint; /* borrowed; the change stays only if this is committed. Or NULL */
     bool spares_edits;             /* an edited file stays, unless its own contents change */
     bool is_look; /* no value has changed: each difference is an edit, or comes from a template that
@@ -133,10 +144,9 @@ struct change {
     bool is_first;    /* the service lacks all its files, so there is nothing to restore */
 
     /* Private, but for `taken_ms`, `refusal` and `stamp`. */
-    struct service_record record;
+    struct record_set record;
     struct undo_log log;
-    const struct record_file **removed; /* owned; entries that only remember an original */
-    size_t n_removed;
+    struct arena memory;
     uint64_t digest; /* of all files, and of the commands that judge them */
 };
 
@@ -149,9 +159,8 @@ enum {
     CHANGE_WAITS = 3,   /* needs_turn, and there are new contents */
 };
 
-/* Rolls an unfinished change back, and compares each file. A file of a set that is not listed any
- * more is appended as CHANGE_REMOVE, if the agent has written it and its set is still configured;
- * given-up files are appended too. Returns an enum above, or -errno with a text that says what to
+/* Rolls an unfinished change back, and compares each file. Appends the files that go or come back
+ * (path_work.h). Returns an enum above, or -errno with a text that says what to
  * do. */
 int change_stage(struct change *c, struct err *reterr);
 /* Finds the same as change_stage, but writes nothing. So it may run beside a real change. */
@@ -161,7 +170,11 @@ int change_check_places(const struct change *c, struct err *reterr);
 /* Takes the files out of the change that have become is_left_out since they were compared. */
 void change_drop_left_out(struct change *c);
 /* Whether the present file, or its absence, is as the agent has left it. */
-bool change_knows_file(const struct change *c, const struct change_file *f);
+bool change_file_is_known(const struct change_file *f);
+/* Whether the present file is an original, which the site takes over with this change. */
+bool change_file_adopts(const struct change *c, const struct change_file *f);
+/* Whether the file has been managed until now: by this service, or within the site. */
+bool change_file_is_managed(const struct change *c, const struct change_file *f);
 /* After a look: makes a secret private, unless it has a mode or keeps the mode of a trusted file. */
 void change_file_protect_secret(struct change_file *f);
 /* After a look: an operator has replaced the file of a [unit] with a link to /dev/null. */

@@ -5,7 +5,7 @@
  * turn, and then all edits. A dropped edit is overwritten and saved. */
 #include "change_edits.h"
 
-#include "file_origin.h"
+#include "change_paths.h"
 
 enum { SINGLE_TRIES_MAX = 5 }; /* each costs a check, also if the version itself is at fault */
 
@@ -30,7 +30,7 @@ static bool can_spare(const struct change *c, const struct change_file *f)
     if (!f->now.exists || !f->now.is_trusted) {
         return false;
     }
-    return c->is_look || service_record_find(&c->record, f->dest)->digest == f->digest;
+    return c->is_look || f->known->digest == f->digest;
 }
 
 static void exchange_contents(struct change_file *f)
@@ -81,7 +81,7 @@ void change_edits_restore(struct change *c)
             continue;
         }
         exchange_contents(f);
-        if (file_origin_load_edit(c, f, f->edit.aside.digest)) {
+        if (change_paths_load_edit(c, f, f->edit.aside.digest)) {
             f->edit.kind = EDIT_SAVED;
             f->kind = f->now.exists ? CHANGE_REPLACE : CHANGE_CREATE;
             f->is_rewritten = false;

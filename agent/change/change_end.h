@@ -16,13 +16,13 @@ int change_settle(struct change *c, bool is_owed, struct err *reterr);
 /* After a restore: the previous files stay. Remembers why the new files were refused. */
 int change_refuse(struct change *c, struct err *reterr);
 
-/* For the swap: takes the room for the next record in the undo log. Returns 0 or -errno. */
+/* For the swap: takes the room for the next records. Returns 0 or -errno. */
 int change_reserve_record(const struct change *c);
 
-/* Rolls back the change that a crash, a stop or a full disk has left undecided, also if an agent of
- * an earlier release began it. A reload is owed then. *ret gets the service's record. */
-int change_recover(const struct state_dir *dir, const char *service, struct service_record *ret,
-    struct err *reterr);
+/* Rolls back the change that a crash, a stop or a full disk has left undecided.
+ * A reload is owed then. *ret gets the service's record. */
+int change_recover(
+    const struct state_dir *dir, const char *service, struct record_set *ret, struct err *reterr);
 /* The same for all services, when the agent starts. It logs errors; change_stage tries again. */
 void change_recover_all(const struct state_dir *dir, struct texts spared);
 

@@ -10,11 +10,28 @@ void change_file_protect_secret(struct change_file *f)
     }
 }
 
-bool change_knows_file(const struct change *c, const struct change_file *f)
+bool change_file_is_known(const struct change_file *f)
 {
-    const struct record_file *left = service_record_find(&c->record, f->dest);
+    return f->known != NULL && f->known->digest == f->now.digest;
+}
 
-    return left != NULL && left->digest == f->now.digest;
+bool change_file_adopts(const struct change *c, const struct change_file *f)
+{
+    if (c->s->group == NULL || f->is_left_out) {
+        return false;
+    }
+    return f->known == NULL && f->now.exists;
+}
+
+bool change_file_is_managed(const struct change *c, const struct change_file *f)
+{
+    if (f->known == NULL || f->known->state != PATH_MANAGED) {
+        return false;
+    }
+    if (c->s->group == NULL) {
+        return strcmp(f->known->service, c->s->name) == 0;
+    }
+    return f->known->service[0] != '\0';
 }
 
 bool change_file_is_masked(const struct change_file *f)

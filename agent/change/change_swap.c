@@ -12,7 +12,6 @@
 
 #include "change_end.h"
 #include "change_units.h"
-#include "file_origin.h"
 #include "file_put.h"
 #include "relabel.h"
 #include "rollback.h"
@@ -104,6 +103,7 @@ static int save_file(
     struct change *c, struct place_dir *d, struct change_file *f, struct err *reterr)
 {
     _cleanup_(live_file_close) struct live_file live = {.fd = -1};
+    _cleanup_strbuf_ struct strbuf meta = {0};
     struct undo_entry *e = undo_log_add(&c->log, f->dest);
     int rc = open_present(d, f, e, &live, reterr);
 
@@ -115,8 +115,9 @@ static int save_file(
     if (live.fd >= 0) {
         rc = file_copy_make(&live, c->log.fd, e->copy, &f->now.digest);
         e->meta = file_meta_copy(&live.meta);
+        file_meta_encode(&live.meta, &meta);
+        f->previous_meta = arena_copy(&c->memory, strbuf_bytes(&meta));
     }
-    rc = rc == 0 ? file_origin_save(c, f, &live.meta) : rc;
     if (rc < 0) {
         return cannot_save(c, f->dest, rc, reterr);
     }
@@ -138,7 +139,11 @@ static bool needs_sync(const struct change *c)
         return true;
     }
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
-        if (f->copy != NULL && !change_knows_file(c, f)) {
+        if (f->copy == NULL) {
+            continue;
+        }
+        if (!change_file_is_known(f) || f->is_given_up ||
+            path_was_kept(c->paths.wanted, f->known)) {
             return true;
         }
     }
@@ -157,8 +162,7 @@ static int begin_log(struct change *c, struct err *reterr)
 {
     const int parent_fd =
         checkpoint_is_open(c->checkpoint) ? c->dir->inner_undo_fd : c->dir->undo_fd;
-    const int rc =
-        undo_log_begin(&c->log, parent_fd, c->s->name, service_record_fingerprint(&c->record));
+    const int rc = undo_log_begin(&c->log, parent_fd, c->s->name, c->record.serial);
 
     return rc == 0 ? 0 : cannot_save(c, "the previous files", rc, reterr);
 }
@@ -176,7 +180,7 @@ static int save_files(struct change *c, struct err *reterr)
     int rc = begin_log(c, reterr);
 
     for (struct change_file *f = c->files; f < c->files + c->n && rc == 0; f++) {
-        if (is_written(f) || file_origin_adopts(c, f)) {
+        if (is_written(f) || change_file_adopts(c, f)) {
             rc = save_file(c, &d, f, reterr);
         }
     }

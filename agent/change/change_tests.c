@@ -48,7 +48,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
         const struct change_file *f = &c->files[i];
         bool is_emptied = f->lines_before > 0 && f->lines == 0;
         /* The first file of a service often replaces a long example of the distribution. */
-        bool is_ours = service_record_find(&c->record, f->dest) != NULL;
+        bool is_ours = change_file_is_managed(c, f);
 
         if (f->kind == CHANGE_REPLACE && !f->is_given_up && !f->is_plain &&
             (is_emptied ||
@@ -119,6 +119,7 @@ struct trial_file *change_trial_files(const struct change *c)
 static struct change_file change_file_of(const struct rendered_file *f)
 {
     return (struct change_file){.dest = f->dest,
+        .section = service_file_pattern(f->file),
         .set = service_file_set(f->file),
         .contents = strbuf_bytes(&f->contents),
         .is_secret = f->is_secret,
@@ -140,11 +141,10 @@ struct change change_of(
     struct change c = {.dir = dir,
         .s = s,
         .files = xcalloc(r->n + 1, sizeof(*c.files)),
-        .given_up = s->given_up != NULL ? buf_ref(s->given_up) : NULL,
+        .paths = {.revision = INT64_MAX, .sets = r->sets, .n_sets = r->n_sets},
         .stamp = r->stamp,
         .timeless = r->timeless,
-        .is_off = r->is_off,
-        .off_sets = &r->off_sets};
+        .is_off = r->is_off};
 
     for (size_t i = 0; i < r->n; i++) {
         c.files[c.n++] = change_file_of(&r->files[i]);
@@ -167,13 +167,6 @@ void change_note_left_out(const struct change *c, struct rendered *r)
     }
 }
 
-void change_retire(struct change *c, struct buf *given_up)
-{
-    c->is_retired = true;
-    (void)buf_unref(c->given_up);
-    c->given_up = given_up != NULL ? buf_ref(given_up) : NULL;
-}
-
 char *change_describe_kept(const struct change *c)
 {
     const char *first = NULL;
@@ -183,8 +176,9 @@ char *change_describe_kept(const struct change *c)
         if (change_file_is_masked(&c->files[i])) {
             return xasprintf("%s is masked, and is left alone", place_name(c->files[i].dest));
         }
-        first = first == NULL && c->files[i].is_kept ? c->files[i].dest : first;
-        n += c->files[i].is_kept;
+        if (c->files[i].is_kept && c->files[i].now.exists && c->files[i].record->state == PATH_MANAGED) {
+            first = n++ == 0 ? c->files[i].dest : first;
+        }
     }
     return n == 0
         ? NULL

@@ -25,8 +25,6 @@ struct change change_of(
 
 /* After the comparison: adds the members whose directories cannot be used. */
 void change_note_left_out(const struct change *c, struct rendered *r);
-/* The service is gone from the site, and gives these files up. given_up may be NULL. */
-void change_retire(struct change *c, struct buf *given_up);
 /* Names the given-up files that stay; the caller's. NULL if there are none. */
 char *change_describe_kept(const struct change *c);
 

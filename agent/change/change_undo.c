@@ -4,20 +4,17 @@
 
 #include "change_end.h"
 
-/* The record of `undone` owns the names. */
 static struct change_file *add_file(struct change *undone, const char *dest, const char *set)
 {
-    const struct record_file *own;
-
     for (size_t i = 0; i < undone->n; i++) {
         if (strcmp(undone->files[i].dest, dest) == 0) {
             return &undone->files[i];
         }
     }
-    service_record_add_file(&undone->record, dest, set, 0, 0);
-    own = &undone->record.files[undone->n];
     LIST_ADD(undone->files, undone->n) =
-        (struct change_file){.dest = own->dest, .set = own->set, .kind = CHANGE_REPLACE};
+        (struct change_file){.dest = text_keep(&undone->memory, dest),
+            .set = text_keep(&undone->memory, set != NULL ? set : ""),
+            .kind = CHANGE_REPLACE};
     undone->n_changed = undone->n;
     return &undone->files[undone->n - 1];
 }
@@ -37,25 +34,25 @@ void change_undo_add(struct change *undone, const struct change *later, bool is_
 }
 
 /* Only the records know to which set a file belongs. */
-static void list_files(struct change *undone, int logs_fd, const struct service_record *before)
+static void list_files(struct change *undone, int logs_fd, const struct record_set *before)
 {
     _cleanup_(undo_log_close) struct undo_log log = {0};
-    _cleanup_(service_record_deinit) struct service_record after = {0};
+    _cleanup_record_set_ struct record_set after = {0};
 
     if (undo_log_load(&log, logs_fd, undone->s->name) < 0) {
         return;
     }
-    (void)service_record_load(log.fd, UNDO_RECORD, &after, NULL);
+    after = checkpoint_read_records(&log);
     for (size_t i = 0; i < log.n; i++) {
         const struct undo_entry *e = &log.entries[i];
-        const struct record_file *known = service_record_find(before, e->dest);
+        const struct path_record *known = record_set_find(before, e->dest);
         const size_t n_before = undone->n;
         struct change_file *f;
 
         if (e->kind == UNDO_NOTHING) {
             continue;
         }
-        known = known != NULL ? known : service_record_find(&after, e->dest);
+        known = known != NULL ? known : record_set_find(&after, e->dest);
         f = add_file(undone, e->dest, known != NULL ? known->set : NULL);
         f->is_rewritten =
             e->old_digest == e->new_digest && (f->is_rewritten || undone->n > n_before);
@@ -65,11 +62,11 @@ static void list_files(struct change *undone, int logs_fd, const struct service_
 int change_undo(struct change *undone, struct err *reterr)
 {
     const struct state_dir *dir = undone->dir;
-    _cleanup_(service_record_deinit) struct service_record before = {0}, after = {0};
+    _cleanup_record_set_ struct record_set before = {0}, after = {0};
     struct stat st;
     int rc;
 
-    (void)service_record_load(dir->services_fd, undone->s->name, &before, NULL);
+    before = record_store_select(dir, undone->s->name, NULL, 0);
     list_files(undone, dir->undo_fd, &before);
     list_files(undone, dir->inner_undo_fd, &before);
     undone->is_owed = before.is_owed;
@@ -83,9 +80,9 @@ int change_undo(struct change *undone, struct err *reterr)
 int change_undo_finish(const struct change *undone, struct err *reterr)
 {
     const struct state_dir *dir = undone->dir;
-    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_record_set_ struct record_set record = {0};
     _cleanup_(undo_log_close) struct undo_log log = {0};
-    const int rc = change_recover(dir, undone->s->name, &record, reterr);
+    int rc = change_recover(dir, undone->s->name, &record, reterr);
 
     if (rc < 0 || !record.is_owed) {
         return rc;
@@ -95,5 +92,6 @@ int change_undo_finish(const struct change *undone, struct err *reterr)
         undo_log_remove(&log);
     }
     record.is_owed = false;
-    return service_record_save(dir->services_fd, undone->s->name, &record, reterr);
+    rc = record_store_commit(dir, undone->s->name, &record, false);
+    return rc == 0 ? 0 : err_because(reterr, rc, "cannot write the record of %s", undone->s->name);
 }

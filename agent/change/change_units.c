@@ -2,7 +2,6 @@
  * section may move to another service. */
 #include "change_units.h"
 
-#include "given_up.h"
 #include "unit_file.h"
 #include "unit_swap.h"
 
@@ -18,51 +17,17 @@ static bool has_mark(const char *path)
     return file.is_owned;
 }
 
-bool change_units_is_off(const struct change *c, const struct record_file *f)
+bool change_units_is_local_leftover(const struct change *c, const struct path_record *r)
 {
-    if (c->is_retired || !unit_path_is_of_systemd(f->dest)) {
+    /* The section may have moved into a service file with a mistake. */
+    if (c->s->group != NULL || c->paths.wanted->has_faults || r->set[0] != '\0') {
         return false;
     }
-    for (size_t i = 0; i < c->s->n_files; i++) {
-        if (c->s->files[i].unit != NULL && strcmp(c->s->files[i].dest, f->dest) == 0) {
-            return true;
-        }
-    }
-    if (c->s->group != NULL || f->set[0] != '\0') {
+    if (strcmp(r->service, c->s->name) != 0 ||
+        wanted_paths_find(c->paths.wanted, r->path, "") != NULL) {
         return false;
     }
-    return given_up_has(c->given_up, GIVEN_UP_FILE, f->dest) && has_mark(f->dest);
-}
-
-static bool is_inherited(const struct change *c, const struct service_file *section)
-{
-    if (section->unit == NULL || service_record_find(&c->record, section->dest) != NULL) {
-        return false;
-    }
-    for (size_t i = 0; i < c->n; i++) {
-        if (strcmp(c->files[i].dest, section->dest) == 0) {
-            return false;
-        }
-    }
-    return has_mark(section->dest);
-}
-
-void change_units_add_inherited(struct change *c)
-{
-    for (size_t i = 0; i < c->s->n_files && !c->is_retired; i++) {
-        if (!is_inherited(c, &c->s->files[i])) {
-            continue;
-        }
-        c->files = xreallocarray(c->files, c->n + 1, sizeof(*c->files));
-        c->files[c->n++] = (struct change_file){.dest = c->s->files[i].dest,
-            .set = "",
-            .attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
-            .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1},
-            .is_plain = true,
-            .is_unit = true,
-            .is_lost = true,
-            .is_given_up = c->s->group != NULL};
-    }
+    return pattern_matches(UNIT_FILE_DIRECTORY, r->path) && has_mark(r->path);
 }
 
 /* ---- tasks ---- */

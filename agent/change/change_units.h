@@ -5,12 +5,9 @@
 #include "change.h"
 #include "plan_answer.h"
 
-/* Of a file which is not wanted: whether it is a unit with a false condition, or a unit of a local
- * service without a section. Such a unit goes. */
-bool change_units_is_off(const struct change *c, const struct record_file *f);
-/* Appends a lost file for each section which has come from another service with a false condition.
- * No record has this file any more. */
-void change_units_add_inherited(struct change *c);
+/* Whether a local service has lost the section of this unit. It has no version that could give the
+ * unit up, so the unit just goes. */
+bool change_units_is_local_leftover(const struct change *c, const struct path_record *r);
 
 /* Right before the files are put. Returns 0, or -errno with a text. */
 int change_units_begin(const struct change *c, struct err *reterr);

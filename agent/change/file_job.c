@@ -8,6 +8,7 @@
 #include "change_end.h"
 #include "change_swap.h"
 #include "check_run.h"
+#include "state_queue.h"
 #include "unit_tasks.h"
 
 static enum staged_as leave(struct file_job *job, enum service_state why)
@@ -113,6 +114,7 @@ static void run(uv_work_t *request)
         [WORK_REAPPLY] = reapply};
     struct file_job *job = container_of(request, struct file_job, request);
 
+    state_queue_flush(job->change.dir);
     job->rc = job->work == WORK_STAGE ? stage(job) : calls[job->work](&job->change, &job->error);
 }
 
@@ -148,8 +150,9 @@ struct cycle_event file_job_event(const struct file_job *job, struct arena *a)
         e.reason.is_kept_edit = change_edits_digest(&job->change) == job->change.record.kept_edits;
     }
     if (e.ok && job->work == WORK_STAGE && job->staged.as == STAGED_REFUSED) {
-        e.reason =
-            reason_of_sentence(a, job->change.record.refusal); /* all releases keep this text */
+        const char *sentence = job->change.record.refusal; /* all releases keep this text */
+
+        e.reason = reason_of_sentence(a, sentence != NULL ? sentence : "");
     }
     return e;
 }

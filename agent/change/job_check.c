@@ -52,9 +52,9 @@ static int check_name(const struct change *c, const struct service_file *f, stru
     static const char *const directories[] = {UNIT_FILE_DIRECTORY, "/run/systemd/system/",
         "/run/systemd/transient/", "/run/systemd/generator/", "/run/systemd/generator.late/",
         "/usr/local/lib/systemd/system/", "/usr/lib/systemd/system/", "/lib/systemd/system/"};
-    const struct record_file *known = service_record_find(&c->record, f->dest);
+    const struct path_record *known = record_set_find(&c->record, f->dest);
 
-    if (known != NULL && !known->past.was_removed) {
+    if (known != NULL && known->state == PATH_MANAGED) {
         return 0;
     }
     for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {

@@ -3,38 +3,25 @@
 #include "kept_values.h"
 
 #include "codec.h"
-#include "log.h"
+#include "record_store.h"
 #include "scope.h"
+#include "state_queue.h"
 
 /* Without a record, the file belongs to an earlier service of this name. */
 static bool load(
-    const struct state_dir *dir, const char *dots, const char *service, struct strbuf *out)
+    const struct state_dir *dir, const char *directory, const char *service, struct strbuf *out)
 {
-    _cleanup_free_ char *name = xasprintf("%s%s", dots, service);
+    _cleanup_record_set_ struct record_set record = record_store_service(dir, service);
 
-    return faccessat(dir->services_fd, service, F_OK, 0) == 0 &&
-        file_read_at(dir->groups_fd, name, SIZE_MAX / 2, out, NULL) == 0;
-}
-
-static void save(
-    const struct state_dir *dir, const char *dots, const char *service, struct bytes contents)
-{
-    _cleanup_free_ char *name = xasprintf("%s%s", dots, service);
-    int rc;
-
-    (void)unlinkat(dir->groups_fd, name, 0); /* ext4 would flush a truncated file at its close */
-    rc = contents.len > 0 ? file_write_at(dir->groups_fd, name, contents) : 0;
-    if (rc < 0) {
-        log_warn("cannot keep the values of the files in %s/groups: %s service=%s", dir->path,
-            strerror(-rc), service);
-    }
+    return (record.revision != 0 || record.refused != 0) &&
+        state_queue_read(dir, directory, service, out);
 }
 
 struct inputs *kept_values_load(const struct state_dir *dir, const char *service)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
 
-    return load(dir, ".", service, &bytes) ? inputs_decode(strbuf_bytes(&bytes)) : NULL;
+    return load(dir, STATE_VALUES, service, &bytes) ? inputs_decode(strbuf_bytes(&bytes)) : NULL;
 }
 
 void kept_values_save(const struct state_dir *dir, const char *service, const struct inputs *values)
@@ -44,14 +31,14 @@ void kept_values_save(const struct state_dir *dir, const char *service, const st
     if (values != NULL) {
         inputs_encode(values, &bytes);
     }
-    save(dir, ".", service, strbuf_bytes(&bytes));
+    state_queue_write(dir, STATE_VALUES, service, strbuf_bytes(&bytes));
 }
 
 void kept_recall_load(const struct state_dir *dir, const char *service, struct recall *ret)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
 
-    if (load(dir, "..", service, &bytes)) {
+    if (load(dir, STATE_INSTANCES, service, &bytes)) {
         recall_decode(ret, strbuf_bytes(&bytes));
     }
 }
@@ -63,14 +50,14 @@ void kept_recall_save(const struct state_dir *dir, const char *service, const st
     if (r != NULL) {
         recall_encode(r, &bytes);
     }
-    save(dir, "..", service, strbuf_bytes(&bytes));
+    state_queue_write(dir, STATE_INSTANCES, service, strbuf_bytes(&bytes));
 }
 
 uint64_t kept_journal_start_load(const struct state_dir *dir, const char *service)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
 
-    if (!load(dir, "...", service, &bytes) || bytes.len != sizeof(uint64_t)) {
+    if (!load(dir, STATE_JOURNALS, service, &bytes) || bytes.len != sizeof(uint64_t)) {
         return 0;
     }
     return get_u64(strbuf_bytes(&bytes).data);
@@ -83,7 +70,7 @@ void kept_journal_start_save(const struct state_dir *dir, const char *service, u
     if (time_ms != 0) {
         enc_u64(&bytes, time_ms);
     }
-    save(dir, "...", service, strbuf_bytes(&bytes));
+    state_queue_write(dir, STATE_JOURNALS, service, strbuf_bytes(&bytes));
 }
 
 bool kept_templates_fit(const struct service *old, const struct service *s)

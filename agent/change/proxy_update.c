@@ -39,7 +39,7 @@ static bool append_file(struct proxy_update *u, const struct change *c, const st
     if (!is_replaced_text(f)) {
         return fail(u, UPDATE_DIFFERENCE, xasprintf("%s is new, removed or a link", f->dest));
     }
-    if (!change_knows_file(c, f)) {
+    if (!change_file_is_known(f)) {
         return fail(u, UPDATE_UNSURE, xasprintf("%s was edited", f->dest));
     }
     if (file_read_at(c->log.fd, f->copy, FILE_BYTES_MAX, &before, NULL) < 0) {

@@ -213,6 +213,7 @@ void config_settle(struct services_config *c)
         if ((s->group == NULL || !is_overridden(c, s)) && claim_name(c, s) && claim_all(c, s)) {
             c->services[c->n++] = s;
         } else {
+            wanted_paths_add(c->paths, s, false);
             service_free(s);
         }
     }

@@ -1,6 +1,6 @@
 /* Loads the plain files. A tree becomes a file of the service for each file below
- * its directory, so the rest of the agent meets only single files. They share the tree's name, as
- * the members of a set do: the record of the service then tells which files the tree has lost. */
+ * its directory, so the rest of the agent meets only single files. They share the tree's dest, as
+ * the members of a set do: the records of the paths then tell which files the tree has lost. */
 #include <errno.h>
 #include <fts.h>
 
@@ -98,6 +98,7 @@ static int add_tree_file(
     f->kind = is_link ? FILE_LINK : FILE_COPY;
     f->src = xstrdup(path);
     f->tree = xstrdup(tree->name);
+    f->tree_dest = xstrdup(tree->tree_dest);
     f->prefix = xstrdup("");
     if (tree->when != NULL) {
         f->when = xstrdup(tree->when);

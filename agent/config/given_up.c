@@ -1,102 +1,88 @@
-/* The list only allows a removal. A host removes no file that its own record does not have. */
+/* Reads and writes the list, for both the command and the agent. A line only allows a removal: a
+ * host touches no path without a record (path_work.h). */
 #include "given_up.h"
 
-#include "replace.h"
-#include "unit_file.h"
+#include <inttypes.h>
 
-static bool matches(const char *dest, const char *path)
+#include "fleet_json.h"
+#include "set_names.h"
+
+static const char *const words[] = {
+    "file", "kept", "moved", "off", "back", "gone", "attrs", "claimed"};
+_Static_assert(ARRAY_SIZE(words) == GIVEN_UP_EXCEPT + 1, "each kind has a word");
+
+static bool has_revision(enum given_up_kind kind)
 {
-    _cleanup_free_ char *name = set_name_in(dest, path);
-    size_t len = strlen(dest);
-
-    return name != NULL || strncmp(dest, path, len + (len == 0 || dest[len - 1] != '/')) == 0;
+    return kind == GIVEN_UP_KEPT || kind == GIVEN_UP_BACK;
 }
 
-static void add_claimed(struct strbuf *out, const char *dest, const struct claims *claims)
+static bool parse_line(char *text, struct given_up_line *ret)
 {
-    if (dest[strlen(dest) - 1] != '/' && strstr(dest, SERVICE_SET_NAME) == NULL) {
-        return;
-    }
-    for (struct hmap_node *n = hmap_iter(&claims->all, NULL); n != NULL;
-         n = hmap_iter(&claims->all, n)) {
-        const char *path = container_of(n, struct claim, node)->path;
+    const int kind = names_find(words, ARRAY_SIZE(words), strsep(&text, " "));
 
-        if (matches(dest, path)) {
-            strbuf_printf(out, GIVEN_UP_EXCEPT " %s\n", path);
+    if (kind < 0 || text == NULL) {
+        return false;
+    }
+    ret->kind = (enum given_up_kind)kind;
+    if (has_revision(ret->kind)) {
+        ret->revision = strtoll(strsep(&text, " "), NULL, 10);
+    }
+    ret->dest = text != NULL ? text : "";
+    return ret->dest[0] == (ret->kind == GIVEN_UP_BACK ? '\0' : '/');
+}
+
+void given_up_parse(struct given_up *list, const char *group, struct bytes text)
+{
+    char *rest = (char *)arena_copy(&list->memory, text).data;
+    const size_t first = list->n;
+    int64_t reverts_to = 0;
+
+    group = text_keep(&list->memory, group);
+    while (rest != NULL) {
+        struct given_up_line line = {.group = group};
+
+        if (!parse_line(strsep(&rest, "\n"), &line)) {
+            continue;
         }
+        if (line.kind != GIVEN_UP_GONE) {
+            LIST_ADD(list->lines, list->n) = line;
+        } else if (list->n > first && strcmp(list->lines[list->n - 1].dest, line.dest) == 0) {
+            list->lines[list->n - 1].is_gone = true;
+        }
+    }
+    for (size_t i = list->n; i-- > first;) {
+        if (list->lines[i].kind == GIVEN_UP_BACK && reverts_to == 0) {
+            reverts_to = list->lines[i].revision;
+        }
+        list->lines[i].reverts_to = reverts_to;
     }
 }
 
-static void add_lines(
-    struct strbuf *out, struct bytes text, const char *host, const struct claims *claims)
+void given_up_format(const struct given_up_line *line, struct strbuf *out)
 {
-    while (text.len > 0) {
-        struct bytes line = bytes_cut(&text, '\n');
-        _cleanup_free_ char *written = xstrndup((const char *)line.data, line.len);
-        _cleanup_free_ char *own = text_replace(written, SERVICE_HOST_NAME, host);
-        const bool is_file = bytes_starts_with(line, BYTES_LITERAL(GIVEN_UP_FILE " /"));
-
-        if (!is_file || claims_find(claims, own + strlen(GIVEN_UP_FILE " ")) == NULL) {
-            strbuf_printf(out, "%s\n", own);
-        }
-        if (is_file) {
-            add_claimed(out, own + strlen(GIVEN_UP_FILE " "), claims);
-        }
+    strbuf_append_str(out, words[line->kind]);
+    if (has_revision(line->kind)) {
+        strbuf_printf(out, " %" PRId64, line->revision);
+    }
+    strbuf_printf(out, "%s%s\n", line->dest[0] != '\0' ? " " : "", line->dest);
+    if (line->is_gone) {
+        strbuf_printf(out, "%s %s\n", words[GIVEN_UP_GONE], line->dest);
     }
 }
 
-struct buf *given_up_collect(const struct config_sources *from, const struct claims *claims)
+void given_up_deinit(struct given_up *list)
 {
-    _cleanup_strbuf_ struct strbuf all = {0};
-
-    for (const struct config_bundle *b = from->bundles; b < from->bundles + from->n_bundles; b++) {
-        for (size_t i = 0; i < b->n; i++) {
-            if (strcmp(b->files[i].path, SITE_GIVEN_UP) == 0) {
-                add_lines(&all, b->files[i].text, from->host.name, claims);
-            }
-        }
-    }
-    return all.len > 0 ? buf_copy(strbuf_bytes(&all)) : NULL;
+    free(list->lines);
+    arena_deinit(&list->memory);
 }
 
-struct buf *given_up_local_units(const struct claims *claims)
+const struct given_up_line *given_up_find(
+    const struct given_up *list, enum given_up_kind kind, const char *path)
 {
-    _cleanup_strbuf_ struct strbuf all = {0};
-
-    strbuf_append_str(&all, GIVEN_UP_FILE " " UNIT_FILE_DIRECTORY "\n");
-    add_claimed(&all, UNIT_FILE_DIRECTORY, claims);
-    return buf_copy(strbuf_bytes(&all));
-}
-
-uint64_t given_up_digest_of_gone(const struct buf *list)
-{
-    uint64_t digest = 0;
-
-    for (struct bytes rest = buf_bytes(list); rest.len > 0;) {
-        const struct bytes line = bytes_cut(&rest, '\n');
-
-        digest += bytes_starts_with(line, BYTES_LITERAL(GIVEN_UP_GONE " ")) ? bytes_hash(line) : 0;
-    }
-    return digest;
-}
-
-bool given_up_has(const struct buf *list, const char *word, const char *path)
-{
-    _cleanup_strbuf_ struct strbuf dest = {0};
-    bool ret = false;
-
-    for (struct bytes rest = list != NULL ? buf_bytes(list) : BYTES_LITERAL(""); rest.len > 0;) {
-        struct bytes line = bytes_cut(&rest, '\n'), first = bytes_cut(&line, ' ');
-
-        if (bytes_is(first, GIVEN_UP_EXCEPT) && bytes_is(line, path) &&
-            strcmp(word, GIVEN_UP_FILE) == 0) {
-            return false;
-        }
-        if (!ret && bytes_is(first, word)) {
-            strbuf_clear(&dest);
-            strbuf_append_bytes(&dest, line);
-            ret = matches(strbuf_cstr(&dest), path);
+    for (size_t i = list->n; i-- > 0;) {
+        if (list->lines[i].kind == kind && pattern_matches(list->lines[i].dest, path)) {
+            return &list->lines[i];
         }
     }
-    return ret;
+    return NULL;
 }

@@ -1,28 +1,59 @@
-/* What the versions of a site have given up: the file SITE_GIVEN_UP in the bundle of a group.
- * `decree apply` writes it. Each line is a word and a dest, as a service has it:
+/* The dests that the versions of a site have given up: the file SITE_GIVEN_UP in the bundle of a
+ * group. `decree apply` writes it, with the oldest line first. The lines outlive their version,
+ * since a host may be away for long. A dest is written as service_file_pattern has it.
  *
- *     file DEST     no section makes it any more. A host removes the file if it has created it, and
- *                   restores the file that it has found there
- *     off DEST      as `file`, on the hosts where a revert has made its condition false
- *     gone DEST     follows `file` or `off`, unless a revert has given the dest up. A host then
- *                   restores no original that was equal to the site's first file
- *     attrs DEST    a revert has taken its mode, owner or group back
- *     claimed DEST  an exception within a given-up set or tree: an apply has removed this file
- * since. The host adds such a line for each file that a service has */
+ *     file DEST         no section has it any more, and its files are removed
+ *     kept REV DEST     the same, but its files stay. REV: the last version with the section
+ *     moved DEST        no section has it any more, since it has become a file of a tree
+ *     off DEST          its files are removed on the hosts where its condition becomes false
+ *     back REV          a revert: the dests of all lines above become as they were in that version
+ *     gone DEST         follows `file` or `off`, unless a revert has given the dest up. A host then
+ *                       restores no original that was equal to the site's first file
+ *     attrs DEST        a revert has taken its mode, owner or group back
+ *     claimed DEST      an exception within a reverted tree: an apply has deleted this file since
+ *
+ * Releases before 0.5.0 ignore `kept`, `moved` and `back`. */
 #ifndef DECREE_AGENT_GIVEN_UP_H
 #define DECREE_AGENT_GIVEN_UP_H
 
-#include "services_config.h"
-#include "site_keys.h"
+#include "arena.h"
+#include "buf.h"
 
-/* The lines of all bundles for this host, without the files that a service claims; or NULL. */
-struct buf *given_up_collect(const struct config_sources *from, const struct claims *claims);
-/* The list for local services, which have no versions: all unit files without a claim. */
-struct buf *given_up_local_units(const struct claims *claims);
-/* A digest of the lines `gone`; 0 without such lines. */
-uint64_t given_up_digest_of_gone(const struct buf *list);
-/* list may be NULL. The dest of a set matches all its members, and a dest that ends with a slash
- * all files of a tree. */
-bool given_up_has(const struct buf *list, const char *word, const char *path);
+enum given_up_kind {
+    GIVEN_UP_FILE,
+    GIVEN_UP_KEPT,
+    GIVEN_UP_MOVED,
+    GIVEN_UP_OFF,
+    GIVEN_UP_BACK,
+    GIVEN_UP_GONE, /* only in the text; a parsed line has is_gone */
+    GIVEN_UP_ATTRS,
+    GIVEN_UP_EXCEPT,
+};
+
+struct given_up_line {
+    enum given_up_kind kind;
+    const char *dest; /* "" for GIVEN_UP_BACK */
+    int64_t revision; /* REV, or 0 */
+    bool is_gone;
+
+    /* Found by the parser. */
+    const char *group;
+    int64_t reverts_to; /* of the last GIVEN_UP_BACK below this line; or 0 */
+};
+
+/* Begin with {0}. */
+struct given_up {
+    struct given_up_line *lines; /* owned */
+    size_t n;
+    struct arena memory;
+};
+
+/* Appends the lines of a group. Skips the lines that it does not understand. */
+void given_up_parse(struct given_up *list, const char *group, struct bytes text);
+void given_up_format(const struct given_up_line *line, struct strbuf *out);
+void given_up_deinit(struct given_up *list);
+/* The last line of this kind whose dest matches the path; or NULL. */
+const struct given_up_line *given_up_find(
+    const struct given_up *list, enum given_up_kind kind, const char *path);
 
 #endif

@@ -161,6 +161,7 @@ void service_file_deinit(struct service_file *f)
     free(f->each);
     free(f->when);
     free(f->tree);
+    free(f->tree_dest);
     free(f->unit);
     free(f->instances);
     service_job_unref(f->job);
@@ -217,7 +218,6 @@ struct service *service_free(struct service *s)
         service_scopes_clear(&s->parts.catalog);
         free(s->group);
         free(s->when);
-        buf_unref(s->given_up);
         free(s->overrides);
         free(s->host);
         free(s->order);

@@ -35,7 +35,7 @@
 #include "host_facts.h"
 #include "place.h"
 #include "rollout_policy.h"
-#include "service_record.h"
+#include "file_digest.h"
 #include "set_names.h"
 #include "template.h"
 
@@ -83,6 +83,7 @@ struct service_file {
     char *src;        /* path of the template or of the copy; the target of a link */
     struct buf *copy; /* a reference; unless it is a template. Of a tree's link: the target */
     char *tree;       /* the name of its [tree NAME], or NULL */
+    char *tree_dest;  /* the dest of that tree, with a slash at its end */
     char *dest; /* absolute, without empty, "." and ".." components; of a set: with SERVICE_SET_NAME
                  */
     char *each; /* of a set: a full key without a slash at its end; each key directly below it makes
@@ -119,10 +120,16 @@ struct service_file {
     bool keeps_backup; /* the previous file stays as DEST.bak */
 };
 
-/* The name under which the record lists a file of a set or of a tree; else NULL. */
+/* The name of its set or tree; else NULL. */
 static inline const char *service_file_set(const struct service_file *f)
 {
     return f->each != NULL ? f->name : f->tree;
+}
+
+/* The dest of its section, for pattern_matches. */
+static inline const char *service_file_pattern(const struct service_file *f)
+{
+    return f->tree != NULL ? f->tree_dest : f->dest;
 }
 
 /* Full keys. List and strings are owned. */
@@ -184,7 +191,6 @@ struct service {
     char *when;      /* owned; the full key of its condition, or NULL */
     bool is_off;     /* the condition is false on this host, or not yet known. Its runner sets it */
     struct host_facts *host;    /* owned; may be NULL */
-    struct buf *given_up;       /* see given_up.h; a reference, or NULL */
     struct service_file *files; /* owned, at least one */
     size_t n_files;
     char **scopes; /* all that the agent follows for it: sorted, none within another; may be none */

@@ -226,6 +226,7 @@ static void complete_directories(struct service_file *f)
 
     f->makes_dir = f->makes_dir || f->tree != NULL || file_attrs_fields(&f->dirs.attrs) != 0;
     f->dirs.from = f->tree != NULL ? strlen(f->dest) : (size_t)(strrchr(f->dest, '/') - f->dest);
+    f->tree_dest = f->tree != NULL ? xasprintf("%s/", f->dest) : NULL;
     if (f->each == NULL || !set_names_directory(f->dest)) {
         return;
     }

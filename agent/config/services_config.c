@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 
 #include "config_loader.h"
-#include "given_up.h"
 #include "log.h"
+#include "site_keys.h"
 
 static bool ends_with(const char *name, const char *end)
 {
@@ -32,6 +32,21 @@ static char *name_of(const char *file)
         *c = *c == '/' ? ':' : *c;
     }
     return name;
+}
+
+/* A service that cannot be loaded still wants its paths. Mostly the host only lacks a user. */
+static void want_paths_of_fault(struct loader *l, const char *name, struct bytes text)
+{
+    const struct service_origin origin = {l->template_dir, l->bundle->group, &l->from->host, true};
+    struct service *s = NULL;
+    _cleanup_err_ struct err e = {0};
+
+    if (service_parse_ini(name, name, text, &origin, &s, &e) == 0) {
+        wanted_paths_add(l->c->paths, s, false);
+    } else {
+        l->c->paths->has_unknown_dest = true;
+    }
+    service_free(s);
 }
 
 /* file is the path below conf.d. */
@@ -66,6 +81,9 @@ static void load_file(struct loader *l, const char *file)
     if (rc < 0) {
         config_add_fault(l->c, origin.group, name, e.text);
         service_free(s);
+        if (l->bundle != NULL) {
+            want_paths_of_fault(l, name, strbuf_bytes(&text));
+        }
     } else if (s->is_confd) {
         LIST_ADD(l->confd, l->n_confd) = s;
     } else {
@@ -205,6 +223,8 @@ static void load_bundle(
         }
         if (fnmatch("conf.d/*.conf", path, FNM_PATHNAME | FNM_PERIOD) == 0) {
             load_file(&l, path + strlen("conf.d/"));
+        } else if (strcmp(path, SITE_GIVEN_UP) == 0 && b->files[i].text.len > 0) {
+            wanted_paths_add_given_up(c->paths, b->group, b->files[i].text, from->host.name);
         } else if (fnmatch("conf.d/[!.]*[!~]", path, 0) == 0) {
             loader_warn(&l,
                 xasprintf("not a service: %s/%s; a group's services are the files NAME.conf "
@@ -214,42 +234,23 @@ static void load_bundle(
     }
 }
 
-static void give_up_local_units(struct services_config *c)
-{
-    struct buf *list = given_up_local_units(&c->claims);
-
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->services[i]->group == NULL) {
-            c->services[i]->given_up = buf_ref(list);
-        }
-    }
-    (void)buf_unref(list);
-}
-
 int services_config_load(
     const struct config_sources *from, struct services_config *ret, struct err *reterr)
 {
     int rc;
 
     *ret = (struct services_config){.claims.is_elsewhere = from->is_elsewhere};
+    ret->paths = wanted_paths_new();
     rc = from->conf_dir != NULL ? load_local(from, ret, reterr) : 0;
     for (size_t i = 0; i < from->n_bundles; i++) {
         load_bundle(from, &from->bundles[i], ret);
     }
     config_settle(ret);
-    /* A section may have moved into a service file which is wrong, or was not read. */
-    if (ret->n_faults == 0 && from->only == NULL) {
-        give_up_local_units(ret);
+    for (size_t i = 0; i < ret->n; i++) {
+        wanted_paths_add(ret->paths, ret->services[i], true);
     }
-    ret->given_up = from->n_bundles > 0 ? given_up_collect(from, &ret->claims) : NULL;
-    for (size_t i = 0; i < ret->n && ret->given_up != NULL; i++) {
-        struct service *s = ret->services[i];
-
-        if (s->group != NULL) {
-            s->given_up = buf_ref(ret->given_up);
-            s->digest += given_up_digest_of_gone(s->given_up); /* a revert may only end these */
-        }
-    }
+    ret->paths->has_faults = ret->n_faults > 0;
+    wanted_paths_finish(ret->paths);
     if (rc < 0) {
         services_config_deinit(ret);
     }
@@ -274,7 +275,7 @@ void services_config_deinit(struct services_config *c)
     service_faults_free(c->faults, c->n_faults);
     texts_free(c->warnings, c->n_warnings);
     claims_deinit(&c->claims);
-    buf_unref(c->given_up);
+    wanted_paths_replace(&c->paths, NULL);
     free(c->services);
     *c = (struct services_config){0};
 }

@@ -5,7 +5,7 @@
 #define DECREE_AGENT_SERVICES_CONFIG_H
 
 #include "claims.h"
-#include "service.h"
+#include "wanted_paths.h"
 
 enum {
     CONFIG_FILES_MAX = 20000,      /* in conf.d; the largest known hosts have 10,000 */
@@ -56,7 +56,7 @@ struct services_config {
     size_t n_faults;
     char **warnings; /* owned; logged already, unless is_elsewhere */
     size_t n_warnings;
-    struct buf *given_up; /* as in each service from the store */
+    struct wanted_paths *paths; /* a reference, or NULL */
     struct claims claims; /* Ask them before a service with a fault goes on in its former form: its
                              files may belong to a different service now. */
 };

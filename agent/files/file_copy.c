@@ -10,7 +10,7 @@
 #include <sys/statvfs.h>
 
 #include "crc32c.h"
-#include "service_record.h"
+#include "file_digest.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
 

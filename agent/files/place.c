@@ -10,7 +10,7 @@
 
 #include "file_meta.h"
 #include "path_follow.h"
-#include "service_record.h"
+#include "file_digest.h"
 #include "shell_word.h"
 
 enum {

@@ -23,6 +23,23 @@ enum {
 /* In the place of a mode: the file is a symbolic link, and its contents are the target. */
 #define PLACE_LINK_MODE (S_IFLNK | 0777)
 
+enum { ATTR_MODE = 1, ATTR_UID = 2, ATTR_GID = 4, ATTR_ALL = 7 };
+
+static inline unsigned file_attrs_fields(const struct file_attrs *a)
+{
+    return (a->mode != (mode_t)-1 ? ATTR_MODE : 0U) | (a->uid != (uid_t)-1 ? ATTR_UID : 0U) |
+        (a->gid != (gid_t)-1 ? ATTR_GID : 0U);
+}
+
+/* Takes these fields of `from`. */
+static inline void file_attrs_take(
+    struct file_attrs *to, const struct file_attrs *from, unsigned fields)
+{
+    to->mode = (fields & ATTR_MODE) != 0 ? from->mode & ACCESSPERMS : to->mode;
+    to->uid = (fields & ATTR_UID) != 0 ? from->uid : to->uid;
+    to->gid = (fields & ATTR_GID) != 0 ? from->gid : to->gid;
+}
+
 /* Owner and mode of new directories. */
 struct dir_attrs {
     struct file_attrs attrs; /* -1 in a field: the agent's own, and 0755 */
@@ -77,7 +94,7 @@ struct place_look {
     bool is_trusted; /* its owner and mode may be kept: no stranger has made it */
     uint64_t ino;    /* inode number; 0: nothing exists */
     struct stat st;
-    uint64_t digest; /* of its bytes (service_record.h), also of a link or of no file */
+    uint64_t digest; /* of its bytes (file_digest.h), also of a link or of no file */
     size_t lines;
 };
 

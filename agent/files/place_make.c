@@ -6,7 +6,6 @@
 #include <sys/vfs.h>
 
 #include "place.h"
-#include "service_record.h"
 
 enum { DIRECTORY_MODE = 0755 };
 

@@ -21,3 +21,14 @@ char *set_name_in(const char *pattern, const char *path)
     whole = text_replace(pattern, SERVICE_SET_NAME, name);
     return strchr(name, '/') == NULL && strcmp(whole, path) == 0 ? TAKE_PTR(name) : NULL;
 }
+
+bool pattern_matches(const char *pattern, const char *path)
+{
+    _cleanup_free_ char *name = set_name_in(pattern, path);
+    const size_t len = strlen(pattern);
+
+    if (len > 0 && pattern[len - 1] == '/') {
+        return strncmp(pattern, path, len) == 0;
+    }
+    return name != NULL || strcmp(pattern, path) == 0;
+}

@@ -8,6 +8,8 @@
 
 /* The name with which the pattern gives this path, the caller's; or NULL. */
 char *set_name_in(const char *pattern, const char *path);
+/* pattern: a path, the dest of a set, or a directory with a slash at its end. */
+bool pattern_matches(const char *pattern, const char *path);
 
 static inline bool set_names_directory(const char *pattern)
 {

@@ -1,6 +1,7 @@
 /* Whoever can write here can write each file of the services, so the directory must be private. */
 #include "state_dir.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/random.h>
@@ -15,7 +16,7 @@ void state_dir_init(struct state_dir *d, const char *path)
 {
     _cleanup_free_ char *key = path != NULL ? file_load(path, key_name) : NULL;
 
-    *d = (struct state_dir){path, -1, -1, -1, -1, -1, -1, -1, -1, ""};
+    *d = (struct state_dir){path, -1, -1, -1, -1, -1, -1, NULL, NULL, ""};
     if (key != NULL && strlen(key) == STAMP_KEY_DIGITS) {
         memcpy(d->stamp_key, key, STAMP_KEY_DIGITS);
     }
@@ -49,6 +50,20 @@ static int open_below(const struct state_dir *d, const char *name, int *ret_fd, 
     }
     *ret_fd = openat(d->fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return *ret_fd >= 0 ? 0 : err_because(reterr, -errno, "cannot open %s/%s", d->path, name);
+}
+
+static int make_directories(const struct state_dir *d, struct err *reterr)
+{
+    static const char *const names[] = {
+        STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS};
+    int rc = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(names) && rc == 0; i++) {
+        _cleanup_close_ int fd = -1;
+
+        rc = open_below(d, names[i], &fd, reterr);
+    }
+    return rc;
 }
 
 /* Not synced: a lost key costs a reload of each service with a stamp. */
@@ -91,21 +106,36 @@ int state_dir_open(struct state_dir *d, struct err *reterr)
             d->path);
     }
     rc = lock(d, reterr);
-    rc = rc == 0 ? open_below(d, "services", &d->services_fd, reterr) : rc;
+    rc = rc == 0 ? make_directories(d, reterr) : rc;
     rc = rc == 0 ? open_below(d, "replaced", &d->replaced_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "undo", &d->undo_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "undo-inner", &d->inner_undo_fd, reterr) : rc;
-    rc = rc == 0 ? open_below(d, "groups", &d->groups_fd, reterr) : rc;
     rc = rc == 0 ? open_below(d, "output", &d->output_fd, reterr) : rc;
     return rc == 0 && d->stamp_key[0] == '\0' ? make_stamp_key(d, reterr) : rc;
 }
 
 void state_dir_close(struct state_dir *d)
 {
-    int *all[] = {&d->groups_fd, &d->output_fd, &d->undo_fd, &d->inner_undo_fd, &d->replaced_fd,
-        &d->services_fd, &d->lock_fd, &d->fd};
+    int *all[] = {
+        &d->output_fd, &d->undo_fd, &d->inner_undo_fd, &d->replaced_fd, &d->lock_fd, &d->fd};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         cleanup_close_(all[i]);
     }
+}
+
+struct str_list state_dir_list(int directory_fd)
+{
+    struct str_list names = {0};
+    struct dirent **entries = NULL;
+    const int n = scandirat(directory_fd, ".", &entries, NULL, NULL);
+
+    for (int i = 0; i < n; i++) {
+        if (entries[i]->d_name[0] != '.') {
+            LIST_ADD(names.items, names.n) = xstrdup(entries[i]->d_name);
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+    return names;
 }

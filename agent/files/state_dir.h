@@ -3,6 +3,7 @@
 #define DECREE_AGENT_STATE_DIR_H
 
 #include "err.h"
+#include "str_list.h"
 
 enum { STAMP_KEY_DIGITS = 32 };
 
@@ -11,16 +12,22 @@ enum { STAMP_KEY_DIGITS = 32 };
 #define STATE_PAUSE_ORDER "pause.new" /* the agent removes it when the order is in effect */
 #define STATE_LOCK "LOCK"
 
+/* Directories with a file for each service (state_queue.h). */
+#define STATE_COHORTS "groups"      /* its last cohort */
+#define STATE_VALUES "values"       /* the values in its files */
+#define STATE_INSTANCES "instances" /* its last good lists from the catalog */
+#define STATE_JOURNALS "journals"   /* the time from which `decree why` shows its journal */
+
 /* A preview opens nothing: each descriptor is -1 then. */
 struct state_dir {
     const char *path; /* borrowed */
     int fd, lock_fd;
-    int services_fd;   /* service_record.h */
-    int replaced_fd;   /* copies of files that the agent had not written */
-    int undo_fd;       /* undo_log.h */
-    int inner_undo_fd; /* the undo logs of changes behind a checkpoint (checkpoint.h) */
-    int output_fd;     /* of failed commands */
-    int groups_fd; /* NAME has the last cohort of a service; kept_values.h has the hidden files */
+    int replaced_fd;              /* copies of files that the agent had not written */
+    int undo_fd;                  /* undo_log.h */
+    int inner_undo_fd;            /* the undo logs of changes behind a checkpoint (checkpoint.h) */
+    int output_fd;                /* of failed commands */
+    struct record_store *records; /* record_store.h; or NULL */
+    struct state_queue *queue;    /* state_queue.h; or NULL */
     /* Keys the stamps of this host, so that a visitor cannot test guesses of a secret against a
      * stamp. Empty if it is unknown. */
     char stamp_key[STAMP_KEY_DIGITS + 1];
@@ -31,5 +38,7 @@ void state_dir_init(struct state_dir *d, const char *path);
 /* Makes what is missing. Fails while another agent uses the directory. */
 int state_dir_open(struct state_dir *d, struct err *reterr);
 void state_dir_close(struct state_dir *d);
+/* The names in a subdirectory, without hidden names. The caller's. */
+struct str_list state_dir_list(int directory_fd);
 
 #endif

@@ -233,19 +233,6 @@ bool undo_log_exists(int parent_fd, const char *service)
     return faccessat(parent_fd, service, F_OK, 0) == 0;
 }
 
-int undo_log_decide(const struct undo_log *log, int services_fd, const struct service_record *r)
-{
-    const int rc = service_record_overwrite(log->fd, UNDO_RECORD, r, true);
-
-    if (rc < 0) {
-        return rc;
-    }
-    if (renameat(log->fd, UNDO_RECORD, services_fd, log->service) < 0) {
-        return -errno;
-    }
-    return dir_sync_fd(services_fd);
-}
-
 void undo_log_finish(struct undo_log *log)
 {
     for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {

@@ -9,9 +9,10 @@
 #define DECREE_AGENT_UNDO_LOG_H
 
 #include "file_copy.h"
-#include "service_record.h"
+#include "file_digest.h"
 
-/* Beside the list: the next record of the service, which takes its room before any file changes. */
+/* Beside the list: the next records of a checkpoint, which take their room before any file changes.
+ */
 #define UNDO_RECORD "record"
 
 enum undo_kind {
@@ -35,7 +36,7 @@ struct undo_log {
     int parent_fd;              /* STATEDIR/undo; borrowed */
     const char *service;        /* borrowed; NULL: the log is not open */
     int fd;                     /* owned */
-    uint64_t base;              /* service_record_fingerprint before the change */
+    uint64_t base;              /* the serial of the service's record before the change */
     struct undo_entry *entries; /* owned */
     size_t n;
     bool is_synced;
@@ -59,8 +60,6 @@ bool undo_log_exists(int parent_fd, const char *service);
 /* Reads a list into an empty log. Returns false if the list is corrupt. */
 bool undo_log_decode(struct undo_log *log, struct bytes list);
 
-/* Makes r the record of the service, in the room of UNDO_RECORD. Returns 0 or -errno. */
-int undo_log_decide(const struct undo_log *log, int services_fd, const struct service_record *r);
 /* The change stays: removes the directories that it has emptied, and the log. */
 void undo_log_finish(struct undo_log *log);
 /* Removes the log from the disk, and closes it. */

@@ -68,8 +68,10 @@ void extra_files_find(const struct change *c, struct other_dests *others, struct
 {
     _cleanup_tree_ struct tree tops = {0};
 
-    for (const struct service_file *f = c->s->files; f < c->s->files + c->s->n_files; f++) {
-        if (f->tree != NULL && tree_find(c->off_sets, bytes_str(f->tree)) == NULL) {
+    for (size_t i = 0; i < c->paths.n_sets; i++) {
+        const struct service_file *f = c->paths.sets[i];
+
+        if (f->tree != NULL) {
             tree_add(&tops, (struct tree_entry){.key = bytes_make(f->dest, f->dirs.from)});
         }
     }

@@ -2,7 +2,6 @@
 #include "plan_files.h"
 
 #include "diff.h"
-#include "file_origin.h"
 #include "mask.h"
 #include "secret_keys.h"
 
@@ -151,7 +150,7 @@ static bool hides(const struct change *c, const struct change_file *f,
     const struct place_look *look, enum plan_sight sight, struct strbuf *diff)
 {
     if (!look->exists || sight == SEES_ALL_FILES ||
-        service_record_find(&c->record, f->dest) != NULL ||
+        change_file_is_managed(c, f) ||
         (sight == SEES_PUBLIC_FILES && is_public(c, f->dest, look))) {
         return false;
     }
@@ -181,7 +180,7 @@ static enum drift_kind drift_of(const struct change *c, const struct change_file
     if (!f->now.exists) {
         return c->is_adoption ? DRIFT_MISSING : DRIFT_KINDS;
     }
-    return f->is_edited || file_origin_adopts(c, f) ? DRIFT_DIFFERS : DRIFT_KINDS;
+    return f->is_edited || change_file_adopts(c, f) ? DRIFT_DIFFERS : DRIFT_KINDS;
 }
 
 static void add_drift(struct plan_line *line, struct plan_drift drift)

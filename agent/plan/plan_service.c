@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "change_edits.h"
 #include "change_units.h"
 #include "check_run.h"
 #include "job_check.h"
@@ -17,6 +18,7 @@
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
+#include "state_queue.h"
 
 enum {
     TRIES_MAX = 3,
@@ -172,6 +174,25 @@ static void describe_units(struct plan_service *t)
     }
 }
 
+/* Such a service takes part in the apply even without a changed file, so that live keys go on flowing
+ * into each file while the host holds the version. */
+static bool has_other_paths(const struct plan_service *t)
+{
+    const struct change *c = &t->change;
+
+    return c->is_proposed && !c->is_retired && c->paths.n_gained + c->paths.n_handed_over > 0;
+}
+
+static bool gives_up_files(const struct change *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->files[i].is_given_up && c->files[i].kind != CHANGE_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void run_job(uv_work_t *work)
 {
     struct plan_service *t = container_of(work, struct plan_service, work);
@@ -183,7 +204,11 @@ static void run_job(uv_work_t *work)
         }
         return;
     }
+    state_queue_flush(t->env.dir);
     t->job_rc = change_compare(&t->change, &t->error);
+    if (t->change.only_drift && has_other_paths(t)) {
+        change_edits_spare(&t->change);
+    }
     if (t->job_rc == 0) {
         t->job_rc = describe(t);
     }
@@ -230,11 +255,9 @@ static void compare(struct plan_service *t)
         t->env.number, t->question.reverts_to, t->question.overwrites_edits};
     t->change.repairs_drift = t->s->repairs_drift || t->env.repairs_drift || t->question.repairs;
     t->change.is_proposed = t->env.is_new;
-    t->change.has_new_commands =
-        t->env.is_new && (t->present == NULL || !service_acts_alike(t->present, t->s));
-    if (t->env.is_retired) {
-        change_retire(&t->change, t->env.given_up);
-    }
+    t->change.has_new_commands = t->env.has_new_commands;
+    t->change.is_retired = t->env.is_retired;
+    wanted_paths_replace(&t->change.paths.wanted, t->env.paths);
     start_job(t, TRY_COMPARING);
 }
 
@@ -291,7 +314,7 @@ static void render(struct plan_service *t)
     } else if (rc < 0) {
         t->is_concerned = t->is_concerned || t->env.sees_changes;
         finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
-    } else if (t->is_concerned || (t->question.wants_edits && t->s->group != NULL)) {
+    } else if (t->is_concerned || t->env.has_new_list || (t->question.wants_edits && t->s->group != NULL)) {
         compare(t);
     } else {
         finish_silently(t);
@@ -317,7 +340,7 @@ static bool is_live(const struct plan_service *t)
     return t->s->live.n > 0 && !t->env.is_new;
 }
 
-/* The host has the files of a new service already. It tests check and verify, but no reload, so it
+/* The host has the files of a new or renamed service already. It tests check and verify, but no reload, so it
  * is no canary for hosts whose files change. */
 static void judge_equal_files(struct plan_service *t)
 {
@@ -356,12 +379,13 @@ static void judge_files(struct plan_service *t)
         change_note_left_out(c, &t->rendered);
         t->line.canary.is_unstarted = t->present != NULL && c->record.revision == 0;
         t->is_unchanged = c->n_changed == 0;
-        t->is_concerned = t->is_concerned || plan_line_has_drift(&t->line, DRIFT_RESTORE);
+        t->is_concerned = t->is_concerned || plan_line_has_drift(&t->line, DRIFT_RESTORE) ||
+ (t->env.has_new_list && gives_up_files(c));
     }
     if (t->line.is_edit && !t->question.repairs) {
         t->line.canary.group = NULL;
         finish(t, PLAN_NO_CHECK, "edited on the host; decree apply --repair restores it");
-    } else if (t->is_unchanged && c->is_adoption && c->has_new_commands) {
+    } else if (t->is_unchanged && ((c->is_adoption && c->has_new_commands) || has_other_paths(t))) {
         judge_equal_files(t);
     } else if (t->job_rc == 0 && !t->line.is_edit && (c->n_changed == 0 || c->only_drift)) {
         finish_unchanged(t);

@@ -31,8 +31,10 @@ struct plan_service_env {
     bool is_retried;      /* the host has failed the current version of it */
     bool is_restart;      /* it only checks its present files */
     bool sees_changes;    /* a changed key lies in its scopes */
-    bool is_retired;      /* it has no files any more, ... */
-    struct buf *given_up; /* ... and these go */
+    bool is_retired;      /* it has no files any more */
+    bool has_new_commands;
+    bool has_new_list;          /* of given-up files, which may give it work */
+    struct wanted_paths *paths; /* borrowed, as the values are */
     /* Called once, later. The line is borrowed; NULL if no file would change. */
     void (*done)(void *data, const struct plan_line *line, struct bytes diff);
     void *data;

@@ -233,6 +233,14 @@ static void list_other_dests(const struct planner *p, const struct service *s, s
     }
 }
 
+static bool may_change(const struct plan_service_env *env)
+{
+    if (env->is_new || env->is_retried) {
+        return true;
+    }
+    return env->sees_changes || env->has_new_list;
+}
+
 /* Returns false if no service is left. */
 static bool try_next(struct planner *p, const char *host)
 {
@@ -242,7 +250,7 @@ static bool try_next(struct planner *p, const char *host)
         .dir = p->env.set->runners.dir,
         .values = r->proposal->values,
         .changed = &r->proposal->changed,
-        .given_up = r->proposal->given_up,
+        .paths = r->proposal->paths,
         .question = q,
         .number = p->number,
         .repairs_drift = p->env.set->runners.repairs_drift,
@@ -259,13 +267,15 @@ static bool try_next(struct planner *p, const char *host)
         env.present = e != NULL ? e->feed->s : NULL;
         env.is_new = x->is_new;
         env.is_retired = x->is_retired;
+        env.has_new_commands = x->is_new && service_set_has_new_commands(p->env.set, env.present, x->s);
+        env.has_new_list = x->s->group != NULL && env.paths->digest != p->env.set->paths->digest;
         env.is_retried = is_retried(p, x->s);
         env.sees_changes = sees_changes(r->proposal, x->s);
         env.is_restart = is_restart(q);
         if (env.is_restart && env.present != NULL && env.present->is_off) {
             continue;
         }
-        if ((x->is_new || env.is_retried || env.is_restart) || (env.sees_changes || may_be_edited)) {
+        if (may_change(&env) || env.is_restart || may_be_edited) {
             env.finds_extras = (may_be_edited || e == NULL) && service_has_tree(x->s);
             if (env.finds_extras) {
                 list_other_dests(p, x->s, &env.others);

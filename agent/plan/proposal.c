@@ -266,10 +266,10 @@ static void add_service(struct proposal *p, const struct service *s)
 }
 
 /* Such a service would put its own file back while the other service holds the version. */
-static bool hands_over_unit(const struct services_config *c, const struct service *s)
+static bool hands_over_file(const struct services_config *c, const struct service *s)
 {
     for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        const struct claim *claim = f->unit != NULL ? claims_find(&c->claims, f->dest) : NULL;
+        const struct wanted_path *claim = wanted_paths_find(c->paths, f->dest, s->name);
 
         if (claim != NULL && strcmp(claim->service, s->name) != 0) {
             return true;
@@ -291,10 +291,10 @@ static void add_present_services(struct proposal *p, const struct services_confi
             add_service(p, s);
         } else if (!service_set_keeps(c, s)) {
             LIST_ADD(p->leaving, p->n_leaving) = xstrdup(s->name);
-            if (p->given_up != NULL && is_wanted(p, s, true)) {
+            if (wanted_paths_remove_files(p->paths) && is_wanted(p, s, true)) {
                 LIST_ADD(p->services, p->n) = (struct proposed_service){service_ref(s), true, true};
             }
-        } else if (hands_over_unit(c, s)) {
+        } else if (hands_over_file(c, s)) {
             LIST_ADD(p->leaving, p->n_leaving) = xstrdup(s->name);
         }
     }
@@ -303,6 +303,7 @@ static void add_present_services(struct proposal *p, const struct services_confi
 
 static void take_present_services(struct proposal *p)
 {
+    wanted_paths_replace(&p->paths, p->env.set->paths);
     add_present_services(p, NULL);
 }
 
@@ -334,7 +335,7 @@ static void load_site(struct proposal *p)
             add_service(p, c.services[i]);
         }
     }
-    p->given_up = TAKE_PTR(c.given_up);
+    wanted_paths_replace(&p->paths, c.paths);
     add_present_services(p, &c);
 }
 
@@ -420,7 +421,7 @@ static void on_closed(uv_handle_t *timer)
     tree_deinit(&p->proposed);
     host_site_deinit(&p->site);
     json_decref(p->reader);
-    (void)buf_unref(p->given_up);
+    wanted_paths_replace(&p->paths, NULL);
     free(p);
 }
 

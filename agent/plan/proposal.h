@@ -37,13 +37,13 @@ struct proposal {
     /* Found. All owned. */
     struct proposed_service *services;
     size_t n;
-    struct mirror *values; /* the caller may take it */
-    int64_t revision;      /* of the stored values in it; the proposed values have the next */
-    struct tree changed;   /* the keys, sorted */
-    struct host_site site; /* empty without proposed bundles */
-    struct buf *given_up;  /* or NULL */
-    json_t *reader;        /* SITE_PROPOSED_READER; or NULL */
-    char **leaving;        /* present services which go, or give a unit to another service */
+    struct mirror *values;      /* the caller may take it */
+    int64_t revision;           /* of the stored values in it; the proposed values have the next */
+    struct tree changed;        /* the keys, sorted */
+    struct host_site site;      /* empty without proposed bundles */
+    struct wanted_paths *paths; /* a reference, or NULL */
+    json_t *reader;             /* SITE_PROPOSED_READER; or NULL */
+    char **leaving;             /* present services which go, or give a file to another service */
     size_t n_leaving;
 
     /* Private. */

@@ -235,10 +235,12 @@ static void note_branch_off(struct readset *reads, const char *name)
     }
 }
 
-static void note_off(const struct service_file *f, struct rendered *r)
+static void note_set(const struct service_file *f, struct rendered *r)
 {
-    if (service_file_set(f) != NULL) {
-        tree_add(&r->off_sets, (struct tree_entry){.key = bytes_str(service_file_set(f))});
+    const bool is_noted = r->n_sets > 0 && r->sets[r->n_sets - 1]->line == f->line;
+
+    if (service_file_set(f) != NULL && !is_noted) {
+        LIST_ADD(r->sets, r->n_sets) = f;
     }
 }
 
@@ -253,10 +255,10 @@ static int render_section(struct view *v, struct rendered *ret)
         return -EINVAL;
     }
     if (!is_on) {
-        note_off(f, ret);
         note_branch_off(v->reads, f->name);
         return 0;
     }
+    note_set(f, ret);
     return f->each != NULL ? render_set(v, ret)
                            : render_file(v, NULL, NULL, add_file(ret, f, f->dest));
 }
@@ -334,7 +336,6 @@ static int render_files(struct view given, struct err *reterr)
     if (lacks_scopes) {
         return err_set(reterr, -EAGAIN, "a template names keys that the host does not follow yet");
     }
-    (void)tree_sort(&ret->off_sets);
     mark_left_out(ret);
     return sort_files(ret, reterr);
 }
@@ -466,7 +467,7 @@ void rendered_deinit(struct rendered *r)
     }
     texts_free(r->left_out, r->n_left_out);
     texts_free(r->warnings, r->n_warnings);
-    tree_deinit(&r->off_sets);
+    free((void *)r->sets);
     free(r->why_left_out);
     free(r->files);
     *r = (struct rendered){0};

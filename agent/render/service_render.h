@@ -46,7 +46,9 @@ struct rendered {
     size_t n_warnings;
     bool is_off;          /* the condition of the service is false, so it has no files */
     bool is_undecided;    /* the render has failed at this condition */
-    struct tree off_sets; /* owned: the names of the sets and trees whose condition is false */
+    /* Owned list: each set, and a file of each tree, whose condition holds. */
+    const struct service_file **sets;
+    size_t n_sets;
     size_t n_stand_ins; /* of a service that is_elsewhere: secrets and live keys */
 };
 

@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "fleet_keys.h"
 #include "log.h"
+#include "state_queue.h"
 #include "rollout_impl.h"
 #include "shell_word.h"
 #include "sync.h"
@@ -15,7 +16,6 @@
 enum {
     REQUESTS_MAX = 4, /* of an agent, which may have a thousand services */
     DENIED_AGAIN_MS = 10 * 1000,
-    GROUP_BYTES_MAX = 2 * SERVICE_TEXT_MAX, /* a scope and a name */
 };
 
 static void rollout_step(uv_timer_t *timer);
@@ -46,8 +46,7 @@ static bool needs_no_turn(const struct rollout *r)
 static void move_begin(struct rollout *r)
 {
     strbuf_append_str(&r->former_key, FLEET_ROLLOUTS);
-    if (file_read_at(
-            r->all->env.groups_fd, r->names.service, GROUP_BYTES_MAX, &r->former_key, NULL) < 0) {
+    if (!state_queue_read(r->all->env.dir, STATE_COHORTS, r->names.service, &r->former_key)) {
         r->move = MOVE_INHERITING; /* a new service: there is nothing to read */
     } else if (strcmp(strbuf_cstr(&r->former_key), r->names.record) != 0) {
         r->move = MOVE_READING;
@@ -57,13 +56,8 @@ static void move_begin(struct rollout *r)
 /* Not synced: the next start writes a lost file again. */
 static void move_end(struct rollout *r)
 {
-    int rc = file_write_at(r->all->env.groups_fd, r->names.service,
+    state_queue_write(r->all->env.dir, STATE_COHORTS, r->names.service,
         bytes_str(r->names.record + strlen(FLEET_ROLLOUTS)));
-
-    if (rc < 0) {
-        log_warn("cannot remember the group of a rollout in the state directory: %s service=%s",
-            strerror(-rc), r->names.service);
-    }
     r->move = MOVE_NONE;
 }
 

@@ -17,8 +17,7 @@ struct rollouts_env {
     uv_loop_t *loop;
     struct v3_client *client;
     const char *host;
-    int groups_fd; /* STATEDIR/groups. NAME has the last group of a service, .NAME its kept inputs
-                    */
+    const struct state_dir *dir;
     mirror_reach_cb reach;
     /* The files of this service are not the store's, so the host has no part in its rollouts. */
     bool (*is_apart)(const void *data, const struct service *s);

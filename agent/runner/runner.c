@@ -32,7 +32,6 @@ static void on_closed(uv_handle_t *timer)
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         (void)service_free(all[i]);
     }
-    (void)buf_unref(r->given_up);
     free(r->job.refusal);
     free(r->cohort);
     free(r);
@@ -257,12 +256,10 @@ void runner_stop(struct runner *r)
     }
 }
 
-void runner_retire(struct runner *r, struct buf *given_up)
+void runner_retire(struct runner *r)
 {
     runner_set_service(r, service_ref(r->feed.s));
     r->will_retire = true;
-    (void)buf_unref(r->given_up);
-    r->given_up = given_up != NULL ? buf_ref(given_up) : NULL;
     runner_wake(r, EVENT_WAKE);
 }
 

@@ -33,6 +33,7 @@ struct runner_env {
     /* While it returns true, a reload waits a moment for runner_go_on. */
     bool (*others_write)(void *data);
     const struct finding *(*awaits_version)(void *data); /* as in struct cycle_facts */
+    struct wanted_paths *(*wanted_paths)(void *data);    /* borrowed; as in struct path_view */
     /* The definition whose instance is in the catalog; or NULL. */
     const struct service *(*announced)(void *data);
     /* The cycle has had an event. has_written: cycle_is_writing has ended. */
@@ -71,9 +72,9 @@ void runner_take_crash(struct runner *r, const char *unit);
 /* Another service has written its files. */
 void runner_go_on(struct runner *r);
 
-/* The service is gone from the site: the next cycle removes these files, and reloads. Until the
- * next runner_set_service. given_up may be NULL. */
-void runner_retire(struct runner *r, struct buf *given_up);
+/* The service is gone from the site: the next cycle removes its given-up files, and reloads. Until
+ * the next runner_set_service. */
+void runner_retire(struct runner *r);
 
 /* For a pause: returns whether it is at rest. If not, it comes there. */
 bool runner_yield(struct runner *r);

@@ -15,9 +15,7 @@ static void add_terms(const struct runner_terms *t, struct change *c)
     c->has_new_commands = t->has_new_commands;
     c->repairs_drift = c->repairs_drift || t->repairs;
     c->stays_staged = true;
-    if (t->is_retired) {
-        change_retire(c, t->given_up);
-    }
+    wanted_paths_replace(&c->paths.wanted, t->paths);
 }
 
 /* Without a step before the swap, the job does both at once. */
@@ -40,8 +38,10 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     c->repair_revision = host_site_repaired_at(site, r->s);
     c->version = host_site_version_place(site, r->s);
     c->stays_staged = stays_staged(r);
-    if (r->is_retired) {
-        change_retire(c, r->given_up);
+    c->is_late = r->env->awaits_version(r->data) != NULL;
+    if (r->next == NULL && !omits_shared(r->cycle.round.omits)) {
+        wanted_paths_replace(&c->paths.wanted, r->env->wanted_paths(r->data));
+        c->paths.revision = site->written_revision;
     }
     r->job.is_guarded =
         a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, &r->renderer.files);
@@ -57,6 +57,7 @@ void runner_stage(struct runner *r, const struct cycle_action *a)
     c->revision = r->cycle.revision;
     c->is_stale = r->values.is_stale;
     c->needs_turn = a->needs_turn;
+    c->is_retired = runner_is_retired(r);
     c->is_look = a->is_look;
     c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
     r->job.is_guarded = false;

@@ -19,10 +19,9 @@ struct cycle *runner_held_cycle(struct runner *r)
 
 void runner_recall_files(struct runner *r, bool is_new)
 {
-    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
 
     decree_assert(cycle_is_halted(&r->cycle));
-    (void)service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL);
     r->stamp = record.stamp;
     runner_find_unit_tasks(r);
     if (is_new || record.revision == 0) {

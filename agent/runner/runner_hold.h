@@ -15,7 +15,7 @@ struct runner_terms {
     struct checkpoint *checkpoint; /* or NULL */
     struct change *undone; /* files that have just come back, for the next reload; or NULL */
     bool is_retired;
-    struct buf *given_up;
+    struct wanted_paths *paths; /* or NULL */
     bool is_new_version; /* it gets a fresh try with refused files and instances, as a whole */
     bool is_proposed, has_new_commands, repairs; /* as in struct change */
     struct version_place version;

@@ -59,7 +59,6 @@ struct runner {
     struct service *installed; /* of the last committed files */
     struct service *former;    /* replaced from the store, until the new verify has passed */
     struct service *kept;      /* has the templates of the kept values */
-    struct buf *given_up;      /* for a retirement */
     bool is_retired, will_retire;
     char *cohort; /* owned */
     struct rollout *rollout;

@@ -25,10 +25,9 @@ static void note_condition(struct runner *r, bool is_off)
  * files. */
 static void load_condition(struct runner *r)
 {
-    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
 
-    if (r->s->is_off &&
-        service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL) == 0) {
+    if (r->s->is_off) {
         note_condition(r, record.revision == 0 || record.is_off);
     }
 }
@@ -36,10 +35,9 @@ static void load_condition(struct runner *r)
 /* A paused agent stages nothing, but its verify needs the stamp of the present files. */
 static void load_stamp(struct runner *r)
 {
-    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
 
-    if (r->stamp.text[0] == '\0' && r->s->has_stamp &&
-        service_record_load(r->env->dir->services_fd, r->s->name, &record, NULL) == 0) {
+    if (r->stamp.text[0] == '\0' && r->s->has_stamp) {
         r->stamp = record.stamp;
     }
 }

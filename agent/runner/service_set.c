@@ -8,7 +8,7 @@
 #include "log.h"
 #include "preview.h"
 #include "service_facts.h"
-#include "service_record.h"
+#include "state_queue.h"
 
 static struct service_entry *find_with_guests(const struct service_set *set, const char *name)
 {
@@ -134,19 +134,27 @@ static void tell_listener(const struct service_set *set)
     }
 }
 
+/* The records of its paths stay. */
+static void forget_service(const struct state_dir *dir, const char *name)
+{
+    static const char *const directories[] = {
+        STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS};
+
+    state_queue_call(dir, record_store_remove_service, name);
+    for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
+        state_queue_write(dir, directories[i], name, (struct bytes){0});
+    }
+    (void)unlinkat(dir->output_fd, name, 0);
+}
+
 static void on_stopped(void *data)
 {
     struct service_entry *e = data;
     struct service_set *set = e->set;
-    const struct state_dir *dir = set->runners.dir;
 
     list_del(&e->link);
     if (e->is_leaving && !e->is_guest) {
-        service_record_remove(dir->services_fd, e->name);
-        (void)unlinkat(dir->output_fd, e->name, 0);
-        kept_values_save(dir, e->name, NULL);
-        kept_recall_save(dir, e->name, NULL);
-        kept_journal_start_save(dir, e->name, 0);
+        forget_service(set->runners.dir, e->name);
     }
     service_line_memo_deinit(&e->memo);
     free(e->name);
@@ -211,6 +219,13 @@ const struct finding *service_set_awaits_version(const struct service_entry *e)
 static const struct finding *awaits_version(void *data)
 {
     return service_set_awaits_version(data);
+}
+
+static struct wanted_paths *wanted_paths(void *data)
+{
+    const struct service_entry *e = data;
+
+    return e->is_dropped ? NULL : e->set->paths;
 }
 
 /* ---- crashes ---- */
@@ -305,15 +320,51 @@ bool service_set_keeps(const struct services_config *c, const struct service *s)
     return false;
 }
 
+static bool shares_dest(const struct service *s, const struct service *other)
+{
+    for (const struct service_file *f = other->files; f < other->files + other->n_files; f++) {
+        const char *pattern = service_file_pattern(f);
+
+        if (f > other->files && strcmp(pattern, service_file_pattern(f - 1)) == 0) {
+            continue;
+        }
+        for (size_t i = 0; i < s->n_files; i++) {
+            if (pattern_matches(pattern, s->files[i].dest)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool service_set_has_new_commands(
+    const struct service_set *set, const struct service *previous, const struct service *s)
+{
+    if (previous != NULL) {
+        return !service_acts_alike(previous, s);
+    }
+    service_set_for_each (e, set) {
+        const struct service *other = runner_installed(e->runner);
+
+        if (other == NULL || other->is_off || strcmp(e->name, s->name) == 0) {
+            continue;
+        }
+        if (service_acts_alike(other, s) && shares_dest(s, other)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void drop_services(struct service_set *set, const struct services_config *c)
 {
     service_set_for_each (e, set) {
         if (e->is_leaving || e->is_retiring || service_set_keeps(c, e->feed->s)) {
             continue;
         }
-        if (e->feed->s->group != NULL && c->given_up != NULL) {
+        if (e->feed->s->group != NULL && wanted_paths_remove_files(c->paths)) {
             e->is_retiring = true;
-            runner_retire(e->runner, c->given_up);
+            runner_retire(e->runner);
         } else {
             log_info("no longer configured, the files stay as they are service=%s", e->name);
             e->is_dropped = true;
@@ -356,7 +407,7 @@ static struct service_entry *add_entry(struct service_set *set, struct service *
 static void take_back(struct service_entry *e)
 {
     e->is_retiring = true;
-    runner_retire(e->runner, NULL);
+    runner_retire(e->runner);
 }
 
 void service_set_take_back(struct service_set *set, const struct service *s)
@@ -404,10 +455,8 @@ static void take_faults(struct service_set *set, struct services_config *c)
 }
 
 /* A service with a wrong configuration keeps its record, and so does an ending service. */
-static bool has_service(const void *data, const char *name)
+static bool has_service(const struct service_set *set, const char *name)
 {
-    const struct service_set *set = data;
-
     service_set_for_each_with_guests (e, set) {
         if (strcmp(e->name, name) == 0) {
             return true;
@@ -419,6 +468,21 @@ static bool has_service(const void *data, const char *name)
         }
     }
     return false;
+}
+
+/* A single run may use another configuration with the same state. */
+static void forget_lost_services(const struct service_set *set)
+{
+    _cleanup_str_list_ struct str_list names = record_store_list_services(set->runners.dir);
+
+    if (set->o->once || site_follower_is_unread(set->runners.feeds->site)) {
+        return;
+    }
+    for (size_t i = 0; i < names.n; i++) {
+        if (!has_service(set, names.items[i])) {
+            forget_service(set->runners.dir, names.items[i]);
+        }
+    }
 }
 
 /* ---- instances ---- */
@@ -533,6 +597,7 @@ void service_set_release(struct service_entry *e, bool has_files)
 
 void service_set_configure(struct service_set *set, struct services_config *c_consume)
 {
+    wanted_paths_replace(&set->paths, c_consume->paths);
     drop_services(set, c_consume);
     for (size_t i = 0; i < c_consume->n; i++) {
         take_service(set, &c_consume->services[i]);
@@ -541,11 +606,7 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
     services_config_deinit(c_consume);
     service_set_announce(set);
     set->on_status(set->data, true);
-    /* A single run may use another configuration with the same state. */
-    if (!set->o->once && !site_follower_is_unread(set->runners.feeds->site)) {
-        service_record_remove_unused(set->runners.dir->services_fd, has_service, set);
-        service_record_remove_unused(set->runners.dir->groups_fd, has_service, set);
-    }
+    forget_lost_services(set);
 }
 
 void service_set_init(struct service_set *set)
@@ -558,6 +619,7 @@ void service_set_init(struct service_set *set)
     env->preview = o->preview != PREVIEW_NONE ? preview : NULL;
     env->others_write = others_write;
     env->awaits_version = awaits_version;
+    env->wanted_paths = wanted_paths;
     env->announced = announced;
     env->on_step = on_step;
     env->on_status = on_status;
@@ -591,5 +653,6 @@ void service_set_deinit(struct service_set *set)
 {
     set->drift = drift_free(set->drift);
     set->crashes = crash_watch_free(set->crashes);
+    wanted_paths_replace(&set->paths, NULL);
     service_faults_free(set->faults, set->n_faults);
 }

@@ -53,8 +53,9 @@ struct service_set {
     struct list entries;
     struct service_fault *faults; /* owned; wrong files of the configuration */
     size_t n_faults;
-    uint64_t faults_since_ms; /* wall time */
-    int preview_outcome;      /* the worst */
+    struct wanted_paths *paths; /* a reference, or NULL */
+    uint64_t faults_since_ms;   /* wall time */
+    int preview_outcome;        /* the worst */
 
     struct service_set_listener listener;
     struct crash_watch *crashes; /* or NULL */
@@ -85,6 +86,10 @@ void service_set_deinit(struct service_set *set);
 
 /* NULL unless the service is configured. */
 struct service_entry *service_set_find(const struct service_set *set, const char *name);
+/* Whether the commands of s are new to its files. They are not if a service only gets another name.
+ * previous: the definition with the same name, or NULL. */
+bool service_set_has_new_commands(
+    const struct service_set *set, const struct service *previous, const struct service *s);
 /* Whether s goes on with this configuration. */
 bool service_set_keeps(const struct services_config *c, const struct service *s);
 /* Whether the question is true for any cycle. */

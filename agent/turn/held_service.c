@@ -6,6 +6,7 @@
 
 #include "change_undo.h"
 #include "log.h"
+#include "state_queue.h"
 
 /* ---- jobs ---- */
 
@@ -13,6 +14,7 @@ static void run_job(uv_work_t *request)
 {
     struct held_service *x = container_of(request, struct held_service, job.request);
 
+    state_queue_flush(x->checkpoint.dir);
     if (x->job.work == HOLD_COMMIT) {
         (void)checkpoint_commit(&x->checkpoint, x->job.revision, &x->job.error);
     } else if (x->job.work == HOLD_RESTORE) {
@@ -76,7 +78,7 @@ static struct runner_terms terms_of_version(struct held_service *x)
         .policy = hold_policy(&x->machine),
         .checkpoint = &x->checkpoint,
         .is_retired = x->version.is_retired,
-        .given_up = x->version.given_up};
+        .paths = x->version.paths};
 }
 
 /* A new service gets only a reload without its files, which may well fail. */
@@ -107,17 +109,18 @@ static void install(struct held_service *x, const struct host_call *call)
     terms.version = (struct version_place){call->plan, call->reverts_to, call->overwrites_edits};
     if (!checkpoint_is_open(&x->checkpoint)) { /* else the last agent has tried the commands */
         terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);
-        terms.has_new_commands = previous == NULL || !service_acts_alike(previous, terms.s);
+        terms.has_new_commands = service_set_has_new_commands(x->entry->set, previous, terms.s);
     }
     start(x, terms, EVENT_WAKE);
 }
 
 /* Live keys may have moved during the installation. */
-static void follow(struct held_service *x)
+static void follow(struct held_service *x, const struct host_call *call)
 {
-    const struct runner_terms terms = terms_of_version(x);
+    struct runner_terms terms = terms_of_version(x);
     const struct cycle *c = x->machine.cycle;
 
+    terms.version.planned_at = call->plan;
     runner_set_terms(x->entry->runner, &terms);
     if (c->values.newest != terms.values || c->lacks_values) {
         tell(x, EVENT_WAKE);
@@ -137,7 +140,7 @@ static void work(struct held_service *x, enum hold_work what, const struct hold_
         install(x, orders->call);
         break;
     case HOLD_FOLLOW:
-        follow(x);
+        follow(x, orders->call);
         break;
     case HOLD_REFRESH:
         start(x, terms_of_rollback(x), EVENT_WAKE);
@@ -220,11 +223,11 @@ struct inputs *held_service_values(const struct held_service *x)
 
 void held_service_set_version(struct held_service *x, const struct service_version *version)
 {
-    decree_assert(x->machine.state <= HOLD_HALTED && x->version.given_up == NULL);
+    decree_assert(x->machine.state <= HOLD_HALTED);
     service_replace(&x->version.s, version->s);
     inputs_replace(&x->version.values, inputs_ref(version->values));
     x->version.is_retired = version->is_retired;
-    x->version.given_up = version->given_up != NULL ? buf_ref(version->given_up) : NULL;
+    wanted_paths_replace(&x->version.paths, version->paths);
 }
 
 void held_service_set_values(struct held_service *x, struct inputs *values_consume)
@@ -245,7 +248,7 @@ void held_service_free(struct held_service *x)
     (void)inputs_unref(x->moved);
     (void)inputs_unref(x->left);
     (void)inputs_unref(x->version.values);
-    (void)buf_unref(x->version.given_up);
+    wanted_paths_replace(&x->version.paths, NULL);
     (void)service_free(x->version.s);
     free(x->name);
     free(x);

@@ -8,9 +8,9 @@
 /* A service's part of a version. All are references. */
 struct service_version {
     struct service *s;
-    struct inputs *values; /* NULL if nothing is rendered */
-    bool is_retired;       /* the version lacks the service, and gives files up */
-    struct buf *given_up;  /* or NULL */
+    struct inputs *values;      /* NULL if nothing is rendered */
+    bool is_retired;            /* the version lacks the service, and gives files up */
+    struct wanted_paths *paths; /* or NULL */
 };
 
 /* The same for all services of a turn. */

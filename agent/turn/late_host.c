@@ -178,7 +178,8 @@ void late_host_begin(struct late_host *l, struct holds *holds)
         l->call = late_call(proof_of(l, e), l->gate.set->o->name);
         l->seen_revision = MAX(l->seen_revision, feed_revision(e->feed));
         x = holds_add(holds, e->feed->s, HOLD_CHANGES);
-        held_service_set_version(x, &(struct service_version){.s = x->version.s, .values = values});
+        held_service_set_version(x,
+            &(struct service_version){.s = x->version.s, .values = values, .paths = e->set->paths});
     }
     l->revision = l->takes_puts ? l->seen_revision : l->version_revision;
     key_view_stop(&l->written);

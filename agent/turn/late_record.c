@@ -4,6 +4,7 @@
 
 #include "log.h"
 #include "saver.h"
+#include "state_queue.h"
 
 static const char file_name[] = "late";
 
@@ -62,16 +63,11 @@ bool late_record_load(const struct state_dir *dir, struct late_record *ret)
 void late_record_save(const struct state_dir *dir, const struct late_record *r)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
-    _cleanup_err_ struct err e = {0};
 
-    if (r == NULL) {
-        (void)unlinkat(dir->fd, file_name, 0);
-        return;
+    if (r != NULL) {
+        late_record_encode(r, &bytes);
     }
-    late_record_encode(r, &bytes);
-    if (file_replace_at(dir->fd, file_name, strbuf_bytes(&bytes), &file_attrs_private, &e) < 0) {
-        log_warn("the next start of the agent will not know of the missed version: %s", e.text);
-    }
+    state_queue_replace(dir, file_name, strbuf_bytes(&bytes));
 }
 
 void late_record_deinit(struct late_record *r)

@@ -5,6 +5,7 @@
 
 #include "log.h"
 #include "saver.h"
+#include "state_queue.h"
 
 /* Both names are a part of the state directory's format. */
 static const char site_file[] = "canary", call_file[] = "held";
@@ -13,18 +14,22 @@ enum { CLAIM_MS = 2000 };
 
 /* ---- the end of a turn ---- */
 
-int leftovers_save_site(const struct holds *h, const struct host_site *proposed, struct err *reterr)
+static void remove_site(const struct holds *h)
+{
+    state_queue_replace(h->set->runners.dir, site_file, (struct bytes){0});
+}
+
+void leftovers_save_site(const struct holds *h, const struct host_site *proposed)
 {
     holds_for_each (x, h) {
         if (x->entry->is_guest || x->entry->is_retiring) {
             _cleanup_strbuf_ struct strbuf saved = {0};
 
             host_site_encode(proposed, &saved);
-            return file_replace_at(h->set->runners.dir->fd, site_file, strbuf_bytes(&saved),
-                &file_attrs_private, reterr);
+            state_queue_replace(h->set->runners.dir, site_file, strbuf_bytes(&saved));
+            return;
         }
     }
-    return 0;
 }
 
 static json_t *encode_values(const struct holds *h)
@@ -53,20 +58,17 @@ static void save_call(const struct holds *h, const struct host_call *call)
         .back = call->back});
     json_t *json = json_of_text(bytes_str(call_text));
     _cleanup_free_ char *text = NULL;
-    _cleanup_err_ struct err e = {0};
 
     (void)json_object_set_new(json, "values", encode_values(h));
     text = json_take_text(json);
     log_info("leaves the files of the running apply in place until its next start");
-    if (file_replace_at(dir->fd, call_file, bytes_str(text), &file_attrs_private, &e) < 0) {
-        log_warn("the next start will roll them back at once: %s", e.text);
-    }
+    state_queue_replace(dir, call_file, bytes_str(text));
 }
 
 void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct host_call *call)
 {
     if (goal == GOAL_COMMIT) {
-        (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
+        remove_site(h);
     } else if (goal == GOAL_LEAVE) {
         save_call(h, call);
     }
@@ -76,7 +78,7 @@ void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct
 void leftovers_note_finish(const struct holds *h)
 {
     if (h->set->stop == STOP_NONE && !list_empty(&h->all)) {
-        (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
+        remove_site(h);
     }
 }
 
@@ -138,7 +140,7 @@ void leftovers_recover(const struct leftovers *l, struct holds *h)
         }
     }
     if (l->call.plan == 0) {
-        (void)unlinkat(h->set->runners.dir->fd, site_file, 0);
+        remove_site(h);
     }
 }
 

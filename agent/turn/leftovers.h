@@ -25,8 +25,7 @@ struct leftover_facts {
 };
 
 /* Before the first file of a guest is written. */
-int leftovers_save_site(
-    const struct holds *h, const struct host_site *proposed, struct err *reterr);
+void leftovers_save_site(const struct holds *h, const struct host_site *proposed);
 /* Before holds_end. */
 void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct host_call *call);
 /* Before holds_finish. */

@@ -30,8 +30,7 @@ static int64_t hold_service(
 
         inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));
     }
-    held_service_set_version(
-        x, &(struct service_version){y->s, values, y->is_retired, p->given_up});
+    held_service_set_version(x, &(struct service_version){y->s, values, y->is_retired, p->paths});
     return values != NULL && x->left == NULL ? put_revision_of(x, p->revision) : 0;
 }
 

@@ -148,18 +148,16 @@ static void prepare(struct turn_shell *t)
 {
     const struct host_call *call = t->now.call;
     const struct proposal *p = t->now.proposal;
-    _cleanup_err_ struct err e = {0};
 
     if (!call->is_restart) {
         log_info("takes a %s version%s plan=%" PRId64 " services=%zu",
             is_late(t) ? "missed" : "proposed", call->role == CALL_CANARY ? " as its canary" : "",
             call->plan, list_count(&t->holds.all));
     }
-    if (p != NULL && leftovers_save_site(&t->holds, &p->site, &e) < 0) {
-        note_trouble(t, CHANGES_UNFIT, "", e.text);
-    } else {
-        holds_prepare(&t->holds, call, p != NULL ? &p->changed : NULL);
+    if (p != NULL) {
+        leftovers_save_site(&t->holds, &p->site);
     }
+    holds_prepare(&t->holds, call, p != NULL ? &p->changed : NULL);
 }
 
 /* Without a pause, the changed services have only just verified. */

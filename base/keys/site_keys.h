@@ -50,11 +50,6 @@
 #define SITE_PAUSE "/pause/"
 #define SITE_PROPOSED "/proposed/"
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
-#define GIVEN_UP_FILE "file"
-#define GIVEN_UP_ATTRS "attrs"
-#define GIVEN_UP_EXCEPT "claimed"
-#define GIVEN_UP_OFF "off"
-#define GIVEN_UP_GONE "gone"
 
 /* With the name of a group: the role of its hosts. A token lists these roles among its prefixes. */
 #define SITE_GROUP_ROLE "_group:"

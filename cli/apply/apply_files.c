@@ -1,73 +1,86 @@
-/* Finds the dests that a version gives up. The list of a group goes on in later versions, since a
- * host may be away for long. It is a file of the site, so it reaches the hosts with the bundle. */
+/* Finds the dests that a version gives up (agent/config/given_up.h). The list of a group goes on in
+ * later versions. It is a file of the site, so it reaches the hosts with the bundle. */
 #include "apply.h"
+#include "given_up.h"
+#include "set_names.h"
 
 enum { LINES_MAX = 1000 }; /* the oldest lines give way, but no line of the new version */
 
 struct listing {
     struct apply *a;
+    const char *group;
     const struct site_group *last, *wanted; /* `wanted` may be NULL */
-    json_t *lines;                          /* an object, for their order without repetitions */
+    bool is_same_site;                      /* all other files equal those of the last version */
+    struct given_up earlier, of_target;     /* of the last version, and of the target of a revert */
+    struct given_up next;                   /* it borrows its dests */
+    size_t n_new;
     struct strbuf *text;
-    json_t *gone; /* {DEST: true}, for the lines GIVEN_UP_GONE */
 };
 
-/* The bits of its attributes; NULL if no section has the dest. */
+/* ---- lines ---- */
+
+static struct given_up read_list(const struct site *s, const char *path)
+{
+    const struct tree_entry *file = tree_find(&s->files, bytes_str(path));
+    struct given_up list = {0};
+
+    if (file != NULL) {
+        given_up_parse(&list, "", file->value);
+    }
+    return list;
+}
+
+static struct given_up_line *find_line(
+    const struct given_up *list, enum given_up_kind kind, const char *dest)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        if (list->lines[i].kind == kind && strcmp(list->lines[i].dest, dest) == 0) {
+            return &list->lines[i];
+        }
+    }
+    return NULL;
+}
+
+/* It replaces an earlier line of the same kind and dest. */
+static struct given_up_line *add_line(struct listing *l, enum given_up_kind kind, const char *dest)
+{
+    struct given_up *list = &l->next;
+    struct given_up_line *old = find_line(list, kind, dest);
+
+    if (old != NULL) {
+        list->n--;
+        memmove(old, old + 1, (size_t)(list->lines + list->n - old) * sizeof(*old));
+    }
+    LIST_ADD(list->lines, list->n) = (struct given_up_line){.kind = kind, .dest = dest};
+    l->n_new++;
+    return &list->lines[list->n - 1];
+}
+
+/* ---- the two sites ---- */
+
+/* The bits of its attributes; NULL if no section and no tree has the dest. */
 static const json_t *attrs_of(const struct site_group *g, const char *dest)
 {
     return g != NULL ? json_object_get(g->dests, dest) : NULL;
 }
 
-static void add_line(struct listing *l, const char *word, const char *dest)
+static bool has_section(const struct site_group *g, const char *dest)
 {
-    _cleanup_free_ char *line = xasprintf("%s %s", word, dest);
+    const json_t *section;
+    const char *name;
 
-    (void)json_object_set_new(l->lines, line, json_true());
-}
-
-static void add_removal(struct listing *l, const char *word, const char *dest)
-{
-    add_line(l, word, dest);
-    if (!l->a->options.is_revert) {
-        (void)json_object_set_new(l->gone, dest, json_true());
-    }
-}
-
-/* Returns {DEST: true} for the lines GIVEN_UP_GONE in the list of this group. */
-static json_t *read_gone(const struct site *s, const char *group)
-{
-    _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, group);
-    const struct tree_entry *list = tree_find(&s->files, bytes_str(path));
-    json_t *gone = json_object();
-
-    for (struct bytes text = list != NULL ? list->value : BYTES_LITERAL(""); text.len > 0;) {
-        struct bytes rest = bytes_cut(&text, '\n');
-
-        if (bytes_is(bytes_cut(&rest, ' '), GIVEN_UP_GONE)) {
-            (void)json_object_setn_new(gone, (const char *)rest.data, rest.len, json_true());
+    json_object_foreach(attrs_of(g, dest) != NULL ? g->sections : NULL, name, section)
+    {
+        if (strcmp(v3_text(section, "dest"), dest) == 0) {
+            return true;
         }
     }
-    return gone;
-}
-
-static void print_line(const struct listing *l, const char *line, struct strbuf *out)
-{
-    const char *dest = strchr(line, ' ') + 1;
-
-    strbuf_printf(out, "%s\n", line);
-    if (json_object_get(l->gone, dest) != NULL) {
-        strbuf_printf(out, GIVEN_UP_GONE " %s\n", dest);
-    }
+    return false;
 }
 
 static bool is_tree(const char *dest)
 {
     return dest[0] != '\0' && dest[strlen(dest) - 1] == '/';
-}
-
-static bool is_below(const char *dest, const char *tree)
-{
-    return strncmp(dest, tree, strlen(tree)) == 0;
 }
 
 /* Whether the tree stays, and the new version lacks any of its files. */
@@ -81,7 +94,7 @@ static bool loses_files(const struct listing *l, const char *tree)
     }
     json_object_foreach(l->last->dests, dest, unused)
     {
-        if (is_below(dest, tree) && attrs_of(l->wanted, dest) == NULL) {
+        if (pattern_matches(tree, dest) && attrs_of(l->wanted, dest) == NULL) {
             return true;
         }
     }
@@ -98,15 +111,17 @@ static bool loses_sections(const struct listing *l, const char *tree)
     {
         const char *dest = v3_text(section, "dest");
 
-        if (is_below(dest, tree) && attrs_of(l->wanted, dest) == NULL) {
+        if (pattern_matches(tree, dest) && attrs_of(l->wanted, dest) == NULL) {
             return true;
         }
     }
     return false;
 }
 
+/* ---- the lines of earlier versions ---- */
+
 /* The line of a file ends when a section claims the dest again. The line of a tree also serves a
- * remaining tree (revert_trees). It then ends with the tree, or with a section within the tree,
+ * remaining tree (compare_trees). It then ends with the tree, or with a section within the tree,
  * whose files may have to stay. */
 static bool is_still_given_up(const struct listing *l, const char *dest)
 {
@@ -116,14 +131,16 @@ static bool is_still_given_up(const struct listing *l, const char *dest)
     return attrs_of(l->wanted, dest) == NULL;
 }
 
-/* Whether the file lies in a remaining tree with a line. */
-static bool is_in_reverted_tree(const struct listing *l, const char *dest)
+/* Whether the version lacks the file, and it lies in a remaining tree with a line. */
+static bool has_left_reverted_tree(const struct listing *l, const char *dest)
 {
-    for (const char *slash = strchr(dest, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        _cleanup_free_ char *tree = xstrndup(dest, (size_t)(slash - dest) + 1);
-        _cleanup_free_ char *line = xasprintf(GIVEN_UP_FILE " %s", tree);
+    for (size_t i = 0; i < l->earlier.n && attrs_of(l->wanted, dest) == NULL; i++) {
+        const struct given_up_line *tree = &l->earlier.lines[i];
 
-        if (attrs_of(l->wanted, tree) != NULL && json_object_get(l->lines, line) != NULL) {
+        if (tree->kind != GIVEN_UP_FILE || attrs_of(l->wanted, tree->dest) == NULL) {
+            continue;
+        }
+        if (pattern_matches(tree->dest, dest) && is_still_given_up(l, tree->dest)) {
             return true;
         }
     }
@@ -137,100 +154,133 @@ static bool sets_no_further_attrs(const struct listing *l, const char *dest)
     return now != NULL && (json_integer_value(now) & ~json_integer_value(before)) == 0;
 }
 
-static bool is_still_excepted(const struct listing *l, const char *dest)
+static bool still_holds(const struct listing *l, const struct given_up_line *line)
 {
-    return attrs_of(l->wanted, dest) == NULL && is_in_reverted_tree(l, dest);
+    switch (line->kind) {
+    case GIVEN_UP_FILE:
+        return is_still_given_up(l, line->dest);
+    case GIVEN_UP_MOVED:
+        return !has_section(l->wanted, line->dest);
+    case GIVEN_UP_OFF: /* a file stays if a later version switches it off */
+        return false;
+    case GIVEN_UP_BACK:
+        return l->next.n > 0;
+    case GIVEN_UP_ATTRS:
+        return sets_no_further_attrs(l, line->dest);
+    case GIVEN_UP_EXCEPT:
+        return has_left_reverted_tree(l, line->dest);
+    default: /* a host that has missed a `kept` still needs a copy of that file */
+        return true;
+    }
 }
 
-static void carry_over(struct listing *l, struct bytes text)
+static void carry_over(struct listing *l)
 {
-    static const struct {
-        const char *word;
-        bool (*holds)(const struct listing *l, const char *dest);
-    } kinds[] = {{GIVEN_UP_FILE, is_still_given_up}, {GIVEN_UP_ATTRS, sets_no_further_attrs},
-        {GIVEN_UP_EXCEPT, is_still_excepted}};
+    for (size_t i = 0; i < l->earlier.n; i++) {
+        const struct given_up_line *line = &l->earlier.lines[i];
 
-    while (text.len > 0) {
-        struct bytes rest = bytes_cut(&text, '\n');
-        const struct bytes word = bytes_cut(&rest, ' ');
-        _cleanup_free_ char *dest = xstrndup((const char *)rest.data, rest.len);
-
-        for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-            if (bytes_is(word, kinds[i].word) && kinds[i].holds(l, dest)) {
-                add_line(l, kinds[i].word, dest);
-            }
+        if (l->is_same_site || still_holds(l, line)) {
+            LIST_ADD(l->next.lines, l->next.n) = *line;
+        } else if (line->kind == GIVEN_UP_FILE && attrs_of(l->last, line->dest) == NULL &&
+            !has_section(l->wanted, line->dest)) {
+            (void)add_line(l, GIVEN_UP_MOVED, line->dest);
         }
     }
 }
 
-/* An apply removes a file of a tree, even if the file has replaced an original. */
-static void except_removed_files(struct listing *l)
-{
-    const json_t *unused;
-    const char *dest;
+/* ---- the lines of this version ---- */
 
-    json_object_foreach(json_object_size(l->lines) > 0 ? l->last->dests : NULL, dest, unused)
-    {
-        if (is_still_excepted(l, dest)) {
-            add_line(l, GIVEN_UP_EXCEPT, dest);
-        }
+static bool removes_files(const struct apply *a)
+{
+    if (a->options.keeps_files) {
+        return false;
+    }
+    return a->options.is_revert || a->options.removes_files || a->site.removes_files;
+}
+
+static bool is_kept_in(const struct given_up *list, const char *dest)
+{
+    const struct given_up_line *kept = find_line(list, GIVEN_UP_KEPT, dest);
+    const struct given_up_line *removed = find_line(list, GIVEN_UP_FILE, dest);
+
+    if (kept == NULL) {
+        return false;
+    }
+    if (kept->reverts_to != 0 && kept->reverts_to <= kept->revision) {
+        return false;
+    }
+    return removed == NULL || !removed->is_gone;
+}
+
+static void show(const struct listing *l, const char *action, const char *dest, const char *remark)
+{
+    json_array_append_new(l->a->result.given_up,
+        json_pack("{s:s, s:s, s:s}", "action", action, "group", l->group, "dest", dest));
+    strbuf_printf(l->text, "%-8s group %s: %s%s\n", action, l->group, dest, remark);
+}
+
+static void show_removal(const struct listing *l, const char *dest)
+{
+    if (is_kept_in(&l->of_target, dest)) {
+        show(l, "keep", dest, ", as it was in that version");
+    } else {
+        show(l, "remove", dest, "");
     }
 }
 
 static void give_up(struct listing *l, const char *section, const char *dest)
 {
     const struct apply *a = l->a;
-    bool is_moved = l->wanted != NULL && json_object_get(l->wanted->sections, section) != NULL;
-    bool goes_by_itself = is_moved || v3_bool(json_object_get(l->last->sections, section), "unit");
-    bool is_removed = !a->options.keeps_files &&
-        (a->options.is_revert || goes_by_itself || a->options.removes_files);
+    const bool is_moved =
+        l->wanted != NULL && json_object_get(l->wanted->sections, section) != NULL;
+    const bool is_unit = v3_bool(json_object_get(l->last->sections, section), "unit");
+    const bool goes_by_itself = (is_moved || is_unit) && !a->options.keeps_files;
 
-    json_array_append_new(a->result.given_up,
-        json_pack("{s:s, s:s, s:s}", "action", is_removed ? "remove" : "keep", "group",
-            l->last->name, "dest", dest));
-    strbuf_printf(l->text, "%-8s group %s: %s%s\n", is_removed ? "remove" : "keep", l->last->name,
-        dest, is_removed || a->options.keeps_files ? "" : ", unless you add --remove-files");
-    if (is_removed) {
-        add_removal(l, GIVEN_UP_FILE, dest);
+    if (removes_files(a) || goes_by_itself) {
+        show_removal(l, dest);
+        add_line(l, GIVEN_UP_FILE, dest)->is_gone = true;
+    } else {
+        show(l, "keep", dest, a->options.keeps_files ? "" : ", unless you add --remove-files");
+        add_line(l, GIVEN_UP_KEPT, dest)->revision = a->head->revision;
     }
 }
 
-static void compare_sections(struct listing *l)
+static void compare_section(struct listing *l, const char *name, const json_t *before)
 {
-    const json_t *before;
-    const char *name;
+    const char *dest = v3_text(before, "dest");
+    const json_t *now = attrs_of(l->wanted, dest);
 
-    json_object_foreach(l->last->sections, name, before)
-    {
-        const char *dest = v3_text(before, "dest");
-        const json_t *now = attrs_of(l->wanted, dest);
-
-        if (now == NULL) {
-            give_up(l, name, dest);
-        } else if (l->a->options.is_revert &&
-            (v3_int(before, "attrs") & ~json_integer_value(now)) != 0) {
-            add_line(l, GIVEN_UP_ATTRS, dest);
-        }
+    if (now == NULL) {
+        give_up(l, name, dest);
+        return;
+    }
+    if (!json_equal(before, json_object_get(l->wanted->sections, name)) &&
+        !has_section(l->wanted, dest)) {
+        (void)add_line(l, GIVEN_UP_MOVED, dest);
+    }
+    if (l->a->options.is_revert && (v3_int(before, "attrs") & ~json_integer_value(now)) != 0) {
+        (void)add_line(l, GIVEN_UP_ATTRS, dest);
     }
 }
 
-/* A host removes the files that a tree has lost in any case. Only this line brings back the files
- * that it has found in their places. */
-static void revert_trees(struct listing *l)
+/* A host deletes the files that a tree has lost in any case. Only a revert brings back the files
+ * that the host has found in their places. */
+static void compare_trees(struct listing *l)
 {
     const json_t *unused;
     const char *dest;
 
     json_object_foreach(l->last->dests, dest, unused)
     {
-        if (is_tree(dest) && loses_files(l, dest)) {
-            add_line(l, GIVEN_UP_FILE, dest);
+        if (l->a->options.is_revert && is_tree(dest) && loses_files(l, dest)) {
+            (void)add_line(l, GIVEN_UP_FILE, dest);
+        } else if (!l->a->options.is_revert && has_left_reverted_tree(l, dest)) {
+            (void)add_line(l, GIVEN_UP_EXCEPT, dest);
         }
     }
 }
 
-/* Only a host knows whether a condition has become false. The lines last for a single version: a
- * file stays if a later apply switches it off. */
+/* Only a host knows whether a condition has become false. */
 static void give_up_conditional(struct listing *l)
 {
     const json_t *section;
@@ -238,71 +288,150 @@ static void give_up_conditional(struct listing *l)
 
     json_object_foreach(l->wanted->sections, name, section)
     {
-        if (v3_bool(section, "when")) {
-            add_removal(l, GIVEN_UP_OFF, v3_text(section, "dest"));
+        const char *dest = v3_text(section, "dest");
+
+        if (v3_bool(section, "when") && find_line(&l->next, GIVEN_UP_OFF, dest) == NULL) {
+            add_line(l, GIVEN_UP_OFF, dest)->is_gone = true;
         }
     }
 }
 
-static void add_list(
-    struct apply *a, const struct site_group *last, json_t *gone, struct strbuf *text)
+static bool is_gone_in_target(const struct listing *l, const char *dest)
 {
-    _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, last->name);
-    const struct tree_entry *earlier = tree_find(&a->last.files, bytes_str(path));
-    json_auto_t *lines = json_object();
-    struct listing l = {a, last, site_find_group(&a->site, last->name), lines, text, gone};
-    _cleanup_strbuf_ struct strbuf file = {0};
-    const json_t *unused;
-    const char *line;
-    size_t n_carried, n_new, n_left;
-
-    carry_over(&l, earlier != NULL ? earlier->value : BYTES_LITERAL(""));
-    if (!a->options.is_revert) {
-        except_removed_files(&l);
-    }
-    n_carried = json_object_size(lines);
-    if (a->options.is_revert) {
-        revert_trees(&l);
-    }
-    if (l.wanted != NULL &&
-        (a->options.is_revert ? !a->options.keeps_files : a->options.removes_files)) {
-        give_up_conditional(&l);
-    }
-    compare_sections(&l);
-    n_left = json_object_size(lines);
-    n_new = n_left - n_carried;
-    json_object_foreach(lines, line, unused)
-    {
-        if (n_left-- <= MAX(n_new, (size_t)LINES_MAX)) {
-            print_line(&l, line, &file);
+    for (size_t i = 0; i < l->of_target.n; i++) {
+        if (l->of_target.lines[i].is_gone && strcmp(l->of_target.lines[i].dest, dest) == 0) {
+            return true;
         }
     }
-    if (file.len > 0) {
-        tree_add(&a->site.files,
-            (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&file)});
+    return false;
+}
+
+/* Whether only a later version has kept the files of this line. */
+static bool ends_keeping(const struct listing *l, const struct given_up_line *line)
+{
+    if (line->kind != GIVEN_UP_KEPT || line->revision < l->a->revert.revision) {
+        return false;
     }
+    if (attrs_of(l->last, line->dest) != NULL || attrs_of(l->wanted, line->dest) != NULL) {
+        return false;
+    }
+    return is_kept_in(&l->earlier, line->dest);
+}
+
+/* After a revert, only the files that its target has removed are still gone. */
+static void go_back(struct listing *l)
+{
+    for (size_t i = 0; i < l->next.n; i++) {
+        struct given_up_line *line = &l->next.lines[i];
+
+        line->is_gone = is_gone_in_target(l, line->dest);
+        if (ends_keeping(l, line)) {
+            show_removal(l, line->dest);
+        }
+    }
+    if (l->next.n > 0) {
+        add_line(l, GIVEN_UP_BACK, "")->revision = l->a->revert.revision;
+    }
+}
+
+static void list_lines(struct listing *l)
+{
+    const json_t *section;
+    const char *name;
+
+    carry_over(l);
+    if (l->a->options.is_revert && l->is_same_site) {
+        return;
+    }
+    compare_trees(l);
+    if (l->wanted != NULL && removes_files(l->a)) {
+        give_up_conditional(l);
+    }
+    json_object_foreach(l->last->sections, name, section)
+    {
+        compare_section(l, name, section);
+    }
+    if (l->a->options.is_revert && removes_files(l->a)) {
+        go_back(l);
+    }
+}
+
+/* ---- the lists ---- */
+
+/* A list keeps an empty group alive only for hosts that have files to remove. */
+static bool is_needed(const struct listing *l)
+{
+    for (size_t i = 0; i < l->next.n; i++) {
+        if (l->wanted != NULL || l->next.lines[i].kind != GIVEN_UP_KEPT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_list(struct listing l, struct tree *lists)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, l.group);
+    _cleanup_strbuf_ struct strbuf file = {0};
+    size_t n_max;
+
+    l.wanted = site_find_group(&l.a->site, l.group);
+    if (l.wanted == NULL && !apply_group_has_hosts(l.a, l.group)) {
+        return;
+    }
+    l.earlier = read_list(&l.a->last, path);
+    l.of_target = read_list(&l.a->site, path);
+    list_lines(&l);
+    n_max = l.n_new > 0 ? MAX(l.n_new, (size_t)LINES_MAX) : l.next.n;
+    for (size_t i = l.next.n - MIN(l.next.n, n_max); i < l.next.n; i++) {
+        given_up_format(&l.next.lines[i], &file);
+    }
+    if (is_needed(&l)) {
+        tree_add(lists, (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&file)});
+    }
+    given_up_deinit(&l.earlier);
+    given_up_deinit(&l.of_target);
+    given_up_deinit(&l.next);
+}
+
+/* The lists count only in a revert, since a directory has none. */
+static bool has_files_of(const struct apply *a, const struct site *s, const struct site *other)
+{
+    for (size_t i = 0; i < other->files.n; i++) {
+        const struct tree_entry *e = &other->files.entries[i];
+        const bool counts = a->options.is_revert || !site_is_own_file((const char *)e->key.data);
+
+        if (counts && !same_value(e, tree_find(&s->files, e->key))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 int apply_give_up_files(struct apply *a, struct strbuf *text)
 {
+    static const struct site_group no_group;
     const size_t n_files = a->site.files.n;
-    /* After a revert, only the files that its target has removed are still gone. */
-    const struct site *remover = a->options.is_revert ? &a->site : &a->last;
-    json_auto_t *gone = json_array();
-    bool has_lists;
+    struct listing l = {.a = a, .text = text};
+    _cleanup_tree_ struct tree lists = {0};
 
+    l.is_same_site = has_files_of(a, &a->site, &a->last) && has_files_of(a, &a->last, &a->site);
     for (size_t i = 0; i < a->last.n_groups; i++) {
-        json_array_append_new(gone, read_gone(remover, a->last.groups[i].name));
+        l.last = &a->last.groups[i];
+        l.group = l.last->name;
+        add_list(l, &lists);
     }
-    site_drop_own_files(&a->site);
-    has_lists = a->site.files.n != n_files;
-    for (size_t i = 0; i < a->last.n_groups; i++) {
-        const struct site_group *g = &a->last.groups[i];
-
-        /* A list must not keep an empty group alive. */
-        if (site_find_group(&a->site, g->name) != NULL || apply_group_has_hosts(a, g->name)) {
-            add_list(a, g, json_array_get(gone, i), text);
+    l.last = &no_group;
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        l.group = a->site.groups[i].name;
+        if (site_find_group(&a->last, l.group) == NULL) {
+            add_list(l, &lists);
         }
     }
-    return has_lists || a->site.files.n != n_files ? site_parse(&a->site, &a->error) : 0;
+    site_drop_own_files(&a->site);
+    if (lists.n == 0 && a->site.files.n == n_files) {
+        return 0;
+    }
+    tree_add_all(&a->site.files, &lists);
+    return site_parse(&a->site, &a->error);
 }

@@ -9,7 +9,6 @@
 #include "cert.h"
 #include "groups.h"
 #include "replace.h"
-#include "service_record.h"
 #include "services_config.h"
 #include "survey.h"
 #include "tree_pack.h"

@@ -1,14 +1,9 @@
 /* The format: magic with the version, CRC-32C and length of the body, body (codec.h). The stamp
  * and the past of each file may follow, with a CRC-32C that continues that of the body. Earlier
- * releases ignore both, and make them invalid with their next write.
- *
- * A small record is written in place: the kernel writes a page as a whole, also if the agent is
- * killed. After a power cut the record may be corrupt, and the files themselves are the truth. A
- * change of several files must survive that, so its record is replaced and synced (change_end.c). */
+ * releases ignore both, and make them invalid with their next write. */
 #include "service_record.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -18,12 +13,7 @@
 #include "file.h"
 
 static const char magic[8] = "DECSRV01";
-enum { HEADER = sizeof(magic) + 8, RECORD_BYTES_MAX = 64 * 1024 * 1024, PAGE_BYTES = 4096 };
-
-uint64_t digest_of(struct bytes b)
-{
-    return digest_make(b.len, crc32c(0, b.data, b.len));
-}
+enum { HEADER = sizeof(magic) + 8, RECORD_BYTES_MAX = 64 * 1024 * 1024 };
 
 /* Returns a string in scratch. A text with a NUL in it makes d bad. */
 static const char *dec_string(struct dec *d, struct strbuf *scratch)
@@ -200,23 +190,6 @@ static void encode(const struct service_record *r, struct strbuf *b)
     encode_trailer(r, b);
 }
 
-static int overwrite(int dir_fd, const char *name, struct bytes b, bool is_synced)
-{
-    _cleanup_close_ int fd = openat(dir_fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    int rc = fd >= 0 ? file_write_all(fd, b) : -errno;
-
-    return rc == 0 && is_synced && fdatasync(fd) < 0 ? -errno : rc;
-}
-
-int service_record_overwrite(
-    int dir_fd, const char *name, const struct service_record *r, bool is_synced)
-{
-    _cleanup_strbuf_ struct strbuf b = {0};
-
-    encode(r, &b);
-    return overwrite(dir_fd, name, strbuf_bytes(&b), is_synced);
-}
-
 int service_record_save(
     int services_fd, const char *service, const struct service_record *r, struct err *reterr)
 {
@@ -224,9 +197,7 @@ int service_record_save(
     int rc;
 
     encode(r, &b);
-    rc = b.len > PAGE_BYTES
-        ? file_replace_at(services_fd, service, strbuf_bytes(&b), &file_attrs_private, NULL)
-        : overwrite(services_fd, service, strbuf_bytes(&b), false);
+    rc = file_replace_at(services_fd, service, strbuf_bytes(&b), &file_attrs_private, NULL);
     return rc == 0 ? 0
                    : err_because(reterr, rc, "cannot write the record of the service %s", service);
 }
@@ -241,18 +212,6 @@ uint64_t service_record_fingerprint(const struct service_record *r)
         enc_u8(&b, (uint8_t)f->past.set_attrs);
     }
     return (uint64_t)r->revision << 32 | crc32c(0, b.data, b.len);
-}
-
-static int by_dests(const void *a, const void *b)
-{
-    return strcmp(((const struct record_file *)a)->dest, ((const struct record_file *)b)->dest);
-}
-
-void service_record_sort(struct service_record *r)
-{
-    if (r->n_files > 0) {
-        qsort(r->files, r->n_files, sizeof(*r->files), by_dests);
-    }
 }
 
 void service_record_add_file(
@@ -308,24 +267,4 @@ void service_record_deinit(struct service_record *r)
     service_record_clear_moves(r);
     free(r->refusal);
     *r = (struct service_record){0};
-}
-
-void service_record_remove(int services_fd, const char *service)
-{
-    (void)unlinkat(services_fd, service, 0);
-}
-
-void service_record_remove_unused(
-    int services_fd, bool (*is_used)(const void *data, const char *service), const void *data)
-{
-    struct dirent **entries = NULL;
-    int n = scandirat(services_fd, ".", &entries, NULL, NULL);
-
-    for (int i = 0; i < n; i++) {
-        if (entries[i]->d_name[0] != '.' && !is_used(data, entries[i]->d_name)) {
-            service_record_remove(services_fd, entries[i]->d_name);
-        }
-        free(entries[i]);
-    }
-    free(entries);
 }

@@ -4,17 +4,15 @@
  *
  * All that these changes would note in the state directory waits in the log's directory:
  *
- *     record   the record of the present files
+ *     record   the records that they have changed (record_set.h)
  *     +NAME    a copy for STATEDIR/replaced
- *     =NAME    a note for STATEDIR/replaced; if it is empty, NAME is to be removed
  *
  * So until the commit, the disk shows one undecided change, which change_recover rolls back. All
  * calls block, and return 0 or -errno. */
 #ifndef DECREE_AGENT_CHECKPOINT_H
 #define DECREE_AGENT_CHECKPOINT_H
 
-#include "service_record.h"
-#include "state_dir.h"
+#include "record_store.h"
 #include "undo_log.h"
 
 /* Begin with the first two members, both borrowed. */
@@ -39,17 +37,18 @@ int checkpoint_commit(struct checkpoint *p, int64_t revision, struct err *reterr
 
 /* ---- for the changes behind it ---- */
 
-/* Rolls an undecided inner change back, and reads the record of the present files. */
-int checkpoint_load_record(
-    const struct checkpoint *p, struct service_record *ret, struct err *reterr);
+/* Rolls an undecided inner change back, and lays the waiting records over *records. */
+int checkpoint_load_records(
+    const struct checkpoint *p, struct record_set *records, struct err *reterr);
 /* A change stays for now. Its log need not be open. base: as in struct undo_log. */
 int checkpoint_cover(struct checkpoint *p, const struct undo_log *log, uint64_t base);
-int checkpoint_save_record(const struct checkpoint *p, const struct service_record *r);
+/* Adds to the waiting records in this log, which is or becomes a checkpoint. */
+int checkpoint_add_records(const struct undo_log *log, const struct record_set *records);
+/* The waiting records, the caller's; {0} if there are none. */
+struct record_set checkpoint_read_records(const struct undo_log *log);
 /* At the commit, a file of this log gets the name in STATEDIR/replaced. */
 int checkpoint_keep(
     const struct checkpoint *p, const struct undo_log *log, const char *in_log, const char *name);
-/* At the commit, the file in STATEDIR/replaced gets these contents, or goes if they are empty. */
-int checkpoint_note(const struct checkpoint *p, const char *name, struct bytes contents);
 
 /* Before the rollback of any undo log, since it may be a checkpoint: rolls an inner change back,
  * and tells the log which contents the agent has written last. Returns 1 if there was an inner

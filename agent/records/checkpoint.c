@@ -2,17 +2,16 @@
  *
  * An inner log goes only after the checkpoint covers all its files. So after a crash the inner log
  * and then the checkpoint bring back each file. The commit has the steps of any other change
- * (change_end.c), and the rename of the record decides it. */
+ * (change_end.c), and the commit of the records decides it. */
 #include "checkpoint.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 
 #include "rollback.h"
 
-enum { MARK_COPY = '+', MARK_NOTE = '=' };
+enum { MARK_COPY = '+' };
 
 int checkpoint_reopen(struct checkpoint *p)
 {
@@ -46,21 +45,33 @@ static int undo_inner(const struct state_dir *dir, const char *service, struct e
     return 1;
 }
 
-int checkpoint_load_record(
-    const struct checkpoint *p, struct service_record *ret, struct err *reterr)
+struct record_set checkpoint_read_records(const struct undo_log *log)
 {
-    const int n_undone = undo_inner(p->dir, p->service, reterr);
-    const int rc =
-        n_undone < 0 ? n_undone : service_record_load(p->log.fd, UNDO_RECORD, ret, reterr);
+    _cleanup_strbuf_ struct strbuf frame = {0};
+    struct bytes rest, service;
+    struct record_set waiting;
 
-    if (rc < 0) {
-        return rc;
+    (void)file_read_at(log->fd, UNDO_RECORD, SIZE_MAX / 2, &frame, NULL);
+    rest = strbuf_bytes(&frame);
+    (void)record_set_decode(&rest, &service, &waiting);
+    return waiting;
+}
+
+int checkpoint_load_records(
+    const struct checkpoint *p, struct record_set *records, struct err *reterr)
+{
+    _cleanup_record_set_ struct record_set waiting = checkpoint_read_records(&p->log);
+    const int n_undone = undo_inner(p->dir, p->service, reterr);
+
+    if (n_undone < 0) {
+        return n_undone;
     }
-    if (ret->revision == 0) {
+    if (waiting.revision == 0) {
         return err_set(
             reterr, -EIO, "the checkpoint in %s/undo/%s is corrupt", p->dir->path, p->service);
     }
-    ret->is_owed = ret->is_owed || n_undone > 0;
+    waiting.is_owed = waiting.is_owed || n_undone > 0;
+    record_set_update(records, &waiting);
     return 0;
 }
 
@@ -144,9 +155,17 @@ int checkpoint_cover(struct checkpoint *p, const struct undo_log *log, uint64_t 
     return rc == 0 ? undo_log_sync(&p->log) : rc;
 }
 
-int checkpoint_save_record(const struct checkpoint *p, const struct service_record *r)
+/* The file is written in place, since the disk may have filled up. */
+int checkpoint_add_records(const struct undo_log *log, const struct record_set *records)
 {
-    return service_record_overwrite(p->log.fd, UNDO_RECORD, r, false);
+    _cleanup_record_set_ struct record_set waiting = checkpoint_read_records(log);
+    _cleanup_strbuf_ struct strbuf frame = {0};
+    _cleanup_close_ int fd = -1;
+
+    record_set_update(&waiting, records);
+    record_set_encode(&waiting, log->service, &frame);
+    fd = openat(log->fd, UNDO_RECORD, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    return fd >= 0 ? file_write_all(fd, strbuf_bytes(&frame)) : -errno;
 }
 
 int checkpoint_keep(
@@ -157,75 +176,53 @@ int checkpoint_keep(
     return file_copy_link(log->fd, in_log, p->log.fd, marked);
 }
 
-int checkpoint_note(const struct checkpoint *p, const char *name, struct bytes contents)
-{
-    _cleanup_free_ char *marked = xasprintf("%c%s", MARK_NOTE, name);
-
-    return file_write_at(p->log.fd, marked, contents);
-}
-
 /* ---- the ends ---- */
 
-static int move_file(const struct checkpoint *p, const char *marked)
+static int move_copies(const struct checkpoint *p)
 {
-    struct stat st;
+    _cleanup_str_list_ struct str_list names = state_dir_list(p->log.fd);
+    bool has_moved = false;
 
-    if (marked[0] == MARK_NOTE && fstatat(p->log.fd, marked, &st, 0) == 0 && st.st_size == 0) {
-        (void)unlinkat(p->dir->replaced_fd, marked + 1, 0);
-        return 0;
-    }
-    return renameat(p->log.fd, marked, p->dir->replaced_fd, marked + 1) == 0 ? 0 : -errno;
-}
-
-/* Returns the number of files with this mark, or -errno. */
-static int move_files(const struct checkpoint *p, char mark)
-{
-    struct dirent **entries = NULL;
-    const int n = scandirat(p->log.fd, ".", &entries, NULL, NULL);
-    int n_moved = 0, rc = n < 0 ? -errno : 0;
-
-    for (int i = 0; i < n; i++) {
-        if (rc == 0 && entries[i]->d_name[0] == mark) {
-            rc = move_file(p, entries[i]->d_name);
-            n_moved++;
+    for (size_t i = 0; i < names.n; i++) {
+        if (names.items[i][0] != MARK_COPY) {
+            continue;
         }
-        free(entries[i]);
+        if (renameat(p->log.fd, names.items[i], p->dir->replaced_fd, names.items[i] + 1) < 0) {
+            return -errno;
+        }
+        has_moved = true;
     }
-    free((void *)entries);
-    return rc < 0 ? rc : n_moved;
+    return has_moved ? dir_sync_fd(p->dir->replaced_fd) : 0;
 }
 
 int checkpoint_commit(struct checkpoint *p, int64_t revision, struct err *reterr)
 {
-    _cleanup_(service_record_deinit) struct service_record record = {0};
+    _cleanup_record_set_ struct record_set record = {0};
     int rc;
 
     if (!checkpoint_is_open(p)) {
         return 0;
     }
-    rc = checkpoint_load_record(p, &record, reterr);
+    rc = checkpoint_load_records(p, &record, reterr);
     if (rc < 0) {
         return rc;
     }
     record.revision = revision;
-    rc = move_files(p, MARK_COPY);
-    rc = rc > 0 ? dir_sync_fd(p->dir->replaced_fd) : rc;
-    rc = rc == 0 ? undo_log_decide(&p->log, p->dir->services_fd, &record) : rc;
+    rc = move_copies(p);
+    rc = rc == 0 ? record_store_commit(p->dir, p->service, &record, true) : rc;
     if (rc < 0) {
         return err_because(reterr, rc, "cannot write the record of %s", p->service);
     }
-    (void)move_files(p, MARK_NOTE);
     undo_log_finish(&p->log);
     return 0;
 }
 
 int checkpoint_unwind(const struct state_dir *dir, struct undo_log *log, struct err *reterr)
 {
-    _cleanup_(service_record_deinit) struct service_record last = {0};
+    _cleanup_record_set_ struct record_set last = checkpoint_read_records(log);
 
-    (void)service_record_load(log->fd, UNDO_RECORD, &last, NULL);
     for (size_t i = 0; i < log->n; i++) {
-        const struct record_file *left = service_record_find(&last, log->entries[i].dest);
+        const struct path_record *left = record_set_find(&last, log->entries[i].dest);
 
         if (left != NULL) {
             log->entries[i].new_digest = left->digest;

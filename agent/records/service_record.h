@@ -1,8 +1,5 @@
-/* The memory of a service over a restart of the agent: STATEDIR/services/NAME. It says which bytes
- * the agent left in each file, and which files the service has refused.
- *
- * Digests are a length and a CRC-32C. They tell edits and values apart, and nobody gains anything
- * by a collision: who can choose the bytes of a file can choose the file. */
+/* STATEDIR/services/NAME, the record of a service in releases up to 0.4.0. Only an upgrade and a
+ * downgrade use it (old_records.h). */
 #ifndef DECREE_AGENT_SERVICE_RECORD_H
 #define DECREE_AGENT_SERVICE_RECORD_H
 
@@ -10,24 +7,7 @@
 
 #include "buf.h"
 #include "digest.h"
-#include "file.h"
-
-enum file_origin { FILE_UNKNOWN, FILE_CREATED, FILE_ADOPTED, FILE_ADOPTED_LINK };
-enum { ATTR_MODE = 1, ATTR_UID = 2, ATTR_GID = 4, ATTR_ALL = 7 };
-
-static inline unsigned file_attrs_fields(const struct file_attrs *a)
-{
-    return (a->mode != (mode_t)-1 ? ATTR_MODE : 0U) | (a->uid != (uid_t)-1 ? ATTR_UID : 0U) |
-        (a->gid != (gid_t)-1 ? ATTR_GID : 0U);
-}
-
-/* Of a file of the site: what a revert brings back. */
-struct file_past {
-    enum file_origin origin;
-    unsigned set_attrs;      /* those that the service sets ... */
-    struct file_attrs attrs; /* ... as they were before */
-    bool was_removed;        /* its set has lost it at some time */
-};
+#include "path_record.h"
 
 struct record_file {
     char *dest;      /* owned */
@@ -62,23 +42,6 @@ struct service_record {
     bool is_decided;
 };
 
-static inline uint64_t digest_make(size_t len, uint32_t crc)
-{
-    return (uint64_t)len << 32 | crc;
-}
-uint64_t digest_of(struct bytes b);
-/* No file is long enough for these digests. */
-#define DIGEST_OF_NO_FILE UINT64_MAX
-#define DIGEST_LINK (UINT64_C(1) << 62)
-static inline uint64_t digest_of_link(struct bytes target)
-{
-    return digest_of(target) | DIGEST_LINK;
-}
-static inline bool digest_is_of_regular_file(uint64_t digest)
-{
-    return (digest & DIGEST_LINK) == 0;
-}
-
 /* Reads the record. A missing or corrupt one gives an empty record, since the files themselves are
  * the truth. Returns -errno when the directory cannot be read, -ENOTSUP for a newer format. */
 int service_record_load(
@@ -86,12 +49,8 @@ int service_record_load(
 /* Replaces the record atomically. A power cut may leave it corrupt. */
 int service_record_save(
     int services_fd, const char *service, const struct service_record *r, struct err *reterr);
-/* Writes the record into dir_fd/name, in the room that this file has. Returns 0 or -errno. */
-int service_record_overwrite(
-    int dir_fd, const char *name, const struct service_record *r, bool is_synced);
 /* Changes when a change of the files is accepted. */
 uint64_t service_record_fingerprint(const struct service_record *r);
-void service_record_sort(struct service_record *r);
 /* Adds a file at the end. Copies the strings. set may be NULL. */
 void service_record_add_file(
     struct service_record *r, const char *dest, const char *set, uint64_t digest, size_t lines);
@@ -102,10 +61,5 @@ const struct record_file *service_record_find(const struct service_record *r, co
 void service_record_clear_files(struct service_record *r);
 void service_record_clear_moves(struct service_record *r);
 void service_record_deinit(struct service_record *r);
-/* The service has left the configuration. If it comes back, nothing is remembered of it. */
-void service_record_remove(int services_fd, const char *service);
-/* Removes each record for which is_used returns false. */
-void service_record_remove_unused(
-    int services_fd, bool (*is_used)(const void *data, const char *service), const void *data);
 
 #endif
