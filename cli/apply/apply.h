@@ -301,6 +301,15 @@ struct followed {
 /* Waits until the hosts have the current version, and notes its outcome. */
 struct followed apply_follow(struct apply *a);
 
+/* ---- apply_rollouts.c ---- */
+
+/* Before apply_follow: whether a service of the site had refused or held a change at the start. */
+bool apply_has_stuck_services(const struct apply *a);
+/* Lets such services try an earlier version again, and waits for the result. */
+void apply_retry_versions(struct apply *a);
+/* After the write: deletes the keys of the removed services. */
+void apply_sweep_rollouts(struct apply *a);
+
 /* ---- apply_steps.c ---- */
 
 /* Runs an apply or a revert. Returns the exit code. ret_json NULL: prints the result. */

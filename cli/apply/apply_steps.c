@@ -220,14 +220,27 @@ static int fail(struct apply *a, int r)
     return cmd_fail(r, &a->error);
 }
 
+/* A retry must not change the verdict on a new version, and so comes after it. */
 static int follow(struct run *run)
 {
-    const struct followed followed = apply_follow(&run->a);
+    struct apply *a = &run->a;
+    const bool retries = !a->options.is_revert && apply_has_stuck_services(a);
+    struct followed followed;
 
-    apply_publish_end(&run->a);
+    if (retries && !a->result.is_written) {
+        apply_retry_versions(a);
+    }
+    followed = apply_follow(a);
+    apply_publish_end(a);
     run->wants_revert = followed.wants_revert;
     if (followed.code == EXIT_DONE) {
-        revoke_rights(&run->a, true);
+        revoke_rights(a, true);
+    }
+    if (followed.code == EXIT_DONE || followed.code == EXIT_HOST_REFUSED) {
+        apply_sweep_rollouts(a);
+    }
+    if (retries && a->result.is_written && followed.code == EXIT_DONE) {
+        apply_retry_versions(a);
     }
     return followed.code;
 }

@@ -108,20 +108,6 @@ static int run_rollout(struct cli *cli, const struct args *args)
 
 /* ---- orders ---- */
 
-static json_t *decision_txn(const struct open_rollout *r, enum rollout_order order)
-{
-    _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", r->cohort), *text = NULL;
-    struct rollout_entry entry = r->entry;
-
-    rollout_entry_order(&entry, order);
-    text = json_take_text(rollout_entry_json(&entry));
-    return json_pack("{s:[o], s:[o, {s:o}, {s:o}]}", "compare",
-        v3_compare_mod(
-            v3_keys(bytes_str(key), (struct bytes){0}), "EQUAL", entry.record.mod_revision),
-        "success", v3_put_operation(bytes_str(key), bytes_str(text), 0), "request_delete_range",
-        rollout_turns(r, "slots"), "request_delete_range", rollout_turns(r, "queue"));
-}
-
 static void print_decision(struct cli *cli, const struct open_rollout *r, enum rollout_order order)
 {
     const struct rollout_record *record = &r->entry.record;
@@ -195,7 +181,7 @@ static int decide(struct cli *cli, const struct args *args, enum rollout_order o
     if (all.items->shrunk_host != NULL) {
         return decide_shrunk(cli, all.items, order);
     }
-    r = cmd_call(cli, V3_WRITE, "/kv/txn", decision_txn(all.items, order), &reply);
+    r = cmd_call(cli, V3_WRITE, "/kv/txn", rollout_order_txn(all.items, order), &reply);
     if (r == 0 && !v3_bool(reply, "succeeded")) {
         (void)fprintf(stderr, "decree: the rollout has just changed; see decree rollout\n");
         return EXIT_SAID_NO;

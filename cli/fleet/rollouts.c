@@ -24,6 +24,20 @@ json_t *rollout_turns(const struct open_rollout *r, const char *list)
     return lock_range(prefix);
 }
 
+json_t *rollout_order_txn(const struct open_rollout *r, enum rollout_order order)
+{
+    _cleanup_free_ char *key = xasprintf(FLEET_ROLLOUTS "%s", r->cohort), *text = NULL;
+    struct rollout_entry entry = r->entry;
+
+    rollout_entry_order(&entry, order);
+    text = json_take_text(rollout_entry_json(&entry));
+    return json_pack("{s:[o], s:[o, {s:o}, {s:o}]}", "compare",
+        v3_compare_mod(
+            v3_keys(bytes_str(key), (struct bytes){0}), "EQUAL", entry.record.mod_revision),
+        "success", v3_put_operation(bytes_str(key), bytes_str(text), 0), "request_delete_range",
+        rollout_turns(r, "slots"), "request_delete_range", rollout_turns(r, "queue"));
+}
+
 json_t *rollout_json(const struct open_rollout *r)
 {
     json_t *json = rollout_entry_json(&r->entry);

@@ -28,6 +28,8 @@ bool rollout_is_stopped(const struct open_rollout *r);
 struct bytes rollout_site_group(const struct open_rollout *r);
 /* The range of "slots" or "queue". */
 json_t *rollout_turns(const struct open_rollout *r, const char *list);
+/* It fails if the record has changed since the read. */
+json_t *rollout_order_txn(const struct open_rollout *r, enum rollout_order order);
 json_t *rollout_json(const struct open_rollout *r);
 
 #endif
