@@ -45,7 +45,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
     }
     f->is_edited = left != NULL && f->now.digest != left->digest;
     f->lines_before = f->is_edited ? left->lines : f->now.lines;
-    if (f->is_given_up) {
+    if (change_file_is_given_up(f)) {
         change_paths_give_up(c, d, f);
         return 0;
     }
@@ -167,7 +167,7 @@ static void sum_up(struct change *c)
                 (f->kind != CHANGE_CREATE && left != NULL && !f->is_lost && !f->is_rewritten &&
                     (c->is_look || left->digest == f->digest)));
         differs_from_record = differs_from_record ||
-            (f->is_edited && !f->is_given_up && f->kind == CHANGE_NONE && change_file_is_managed(c, f));
+            (f->is_edited && !change_file_is_given_up(f) && f->kind == CHANGE_NONE && change_file_is_managed(c, f));
     }
     c->only_drift = c->only_drift && c->n_changed > 0;
     append_command(&all, &c->s->check);

@@ -70,9 +70,7 @@ struct change_file {
     char *kept_as; /* owned; by change_accept: a file of somebody else was replaced, and is kept in
                       STATEDIR/replaced under this name */
 
-    bool is_lost;     /* the service no longer has it: a set has lost its key, or ... */
-    bool is_given_up; /* ... the site gives it up */
-    bool is_kept;     /* it is given up, but edited or of unknown origin, and so stays */
+    bool is_lost;     /* the service no longer has it: `work` says why */
     struct path_work work; /* of a lost file */
     const struct path_record *record; /* of its path, or NULL */
     const struct path_record *known;  /* the same, unless the file is new to this service */
@@ -158,6 +156,17 @@ enum {
     CHANGE_KEPT = 2,    /* a file is newer than the remembered values */
     CHANGE_WAITS = 3,   /* needs_turn, and there are new contents */
 };
+
+static inline bool change_file_is_given_up(const struct change_file *f)
+{
+    return f->work.fate == FATE_GIVEN_UP;
+}
+
+/* It is given up, but edited or of unknown origin. */
+static inline bool change_file_must_stay(const struct change_file *f)
+{
+    return change_file_is_given_up(f) && f->work.state == PATH_FORGOTTEN;
+}
 
 /* Rolls an unfinished change back, and compares each file. Appends the files that go or come back
  * (path_work.h). Returns an enum above, or -errno with a text that says what to

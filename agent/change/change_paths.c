@@ -88,7 +88,6 @@ static void add_lost(struct change *c, const struct path_record *r, struct path_
         .is_unit = work.is_unit,
         .makes_dir = work.comes_back != NULL && r->digest == DIGEST_OF_NO_FILE,
         .is_lost = true,
-        .is_given_up = work.fate == FATE_GIVEN_UP,
         .record = r,
         .known = r,
         .work = work};
@@ -276,7 +275,7 @@ static bool is_saved_file_live(
 
 static bool must_stay(const struct change *c, struct change_file *f)
 {
-    if (f->is_edited || f->work.state == PATH_FORGOTTEN) {
+    if (f->is_edited || change_file_must_stay(f)) {
         return true;
     }
     return f->work.comes_back != NULL && !load_saved(c, f, f->work.comes_back);
@@ -285,7 +284,7 @@ static bool must_stay(const struct change *c, struct change_file *f)
 void change_paths_give_up(const struct change *c, const struct place_dir *d, struct change_file *f)
 {
     if (must_stay(c, f)) {
-        f->is_kept = true;
+        f->work.state = PATH_FORGOTTEN;
     } else if (f->work.comes_back == NULL) {
         f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
     } else if (!f->now.exists) {

@@ -170,7 +170,7 @@ static bool serves_revert(const struct path_record *r)
 
 static void note_lost(const struct change_file *f, struct path_record *r)
 {
-    if (f->is_kept) {
+    if (change_file_must_stay(f)) {
         r->state = MAX(r->state, (enum path_state)PATH_KEPT);
     } else {
         r->state = f->work.state;

@@ -142,7 +142,7 @@ static bool needs_sync(const struct change *c)
         if (f->copy == NULL) {
             continue;
         }
-        if (!change_file_is_known(f) || f->is_given_up ||
+        if (!change_file_is_known(f) || change_file_is_given_up(f) ||
             path_was_kept(c->paths.wanted, f->known)) {
             return true;
         }

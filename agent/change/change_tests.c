@@ -50,7 +50,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
         /* The first file of a service often replaces a long example of the distribution. */
         bool is_ours = change_file_is_managed(c, f);
 
-        if (f->kind == CHANGE_REPLACE && !f->is_given_up && !f->is_plain &&
+        if (f->kind == CHANGE_REPLACE && !change_file_is_given_up(f) && !f->is_plain &&
             (is_emptied ||
                 (is_ours &&
                     (shrinks(f->lines_before, f->lines, percent) ||
@@ -59,7 +59,7 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
 
             return refuse_shrunk(reterr, what, f->lines_before, f->lines);
         }
-        removed += f->kind == CHANGE_REMOVE && !f->is_given_up && !f->is_plain;
+        removed += f->kind == CHANGE_REMOVE && !change_file_is_given_up(f) && !f->is_plain;
     }
     if ((removed >= SHRINK_FILES_MIN && removed == c->n) ||
         shrinks(c->n, c->n - removed, percent)) {
@@ -176,7 +176,7 @@ char *change_describe_kept(const struct change *c)
         if (change_file_is_masked(&c->files[i])) {
             return xasprintf("%s is masked, and is left alone", place_name(c->files[i].dest));
         }
-        if (c->files[i].is_kept && c->files[i].now.exists && c->files[i].record->state == PATH_MANAGED) {
+        if (change_file_must_stay(&c->files[i]) && c->files[i].now.exists && c->files[i].record->state == PATH_MANAGED) {
             first = n++ == 0 ? c->files[i].dest : first;
         }
     }

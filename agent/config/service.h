@@ -300,6 +300,11 @@ bool service_equal(const struct service *a, const struct service *b);
 bool service_acts_alike(const struct service *a, const struct service *b);
 /* The reload of the service, else the first reload of a file; or NULL. */
 const struct command *service_first_reload(const struct service *s);
+/* Whether it takes each version of the site together with the other services of its host. */
+static inline bool service_is_tested_in_applies(const struct service *s)
+{
+    return s->group != NULL && !(s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL);
+}
 /* A command tells the service of changes, or tests it after them. */
 static inline bool service_has_hooks(const struct service *s)
 {

@@ -369,10 +369,10 @@ static bool needs_turn(const struct step *s)
 {
     const struct cycle_round *r = &s->c->round;
 
-    if (!s->facts->has_rollout || r->past != NULL) {
+    if (r->past != NULL) {
         return false;
     }
-    if (!rollout_change_is_empty(&r->change)) {
+    if (s->facts->has_rollout && !rollout_change_is_empty(&r->change)) {
         return true;
     }
     return s->facts->awaits_version != NULL && !omits_shared(r->omits) && !r->is_live_only;
@@ -496,7 +496,7 @@ static void await_version(struct step *s)
     c->round.is_held = why->state != SERVICE_QUEUED;
     c->status.tried_revision = c->round.is_held ? c->revision : 0;
     c->status.waits_for.text[0] = '\0';
-    s->action.notices |= NOTICE_REST;
+    s->action.notices |= s->facts->has_rollout ? NOTICE_REST : 0;
     show(s, why->state, &why->reason);
     if (cycle_values_split(&c->values, s->facts, kinds)) {
         begin_again(s);
@@ -539,8 +539,10 @@ static void after_comparison(struct step *s)
         begin_again(s);
     } else if (c->status.awaits_version) {
         await_version(s);
-    } else {
+    } else if (s->facts->has_rollout) {
         ask(s);
+    } else {
+        begin_again(s);
     }
 }
 
@@ -669,6 +671,9 @@ static void leave_files(struct step *s, enum service_state state)
             s->facts->service, s->c->revision);
     }
     s->action.notices |= turn_end(s->c, s->facts, &outcome);
+    if (state == SERVICE_EDITED && s->c->round.omits == 0) { /* it has all but the edited files */
+        s->c->status.is_redefined = s->facts->is_redefined;
+    }
     rest(s, &outcome);
 }
 

@@ -186,7 +186,7 @@ static bool has_other_paths(const struct plan_service *t)
 static bool gives_up_files(const struct change *c)
 {
     for (size_t i = 0; i < c->n; i++) {
-        if (c->files[i].is_given_up && c->files[i].kind != CHANGE_NONE) {
+        if (change_file_is_given_up(&c->files[i]) && c->files[i].kind != CHANGE_NONE) {
             return true;
         }
     }

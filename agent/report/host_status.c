@@ -117,6 +117,17 @@ static void mark_held(const struct service_entry *e, struct service_line *line)
     }
 }
 
+/* The version has taken its values and permissions away, which is no fault of this service. */
+static void mark_removed(const struct service_entry *e, struct service_line *line)
+{
+    const struct finding *why = service_set_awaits_version(e);
+
+    if (why != NULL && service_state_coarse(line->state) != HOST_DOWN) {
+        line->state = why->state;
+        line->reason = why->reason;
+    }
+}
+
 static bool has_failed_version(const struct service_entry *e)
 {
     const struct finding *why = service_set_awaits_version(e);
@@ -155,6 +166,9 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.live = (struct texts){s->live.scopes, s->live.n};
     line.own = (struct texts){s->own.scopes, s->own.n};
     line.has_journal = unit_journal_explains(s, line.state);
+    if (e->is_dropped && !f->is_held && !f->feeds->is_paused) {
+        mark_removed(e, &line);
+    }
     add_progress(e, &line);
     if (f->is_held && line.state == SERVICE_OK) {
         mark_held(e, &line);

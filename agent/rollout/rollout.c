@@ -451,6 +451,14 @@ struct rollout *rollout_leave(struct rollout *r)
     return NULL;
 }
 
+struct rollout *rollout_quit(struct rollout *r)
+{
+    if (r != NULL) {
+        r->has_moved = true;
+    }
+    return rollout_leave(r);
+}
+
 struct rollout *rollout_configure(struct rollouts *all, struct rollout *old,
     const struct service *s, const struct rollout_handler *handler, void *data)
 {

@@ -64,6 +64,8 @@ struct rollout *rollout_configure(struct rollouts *all, struct rollout *old,
     const struct service *s, const struct rollout_handler *handler, void *data);
 /* No callbacks follow. Removes the keys of the host, later. NULL is accepted; returns NULL. */
 struct rollout *rollout_leave(struct rollout *r);
+/* The same for a removed service. The last host also deletes the record of the cohort. */
+struct rollout *rollout_quit(struct rollout *r);
 
 /* A cycle begins: no answers follow. The host keeps its turn, or its place in the queue. */
 void rollout_begin(struct rollout *r);

@@ -39,7 +39,9 @@ static void on_closed(uv_handle_t *timer)
 
 static void end(struct runner *r)
 {
-    r->rollout = rollout_leave(r->rollout);
+    const bool has_left_site = r->feed.is_leaving && r->s->group != NULL;
+
+    r->rollout = has_left_site ? rollout_quit(r->rollout) : rollout_leave(r->rollout);
     shrink_guard_end(&r->shrink);
     renderer_stop(&r->renderer);
     (void)instance_check_cancel(&r->signs.instance);

@@ -78,7 +78,10 @@ static void tell_rollout(struct runner *r, unsigned notices)
 
 bool runner_keeps_values(const struct runner *r)
 {
-    return r->rollout != NULL || (r->env->rollouts != NULL && r->s->live.n > 0 && !r->is_retired);
+    if (r->env->rollouts == NULL || r->is_retired) {
+        return false;
+    }
+    return r->rollout != NULL || r->s->live.n > 0 || service_is_tested_in_applies(r->s);
 }
 
 static void adopt_values(struct runner *r)
@@ -108,7 +111,7 @@ void runner_configure(struct runner *r)
     }
     free(r->cohort);
     r->cohort = service_group(r->s);
-    r->rollout = r->is_retired ? rollout_leave(r->rollout)
+    r->rollout = r->is_retired ? rollout_quit(r->rollout)
                                : rollout_configure(r->env->rollouts, r->rollout, r->s, &handler, r);
     shrink_guard_end(&r->shrink);
     if (runner_keeps_values(r)) {

@@ -1,5 +1,5 @@
 /* What a runner shows of its service. A wrong configuration comes first, then a lack of values, and
- * then the outcome of the cycle. */
+ * then the outcome of the cycle. A paused host needs no values. */
 #include "clock.h"
 #include "kept_values.h"
 #include "runner_impl.h"
@@ -7,7 +7,7 @@
 
 static const struct finding *shown_finding(const struct runner *r)
 {
-    const struct finding *trouble = feed_trouble(&r->feed);
+    const struct finding *trouble = r->env->feeds->is_paused ? NULL : feed_trouble(&r->feed);
 
     if (finding_is_set(&r->config_error)) {
         return &r->config_error;

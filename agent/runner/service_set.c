@@ -356,22 +356,45 @@ bool service_set_has_new_commands(
     return true;
 }
 
+/* A late host keeps a removed service, so that it still has all of its previous version after a
+ * failure. But two services must never write the same file. */
+static bool outlives_removal(const struct service_entry *dropped)
+{
+    bool is_late = false;
+
+    if (!service_is_tested_in_applies(dropped->feed->s) ||
+        service_set_awaits_version(dropped) == NULL) {
+        return false;
+    }
+    service_set_for_each (e, dropped->set) {
+        if (e->is_dropped || e->is_leaving || e->is_retiring) {
+            continue;
+        }
+        if (service_set_awaits_version(e) != NULL) {
+            is_late = true;
+        } else if (shares_dest(e->feed->s, dropped->feed->s)) {
+            return false;
+        }
+    }
+    return is_late;
+}
+
+static void end_dropped(struct service_entry *e)
+{
+    e->is_dropped = false;
+    if (e->feed->s->group != NULL && wanted_paths_remove_files(e->set->paths)) {
+        e->is_retiring = true;
+        runner_retire(e->runner);
+    } else {
+        log_info("no longer configured, the files stay as they are service=%s", e->name);
+        leave(e);
+    }
+}
+
 static void drop_services(struct service_set *set, const struct services_config *c)
 {
     service_set_for_each (e, set) {
-        if (e->is_leaving || e->is_retiring || service_set_keeps(c, e->feed->s)) {
-            continue;
-        }
-        if (e->feed->s->group != NULL && wanted_paths_remove_files(c->paths)) {
-            e->is_retiring = true;
-            runner_retire(e->runner);
-        } else {
-            log_info("no longer configured, the files stay as they are service=%s", e->name);
-            e->is_dropped = true;
-            if (!e->feed->is_held) {
-                leave(e);
-            }
-        }
+        e->is_dropped = !e->is_leaving && !e->is_retiring && !service_set_keeps(c, e->feed->s);
     }
 }
 
@@ -415,6 +438,15 @@ void service_set_take_back(struct service_set *set, const struct service *s)
     take_back(add_entry(set, service_ref(s)));
 }
 
+void service_set_add_dropped(struct service_set *set, const struct service *s)
+{
+    struct service_entry *e = add_entry(set, service_ref(s));
+
+    e->is_dropped = true;
+    watch_units(set, s);
+    runner_configure(e->runner);
+}
+
 static void take_service(struct service_set *set, struct service **s)
 {
     struct service_entry *e = find_with_guests(set, (*s)->name);
@@ -425,7 +457,6 @@ static void take_service(struct service_set *set, struct service **s)
         runner_configure(add_entry(set, TAKE_PTR(*s))->runner);
         return;
     }
-    e->is_dropped = false;
     if (!e->is_retiring && !e->is_guest && service_equal(e->feed->s, *s)) {
         runner_set_config_error(e->runner, NULL);
     } else {
@@ -471,18 +502,42 @@ static bool has_service(const struct service_set *set, const char *name)
 }
 
 /* A single run may use another configuration with the same state. */
-static void forget_lost_services(const struct service_set *set)
+static bool forget_lost_services(const struct service_set *set)
 {
     _cleanup_str_list_ struct str_list names = record_store_list_services(set->runners.dir);
+    bool has_forgotten = false;
 
     if (set->o->once || site_follower_is_unread(set->runners.feeds->site)) {
-        return;
+        return false;
     }
     for (size_t i = 0; i < names.n; i++) {
         if (!has_service(set, names.items[i])) {
             forget_service(set->runners.dir, names.items[i]);
+            has_forgotten = true;
         }
     }
+    return has_forgotten;
+}
+
+static void end_all_dropped(struct service_set *set)
+{
+    service_set_for_each (e, set) {
+        if (e->is_dropped && !e->feed->is_held && !outlives_removal(e)) {
+            end_dropped(e);
+        }
+    }
+}
+
+void service_set_end_dropped(struct service_set *set)
+{
+    if (set->stop != STOP_NONE) {
+        return;
+    }
+    end_all_dropped(set);
+    if (forget_lost_services(set)) { /* other services inherit their paths */
+        feeds_tell(set->runners.feeds, FEED_WAKE);
+    }
+    service_set_announce(set);
 }
 
 /* ---- instances ---- */
@@ -586,8 +641,8 @@ void service_set_release(struct service_entry *e, bool has_files)
         stop_entry(e);
     } else if (e->is_guest) {
         end_guest(e, has_files);
-    } else if (e->is_dropped) {
-        leave(e);
+    } else if (e->is_dropped && !outlives_removal(e)) {
+        end_dropped(e);
     } else if (e->is_retiring || e->feed->feeds->is_paused) { /* no values will wake it */
         runner_wake(e->runner, EVENT_WAKE);
     }
@@ -604,9 +659,10 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
     }
     take_faults(set, c_consume);
     services_config_deinit(c_consume);
+    end_all_dropped(set);
     service_set_announce(set);
     set->on_status(set->data, true);
-    forget_lost_services(set);
+    (void)forget_lost_services(set);
 }
 
 void service_set_init(struct service_set *set)

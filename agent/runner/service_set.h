@@ -14,18 +14,18 @@ struct service_entry {
     struct list link;
     struct service_set *set;
     struct runner *runner;
-    struct feed *feed;        /* of the runner */
-    char *name;               /* owned */
-    bool is_leaving;          /* no longer configured: it ends when its cycle does */
-    bool is_retiring;         /* no longer configured: it removes its files, and then leaves */
-    bool is_touched;          /* a file has changed on this host */
+    struct feed *feed; /* of the runner */
+    char *name;        /* owned */
+    bool is_leaving;   /* no longer configured: it ends when its cycle does */
+    bool is_retiring;  /* no longer configured: it removes its files, and then leaves */
+    bool is_dropped;   /* no longer configured: it goes on until the host has taken that version */
+    bool is_touched;   /* a file has changed on this host */
     bool was_redefining;      /* a new definition had no outcome at the last report */
     enum service_state state; /* as it was last reported */
     struct service_line_memo memo;
 
     /* While a turn holds it. */
     bool is_guest;                   /* only the turn's version has this service */
-    bool is_dropped;                 /* no longer configured: it leaves after the turn */
     const struct service *announced; /* in place of its own definition; borrowed, or NULL */
     bool was_off;                    /* when its hold began */
 
@@ -78,6 +78,10 @@ const struct finding *service_set_awaits_version(const struct service_entry *e);
 /* A crash or a full disk has cut the change of this new service short: undoes what is left of its
  * change. */
 void service_set_take_back(struct service_set *set, const struct service *s);
+/* The host is late, and still has the files of this removed service. */
+void service_set_add_dropped(struct service_set *set, const struct service *s);
+/* Ends the removed services, as far as the host no longer waits for the version without them. */
+void service_set_end_dropped(struct service_set *set);
 /* The entries end one by one. */
 void service_set_stop(struct service_set *set);
 /* After service_set_stop: waits for no reload any longer. */

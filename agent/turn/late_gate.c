@@ -141,16 +141,36 @@ static bool has_older_files(const struct service_entry *e, int64_t revision)
     return kept == NULL || (kept->version.revision != 0 && kept->version.revision < revision);
 }
 
+/* A removed service must not meet the values of the version without it, unless the host has left
+ * its group. */
+static bool lacks_version(const struct late_gate *g, const struct service_entry *e)
+{
+    const int64_t revision = missed_revision(g, e->feed->s);
+
+    if (e->waived_revision == g->record.revision) {
+        return false;
+    }
+    if (e->is_dropped) {
+        return host_site_group_proof(site_of(g), e->feed->s->group) != NULL;
+    }
+    return revision != 0 && service_is_tested_in_applies(e->feed->s) &&
+        has_older_files(e, revision);
+}
+
+static bool is_removed(const struct service_entry *e)
+{
+    return e->is_dropped || e->is_retiring || e->is_leaving;
+}
+
 const struct finding *late_gate_of(struct late_gate *g, const struct service_entry *e)
 {
     static const struct finding queued = {SERVICE_QUEUED,
         .reason.cause =
             "this host has missed the current version, and takes it in turn with other late hosts"};
     const struct late_record *r = &g->record;
-    const int64_t revision = missed_revision(g, e->feed->s);
 
     see_version(g);
-    if (revision == 0 || e->waived_revision == r->revision || !has_older_files(e, revision)) {
+    if (!lacks_version(g, e)) {
         return NULL;
     }
     if (!finding_is_set(&r->failure) || late_gate_corrections(g, e) != 0) {
@@ -161,7 +181,7 @@ const struct finding *late_gate_of(struct late_gate *g, const struct service_ent
 
 bool late_gate_has_stopped(struct late_gate *g, const struct service_entry *e)
 {
-    if (e->is_leaving || e->is_retiring || feed_trouble(e->feed) != NULL) {
+    if (is_removed(e) || feed_trouble(e->feed) != NULL) {
         return false;
     }
     return cycle_own_status(runner_cycle(e->runner))->awaits_version && late_gate_of(g, e) != NULL;
@@ -170,15 +190,15 @@ bool late_gate_has_stopped(struct late_gate *g, const struct service_entry *e)
 void late_gate_waive(struct late_gate *g, struct service_entry *e)
 {
     e->waived_revision = g->record.revision;
+    service_set_end_dropped(g->set);
     runner_wake(e->runner, EVENT_WAKE);
-    service_set_announce(g->set);
 }
 
 /* ---- the host ---- */
 
 static bool is_on_its_way(struct late_gate *g, const struct service_entry *e)
 {
-    if (late_gate_of(g, e) == NULL || feed_trouble(e->feed) != NULL || e->is_retiring) {
+    if (late_gate_of(g, e) == NULL || feed_trouble(e->feed) != NULL || is_removed(e)) {
         return false;
     }
     if (e->feed->is_dirty || feed_is_withheld(e->feed)) {
@@ -205,7 +225,7 @@ static void catch_up(struct late_gate *g)
         g->is_saved = false;
         late_record_save(g->set->runners.dir, NULL);
     }
-    service_set_announce(g->set);
+    service_set_end_dropped(g->set);
 }
 
 bool late_gate_step(struct late_gate *g)
@@ -235,6 +255,19 @@ bool late_gate_step(struct late_gate *g)
 
 /* ---- life ---- */
 
+static bool has_files(const struct late_gate *g, const struct service *s)
+{
+    _cleanup_record_set_ struct record_set record =
+        record_store_service(g->set->runners.dir, s->name);
+
+    for (size_t i = 0; i < g->set->n_faults; i++) {
+        if (strcmp(g->set->faults[i].name, s->name) == 0) {
+            return false;
+        }
+    }
+    return service_is_tested_in_applies(s) && record.revision != 0;
+}
+
 /* With the previous templates, live keys flow also after a restart. */
 static void offer_previous(const struct late_gate *g)
 {
@@ -246,6 +279,8 @@ static void offer_previous(const struct late_gate *g)
 
         if (e != NULL && c.services[i]->group != NULL) {
             runner_offer_previous(e->runner, c.services[i]);
+        } else if (e == NULL && has_files(g, c.services[i])) {
+            service_set_add_dropped(g->set, c.services[i]);
         }
     }
 }

@@ -68,7 +68,8 @@ static struct inputs *version_values(const struct late_host *l, const struct ser
 static void read_written(struct late_host *l)
 {
     service_set_for_each (e, l->gate.set) {
-        if (late_gate_of(&l->gate, e) != NULL && e->feed->group != FEED_NO_GROUP) {
+        if (late_gate_of(&l->gate, e) != NULL && e->feed->group != FEED_NO_GROUP &&
+            !e->is_dropped) {
             (void)key_view_add(&l->written, e->feed->s->n_scopes, e->feed->s->scopes);
         }
     }
@@ -168,6 +169,19 @@ bool late_host_step(struct late_host *l)
 
 /* ---- the turn ---- */
 
+static void hold_removed_services(const struct late_host *l, struct holds *holds)
+{
+    service_set_for_each (e, l->gate.set) {
+        if (e->is_dropped) {
+            struct held_service *x = holds_add(holds, e->feed->s, HOLD_CHANGES);
+
+            held_service_set_version(x,
+                &(struct service_version){
+                    x->version.s, .is_retired = true, .paths = e->set->paths});
+        }
+    }
+}
+
 void late_host_begin(struct late_host *l, struct holds *holds)
 {
     l->seen_revision = l->version_revision;
@@ -181,6 +195,7 @@ void late_host_begin(struct late_host *l, struct holds *holds)
         held_service_set_version(x,
             &(struct service_version){.s = x->version.s, .values = values, .paths = e->set->paths});
     }
+    hold_removed_services(l, holds);
     l->revision = l->takes_puts ? l->seen_revision : l->version_revision;
     key_view_stop(&l->written);
     key_view_stop(&l->slot.view);
