@@ -192,12 +192,12 @@ class Life(unittest.TestCase):
             conf = h.read("conf/conf.d/sites.conf")
             h.write("conf/conf.d/sites.conf", conf.replace("[files sites]", "[files vhosts]"))
             h.hup()
-            until(10, "the record has the new name", lambda: b"vhosts" in self.record(h, "sites"))
+            until(10, "the record has the new name", lambda: b"vhosts" in self.records(h))
             h.client.call("/v3/kv/deleterange", {"key": b64("/sites/b")})
             until(10, "a renamed set removes its files", lambda: os.listdir(h.out) == ["foreign.conf"])
 
-    def record(self, h, service):
-        with open(os.path.join(h.state, "services", service), "rb") as f:
+    def records(self, h):
+        with open(os.path.join(h.state, "records"), "rb") as f:
             return f.read()
 
     def test_an_edited_file_stays_and_is_reported(self):
@@ -493,9 +493,9 @@ class Configuration(unittest.TestCase):
             h.begin(reload=f"sh -c '! grep -q poison {h.dest()}'")
             conf = h.path("conf/conf.d/app.conf")
             os.rename(conf, conf + ".away")
+            n_bytes = os.path.getsize(f"{h.state}/records")
             remove(h)
-            until(5, "the record is removed",
-                  lambda: not os.listdir(os.path.join(h.state, "services")))
+            until(5, "the service is forgotten", lambda: os.path.getsize(f"{h.state}/records") > n_bytes)
             h.write("out/app", "edited by hand\n")
             # Not by a put: its event could reach the agent after the signal.
             h.write("conf/templates/app.tmpl", "poison\n")
@@ -827,7 +827,7 @@ class Trouble(unittest.TestCase):
         with Host() as h:
             h.begin(reload="true")
             self.assertEqual(h.stop(), 0)
-            for name in ("mirror", "services/app"):
+            for name in ("mirror", "records"):
                 with open(os.path.join(h.state, name), "r+b") as f:
                     f.seek(20)
                     f.write(b"\xff\xff")

@@ -1,4 +1,4 @@
-"""Agents and commands of the release 0.2.0, beside the present programs."""
+"""Agents and commands of earlier releases, beside the present programs."""
 
 import contextlib
 import json
@@ -8,11 +8,11 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import FOURTH, PREVIOUS, THIRD, programs_of
+from releases import FIFTH, FOURTH, PREVIOUS, THIRD, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
-def released(module, release=FOURTH):
+def released(module, release=PREVIOUS):
     """Within this context, the module runs the released programs."""
     programs = programs_of(release)
     return mock.patch(f"{module}.program", lambda name: os.path.join(programs, name))
@@ -54,7 +54,7 @@ class Previous(unittest.TestCase):
         self.restart(a)
         self.refuse_and_correct("mixed")
         self.lab.write({"values.yaml": "web/a: named"})
-        self.assertIn("untested b: the agent is older", self.lab.apply())
+        self.assertNotIn("untested", self.lab.apply())
         with released("cluster"):
             self.refuse_and_correct("mixed-by-old")
         self.restart(b)
@@ -66,7 +66,7 @@ class Previous(unittest.TestCase):
 
     def test_a_new_function_is_kept_from_a_released_agent(self):
         lab = self.lab
-        with released("secure_lab", PREVIOUS):
+        with released("secure_lab", FIFTH):
             lab.join("a")
         lab.write({"values.yaml": "web: {a: !template '{{md5sum `x`}}'}", "web/templates/app": '{{value "/web/a"}}'})
         self.assertRegex(lab.apply(code=1), "too old for the function md5sum .* on a.*0.4.0")
@@ -75,7 +75,7 @@ class Previous(unittest.TestCase):
 
     def test_a_tree_with_an_original_and_an_edit_passes_between_releases(self):
         lab = self.lab
-        with released("secure_lab", PREVIOUS):
+        with released("secure_lab", FIFTH):
             agent, = lab.join("a")
         lab.apply()
         file = pathlib.Path(agent.dir, "etc", "x")
@@ -90,10 +90,10 @@ class Previous(unittest.TestCase):
         self.restart(agent)
         file.write_text("edit")
         lab.write({"web/files/t/y": "2"})
-        with released("cluster", PREVIOUS):
+        with released("cluster", FIFTH):
             lab.apply("--strict")
         self.assertEqual(file.read_text(), "1")
-        with released("secure_lab", PREVIOUS):
+        with released("secure_lab", FIFTH):
             self.restart(agent)
         self.restart(agent)
         lab.run("site", "revert", "1", "--strict")
@@ -101,7 +101,7 @@ class Previous(unittest.TestCase):
 
     def test_the_agent_ends_a_change_that_a_released_agent_has_begun(self):
         lab = self.lab
-        with released("secure_lab"):
+        with released("secure_lab", FOURTH):
             agent, = lab.join("a")
         top = pathlib.Path(agent.dir, "etc")
         top.mkdir()
@@ -117,7 +117,7 @@ class Previous(unittest.TestCase):
                     f"[tree t]\nsrc = t\ndest = {top}\n")
 
         for step in "check", "reload":
-            with released("secure_lab"):
+            with released("secure_lab", FOURTH):
                 lab.write({"web/conf.d/app.conf": service(step), "web/files/t/a": "one", "web/files/t/b": "one"})
                 lab.apply("--strict")
                 before = names()
@@ -135,29 +135,29 @@ class Previous(unittest.TestCase):
             until(LIMIT_S, "the host is ok", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
             lab.write({"web/files/t/c": None, "web/files/t/d": None})
             agent.stop()
-            with released("secure_lab"):
+            with released("secure_lab", FOURTH):
                 agent.start("--services-from-store")
             until(LIMIT_S, "the host is back", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
 
     def test_large_files_stops_released_programs_until_it_is_off_again(self):
         lab, option = self.lab, "large_files = yes\n"
-        with released("secure_lab"):
+        with released("secure_lab", FOURTH):
             old, = lab.join("old")
         lab.write({"web/files/big": "1" * 100_000, "web/conf.d/big.conf": f"[file b]\ncopy = big\ndest = {old.dir}/big\n"})
-        with released("cluster"):
+        with released("cluster", FOURTH):
             lab.apply()
         lab.write({"site.conf": option, "web/files/big": "2" * 100_000})
         self.assertIn("too old for large_files on old", lab.apply(code=1))
         self.restart(old)
         lab.apply("--strict")
         lab.write({"site.conf": None})
-        with released("cluster"):
+        with released("cluster", FOURTH):
             self.assertIn("Upgrade decree", lab.apply(code=1))
         self.assertIn("web/files/big", lab.run("site", "diff", "1", "2", code=1))
         lab.run("site", "revert", "1", "--strict")
-        with released("secure_lab"):
+        with released("secure_lab", FOURTH):
             self.restart(old)
-        with released("cluster"):
+        with released("cluster", FOURTH):
             for word in "three", "four", "five":
                 lab.write({"web/templates/app": word})
                 lab.apply("--strict")
@@ -168,7 +168,7 @@ class Previous(unittest.TestCase):
 
     def test_news_are_refused_only_while_a_concerned_agent_is_old(self):
         lab = self.lab
-        with released("secure_lab"):
+        with released("secure_lab", FOURTH):
             old, = lab.join("old")
         lab.join("new", groups="fresh")
         lab.write({"defaults.d/a.yaml": "web: {b: [1]}\n", "web/templates/app": '{{value "/web" | toJson}}',
@@ -188,15 +188,15 @@ class Previous(unittest.TestCase):
             return lab.apply("--secrets", "-", stdin=None, input="web: {pw: {admin: false, pem: first}}\n")
 
         lab = self.lab
-        with released("secure_lab"):
+        with released("secure_lab", FOURTH):
             lab.join("old")
         lab.write({"site.conf": "secret = /web/pw/\n", "web/templates/app": '{{value "/web/pw" | toJson}}'})
-        with released("cluster"):
+        with released("cluster", FOURTH):
             supply()
         lab.run("put", "/web/pw/pem", "second", "--wait")
         self.assertRegex(supply(), r"old +app +passed +\+1 -1")
         self.assertEqual(lab.files(), ['{"admin":false,"pem":"second"}'])
-        with released("cluster"):
+        with released("cluster", FOURTH):
             lab.write({"values.yaml": "web/a: two"})
             lab.apply()
 
@@ -204,7 +204,7 @@ class Previous(unittest.TestCase):
         lab = self.lab
         lab.join("a")
         lab.store.stop()
-        with released("cluster"):
+        with released("cluster", FOURTH):
             lab.store.up("--secure")
         lab.write({"site.conf": "large_files = yes\n", "web/templates/app": "x" * 100_000})
         until(LIMIT_S, "the host is back", lambda: lab.store.attempt("hosts").returncode == 0, 0.2)
@@ -227,7 +227,7 @@ class Previous(unittest.TestCase):
 
     def test_released_programs_beside_pauses_restarts_and_bakes(self):
         lab = self.lab
-        with released("secure_lab"):
+        with released("secure_lab", FOURTH):
             lab.join("old")
         lab.join("new")
         lab.write({"web/conf.d/app.conf": lab.service("app")})
@@ -237,7 +237,7 @@ class Previous(unittest.TestCase):
         lab.apply("--waves", "1,100%", "--bake", "1s")
         self.assertEqual(lab.files(), ["v1 baked"] * 2)
         lab.run("pause", "new", "-m", "debugging")
-        with released("cluster"):
+        with released("cluster", FOURTH):
             hosts = json.loads(lab.run("hosts", "new", "-o", "json", code=1))["hosts"]
             self.assertEqual(hosts[0]["state"], "edited")
             lab.write({"values.yaml": "web/a: by-old"})

@@ -22,14 +22,12 @@ class NewerFormats(unittest.TestCase):
             self.assertIn("a newer version of Decree wrote", member.log())
             self.assertEqual((journal / "keys").read_bytes(), b"newer")
 
-    def test_an_agent_leaves_a_service_with_a_newer_record_alone(self):
+    def test_an_agent_leaves_newer_records_alone(self):
         with Host() as host:
             host.begin()
             host.stop()
-            record = pathlib.Path(host.state, "services", "app")
-            record.write_text("DECSRV02")
+            record = pathlib.Path(host.state, "records")
+            record.write_bytes(b"DECREC02" + bytes(8))
             host.put("/app/v", "two")
-            host.start()
-            host.wait_log("a newer version of Decree wrote the record", 30)
-            host.stop()
-            self.assertEqual((record.read_bytes(), host.read("out/app")), (b"DECSRV02", "one\n"))
+            self.assertIn("a newer version of Decree wrote", host.run("--once")[-1])
+            self.assertEqual((record.read_bytes(), host.read("out/app")), (b"DECREC02" + bytes(8), "one\n"))

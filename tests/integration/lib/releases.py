@@ -7,7 +7,7 @@ import sys
 
 from cluster import TOP
 
-FIRST, SECOND, THIRD, FOURTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0"
+FIRST, SECOND, THIRD, FOURTH, FIFTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0", "461bdd25"
 
 
 def programs_of(release):

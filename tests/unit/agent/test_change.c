@@ -43,6 +43,7 @@ static void set_up(struct host *h)
     assert_non_null(mkdtemp(h->top));
     state_dir_init(&h->dir, h->top);
     assert_int_equal(state_dir_open(&h->dir, NULL), 0);
+    assert_int_equal(record_store_open(&h->dir, NULL), 0);
     assert_int_equal(close(make_dir(h, "etc")), 0);
 }
 
@@ -56,6 +57,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 
 static void tear_down(struct host *h)
 {
+    record_store_close(&h->dir);
     state_dir_close(&h->dir);
     (void)nftw(h->top, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 }
@@ -95,8 +97,10 @@ static struct change make_change(const struct host *h, wanted texts)
     static struct service_file set = {.name = set_name, .each = set_name, .dest = set_name};
     static const struct service web = {
         .name = web_name, .files = &set, .n_files = 1, .reload.argv = reload};
+    static const struct service_file *const sets[] = {&set};
     struct change c = {.dir = &h->dir,
         .s = &web,
+        .paths = {.sets = sets, .n_sets = 1},
         .files = xcalloc(FILES, sizeof(*c.files)),
         .revision = 7,
         .taken_ms = 1,
@@ -105,6 +109,7 @@ static struct change make_change(const struct host *h, wanted texts)
     for (size_t i = 0; i < FILES; i++) {
         if (texts[i] != NULL) {
             c.files[c.n++] = (struct change_file){.dest = path_of(h, names[i]),
+                .section = set.dest,
                 .set = "all",
                 .contents = bytes_str(texts[i]),
                 .attrs = {.mode = (mode_t)-1, .uid = (uid_t)-1, .gid = (gid_t)-1}};

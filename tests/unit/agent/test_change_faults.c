@@ -209,14 +209,16 @@ static struct version pick_version(struct world *w, int64_t revision)
 static struct change make_change(const struct world *w, const struct version *v)
 {
     static char name[] = "web", tree_name[] = "www", index[] = ETC "/www/index";
-    static char *reload[] = {name, NULL};
+    static char top[] = ETC "/www/", *reload[] = {name, NULL};
     static struct service_file tree = {.kind = FILE_COPY,
         .name = tree_name,
         .tree = tree_name,
+        .tree_dest = top,
         .dest = index,
         .dirs.from = sizeof(ETC "/www") - 1};
     static const struct service web = {
         .name = name, .group = name, .files = &tree, .n_files = 1, .reload.argv = reload};
+    static const struct service_file *const sets[] = {&tree};
     const struct file_attrs unset = {(mode_t)-1, (uid_t)-1, (gid_t)-1};
     struct change c = {.dir = &w->dir,
         .s = &web,
@@ -224,11 +226,17 @@ static struct change make_change(const struct world *w, const struct version *v)
         .revision = v != NULL ? v->revision : 9,
         .checkpoint = w->checkpoint,
         .is_retired = v == NULL,
-        .given_up = v == NULL ? buf_copy(BYTES_LITERAL("file " ETC "/\n")) : NULL};
+        .paths = {wanted_paths_new(), .sets = sets, .n_sets = v != NULL ? 1 : 0}};
 
+    for (size_t i = 0; v == NULL && i < FILES; i++) {
+        _cleanup_free_ char *line = xasprintf("file %s", dests[i]);
+
+        wanted_paths_add_given_up(c.paths.wanted, name, bytes_str(line), "");
+    }
     for (size_t i = 0; v != NULL && i < FILES; i++) {
         if (v->shapes[i] != MISSING) {
             c.files[c.n++] = (struct change_file){.dest = dests[i],
+                .section = i >= FIRST_OF_TREE ? top : dests[i],
                 .set = i >= FIRST_OF_TREE ? tree_name : NULL,
                 .contents = v->contents[i],
                 .attrs = {v->shapes[i] == LINK ? PLACE_LINK_MODE : v->modes[i], unset.uid,
@@ -289,6 +297,7 @@ static void set_up(struct world *w, uint64_t seed)
     assert_int_equal(mount("state", STATE, "tmpfs", 0, "size=800k,mode=700"), 0);
     state_dir_init(&w->dir, STATE);
     assert_int_equal(state_dir_open(&w->dir, NULL), 0);
+    assert_int_equal(record_store_open(&w->dir, NULL), 0);
     make_originals(w);
     w->first = pick_version(w, 1);
     w->second = pick_version(w, 2);
@@ -297,6 +306,7 @@ static void set_up(struct world *w, uint64_t seed)
 
 static void tear_down(struct world *w)
 {
+    record_store_close(&w->dir);
     state_dir_close(&w->dir);
     free(w->originals);
     assert_int_equal(umount2(ETC, MNT_DETACH), 0);
@@ -415,10 +425,12 @@ static void assert_each_file_is_whole(const struct expected *e)
     }
 }
 
-static void assert_next_start_is_clean(const struct world *w, const struct expected *e)
+static void assert_next_start_is_clean(struct world *w, const struct expected *e)
 {
     _cleanup_free_ char *found = NULL, *logs = NULL;
 
+    record_store_close(&w->dir);
+    assert_int_equal(record_store_open(&w->dir, NULL), 0);
     change_recover_all(&w->dir, (struct texts){0});
     found = list(ETC, true);
     logs = list(STATE "/undo", true);
