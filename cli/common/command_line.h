@@ -93,7 +93,7 @@ enum exit_code {
     X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL,                                             \
         "roll back if a host refuses the version after the write")                                 \
     X(KEEP_FILES, "keep-files", 0, NULL,                                                           \
-        "do not delete the files that a revert or a new dest leaves behind")                       \
+        "leave the files of removed and moved sections on the hosts")                              \
     X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
     X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
