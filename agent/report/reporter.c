@@ -175,10 +175,12 @@ static void on_reply(void *data, const struct v3_reply *reply)
         r->on_answer(r, reply->body);
     } else {
         log_debug("cannot report to the store: %s", reply->error);
-        if (reply->grpc_code == GRPC_NOT_FOUND) {
+        /* A lease is useless once it has a key that the host may no longer write, as after leaving a
+         * group. */
+        if (reply->grpc_code == GRPC_NOT_FOUND ||
+            (reply->grpc_code == GRPC_PERMISSION_DENIED && r->name_state == NAME_OURS)) {
             lose_lease(r);
-        }
-        if (reply->outcome == V3_REFUSED) {
+        } else if (reply->outcome == V3_REFUSED) {
             take_refusal(r, reply->grpc_code);
         }
         r->write_at_ms = clock_boot_ms() + backoff_ms(&retry, ++r->failures);

@@ -86,7 +86,9 @@ static void take_denial(struct rollout *r)
         set_denial(r,
             xasprintf("takes changes without a canary, since it lacks permissions for rollouts%s",
                 remedy));
-        log_warn("this host %s service=%s", r->denial, r->names.service);
+        if (r->s != NULL) { /* else the host has left the group of this service */
+            log_warn("this host %s service=%s", r->denial, r->names.service);
+        }
     }
     r->host.verdict.outcome = ROLLOUT_NO_VERDICT;
     r->denied_until_ms = clock_boot_ms() + DENIED_AGAIN_MS;
