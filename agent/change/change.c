@@ -23,6 +23,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
                                           : place_dir_visit(d, f->dest, reterr);
 
     if (rc == -ENOENT && f->is_lost) {
+        f->is_left_out = f->work.comes_back != NULL; /* its disk may be mounted again */
         return 0;
     }
     if (!f->is_lost) {
@@ -209,6 +210,9 @@ static int look_or_skip(
     rc = rc == 0 && f->may_skip && f->kind != CHANGE_NONE
         ? check_users_file(d, f, &e)
         : rc;
+    if (rc < 0 && f->is_lost && f->record->state != PATH_MANAGED) { /* the path is no longer Decree's */
+        f->is_left_out = true;
+    }
     if (rc < 0 && (f->may_skip || f->is_left_out) && place_is_users_fault(rc)) {
         f->now = (struct place_look){0};
         f->kind = CHANGE_NONE;

@@ -127,6 +127,7 @@ static void add_work(struct change *c, const struct path_record *r)
         struct path_record draft = *r;
 
         draft.state = work.state;
+        draft.service = c->s->name;
         draft.was_kept = work.state == PATH_KEPT;
         record_set_put(&c->paths.kept, path_record_new(&draft));
     } else if (work.fate != FATE_NONE) {

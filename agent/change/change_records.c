@@ -149,7 +149,6 @@ static void note_wanted(const struct change *c, const struct change_file *f, str
     const bool has_saved_edit = f->edit.kind == EDIT_SAVED && !f->edit.is_dropped;
 
     r->state = PATH_MANAGED;
-    r->service = c->s->name;
     r->group = c->s->group != NULL ? c->s->group : "";
     r->section = f->section;
     r->set = f->set != NULL ? f->set : "";
@@ -196,6 +195,7 @@ static void add_next(const struct change *c, const struct change_file *f, struct
         return;
     }
     d.r = f->record != NULL ? *f->record : (struct path_record){.path = f->dest};
+    d.r.service = c->s->name;
     if (c->s->group != NULL) {
         note_previous_file(c, f, &d);
     }

@@ -20,7 +20,7 @@ static bool has_mark(const char *path)
 bool change_units_is_local_leftover(const struct change *c, const struct path_record *r)
 {
     /* The section may have moved into a service file with a mistake. */
-    if (c->s->group != NULL || c->paths.wanted->has_faults || r->set[0] != '\0') {
+    if (c->s->group != NULL || c->paths.wanted->faults.n > 0 || r->set[0] != '\0') {
         return false;
     }
     if (strcmp(r->service, c->s->name) != 0 ||

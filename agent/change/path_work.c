@@ -12,7 +12,7 @@
 
 /* ---- the lines of the site ---- */
 
-/* A host that has left a group keeps its files, whatever the other groups say. */
+/* A dest that has moved to another group still has a line in its former group. */
 static bool concerns(const struct given_up_line *line, const struct path_record *r)
 {
     return strcmp(r->group, line->group) == 0 || strcmp(r->group, PATH_ANY_GROUP) == 0;
@@ -53,6 +53,33 @@ bool path_was_kept(const struct wanted_paths *wanted, const struct path_record *
 }
 
 /* ---- the responsible service ---- */
+
+static bool is_own(const struct path_view *v, const char *service)
+{
+    return strcmp(v->s->name, service) == 0;
+}
+
+/* False for the files of local services, and of groups that the host has left. */
+static bool is_of_hosts_site(const struct path_view *v, const struct path_record *r)
+{
+    const struct host_facts *host = v->s->host;
+
+    if (strcmp(r->group, v->s->group) == 0 || strcmp(r->group, PATH_ANY_GROUP) == 0) {
+        return true;
+    }
+    return host != NULL && names_find(host->groups, host->n_groups, r->group) >= 0;
+}
+
+/* Whether a service that cannot be loaded may want the path. */
+static bool may_be_of_fault(const struct wanted_paths *w, const struct path_record *r)
+{
+    for (size_t i = 0; i < w->n_patterns; i++) {
+        if (w->patterns[i].service[0] == '\0' && pattern_matches(w->patterns[i].dest, r->path)) {
+            return true;
+        }
+    }
+    return w->has_unknown_dest || texts_have(w->faults, r->service);
+}
 
 /* The record may not know its set or tree: it is old, or the host has missed the move. */
 static const struct wanted_path *find_section(
@@ -96,17 +123,37 @@ static const char *find_heir(const struct wanted_paths *w, const struct path_rec
     return nearest != NULL ? nearest->service : "";
 }
 
+/* A local service has no versions that could give a dest up, or could tell a renamed tree from a
+ * removed neighbour with the same dest. So the names of its sets count too. */
+static bool has_had_path(
+    const struct path_view *v, const struct service_file *set, const struct path_record *r)
+{
+    const char *pattern = service_file_pattern(set);
+    const bool has_dest = r->section[0] != '\0' ? strcmp(pattern, r->section) == 0
+                                                : pattern_matches(pattern, r->path);
+
+    if (v->s->group != NULL) {
+        return has_dest && is_of_hosts_site(v, r);
+    }
+    if (r->state != PATH_MANAGED) {
+        return false;
+    }
+    if (is_own(v, r->service)) {
+        return has_dest || (set->each != NULL && strcmp(set->name, r->set) == 0);
+    }
+    if (r->service[0] != '\0' || r->group[0] != '\0') {
+        return false;
+    }
+    return has_dest && set->each != NULL;
+}
+
 /* The switched-on set or tree that has had the path; or NULL. */
 static const struct service_file *find_set(const struct path_view *v, const struct path_record *r)
 {
     const struct service_file *found = NULL;
 
     for (size_t i = 0; i < v->n_sets; i++) {
-        const char *pattern = service_file_pattern(v->sets[i]);
-        const bool has_had = r->section[0] != '\0' ? strcmp(pattern, r->section) == 0
-                                                   : pattern_matches(pattern, r->path);
-
-        if (!has_had || v->sets[i]->kind == FILE_ABSENT) {
+        if (!has_had_path(v, v->sets[i], r) || v->sets[i]->kind == FILE_ABSENT) {
             continue;
         }
         if (found == NULL || strcmp(service_file_set(v->sets[i]), r->set) == 0) {
@@ -204,27 +251,39 @@ static struct path_work follow_line(
         (line->reverts_to == 0 || line->reverts_to > line->revision)) {
         return keep(r);
     }
-    if (line->kind == GIVEN_UP_OFF && r->state == PATH_KEPT && line->reverts_to == 0) {
-        return keep(r);
+    /* Without a revert, only the removal of its section takes a kept file away. */
+    if (r->state == PATH_KEPT && line->reverts_to == 0) {
+        return line->kind == GIVEN_UP_FILE && line->is_gone ? give_up(r, true) : keep(r);
     }
     return give_up(r, line->is_gone);
 }
 
-/* Only a revert has a line for a tree that stays. It brings back what the files have replaced. */
+/* A file of a tree has a line of its own if its section has gone. A tree that stays has a line only
+ * after a revert, which brings back what the files have replaced. */
+static const struct given_up_line *find_line_in_tree(
+    const struct given_up *list, const struct path_record *r)
+{
+    struct path_record alone = *r;
+    const struct given_up_line *line;
+
+    alone.section = r->path;
+    line = find_line(list, &alone);
+    if (line != NULL && line->kind != GIVEN_UP_MOVED) {
+        return line;
+    }
+    if (r->past.was_removed || given_up_find(list, GIVEN_UP_EXCEPT, r->path) != NULL) {
+        return NULL;
+    }
+    return given_up_find(list, GIVEN_UP_FILE, r->path);
+}
+
 static struct path_work leave_set(
     const struct wanted_paths *w, const struct path_record *r, const struct service_file *set)
 {
-    const struct given_up_line *line = NULL;
-    struct path_work work;
+    const struct given_up_line *line =
+        set->tree != NULL ? find_line_in_tree(&w->given_up, r) : NULL;
+    struct path_work work = line != NULL ? follow_line(w, r, line) : delete_entry(r);
 
-    if (w != NULL && set->tree != NULL && !r->past.was_removed) {
-        line = given_up_find(&w->given_up, GIVEN_UP_FILE, r->path);
-    }
-    if (line != NULL && given_up_find(&w->given_up, GIVEN_UP_EXCEPT, r->path) == NULL) {
-        work = follow_line(w, r, line);
-    } else {
-        work = delete_entry(r);
-    }
     work.set = set;
     return work;
 }
@@ -243,16 +302,24 @@ static struct path_work switch_off_unit(const struct path_view *v, const struct 
 
 /* ---- both questions ---- */
 
-static bool is_own(const struct path_view *v, const char *service)
-{
-    return strcmp(v->s->name, service) == 0;
-}
-
 static struct path_work leave_to_other(const struct path_view *v, const struct path_record *r)
 {
     const bool was_own = r->state == PATH_MANAGED && is_own(v, r->service);
 
     return (struct path_work){.fate = was_own ? FATE_HANDED_OVER : FATE_NONE};
+}
+
+/* A switched-off section takes the record over, so that its service also does a later removal. */
+static struct path_work switch_off(const struct path_view *v, const struct path_record *r)
+{
+    const struct wanted_paths *w = v->wanted;
+    const struct path_work work =
+        follow_line(w, r, given_up_find(&w->given_up, GIVEN_UP_OFF, r->path));
+
+    if (work.fate == FATE_NONE && !is_own(v, r->service)) {
+        return (struct path_work){FATE_KEPT, .state = r->state};
+    }
+    return work;
 }
 
 static struct path_work decide(const struct path_view *v, const struct path_record *r)
@@ -265,17 +332,20 @@ static struct path_work decide(const struct path_view *v, const struct path_reco
     if (!is_own(v, section != NULL ? section->service : find_heir(w, r))) {
         return leave_to_other(v, r);
     }
+    if (file == NULL && !is_own(v, r->service) && may_be_of_fault(w, r)) {
+        return (struct path_work){.fate = FATE_NONE};
+    }
     if (has_unit_section(v, r->path)) {
         return switch_off_unit(v, r);
     }
     if (set != NULL && (file == NULL || strcmp(file->section, service_file_pattern(set)) != 0)) {
         return leave_set(w, r, set);
     }
-    if (v->s->group == NULL) {
-        return keep(r);
+    if (v->s->group == NULL || !is_of_hosts_site(v, r)) {
+        return r->service[0] == '\0' || is_own(v, r->service) ? keep(r) : leave_to_other(v, r);
     }
     if (section != NULL) {
-        return follow_line(w, r, given_up_find(&w->given_up, GIVEN_UP_OFF, r->path));
+        return switch_off(v, r);
     }
     if (w->has_unknown_dest) {
         return (struct path_work){.fate = FATE_NONE};

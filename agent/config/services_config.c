@@ -249,7 +249,9 @@ int services_config_load(
     for (size_t i = 0; i < ret->n; i++) {
         wanted_paths_add(ret->paths, ret->services[i], true);
     }
-    ret->paths->has_faults = ret->n_faults > 0;
+    for (size_t i = 0; i < ret->n_faults; i++) {
+        texts_add(&ret->paths->memory, &ret->paths->faults, ret->faults[i].name);
+    }
     wanted_paths_finish(ret->paths);
     if (rc < 0) {
         services_config_deinit(ret);

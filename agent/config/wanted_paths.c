@@ -1,7 +1,6 @@
 /* A tree has an entry for each of its files, and a further entry for its directory. */
 #include "wanted_paths.h"
 
-#include "fleet_json.h"
 #include "replace.h"
 
 /* ---- making it ---- */

@@ -4,6 +4,7 @@
 #ifndef DECREE_AGENT_WANTED_PATHS_H
 #define DECREE_AGENT_WANTED_PATHS_H
 
+#include "fleet_json.h"
 #include "given_up.h"
 #include "service.h"
 
@@ -23,8 +24,8 @@ struct wanted_paths {
     size_t n_patterns;
     struct given_up given_up;
     uint64_t digest;       /* of given_up */
-    bool has_faults;       /* some service cannot be loaded ... */
-    bool has_unknown_dest; /* ... and a service of the site cannot even be parsed */
+    struct texts faults;   /* the services that cannot be loaded */
+    bool has_unknown_dest; /* a service of the site cannot even be parsed */
     struct arena memory;
 };
 

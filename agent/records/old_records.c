@@ -45,6 +45,11 @@ static struct conversion conversion_of(const struct state_dir *dir)
         .checkpoint_fd = -1};
 }
 
+static struct record_set select_all(const struct state_dir *dir)
+{
+    return record_store_select(dir, "", (const char *[]){"/"}, 1);
+}
+
 /* The old names of these files differ only by their dots. */
 static void move_hidden_files(const struct state_dir *dir, const char *service, bool is_import)
 {
@@ -200,10 +205,15 @@ static int protect_original(
     return file_copy_link(from_fd, from, x->dir->replaced_fd, to);
 }
 
+static bool is_managed_by_other(const struct path_record *r, const char *service)
+{
+    return r != NULL && r->state == PATH_MANAGED && strcmp(r->service, service) != 0;
+}
+
 static int convert(struct conversion *x, const char *service, const struct service_record *old,
     struct record_set *ret)
 {
-    _cleanup_record_set_ struct record_set known = record_store_select(x->dir, service, NULL, 0);
+    _cleanup_record_set_ struct record_set all = select_all(x->dir);
     int rc = 0;
 
     *ret = (struct record_set){.serial = service_record_fingerprint(old),
@@ -218,6 +228,7 @@ static int convert(struct conversion *x, const char *service, const struct servi
         .refusal = xstrdup(old->refusal)};
     for (size_t i = 0; i < old->n_files && rc == 0; i++) {
         const struct record_file *f = &old->files[i];
+        const struct path_record *known = record_set_find(&all, f->dest);
         struct path_record draft = draft_of(f->dest, PATH_MANAGED);
 
         draft.service = service;
@@ -226,12 +237,16 @@ static int convert(struct conversion *x, const char *service, const struct servi
         draft.digest = f->digest;
         draft.lines = f->lines;
         draft.past = f->past;
+        draft.written_at = old->revision - 1; /* or earlier */
         if (f->past.was_removed && f->digest == DIGEST_OF_NO_FILE) {
             draft.state = PATH_DELETED;
-            draft.written_at = old->revision;
+        }
+        /* Two old records may list the same path, and the service that manages it knows better. */
+        if (draft.state == PATH_DELETED && is_managed_by_other(known, service)) {
+            continue;
         }
         read_saved_files(x, &draft);
-        rc = protect_original(x, record_set_find(&known, f->dest), &draft);
+        rc = protect_original(x, known, &draft);
         record_set_put(ret, path_record_new(&draft));
     }
     return rc == 0 ? dir_sync_fd(x->dir->replaced_fd) : rc;
@@ -436,8 +451,7 @@ int old_records_export(const struct state_dir *dir, struct err *reterr)
     int rc = mkdirat(dir->fd, services_name, 0700) == 0 || errno == EEXIST ? 0 : -errno;
     _cleanup_(conversion_deinit) struct conversion x = conversion_of(dir);
     _cleanup_str_list_ struct str_list services = record_store_list_services(dir);
-    _cleanup_record_set_ struct record_set all =
-        record_store_select(dir, "", (const char *[]){"/"}, 1);
+    _cleanup_record_set_ struct record_set all = select_all(dir);
 
     for (size_t i = 0; i < all.n_paths && rc == 0; i++) {
         rc = export_path(dir, all.paths[i]);

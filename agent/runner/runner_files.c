@@ -1,6 +1,7 @@
 /* Starts the file jobs of a cycle, and notes what each has done: times, stamp and log lines. */
 #include <inttypes.h>
 
+#include "change_edits.h"
 #include "clock.h"
 #include "log.h"
 #include "runner_impl.h"
@@ -130,6 +131,16 @@ static void accept_instances(struct runner *r)
     }
 }
 
+/* A written file causes another look at all files, but a removed file does not. */
+static void report_spared_edits(struct runner *r)
+{
+    const struct change *c = &r->job.change;
+
+    if (c->n_changed > 0 && c->files[c->n - 1].is_lost && change_edits_are_spared(c)) {
+        runner_wake(r, EVENT_WAKE);
+    }
+}
+
 static void on_job(struct file_job *job)
 {
     struct runner *r = container_of(job, struct runner, job);
@@ -146,6 +157,7 @@ static void on_job(struct file_job *job)
     if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
         (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {
         accept_instances(r);
+        report_spared_edits(r);
     }
     for (size_t i = 0; i < job->change.n; i++) {
         if (job->change.files[i].set != NULL && !job->change.files[i].is_lost) {

@@ -305,7 +305,8 @@ struct followed apply_follow(struct apply *a);
 
 /* Before apply_follow: whether a service of the site had refused or held a change at the start. */
 bool apply_has_stuck_services(const struct apply *a);
-/* Lets such services try an earlier version again, and waits for the result. */
+/* Lets such services try an earlier version again, and waits for the result. A dry run only names
+ * them. */
 void apply_retry_versions(struct apply *a);
 /* After the write: deletes the keys of the removed services. */
 void apply_sweep_rollouts(struct apply *a);

@@ -64,18 +64,23 @@ static const json_t *attrs_of(const struct site_group *g, const char *dest)
     return g != NULL ? json_object_get(g->dests, dest) : NULL;
 }
 
-static bool has_section(const struct site_group *g, const char *dest)
+static size_t count_sections(const struct site_group *g, const char *dest)
 {
+    json_t *sections = attrs_of(g, dest) != NULL ? g->sections : NULL;
     const json_t *section;
     const char *name;
+    size_t n = 0;
 
-    json_object_foreach(attrs_of(g, dest) != NULL ? g->sections : NULL, name, section)
+    json_object_foreach(sections, name, section)
     {
-        if (strcmp(v3_text(section, "dest"), dest) == 0) {
-            return true;
-        }
+        n += strcmp(v3_text(section, "dest"), dest) == 0;
     }
-    return false;
+    return n;
+}
+
+static bool has_section(const struct site_group *g, const char *dest)
+{
+    return count_sections(g, dest) > 0;
 }
 
 static bool is_tree(const char *dest)
@@ -174,6 +179,14 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
     }
 }
 
+static bool returns_in_tree(const struct listing *l, const struct given_up_line *line)
+{
+    if (line->kind > GIVEN_UP_KEPT || attrs_of(l->last, line->dest) != NULL) {
+        return false;
+    }
+    return attrs_of(l->wanted, line->dest) != NULL && !has_section(l->wanted, line->dest);
+}
+
 static void carry_over(struct listing *l)
 {
     for (size_t i = 0; i < l->earlier.n; i++) {
@@ -181,9 +194,11 @@ static void carry_over(struct listing *l)
 
         if (l->is_same_site || still_holds(l, line)) {
             LIST_ADD(l->next.lines, l->next.n) = *line;
-        } else if (line->kind == GIVEN_UP_FILE && attrs_of(l->last, line->dest) == NULL &&
-            !has_section(l->wanted, line->dest)) {
-            (void)add_line(l, GIVEN_UP_MOVED, line->dest);
+        }
+    }
+    for (size_t i = 0; i < l->earlier.n; i++) {
+        if (returns_in_tree(l, &l->earlier.lines[i])) {
+            (void)add_line(l, GIVEN_UP_MOVED, l->earlier.lines[i].dest);
         }
     }
 }
@@ -263,6 +278,26 @@ static void compare_section(struct listing *l, const char *name, const json_t *b
     }
 }
 
+/* Several trees may share a dest. If one of them goes, its files are no deleted entries of the
+ * rest. */
+static void compare_shared_tree(struct listing *l, const char *tree)
+{
+    const size_t n_left = count_sections(l->wanted, tree);
+    const json_t *unused;
+    const char *dest;
+
+    if (n_left == 0 || n_left >= count_sections(l->last, tree)) {
+        return;
+    }
+    json_object_foreach(l->last->dests, dest, unused)
+    {
+        if (pattern_matches(tree, dest) && attrs_of(l->wanted, dest) == NULL &&
+            !has_section(l->last, dest)) {
+            give_up(l, "", dest);
+        }
+    }
+}
+
 /* A host deletes the files that a tree has lost in any case. Only a revert brings back the files
  * that the host has found in their places. */
 static void compare_trees(struct listing *l)
@@ -272,6 +307,9 @@ static void compare_trees(struct listing *l)
 
     json_object_foreach(l->last->dests, dest, unused)
     {
+        if (is_tree(dest)) {
+            compare_shared_tree(l, dest);
+        }
         if (l->a->options.is_revert && is_tree(dest) && loses_files(l, dest)) {
             (void)add_line(l, GIVEN_UP_FILE, dest);
         } else if (!l->a->options.is_revert && has_left_reverted_tree(l, dest)) {

@@ -127,6 +127,11 @@ void apply_retry_versions(struct apply *a)
         if (!holds_version(a, r)) {
             continue;
         }
+        if (a->options.is_dry_run) {
+            apply_say(
+                a, "retry    %s: it has refused an earlier apply, and would try again\n", service);
+            continue;
+        }
         (void)rpc_call(
             a->cli->rpc, V3_WRITE, "/kv/txn", rollout_order_txn(r, ROLLOUT_RETRIED), &reply, NULL);
         if (v3_bool(reply, "succeeded")) {

@@ -245,6 +245,18 @@ static int follow(struct run *run)
     return followed.code;
 }
 
+static void end_dry_run(struct apply *a)
+{
+    if (a->result.is_changed) {
+        apply_say(a, "A dry run: nothing is written.\n");
+        return;
+    }
+    apply_say(a, "Nothing would change.\n");
+    if (!a->options.is_revert && apply_has_stuck_services(a)) {
+        apply_retry_versions(a);
+    }
+}
+
 /* r: the outcome of reading the wanted site. Returns the exit code. */
 static int run_steps(struct run *run, int r)
 {
@@ -270,8 +282,7 @@ static int run_steps(struct run *run, int r)
     } else if (run->verdict != GOES_ON) {
         code = EXIT_HOST_REFUSED;
     } else if (is_dry) {
-        apply_say(a, "%s\n",
-            a->result.is_changed ? "A dry run: nothing is written." : "Nothing would change.");
+        end_dry_run(a);
     } else {
         return follow(run);
     }

@@ -97,7 +97,7 @@ enum exit_code {
     X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
     X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
-        "delete the files of removed sections and services from the hosts")                        \
+        "remove the files of lost and switched-off sections [remove_files in site.conf]")          \
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \

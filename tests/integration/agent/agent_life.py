@@ -195,6 +195,11 @@ class Life(unittest.TestCase):
             until(10, "the record has the new name", lambda: b"vhosts" in self.records(h))
             h.client.call("/v3/kv/deleterange", {"key": b64("/sites/b")})
             until(10, "a renamed set removes its files", lambda: os.listdir(h.out) == ["foreign.conf"])
+            h.put("/sites/c", "three")
+            until(10, "the new file is there", lambda: "c.conf" in os.listdir(h.out))
+            h.write("conf/conf.d/sites.conf", conf.replace("[files sites]", "[files vhosts]").replace("{{.name}}", "new-{{.name}}"))
+            h.hup()
+            until(10, "a new dest takes the files along", lambda: sorted(os.listdir(h.out)) == ["foreign.conf", "new-c.conf"])
 
     def records(self, h):
         with open(os.path.join(h.state, "records"), "rb") as f:

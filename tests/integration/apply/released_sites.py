@@ -59,11 +59,11 @@ class ReleasedSites(FleetCase):
             self.first.copy(path, f"/srv/site/{path.relative_to(examples)}")
         self.first.run("mkdir -p /root/secrets/lb/certs;"
                        "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop -keyout - >/root/secrets/lb/certs/shop")
-        self.decree(f"put /lb/backends/web2 {self.hosts[1].address}:8080")
+        self.decree(f"put /lb/backends/web1 {self.first.address}:8080")
         self.decree("group add lb web1")
         wait(self.first, """decree get _decree/hosts/web1 | grep '"groups":[^]]*"lb"'""")
         self.upgrade_and_change("--strict --secrets /root/secrets")
-        wait(self.first, "curl -fsS 127.0.0.1:8000 | grep 'hello from web2'")
+        wait(self.first, "curl -fsS 127.0.0.1:8000 | grep 'hello from web1'")
 
 
 if __name__ == "__main__":

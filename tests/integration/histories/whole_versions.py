@@ -43,6 +43,7 @@ class WholeVersions(unittest.TestCase):
             self.assertEqual(sum(old != new for old, new in zip(before, self.lab.files("app.seen"))), 1)
             self.assertEqual(self.lab.files(), ["v1 one"] * 2)
         self.set_allergic()
+        self.assertIn("would try again", self.lab.apply("--dry-run"))
         self.assertFalse(self.lab.report("--strict")["written"])
         self.assertEqual(self.lab.files(), ["v1 two"] * 2)
 
@@ -97,3 +98,15 @@ class WholeVersions(unittest.TestCase):
         lab.store.attempt("apply", str(lab.site), "--yes", "--prune", "--remove-files", "--write-first", "--no-plan")
         until(LIMIT_S, "the service has ended", lambda: all("has given its files up" in agent.log() for agent in lab.agents))
         self.assertEqual(lab.files(), ["v1 one", ""])
+
+    def test_a_tree_spares_the_files_of_other_trees_with_its_dest(self):
+        lab, tree = self.lab, f"[tree t]\ndest = {self.top}/etc\nsrc = "
+        for name in "stays", "kept", "wrong":
+            lab.write({f"web/conf.d/{name}.conf": tree + name, f"web/files/{name}/{name}": "1"})
+        lab.apply()
+        lab.write({"web/conf.d/kept.conf": None})
+        lab.apply("--prune")
+        lab.write({"web/conf.d/wrong.conf": tree + "wrong\nowner = no-such-user", "web/files/stays/stays": "2"})
+        lab.store.attempt("apply", str(lab.site), "--yes", "--write-first", "--no-plan")
+        until(LIMIT_S, "the tree has changed", lambda: read(self.a.dir, "etc/stays") == "2")
+        self.assertEqual([read(self.a.dir, f"etc/{name}") for name in ("kept", "wrong")], ["1"] * 2)

@@ -83,12 +83,19 @@ class Oracle:
                 if not self.has_service_for(site, path):
                     fate.add(self.seen.get(path))
             self.fates[path] |= fate
-        for path in self.written if self.n_steps and not rules.removes else ():  # the last version decides about a false `when`
-            if any(s.when and s.dest in (path, path.split("/")[0]) for s in site.sections.values()):
-                self.kept[path].add(self.seen.get(path))
+        if not rules.removes:
+            self.note_missed_keeping(site)
         self.site, self.keys, self.wanted = site, dict(keys), wanted
         self.n_steps += 1
         self.has_revert |= rules.target is not None
+
+    def note_missed_keeping(self, site):
+        """An absent host may still have a file when a version keeps its switched-off section, or moves it to another group."""
+        for s in self.site.sections.values() if self.site else ():
+            if s.when or site.groups.get(s.service) != self.site.groups[s.service] or s not in site.sections.values():
+                for path in self.written:
+                    if s.dest in (path, path.split("/")[0]):
+                        self.kept[path].add(self.seen.get(path))
 
     def has_service_for(self, site, path):
         return path in self.wanted or set(self.groups) <= set(site.groups.values()) and self.groups

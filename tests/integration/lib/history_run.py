@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import signal
+import subprocess
 import time
 
 from cluster import end_process, until
@@ -63,9 +64,9 @@ class Run:
             is_edited = any(files.get(path) in host.oracle.edits[path] for path in host.oracle.wanted)
             state = host.absence or ("edited" if is_edited else "ok")
             if state != "stopped" and row.get("state") != state:
-                yield f"{host.name} is {state}, and reports {row}"
+                yield f"{host.name} is {state}, and reports {row.get('state')}: {row.get('reason')}"
             if not host.absence and host.oracle.wanted and str(row.get("site_version")) != str(self.versions[-1][0]):
-                yield f"{host.name} has version {self.versions[-1][0]}, and reports {row}"
+                yield f"{host.name} has version {self.versions[-1][0]}, and reports {row.get('site_version')}"
 
     def faults(self):
         reports = list(self.untrue_reports())
@@ -124,7 +125,7 @@ class Run:
         host, site = self.host(name, None), self.site.edited(edits)
         self.write(site)
         goal, before = host.agent.log().count("\n") + int(n_lines), self.lab.versions()
-        process = self.lab.start_apply("--yes", "--prune")
+        process = self.lab.start_apply("--yes", "--prune", stderr=subprocess.DEVNULL)
         until(LIMIT_S, "the agent works", lambda: host.agent.log().count("\n") >= goal or process.poll() is not None, 0.002)
         end_process(host.agent.process, signal.SIGKILL)
         host.start()
@@ -241,6 +242,7 @@ class Run:
         self.hosts["new"] = Host(self.lab, "new", HOSTS["h1"])
         self.hosts["new"].oracle.follow(self.site, self.keys, self.rules)
         self.check()
-        expect(self.stale_keys)
+        if not any(step.startswith("regroup") for step in self.done):  # such a host stays in its old cohorts for a minute
+            expect(self.stale_keys)
         for name in self.hosts:
             self.stop(name)

@@ -123,6 +123,8 @@ TEST(path_work, a_revert_gives_a_kept_file_as_it_was_then)
     expect(without_path("back 6\nfile /etc/x"), r, "removes, -");
     expect(without_path("kept 11 /etc/x\nback 12"), r, "keeps, -");
     expect(without_path("kept 11 /etc/x\nback 2"), r, "removes, -");
+    r.state = PATH_KEPT; /* the command of 0.4.0 drops the line `back` */
+    expect(without_path("file /etc/x"), r, "-, -");
 }
 
 TEST_MAIN(UNIT(path_work, a_file_stays_unless_the_last_line_gives_it_up),
