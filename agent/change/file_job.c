@@ -60,7 +60,7 @@ static enum staged_as judge(struct file_job *job, int outcome)
 static struct staged describe(const struct change *c)
 {
     struct staged s = {.is_first = c->is_first,
-        .is_owed = c->is_owed || unit_tasks_exist(c->dir->fd, c->s->name),
+        .needs_reload = c->is_owed || unit_tasks_exist(c->dir->fd, c->s->name),
         .was_taken = c->record.taken_ms != 0,
         .is_refused = c->is_refused,
         .has_refusal = c->record.refused != 0,

@@ -1,6 +1,6 @@
 /* An attempt takes staged files to their verdict. Pure, and a part of the cycle (cycle.h).
  *
- *     CHECKING -> SAMPLING -> PROBING -> SWAPPING -> RELOADING -> VERIFYING -> ACCEPTING
+ *     CHECKING -> SAMPLING -> BASELINE -> SWAPPING -> RELOADING -> VERIFYING -> ACCEPTING
  *        |                                               |         |  ^  |
  *        v                                               |         |  SETTLING
  *   CONTROLLING                                          v         v
@@ -25,7 +25,7 @@ enum attempt_state {
     ATTEMPT_CLAIMING,    /* the checks have ended before the answer to the claim */
     ATTEMPT_CONTROLLING, /* a failed check runs again, with the present files */
     ATTEMPT_SAMPLING,    /* does the announced instance pass before the swap? */
-    ATTEMPT_PROBING,     /* does verify pass before the swap? */
+    ATTEMPT_BASELINE,    /* does verify pass before the swap? */
     ATTEMPT_READY,       /* all services of a proposal end these tests before any of them swaps */
     ATTEMPT_SWAPPING,
     ATTEMPT_DRAINING,
@@ -55,8 +55,8 @@ enum attempt_end {
 enum health {
     HEALTH_UNKNOWN, /* nobody has asked, or the service is down by itself */
     HEALTH_UP,
-    HEALTH_FALLEN, /* down since a change that is still held */
-    HEALTH_DEAF,   /* up before and after, but it takes no files */
+    HEALTH_FALLEN,        /* down since a change that is still held */
+    HEALTH_CANNOT_RELOAD, /* up before and after, but it takes no files */
 };
 
 /* A canary stages and checks its files while the store decides about its turn. */
@@ -66,13 +66,13 @@ enum live_files { FILES_PRESENT, FILES_NEW, FILES_BACK };
 
 enum stop { STOP_NONE, STOP_ASKED, STOP_ABANDONS };
 
-/* How the program has taken the last files of which it was told. */
-enum told {
-    TOLD_NOTHING,
-    TOLD_WORKS,
-    TOLD_STOPPED, /* its unit does not run */
-    TOLD_DEAF,    /* the reload fails, but verify passes */
-    TOLD_FAILS,
+/* The result of the last reload, together with its verify. */
+enum last_reload {
+    LAST_RELOAD_NONE,
+    LAST_RELOAD_OK,
+    LAST_RELOAD_SKIPPED, /* its unit does not run */
+    LAST_RELOAD_FAILED,  /* the reload fails, but verify passes */
+    LAST_RELOAD_DOWN,
 };
 
 /* systemd refuses the sixth start of a unit within 10 s. So a change waits when four restarts have
@@ -85,10 +85,10 @@ struct attempt_memory {
     uint64_t check_took_ms;
     uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
     size_t n_reloads;
-    enum told told;         /* since cycle_resume */
-    bool was_turn_cut;      /* the owed reload has run, but the old process may still answer */
-    bool is_broken;         /* the host cannot judge a change */
-    struct finding unsound; /* why, if a control has said so */
+    enum last_reload last_reload; /* since cycle_resume */
+    bool was_turn_cut; /* the pending reload has run, but the old process may still answer */
+    bool is_broken;    /* the host cannot judge a change */
+    struct finding why_broken; /* why, if a control has said so */
 };
 
 /* Begin with {0}. The cycle sets the first block, and only reads the rest. */
@@ -112,7 +112,7 @@ struct attempt {
 
     enum live_files files;
     enum health health;
-    bool is_told;        /* a reload has begun */
+    bool has_reloaded;   /* a reload has begun */
     bool is_unproven;    /* the unit is stopped, and has not read the live files */
     bool stays_down;     /* the previous files are back, and fail too */
     bool asks_former;    /* the new verify cannot judge the previous files */

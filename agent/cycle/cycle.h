@@ -91,7 +91,7 @@ struct cycle {
     struct cycle_status status;
     struct cycle_aside aside;
 
-    /* For NOTICE_TELL and NOTICE_REST. */
+    /* For NOTICE_VERDICT and NOTICE_REST. */
     struct rollout_verdict verdict;
     bool has_files, has_values;
 };

@@ -113,7 +113,7 @@ enum staged_as {
 struct staged {
     enum staged_as as;
     bool is_first;     /* the service lacks all its files */
-    bool is_owed;      /* it has not been told of its present files */
+    bool needs_reload; /* its program has not loaded the present files */
     bool was_taken;    /* it has taken files at some time */
     bool is_refused;   /* it has refused these files */
     bool has_refusal;  /* it has refused these or other files, and taken none since */
@@ -177,7 +177,7 @@ enum cycle_notice {
     NOTICE_SAVE = 1 << 4,      /* the kept values have changed */
     NOTICE_KEEP = 1 << 5,      /* the templates in use are now those of the kept values */
     NOTICE_CURRENT = 1 << 6,   /* the files have all newest values */
-    NOTICE_TELL = 1 << 7,      /* rollout_tell */
+    NOTICE_VERDICT = 1 << 7,   /* rollout_tell */
     NOTICE_REST = 1 << 8,      /* rollout_rest */
     NOTICE_RELEASE = 1 << 9,   /* free the rendered files */
     NOTICE_BEGIN = 1 << 10,    /* take the newest definition; rollout_begin */

@@ -12,7 +12,7 @@ void cycle_deinit(struct cycle *c)
     cycle_release_round(c);
     cycle_take_back(c);
     cycle_values_deinit(&c->values);
-    finding_clear(&c->memory.unsound);
+    finding_clear(&c->memory.why_broken);
     monitor_deinit(&c->monitor);
     finding_clear(&c->status.whole);
     finding_clear(&c->status.local);
@@ -91,7 +91,7 @@ void cycle_resume(struct cycle *c)
 {
     c->halt = HALT_NONE;
     c->values.to_try = c->values.tried = 0;
-    c->memory.told = TOLD_NOTHING;
+    c->memory.last_reload = LAST_RELOAD_NONE;
 }
 
 void cycle_put_aside(struct cycle *c)

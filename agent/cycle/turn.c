@@ -19,16 +19,16 @@ static unsigned note_health(struct cycle *c, const struct finding *outcome)
      * counts as healthy, until the next control. */
     bool is_tested = a->check.has_failed ? a->turn == TURN_GIVEN
                                          : a->files != FILES_PRESENT ||
-            (state == SERVICE_OK && (a->staged.is_owed || c->round.omits == 0));
+            (state == SERVICE_OK && (a->staged.needs_reload || c->round.omits == 0));
 
     if (!is_broken && !is_tested) {
         return 0;
     }
     c->memory.is_broken = is_broken;
     if (is_broken && state != SERVICE_OK && !a->stays_down) {
-        finding_set(&c->memory.unsound, SERVICE_BROKEN, &outcome->reason);
+        finding_set(&c->memory.why_broken, SERVICE_BROKEN, &outcome->reason);
     } else {
-        finding_clear(&c->memory.unsound);
+        finding_clear(&c->memory.why_broken);
     }
     return NOTICE_HEALTH;
 }
@@ -52,10 +52,10 @@ static struct rollout_verdict verdict_of(
     const struct attempt *a = &c->attempt;
     struct rollout_verdict v = {.change = c->round.change};
 
-    if (outcome->state == SERVICE_OK && (a->files != FILES_PRESENT || a->staged.is_owed) &&
+    if (outcome->state == SERVICE_OK && (a->files != FILES_PRESENT || a->staged.needs_reload) &&
         !a->is_unproven) {
         v.outcome = ROLLOUT_TAKEN;
-    } else if (a->health == HEALTH_DEAF && !a->staged.is_owed) {
+    } else if (a->health == HEALTH_CANNOT_RELOAD && !a->staged.needs_reload) {
         v.outcome = ROLLOUT_UNSURE;
     } else if (is_refusal(outcome->state) && (!a->staged.is_first || a->health == HEALTH_UP)) {
         _cleanup_free_ char *sentence = reason_sentence(&outcome->reason, f->host);
@@ -115,7 +115,7 @@ unsigned turn_end(struct cycle *c, const struct cycle_facts *f, const struct fin
     }
     if (c->attempt.turn == TURN_GIVEN && f->has_rollout) {
         c->verdict = verdict_of(c, f, outcome);
-        notices |= NOTICE_TELL;
+        notices |= NOTICE_VERDICT;
     }
     if (has_files && r->past == NULL) {
         v->wish.change.n_keys = 0;

@@ -59,7 +59,7 @@ static void tell_rollout(struct runner *r, unsigned notices)
     if ((notices & NOTICE_HEALTH) != 0) {
         rollout_set_broken(r->rollout, c->memory.is_broken);
     }
-    if ((notices & NOTICE_TELL) != 0) {
+    if ((notices & NOTICE_VERDICT) != 0) {
         rollout_tell(r->rollout, &c->verdict, c->has_files);
     }
     if ((notices & NOTICE_REST) != 0) {

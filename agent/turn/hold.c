@@ -95,12 +95,12 @@ static void watch(struct hold *h, const struct hold_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
 
-    if (h->cycle->memory.told == TOLD_STOPPED) {
+    if (h->cycle->memory.last_reload == LAST_RELOAD_SKIPPED) {
         return;
     }
     h->must_settle = true;
     /* Without a reload, the judge still knows earlier crashes. */
-    h->is_canary = h->is_canary && h->cycle->memory.told != TOLD_NOTHING;
+    h->is_canary = h->is_canary && h->cycle->memory.last_reload != LAST_RELOAD_NONE;
     monitor_watch(
         m, f->signs.now_ms, BASELINE_PASSES, needs_instance(h) ? BASELINE_PASSES : BASELINE_FAILS);
     monitor_judge(m, &f->signs, h->is_canary ? JUDGE_CRASHES_OF_CANARY : JUDGE_CRASHES);
@@ -182,17 +182,17 @@ static enum hold_work step_restored(struct hold *h, const struct hold_facts *f)
     if (f->slowest < HOLD_RESTORED) {
         return HOLD_WAIT;
     }
-    h->cycle->memory.told = TOLD_NOTHING;
+    h->cycle->memory.last_reload = LAST_RELOAD_NONE;
     return move(h, HOLD_REFRESHING, f->has_moved ? HOLD_REFRESH : HOLD_GO_ON);
 }
 
 static enum hold_work conclude_rollback(struct hold *h)
 {
-    switch (h->cycle->memory.told) {
-    case TOLD_DEAF:
+    switch (h->cycle->memory.last_reload) {
+    case LAST_RELOAD_FAILED:
         h->aftermath = "the reload with the previous files fails too";
         return move(h, HOLD_ENDED, HOLD_GO_ON);
-    case TOLD_FAILS:
+    case LAST_RELOAD_DOWN:
         h->aftermath = h->was_up ? "the service is still down with its previous files: start it"
                                  : "the service fails with its previous files too";
         return move(h, HOLD_ENDED, HOLD_GO_ON);
@@ -211,7 +211,7 @@ static enum hold_work go_to_end(struct hold *h, const struct hold_facts *f)
     case HOLD_RESTORED:
         return step_restored(h, f);
     case HOLD_REFRESHING:
-        if (h->cycle->memory.told != TOLD_NOTHING) {
+        if (h->cycle->memory.last_reload != LAST_RELOAD_NONE) {
             return conclude_rollback(h);
         }
         return f->slowest < HOLD_REFRESHING ? HOLD_WAIT : move(h, HOLD_RELOADING, HOLD_RELOAD);

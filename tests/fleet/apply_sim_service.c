@@ -97,7 +97,7 @@ static struct staged stage(struct sim_service *s)
         .as = wanted->is_new == s->files.is_new && wanted->backend == s->files.backend
             ? STAGED_SAME
             : STAGED_READY,
-        .is_owed = s->is_owed,
+        .needs_reload = s->is_owed,
         .was_taken = true};
 }
 

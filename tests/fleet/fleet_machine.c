@@ -197,7 +197,7 @@ static struct staged stage(struct host *h)
         exchange(m);
     }
     m->hidden = h->wanted;
-    s.is_owed = m->is_owed;
+    s.needs_reload = m->is_owed;
     s.is_first = m->live.template == 0;
     s.revision = m->kept != NULL ? m->kept->version.revision : 0;
     s.is_refused = !h->work.retries_refused && files_equal(&m->refused, &h->wanted);

@@ -72,7 +72,7 @@ void turns_heed(struct world *w, struct host *h, unsigned notices)
     if ((notices & NOTICE_HEALTH) != 0) {
         t->rules.is_broken = c->memory.is_broken;
     }
-    if ((notices & NOTICE_TELL) != 0) {
+    if ((notices & NOTICE_VERDICT) != 0) {
         trace(w, "h%u tells outcome %d", h->number, c->verdict.outcome);
         rollout_host_tell(&t->rules, &c->verdict, c->has_files);
         t->verdict_at_ms = w->now_ms;
@@ -90,7 +90,7 @@ void turns_heed(struct world *w, struct host *h, unsigned notices)
     if ((notices & NOTICE_BEGIN) != 0) {
         begin(t);
     }
-    if ((notices & (NOTICE_TELL | NOTICE_REST | NOTICE_ASK | NOTICE_NUDGE)) != 0) {
+    if ((notices & (NOTICE_VERDICT | NOTICE_REST | NOTICE_ASK | NOTICE_NUDGE)) != 0) {
         turns_wake(w, h);
     }
 }

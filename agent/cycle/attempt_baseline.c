@@ -1,0 +1,113 @@
+/* The second phase finds the baseline: does the service work before the swap? A host that fails
+ * already cannot judge a change. In an apply, the policy brings the answer. */
+#include "attempt_phases.h"
+
+/* Without a turn, verify may hang on the dead backend that the change removes. */
+enum { LOCAL_BASELINE_MS = 700 };
+
+uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s)
+{
+    return s->a->turn == TURN_GIVEN
+        ? attempt_verify_timeout_ms(s)
+        : MIN(attempt_verify_timeout_ms(s), (uint64_t)LOCAL_BASELINE_MS);
+}
+
+void attempt_swap(const struct attempt_step *s)
+{
+    if (s->facts->policy.waits_before_swap) {
+        attempt_move(s, ATTEMPT_READY, WORK_NONE);
+    } else {
+        attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+    }
+}
+
+static void swap_with_health(const struct attempt_step *s, bool is_up)
+{
+    struct attempt *a = s->a;
+
+    s->memory->is_broken = !is_up;
+    s->action->notices |= NOTICE_HEALTH;
+    if (is_up ? a->role == ROLE_UNJUDGED : a->role == ROLE_CANARY && !a->is_unstarted) {
+        attempt_finish(s, END_AGAIN); /* the turn was given to a host with the other health */
+        return;
+    }
+    /* Without a test, "up" is a guess. It counts only if other hosts wait, or just after another
+     * cycle: a wrong guess then holds a good change, and the opposite guess would hand a deadly
+     * change to the next host. */
+    if (is_up &&
+        (attempt_has_verify(s) || a->needs_instance || s->facts->is_awaited ||
+            (a->role == ROLE_CANARY && a->follows_cycle))) {
+        a->health = HEALTH_UP;
+    } else if (a->role == ROLE_REFUSER) {
+        a->health = HEALTH_FALLEN;
+    }
+    attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+}
+
+/* A canary has not been seen down. A reload is pending only if a restart has cut its turn, and a
+ * test may then fail because of its own change. */
+static bool is_turn_cut(const struct attempt *a)
+{
+    return a->staged.needs_reload && a->role == ROLE_CANARY && a->staged.was_taken;
+}
+
+/* A failed instance then says nothing about the present files. */
+bool attempt_runs_untested_files(const struct attempt_step *s)
+{
+    if (s->a->role == ROLE_REFUSER) {
+        return s->a->staged.needs_reload;
+    }
+    return is_turn_cut(s->a) || (s->a->role == ROLE_CANARY && s->memory->was_turn_cut);
+}
+
+static bool needs_baseline(const struct attempt_step *s)
+{
+    return s->facts->has_rollout && (!s->a->is_unstarted || s->facts->has_verify);
+}
+
+void attempt_find_baseline(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    if (!needs_baseline(s)) {
+        attempt_swap(s);
+    } else if (attempt_has_verify(s)) {
+        attempt_start_test(s, ATTEMPT_BASELINE, attempt_baseline_timeout_ms(s));
+    } else {
+        swap_with_health(s, !a->staged.needs_reload || is_turn_cut(a));
+    }
+}
+
+/* After a failed baseline. A follower needs no guess: its canary has proven the new verify. */
+static bool needs_former(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    return (s->facts->has_former || a->staged.lacks_stamp) && !a->is_unstarted &&
+        (s->facts->former_verify_timeout_ms != 0 || a->turn != TURN_GIVEN ||
+            a->role != ROLE_FOLLOWER);
+}
+
+void attempt_after_baseline(const struct attempt_step *s)
+{
+    struct attempt *a = s->a;
+    const struct cycle_event *e = s->event;
+
+    if (!a->asks_former && !e->ok && needs_former(s)) {
+        a->asks_former = true;
+        attempt_find_baseline(s);
+        return;
+    }
+    s->action->notices |= a->asks_former ? 0 : NOTICE_NO_FORMER;
+    if (e->command.timed_out && a->turn != TURN_GIVEN) {
+        attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+        return;
+    }
+    if (e->ok) {
+        finding_clear(&s->memory->why_broken);
+    } else {
+        finding_setf(&s->memory->why_broken, SERVICE_BROKEN, &e->reason,
+            "verify fails with the present files: %s", e->reason.cause);
+    }
+    swap_with_health(s, e->ok && !e->command.found_stopped);
+}

@@ -1,0 +1,67 @@
+/* The phases of an attempt, from the last to the first. Each file calls only the files above it,
+ * and attempt_events.c calls them all. A function "after" a work takes its EVENT_DONE. */
+#ifndef DECREE_AGENT_ATTEMPT_PHASES_H
+#define DECREE_AGENT_ATTEMPT_PHASES_H
+
+#include "attempt.h"
+
+/* ---- attempt_moves.c ---- */
+
+void attempt_move(const struct attempt_step *s, enum attempt_state to, enum cycle_work work);
+void attempt_wait_in(const struct attempt_step *s, enum attempt_state state, uint64_t ms);
+void attempt_finish(const struct attempt_step *s, enum attempt_end how);
+void attempt_fail(const struct attempt_step *s, enum service_state state, const char *summary);
+bool attempt_has_files(const struct attempt *a);
+void attempt_keep_failure(const struct attempt_step *s, enum service_state state);
+void attempt_show_progress(
+    const struct attempt_step *s, enum service_state state, const char *text);
+bool attempt_uses_former(const struct attempt *a);
+bool attempt_has_verify(const struct attempt_step *s);
+uint64_t attempt_verify_timeout_ms(const struct attempt_step *s);
+void attempt_start_test(
+    const struct attempt_step *s, enum attempt_state state, uint64_t timeout_ms);
+bool attempt_only_follows_live_keys(const struct attempt *a);
+void attempt_reload(const struct attempt_step *s);
+
+/* ---- attempt_verdict.c ---- */
+
+bool attempt_blames_change(const struct attempt *a);
+void attempt_conclude_working(const struct attempt_step *s);
+void attempt_conclude_down(const struct attempt_step *s);
+void attempt_roll_back(const struct attempt_step *s);
+void attempt_conclude_failing(const struct attempt_step *s, bool is_judged);
+void attempt_after_refuse(const struct attempt_step *s);
+
+/* ---- attempt_verify.c ---- */
+
+bool attempt_fails_judge(const struct attempt_step *s, enum sign_id id);
+void attempt_stop_verifying(const struct attempt_step *s);
+void attempt_verify(const struct attempt_step *s);
+void attempt_after_verify(const struct attempt_step *s);
+
+/* ---- attempt_reload.c ---- */
+
+void attempt_after_reload(const struct attempt_step *s);
+void attempt_yield(const struct attempt_step *s);
+void attempt_prepare_reload(const struct attempt_step *s);
+void attempt_after_yield(const struct attempt_step *s);
+void attempt_report_long_reload(const struct attempt_step *s);
+
+/* ---- attempt_baseline.c ---- */
+
+uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s);
+void attempt_swap(const struct attempt_step *s);
+bool attempt_runs_untested_files(const struct attempt_step *s);
+void attempt_find_baseline(const struct attempt_step *s);
+void attempt_after_baseline(const struct attempt_step *s);
+
+/* ---- attempt_check.c ---- */
+
+void attempt_check(const struct attempt_step *s);
+void attempt_refuse_by_check(const struct attempt_step *s);
+void attempt_control_check(const struct attempt_step *s);
+void attempt_before_swap(const struct attempt_step *s);
+void attempt_after_check(const struct attempt_step *s);
+void attempt_review_check(const struct attempt_step *s);
+
+#endif

@@ -1,0 +1,132 @@
+/* The last phase: the new files stay, or are rolled back. How the service works with its previous
+ * files then tells a wrong change from a service that is down. */
+#include <inttypes.h>
+
+#include "attempt_phases.h"
+#include "log.h"
+
+bool attempt_blames_change(const struct attempt *a)
+{
+    return a->health == HEALTH_UP || a->health == HEALTH_FALLEN;
+}
+
+/* The service works with its previous files. But it may have been down, and have started only now.
+ */
+static bool is_proof(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    if (a->check.has_failed) {
+        return a->failure.state == SERVICE_CHECK_FAILED && !a->check.is_obsolete;
+    }
+    if (a->health == HEALTH_UP || s->facts->policy.is_single) {
+        return true;
+    }
+    return !a->staged.needs_reload && (a->staged.was_taken || !s->facts->has_reload);
+}
+
+static void refuse(const struct attempt_step *s, bool is_final, bool stays_down)
+{
+    attempt_move(s, ATTEMPT_REFUSING, WORK_REFUSE);
+    s->a->is_final = is_final;
+    s->action->refusal = is_final ? &s->a->failure.reason : NULL;
+    s->action->stays_down = s->a->stays_down = stays_down;
+}
+
+void attempt_conclude_working(const struct attempt_step *s)
+{
+    if (!s->a->check.has_failed) {
+        s->memory->last_reload = s->a->is_unproven ? LAST_RELOAD_SKIPPED : LAST_RELOAD_OK;
+    }
+    if (s->a->files == FILES_BACK) {
+        refuse(s, is_proof(s), false);
+    } else if (attempt_has_files(s->a)) {
+        attempt_move(s, ATTEMPT_ACCEPTING, WORK_ACCEPT);
+    } else {
+        attempt_finish(s, END_TAKEN);
+    }
+}
+
+/* The previous files fail as well. They stay if the change is to blame, so that the service can be
+ * started. A service that was dead already has not judged the new files. */
+void attempt_conclude_down(const struct attempt_step *s)
+{
+    struct attempt *a = s->a;
+
+    s->memory->last_reload =
+        a->health == HEALTH_CANNOT_RELOAD ? LAST_RELOAD_FAILED : LAST_RELOAD_DOWN;
+    if (!attempt_has_files(a)) {
+        attempt_finish(s, END_REFUSED);
+    } else if (attempt_blames_change(a)) {
+        finding_setf(&a->failure, a->failure.state, &a->failure.reason,
+            "the service went down with %s change. Correct or revert the keys, then start it on "
+            "that "
+            "host and reload the agent (%s)",
+            a->health == HEALTH_UP ? "this" : "an earlier", a->failure.reason.cause);
+        refuse(s, a->health == HEALTH_UP, true);
+    } else if (a->health == HEALTH_CANNOT_RELOAD && !a->staged.needs_reload &&
+        s->facts->is_awaited) {
+        refuse(s, false, true); /* the next canary decides */
+    } else {
+        attempt_move(s, ATTEMPT_REAPPLYING, WORK_REAPPLY);
+    }
+}
+
+void attempt_roll_back(const struct attempt_step *s)
+{
+    const struct finding *f = &s->a->failure;
+    _cleanup_free_ char *sentence = reason_sentence(&f->reason, NULL);
+
+    log_warn("%s, putting the previous files back: %s service=%s rev=%" PRId64,
+        f->state == SERVICE_CHECK_FAILED        ? "the check refused the new files"
+            : f->state == SERVICE_RELOAD_FAILED ? "the reload failed"
+                                                : "the verification failed",
+        sentence, s->facts->service, s->revision);
+    attempt_move(s, ATTEMPT_RESTORING, WORK_RESTORE);
+}
+
+/* is_judged: false if a reload did not end by itself. This says nothing about the files, but it may
+ * hang on the next host too. */
+void attempt_conclude_failing(const struct attempt_step *s, bool is_judged)
+{
+    const struct attempt *a = s->a;
+    /* A service cannot start without its first files, so they stay. */
+    bool has_previous = !a->staged.is_first || attempt_blames_change(a);
+
+    if (a->files == FILES_BACK || !attempt_has_files(a)) {
+        attempt_conclude_down(s);
+    } else if (a->files == FILES_PRESENT) {
+        attempt_fail(s, SERVICE_DOWN, "the service has still not taken its files");
+    } else if (s->facts->policy.leaves_failure) {
+        attempt_finish(s, END_REFUSED);
+    } else if (has_previous && (is_judged || attempt_blames_change(a))) {
+        attempt_roll_back(s);
+    } else {
+        attempt_move(s, ATTEMPT_REAPPLYING, WORK_KEEP);
+    }
+}
+
+void attempt_after_refuse(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    if (a->is_final) {
+        log_warn("%s, and the new ones are not tried again before something changes service=%s "
+                 "rev=%" PRId64,
+            a->stays_down
+                ? "the service went down with the change: start it. Its previous files are back"
+                : "the service works with its previous files again",
+            s->facts->service, s->revision);
+        attempt_finish(s, END_REFUSED);
+    } else if (a->stays_down || a->failure.state == SERVICE_BROKEN) {
+        attempt_fail(s, a->stays_down ? SERVICE_DOWN : SERVICE_BROKEN,
+            "cannot judge the new files, kept the previous ones");
+    } else {
+        if (a->has_reloaded) {
+            log_info("the service may only just have started, so the new files are tried once more "
+                     "service=%s rev=%" PRId64,
+                s->facts->service, s->revision);
+        }
+        attempt_finish(s, END_AGAIN);
+    }
+}

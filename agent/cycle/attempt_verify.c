@@ -1,0 +1,169 @@
+/* The fourth phase: does the service work with the live files?
+ *
+ * A reload often returns while the old process still answers, so the first success of verify proves
+ * nothing. The previous files stay at hand until a second success. */
+#include "attempt_phases.h"
+
+/* Between two tries of verify. nginx needs some milliseconds to change over. */
+static const struct backoff verify_pauses = {10, 250};
+
+/* Live keys are not to blame for an old trouble, and must not be kept out by it. A version that is
+ * given to a broken host has its excuse from the coordinator. */
+static unsigned crashes_max(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+    const struct attempt_policy *policy = &s->facts->policy;
+
+    if (a->is_live_only || s->facts->is_retired) {
+        return 0;
+    }
+    if (a->was_crashing && !policy->knows_health) {
+        return 0;
+    }
+    if (a->files != FILES_BACK && (policy->is_canary || a->role == ROLE_CANARY)) {
+        return JUDGE_CRASHES_OF_CANARY;
+    }
+    return JUDGE_CRASHES;
+}
+
+/* Asks the judge about crashes, and about this sign unless it is SIGNS. Returns whether the live
+ * files have failed, and the attempt has moved on. */
+bool attempt_fails_judge(const struct attempt_step *s, enum sign_id id)
+{
+    struct attempt *a = s->a;
+    struct judge_question q = {.occasion = OCCASION_CHANGE,
+        .now_ms = s->facts->now_ms,
+        .timeout_ms = s->event->command.is_final ? 0 : attempt_verify_timeout_ms(s),
+        .excuses_flaps = a->is_live_only,
+        .crashes = crashes_max(s)};
+
+    if (id != SIGNS) {
+        q.heeds[id] = true;
+    }
+    if (!judge_finds_failure(&s->monitor->judge, &q, a->files != FILES_BACK ? &a->failure : NULL)) {
+        return false;
+    }
+    attempt_conclude_failing(s, true);
+    return true;
+}
+
+/* A stop cuts the verification short. Files that have failed so far do not stay live, and no host
+ * follows a canary without its second verify. */
+void attempt_stop_verifying(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    if (a->health == HEALTH_UP && a->verify.n_failed > 0 && a->files == FILES_NEW) {
+        attempt_roll_back(s);
+    } else if (a->verify.is_second && a->verify.n_failed == 0 && !s->facts->is_awaited) {
+        attempt_conclude_working(s);
+    } else {
+        attempt_finish(s, END_STOPPED);
+    }
+}
+
+static void after_success(const struct attempt_step *s)
+{
+    struct attempt *a = s->a;
+    bool is_tested = attempt_has_verify(s) || a->needs_instance;
+    bool is_long = s->facts->settle_ms != 0 && a->turn == TURN_GIVEN && s->facts->is_awaited;
+    uint64_t ms = is_long               ? s->facts->settle_ms
+        : is_tested && !a->is_live_only ? s->facts->second_verify_ms
+                                        : 0;
+
+    s->action->notices |= NOTICE_UNDRAIN;
+    if (ms == 0 || a->verify.is_second || a->files == FILES_BACK || a->is_unproven ||
+        (a->stop != STOP_NONE && !is_tested)) {
+        attempt_conclude_working(s);
+        return;
+    }
+    a->verify.is_second = true;
+    a->verify.run_began_ms = a->verify.n_failed = 0;
+    if (a->stop != STOP_NONE) {
+        attempt_stop_verifying(s);
+        return;
+    }
+    attempt_wait_in(s, ATTEMPT_SETTLING, ms);
+    if (is_long) { /* a report of each short wait would double the writes of a fleet */
+        attempt_show_progress(s, SERVICE_RELOADING, "the change settles on this host");
+    }
+}
+
+static bool may_reload_again(const struct attempt_step *s)
+{
+    if (s->event->command.is_proven || s->facts->policy.is_restart) {
+        return false;
+    }
+    return s->a->has_reloaded && !s->a->verify.is_second;
+}
+
+/* A service may need a moment until it answers, so verify is repeated until the judge gives up. */
+void attempt_verify(const struct attempt_step *s)
+{
+    struct attempt *a = s->a;
+
+    if (attempt_fails_judge(s, SIGNS)) {
+        return;
+    }
+    if (!attempt_has_verify(s) && !a->needs_instance) {
+        after_success(s);
+        return;
+    }
+    if (a->verify.run_began_ms == 0) {
+        a->verify.n_failed = 0;
+        a->verify.reload_again_ms =
+            may_reload_again(s) ? s->facts->now_ms + attempt_verify_timeout_ms(s) / 2 : 0;
+    }
+    attempt_start_test(s, attempt_has_verify(s) ? ATTEMPT_VERIFYING : ATTEMPT_CONFIRMING,
+        attempt_verify_timeout_ms(s));
+}
+
+static void retry_verify(const struct attempt_step *s)
+{
+    struct attempt *a = s->a;
+    const bool is_due =
+        a->verify.reload_again_ms != 0 && s->facts->now_ms >= a->verify.reload_again_ms;
+
+    if (is_due && !s->event->command.timed_out) {
+        a->verify.reload_again_ms = 0;
+        attempt_reload(s); /* HAProxy misses a signal while it still handles the previous signal */
+        return;
+    }
+    if (a->verify.n_failed == 0 && a->files != FILES_BACK) { /* a stop may cut the retries short */
+        attempt_keep_failure(s, SERVICE_VERIFY_FAILED);
+    }
+    attempt_wait_in(
+        s, ATTEMPT_PAUSING, attempt_backoff_ms(s->memory, &verify_pauses, ++a->verify.n_failed));
+}
+
+void attempt_after_verify(const struct attempt_step *s)
+{
+    struct attempt *a = s->a;
+    const struct cycle_event *e = s->event;
+    const enum sign_id id = a->state == ATTEMPT_CONFIRMING ? SIGN_INSTANCE : SIGN_VERIFY;
+    /* A program that rejects its files may exit with 0. Its unit then looks stopped on purpose. */
+    const bool ok = e->ok && !(e->command.found_stopped && attempt_blames_change(a));
+
+    if (!ok && a->stop != STOP_NONE) { /* the stop has ended this run */
+        attempt_stop_verifying(s);
+        return;
+    }
+    monitor_take_run_of_change(s->monitor, id,
+        (struct sign_run){ok, e->command.timed_out, a->verify.run_began_ms, s->facts->now_ms},
+        &e->reason);
+    if (attempt_fails_judge(s, id)) {
+        return;
+    }
+    if (!ok) {
+        retry_verify(s);
+        return;
+    }
+    a->is_unproven = a->is_unproven || e->command.found_stopped;
+    if (a->state == ATTEMPT_CONFIRMING || !a->needs_instance) {
+        after_success(s);
+    } else if (a->stop != STOP_NONE) {
+        attempt_stop_verifying(s);
+    } else {
+        attempt_start_test(s, ATTEMPT_CONFIRMING, attempt_verify_timeout_ms(s));
+    }
+}
