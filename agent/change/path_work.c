@@ -40,6 +40,20 @@ static const struct given_up_line *find_line(
     return NULL;
 }
 
+/* The last line of this kind whose dest covers the path; or NULL. */
+static const struct given_up_line *find_covering(
+    const struct given_up *list, enum given_up_kind kind, const struct path_record *r)
+{
+    for (size_t i = list->n; i-- > 0;) {
+        const struct given_up_line *line = &list->lines[i];
+
+        if (line->kind == kind && concerns(line, r) && pattern_matches(line->dest, r->path)) {
+            return line;
+        }
+    }
+    return NULL;
+}
+
 bool path_was_kept(const struct wanted_paths *wanted, const struct path_record *r)
 {
     for (size_t i = 0; wanted != NULL && i < wanted->given_up.n; i++) {
@@ -271,10 +285,10 @@ static const struct given_up_line *find_line_in_tree(
     if (line != NULL && line->kind != GIVEN_UP_MOVED) {
         return line;
     }
-    if (r->past.was_removed || given_up_find(list, GIVEN_UP_EXCEPT, r->path) != NULL) {
+    if (r->past.was_removed || find_covering(list, GIVEN_UP_EXCEPT, r) != NULL) {
         return NULL;
     }
-    return given_up_find(list, GIVEN_UP_FILE, r->path);
+    return find_covering(list, GIVEN_UP_FILE, r);
 }
 
 static struct path_work leave_set(
