@@ -2,7 +2,7 @@ set(layers haproxy . units)
 
 decree_library(hooks
     SOURCES argv.c calendar.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
-        unit_properties.c
+        unit_kind.c unit_properties.c
         master.c master_log.c reload_guard.c subprocess.c unit_bus.c
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c

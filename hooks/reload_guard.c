@@ -17,16 +17,16 @@
 #include "file.h"
 #include "master_log.h"
 #include "subprocess.h"
-#include "unit_bus.h"
-#include "unit_command.h"
+#include "unit_kind.h"
 
 #define VERDICT_LINE "\ndecree-reload "
 
 enum { NOT_STARTED = 127, PIDFILE_BYTES_MAX = 4096 };
 
 /* Each option has a value, and "--" ends them. */
-enum option { OPTION_PIDFILE, OPTION_UNIT, OPTION_SPARE, OPTION_RESET, OPTIONS };
-static const char *const option_names[OPTIONS] = {"--pidfile", "--unit", "--spare", "--reset"};
+enum option { OPTION_PIDFILE, OPTION_UNIT, OPTION_SPARE, OPTION_EXCUSE, OPTION_RESET, OPTIONS };
+static const char *const option_names[OPTIONS] = {
+    "--pidfile", "--unit", "--spare", "--excuse", "--reset"};
 static const char *const verdict_names[RELOAD_VERDICTS] = {
     "unproven", "proven", "started", "spared", "rejected"};
 
@@ -44,26 +44,28 @@ static void add_option(
     }
 }
 
-struct str_list reload_guard_words(const struct reload_guard *g, char *const *command)
+struct str_list reload_guard_words(const struct reload_guard *g, const struct unit_command *command)
 {
-    _cleanup_str_list_ struct str_list reloaded = {0}, told = {0};
+    _cleanup_str_list_ struct str_list reloaded = {0}, named = {0};
     struct str_list words = {0};
 
     if (sd_booted() > 0) {
-        unit_command_list_by_verb(command, UNIT_RELOADS, &reloaded);
-        unit_command_list_by_verb(command, UNIT_RELOADS | UNIT_RESTARTS | UNIT_STARTS, &told);
+        unit_command_list(command, UNIT_MAY_RELOAD, &reloaded);
+        unit_command_list(command, UNIT_GETS_JOB, &named);
     }
     if (g->pidfile != NULL) {
         add_option(&words, OPTION_PIDFILE, &g->pidfile, 1);
     } else {
         add_option(&words, OPTION_UNIT, reloaded.items, reloaded.n);
     }
-    if (g->spares_stopped) {
-        add_option(&words, OPTION_SPARE, told.items, told.n);
+    if (g->spares_stopped && command->leaves_stopped) {
+        add_option(&words, OPTION_EXCUSE, named.items, named.n);
+    } else if (g->spares_stopped && !command->does_more) {
+        add_option(&words, OPTION_SPARE, named.items, named.n);
     }
     /* After a reset, `try-restart` would take a failed unit for a stopped unit. */
-    if (g->is_rollback && !unit_command_leaves_stopped(command)) {
-        add_option(&words, OPTION_RESET, told.items, told.n);
+    if (g->is_rollback && !command->leaves_stopped) {
+        add_option(&words, OPTION_RESET, named.items, named.n);
     }
     if (words.n > 0) {
         LIST_ADD(words.items, words.n) = xstrdup("--");
@@ -236,27 +238,10 @@ static enum reload_verdict end_proof(const struct proof *p)
 
 /* ---- the helper ---- */
 
-/* Lasting connections make systemd kill a stopping proxy, and its unit then counts as failed. After
- * the timeout of a start, the unit has not been active. */
-static bool has_outlasted_stop(struct unit u)
-{
-    if (!unit_has(u, OF_SERVICE, "Result", "timeout")) {
-        return false;
-    }
-    return unit_number(u, OF_UNIT, "ActiveExitTimestampMonotonic", 't') >
-        unit_number(u, OF_UNIT, "InactiveExitTimestampMonotonic", 't');
-}
-
 static bool are_stopped(sd_bus *bus, const struct str_list *names)
 {
     for (size_t i = 0; i < names->n; i++) {
-        const struct unit u = {bus, names->items[i]};
-        const bool is_stopped = unit_is_stopped(u) || has_outlasted_stop(u);
-
-        if (!is_stopped || unit_is_oneshot(u)) {
-            return false;
-        }
-        if (unit_has(u, OF_UNIT, "LoadState", "not-found")) {
+        if (!unit_is_stopped_daemon((struct unit){bus, names->items[i]})) {
             return false;
         }
     }
@@ -287,12 +272,10 @@ static void run_command(char *const *command)
 }
 
 /* A script may do other work too. Its failure says nothing, since a stopped unit cannot reload. */
-static _noreturn_ void spare(char *const *command)
+static _noreturn_ void run_excused(char *const *command)
 {
-    if (unit_command_leaves_stopped(command)) {
-        (void)signal(SIGTERM, on_terminate);
-        (void)subprocess_run((const char *const *)command, NULL, NULL);
-    }
+    (void)signal(SIGTERM, on_terminate);
+    (void)subprocess_run((const char *const *)command, NULL, NULL);
     conclude(RELOAD_SPARED, "");
 }
 
@@ -321,7 +304,10 @@ void reload_guard_main(char *const *words)
 
     if (sd_booted() > 0 && manager_open(&bus) == 0) {
         if (are_stopped(bus, &options[OPTION_SPARE])) {
-            spare(command);
+            conclude(RELOAD_SPARED, "");
+        }
+        if (are_stopped(bus, &options[OPTION_EXCUSE])) {
+            run_excused(command);
         }
         for (size_t i = 0; i < options[OPTION_RESET].n; i++) {
             unit_reset_failed((struct unit){bus, options[OPTION_RESET].items[i]});

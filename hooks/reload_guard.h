@@ -5,13 +5,13 @@
 #define DECREE_HOOKS_RELOAD_GUARD_H
 
 #include "buf.h"
-#include "str_list.h"
+#include "unit_command.h"
 
 #define RELOAD_GUARD_WORD "guard-reload"
 
 struct reload_guard {
     const char *pidfile; /* of the master; NULL: it is the main process of a reloaded unit */
-    bool spares_stopped; /* the command does not run if all its units are stopped */
+    bool spares_stopped; /* a command that would only start stopped daemons does not run */
     bool is_rollback;    /* the start limit of its units is reset */
 };
 
@@ -25,7 +25,8 @@ enum reload_verdict {
 };
 
 /* The words between the agent's program and the command; none if there is nothing to guard. */
-struct str_list reload_guard_words(const struct reload_guard *g, char *const *command);
+struct str_list reload_guard_words(
+    const struct reload_guard *g, const struct unit_command *command);
 /* Cuts the verdict off the helper's output. *ret_cause explains a rejection, and has no secret. */
 enum reload_verdict reload_guard_take_verdict(struct bytes *output, struct bytes *ret_cause);
 /* "nginx" or "haproxy" if the command names this program, else NULL. command may be NULL. */

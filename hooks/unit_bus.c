@@ -10,7 +10,11 @@
 
 #include "buf.h"
 
-enum { STEADY_MS = 1000 }; /* most programs with a wrong file end sooner after their start */
+enum {
+    STEADY_MS = 1000, /* most programs with a wrong file end sooner after their start */
+    POLL_MS = 50,
+    REQUESTED_RESTARTS_MAX = 5,
+};
 
 /* ---- properties ---- */
 
@@ -62,6 +66,15 @@ uint64_t unit_number(struct unit u, const char *interface, const char *name, cha
     return wide + narrow;
 }
 
+sd_bus_message *unit_value(struct unit u, const char *interface, const char *name, const char *type)
+{
+    _cleanup_free_ char *path = path_of(u);
+    sd_bus_message *reply = NULL;
+
+    (void)sd_bus_get_property(u.bus, MANAGER_NAME, path, interface, name, NULL, &reply, type);
+    return reply;
+}
+
 /* ---- states ---- */
 
 bool unit_is_active(struct unit u)
@@ -82,25 +95,17 @@ bool unit_is_stopped(struct unit u)
     return strcmp(state, "inactive") == 0;
 }
 
-bool unit_is_oneshot(struct unit u)
+bool unit_is_missing(struct unit u)
 {
-    return unit_has(u, OF_SERVICE, "Type", "oneshot") &&
-        unit_number(u, OF_SERVICE, "RemainAfterExit", 'b') == 0;
+    return unit_has(u, OF_UNIT, "LoadState", "not-found");
 }
 
-/* TriggeredBy lacks a timer which systemd has not loaded. */
-bool unit_is_job(struct unit u)
+bool unit_is_busy(struct unit u)
 {
-    const char *kind = strrchr(u.name, '.');
-    _cleanup_free_ char *timer = xasprintf("%.*s.timer", (int)(kind - u.name), u.name);
-    _cleanup_str_list_ struct str_list triggers = unit_texts(u, OF_UNIT, "TriggeredBy");
+    _cleanup_message_ sd_bus_message *value = unit_value(u, OF_UNIT, "Job", "(uo)");
+    uint32_t job = 0;
 
-    for (size_t i = 0; i < triggers.n; i++) {
-        if (fnmatch("*.timer", triggers.items[i], 0) == 0) {
-            return true;
-        }
-    }
-    return unit_has((struct unit){u.bus, timer}, MANAGER_NAME ".Timer", "Unit", u.name);
+    return value != NULL && sd_bus_message_read(value, "(uo)", &job, NULL) > 0 && job != 0;
 }
 
 bool unit_is_masked(struct unit u)
@@ -131,7 +136,7 @@ uint64_t unit_active_since_us(struct unit u)
     return unit_number(u, OF_UNIT, "ActiveEnterTimestampMonotonic", 't');
 }
 
-bool unit_stays_active(struct unit u)
+static bool lasts_a_second(struct unit u)
 {
     const uint64_t since_us = unit_active_since_us(u);
     const uint64_t age_ms = (uv_hrtime() / 1000 - since_us) / 1000;
@@ -144,6 +149,33 @@ bool unit_stays_active(struct unit u)
         uv_sleep((unsigned)(STEADY_MS - age_ms));
     }
     return unit_is_active(u) && unit_active_since_us(u) == since_us;
+}
+
+static uint64_t count_automatic_restarts(struct unit u)
+{
+    return unit_number(u, OF_SERVICE, "NRestarts", 'u');
+}
+
+/* systemd passes the restart of a unit on to the units that require it. */
+bool unit_stays_active(struct unit u)
+{
+    const uint64_t n_restarts = count_automatic_restarts(u);
+
+    for (int i = 0; i < REQUESTED_RESTARTS_MAX; i++) {
+        if (lasts_a_second(u)) {
+            return true;
+        }
+        if (unit_has(u, OF_UNIT, "SubState", "auto-restart")) {
+            return false;
+        }
+        while (unit_is_busy(u) && count_automatic_restarts(u) <= n_restarts) {
+            uv_sleep(POLL_MS);
+        }
+        if (!unit_is_active(u) || count_automatic_restarts(u) > n_restarts) {
+            return false;
+        }
+    }
+    return false;
 }
 
 char *unit_describe_state(struct unit u)
@@ -189,10 +221,40 @@ int unit_enable(struct unit u, struct err *reterr)
     return rc >= 0 ? 0 : err_set(reterr, rc, "cannot enable %s: %s", u.name, error.message);
 }
 
+/* path: a removed link, such as /etc/systemd/system/sockets.target.wants/app.socket. */
+static void restore_link_of_other(struct unit u, const char *path)
+{
+    _cleanup_free_ char *directory = xstrdup(path);
+    const bool is_wanted = fnmatch("/*.wants/*", path, 0) == 0;
+    const char *name;
+
+    if (!is_wanted && fnmatch("/*.requires/*", path, 0) != 0) {
+        return;
+    }
+    name = strrchr(path, '/') + 1;
+    if (strcmp(name, u.name) == 0) {
+        return;
+    }
+    *strrchr(directory, '/') = '\0';
+    *strrchr(directory, '.') = '\0';
+    (void)sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
+        "AddDependencyUnitFiles", NULL, NULL, "asssbb", 1, name, strrchr(directory, '/') + 1,
+        is_wanted ? "Wants" : "Requires", false, false);
+}
+
 void unit_disable(struct unit u)
 {
-    (void)sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
-        "DisableUnitFiles", NULL, NULL, "asb", 1, u.name, false);
+    _cleanup_message_ sd_bus_message *changes = NULL;
+    const char *path;
+
+    if (sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "DisableUnitFiles",
+            NULL, &changes, "asb", 1, u.name, false) < 0) {
+        return;
+    }
+    (void)sd_bus_message_enter_container(changes, 'a', "(sss)");
+    while (sd_bus_message_read(changes, "(sss)", NULL, &path, NULL) > 0) {
+        restore_link_of_other(u, path);
+    }
 }
 
 /* ---- jobs ---- */

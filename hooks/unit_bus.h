@@ -23,19 +23,23 @@ bool unit_has(struct unit u, const char *interface, const char *name, const char
 struct str_list unit_texts(struct unit u, const char *interface, const char *name);
 /* type: D-Bus's letter for a boolean, or for a number of 32 or 64 bits. */
 uint64_t unit_number(struct unit u, const char *interface, const char *name, char type);
+/* The reply, ready to read a value of this type; NULL after an error. */
+sd_bus_message *unit_value(
+    struct unit u, const char *interface, const char *name, const char *type);
+#define _cleanup_message_ _cleanup_(sd_bus_message_unrefp)
 
 bool unit_is_active(struct unit u);
 /* It is inactive or on its way there, and has not failed. */
 bool unit_is_stopped(struct unit u);
-/* It does some work, and is then inactive again. */
-bool unit_is_oneshot(struct unit u);
-/* A timer starts it. */
-bool unit_is_job(struct unit u);
+bool unit_is_missing(struct unit u);
+/* systemd is about to start, stop or reload it. */
+bool unit_is_busy(struct unit u);
 bool unit_is_masked(struct unit u);
 /* The loaded units which match a pattern of fnmatch(3). */
 struct str_list unit_list_loaded(sd_bus *bus, const char *pattern);
 uint64_t unit_active_since_us(struct unit u);
-/* Waits until the unit has been active for a second, and returns false if it is not. */
+/* Waits until the unit has been active for a second, and returns false if it is not. After a
+ * requested restart, the second begins again. */
 bool unit_stays_active(struct unit u);
 /* "failed, result exit-code, status 1"; the caller's. */
 char *unit_describe_state(struct unit u);
@@ -45,8 +49,9 @@ _noreturn_ void unit_fail(struct unit u, const char *trouble);
 /* Also resets the counter of the start limit. */
 void unit_reset_failed(struct unit u);
 
-/* Makes or removes the links of [Install]. Returns 0, or -errno with a text. */
+/* Makes the links of [Install]. Returns 0, or -errno with a text. */
 int unit_enable(struct unit u, struct err *reterr);
+/* Removes them, but leaves the units of Also= enabled. */
 void unit_disable(struct unit u);
 
 struct unit_request {

@@ -4,80 +4,93 @@
 
 #include "argv.h"
 #include "buf.h"
+#include "replace.h"
+#include "unit_file.h"
 #include "unit_job.h"
 
 #define OPERATORS ";&|()`\n"
 #define BLANKS " \t'\""
 
-struct findings {
-    bool restarts;
-    bool names_service, may_start_service;
-    unsigned verbs; /* their units are listed */
-    struct str_list *units;
+static const struct verb {
+    const char *word;
+    enum unit_verb kind;
+    bool starts_stopped;
+} known_verbs[] = {
+    {"restart", UNIT_RESTARTS, true},
+    {"try-restart", UNIT_RESTARTS, false},
+    {"condrestart", UNIT_RESTARTS, false},
+    {"reload", UNIT_RELOADS, false},
+    {"force-reload", UNIT_RELOADS_OR_RESTARTS, true},
+    {"reload-or-restart", UNIT_RELOADS_OR_RESTARTS, true},
+    {"try-reload-or-restart", UNIT_RELOADS_OR_RESTARTS, false},
+    {"start", UNIT_STARTS, true},
+    {"kill", UNIT_USES, false},
+    {"is-active", UNIT_USES, false},
+    {"is-active-or-stopped", UNIT_USES, false},
+    {"status", UNIT_USES, false},
 };
 
-static unsigned verb_of(const char *word)
-{
-    static const char *const restarts[] = {"restart", "try-restart", "condrestart"};
-    static const char *const reloads[] = {
-        "reload", "force-reload", "reload-or-restart", "try-reload-or-restart"};
-    static const char *const uses[] = {"kill", "is-active", "is-active-or-stopped", "status"};
+struct reading {
+    struct unit_command found;
+    bool names_service, may_start_service;
+};
 
-    if (names_find(restarts, ARRAY_SIZE(restarts), word) >= 0) {
-        return UNIT_RESTARTS;
+static const struct verb *verb_of(const char *word)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(known_verbs); i++) {
+        if (strcmp(word, known_verbs[i].word) == 0) {
+            return &known_verbs[i];
+        }
     }
-    if (names_find(reloads, ARRAY_SIZE(reloads), word) >= 0) {
-        return UNIT_RELOADS;
-    }
-    if (strcmp(word, "start") == 0) {
-        return UNIT_STARTS;
-    }
-    return names_find(uses, ARRAY_SIZE(uses), word) >= 0 ? UNIT_USES : 0;
+    return NULL;
 }
 
-static bool may_start(const char *word)
+static void note_unit(struct reading *r, const struct verb *verb, const char *name)
 {
-    static const char *const starts[] = {"start", "restart", "reload-or-restart", "force-reload"};
-
-    return names_find(starts, ARRAY_SIZE(starts), word) >= 0;
-}
-
-static void note_unit(struct findings *f, const char *word, const char *name)
-{
-    const unsigned verb = verb_of(word);
     _cleanup_free_ char *unit = unit_job_full_name(name);
-    const char *kind = strrchr(unit, '.');
+    const bool is_service = unit_name_is(unit, ".service"), is_plain = unit_job_is_unit_name(name);
 
-    if (verb == UNIT_RESTARTS && strcmp(kind, ".timer") != 0) {
-        f->restarts = true;
+    if (verb->kind == UNIT_RESTARTS && !unit_name_is(unit, ".timer")) {
+        r->found.restarts = true;
     }
-    if (verb != 0 && strcmp(kind, ".service") == 0) {
-        f->names_service = true;
-        f->may_start_service = f->may_start_service || may_start(word);
+    if (is_service) {
+        r->names_service = true;
+        r->may_start_service = r->may_start_service || verb->starts_stopped;
     }
-    if ((verb & f->verbs) == 0) {
-        return;
+    if (!is_service || !is_plain || verb->kind == UNIT_USES) {
+        r->found.does_more = true;
     }
-    if (strcmp(kind, ".service") == 0 && unit_job_is_unit_name(name)) {
-        LIST_ADD(f->units->items, f->units->n) = TAKE_PTR(unit);
+    if (is_plain) {
+        LIST_ADD(r->found.uses, r->found.n) = (struct unit_use){TAKE_PTR(unit), verb->kind};
     }
 }
 
 /* The units follow the verb, up to a redirection or a comment. */
-static void read_systemctl(struct findings *f, char *const *words, size_t n)
+static void read_systemctl(struct reading *r, char *const *words, size_t n)
 {
-    const char *verb = "";
+    const struct verb *verb = NULL;
 
     for (size_t i = 0; i < n && strpbrk(words[i], "<>#") == NULL; i++) {
-        if (verb_of(verb) == 0) {
-            verb = words[i];
-        } else if (words[i][0] != '-') {
-            note_unit(f, verb, words[i]);
+        if (words[i][0] == '-' || strcmp(words[i], "daemon-reload") == 0) {
+            continue;
+        }
+        if (verb != NULL) {
+            note_unit(r, verb, words[i]);
+        } else {
+            verb = verb_of(words[i]);
+            r->found.does_more = r->found.does_more || verb == NULL;
         }
     }
 }
 
-static void read_simple_command(struct findings *f, char *text)
+static bool does_nothing_itself(const char *program)
+{
+    static const char *const words[] = {"sudo", "sh", "bash", "exec", "true"};
+
+    return program[0] == '-' || names_find(words, ARRAY_SIZE(words), program) >= 0;
+}
+
+static void read_simple_command(struct reading *r, char *text)
 {
     _cleanup_free_ char **words = NULL;
     char *rest = NULL;
@@ -89,60 +102,69 @@ static void read_simple_command(struct findings *f, char *text)
     for (size_t i = 0; i < n; i++) {
         const char *slash = strrchr(words[i], '/');
         const char *program = slash != NULL ? slash + 1 : words[i];
+        const struct verb *verb = i + 2 < n ? verb_of(words[i + 2]) : NULL;
 
         if (strcmp(program, "systemctl") == 0) {
-            read_systemctl(f, words + i + 1, n - i - 1);
+            read_systemctl(r, words + i + 1, n - i - 1);
             return;
         }
-        if (strcmp(program, "service") == 0 && i + 2 < n) {
-            note_unit(f, words[i + 2], words[i + 1]);
+        if (strcmp(program, "service") == 0 && verb != NULL) {
+            note_unit(r, verb, words[i + 1]);
+            return;
         }
+        r->found.does_more = r->found.does_more || !does_nothing_itself(program);
     }
 }
 
-static void read_command(struct findings *f, char *const *argv)
+static void read_script(struct reading *r, char *const *argv)
 {
-    struct strbuf line = {0};
-    _cleanup_free_ char *text = NULL;
+    _cleanup_strbuf_ struct strbuf line = {0};
+    _cleanup_free_ char *text = NULL, *without_reloads = NULL;
 
-    if (argv == NULL) {
-        return;
-    }
-    if (unit_job_is_named(argv[0]) && argv[1] != NULL) {
-        note_unit(f, strchr(argv[0], ':') + 1, argv[1]);
-        return;
-    }
     for (; *argv != NULL; argv++) {
         strbuf_printf(&line, "%s ", *argv);
     }
-    text = strbuf_take_cstr(&line);
+    text = text_replace(strbuf_cstr(&line), ">&", ">");
+    without_reloads = text_replace(text, "reload-or-restart", "");
+    r->found.may_use_start = strstr(without_reloads, "restart") != NULL;
     for (char *rest = text; rest != NULL;) {
-        read_simple_command(f, strsep(&rest, OPERATORS));
+        read_simple_command(r, strsep(&rest, OPERATORS));
     }
 }
 
-bool unit_command_restarts(char *const *argv)
+/* A `systemd:` job resets the start limit of its unit. */
+struct unit_command unit_command_read(char *const *argv)
 {
-    struct findings f = {0};
+    struct reading r = {0};
+    const struct verb *verb;
 
-    read_command(&f, argv);
-    return f.restarts;
+    if (argv == NULL) {
+        return r.found;
+    }
+    verb = unit_job_is_named(argv[0]) ? verb_of(strchr(argv[0], ':') + 1) : NULL;
+    if (verb != NULL && argv[1] != NULL) {
+        note_unit(&r, verb, argv[1]);
+    } else {
+        read_script(&r, argv);
+    }
+    r.found.leaves_stopped = r.names_service && !r.may_start_service;
+    return r.found;
 }
 
-bool unit_command_leaves_stopped(char *const *argv)
+void unit_command_deinit(struct unit_command *c)
 {
-    struct findings f = {0};
-
-    read_command(&f, argv);
-    return f.names_service && !f.may_start_service;
+    for (size_t i = 0; i < c->n; i++) {
+        free(c->uses[i].unit);
+    }
+    free(c->uses);
+    *c = (struct unit_command){0};
 }
 
-void unit_command_list_services(char *const *argv, struct str_list *units)
+void unit_command_list(const struct unit_command *c, unsigned verbs, struct str_list *units)
 {
-    unit_command_list_by_verb(argv, ~0U, units);
-}
-
-void unit_command_list_by_verb(char *const *argv, unsigned verbs, struct str_list *units)
-{
-    read_command(&(struct findings){.verbs = verbs, .units = units}, argv);
+    for (size_t i = 0; i < c->n; i++) {
+        if ((c->uses[i].verb & verbs) != 0 && unit_name_is(c->uses[i].unit, ".service")) {
+            LIST_ADD(units->items, units->n) = xstrdup(c->uses[i].unit);
+        }
+    }
 }

@@ -8,16 +8,40 @@
 
 #include "str_list.h"
 
-enum unit_verb { UNIT_USES = 1, UNIT_STARTS = 2, UNIT_RELOADS = 4, UNIT_RESTARTS = 8 };
+enum unit_verb {
+    UNIT_USES = 1 << 0,
+    UNIT_STARTS = 1 << 1,
+    UNIT_RELOADS = 1 << 2,
+    UNIT_RELOADS_OR_RESTARTS = 1 << 3, /* only systemd knows which */
+    UNIT_RESTARTS = 1 << 4,
 
-/* The only rule for restarts: `restart` or `try-restart` of anything but a timer. In all functions
- * argv may be NULL. */
-bool unit_command_restarts(char *const *argv);
-/* Whether the command names service units, but has no verb which would start a stopped unit. */
-bool unit_command_leaves_stopped(char *const *argv);
-/* Appends the full name of each service unit that the command starts, reloads or asks for. */
-void unit_command_list_services(char *const *argv, struct str_list *units);
-/* Likewise, but only for a set of verbs. `reload-or-restart` counts as a reload. */
-void unit_command_list_by_verb(char *const *argv, unsigned verbs, struct str_list *units);
+    UNIT_MAY_RELOAD = UNIT_RELOADS | UNIT_RELOADS_OR_RESTARTS,
+    UNIT_MAY_RESTART = UNIT_RESTARTS | UNIT_RELOADS_OR_RESTARTS,
+    UNIT_GETS_JOB = UNIT_STARTS | UNIT_MAY_RELOAD | UNIT_RESTARTS,
+    UNIT_ANY_VERB = UNIT_USES | UNIT_GETS_JOB,
+};
+
+struct unit_use {
+    char *unit; /* owned; with its suffix */
+    enum unit_verb verb;
+};
+
+/* {0} is right for no command. */
+struct unit_command {
+    struct unit_use *uses; /* owned */
+    size_t n;
+    bool restarts;       /* `restart` or `try-restart` of anything but a timer */
+    bool leaves_stopped; /* it names service units, and would start none of them */
+    bool does_more;      /* than to start, reload or restart these service units */
+    /* A generous guess, for systemd's start limit alone: a wrong guess only delays the fifth reload
+     * within ten seconds. */
+    bool may_use_start;
+};
+
+/* argv may be NULL. */
+struct unit_command unit_command_read(char *const *argv);
+void unit_command_deinit(struct unit_command *c);
+/* Appends the service units that have one of these verbs. */
+void unit_command_list(const struct unit_command *c, unsigned verbs, struct str_list *units);
 
 #endif

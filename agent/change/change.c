@@ -103,7 +103,7 @@ static bool is_equal(const struct change_file *f)
 static void add_rewritten(struct change *c)
 {
     const bool needs_all =
-        c->has_new_commands && (!c->is_adoption || unit_awaits_command(c->s->reload.argv));
+        c->has_new_commands && (!c->is_adoption || unit_awaits_command(&c->s->reload.units));
 
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
         f->is_rewritten = is_equal(f) && (needs_all || !place_attrs_match(&f->now, &f->attrs));

@@ -3,7 +3,6 @@
 
 #include "argv.h"
 #include "replace.h"
-#include "unit_command.h"
 #include "unit_file.h"
 
 static void add(struct reloads *r, const struct command *command, bool may_fail)
@@ -163,7 +162,7 @@ static bool has_restart(const struct change *c, const struct service *judge, boo
 
     reloads_choose(&r, c, judge, is_back);
     for (size_t i = 0; i < r.n; i++) {
-        if (unit_command_restarts(r.list[i].command->argv)) {
+        if (r.list[i].command->units.restarts) {
             return true;
         }
     }

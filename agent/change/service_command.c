@@ -9,7 +9,6 @@
 #include "outside.h"
 #include "replace.h"
 #include "service_impl.h"
-#include "unit_command.h"
 #include "unit_helper.h"
 #include "unit_job.h"
 
@@ -154,7 +153,7 @@ static struct str_list words_of_units(const struct service_command *c)
             LIST_ADD(words.items, words.n) = xstrdup(c->s->files[i].dest);
         }
     }
-    unit_command_list_by_verb(c->s->reload.argv, UNIT_RESTARTS, &words);
+    unit_command_list(&c->s->reload.units, UNIT_RESTARTS, &words);
     return words;
 }
 
@@ -243,7 +242,7 @@ void service_command_start(struct service_command *c, const struct service *s,
     c->s = service_ref(s);
     c->only_asks = unit_job_only_asks(command->argv) || unit_helper_only_asks(command->argv[0]);
     if (c->guard != NULL) {
-        guard = reload_guard_words(c->guard, command->argv);
+        guard = reload_guard_words(c->guard, &command->units);
     }
     c->has_guard = guard.n > 0;
     c->verdict = RELOAD_UNPROVEN;

@@ -2,37 +2,13 @@
 #include "service_facts.h"
 
 #include "check_run.h"
-#include "unit_command.h"
-#include "unit_job.h"
-
-/* A generous guess, for systemd's start limit alone: a wrong guess only delays the fifth reload
- * within ten seconds. A job resets the limit of its unit. */
-static bool may_use_start(const struct command *c)
-{
-    static const char word[] = "restart", either[] = "reload-or-";
-
-    if (c->argv == NULL || unit_job_is_named(c->argv[0])) {
-        return false;
-    }
-    for (size_t i = 0; c->argv[i] != NULL; i++) {
-        for (const char *at = c->argv[i]; (at = strstr(at, word)) != NULL; at += strlen(word)) {
-            size_t before = (size_t)(at - c->argv[i]);
-
-            if (before < strlen(either) ||
-                memcmp(at - strlen(either), either, strlen(either)) != 0) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
 
 static bool may_use_starts(const struct service *s)
 {
-    bool ret = may_use_start(&s->reload);
+    bool ret = s->reload.units.may_use_start;
 
     for (size_t i = 0; i < s->n_files && !ret; i++) {
-        ret = may_use_start(&s->files[i].reload);
+        ret = s->files[i].reload.units.may_use_start;
     }
     return ret;
 }
@@ -62,11 +38,11 @@ struct str_list service_units(const struct service *s)
 {
     struct str_list units = {0};
 
-    unit_command_list_services(s->reload.argv, &units);
-    unit_command_list_services(s->verify.argv, &units);
-    unit_command_list_services(s->restart.argv, &units);
+    unit_command_list(&s->reload.units, UNIT_ANY_VERB, &units);
+    unit_command_list(&s->verify.units, UNIT_ANY_VERB, &units);
+    unit_command_list(&s->restart.units, UNIT_ANY_VERB, &units);
     for (size_t i = 0; i < s->n_files; i++) {
-        unit_command_list_services(s->files[i].reload.argv, &units);
+        unit_command_list(&s->files[i].reload.units, UNIT_ANY_VERB, &units);
     }
     return units;
 }

@@ -4,11 +4,17 @@
 
 #include <stdint.h>
 
+#include "unit_command.h"
+
 enum { COMMAND_TIMEOUT_MS = 30 * 1000 }; /* of a check, unless configured: it reads some files */
 
 struct command {
     char **argv;         /* owned; words before their expansion; NULL: no command */
     uint64_t timeout_ms; /* 0: no limit */
+    struct unit_command units; /* owned; what the words say */
 };
+
+/* argv_consume may be NULL, which frees the command. The timeout stays. */
+void command_set(struct command *c, char **argv_consume);
 
 #endif

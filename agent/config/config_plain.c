@@ -109,7 +109,8 @@ static int add_tree_file(
     f->dirs = tree->dirs;
     f->makes_dir = true;
     f->line = tree->line;
-    f->reload = (struct command){argv_copy(tree->reload.argv), tree->reload.timeout_ms};
+    f->reload = (struct command){.timeout_ms = tree->reload.timeout_ms};
+    command_set(&f->reload, argv_copy(tree->reload.argv));
     s->templates_digest = crc32c(s->templates_digest, marked, strlen(marked) + 1);
     s->digest += bytes_hash(bytes_str(name)) + is_link;
     if (s->n_files > SERVICE_FILES_MAX) {

@@ -114,6 +114,7 @@ void command_set_shell(struct command *c, const char *line)
     c->argv[0] = xstrdup("/bin/sh");
     c->argv[1] = xstrdup("-c");
     c->argv[2] = xstrdup(line);
+    c->units = unit_command_read(c->argv);
 }
 
 int command_expand(
@@ -172,13 +173,13 @@ void service_file_deinit(struct service_file *f)
         free(f->id_patterns[i]);
     }
     buf_unref(f->copy);
-    argv_free(f->reload.argv);
+    command_set(&f->reload, NULL);
     free(f->left_delimiter);
     free(f->right_delimiter);
     texts_free(f->taken_names, f->n_taken_names);
     free(f->prefix);
     texts_free(f->scopes, f->n_scopes);
-    argv_free(f->check.argv);
+    command_set(&f->check, NULL);
     template_free(f->template);
 }
 
@@ -207,10 +208,10 @@ struct service *service_free(struct service *s)
             free(s->minimums[i].scope);
         }
         free(s->minimums);
-        argv_free(s->check.argv);
-        argv_free(s->reload.argv);
-        argv_free(s->verify.argv);
-        argv_free(s->restart.argv);
+        command_set(&s->check, NULL);
+        command_set(&s->reload, NULL);
+        command_set(&s->verify, NULL);
+        command_set(&s->restart, NULL);
         texts_free(s->layers.scopes, s->layers.n);
         service_scopes_clear(&s->parts.fixed);
         service_scopes_clear(&s->parts.grown);

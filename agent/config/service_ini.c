@@ -10,7 +10,6 @@
 #include "argv.h"
 #include "scope.h"
 #include "service_ini.h"
-#include "unit_command.h"
 #include "unit_file.h"
 #include "unit_job.h"
 
@@ -251,6 +250,7 @@ static bool is_quoted_whole(const char *command, bool is_elsewhere)
 static int split(struct parser *p, const struct command_line *from, struct command *to)
 {
     _cleanup_err_ struct err e = {0};
+    char **argv = NULL;
 
     if (from->text == NULL) {
         return 0;
@@ -261,7 +261,9 @@ static int split(struct parser *p, const struct command_line *from, struct comma
     }
     if (p->is_shell && !unit_job_is_named(from->text)) {
         command_set_shell(to, from->text);
-    } else if (argv_split(from->text, &to->argv, &e) < 0) {
+    } else if (argv_split(from->text, &argv, &e) == 0) {
+        command_set(to, argv);
+    } else {
         return fail(p, "the command cannot be split into words: %s", e.text);
     }
     if (!unit_job_is_named(to->argv[0])) {
@@ -371,7 +373,7 @@ static int complete_restart(struct parser *p)
         return split(p, &p->restart, &s->restart);
     }
     if (reload != NULL && unit_job_is_named(reload->argv[0])) {
-        s->restart.argv = unit_job_restart(reload->argv);
+        command_set(&s->restart, unit_job_restart(reload->argv));
     }
     return 0;
 }
@@ -404,11 +406,11 @@ static bool may_restart(const struct service *s)
         if (unit != NULL && !unit_name_is(unit, ".timer") && s->files[i].job == NULL) {
             return true;
         }
-        if (unit_command_restarts(s->files[i].reload.argv)) {
+        if (s->files[i].reload.units.restarts) {
             return true;
         }
     }
-    return unit_command_restarts(s->reload.argv);
+    return s->reload.units.restarts;
 }
 
 static int complete(struct parser *p)
@@ -434,7 +436,7 @@ static int complete(struct parser *p)
     }
     reload = service_first_reload(s);
     if (s->verify.argv == NULL && reload != NULL && unit_job_is_named(reload->argv[0])) {
-        s->verify.argv = unit_job_verification(reload->argv);
+        command_set(&s->verify, unit_job_verification(reload->argv));
     }
     service_ini_complete_units(s);
     if (!p->has_rollout && service_is_told(s)) {

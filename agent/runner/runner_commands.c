@@ -62,8 +62,9 @@ void runner_start_alone(struct runner *r, const struct cycle_action *a)
     } else {
         r->command.stamp = r->stamp;
         r->command.request.is_back = false;
-        service_command_start(&r->command, s, &(struct command){s->verify.argv, a->timeout_ms},
-            NULL, NULL, NULL, on_verify);
+        service_command_start(&r->command, s,
+            &(struct command){s->verify.argv, .timeout_ms = a->timeout_ms}, NULL, NULL, NULL,
+            on_verify);
     }
 }
 

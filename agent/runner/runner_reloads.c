@@ -9,7 +9,6 @@
 #include "log.h"
 #include "runner_impl.h"
 #include "service_facts.h"
-#include "unit_command.h"
 
 /* A rollback does not depend on the commands of the version. But without other commands it tries
  * them, and ignores their failure. */
@@ -36,7 +35,7 @@ static void note_missing_proof(struct runner *r)
     const char *program = service_proxy_program(s);
     struct str_list *gaps = &r->evidence.gaps;
 
-    if (service_verifies_stamp(s) || unit_command_restarts(s->reload.argv)) {
+    if (service_verifies_stamp(s) || s->reload.units.restarts) {
         return;
     }
     if (s->proxy.pidfile != NULL) {

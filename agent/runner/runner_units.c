@@ -3,7 +3,6 @@
 #include <systemd/sd-daemon.h>
 
 #include "runner_impl.h"
-#include "unit_command.h"
 #include "unit_file.h"
 #include "unit_helper.h"
 #include "unit_tasks.h"
@@ -50,7 +49,7 @@ static bool needs_judge(const struct runner *r)
     if (r->terms.policy.is_restart) {
         return unit_helper_is_named(r->s->restart.argv[0]);
     }
-    if (!r->terms.is_new_version || !unit_command_restarts(r->s->reload.argv)) {
+    if (!r->terms.is_new_version || !r->s->reload.units.restarts) {
         return false;
     }
     return sd_booted() > 0 && geteuid() == 0;
@@ -63,8 +62,9 @@ void runner_add_unit_steps(struct runner *r)
     struct reloads *all = &r->reloads;
     const bool applies = r->units.has_tasks || all->restarts_units;
 
-    r->units.apply = (struct command){lines[all->restarts_units ? 1 : 0], r->s->reload.timeout_ms};
-    r->units.judge = (struct command){lines[2], r->s->reload.timeout_ms};
+    r->units.apply =
+        (struct command){lines[all->restarts_units ? 1 : 0], .timeout_ms = r->s->reload.timeout_ms};
+    r->units.judge = (struct command){lines[2], .timeout_ms = r->s->reload.timeout_ms};
     if (applies) {
         LIST_ADD(all->list, all->n) = (struct reload){0};
         memmove(all->list + 1, all->list, (all->n - 1) * sizeof(*all->list));

@@ -402,13 +402,13 @@ static void apply_options(const struct agent_options *o, struct service *s)
 {
     s->is_previewed = o->preview != PREVIEW_NONE;
     if (o->sync_only) {
-        s->check.argv = argv_free(s->check.argv);
-        s->reload.argv = argv_free(s->reload.argv);
-        s->verify.argv = argv_free(s->verify.argv);
-        s->restart.argv = argv_free(s->restart.argv);
+        command_set(&s->check, NULL);
+        command_set(&s->reload, NULL);
+        command_set(&s->verify, NULL);
+        command_set(&s->restart, NULL);
         for (size_t i = 0; i < s->n_files; i++) {
-            s->files[i].check.argv = argv_free(s->files[i].check.argv);
-            s->files[i].reload.argv = argv_free(s->files[i].reload.argv);
+            command_set(&s->files[i].check, NULL);
+            command_set(&s->files[i].reload, NULL);
         }
     }
     if (o->program != NULL && s->reload.argv == NULL) {

@@ -2,6 +2,8 @@
 #ifndef DECREE_BASE_STR_LIST_H
 #define DECREE_BASE_STR_LIST_H
 
+#include <stdbool.h>
+
 #include "alloc.h"
 
 struct str_list {
@@ -11,6 +13,10 @@ struct str_list {
 
 /* Splits a text at commas and blanks. No item is empty. */
 struct str_list str_list_split(const char *text);
+bool str_list_has(const struct str_list *l, const char *text);
+/* Adds a copy, unless the list has the text. */
+void str_list_put(struct str_list *l, const char *text);
+void str_list_put_all(struct str_list *l, const struct str_list *more);
 void str_list_deinit(struct str_list *l);
 #define _cleanup_str_list_ _cleanup_(str_list_deinit)
 

@@ -148,9 +148,9 @@ static int add_verify(const struct maker *m, struct service *s)
     if (argv == NULL) {
         return 0;
     }
-    argv_free(s->verify.argv);
-    s->verify = (struct command){
-        argv, MAX(s->verify.timeout_ms, ct_number(m->b, CT_VERIFY_TIMEOUT, VERIFY_TIMEOUT_MS))};
+    command_set(&s->verify, argv);
+    s->verify.timeout_ms =
+        MAX(s->verify.timeout_ms, ct_number(m->b, CT_VERIFY_TIMEOUT, VERIFY_TIMEOUT_MS));
     return differs ? fail(m, CT_VERIFY, "templates with the same command have one verify") : 0;
 }
 
@@ -206,7 +206,7 @@ static struct service *find_service(const struct maker *m)
     }
     name = new_name(m);
     s = service_new(name, bytes_str(name));
-    s->reload.argv = reload;
+    command_set(&s->reload, reload);
     s->host = host_facts_copy(
         &(struct host_facts){.name = ct_text(m->top, CT_NAME, address_host_name())});
     s->is_confd = true;

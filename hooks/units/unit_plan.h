@@ -3,7 +3,7 @@
 #define DECREE_HOOKS_UNIT_PLAN_H
 
 #include "err.h"
-#include "unit_bus.h"
+#include "unit_kind.h"
 #include "unit_tasks.h"
 
 /* The contents of a link are its target. */

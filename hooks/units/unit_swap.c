@@ -122,13 +122,13 @@ int unit_change_begin(const struct unit_change *c, struct err *reterr)
     return 0;
 }
 
-bool unit_awaits_command(char *const *command)
+bool unit_awaits_command(const struct unit_command *command)
 {
     _cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
     _cleanup_str_list_ struct str_list units = {0};
 
-    unit_command_list_by_verb(command, UNIT_STARTS | UNIT_RELOADS | UNIT_RESTARTS, &units);
-    if (unit_command_leaves_stopped(command)) {
+    unit_command_list(command, UNIT_GETS_JOB, &units);
+    if (command->leaves_stopped) {
         return false;
     }
     if (units.n == 0 || sd_booted() <= 0 || manager_open(&bus) < 0) {

@@ -8,6 +8,7 @@
 #ifndef DECREE_HOOKS_UNIT_SWAP_H
 #define DECREE_HOOKS_UNIT_SWAP_H
 
+#include "unit_command.h"
 #include "unit_plan.h"
 
 /* Reads the present file, and leaves `after` to the caller. path is borrowed. Returns NULL if it is
@@ -19,7 +20,7 @@ struct unit_tasks unit_change_preview(
     const struct unit_change *c, const struct str_list *refreshed);
 /* Returns 0, or -errno with a text; no unit has stopped then. */
 int unit_change_begin(const struct unit_change *c, struct err *reterr);
-/* Whether the command would start a unit which is not active. command may be NULL. */
-bool unit_awaits_command(char *const *command);
+/* Whether the command would start a unit which is not active. */
+bool unit_awaits_command(const struct unit_command *command);
 
 #endif

@@ -45,9 +45,9 @@ static void quote(struct strbuf *out, const char *word)
 static void try_units(char *const *argv)
 {
     _cleanup_str_list_ struct str_list units = {0};
+    _cleanup_(unit_command_deinit) struct unit_command c = unit_command_read(argv);
 
-    (void)unit_command_restarts(argv);
-    unit_command_list_services(argv, &units);
+    unit_command_list(&c, UNIT_ANY_VERB, &units);
     for (size_t i = 0; i < units.n; i++) {
         decree_assert(strcmp(strrchr(units.items[i], '.'), ".service") == 0);
     }

@@ -34,13 +34,14 @@ static void expect(char **argv, bool restarts, const char *wanted)
 {
     _cleanup_str_list_ struct str_list units = {0};
     _cleanup_strbuf_ struct strbuf found = {0};
+    _cleanup_(unit_command_deinit) struct unit_command c = unit_command_read(argv);
 
-    unit_command_list_services(argv, &units);
+    unit_command_list(&c, UNIT_ANY_VERB, &units);
     for (size_t i = 0; i < units.n; i++) {
         strbuf_printf(&found, "%s ", units.items[i]);
     }
     assert_string_equal(strbuf_cstr(&found), wanted);
-    assert_int_equal(unit_command_restarts(argv), restarts);
+    assert_int_equal(c.restarts, restarts);
 }
 
 TEST(unit_command, finds_restarts_and_units)
@@ -76,5 +77,27 @@ TEST(unit_command, a_script_does_what_its_commands_do)
     }
 }
 
-TEST_MAIN(UNIT(unit_command, finds_restarts_and_units),
+static bool does_more(const char *line)
+{
+    _cleanup_free_ char *text = xstrdup(line);
+    _cleanup_(unit_command_deinit) struct unit_command c =
+        unit_command_read((char *[]){text, NULL});
+
+    return c.does_more;
+}
+
+TEST(unit_command, knows_whether_it_does_anything_else)
+{
+    assert_false(does_more("/bin/sh -c sudo -n /bin/systemctl -q restart a b >/dev/null 2>&1"));
+    assert_false(does_more("systemctl daemon-reload && service a restart || true"));
+    assert_true(does_more("nginx -s reload && systemctl restart exporter"));
+    assert_true(does_more("systemctl kill --signal=HUP a; systemctl restart b"));
+    assert_true(does_more("systemctl stop a; systemctl restart b"));
+    assert_true(does_more("systemctl restart a b.socket"));
+    assert_true(does_more("systemctl restart a $OTHER"));
+    assert_true(does_more("ssh other systemctl restart a"));
+}
+
+TEST_MAIN(UNIT(unit_command, knows_whether_it_does_anything_else),
+    UNIT(unit_command, finds_restarts_and_units),
     UNIT(unit_command, a_script_does_what_its_commands_do))
