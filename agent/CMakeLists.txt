@@ -53,7 +53,7 @@ decree_library(agent
         runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
         runner/runner_reloads.c runner/runner_units.c runner/runner_values.c runner/service_set.c
         report/host_jobs.c report/host_status.c report/job_reporter.c report/pace.c report/reporter.c
-        plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_watch.c
+        plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c

@@ -7,6 +7,7 @@ decree_library(hooks
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
         unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
+        units/unit_dependents.c units/unit_jobs.c units/unit_notes.c units/unit_remarks.c units/unit_rules.c
         units/unit_swap.c units/unit_tasks.c
     LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 decree_unit_test(calendar LIBS decree_hooks)
@@ -16,4 +17,5 @@ decree_unit_test(unit_command LIBS decree_hooks)
 decree_unit_test(haproxy_diff LIBS decree_hooks)
 decree_fuzzer(haproxy_diff LIBS decree_hooks)
 decree_unit_test(unit_file LIBS decree_hooks)
+decree_unit_test(unit_rules LIBS decree_hooks)
 decree_fuzzer(unit_file LIBS decree_hooks)

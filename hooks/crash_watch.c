@@ -229,6 +229,19 @@ void crash_watch_add(struct crash_watch *w, const char *unit)
     (void)uv_timer_start(&w->timer, on_timer, 0, 0);
 }
 
+bool crash_watch_cannot_reload(const struct crash_watch *w, const char *unit)
+{
+    if (w == NULL) {
+        return false;
+    }
+    list_for_each_entry (u, &w->units, watched_unit) {
+        if (strcmp(u->name, unit) == 0) {
+            return u->known.cannot_reload;
+        }
+    }
+    return false;
+}
+
 static void on_closed(uv_handle_t *timer)
 {
     free(timer->data);

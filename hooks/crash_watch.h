@@ -4,6 +4,7 @@
 #ifndef DECREE_HOOKS_CRASH_WATCH_H
 #define DECREE_HOOKS_CRASH_WATCH_H
 
+#include <stdbool.h>
 #include <uv.h>
 
 struct crash_watch;
@@ -13,6 +14,8 @@ struct crash_watch *crash_watch_new(
     uv_loop_t *loop, void (*on_crash)(void *data, const char *unit), void *data);
 /* The unit need not exist yet. w may be NULL. */
 void crash_watch_add(struct crash_watch *w, const char *unit);
+/* Whether systemd has said so of an added unit. w may be NULL. */
+bool crash_watch_cannot_reload(const struct crash_watch *w, const char *unit);
 /* No callback follows. The loop must run once more. NULL is accepted; returns NULL. */
 struct crash_watch *crash_watch_free(struct crash_watch *w);
 

@@ -95,6 +95,11 @@ bool unit_is_stopped(struct unit u)
     return strcmp(state, "inactive") == 0;
 }
 
+bool unit_is_skipped(struct unit u)
+{
+    return unit_is_stopped(u) && unit_number(u, OF_UNIT, "ConditionResult", 'b') == 0;
+}
+
 bool unit_is_missing(struct unit u)
 {
     return unit_has(u, OF_UNIT, "LoadState", "not-found");
@@ -302,6 +307,11 @@ static int queue_job(sd_bus *bus, struct unit_request *r, struct err *reterr)
     rc = sd_bus_message_read(reply, "o", &path);
     r->job = (uint32_t)strtoul(strrchr(path, '/') + 1, NULL, 10);
     return rc >= 0 ? 0 : err_because(reterr, rc, "lost the job for %s", r->unit);
+}
+
+void unit_queue_stop(struct unit u)
+{
+    (void)queue_job(u.bus, &(struct unit_request){u.name, .method = "StopUnit"}, NULL);
 }
 
 int unit_run_jobs(

@@ -31,6 +31,8 @@ sd_bus_message *unit_value(
 bool unit_is_active(struct unit u);
 /* It is inactive or on its way there, and has not failed. */
 bool unit_is_stopped(struct unit u);
+/* It is stopped, and its Condition…= has not passed. */
+bool unit_is_skipped(struct unit u);
 bool unit_is_missing(struct unit u);
 /* systemd is about to start, stop or reload it. */
 bool unit_is_busy(struct unit u);
@@ -53,6 +55,9 @@ void unit_reset_failed(struct unit u);
 int unit_enable(struct unit u, struct err *reterr);
 /* Removes them, but leaves the units of Also= enabled. */
 void unit_disable(struct unit u);
+
+/* Does not wait for the stop. */
+void unit_queue_stop(struct unit u);
 
 struct unit_request {
     const char *unit, *method; /* borrowed; a method such as "RestartUnit" */

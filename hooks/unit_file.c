@@ -60,6 +60,16 @@ char *unit_of_path(const char *path)
     return strcmp(name, full) == 0 ? TAKE_PTR(name) : NULL;
 }
 
+bool unit_path_can_be_owned(const char *path)
+{
+    _cleanup_free_ char *unit = unit_of_path(path);
+
+    if (unit == NULL || !bytes_starts_with(bytes_str(path), BYTES_LITERAL(UNIT_FILE_DIRECTORY))) {
+        return false;
+    }
+    return matches(unit, "*[!-].@(service|timer|socket|path|target)");
+}
+
 bool unit_name_is(const char *name, const char *kind)
 {
     const char *dot = strrchr(name, '.');
@@ -96,16 +106,10 @@ static struct bytes trim_end(struct bytes text)
 }
 
 /* A unit for the shutdown or the sleep of the host must not run now. */
-static bool asks_for_start(const char *setting)
+static bool asks_for_start(const struct str_list *targets)
 {
-    _cleanup_str_list_ struct str_list targets = {0};
-
-    if (!matches(setting, "@(Wanted|Required|Upheld)By*=*")) {
-        return false;
-    }
-    targets = str_list_split(strchr(setting, '=') + 1);
-    for (size_t i = 0; i < targets.n; i++) {
-        if (!matches(targets.items[i],
+    for (size_t i = 0; i < targets->n; i++) {
+        if (!matches(targets->items[i],
                 "@(sleep|suspend|hibernate|hybrid-sleep|suspend-then-hibernate|shutdown|reboot|"
                 "halt|"
                 "poweroff|kexec|umount|final|rescue|emergency|system-update|factory-reset)."
@@ -114,6 +118,15 @@ static bool asks_for_start(const char *setting)
         }
     }
     return false;
+}
+
+static void read_names(const char *setting, const char *pattern, struct str_list *all)
+{
+    if (matches(setting, pattern)) {
+        _cleanup_str_list_ struct str_list names = str_list_split(strchr(setting, '=') + 1);
+
+        str_list_put_all(all, &names);
+    }
 }
 
 static void read_install(struct unit_file *f)
@@ -134,9 +147,11 @@ static void read_install(struct unit_file *f)
             is_within = strcmp(line, "[Install]") == 0;
         } else if (is_within && strchr("#;", line[0]) == NULL) {
             strbuf_printf(&f->install, "%s\n", line);
-            f->starts = f->starts || asks_for_start(line);
+            read_names(line, "@(Wanted|Required|Upheld)By*=*", &f->targets);
+            read_names(line, "Also*=*", &f->also);
         }
     }
+    f->starts = asks_for_start(&f->targets);
 }
 
 /* The last mark counts, since a template may be a copy of a marked file. An edit may follow it. */
@@ -169,6 +184,8 @@ struct unit_file unit_file_parse(struct bytes text)
 void unit_file_deinit(struct unit_file *f)
 {
     str_list_deinit(&f->instances);
+    str_list_deinit(&f->targets);
+    str_list_deinit(&f->also);
     strbuf_deinit(&f->install);
 }
 

@@ -22,6 +22,8 @@ extern const char *const unit_directories[];
 bool unit_path_is_of_systemd(const char *path);
 /* The unit of a unit file or of a drop-in, the caller's; else NULL. */
 char *unit_of_path(const char *path);
+/* Whether a [unit] section can have it. */
+bool unit_path_can_be_owned(const char *path);
 bool unit_path_is_drop_in(const char *path);
 
 /* kind: as ".timer". */
@@ -32,10 +34,11 @@ char *unit_name_with(const char *name, const char *instance);
 
 struct unit_file {
     bool is_owned;
-    struct bytes body;         /* borrowed; without the mark and the last line breaks */
-    struct str_list instances; /* of an owned template, without its name */
-    struct strbuf install;     /* the settings of [Install] */
-    bool starts;               /* they start the unit on a running host */
+    struct bytes body;             /* borrowed; without the mark and the last line breaks */
+    struct str_list instances;     /* of an owned template, without its name */
+    struct strbuf install;         /* the settings of [Install] */
+    struct str_list targets, also; /* the units in them */
+    bool starts;                   /* they start the unit on a running host */
 };
 
 /* Takes any text. */

@@ -62,11 +62,14 @@ static void read_value(
 {
     const char *text;
     int32_t status;
+    int flag;
 
     if (strcmp(type, "s") == 0 && sd_bus_message_read(m, "s", &text) > 0) {
         take_text(p, name, text);
     } else if (strcmp(name, "ExecMainStatus") == 0 && sd_bus_message_read(m, "i", &status) > 0) {
         p->has_code_of_lost_lock = status == EXIT_LOST_LOCK;
+    } else if (strcmp(name, "CanReload") == 0 && sd_bus_message_read(m, "b", &flag) > 0) {
+        p->cannot_reload = flag == 0;
     } else if (strcmp(name, "TriggeredBy") == 0) {
         p->is_job = has_word(m, "*.timer");
     } else if (strcmp(name, "ExecStart") == 0) {

@@ -8,7 +8,7 @@
 struct unit_properties {
     char *id;        /* owned; its main name, or NULL */
     bool is_running; /* it starts, runs or reloads */
-    bool has_failed;
+    bool has_failed, cannot_reload;
     bool is_job; /* a timer starts it */
     bool takes_lock, has_code_of_lost_lock;
 };

@@ -3,6 +3,7 @@
 #include "change_undo.h"
 
 #include "change_end.h"
+#include "rollback.h"
 
 static struct change_file *add_file(struct change *undone, const char *dest, const char *set)
 {
@@ -57,6 +58,14 @@ static void list_files(struct change *undone, int logs_fd, const struct record_s
         f->is_rewritten =
             e->old_digest == e->new_digest && (f->is_rewritten || undone->n > n_before);
     }
+}
+
+bool change_undo_prepare(const struct change *undone)
+{
+    _cleanup_(undo_log_close) struct undo_log log = {0};
+
+    return undo_log_load(&log, undone->dir->undo_fd, undone->s->name) == 0 &&
+        rollback_prepare_units(&log, undone->dir);
 }
 
 int change_undo(struct change *undone, struct err *reterr)

@@ -12,5 +12,7 @@ int change_undo(struct change *undone, struct err *reterr);
 void change_undo_add(struct change *undone, const struct change *later, bool is_back);
 /* The program runs with the files that have come back, so no reload is owed. */
 int change_undo_finish(const struct change *undone, struct err *reterr);
+/* Before change_undo, as unit_change_prepare. */
+bool change_undo_prepare(const struct change *undone);
 
 #endif

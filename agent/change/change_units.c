@@ -2,16 +2,16 @@
  * section may move to another service. */
 #include "change_units.h"
 
-#include "unit_file.h"
-#include "unit_swap.h"
-
 /* ---- units to remove ---- */
 
-static bool has_mark(const char *path)
+bool change_units_has_mark(const char *path)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
     _cleanup_(unit_file_deinit) struct unit_file file = {0};
 
+    if (!pattern_matches(UNIT_FILE_DIRECTORY, path)) {
+        return false;
+    }
     (void)file_read(path, UNIT_FILE_BYTES_MAX, &text, NULL);
     file = unit_file_parse(strbuf_bytes(&text));
     return file.is_owned;
@@ -27,7 +27,7 @@ bool change_units_is_local_leftover(const struct change *c, const struct path_re
         wanted_paths_find(c->paths.wanted, r->path, "") != NULL) {
         return false;
     }
-    return pattern_matches(UNIT_FILE_DIRECTORY, r->path) && has_mark(r->path);
+    return change_units_has_mark(r->path);
 }
 
 /* ---- tasks ---- */
@@ -41,7 +41,7 @@ static bool is_revert(const struct change *c)
     return c->checkpoint != NULL || c->record.revision <= c->version.planned_at;
 }
 
-static struct unit_change edits_of(const struct change *c)
+struct unit_change change_units_edits(const struct change *c)
 {
     struct unit_change units = {
         c->dir->fd, c->s->name, .direction = is_revert(c) ? UNITS_REVERT : UNITS_FORWARD};
@@ -63,53 +63,21 @@ static struct unit_change edits_of(const struct change *c)
 
 int change_units_begin(const struct change *c, struct err *reterr)
 {
-    _cleanup_(unit_change_deinit) struct unit_change units = edits_of(c);
+    _cleanup_(unit_change_deinit) struct unit_change units = change_units_edits(c);
 
     return unit_change_begin(&units, reterr);
 }
 
-/* PLAN_UNIT_VERBS if the operator would see nothing. */
-static enum plan_unit_verb verb_of(const struct unit_task *t)
+bool change_units_are_concerned(const struct change *c)
 {
-    const bool is_active = t->active_since_us != 0;
+    _cleanup_(unit_change_deinit) struct unit_change units = change_units_edits(c);
 
-    if (t->run == RUN_MASKED) {
-        return PLAN_UNIT_MASKED;
-    }
-    if (t->run == RUN_STOP && is_active) {
-        return PLAN_UNIT_STOP;
-    }
-    if (unit_task_starts(t) && !is_active) {
-        return PLAN_UNIT_START;
-    }
-    return t->run == RUN_RESTART && !unit_name_is(t->unit, ".target") ? PLAN_UNIT_RESTART
-                                                                      : PLAN_UNIT_VERBS;
+    return units.n > 0 && unit_plan_is_possible();
 }
 
-void change_units_describe(
-    const struct change *c, bool restarts_all, struct plan_line *line, struct arena *memory)
+bool change_units_prepare(const struct change *c)
 {
-    _cleanup_(unit_change_deinit) struct unit_change units = edits_of(c);
-    _cleanup_str_list_ struct str_list refreshed = {0};
-    _cleanup_unit_tasks_ struct unit_tasks tasks = {0};
+    _cleanup_(unit_change_deinit) struct unit_change units = change_units_edits(c);
 
-    for (size_t i = 0; restarts_all && i < c->n; i++) {
-        if (c->files[i].is_unit) {
-            LIST_ADD(refreshed.items, refreshed.n) = xstrdup(c->files[i].dest);
-        }
-    }
-    tasks = unit_change_preview(&units, &refreshed);
-    for (size_t i = 0; i < tasks.n; i++) {
-        const enum plan_unit_verb verb = verb_of(&tasks.list[i]);
-        const char *unit = tasks.list[i].unit;
-
-        if (verb != PLAN_UNIT_VERBS && line->units[verb].n < PLAN_UNITS_MAX) {
-            texts_add(memory, &line->units[verb], unit);
-        }
-        /* A renamed daemon stops and starts, which is as much as a restart. */
-        if ((verb == PLAN_UNIT_RESTART || verb == PLAN_UNIT_STOP) &&
-            !unit_name_is(unit, ".timer")) {
-            line->canary.restarts = true;
-        }
-    }
+    return unit_change_prepare(&units);
 }

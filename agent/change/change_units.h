@@ -3,16 +3,20 @@
 #define DECREE_AGENT_CHANGE_UNITS_H
 
 #include "change.h"
-#include "plan_answer.h"
+#include "unit_swap.h"
 
 /* Whether a local service has lost the section of this unit. It has no version that could give the
  * unit up, so the unit just goes. */
 bool change_units_is_local_leftover(const struct change *c, const struct path_record *r);
 
-/* Right before the files are put. Returns 0, or -errno with a text. */
+/* Whether the file is that of a [unit] or a [job]. */
+bool change_units_has_mark(const char *path);
+
+/* The changed files of systemd; the caller's (unit_change_deinit). */
+struct unit_change change_units_edits(const struct change *c);
+bool change_units_are_concerned(const struct change *c);
+/* As unit_change_prepare and unit_change_begin. */
+bool change_units_prepare(const struct change *c);
 int change_units_begin(const struct change *c, struct err *reterr);
-/* Adds the units to the line of a plan. restarts_all: as in struct reloads. */
-void change_units_describe(
-    const struct change *c, bool restarts_all, struct plan_line *line, struct arena *memory);
 
 #endif

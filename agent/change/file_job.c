@@ -7,9 +7,10 @@
 #include "change_edits.h"
 #include "change_end.h"
 #include "change_swap.h"
+#include "change_units.h"
 #include "check_run.h"
+#include "rollback.h"
 #include "state_queue.h"
-#include "unit_tasks.h"
 
 static enum staged_as leave(struct file_job *job, enum service_state why)
 {
@@ -61,6 +62,7 @@ static struct staged describe(const struct change *c)
 {
     struct staged s = {.is_first = c->is_first,
         .needs_reload = c->is_owed || unit_tasks_exist(c->dir->fd, c->s->name),
+        .has_units = change_units_are_concerned(c),
         .was_taken = c->record.taken_ms != 0,
         .is_refused = c->is_refused,
         .has_refusal = c->record.refused != 0,
@@ -74,6 +76,11 @@ static struct staged describe(const struct change *c)
     return s;
 }
 
+static bool has_step_before_swap(const struct file_job *job)
+{
+    return service_has_check(job->change.s) || job->change.stays_staged || job->staged.has_units;
+}
+
 static int stage(struct file_job *job)
 {
     struct change *c = &job->change;
@@ -84,7 +91,10 @@ static int stage(struct file_job *job)
         return rc;
     }
     job->staged.as = judge(job, rc);
-    if (job->staged.as == STAGED_READY && !service_has_check(c->s) && !c->stays_staged) {
+    if (!job->staged.needs_reload && !checkpoint_is_open(c->checkpoint)) {
+        unit_notes_end(c->dir->fd, c->s->name);
+    }
+    if (job->staged.as == STAGED_READY && !has_step_before_swap(job)) {
         rc = change_swap(c, &job->error);
         job->staged.as = service_has_hooks(c->s) || unit_tasks_exist(c->dir->fd, c->s->name)
             ? STAGED_SWAPPED
@@ -113,9 +123,20 @@ static void run(uv_work_t *request)
         [WORK_REFUSE] = change_refuse,
         [WORK_REAPPLY] = reapply};
     struct file_job *job = container_of(request, struct file_job, request);
+    struct change *c = &job->change;
+    const bool decides = job->work == WORK_ACCEPT || (job->work == WORK_REFUSE && !c->stays_down);
 
-    state_queue_flush(job->change.dir);
-    job->rc = job->work == WORK_STAGE ? stage(job) : calls[job->work](&job->change, &job->error);
+    state_queue_flush(c->dir);
+    if (job->work == WORK_STOP_UNITS) {
+        job->must_stop_units =
+            job->is_back ? rollback_prepare_units(&c->log, c->dir) : change_units_prepare(c);
+        job->rc = 0;
+    } else {
+        job->rc = job->work == WORK_STAGE ? stage(job) : calls[job->work](c, &job->error);
+    }
+    if (decides && c->checkpoint == NULL) {
+        unit_notes_end(c->dir->fd, c->s->name);
+    }
 }
 
 static void on_done(uv_work_t *request, int status)

@@ -138,22 +138,31 @@ static const char *stamp_of(const struct service_command *c)
     return c->stamp.text[0] != '\0' ? c->stamp.text : SERVICE_STAMP_PLACEHOLDER;
 }
 
+static const char *mode_of_units(const struct reload_guard *guard)
+{
+    if (guard != NULL && guard->is_rollback) {
+        return UNITS_BACK;
+    }
+    return guard != NULL && guard->spares_stopped ? UNITS_LIVE : UNITS_ALL;
+}
+
 /* The arguments of unit_helper.h. */
 static struct str_list words_of_units(const struct service_command *c)
 {
-    const bool is_live = c->guard != NULL && c->guard->spares_stopped;
     char *state_dir = realpath(c->state_dir, NULL);
     struct str_list words = {0};
 
     LIST_ADD(words.items, words.n) = state_dir != NULL ? state_dir : xstrdup(c->state_dir);
     LIST_ADD(words.items, words.n) = xstrdup(c->s->name);
-    LIST_ADD(words.items, words.n) = xstrdup(is_live ? UNITS_LIVE : UNITS_ALL);
+    LIST_ADD(words.items, words.n) = xstrdup(mode_of_units(c->guard));
     for (size_t i = 0; i < c->s->n_files; i++) {
         if (c->s->files[i].unit != NULL) {
             LIST_ADD(words.items, words.n) = xstrdup(c->s->files[i].dest);
         }
     }
-    unit_command_list(&c->s->reload.units, UNIT_RESTARTS, &words);
+    if (c->named_units != NULL) {
+        str_list_put_all(&words, c->named_units);
+    }
     return words;
 }
 
@@ -240,7 +249,7 @@ void service_command_start(struct service_command *c, const struct service *s,
     decree_assert(c->running == NULL && command->argv != NULL);
     service_command_deinit(c);
     c->s = service_ref(s);
-    c->only_asks = unit_job_only_asks(command->argv) || unit_helper_only_asks(command->argv[0]);
+    c->only_asks = unit_job_only_asks(command->argv) || unit_helper_stays_inside(command->argv[0]);
     if (c->guard != NULL) {
         guard = reload_guard_words(c->guard, &command->units);
     }
@@ -261,6 +270,14 @@ void service_command_start(struct service_command *c, const struct service *s,
     spec.argv = (const char *const *)argv;
     c->running = hook_start(c->loop, &spec, on_hook, c);
     argv_free(argv);
+}
+
+void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c))
+{
+    _cleanup_free_ char *word = xstrdup(verb);
+    const struct command command = {(char *[]){word, NULL}, .timeout_ms = timeout_ms};
+
+    service_command_start(c, s, &command, NULL, NULL, NULL, done);
 }
 
 bool service_command_is_running(const struct service_command *c)

@@ -34,6 +34,7 @@ struct service_command {
     bool always_signals;     /* the program, also after a reload command */
     struct program_request request; /* is_back is given */
     struct digest_id stamp;         /* of the files that the command meets; may be empty */
+    const struct str_list *named_units; /* for unit_helper.h; or NULL */
     const struct reload_guard *guard; /* during the start of a reload; else NULL */
 
     /* Found, until the next start. */
@@ -63,6 +64,8 @@ struct service_command {
 void service_command_start(struct service_command *c, const struct service *s,
     const struct command *command, const char *src, const char *dest, const struct trial *trial,
     void (*done)(struct service_command *c));
+/* A command of unit_helper.h, which needs no other words. */
+void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c));
 /* The path of the helper beside the running program, or of this program itself. The caller's. */
 char *service_command_helper(const char *name);
 bool service_command_is_running(const struct service_command *c);

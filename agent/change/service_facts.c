@@ -34,15 +34,15 @@ const char *service_proxy_program(const struct service *s)
     return program;
 }
 
-struct str_list service_units(const struct service *s)
+struct str_list service_units(const struct service *s, unsigned verbs)
 {
     struct str_list units = {0};
 
-    unit_command_list(&s->reload.units, UNIT_ANY_VERB, &units);
-    unit_command_list(&s->verify.units, UNIT_ANY_VERB, &units);
-    unit_command_list(&s->restart.units, UNIT_ANY_VERB, &units);
+    unit_command_list(&s->reload.units, verbs, &units);
+    unit_command_list(&s->verify.units, verbs, &units);
+    unit_command_list(&s->restart.units, verbs, &units);
     for (size_t i = 0; i < s->n_files; i++) {
-        unit_command_list(&s->files[i].reload.units, UNIT_ANY_VERB, &units);
+        unit_command_list(&s->files[i].reload.units, verbs, &units);
     }
     return units;
 }

@@ -16,6 +16,6 @@ bool service_verifies_stamp(const struct service *s);
 const char *service_proxy_program(const struct service *s);
 struct sign_facts service_signs(const struct service *s);
 /* The service units that its commands name; the caller's. */
-struct str_list service_units(const struct service *s);
+struct str_list service_units(const struct service *s, unsigned verbs);
 
 #endif

@@ -11,6 +11,9 @@
  * the service works with the previous files, or if it has worked just before the swap. Otherwise
  * they stay, since their check has passed, and later cycles repeat only the reload.
  *
+ * If files of systemd change, STOPPING_UNITS precedes each state that writes them. The reload
+ * starts the units again. An attempt that ends before its reload does this in STARTING_UNITS.
+ *
  * The judge (agent/health) says when verify has failed. struct attempt_policy leaves some steps to
  * the caller. */
 #ifndef DECREE_AGENT_ATTEMPT_H
@@ -27,6 +30,7 @@ enum attempt_state {
     ATTEMPT_SAMPLING,    /* does the announced instance pass before the swap? */
     ATTEMPT_BASELINE,    /* does verify pass before the swap? */
     ATTEMPT_READY,       /* all services of a proposal end these tests before any of them swaps */
+    ATTEMPT_STOPPING_UNITS,
     ATTEMPT_SWAPPING,
     ATTEMPT_DRAINING,
     ATTEMPT_YIELDING,
@@ -40,6 +44,7 @@ enum attempt_state {
     ATTEMPT_RESTORING,
     ATTEMPT_REFUSING,
     ATTEMPT_REAPPLYING,
+    ATTEMPT_STARTING_UNITS,
     ATTEMPT_DONE,
 };
 
@@ -86,9 +91,22 @@ struct attempt_memory {
     uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
     size_t n_reloads;
     enum last_reload last_reload; /* since cycle_resume */
+    bool has_failed_write;        /* at the last try */
     bool was_turn_cut; /* the pending reload has run, but the old process may still answer */
     bool is_broken;    /* the host cannot judge a change */
     struct finding why_broken; /* why, if a control has said so */
+};
+
+struct attempt_check {
+    uint64_t began_ms;
+    bool has_failed, is_obsolete, has_late, is_empty;
+};
+
+struct attempt_verify {
+    uint64_t run_began_ms;    /* 0: no run has begun since the reload or the settling */
+    uint64_t reload_again_ms; /* 0: a failure does not repeat the reload */
+    unsigned n_failed;
+    bool is_second;
 };
 
 /* Begin with {0}. The cycle sets the first block, and only reads the rest. */
@@ -118,16 +136,10 @@ struct attempt {
     bool asks_former;    /* the new verify cannot judge the previous files */
     bool needs_instance; /* it has passed before the swap, or before a cut turn */
     bool was_crashing;   /* before the last reload */
-    struct {
-        uint64_t began_ms;
-        bool has_failed, is_obsolete, has_late, is_empty;
-    } check;
-    struct {
-        uint64_t run_began_ms;    /* 0: no run has begun since the reload or the settling */
-        uint64_t reload_again_ms; /* 0: a failure does not repeat the reload */
-        unsigned n_failed;
-        bool is_second;
-    } verify;
+    struct attempt_check check;
+    struct attempt_verify verify;
+    enum attempt_state after_stop; /* of ATTEMPT_STOPPING_UNITS */
+    bool must_start_units;
     bool is_final; /* the record remembers the refusal */
 };
 

@@ -17,7 +17,7 @@ void attempt_swap(const struct attempt_step *s)
     if (s->facts->policy.waits_before_swap) {
         attempt_move(s, ATTEMPT_READY, WORK_NONE);
     } else {
-        attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+        attempt_write(s, ATTEMPT_SWAPPING);
     }
 }
 
@@ -41,7 +41,7 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     } else if (a->role == ROLE_REFUSER) {
         a->health = HEALTH_FALLEN;
     }
-    attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+    attempt_write(s, ATTEMPT_SWAPPING);
 }
 
 /* A canary has not been seen down. A reload is pending only if a restart has cut its turn, and a
@@ -100,7 +100,7 @@ void attempt_after_baseline(const struct attempt_step *s)
     }
     s->action->notices |= a->asks_former ? 0 : NOTICE_NO_FORMER;
     if (e->command.timed_out && a->turn != TURN_GIVEN) {
-        attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+        attempt_write(s, ATTEMPT_SWAPPING);
         return;
     }
     if (e->ok) {

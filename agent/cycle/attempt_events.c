@@ -27,6 +27,7 @@ static void after_restore(const struct attempt_step *s)
 /* Returns whether the job has failed. */
 static bool fails_to_write(const struct attempt_step *s, const char *summary)
 {
+    s->memory->has_failed_write = !s->event->ok;
     if (!s->event->ok) {
         attempt_keep_failure(s, SERVICE_WRITE_FAILED);
         attempt_fail(s, SERVICE_WRITE_FAILED, summary);
@@ -63,6 +64,12 @@ static void after_work(const struct attempt_step *s)
         break;
     case ATTEMPT_BASELINE:
         attempt_after_baseline(s);
+        break;
+    case ATTEMPT_STOPPING_UNITS:
+        attempt_after_stop(s);
+        break;
+    case ATTEMPT_STARTING_UNITS:
+        attempt_finish(s, a->end);
         break;
     case ATTEMPT_SWAPPING:
         if (!fails_to_write(s, "cannot put the new files in place")) {
@@ -123,11 +130,11 @@ static void after_work(const struct attempt_step *s)
 /* A stop waits for jobs and reloads, and for nothing else. */
 static void on_stop(const struct attempt_step *s)
 {
-    const unsigned tests = IN(CHECKING) | IN(CONTROLLING) | IN(SAMPLING) | IN(BASELINE) |
-        IN(DRAINING) | IN(VERIFYING) | IN(CONFIRMING) | IN(DIAGNOSING);
+    const unsigned canceled = IN(STOPPING_UNITS) | IN(CHECKING) | IN(CONTROLLING) | IN(SAMPLING) |
+        IN(BASELINE) | IN(DRAINING) | IN(VERIFYING) | IN(CONFIRMING) | IN(DIAGNOSING);
     enum attempt_state state = s->a->state;
 
-    if ((tests >> state & 1) != 0) {
+    if ((canceled >> state & 1) != 0) {
         s->action->notices |= NOTICE_CANCEL;
     } else if (state == ATTEMPT_PAUSING || state == ATTEMPT_SETTLING) {
         attempt_stop_verifying(s);
@@ -135,6 +142,9 @@ static void on_stop(const struct attempt_step *s)
         attempt_before_swap(s);
     } else if (state == ATTEMPT_YIELDING) {
         attempt_after_yield(s);
+    } else if (state == ATTEMPT_STARTING_UNITS && s->a->stop == STOP_ABANDONS) {
+        s->action->notices |= NOTICE_ABANDON;
+        attempt_finish(s, s->a->end);
     } else if (state == ATTEMPT_RELOADING && s->a->stop == STOP_ABANDONS) {
         /* A reload that restarts the agent would be repeated for ever otherwise. */
         s->action->notices |= NOTICE_ABANDON;
@@ -184,7 +194,7 @@ void attempt_step(const struct attempt_step *s, bool has_news)
     if (a->is_interrupted) {
         step_interrupted(s);
     } else if (kind == EVENT_SWAP && a->state == ATTEMPT_READY) {
-        attempt_move(s, ATTEMPT_SWAPPING, WORK_SWAP);
+        attempt_write(s, ATTEMPT_SWAPPING);
     } else if (kind == EVENT_CRASH && a->state == ATTEMPT_SETTLING) {
         (void)attempt_fails_judge(s, SIGNS);
     } else if (kind == EVENT_DONE) {

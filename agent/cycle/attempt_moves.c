@@ -15,7 +15,7 @@ enum { RELOAD_LONG_MS = 10 * 1000 }; /* a longer reload shows in the status */
 #define TO_FAILURE (TO_UNDO | TO(REFUSING))
 #define TO_RETRY (TO(PAUSING) | TO(RELOADING))
 
-/* The legal moves. Each state may also end the attempt. */
+/* The legal moves. Each state may also end the attempt, and STOPPING_UNITS may precede a write. */
 static const struct {
     const char *name;
     unsigned moves;
@@ -27,6 +27,7 @@ static const struct {
     [ATTEMPT_SAMPLING] = {"sampling", TO_BASELINE},
     [ATTEMPT_BASELINE] = {"baseline", TO_BASELINE},
     [ATTEMPT_READY] = {"ready", TO(SWAPPING)},
+    [ATTEMPT_STOPPING_UNITS] = {"stopping-units", TO(SWAPPING) | TO_UNDO},
     [ATTEMPT_SWAPPING] = {"swapping", TO(CHECKING) | TO_RELOAD},
     [ATTEMPT_DRAINING] = {"draining", TO(YIELDING)},
     [ATTEMPT_YIELDING] = {"yielding", TO(RELOADING) | TO_VERIFY | TO_UNDO},
@@ -40,14 +41,17 @@ static const struct {
     [ATTEMPT_RESTORING] = {"restoring", TO_RELOAD | TO(CONTROLLING) | TO(REFUSING)},
     [ATTEMPT_REFUSING] = {"refusing", 0},
     [ATTEMPT_REAPPLYING] = {"reapplying", 0},
+    [ATTEMPT_STARTING_UNITS] = {"starting-units", 0},
     [ATTEMPT_DONE] = {"done", 0},
 };
 _Static_assert(ARRAY_SIZE(states) == ATTEMPT_DONE + 1, "each state has a row");
 
 void attempt_move(const struct attempt_step *s, enum attempt_state to, enum cycle_work work)
 {
+    const enum attempt_state goal = to == ATTEMPT_STOPPING_UNITS ? s->a->after_stop : to;
+
     decree_assert(s->a->state != ATTEMPT_DONE);
-    decree_assert(to == ATTEMPT_DONE || (states[s->a->state].moves >> to & 1) != 0);
+    decree_assert(to >= ATTEMPT_STARTING_UNITS || (states[s->a->state].moves >> goal & 1) != 0);
     log_debug("state=%s service=%s", states[to].name, s->facts->service);
     s->a->state = to;
     s->a->deadline_ms = 0;
@@ -60,10 +64,18 @@ void attempt_wait_in(const struct attempt_step *s, enum attempt_state state, uin
     s->a->deadline_ms = s->facts->now_ms + ms;
 }
 
+/* After an interruption, the rollback or the next agent starts the units. */
 void attempt_finish(const struct attempt_step *s, enum attempt_end how)
 {
-    attempt_move(s, ATTEMPT_DONE, WORK_NONE);
-    s->a->end = how;
+    struct attempt *a = s->a;
+
+    a->end = how;
+    if (a->must_start_units && !a->is_interrupted && a->stop != STOP_ABANDONS) {
+        a->must_start_units = false;
+        attempt_move(s, ATTEMPT_STARTING_UNITS, WORK_START_UNITS);
+    } else {
+        attempt_move(s, ATTEMPT_DONE, WORK_NONE);
+    }
 }
 
 void attempt_fail(const struct attempt_step *s, enum service_state state, const char *summary)
@@ -71,6 +83,40 @@ void attempt_fail(const struct attempt_step *s, enum service_state state, const 
     s->a->failure.state = state;
     s->a->summary = summary;
     attempt_finish(s, END_FAILED);
+}
+
+static void start_write(const struct attempt_step *s, enum attempt_state state)
+{
+    static const enum cycle_work works[] = {[ATTEMPT_SWAPPING] = WORK_SWAP,
+        [ATTEMPT_RESTORING] = WORK_RESTORE,
+        [ATTEMPT_REAPPLYING] = WORK_REAPPLY};
+
+    attempt_move(s, state, works[state]);
+}
+
+void attempt_write(const struct attempt_step *s, enum attempt_state state)
+{
+    struct attempt *a = s->a;
+    /* A full disk must not interrupt the units at each retry. They then stop after the swap. */
+    const bool retries_write = s->memory->has_failed_write && !s->facts->policy.knows_health;
+
+    a->must_start_units = a->staged.has_units;
+    if (!a->staged.has_units || retries_write || a->stop == STOP_ABANDONS) {
+        start_write(s, state);
+        return;
+    }
+    a->after_stop = state;
+    attempt_move(s, ATTEMPT_STOPPING_UNITS, WORK_STOP_UNITS);
+    s->action->is_back = state == ATTEMPT_RESTORING;
+}
+
+void attempt_after_stop(const struct attempt_step *s)
+{
+    if (s->a->stop != STOP_NONE && s->a->after_stop == ATTEMPT_SWAPPING) {
+        attempt_finish(s, END_STOPPED);
+    } else {
+        start_write(s, s->a->after_stop);
+    }
 }
 
 bool attempt_has_files(const struct attempt *a)
@@ -132,6 +178,7 @@ void attempt_reload(const struct attempt_step *s)
     s->action->is_back = s->a->files == FILES_BACK;
     s->action->is_live = attempt_only_follows_live_keys(s->a) && !s->a->has_reloaded;
     s->a->has_reloaded = true;
+    s->a->must_start_units = false;
     s->a->deadline_ms = s->facts->now_ms + RELOAD_LONG_MS;
     m->reloads_ms[m->n_reloads++ % ATTEMPT_RESTARTS_MAX] = s->facts->now_ms;
 }

@@ -11,6 +11,9 @@ void attempt_move(const struct attempt_step *s, enum attempt_state to, enum cycl
 void attempt_wait_in(const struct attempt_step *s, enum attempt_state state, uint64_t ms);
 void attempt_finish(const struct attempt_step *s, enum attempt_end how);
 void attempt_fail(const struct attempt_step *s, enum service_state state, const char *summary);
+/* state: SWAPPING, RESTORING or REAPPLYING. */
+void attempt_write(const struct attempt_step *s, enum attempt_state state);
+void attempt_after_stop(const struct attempt_step *s);
 bool attempt_has_files(const struct attempt *a);
 void attempt_keep_failure(const struct attempt_step *s, enum service_state state);
 void attempt_show_progress(

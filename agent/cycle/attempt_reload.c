@@ -28,6 +28,14 @@ static void after_failed_reload(const struct attempt_step *s)
     }
 }
 
+static bool is_rollback(const struct attempt_step *s)
+{
+    const struct attempt_policy *policy = &s->facts->policy;
+
+    return policy->knows_health ? !policy->leaves_failure
+                                : s->a->files == FILES_BACK && !s->a->is_live_only;
+}
+
 void attempt_after_reload(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
@@ -35,7 +43,8 @@ void attempt_after_reload(const struct attempt_step *s)
     const bool is_spared = attempt_only_follows_live_keys(a) && a->files != FILES_BACK;
 
     a->is_unproven = e->command.found_stopped;
-    if (a->was_crashing && !a->is_live_only) { /* the previous process has lived until now */
+    /* The previous process has lived until now. */
+    if (is_rollback(s) || (a->was_crashing && !a->is_live_only)) {
         judge_forget_crashes(&s->monitor->judge);
     }
     if (!e->ok && !ignores_reload(s)) {

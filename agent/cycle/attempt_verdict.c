@@ -68,7 +68,7 @@ void attempt_conclude_down(const struct attempt_step *s)
         s->facts->is_awaited) {
         refuse(s, false, true); /* the next canary decides */
     } else {
-        attempt_move(s, ATTEMPT_REAPPLYING, WORK_REAPPLY);
+        attempt_write(s, ATTEMPT_REAPPLYING);
     }
 }
 
@@ -82,7 +82,7 @@ void attempt_roll_back(const struct attempt_step *s)
             : f->state == SERVICE_RELOAD_FAILED ? "the reload failed"
                                                 : "the verification failed",
         sentence, s->facts->service, s->revision);
-    attempt_move(s, ATTEMPT_RESTORING, WORK_RESTORE);
+    attempt_write(s, ATTEMPT_RESTORING);
 }
 
 /* is_judged: false if a reload did not end by itself. This says nothing about the files, but it may

@@ -171,6 +171,12 @@ static void step_round(struct round_step *s, enum cycle_event_kind kind)
     }
 }
 
+/* The shell ends a run of the monitor first. */
+static bool runs_alone(enum cycle_work work)
+{
+    return work == WORK_STOP_UNITS || work == WORK_SWAP || work == WORK_VERIFY;
+}
+
 struct cycle_action cycle_step(
     struct cycle *c, const struct cycle_facts *facts, const struct cycle_event *event)
 {
@@ -182,7 +188,7 @@ struct cycle_action cycle_step(
     }
     step_monitor(&s);
     step_round(&s, note(&s));
-    if (s.action.work == WORK_SWAP || s.action.work == WORK_VERIFY) { /* the shell ends the run */
+    if (runs_alone(s.action.work)) {
         monitor_void_run(&c->monitor);
     }
     if (was_unhealthy != finding_is_set(&c->monitor.unhealthy)) {

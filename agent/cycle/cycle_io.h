@@ -119,6 +119,7 @@ struct staged {
     bool has_refusal;  /* it has refused these or other files, and taken none since */
     bool is_shrunk;    /* the event has the figures */
     bool needs_repair; /* a file is missing or edited, and is to be written again */
+    bool has_units;    /* files of systemd change, so units may have to stop first */
     bool lacks_stamp;  /* only the new files have a stamp */
     int64_t revision;  /* of the present files; 0: unknown */
 };
@@ -200,6 +201,8 @@ enum cycle_work {
     WORK_CONTROL, /* the failed check, with the present files */
     WORK_CHECK_INSTANCE,
     WORK_VERIFY,
+    WORK_STOP_UNITS,  /* those that the next swap or rollback takes away; it cannot fail */
+    WORK_START_UNITS, /* as the present files want them, without any other reload */
     WORK_SWAP,
     WORK_DRAIN, /* it ends at once if the instance has been out for long enough */
     WORK_YIELD, /* to other services that still write their files; the timer may end it too */
@@ -224,7 +227,7 @@ struct cycle_action {
 
     uint64_t timeout_ms; /* VERIFY, CHECK_INSTANCE */
     bool is_former;      /* VERIFY: of the previous definition */
-    bool is_back;        /* RELOAD: with the previous files */
+    bool is_back;        /* RELOAD, STOP_UNITS: for the previous files */
     bool is_live; /* RELOAD: the first try for live keys alone, which starts no stopped unit */
 
     const struct reason *refusal; /* REFUSE; NULL: the files may be tried again */

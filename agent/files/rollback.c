@@ -208,11 +208,9 @@ static void remove_new_directories(const struct undo_log *log)
 }
 
 /* A file which was never swapped counts too, since its unit may have been stopped already. */
-static void begin_units(const struct undo_log *log, int state_fd)
+static struct unit_change unit_edits_of(const struct undo_log *log, int state_fd)
 {
-    _cleanup_(unit_change_deinit) struct unit_change units = {
-        state_fd, log->service, .direction = UNITS_ROLLBACK};
-    _cleanup_err_ struct err why = {0};
+    struct unit_change units = {state_fd, log->service, .direction = UNITS_ROLLBACK};
 
     for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
         const bool differs = e->kind != UNDO_NOTHING && e->old_digest != e->new_digest;
@@ -224,6 +222,21 @@ static void begin_units(const struct undo_log *log, int state_fd)
             (void)file_read_at(log->fd, e->copy, UNIT_FILE_BYTES_MAX, &edit->after, NULL);
         }
     }
+    return units;
+}
+
+bool rollback_prepare_units(const struct undo_log *log, const struct state_dir *dir)
+{
+    _cleanup_(unit_change_deinit) struct unit_change units = unit_edits_of(log, dir->fd);
+
+    return unit_change_prepare(&units);
+}
+
+static void begin_units(const struct undo_log *log, int state_fd)
+{
+    _cleanup_(unit_change_deinit) struct unit_change units = unit_edits_of(log, state_fd);
+    _cleanup_err_ struct err why = {0};
+
     if (unit_change_begin(&units, &why) < 0) {
         log_warn("%s; restart them by hand service=%s", why.text, log->service);
     }

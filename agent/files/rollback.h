@@ -13,5 +13,7 @@
  * After an error each file is whole, and as many files as possible are back. -EBADMSG: a copy is
  * lost, and no file has been touched. */
 int rollback_run(const struct undo_log *log, const struct state_dir *dir, struct err *reterr);
+/* Before that, as unit_change_prepare. */
+bool rollback_prepare_units(const struct undo_log *log, const struct state_dir *dir);
 
 #endif

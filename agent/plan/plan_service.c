@@ -9,7 +9,7 @@
 #include <errno.h>
 
 #include "change_edits.h"
-#include "change_units.h"
+#include "plan_units.h"
 #include "check_run.h"
 #include "job_check.h"
 #include "kept_values.h"
@@ -166,11 +166,8 @@ static bool has_dropped_edits(const struct plan_service *t)
 
 static void describe_units(struct plan_service *t)
 {
-    _cleanup_(reloads_deinit) struct reloads all = {0};
-
     if (t->change.n_changed > 0 && (!t->change.only_drift || t->question.repairs)) {
-        reloads_choose(&all, &t->change, t->s, false);
-        change_units_describe(&t->change, all.restarts_units, &t->line, &t->memory);
+        plan_units_describe(&t->change, &t->line, &t->memory);
     }
 }
 

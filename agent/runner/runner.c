@@ -25,7 +25,7 @@ static void on_closed(uv_handle_t *timer)
     service_command_deinit(&r->signs.verify);
     instance_check_reset(&r->signs.instance);
     runner_deinit_reloads(r);
-    str_list_deinit(&r->units.owned);
+    runner_deinit_units(r);
     err_clear(&r->job.error);
     finding_clear(&r->config_error);
     finding_clear(&r->no_trial);
@@ -133,6 +133,7 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
     case WORK_CHECK_INSTANCE:
         return !instance_check_start(&r->instance, &r->s->announce, a->timeout_ms);
     case WORK_VERIFY:
+    case WORK_STOP_UNITS:
     case WORK_SWAP:
         runner_start_alone(r, a);
         break;
@@ -141,6 +142,7 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
     case WORK_YIELD:
         return !r->env->others_write(r->data);
     case WORK_RELOAD:
+    case WORK_START_UNITS:
         return ret->ok = !runner_start_reload(r, a);
     case WORK_ACCEPT:
     case WORK_KEEP:
@@ -274,9 +276,9 @@ void runner_tell(struct runner *r, struct cycle_event e)
 
 void runner_take_crash(struct runner *r, const char *unit)
 {
-    _cleanup_str_list_ struct str_list units = service_units(r->s);
-    const bool is_concerned = names_find(units.items, units.n, unit) >= 0 ||
-        names_find(r->units.owned.items, r->units.owned.n, unit) >= 0;
+    _cleanup_str_list_ struct str_list units = service_units(r->s, UNIT_ANY_VERB);
+    const bool is_concerned = str_list_has(&units, unit) || str_list_has(&r->units.owned, unit) ||
+        str_list_has(&r->units.interrupted, unit);
 
     if (!r->s->is_off && !runner_is_retired(r) && is_concerned) {
         log_warn("its unit has crashed unit=%s service=%s", unit, r->s->name);

@@ -2,6 +2,7 @@
  * signs run beside the cycle, and give way to a change. */
 #include "drain.h"
 #include "runner_impl.h"
+#include "unit_helper.h"
 
 struct cycle_event runner_command_event(const struct service_command *c)
 {
@@ -57,7 +58,7 @@ void runner_start_alone(struct runner *r, const struct cycle_action *a)
     if (service_command_is_running(&r->signs.verify)) {
         r->signs.deferred = *a;
         service_command_cancel(&r->signs.verify);
-    } else if (a->work == WORK_SWAP) {
+    } else if (a->work != WORK_VERIFY) {
         runner_start_job(r, a);
     } else {
         r->command.stamp = r->stamp;
@@ -97,6 +98,20 @@ static void fail_run(struct runner *r, const char *cause)
     monitor_end_run(&r->cycle.monitor, &f, &(struct monitor_result){.why.cause = cause});
 }
 
+static void on_monitored_units(struct service_command *c)
+{
+    struct runner *r = container_of(c, struct runner, signs.verify);
+    const struct service *s = runner_judged(r);
+    const bool is_wanted = !r->cycle.monitor.run.is_void && r->cycle.state != CYCLE_STOPPED;
+    const bool has_verify = s != NULL && s->verify.argv != NULL;
+
+    if (c->ok && is_wanted && has_verify) {
+        service_command_start(c, s, &s->verify, NULL, NULL, NULL, on_monitored_verify);
+    } else {
+        on_monitored_verify(c);
+    }
+}
+
 static void start_monitored_verify(struct runner *r, const struct service *s)
 {
     struct program *program = r->env->command.program;
@@ -108,7 +123,13 @@ static void start_monitored_verify(struct runner *r, const struct service *s)
     r->signs.verify.program = program != NULL && program_is_unstarted(program) ? program : NULL;
     r->signs.verify.output_fd = keeps_output ? r->env->command.output_fd : -1;
     r->signs.verify.stamp = r->stamp;
-    service_command_start(&r->signs.verify, s, &s->verify, NULL, NULL, NULL, on_monitored_verify);
+    if (runner_monitors_units(r)) {
+        service_command_start_helper(
+            &r->signs.verify, s, UNITS_RUNNING, s->verify.timeout_ms, on_monitored_units);
+    } else {
+        service_command_start(
+            &r->signs.verify, s, &s->verify, NULL, NULL, NULL, on_monitored_verify);
+    }
 }
 
 void runner_start_sign(struct runner *r)

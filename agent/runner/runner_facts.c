@@ -76,6 +76,7 @@ struct cycle_facts runner_facts(const struct runner *r)
     f.leftover = &r->renderer.leftover;
     if (runner_judged(r) != NULL && !env->is_once) {
         f.signs = service_signs(runner_judged(r));
+        f.signs.has_verify = f.signs.has_verify || runner_monitors_units(r);
     }
     if (env->announcer == NULL) {
         f.has_instance = f.signs.has_instance = f.drains = false;

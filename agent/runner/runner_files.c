@@ -76,6 +76,7 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
 
     free(r->job.refusal);
     c->why = r->job.refusal = a->refusal != NULL ? reason_sentence(a->refusal, NULL) : NULL;
+    r->job.is_back = a->is_back;
     c->stays_down = a->stays_down;
     c->taken_ms = r->times.reloaded_ms;
     file_job_start(&r->job, a->work);
@@ -153,6 +154,10 @@ static void on_job(struct file_job *job)
         after_stage(r);
     }
     runner_find_unit_tasks(r);
+    if (job->work == WORK_STOP_UNITS) {
+        runner_stop_units(r);
+        return;
+    }
     log_files(r, has_swapped);
     if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
         (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {

@@ -52,6 +52,8 @@ struct reload_evidence {
 };
 
 const struct reload_evidence *runner_evidence(const struct runner *r);
+/* Changed or stopped units wait for the next reload. */
+bool runner_has_unit_tasks(const struct runner *r);
 /* The files of its terms have the newest live keys. */
 bool runner_has_live_keys(const struct runner *r);
 

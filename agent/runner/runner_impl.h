@@ -34,9 +34,12 @@ struct runner_updates {
 };
 
 struct runner_units {
-    bool has_tasks;              /* changed files of systemd wait for unit_helper.h */
-    struct str_list owned;       /* the service units of the last render */
-    struct command apply, judge; /* of the running reloads */
+    bool has_tasks;                    /* changed files of systemd wait for unit_helper.h */
+    struct str_list owned;             /* the service units of the last render */
+    bool has_changed;                  /* NOTE_CHANGED has units */
+    struct str_list interrupted;       /* as in NOTE_INTERRUPTED */
+    struct command note, apply, judge; /* of the running reloads */
+    struct str_list named;             /* by them */
 };
 
 struct runner {
@@ -161,13 +164,13 @@ void runner_init_commands(struct runner *r);
 struct cycle_event runner_command_event(const struct service_command *c);
 /* Returns whether the reload must wait. */
 bool runner_start_drain(struct runner *r);
-/* WORK_VERIFY or WORK_SWAP. */
+/* WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);
 
 /* ---- runner_reloads.c ---- */
 
-/* Returns false if the changed files need no reload. */
+/* WORK_RELOAD or WORK_START_UNITS. Returns false if there is nothing to run. */
 bool runner_start_reload(struct runner *r, const struct cycle_action *a);
 void runner_clear_evidence(struct runner *r);
 void runner_deinit_reloads(struct runner *r);
@@ -180,5 +183,12 @@ void runner_find_unit_tasks(struct runner *r);
 void runner_watch_units(struct runner *r);
 /* Surrounds the chosen reloads with the steps for units. */
 void runner_add_unit_steps(struct runner *r);
+/* After the other reloads: whether the last of these steps has any work. */
+bool runner_needs_unit_judge(const struct runner *r);
+/* After the job of WORK_STOP_UNITS. */
+void runner_stop_units(struct runner *r);
+/* Whether the monitor also tests that the changed daemons still run. */
+bool runner_monitors_units(const struct runner *r);
+void runner_deinit_units(struct runner *r);
 
 #endif

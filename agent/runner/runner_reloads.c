@@ -9,6 +9,7 @@
 #include "log.h"
 #include "runner_impl.h"
 #include "service_facts.h"
+#include "unit_helper.h"
 
 /* A rollback does not depend on the commands of the version. But without other commands it tries
  * them, and ignores their failure. */
@@ -104,6 +105,16 @@ static bool may_fail(const struct runner *r)
     return current(r)->may_fail || (is_ignored && r->units.has_tasks);
 }
 
+static bool has_next(const struct runner *r)
+{
+    const struct reloads *all = &r->reloads;
+
+    if (all->next == all->n) {
+        return false;
+    }
+    return all->list[all->next].command != &r->units.judge || runner_needs_unit_judge(r);
+}
+
 static void on_reload(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, command);
@@ -118,11 +129,16 @@ static void on_reload(struct service_command *c)
     } else {
         r->reloads.found_stopped = c->found_stopped;
     }
-    if (r->reloads.next < r->reloads.n && (c->ok || may_fail(r))) {
+    if (unit_helper_is_named(current(r)->command->argv[0])) {
+        runner_find_unit_tasks(r);
+    }
+    if (has_next(r) && (c->ok || may_fail(r))) {
         start_next(r);
         return;
     }
-    if (c->verdict == RELOAD_SPARED) {
+    if (r->cycle.attempt.state == ATTEMPT_STARTING_UNITS) {
+        log_info("%s service=%s", c->ok ? "its units run again" : c->error, r->s->name);
+    } else if (c->verdict == RELOAD_SPARED) {
         log_info("left its stopped unit alone service=%s", r->s->name);
     } else if (c->ok) {
         log_success(r, r->terms.policy.is_restart ? "restarted" : "reloaded", r->reloads.took_ms);
@@ -155,7 +171,7 @@ static void on_update(struct proxy_update *u)
     }
     r->updates.counts.of[UPDATE_DONE]++;
     log_info("updated without a reload service=%s rev=%" PRId64, r->s->name, r->cycle.revision);
-    if (r->reloads.next < r->reloads.n) {
+    if (has_next(r)) {
         start_next(r);
     } else {
         runner_take(r, (struct cycle_event){.kind = EVENT_DONE, .ok = true});
@@ -187,7 +203,9 @@ static void choose_reloads(struct runner *r, const struct cycle_action *a)
 {
     struct change *undone = r->terms.undone;
 
-    if (r->terms.policy.is_restart) {
+    if (a->work == WORK_START_UNITS) {
+        reloads_deinit(&r->reloads);
+    } else if (r->terms.policy.is_restart) {
         reloads_deinit(&r->reloads);
         LIST_ADD(r->reloads.list, r->reloads.n) = (struct reload){.command = &r->s->restart};
     } else if (undone != NULL) {

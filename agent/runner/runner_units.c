@@ -1,16 +1,43 @@
 /* The runner's part for units of systemd. The swap has left tasks on disk (unit_swap.h). They come
  * before the service's own reloads, and the judgement of the units comes last. */
-#include <systemd/sd-daemon.h>
-
 #include "runner_impl.h"
-#include "unit_file.h"
 #include "unit_helper.h"
-#include "unit_tasks.h"
+#include "unit_plan.h"
 
 void runner_find_unit_tasks(struct runner *r)
 {
-    r->units.has_tasks = unit_tasks_exist(r->env->dir->fd, r->s->name);
+    struct runner_units *u = &r->units;
+    const int fd = r->env->dir->fd;
+
+    u->has_tasks = unit_tasks_exist(fd, r->s->name);
+    u->has_changed = unit_note_exists(fd, NOTE_CHANGED, r->s->name);
+    str_list_deinit(&u->interrupted);
+    u->interrupted = unit_note_load(fd, NOTE_INTERRUPTED, r->s->name);
+    for (size_t i = 0; i < u->interrupted.n; i++) {
+        if (unit_name_is(u->interrupted.items[i], ".service")) {
+            r->env->on_unit(r->data, u->interrupted.items[i]);
+        }
+    }
 }
+
+bool runner_has_unit_tasks(const struct runner *r)
+{
+    return r->units.has_tasks;
+}
+
+bool runner_monitors_units(const struct runner *r)
+{
+    return r->units.has_changed && runner_has_terms(r) && !r->s->is_off;
+}
+
+void runner_deinit_units(struct runner *r)
+{
+    str_list_deinit(&r->units.owned);
+    str_list_deinit(&r->units.interrupted);
+    str_list_deinit(&r->units.named);
+}
+
+/* ---- crashes ---- */
 
 static void watch(struct runner *r, char *unit_consume)
 {
@@ -43,34 +70,95 @@ void runner_watch_units(struct runner *r)
     }
 }
 
-/* In an apply, a restarted unit may only wait for its lock. */
-static bool needs_judge(const struct runner *r)
+/* ---- the stop ---- */
+
+static void on_stop(struct service_command *c)
 {
-    if (r->terms.policy.is_restart) {
-        return unit_helper_is_named(r->s->restart.argv[0]);
+    runner_take_kind(container_of(c, struct runner, command), EVENT_DONE);
+}
+
+void runner_stop_units(struct runner *r)
+{
+    const struct attempt *a = &r->cycle.attempt;
+
+    if (r->job.must_stop_units && a->stop == STOP_NONE && !a->is_interrupted) {
+        service_command_start_helper(&r->command, r->s, UNITS_STOP, 0, on_stop);
+    } else {
+        runner_take_kind(r, EVENT_DONE);
     }
-    if (!r->terms.is_new_version || !r->s->reload.units.restarts) {
-        return false;
+}
+
+/* ---- around the reloads ---- */
+
+/* Live keys must be quick, and a reload or an `update` interrupts no other unit. */
+static unsigned verbs_to_note(const struct runner *r)
+{
+    if (!r->reloads.is_live) {
+        return UNIT_MAY_RELOAD | UNIT_RESTARTS;
     }
-    return sd_booted() > 0 && geteuid() == 0;
+    return r->s->proxy.socket != NULL ? UNIT_RESTARTS : UNIT_MAY_RESTART;
+}
+
+static struct str_list list_named(const struct runner *r)
+{
+    struct str_list words = {0};
+
+    for (size_t i = 0; i < r->reloads.n; i++) {
+        const struct unit_command *c = &r->reloads.list[i].command->units;
+
+        for (size_t k = 0; k < c->n; k++) {
+            _cleanup_free_ char *word = xasprintf("%s=%d", c->uses[k].unit, (int)c->uses[k].verb);
+
+            if ((c->uses[k].verb & verbs_to_note(r)) != 0) {
+                str_list_put(&words, word);
+            }
+        }
+    }
+    return words;
+}
+
+static void prepend(struct reloads *all, struct reload step)
+{
+    LIST_ADD(all->list, all->n) = step;
+    memmove(all->list + 1, all->list, (all->n - 1) * sizeof(*all->list));
+    all->list[0] = step;
 }
 
 void runner_add_unit_steps(struct runner *r)
 {
-    static char apply[] = UNITS_APPLY, restart[] = UNITS_RESTART, judge[] = UNITS_JUDGE;
-    static char *lines[][2] = {{apply}, {restart}, {judge}};
+    static char apply[] = UNITS_APPLY, restart[] = UNITS_RESTART, note[] = UNITS_NOTE,
+                judge[] = UNITS_JUDGE;
+    static char *lines[][2] = {{apply}, {restart}, {note}, {judge}};
+    const uint64_t timeout_ms = r->s->reload.timeout_ms;
+    struct runner_units *u = &r->units;
     struct reloads *all = &r->reloads;
-    const bool applies = r->units.has_tasks || all->restarts_units;
 
-    r->units.apply =
-        (struct command){lines[all->restarts_units ? 1 : 0], .timeout_ms = r->s->reload.timeout_ms};
-    r->units.judge = (struct command){lines[2], .timeout_ms = r->s->reload.timeout_ms};
-    if (applies) {
-        LIST_ADD(all->list, all->n) = (struct reload){0};
-        memmove(all->list + 1, all->list, (all->n - 1) * sizeof(*all->list));
-        all->list[0] = (struct reload){.command = &r->units.apply};
+    str_list_deinit(&u->named);
+    u->named = list_named(r);
+    r->command.named_units = &u->named;
+    u->apply = (struct command){lines[all->restarts_units ? 1 : 0], .timeout_ms = timeout_ms};
+    u->note = (struct command){lines[2], .timeout_ms = timeout_ms};
+    u->judge = (struct command){lines[3], .timeout_ms = timeout_ms};
+    if (u->named.n > 0 && unit_plan_is_possible()) {
+        prepend(all, (struct reload){&u->note, .may_fail = true});
     }
-    if (applies || needs_judge(r)) {
-        LIST_ADD(all->list, all->n) = (struct reload){.command = &r->units.judge};
+    if (u->has_tasks || all->restarts_units) {
+        prepend(all, (struct reload){.command = &u->apply});
     }
+    if (all->n > 0 && unit_plan_is_possible()) {
+        LIST_ADD(all->list, all->n) = (struct reload){.command = &u->judge};
+    }
+}
+
+bool runner_needs_unit_judge(const struct runner *r)
+{
+    const struct runner_units *u = &r->units;
+
+    if (u->has_tasks || u->interrupted.n > 0) {
+        return true;
+    }
+    if (r->reloads.is_back) {
+        return u->has_changed;
+    }
+    return r->terms.is_new_version && r->s->reload.units.restarts; /* for its remarks */
 }

@@ -182,6 +182,18 @@ static bool may_share_program(const struct service_entry *e)
     return e->set->o->ct != NULL || e->set->o->program != NULL || e->feed->is_held;
 }
 
+/* A stop delays only services that may share its program, or need the port of its unit. */
+static bool waits_for_stop(const struct service_entry *own, const struct service_entry *other)
+{
+    const bool stops =
+        other->stops_units || runner_cycle(other->runner)->attempt.state == ATTEMPT_STOPPING_UNITS;
+
+    if (!stops || runner_cycle(own->runner)->attempt.is_live_only) {
+        return false;
+    }
+    return service_first_reload(other->feed->s) != NULL || runner_has_unit_tasks(own->runner);
+}
+
 static bool others_write(void *data)
 {
     const struct service_entry *own = data;
@@ -190,7 +202,8 @@ static bool others_write(void *data)
         return false;
     }
     service_set_for_each_with_guests (e, own->set) {
-        if (may_share_program(e) && cycle_is_writing(runner_cycle(e->runner))) {
+        if (may_share_program(e) &&
+            (cycle_is_writing(runner_cycle(e->runner)) || waits_for_stop(own, e))) {
             return true;
         }
     }
@@ -201,12 +214,20 @@ static void on_step(void *data, bool has_written)
 {
     const struct service_entry *own = data;
 
-    if (has_written && may_share_program(own) && !others_write(data)) {
+    if (has_written && may_share_program(own)) {
         service_set_for_each_with_guests (e, own->set) {
             runner_go_on(e->runner);
         }
     }
     tell_listener(own->set);
+}
+
+void service_set_end_stop(struct service_entry *e)
+{
+    if (e->stops_units) {
+        e->stops_units = false;
+        on_step(e, true);
+    }
 }
 
 const struct finding *service_set_awaits_version(const struct service_entry *e)
@@ -239,7 +260,7 @@ static void on_crash(void *data, const char *unit)
 
 static void watch_units(const struct service_set *set, const struct service *s)
 {
-    _cleanup_str_list_ struct str_list units = service_units(s);
+    _cleanup_str_list_ struct str_list units = service_units(s, UNIT_ANY_VERB);
 
     for (size_t i = 0; i < units.n; i++) {
         crash_watch_add(set->crashes, units.items[i]);

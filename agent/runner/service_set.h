@@ -27,7 +27,8 @@ struct service_entry {
     /* While a turn holds it. */
     bool is_guest;                   /* only the turn's version has this service */
     const struct service *announced; /* in place of its own definition; borrowed, or NULL */
-    bool was_off;                    /* when its hold began */
+    bool stops_units; /* its rollback has stopped units, and its files are not back yet */
+    bool was_off;     /* when its hold began */
 
     bool is_test_due;        /* see host_tests.c */
     int64_t waived_revision; /* see late_host.c */
@@ -73,6 +74,8 @@ void service_set_announce(const struct service_set *set);
 struct service_entry *service_set_hold(struct service_set *set, const struct service *s);
 /* As runner_release. The entry may end. has_files: the files of the turn have stayed. */
 void service_set_release(struct service_entry *e, bool has_files);
+/* Ends stops_units, so that the reloads of other services go on. */
+void service_set_end_stop(struct service_entry *e);
 /* As in struct cycle_facts. */
 const struct finding *service_set_awaits_version(const struct service_entry *e);
 /* A crash or a full disk has cut the change of this new service short: undoes what is left of its

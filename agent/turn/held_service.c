@@ -7,6 +7,8 @@
 #include "change_undo.h"
 #include "log.h"
 #include "state_queue.h"
+#include "unit_helper.h"
+#include "unit_notes.h"
 
 /* ---- jobs ---- */
 
@@ -17,11 +19,16 @@ static void run_job(uv_work_t *request)
     state_queue_flush(x->checkpoint.dir);
     if (x->job.work == HOLD_COMMIT) {
         (void)checkpoint_commit(&x->checkpoint, x->job.revision, &x->job.error);
+    } else if (x->job.work == HOLD_NOTE_UNITS) {
+        x->job.must_stop_units = change_undo_prepare(&x->undone);
     } else if (x->job.work == HOLD_RESTORE) {
         checkpoint_close(&x->checkpoint);
         (void)change_undo(&x->undone, &x->job.error);
     } else {
         (void)change_undo_finish(&x->undone, &x->job.error);
+    }
+    if (x->job.work == HOLD_COMMIT || x->job.work == HOLD_CLOSE) {
+        unit_notes_end(x->checkpoint.dir->fd, x->name);
     }
 }
 
@@ -40,6 +47,7 @@ static void on_job(uv_work_t *request, int status _unused_)
     if (x->job.error.text != NULL && x->job.work == HOLD_RESTORE) {
         x->machine.aftermath = "it cannot put the previous files back yet";
     }
+    service_set_end_stop(x->entry);
     x->job.work = HOLD_WAIT;
     listener->on_step(listener->data);
 }
@@ -53,6 +61,22 @@ static void start_job(struct held_service *x, enum hold_work work, int64_t revis
     x->undone.s = x->version.s;
     rc = uv_queue_work(x->entry->set->runners.command.loop, &x->job.request, run_job, on_job);
     decree_assert(rc == 0);
+}
+
+static void on_stop(struct service_command *c)
+{
+    struct held_service *x = container_of(c, struct held_service, stop);
+    const struct service_set_listener *listener = &x->entry->set->listener;
+
+    x->job.work = HOLD_WAIT;
+    listener->on_step(listener->data);
+}
+
+static void stop_units(struct held_service *x)
+{
+    x->job.work = HOLD_STOP_UNITS;
+    x->entry->stops_units = true;
+    service_command_start_helper(&x->stop, x->version.s, UNITS_STOP, 0, on_stop);
 }
 
 /* ---- terms ---- */
@@ -158,7 +182,11 @@ static void work(struct held_service *x, enum hold_work what, const struct hold_
     case HOLD_INTERRUPT:
         tell(x, EVENT_INTERRUPT);
         break;
+    case HOLD_STOP_UNITS:
+        stop_units(x);
+        break;
     case HOLD_COMMIT:
+    case HOLD_NOTE_UNITS:
     case HOLD_RESTORE:
     case HOLD_CLOSE:
         start_job(x, what, orders->written_revision);
@@ -166,11 +194,20 @@ static void work(struct held_service *x, enum hold_work what, const struct hold_
     }
 }
 
+static bool has_undone(const struct held_service *x)
+{
+    return x->job.error.text == NULL &&
+        (x->undone.n > 0 || runner_has_unit_tasks(x->entry->runner));
+}
+
 bool held_service_step(struct held_service *x, const struct hold_orders *orders)
 {
     const enum hold_state before = x->machine.state;
     enum hold_work what;
 
+    if (orders->goal == GOAL_ABANDON) {
+        service_command_cancel(&x->stop);
+    }
     if (before == HOLD_ENDED || x->job.work != HOLD_WAIT) {
         return false;
     }
@@ -183,7 +220,8 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
             .slowest = orders->slowest,
             .signs = runner_monitor_facts(x->entry->runner),
             .has_previous = previous_of(x) != NULL,
-            .has_undone = x->undone.n > 0 && x->job.error.text == NULL,
+            .must_stop_units = x->job.must_stop_units,
+            .has_undone = has_undone(x),
             .has_moved = x->moved != NULL});
     if (before == HOLD_REFRESHING && x->machine.state != before && x->moved != NULL) {
         runner_keep_files(x->entry->runner, held_service_values(x), 0);
@@ -204,6 +242,7 @@ struct held_service *held_service_new(
     x->entry = service_set_hold(set, s);
     x->machine = (struct hold){.cycle = runner_held_cycle(x->entry->runner), .role = role};
     x->checkpoint = (struct checkpoint){.dir = set->runners.dir, .service = x->name};
+    x->stop = set->runners.command;
     x->undone.dir = set->runners.dir;
     return x;
 }
@@ -242,6 +281,7 @@ void held_service_free(struct held_service *x)
 {
     decree_assert(x->entry == NULL);
     checkpoint_close(&x->checkpoint);
+    service_command_deinit(&x->stop);
     change_deinit(&x->undone);
     finding_clear(&x->machine.failure);
     err_clear(&x->job.error);

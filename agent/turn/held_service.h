@@ -25,6 +25,7 @@ struct checkpoint_job {
     uv_work_t request;
     enum hold_work work; /* HOLD_WAIT: none is under way */
     int64_t revision;
+    bool must_stop_units;
     struct err error;
 };
 
@@ -44,6 +45,7 @@ struct held_service {
     struct checkpoint checkpoint;
     struct change undone;
     struct checkpoint_job job;
+    struct service_command stop; /* of its units */
 };
 
 /* Halts the service. The set's listener hears of all its news. */

@@ -169,7 +169,8 @@ static enum hold_work step_ending(struct hold *h, const struct hold_facts *f)
         return move(h, HOLD_COMMITTING, HOLD_COMMIT);
     }
     /* No command shall see the files half restored. */
-    return h->cycle->monitor.run.is_running ? HOLD_WAIT : move(h, HOLD_RESTORING, HOLD_RESTORE);
+    return h->cycle->monitor.run.is_running ? HOLD_WAIT
+                                            : move(h, HOLD_NOTING_UNITS, HOLD_NOTE_UNITS);
 }
 
 /* Services may share a program. So no check runs before all files are back, and no reload begins
@@ -206,6 +207,11 @@ static enum hold_work go_to_end(struct hold *h, const struct hold_facts *f)
     switch (h->state) {
     case HOLD_ENDING:
         return step_ending(h, f);
+    case HOLD_NOTING_UNITS:
+        return f->must_stop_units ? move(h, HOLD_STOPPING_UNITS, HOLD_STOP_UNITS)
+                                  : move(h, HOLD_RESTORING, HOLD_RESTORE);
+    case HOLD_STOPPING_UNITS:
+        return move(h, HOLD_RESTORING, HOLD_RESTORE);
     case HOLD_RESTORING:
         return move(h, HOLD_RESTORED, HOLD_RECALL);
     case HOLD_RESTORED:
@@ -238,6 +244,12 @@ enum hold_work hold_step(struct hold *h, const struct hold_facts *f)
         return HOLD_WAIT;
     }
     return h->is_abandoned ? move(h, HOLD_ENDED, HOLD_GO_ON) : go_to_end(h, f);
+}
+
+/* A stop may take minutes. */
+enum hold_state hold_progress(const struct hold *h)
+{
+    return h->state == HOLD_STOPPING_UNITS ? HOLD_ENDED : h->state;
 }
 
 enum changes_state hold_changes(const struct hold *h, enum hold_goal goal)

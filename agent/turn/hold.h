@@ -3,9 +3,10 @@
  *
  *     HALTING -> HALTED -> INSTALLING -> HOLDING -> ENDING -> COMMITTING ---------------> ENDED
  *                              |                     ^  |                                   ^
- *                              +---------------------+  v                                   |
- *                                          RESTORING -> RESTORED -> REFRESHING -> RELOADING ->
- * CLOSING
+ *                              +---------------------+  |                                   |
+ *          +--------------------------------------------+                                CLOSING
+ *          v                                                                                ^
+ *     NOTING_UNITS -> STOPPING_UNITS -> RESTORING -> RESTORED -> REFRESHING -----------> RELOADING
  *
  * The service's own cycle installs the version behind a checkpoint, and then follows the live keys
  * with ordinary rounds. The commit drops the checkpoint.
@@ -42,6 +43,8 @@ enum hold_state {
     HOLD_INSTALLING,
     HOLD_HOLDING,
     HOLD_ENDING, /* the cycle comes to a halt */
+    HOLD_NOTING_UNITS,
+    HOLD_STOPPING_UNITS, /* only if the rollback takes running units away */
     HOLD_RESTORING,
     HOLD_RESTORED,
     HOLD_REFRESHING,
@@ -62,19 +65,23 @@ enum hold_work {
     HOLD_SWAP, /* this work and the next two are events of the cycle */
     HOLD_HALT,
     HOLD_INTERRUPT,
-    HOLD_COMMIT, /* the last three are jobs on the checkpoint */
+    HOLD_STOP_UNITS, /* a command, which counts as a job */
+    HOLD_COMMIT,     /* the last four are jobs on the checkpoint */
+    HOLD_NOTE_UNITS,
     HOLD_RESTORE,
-    HOLD_CLOSE, /* no reload is owed any more */
+    HOLD_CLOSE, /* no reload is pending any more */
 };
 
 struct hold_facts {
     enum hold_goal goal;
     const struct host_call *call; /* for GOAL_PREPARE and GOAL_SWAP */
-    enum hold_state slowest;      /* of all held services */
+    enum hold_state slowest;      /* the least hold_progress of all held services */
     struct monitor_facts signs;
-    bool has_previous; /* it runs with files of a known definition */
-    bool has_undone;   /* HOLD_RESTORE has brought files back */
-    bool has_moved;    /* in HOLD_RESTORED: these files lack newer live keys */
+    bool has_previous;    /* it runs with files of a known definition */
+    bool must_stop_units; /* by HOLD_NOTE_UNITS */
+    bool
+        has_undone; /* HOLD_RESTORE has brought files back, or stopped units wait for their start */
+    bool has_moved; /* in HOLD_RESTORED: these files lack newer live keys */
 };
 
 /* Begin with the first three members, and halt the cycle. */
@@ -96,6 +103,8 @@ struct hold {
 /* Call it after all news, and each time until it returns HOLD_WAIT; but not during a job. */
 enum hold_work hold_step(struct hold *h, const struct hold_facts *f);
 struct attempt_policy hold_policy(const struct hold *h);
+/* Its state, as far as other services have to wait for it. */
+enum hold_state hold_progress(const struct hold *h);
 /* For the participant. */
 enum changes_state hold_changes(const struct hold *h, enum hold_goal goal);
 

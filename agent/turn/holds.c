@@ -171,7 +171,7 @@ static bool step_all(struct holds *h)
 
     h->orders.slowest = HOLD_ENDED;
     holds_for_each (x, h) {
-        h->orders.slowest = MIN(h->orders.slowest, x->machine.state);
+        h->orders.slowest = MIN(h->orders.slowest, hold_progress(&x->machine));
     }
     holds_for_each (x, h) {
         has_moved = held_service_step(x, &h->orders) || has_moved;

@@ -1,5 +1,5 @@
-/* Brings the saved tasks of a service into effect: links, one daemon-reload, sockets, and then all
- * other units together. The tasks stay until the units are judged, so a repetition and a rollback
+/* Brings the saved tasks of a service into effect: stops, links, one daemon-reload, and then the
+ * starts. The tasks stay until the units are judged, so a repetition and a rollback
  * know which units shall run. */
 #include "unit_helper.h"
 
@@ -9,19 +9,18 @@
 
 #include "file.h"
 #include "unit_check.h"
-#include "unit_file.h"
+#include "unit_jobs.h"
 #include "unit_judge.h"
 #include "unit_plan.h"
+#include "unit_remarks.h"
 
-#define TIMER_STAMPS "/var/lib/systemd/timers"
 #define RELOAD_IS_DUE ".daemon-reload"
 
 struct helper {
-    sd_bus *bus;
-    int state_fd;
-    const char *service;
-    bool is_live;
-    struct str_list paths, restarted;
+    struct unit_host host;
+    bool is_live, is_back;
+    struct str_list paths;
+    struct unit_command named;
     struct unit_tasks tasks;
 };
 
@@ -30,44 +29,59 @@ bool unit_helper_is_named(const char *word)
     return bytes_starts_with(bytes_str(word), BYTES_LITERAL("units:"));
 }
 
-bool unit_helper_only_asks(const char *word)
+bool unit_helper_stays_inside(const char *word)
 {
-    return strcmp(word, UNITS_JUDGE) == 0 || strcmp(word, UNITS_VERIFY) == 0;
+    static const char *const verbs[] = {
+        UNITS_STOP, UNITS_NOTE, UNITS_JUDGE, UNITS_RUNNING, UNITS_VERIFY};
+
+    return names_find(verbs, ARRAY_SIZE(verbs), word) >= 0;
 }
 
-static _noreturn_ void fail(const char *text)
+/* ---- applying the tasks ---- */
+
+static void spare_if_stopped(const struct helper *h, struct unit_task *t)
 {
-    (void)fputs(text, stderr);
-    _exit(1);
-}
+    const struct unit u = {h->host.bus, t->unit};
 
-static void save(const struct helper *h)
-{
-    (void)unit_tasks_save(h->state_fd, h->service, &h->tasks);
-}
-
-/* ---- loading ---- */
-
-static void settle_links(const struct helper *h, struct unit_task *t)
-{
-    const struct unit u = {h->bus, t->unit};
-    struct err e = {0};
-
-    if (h->is_live && t->run == RUN_RESTART && unit_is_stopped(u) && !unit_is_oneshot(u)) {
+    if (t->run != RUN_RESTART || !unit_is_stopped(u) || unit_is_oneshot(u)) {
+        return;
+    }
+    if (!unit_counts_as_running(&h->host, u.name)) {
         t->run = RUN_NOTHING;
         t->links = t->links == LINKS_ENABLE ? LINKS_KEEP : t->links;
     }
+}
+
+/* Mostly they have stopped before the swap. A new unit may need their ports. */
+static void finish_stops(const struct helper *h)
+{
+    _cleanup_str_list_ struct str_list units = {0};
+
+    for (size_t i = 0; i < h->tasks.n; i++) {
+        if (unit_task_stops(&h->tasks.list[i])) {
+            str_list_put(&units, h->tasks.list[i].unit);
+        }
+    }
+    unit_jobs_stop(&h->host, &units);
+}
+
+static void settle_links(const struct helper *h, struct unit_task *t)
+{
+    const struct unit u = {h->host.bus, t->unit};
+    struct err e = {0};
+
     if (t->run == RUN_STOP || t->links == LINKS_DISABLE) {
         unit_reset_failed(u);
     }
     if ((t->links == LINKS_ENABLE || t->links == LINKS_RENEW) && unit_enable(u, &e) < 0) {
-        fail(e.text);
+        (void)fputs(e.text, stderr);
+        _exit(1);
     }
     t->links = LINKS_KEEP;
 }
 
 /* Helpers of several services which wait here together share the next daemon-reload. */
-static void reload_daemon(const struct helper *h)
+static void reload_daemon(const struct unit_host *h)
 {
     _cleanup_close_ int fd = openat(h->state_fd, UNIT_TASKS_DIRECTORY, O_RDONLY | O_CLOEXEC);
     const bool is_noted = file_write_at(fd, RELOAD_IS_DUE, BYTES_LITERAL("")) == 0;
@@ -84,131 +98,112 @@ static void reload_daemon(const struct helper *h)
     }
 }
 
-/* ---- starting ---- */
-
-/* A job which another job has replaced is left to the judge. */
-static void run_jobs(const struct helper *h, struct unit_request *jobs, size_t n)
-{
-    struct err e = {0};
-
-    if (unit_run_jobs(h->bus, jobs, n, UINT64_MAX, &e) < 0) {
-        fail(e.text);
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(jobs[i].result, "done") != 0 && strcmp(jobs[i].result, "canceled") != 0) {
-            unit_fail((struct unit){h->bus, jobs[i].unit},
-                xasprintf("the job ended as '%s'", jobs[i].result));
-        }
-    }
-}
-
-/* systemd starts no socket whose service runs. */
-static void stop_service_of_socket(struct helper *h, struct unit_task socket)
-{
-    const struct unit u = {h->bus, socket.unit};
-    _cleanup_str_list_ struct str_list services = unit_texts(u, OF_UNIT, "Triggers");
-
-    if (unit_number(u, MANAGER_NAME ".Socket", "Accept", 'b') != 0) {
-        return;
-    }
-    if (socket.run == RUN_START && unit_is_active(u)) {
-        return;
-    }
-    for (size_t i = 0; i < services.n; i++) {
-        if (!unit_is_stopped((struct unit){h->bus, services.items[i]})) {
-            unit_tasks_get(&h->tasks, services.items[i])->run = RUN_START;
-            save(h);
-            run_jobs(h, &(struct unit_request){services.items[i], .method = "StopUnit"}, 1);
-        }
-    }
-}
-
-/* A persistent timer fires at its start if a due time lies after its stamp. */
-static void skip_missed_times(struct unit timer)
-{
-    _cleanup_free_ char *stamp = xasprintf(TIMER_STAMPS "/stamp-%s", timer.name);
-
-    (void)utimensat(AT_FDCWD, stamp, NULL, 0);
-}
-
-/* The restart of a target would restart its unchanged parts. */
-static const char *method_of(const struct unit_task *t)
-{
-    return t->run == RUN_RESTART && !unit_name_is(t->unit, ".target") ? "RestartUnit" : "StartUnit";
-}
-
-static void start_units(struct helper *h, bool are_sockets)
-{
-    _cleanup_free_ struct unit_request *jobs = NULL;
-    size_t n = 0;
-
-    for (size_t i = 0; i < h->tasks.n; i++) {
-        struct unit_task *t = &h->tasks.list[i];
-        const struct unit u = {h->bus, t->unit};
-
-        if (!unit_task_starts(t) || unit_name_is(t->unit, ".socket") != are_sockets) {
-            continue;
-        }
-        if (unit_is_masked(u) || unit_is_job(u) || unit_has(u, OF_UNIT, "LoadState", "not-found")) {
-            t->run = RUN_NAME;
-            continue;
-        }
-        if (unit_name_is(t->unit, ".timer")) {
-            skip_missed_times(u);
-        }
-        unit_reset_failed(u);
-        LIST_ADD(jobs, n) = (struct unit_request){.unit = t->unit, .method = method_of(t)};
-        t->run = RUN_START; /* a drop-in of the agent's own unit must restart it only once */
-    }
-    save(h);
-    run_jobs(h, jobs, n);
-}
-
+/* A dependent may also need a unit that a later command brings back, so only the judge insists. */
 static void apply(struct helper *h, bool restarts_all)
 {
+    for (size_t i = 0; h->is_live && i < h->tasks.n; i++) {
+        spare_if_stopped(h, &h->tasks.list[i]);
+    }
+    finish_stops(h);
     for (size_t i = 0; i < h->tasks.n; i++) {
         settle_links(h, &h->tasks.list[i]);
     }
     if (h->tasks.needs_daemon_reload) {
-        reload_daemon(h);
+        reload_daemon(&h->host);
         h->tasks.needs_daemon_reload = false;
     }
     if (restarts_all) {
-        unit_plan_refresh(h->bus, &h->paths, &h->tasks);
+        unit_plan_refresh(&h->host, &h->paths, &h->tasks);
     }
-    for (size_t i = 0; i < h->tasks.n; i++) {
-        const struct unit_task t = h->tasks.list[i];
+    (void)unit_dependents_note(&h->host, &h->tasks);
+    unit_jobs_start(&h->host, &h->tasks);
+    unit_jobs_resume(&h->host, NOTE_INTERRUPTED, false);
+}
 
-        if (unit_task_starts(&t) && unit_name_is(t.unit, ".socket")) {
-            stop_service_of_socket(h, t);
+/* ---- the other verbs ---- */
+
+/* Interrupted units count as a task, which lasts until they run again. */
+static void note_named_units(const struct helper *h)
+{
+    const struct unit_host *host = &h->host;
+    _cleanup_unit_tasks_ struct unit_tasks coming = {0};
+
+    for (const struct unit_use *use = h->named.uses; use < h->named.uses + h->named.n; use++) {
+        unit_plan_command((struct unit){host->bus, use->unit}, use->verb, &coming);
+    }
+    (void)unit_dependents_note(host, &coming);
+    if (unit_note_exists(host->state_fd, NOTE_INTERRUPTED, host->service)) {
+        (void)unit_tasks_save(host->state_fd, host->service, &h->tasks);
+    }
+}
+
+static void judge(struct helper *h)
+{
+    if (h->is_back) {
+        unit_jobs_resume(&h->host, NOTE_CHANGED, true);
+    }
+    unit_jobs_resume(&h->host, NOTE_INTERRUPTED, true);
+    unit_judge_tasks(&h->host, &h->tasks);
+    for (size_t i = 0; i < h->named.n && !h->is_live; i++) {
+        if (h->named.uses[i].verb == UNIT_RESTARTS) { /* it may only wait for its lock */
+            (void)unit_tasks_get(&h->tasks, h->named.uses[i].unit);
         }
     }
-    start_units(h, true);
-    start_units(h, false);
+    for (size_t i = 0; i < h->tasks.n; i++) {
+        unit_remarks_print((struct unit){h->host.bus, h->tasks.list[i].unit}, &h->tasks.list[i]);
+    }
+    unit_tasks_remove(h->host.state_fd, h->host.service);
+}
+
+static void run(struct helper *h, const char *verb)
+{
+    if (strcmp(verb, UNITS_STOP) == 0) {
+        _cleanup_str_list_ struct str_list units =
+            unit_note_load(h->host.state_fd, NOTE_TO_STOP, h->host.service);
+
+        unit_jobs_stop(&h->host, &units);
+    } else if (strcmp(verb, UNITS_NOTE) == 0) {
+        note_named_units(h);
+    } else if (strcmp(verb, UNITS_JUDGE) == 0) {
+        judge(h);
+    } else if (strcmp(verb, UNITS_RUNNING) == 0) {
+        unit_judge_changed(&h->host);
+    } else if (strcmp(verb, UNITS_VERIFY) == 0) {
+        unit_judge_files(h->host.bus, &h->paths);
+        unit_judge_changed(&h->host);
+    } else {
+        apply(h, strcmp(verb, UNITS_RESTART) == 0);
+    }
+}
+
+/* Between an upgrade and its restart, an agent of 0.4.0 names restarted units without a verb. */
+static void read_word(struct helper *h, char *word)
+{
+    if (word[0] == '/') {
+        LIST_ADD(h->paths.items, h->paths.n) = word;
+    } else {
+        char *unit = strsep(&word, "=");
+        const long verb = word != NULL ? strtol(word, NULL, 10) : UNIT_RESTARTS;
+
+        LIST_ADD(h->named.uses, h->named.n) = (struct unit_use){unit, (enum unit_verb)verb};
+    }
 }
 
 void unit_helper_main(char *const *words)
 {
-    struct helper h = {.service = words[2], .is_live = strcmp(words[3], UNITS_LIVE) == 0};
+    struct helper h = {.host.service = words[2],
+        .is_live = strcmp(words[3], UNITS_LIVE) == 0,
+        .is_back = strcmp(words[3], UNITS_BACK) == 0};
 
     for (char *const *word = words + UNIT_HELPER_WORDS_MIN; *word != NULL; word++) {
-        struct str_list *list = **word == '/' ? &h.paths : &h.restarted;
-
-        LIST_ADD(list->items, list->n) = *word;
+        read_word(&h, *word);
     }
     if (strcmp(words[0], UNITS_CHECK) == 0) {
         _exit(unit_check(&h.paths) ? 0 : 1);
     }
-    h.bus = manager_connect();
-    h.state_fd = open(words[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    h.tasks = unit_tasks_load(h.state_fd, h.service);
-    if (strcmp(words[0], UNITS_VERIFY) == 0) {
-        unit_judge_files(h.bus, &h.paths);
-    } else if (strcmp(words[0], UNITS_JUDGE) == 0) {
-        unit_judge_tasks(h.bus, &h.tasks, &h.restarted);
-        unit_tasks_remove(h.state_fd, h.service);
-    } else {
-        apply(&h, strcmp(words[0], UNITS_RESTART) == 0);
-    }
+    h.host.bus = manager_connect();
+    h.host.state_fd = open(words[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    h.tasks = unit_tasks_load(h.host.state_fd, h.host.service);
+    run(&h, words[0]);
     _exit(0);
 }

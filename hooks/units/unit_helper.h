@@ -2,8 +2,8 @@
  *
  *     VERB STATEDIR SERVICE MODE WORD…
  *
- * A word is the path of an owned file, or the name of a unit which the service's commands restart.
- * With the mode UNITS_LIVE, no stopped unit restarts. Only the check may print a secret. */
+ * A word is the path of an owned file, or UNIT=VERB (enum unit_verb) for a unit that the commands
+ * of the change name. Only the check may print a secret. */
 #ifndef DECREE_HOOKS_UNIT_HELPER_H
 #define DECREE_HOOKS_UNIT_HELPER_H
 
@@ -12,19 +12,26 @@
 #include "macros.h"
 
 #define UNITS_CHECK "units:check"
+#define UNITS_STOP "units:stop" /* after unit_change_prepare */
+#define UNITS_NOTE                                                                                 \
+    "units:note" /* before the commands: which of their units run, with which dependents */
 #define UNITS_APPLY "units:apply"     /* does the saved tasks */
 #define UNITS_RESTART "units:restart" /* the same, with a restart of all owned daemons */
-#define UNITS_JUDGE "units:judge"     /* ends the tasks; prints a line for each unproven unit */
-#define UNITS_VERIFY "units:verify"   /* fails while an owned unit has failed */
+#define UNITS_JUDGE                                                                                \
+    "units:judge" /* starts interrupted units, ends the tasks, and prints remarks                  \
+                   */
+#define UNITS_RUNNING "units:running" /* fails if a changed daemon has ended */
+#define UNITS_VERIFY "units:verify"   /* the same, or if an owned unit has failed */
 
-#define UNITS_LIVE "live"
+#define UNITS_LIVE "live" /* no stopped unit restarts */
+#define UNITS_BACK "back" /* a rollback also starts the changed daemons that have ended */
 #define UNITS_ALL "all"
 
 enum { UNIT_HELPER_WORDS_MIN = 4 };
 
 bool unit_helper_is_named(const char *word);
 /* It needs no way out of the agent's sandbox. */
-bool unit_helper_only_asks(const char *word);
+bool unit_helper_stays_inside(const char *word);
 _noreturn_ void unit_helper_main(char *const *words);
 
 #endif

@@ -2,13 +2,12 @@
 #ifndef DECREE_HOOKS_UNIT_JUDGE_H
 #define DECREE_HOOKS_UNIT_JUDGE_H
 
-#include "unit_bus.h"
-#include "unit_tasks.h"
+#include "unit_dependents.h"
 
-/* After a change and all its commands, which have restarted the units in `restarted`. Prints a line
- * for each unit which has not tried its new files. */
-void unit_judge_tasks(
-    sd_bus *bus, const struct unit_tasks *tasks, const struct str_list *restarted);
+/* After a change and all its commands: the started and the interrupted units. */
+void unit_judge_tasks(const struct unit_host *h, const struct unit_tasks *tasks);
+/* Until a change is decided: each changed daemon that ran before must run. */
+void unit_judge_changed(const struct unit_host *h);
 /* At any time. A stopped unit and a failed job are no failures. */
 void unit_judge_files(sd_bus *bus, const struct str_list *paths);
 

@@ -1,26 +1,14 @@
-/* Each edit concerns a unit, or all instances of a template:
- *
- *   - A unit which loses its only file is stopped and disabled.
- *   - An owned unit gets what its [Install] asks for, and restarts if it has changed.
- *   - Other changed units are left to the commands of their service.
- *
- * A masked unit and the job of a timer are never started or stopped. With each task, the plan saves
- * how to undo it. A rollback or a revert to exactly this file takes the saved task. */
+/* Finds the units that each edit concerns, and gathers their facts for unit_rules.h. With each
+ * task, the plan saves how to undo it. A rollback or a revert to exactly this file takes the saved
+ * task. */
 #include "unit_plan.h"
 
 #include <systemd/sd-daemon.h>
 
 #include "crc32c.h"
 #include "file.h"
-#include "unit_file.h"
-
-/* A unit with an edit which concerns it. */
-struct subject {
-    struct unit unit;
-    const struct unit_edit *edit;
-    const char *name; /* of the file's unit, which may be a template */
-    struct unit_file before, after;
-};
+#include "unit_job.h"
+#include "unit_rules.h"
 
 /* ---- facts ---- */
 
@@ -47,57 +35,44 @@ static bool will_have_file(const struct unit_plan *p, const char *name)
     return false;
 }
 
-static bool loses_only_file(const struct unit_plan *p, const struct subject *s)
+static bool loses_only_file(
+    const struct unit_plan *p, const struct unit_edit *edit, const char *unit)
 {
-    _cleanup_free_ char *template = unit_name_with(s->unit.name, "");
+    _cleanup_free_ char *template = unit_name_with(unit, "");
 
-    if (!s->edit->is_removed || unit_path_is_drop_in(s->edit->path)) {
+    if (!edit->is_removed || unit_path_is_drop_in(edit->path)) {
         return false;
     }
-    return !will_have_file(p, s->unit.name) && !will_have_file(p, template);
+    return !will_have_file(p, unit) && !will_have_file(p, template);
 }
 
-static bool will_be_job(const struct unit_plan *p, const struct subject *s)
+static bool will_have_timer(const struct unit_plan *p, const struct unit_facts *f)
 {
-    const int len = (int)(strrchr(s->name, '.') - s->name);
-    _cleanup_free_ char *path = xasprintf(UNIT_FILE_DIRECTORY "%.*s.timer", len, s->name);
+    const int len = (int)(strrchr(f->file_unit, '.') - f->file_unit);
+    _cleanup_free_ char *path = xasprintf(UNIT_FILE_DIRECTORY "%.*s.timer", len, f->file_unit);
     const struct unit_edit *timer = find_edit(p, path);
 
-    if (!unit_name_is(s->name, ".service")) {
+    if (!unit_name_is(f->unit, ".service")) {
         return false;
     }
-    return timer != NULL ? !timer->is_removed : unit_is_job(s->unit);
+    return timer != NULL ? !timer->is_removed : f->has_timer;
 }
 
-static bool is_installed_by(const struct subject *s, const struct unit_file *f)
+/* A failed unit should run, since the change may be its cure. */
+static void read_state(
+    const struct unit_host *h, const struct unit_tasks *pending, struct unit_facts *f)
 {
-    if (!f->is_owned || f->install.len == 0) {
-        return false;
+    const struct unit u = {h->bus, f->unit};
+    const struct unit_task *task = unit_tasks_find(pending, u.name);
+
+    f->is_masked = unit_is_masked(u);
+    f->is_oneshot = unit_is_oneshot(u);
+    f->has_timer = unit_has_timer(u);
+    f->is_job = f->has_timer && unit_is_job(u);
+    f->should_run = !f->is_oneshot && (!unit_is_stopped(u) || unit_counts_as_running(h, u.name));
+    if (task != NULL && unit_task_starts(task)) {
+        f->should_run = true;
     }
-    for (size_t i = 0; i < f->instances.n; i++) {
-        _cleanup_free_ char *name = unit_name_with(s->name, f->instances.items[i]);
-
-        if (strcmp(name, s->unit.name) == 0) {
-            return true;
-        }
-    }
-    return !unit_name_is_template(s->name);
-}
-
-static bool is_started_by(const struct subject *s, const struct unit_file *f)
-{
-    return f->starts && is_installed_by(s, f);
-}
-
-/* A failed unit counts, since the change may be its cure. */
-static bool is_meant_to_run(const struct unit_plan *p, struct unit u)
-{
-    const struct unit_task *pending = unit_tasks_find(&p->pending, u.name);
-
-    if (pending != NULL && unit_task_starts(pending)) {
-        return true;
-    }
-    return !unit_is_stopped(u) && !unit_is_oneshot(u);
 }
 
 /* The property UnitFileState may be older than the links. */
@@ -117,61 +92,6 @@ static bool is_enabled(const struct unit_plan *p, struct unit u)
     return strcmp(state, "enabled") == 0;
 }
 
-static bool has_changed(const struct subject *s)
-{
-    return !bytes_eq(s->before.body, s->after.body);
-}
-
-/* ---- the rules ---- */
-
-static enum unit_run run_of_owned(const struct unit_plan *p, const struct subject *s)
-{
-    const bool was_started = is_started_by(s, &s->before), starts = is_started_by(s, &s->after);
-
-    if (was_started && !starts && s->after.is_owned) {
-        return RUN_STOP;
-    }
-    if (has_changed(s) && is_meant_to_run(p, s->unit)) {
-        return RUN_RESTART;
-    }
-    if (starts && !was_started) {
-        return RUN_START;
-    }
-    if (!has_changed(s) || !s->after.is_owned) {
-        return RUN_NOTHING;
-    }
-    return starts ? RUN_RESTART : RUN_JUDGE;
-}
-
-static enum unit_run run_of(const struct unit_plan *p, const struct subject *s)
-{
-    const bool is_owned = s->before.is_owned || s->after.is_owned;
-
-    if (is_owned && !will_be_job(p, s)) {
-        return run_of_owned(p, s);
-    }
-    return has_changed(s) && !unit_name_is(s->name, ".timer") ? RUN_NAME : RUN_NOTHING;
-}
-
-static enum unit_links links_of(const struct unit_plan *p, const struct subject *s)
-{
-    const bool was_installed = is_installed_by(s, &s->before);
-    const bool has_same_links =
-        bytes_eq(strbuf_bytes(&s->before.install), strbuf_bytes(&s->after.install));
-
-    if (is_installed_by(s, &s->after)) {
-        if (was_installed && !has_changed(s)) {
-            return LINKS_KEEP;
-        }
-        return !has_same_links && is_enabled(p, s->unit) ? LINKS_RENEW : LINKS_ENABLE;
-    }
-    if (was_installed && s->after.is_owned) {
-        return LINKS_DISABLE;
-    }
-    /* Another file takes over. */
-    return was_installed && !has_same_links && is_enabled(p, s->unit) ? LINKS_RENEW : LINKS_KEEP;
-}
-
 /* ---- undoing ---- */
 
 static uint32_t digest_of(const char *path, const struct strbuf *text)
@@ -179,63 +99,75 @@ static uint32_t digest_of(const char *path, const struct strbuf *text)
     return crc32c(crc32c(0, path, strlen(path)), text->data, text->len);
 }
 
-static void save_undo(const struct unit_plan *p, const struct subject *s, struct unit_task t)
+static struct unit_task load_undo(
+    const struct unit_plan *p, const struct unit_edit *edit, const char *unit)
 {
-    struct unit_task undo = {0};
-
-    if (t.run >= RUN_START && !unit_is_oneshot(s->unit)) {
-        undo.run = is_meant_to_run(p, s->unit) ? RUN_START : RUN_STOP;
+    if (p->change->direction == UNITS_FORWARD) {
+        return (struct unit_task){0};
     }
-    if (t.links != LINKS_KEEP) {
-        undo.links = is_enabled(p, s->unit) ? LINKS_ENABLE : LINKS_DISABLE;
-    }
-    unit_undo_save(
-        p->change->state_fd, s->unit.name, digest_of(s->edit->path, &s->edit->before), undo);
+    return unit_undo_load(p->host.state_fd, unit, digest_of(edit->path, &edit->after));
 }
 
-static struct unit_task task_of(const struct unit_plan *p, const struct subject *s)
+static void save_undo(const struct unit_plan *p, const struct unit_edit *edit, const char *unit,
+    struct unit_task undo)
 {
-    struct unit_task t, undo = {0};
-
-    if (loses_only_file(p, s)) {
-        return (struct unit_task){
-            .run = unit_is_job(s->unit) ? RUN_NOTHING : RUN_STOP, .links = LINKS_DISABLE};
+    if (p->saves_undo) {
+        unit_undo_save(p->host.state_fd, unit, digest_of(edit->path, &edit->before), undo);
     }
-    t = (struct unit_task){.run = run_of(p, s), .links = links_of(p, s)};
-    if (p->change->direction != UNITS_FORWARD) {
-        undo = unit_undo_load(
-            p->change->state_fd, s->unit.name, digest_of(s->edit->path, &s->edit->after));
-    }
-    if (undo.run == RUN_START && t.run == RUN_STOP) {
-        t.run = RUN_RESTART;
-    }
-    t.run = MAX(t.run, undo.run);
-    t.links = MAX(t.links, undo.links);
-    return t;
 }
 
 /* ---- the plan ---- */
 
-static void plan_unit(struct unit_plan *p, const struct subject *s)
+static void add_task(struct unit u, struct unit_task t, struct unit_tasks *tasks)
 {
-    struct unit_task t, *merged;
+    struct unit_task *merged = unit_tasks_get(tasks, u.name);
 
-    if (!unit_path_is_drop_in(s->edit->path) && !s->after.is_owned &&
-        !unit_has(s->unit, OF_UNIT, "Id", s->unit.name)) {
-        return; /* the file is only an alias */
-    }
-    if (unit_is_masked(s->unit)) {
-        unit_tasks_get(&p->tasks, s->unit.name)->run = s->after.is_owned ? RUN_MASKED : RUN_NOTHING;
-        return;
-    }
-    t = task_of(p, s);
-    if (p->saves_undo) {
-        save_undo(p, s, t);
-    }
-    merged = unit_tasks_get(&p->tasks, s->unit.name);
     merged->run = MAX(merged->run, t.run);
     merged->links = MAX(merged->links, t.links);
-    merged->active_since_us = unit_is_active(s->unit) ? unit_active_since_us(s->unit) : 0;
+    merged->active_since_us = unit_is_active(u) ? unit_active_since_us(u) : 0;
+}
+
+/* Enabling a unit enables those of its Also=. The way back disables them only if they were
+ * disabled. */
+static void plan_also(
+    struct unit_plan *p, const struct unit_edit *edit, const struct unit_facts *f, bool enables)
+{
+    for (size_t i = 0; i < f->before.also.n; i++) {
+        const struct unit u = {p->host.bus, f->before.also.items[i]};
+
+        if (unit_job_is_unit_name(u.name) && load_undo(p, edit, u.name).links == LINKS_DISABLE) {
+            add_task(u, (struct unit_task){.links = LINKS_DISABLE}, &p->tasks);
+        }
+    }
+    for (size_t i = 0; i < f->after.also.n; i++) {
+        const struct unit u = {p->host.bus, f->after.also.items[i]};
+        const bool gets_links = enables && !is_enabled(p, u);
+
+        if (unit_job_is_unit_name(u.name) && strchr(u.name, '.') != NULL) {
+            save_undo(p, edit, u.name,
+                (struct unit_task){.links = gets_links ? LINKS_DISABLE : LINKS_KEEP});
+        }
+    }
+}
+
+static void plan_unit(struct unit_plan *p, const struct unit_edit *edit, struct unit_facts *f)
+{
+    const struct unit u = {p->host.bus, f->unit};
+    struct unit_task t;
+
+    if (!unit_path_is_drop_in(edit->path) && !f->after.is_owned &&
+        !unit_has(u, OF_UNIT, "Id", u.name)) {
+        return; /* the file is only an alias */
+    }
+    read_state(&p->host, &p->pending, f);
+    f->is_enabled = is_enabled(p, u);
+    f->loses_only_file = loses_only_file(p, edit, u.name);
+    f->will_have_timer = will_have_timer(p, f);
+    f->undo = load_undo(p, edit, u.name);
+    t = unit_rules_task(f);
+    plan_also(p, edit, f, t.links == LINKS_ENABLE || t.links == LINKS_RENEW);
+    save_undo(p, edit, u.name, unit_rules_undo(f, t));
+    add_task(u, t, &p->tasks);
 }
 
 static struct str_list units_of(sd_bus *bus, const char *path)
@@ -258,8 +190,19 @@ static void add_instances(struct str_list *units, const char *template, const st
     for (size_t i = 0; i < f->instances.n; i++) {
         _cleanup_free_ char *name = unit_name_with(template, f->instances.items[i]);
 
-        if (names_find(units->items, units->n, name) < 0) {
-            LIST_ADD(units->items, units->n) = TAKE_PTR(name);
+        str_list_put(units, name);
+    }
+}
+
+/* After a failed write, no file lists the instances that were about to start. */
+static void add_pending(
+    struct str_list *units, const char *template, const struct unit_tasks *pending)
+{
+    for (size_t i = 0; i < pending->n; i++) {
+        _cleanup_free_ char *name = unit_name_with(pending->list[i].unit, "");
+
+        if (strcmp(name, template) == 0) {
+            str_list_put(units, pending->list[i].unit);
         }
     }
 }
@@ -274,22 +217,23 @@ static bool only_rewrites(const struct unit_plan *p, const struct unit_edit *edi
 static void plan_edit(struct unit_plan *p, const struct unit_edit *edit)
 {
     _cleanup_free_ char *name = unit_of_path(edit->path);
-    _cleanup_str_list_ struct str_list units = units_of(p->bus, edit->path);
-    struct subject s = {.edit = edit, .name = name};
+    _cleanup_str_list_ struct str_list units = units_of(p->host.bus, edit->path);
+    struct unit_facts f = {.file_unit = name};
 
     if (name == NULL || only_rewrites(p, edit)) {
         return;
     }
-    s.before = unit_file_parse(strbuf_bytes(&edit->before));
-    s.after = unit_file_parse(strbuf_bytes(&edit->after));
-    add_instances(&units, name, &s.before);
-    add_instances(&units, name, &s.after);
+    f.before = unit_file_parse(strbuf_bytes(&edit->before));
+    f.after = unit_file_parse(strbuf_bytes(&edit->after));
+    add_instances(&units, name, &f.before);
+    add_instances(&units, name, &f.after);
+    add_pending(&units, name, &p->pending);
     for (size_t i = 0; i < units.n; i++) {
-        s.unit = (struct unit){p->bus, units.items[i]};
-        plan_unit(p, &s);
+        f.unit = units.items[i];
+        plan_unit(p, edit, &f);
     }
-    unit_file_deinit(&s.before);
-    unit_file_deinit(&s.after);
+    unit_file_deinit(&f.before);
+    unit_file_deinit(&f.after);
 }
 
 struct str_list unit_plan_units_of(sd_bus *bus, const char *path)
@@ -311,38 +255,51 @@ struct str_list unit_plan_units_of(sd_bus *bus, const char *path)
     return units;
 }
 
-static bool is_daemon(struct unit u)
-{
-    return unit_name_is(u.name, ".service") && !unit_is_oneshot(u) && !unit_is_job(u);
-}
-
-void unit_plan_refresh(sd_bus *bus, const struct str_list *paths, struct unit_tasks *tasks)
+void unit_plan_refresh(
+    const struct unit_host *h, const struct str_list *paths, struct unit_tasks *tasks)
 {
     for (size_t i = 0; i < paths->n; i++) {
-        _cleanup_str_list_ struct str_list units = unit_plan_units_of(bus, paths->items[i]);
+        _cleanup_str_list_ struct str_list units = unit_plan_units_of(h->bus, paths->items[i]);
 
         for (size_t k = 0; k < units.n; k++) {
-            const struct unit u = {bus, units.items[k]};
-            struct unit_task *t = unit_tasks_get(tasks, u.name);
+            struct unit_facts f = {.unit = units.items[k]};
+            struct unit_task t = {0};
 
-            if (is_daemon(u) && !unit_is_masked(u)) {
-                t->run = MAX(t->run, (enum unit_run)(unit_is_stopped(u) ? RUN_JUDGE : RUN_RESTART));
-                t->active_since_us = unit_active_since_us(u);
+            read_state(h, &(struct unit_tasks){0}, &f);
+            t.run = unit_rules_refresh(&f);
+            if (t.run != RUN_NOTHING) {
+                add_task((struct unit){h->bus, f.unit}, t, tasks);
             }
         }
     }
 }
 
+void unit_plan_command(struct unit u, enum unit_verb verb, struct unit_tasks *tasks)
+{
+    const bool restarts =
+        verb == UNIT_RESTARTS || (verb == UNIT_RELOADS_OR_RESTARTS && unit_restarts_to_reload(u));
+
+    if ((verb & (UNIT_MAY_RELOAD | UNIT_RESTARTS)) != 0 && !unit_is_stopped(u)) {
+        add_task(u, (struct unit_task){.run = restarts ? RUN_RESTART : RUN_JUDGE}, tasks);
+    }
+}
+
 void unit_plan_deinit(struct unit_plan *p)
 {
-    (void)sd_bus_flush_close_unref(p->bus);
+    (void)sd_bus_flush_close_unref(p->host.bus);
     unit_tasks_deinit(&p->pending);
     unit_tasks_deinit(&p->tasks);
 }
 
+bool unit_plan_is_possible(void)
+{
+    return sd_booted() > 0 && geteuid() == 0;
+}
+
 bool unit_plan_make(struct unit_plan *p)
 {
-    if (sd_booted() <= 0 || geteuid() != 0 || manager_open(&p->bus) < 0) {
+    p->host = (struct unit_host){.state_fd = p->change->state_fd, .service = p->change->service};
+    if (!unit_plan_is_possible() || manager_open(&p->host.bus) < 0) {
         return false;
     }
     p->pending = unit_tasks_load(p->change->state_fd, p->change->service);

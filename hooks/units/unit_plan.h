@@ -3,8 +3,8 @@
 #define DECREE_HOOKS_UNIT_PLAN_H
 
 #include "err.h"
-#include "unit_kind.h"
-#include "unit_tasks.h"
+#include "unit_command.h"
+#include "unit_dependents.h"
 
 /* The contents of a link are its target. */
 struct unit_edit {
@@ -27,19 +27,24 @@ struct unit_change {
 /* Begin with `change` and saves_undo. */
 struct unit_plan {
     const struct unit_change *change;
-    sd_bus *bus;
+    struct unit_host host;     /* it owns the bus */
     struct unit_tasks pending; /* of an earlier swap, which systemd may not show yet */
     struct unit_tasks tasks;
     bool saves_undo;
 };
 
-/* Returns false if this process cannot manage units. */
+/* Whether this process can manage units. */
+bool unit_plan_is_possible(void);
+/* Returns false if it cannot. */
 bool unit_plan_make(struct unit_plan *p);
 void unit_plan_deinit(struct unit_plan *p);
 
 /* The unit of an owned file, or its instances. None if the file is absent. */
 struct str_list unit_plan_units_of(sd_bus *bus, const char *path);
 /* Adds a restart for each daemon of these files, unless it is stopped. */
-void unit_plan_refresh(sd_bus *bus, const struct str_list *paths, struct unit_tasks *tasks);
+void unit_plan_refresh(
+    const struct unit_host *h, const struct str_list *paths, struct unit_tasks *tasks);
+/* Adds what a command with this verb will do: RUN_RESTART, or RUN_JUDGE for a reload. */
+void unit_plan_command(struct unit u, enum unit_verb verb, struct unit_tasks *tasks);
 
 #endif

@@ -1,4 +1,4 @@
-/* A unit stops while its files are still there, since its stop may need them. The tasks are saved
+/* A unit stops while its files are still there, since its stop may need them. The notes are saved
  * first, so that a crash leaves no unit stopped for good. */
 #include "unit_swap.h"
 
@@ -7,11 +7,6 @@
 
 #include "file.h"
 #include "log.h"
-#include "unit_command.h"
-#include "unit_file.h"
-
-/* A unit may take longer than systemd's default of 90 s. Its stop then goes on beside the swap. */
-#define STOP_TIMEOUT_US (UINT64_C(100) * 1000 * 1000)
 
 /* ---- edits ---- */
 
@@ -43,34 +38,46 @@ void unit_change_deinit(struct unit_change *c)
     free(c->edits);
 }
 
-struct unit_tasks unit_change_preview(const struct unit_change *c, const struct str_list *refreshed)
+/* ---- before the stop ---- */
+
+static struct str_list list_stops(const struct unit_plan *p)
+{
+    struct str_list units = {0};
+
+    for (const struct unit_task *t = p->tasks.list; t < p->tasks.list + p->tasks.n; t++) {
+        if (unit_task_stops(t) &&
+            !unit_has((struct unit){p->host.bus, t->unit}, OF_UNIT, "ActiveState", "inactive")) {
+            log_info("stopping unit=%s service=%s", t->unit, p->host.service);
+            str_list_put(&units, t->unit);
+        }
+    }
+    return units;
+}
+
+/* Even an empty list of tasks makes the next round start the interrupted units. */
+bool unit_change_prepare(const struct unit_change *c)
 {
     _cleanup_(unit_plan_deinit) struct unit_plan p = {.change = c};
-    struct unit_tasks tasks;
+    _cleanup_str_list_ struct str_list stops = {0};
 
-    if (c->n + refreshed->n > 0 && unit_plan_make(&p)) {
-        unit_plan_refresh(p.bus, refreshed, &p.tasks);
+    if (c->n == 0 || !unit_plan_make(&p) || unit_dependents_note(&p.host, &p.tasks) < 0) {
+        return false;
     }
-    tasks = p.tasks;
-    p.tasks = (struct unit_tasks){0};
-    return tasks;
+    stops = list_stops(&p);
+    if (stops.n == 0 || unit_tasks_save(c->state_fd, c->service, &p.pending) < 0) {
+        return false;
+    }
+    return unit_note_save(c->state_fd, NOTE_TO_STOP, c->service, &stops) == 0;
 }
 
 /* ---- before the swap ---- */
-
-/* A changed timer would fire at the next daemon-reload, if it has missed a time of its new
- * calendar. */
-static bool pauses(const struct unit_task *t)
-{
-    return t->run == RUN_RESTART && unit_name_is(t->unit, ".timer") && t->active_since_us != 0;
-}
 
 static void add_to_pending(struct unit_tasks *pending, const struct unit_task *t)
 {
     struct unit_task *saved = unit_tasks_get(pending, t->unit);
 
     if (t->run >= RUN_START || !unit_task_starts(saved)) {
-        saved->run = pauses(t) ? RUN_START : t->run;
+        saved->run = t->run;
     }
     if (t->links != LINKS_KEEP) {
         saved->links = t->links;
@@ -78,26 +85,35 @@ static void add_to_pending(struct unit_tasks *pending, const struct unit_task *t
     saved->active_since_us = t->active_since_us;
 }
 
-static void stop_units(const struct unit_plan *p)
+/* The dependents of a unit that goes come back only with a rollback or a revert. */
+static void note_fate(const struct unit_plan *p, const struct unit_task *t)
 {
-    _cleanup_free_ struct unit_request *stops = NULL;
-    _cleanup_err_ struct err e = {0};
-    size_t n = 0;
+    const struct unit_host *h = &p->host;
+    _cleanup_str_list_ struct str_list dependents = {0};
 
-    for (size_t i = 0; i < p->tasks.n; i++) {
-        const struct unit_task *t = &p->tasks.list[i];
-        const struct unit u = {p->bus, t->unit};
-
-        if (t->links >= LINKS_RENEW) {
-            unit_disable(u);
+    if (t->run == RUN_STOP) {
+        dependents = unit_dependents_to_start(h, t);
+        (void)unit_note_save(h->state_fd, NOTE_STOPPED, t->unit, &dependents);
+    } else if (t->run != RUN_NOTHING) {
+        dependents = unit_note_load(h->state_fd, NOTE_STOPPED, t->unit);
+        if (p->change->direction != UNITS_FORWARD && unit_task_starts(t)) {
+            (void)unit_note_add(h->state_fd, NOTE_INTERRUPTED, h->service, &dependents);
         }
-        if ((t->run == RUN_STOP || pauses(t)) && !unit_has(u, OF_UNIT, "ActiveState", "inactive")) {
-            log_info("stopping unit=%s service=%s", t->unit, p->change->service);
-            LIST_ADD(stops, n) = (struct unit_request){.unit = t->unit, .method = "StopUnit"};
-        }
+        unit_note_remove(h->state_fd, NOTE_STOPPED, t->unit);
     }
-    if (unit_run_jobs(p->bus, stops, n, STOP_TIMEOUT_US, &e) < 0) {
-        log_warn("cannot stop its units: %s service=%s", e.text, p->change->service);
+}
+
+/* The recovery after a crash has no step for stops, and its service may be gone. */
+static void begin_task(const struct unit_plan *p, const struct unit_task *t)
+{
+    const struct unit u = {p->host.bus, t->unit};
+
+    note_fate(p, t);
+    if (t->links >= LINKS_RENEW) {
+        unit_disable(u);
+    }
+    if (p->change->direction == UNITS_ROLLBACK && unit_task_stops(t) && !unit_is_stopped(u)) {
+        unit_queue_stop(u);
     }
 }
 
@@ -118,7 +134,10 @@ int unit_change_begin(const struct unit_change *c, struct err *reterr)
     if (rc < 0) {
         return err_because(reterr, rc, "cannot note the changed units in the state directory");
     }
-    stop_units(&p);
+    (void)unit_dependents_note(&p.host, &p.tasks);
+    for (size_t i = 0; i < p.tasks.n; i++) {
+        begin_task(&p, &p.tasks.list[i]);
+    }
     return 0;
 }
 

@@ -1,10 +1,12 @@
 /* The part of systemd in a swap of files. The same order serves apply, rollback and revert:
  *
- *     unit_change_begin    stops the units which go, and saves the other tasks
+ *     unit_change_prepare  notes which units run, and which must stop
+ *     UNITS_STOP           stops them
+ *     unit_change_begin    disables the units which go, and saves the tasks
  *     (the swap)
  *     unit_helper.h        enables, runs daemon-reload, restarts, and judges
  *
- * All calls block. They do nothing without systemd, or without root. */
+ * All calls block, but none waits for a unit. They do nothing without systemd, or without root. */
 #ifndef DECREE_HOOKS_UNIT_SWAP_H
 #define DECREE_HOOKS_UNIT_SWAP_H
 
@@ -15,10 +17,9 @@
  * no file of systemd. */
 struct unit_edit *unit_change_add(struct unit_change *c, const char *path);
 void unit_change_deinit(struct unit_change *c);
-/* Changes nothing. The units of the `refreshed` files restart too, as by unit_plan_refresh. */
-struct unit_tasks unit_change_preview(
-    const struct unit_change *c, const struct str_list *refreshed);
-/* Returns 0, or -errno with a text; no unit has stopped then. */
+/* Returns whether UNITS_STOP has work. */
+bool unit_change_prepare(const struct unit_change *c);
+/* Returns 0, or -errno with a text. */
 int unit_change_begin(const struct unit_change *c, struct err *reterr);
 /* Whether the command would start a unit which is not active. */
 bool unit_awaits_command(const struct unit_command *command);

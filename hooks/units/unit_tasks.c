@@ -5,8 +5,11 @@
  * change finds its tasks again. */
 #include "unit_tasks.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
+#include <sys/syscall.h>
 
 #include "file.h"
 #include "str_list.h"
@@ -47,6 +50,44 @@ void unit_tasks_deinit(struct unit_tasks *all)
 
 /* ---- on disk ---- */
 
+struct str_list unit_state_read(int state_fd, const char *path)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    struct str_list lines = {0};
+
+    (void)file_read_at(state_fd, path, FILE_BYTES_MAX, &text, NULL);
+    for (struct bytes rest = strbuf_bytes(&text); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        if (line.len > 0 && line.data[0] != '\0') { /* a power cut may leave zeros */
+            LIST_ADD(lines.items, lines.n) = xstrndup((const char *)line.data, line.len);
+        }
+    }
+    return lines;
+}
+
+int unit_state_write(int state_fd, const char *directory, const char *name, struct bytes text)
+{
+    _cleanup_free_ char *draft = xasprintf("%s/.draft-%ld", directory, syscall(SYS_gettid));
+    _cleanup_free_ char *path = xasprintf("%s/%s", directory, name);
+    int rc;
+
+    (void)mkdirat(state_fd, UNIT_TASKS_DIRECTORY, 0700);
+    (void)mkdirat(state_fd, directory, 0700);
+    rc = file_write_at(state_fd, draft, text);
+    if (rc == 0 && renameat(state_fd, draft, state_fd, path) < 0) {
+        rc = -errno;
+    }
+    if (rc < 0) {
+        (void)unlinkat(state_fd, draft, 0);
+    }
+    /* A rollback on a full disk can still use the room of the present file. */
+    if (rc == -ENOSPC && faccessat(state_fd, path, F_OK, 0) == 0) {
+        return file_write_at(state_fd, path, text);
+    }
+    return rc;
+}
+
 static char *path_of(const char *service)
 {
     return xasprintf(UNIT_TASKS_DIRECTORY "/%s", service);
@@ -78,21 +119,18 @@ static void read_line(struct unit_tasks *all, const char *line)
 
 struct unit_tasks unit_tasks_load(int state_fd, const char *service)
 {
-    _cleanup_free_ char *path = path_of(service), *text = NULL;
+    _cleanup_free_ char *path = path_of(service);
+    _cleanup_str_list_ struct str_list lines = unit_state_read(state_fd, path);
     struct unit_tasks all = {0};
-    struct strbuf bytes = {0};
 
-    (void)file_read_at(state_fd, path, FILE_BYTES_MAX, &bytes, NULL);
-    text = strbuf_take_cstr(&bytes);
-    for (char *rest = text; rest != NULL;) {
-        read_line(&all, strsep(&rest, "\n"));
+    for (size_t i = 0; i < lines.n; i++) {
+        read_line(&all, lines.items[i]);
     }
     return all;
 }
 
 int unit_tasks_save(int state_fd, const char *service, const struct unit_tasks *all)
 {
-    _cleanup_free_ char *path = path_of(service);
     _cleanup_strbuf_ struct strbuf text = {0};
 
     strbuf_append_str(&text, all->needs_daemon_reload ? DAEMON_RELOAD "\n" : "");
@@ -104,8 +142,7 @@ int unit_tasks_save(int state_fd, const char *service, const struct unit_tasks *
                 t->active_since_us);
         }
     }
-    (void)mkdirat(state_fd, UNIT_TASKS_DIRECTORY, 0700);
-    return file_write_at(state_fd, path, strbuf_bytes(&text));
+    return unit_state_write(state_fd, UNIT_TASKS_DIRECTORY, service, strbuf_bytes(&text));
 }
 
 void unit_tasks_remove(int state_fd, const char *service)

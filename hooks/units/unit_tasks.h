@@ -3,7 +3,7 @@
 #ifndef DECREE_HOOKS_UNIT_TASKS_H
 #define DECREE_HOOKS_UNIT_TASKS_H
 
-#include "buf.h"
+#include "unit_file.h"
 
 #define UNIT_TASKS_DIRECTORY "units"
 
@@ -11,7 +11,7 @@
 enum unit_run {
     RUN_NOTHING,
     RUN_NAME,  /* name it as untested, unless a command restarts it */
-    RUN_JUDGE, /* it is stopped, but another unit may start it */
+    RUN_JUDGE, /* it gets no job, and is judged if it runs */
     RUN_START,
     RUN_RESTART,
     RUN_STOP,
@@ -39,12 +39,24 @@ static inline bool unit_task_starts(const struct unit_task *t)
     return t->run == RUN_START || t->run == RUN_RESTART;
 }
 
+/* A changed timer pauses. It would fire at the next daemon-reload, if it has missed a time of its
+ * new calendar. */
+static inline bool unit_task_stops(const struct unit_task *t)
+{
+    return t->run == RUN_STOP || (t->run == RUN_RESTART && unit_name_is(t->unit, ".timer"));
+}
+
 /* NULL if the unit has no task. */
 struct unit_task *unit_tasks_find(const struct unit_tasks *all, const char *unit);
 /* Adds an empty task if needed. The pointer is valid until the next call. */
 struct unit_task *unit_tasks_get(struct unit_tasks *all, const char *unit);
 void unit_tasks_deinit(struct unit_tasks *all);
 #define _cleanup_unit_tasks_ _cleanup_(unit_tasks_deinit)
+
+/* The lines of a file below UNIT_TASKS_DIRECTORY; none if it is missing. */
+struct str_list unit_state_read(int state_fd, const char *path);
+/* Replaces such a file in one step. Returns 0 or -errno. */
+int unit_state_write(int state_fd, const char *directory, const char *name, struct bytes text);
 
 bool unit_tasks_exist(int state_fd, const char *service);
 struct unit_tasks unit_tasks_load(int state_fd, const char *service);
