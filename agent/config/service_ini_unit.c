@@ -1,7 +1,6 @@
 /* [unit NAME] is a file below /etc/systemd/system, with a check, a verify and a restart which need
  * not be written (unit_helper.h). */
 #include <errno.h>
-#include <fnmatch.h>
 
 #include "argv.h"
 #include "service_ini.h"
@@ -14,8 +13,7 @@ int service_ini_begin_unit(struct parser *p, const char *name)
     _cleanup_free_ char *dest = xasprintf(UNIT_FILE_DIRECTORY "%s", name);
 
     f->unit = unit_of_path(dest);
-    if (f->unit == NULL ||
-        fnmatch("*[!-].@(service|timer|socket|path|target)", f->unit, FNM_EXTMATCH) != 0) {
+    if (!unit_path_can_be_owned(dest)) {
         return fail(p,
             "[unit NAME] takes the full name of a service, timer, socket, path or target, such as "
             "app.service, or a drop-in such as nginx.service.d/limits.conf; this is '%s'",
@@ -48,13 +46,29 @@ static void imply(struct command *c, const char *word)
     }
 }
 
+/* `check = true`, with or without a shell. Any other check may concern only other files. */
+static bool wants_no_check(const struct service *s)
+{
+    char *const *words = s->check.argv;
+
+    if (words == NULL) {
+        return false;
+    }
+    if (words[1] != NULL && strcmp(words[1], "-c") == 0 && words[2] != NULL) {
+        words += 2;
+    }
+    return strcmp(words[0], "true") == 0 || strcmp(words[0], "/bin/true") == 0;
+}
+
 /* Equal checks of several files run only once. */
 void service_ini_complete_units(struct service *s)
 {
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        if (f->unit != NULL) {
+        if (f->unit != NULL && !wants_no_check(s)) {
             imply(&f->check, UNITS_CHECK);
             f->check.timeout_ms = s->check.timeout_ms;
+        }
+        if (f->unit != NULL) {
             imply(&s->verify, UNITS_VERIFY);
             imply(&s->restart, UNITS_RESTART);
         }
