@@ -98,13 +98,17 @@ static void add_lost(struct change *c, const struct path_record *r, struct path_
     }
 }
 
-/* Adds the two facts that only the disk knows. */
+/* Adds the facts that only the disk knows. */
 static struct path_work find_work(const struct change *c, const struct path_record *r)
 {
     const struct change_paths *p = &c->paths;
     const struct path_view view = {c->s, c->is_retired, p->sets, p->n_sets, p->wanted, p->revision};
     const struct path_work work = path_work_of(&view, r);
 
+    /* The earlier file of a removed unit would start an old release of its program. */
+    if (work.comes_back != NULL && !work.is_revert && change_units_has_mark(r->path)) {
+        return (struct path_work){FATE_GIVEN_UP, .is_unit = work.is_unit, .state = PATH_DELETED};
+    }
     if (p->wanted == NULL) {
         return work;
     }

@@ -176,6 +176,9 @@ static void note_lost(const struct change_file *f, struct path_record *r)
         r->digest = f->first != NULL ? f->digest : DIGEST_OF_NO_FILE;
         r->lines = f->lines;
     }
+    if (f->work.state == PATH_KEPT && f->work.comes_back != NULL) { /* an edit is an edit again */
+        r->digest = f->work.comes_back->rendered;
+    }
     r->was_kept = r->state == PATH_KEPT;
     r->past.was_removed = r->past.was_removed || r->state == PATH_DELETED;
     if (r->state == PATH_KEPT && f->work.set != NULL) { /* its tree must not delete it later */

@@ -226,7 +226,8 @@ static struct path_work give_up(const struct path_record *r, bool is_gone)
     if (is_gone && r->original.digest == r->original.rendered) {
         return (struct path_work){FATE_GIVEN_UP, .state = PATH_DELETED};
     }
-    return (struct path_work){FATE_GIVEN_UP, .comes_back = &r->original, .state = PATH_RELEASED};
+    return (struct path_work){
+        FATE_GIVEN_UP, .comes_back = &r->original, .is_revert = !is_gone, .state = PATH_RELEASED};
 }
 
 /* Returns true if the version of this revision has kept the file. */
@@ -240,8 +241,8 @@ static bool revert_to_kept(const struct wanted_paths *w, const struct path_recor
         if (f->written_at >= revision || revision > f->replaced_at) {
             continue;
         }
-        if (r->state != PATH_KEPT || r->digest != f->digest) {
-            *ret = (struct path_work){FATE_GIVEN_UP, .state = PATH_KEPT};
+        if (r->state != PATH_KEPT || r->digest != f->rendered) {
+            *ret = (struct path_work){FATE_GIVEN_UP, .is_revert = true, .state = PATH_KEPT};
             ret->comes_back = f->digest != DIGEST_OF_NO_FILE ? f : NULL;
         }
         return true;
@@ -307,7 +308,7 @@ static struct path_work switch_off_unit(const struct path_view *v, const struct 
 {
     const struct given_up_line *line =
         v->wanted != NULL ? given_up_find(&v->wanted->given_up, GIVEN_UP_OFF, r->path) : NULL;
-    const bool is_gone = line != NULL ? line->is_gone : r->state == PATH_DELETED;
+    const bool is_gone = line == NULL || line->is_gone;
     struct path_work work = v->s->group != NULL ? give_up(r, is_gone) : delete_entry(r);
 
     work.is_unit = true;

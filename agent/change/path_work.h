@@ -30,6 +30,7 @@ struct path_work {
     const struct service_file *set; /* the set or tree that it has left; or NULL */
     bool is_unit;
     const struct saved_file *comes_back; /* with FATE_GIVEN_UP; in the record, or NULL */
+    bool is_revert;                      /* a revert brings that file back */
     enum path_state state;               /* after the work; PATH_FORGOTTEN: it cannot be done */
 };
 
