@@ -1,6 +1,8 @@
 /* A directory becomes a tree with the most frequent owner and mode of its files. A file with other
  * attributes, or in a directory with other attributes, also gets a section, which wins over the
- * tree. A secret stays out of the tree, and gets a template that only prints it. */
+ * tree. A secret stays out of the tree, and gets a template that only prints it.
+ *
+ * Among systemd's units there is no tree: each unit and each drop-in gets a [unit]. */
 #include "adoption.h"
 
 #include <ctype.h>
@@ -13,6 +15,7 @@
 #include "place.h"
 #include "scope.h"
 #include "site.h"
+#include "unit_file.h"
 
 enum { NAME_BYTES_MAX = 100 }; /* of a service or a section, which also name files */
 
@@ -31,7 +34,7 @@ struct drafting {
     const char *group;
     struct file_attrs usual; /* of the tree's files */
     json_t *names;           /* {SECTION: the number of files that have wanted this name} */
-    bool has_tree;
+    bool has_tree, has_units;
 };
 
 /* ---- words ---- */
@@ -156,9 +159,24 @@ static void add_entry(struct tree *t, char *path_consume, struct bytes contents)
     free(path_consume);
 }
 
+static bool is_among_units(const struct original *f)
+{
+    return bytes_starts_with(bytes_str(f->path), BYTES_LITERAL(UNIT_FILE_DIRECTORY));
+}
+
+/* A tree would take all files below its source. The caller's. */
+static char *source_of(const struct drafting *d, const struct original *f, const char *rest)
+{
+    const bool is_below_tree =
+        d->o->top_dir != NULL && strlen(d->o->top) + 1 < strlen(UNIT_FILE_DIRECTORY);
+
+    return xasprintf(
+        "%s%s/%s", d->a->service, is_among_units(f) && is_below_tree ? "_units" : "", rest);
+}
+
 static bool needs_section(const struct drafting *d, const struct original *f)
 {
-    if (f->is_secret || d->o->top_dir == NULL) {
+    if (f->is_secret || d->o->top_dir == NULL || is_among_units(f)) {
         return true;
     }
     if (by_attrs(&f->dir->attrs, &d->o->top_dir->attrs) != 0) {
@@ -187,16 +205,25 @@ static void add_secret(
 static void add_section(
     struct drafting *d, const struct original *f, const char *rest, struct strbuf *out)
 {
-    _cleanup_free_ char *name = unique_name(d, rest),
-                        *source = xasprintf("%s/%s", d->a->service, rest);
+    _cleanup_free_ char *name = unique_name(d, rest), *source = source_of(d, f, rest);
+    const bool is_unit = unit_path_can_be_owned(f->path) && strpbrk(f->path, " ]#;") == NULL;
 
-    strbuf_printf(out, "\n[file %s]\n", name);
+    if (is_unit) {
+        strbuf_printf(out, "\n[unit %s]\n", f->path + strlen(UNIT_FILE_DIRECTORY));
+    } else {
+        strbuf_printf(out, "\n[file %s]\n", name);
+    }
     if (f->is_secret) {
         add_secret(d, f, name, out);
     } else if (f->is_link) {
         add_option(out, "link", (const char *)f->contents.data);
     } else {
         add_option(out, "copy", source);
+    }
+    if (is_unit) {
+        strbuf_printf(out, "mode  = %04o\n", (unsigned)f->attrs.mode);
+        d->has_units = true;
+        return;
     }
     add_option(out, "dest", f->path);
     if (!f->is_link) {
@@ -214,7 +241,12 @@ static void add_original(struct drafting *d, const struct original *f, struct st
 {
     const char *rest =
         d->o->top_dir != NULL ? f->path + strlen(d->o->top) + 1 : place_name(f->path);
+    _cleanup_free_ char *source = source_of(d, f, rest);
 
+    if (f->is_link && is_among_units(f)) {
+        originals_leave_out(d->o, f->path, "systemctl makes such links");
+        return;
+    }
     if (needs_section(d, f)) {
         if (!can_quote(f->path) || (f->is_link && !can_quote((const char *)f->contents.data))) {
             originals_leave_out(
@@ -225,9 +257,10 @@ static void add_original(struct drafting *d, const struct original *f, struct st
     }
     if (!f->is_secret) {
         add_entry(&d->a->files,
-            xasprintf("%s/%s%s", d->a->source_path, rest, f->is_link ? SITE_LINK_MARK : ""),
+            xasprintf("%s/" SITE_FILES_DIRECTORY "/%s%s", d->group, source,
+                f->is_link ? SITE_LINK_MARK : ""),
             f->contents);
-        d->has_tree = d->o->top_dir != NULL;
+        d->has_tree = d->has_tree || (d->o->top_dir != NULL && !is_among_units(f));
     }
     d->a->n_files++;
 }
@@ -250,6 +283,11 @@ static void add_tree(struct drafting *d, struct strbuf *out)
 static void add_commands(struct drafting *d, struct strbuf *out)
 {
     strbuf_append_str(out, "[service]\n");
+    if (d->has_units) {
+        strbuf_append_str(out, "# verify = COMMAND that fails if the program does not work\n");
+        d->a->has_commands = true;
+        return;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
         if (scope_covers(bytes_str(programs[i].directory), bytes_str(d->o->top))) {
             strbuf_append_str(out, programs[i].commands);
