@@ -5,8 +5,10 @@
  * which know how to wait for a program that is down. The turn is repeated without it. */
 #include "late_host.h"
 
+#include "crash_watch.h"
 #include "late_rules.h"
 #include "reloads.h"
+#include "service_facts.h"
 #include "service_inputs.h"
 
 #define late_for_each(e, l)                                                                        \
@@ -130,8 +132,13 @@ static bool has_failed(struct late_host *l)
 static struct amount pace_of(const struct service_entry *e)
 {
     const struct change any = {.s = e->feed->s};
+    _cleanup_str_list_ struct str_list units = service_units(any.s, UNIT_RELOADS_OR_RESTARTS);
+    bool restarts = reloads_restart(&any, runner_installed(e->runner));
 
-    return reloads_pace(any.s, reloads_restart(&any, runner_installed(e->runner)));
+    for (size_t i = 0; i < units.n; i++) {
+        restarts = restarts || crash_watch_cannot_reload(e->set->crashes, units.items[i]);
+    }
+    return reloads_pace(any.s, restarts);
 }
 
 bool late_host_is_outdated(const struct late_host *l)

@@ -30,6 +30,7 @@ struct shell {
     uint64_t named_bake_ms; /* the beginning of the last bake in the output */
     uint64_t look_ms;       /* of the next look for a freeze or a put */
     int64_t named_round;    /* its overdue hosts are in the output */
+    uint64_t named_call_ms; /* the units of hosts that were called until then are in the output */
     bool has_named_first;
 };
 
@@ -229,6 +230,49 @@ static void name_overdue_hosts(struct shell *s)
     }
 }
 
+/* By its plan, as "restart app.service"; the caller's. NULL if there are none. */
+static char *list_unit_work(const struct apply *a, const char *host)
+{
+    const struct plan_host *asked = plan_answers_find(&a->answers, host);
+    json_auto_t *names = json_array();
+
+    for (size_t i = 0; asked != NULL && i < asked->answer.n_lines; i++) {
+        for (size_t verb = 0; verb < PLAN_UNIT_MASKED; verb++) {
+            const struct texts units = asked->answer.lines[i].units[verb];
+
+            for (size_t k = 0; k < units.n; k++) {
+                _cleanup_free_ char *unit = text_escaped(bytes_str(units.items[k]));
+
+                json_array_append_new(
+                    names, json_sprintf("%s %s", plan_unit_verb_names[verb], unit));
+            }
+        }
+    }
+    return json_array_size(names) > 0 ? names_brief(names) : NULL;
+}
+
+/* One host stands for its batch. */
+static void name_slow_units(struct shell *s)
+{
+    enum { SLOW_MS = 10 * 1000 };
+    const uint64_t now_ms = clock_boot_ms();
+
+    host_table_for_each (h, s->a->turns.all) {
+        const bool is_slow = h->turn.state == TURN_WORKING && now_ms >= h->turn.called_ms + SLOW_MS;
+        const bool is_news = !h->turn.has_passed && h->turn.called_ms > s->named_call_ms;
+        _cleanup_free_ char *work =
+            is_slow && is_news ? list_unit_work(s->a, h->candidate.host) : NULL;
+
+        if (work != NULL) {
+            s->named_call_ms = now_ms;
+            progress_clear(&s->a->progress);
+            apply_say(s->a,
+                "waiting  %s has to %s; systemctl list-jobs there shows what still runs\n",
+                h->candidate.host, work);
+        }
+    }
+}
+
 /* ---- input ---- */
 
 static void take_event(struct shell *s, const json_t *event)
@@ -302,6 +346,7 @@ static int take_news(struct shell *s)
         show_progress(a);
     }
     name_overdue_hosts(s);
+    name_slow_units(s);
     apply_publish_progress(a);
     r = collect_answers(s, deadline_ms);
     if (s->gate.pid != 0) {
