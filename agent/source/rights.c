@@ -201,6 +201,16 @@ static void on_answer(void *data, const struct v3_reply *reply)
         (void)uv_timer_start(&r->timer, on_timer, SURVEY_DENIED_MS, 0);
         return;
     }
+    /* The permissions may have been revoked between the questions. */
+    if (!is_allowed && r->asked == MIRROR_REACH_KEY_AND_BELOW) {
+        ask(r, MIRROR_REACH_BELOW);
+        return;
+    }
+    if (r->asked == r->found.at[r->index].reach) {
+        r->found.at[r->index].reach = is_allowed ? MIRROR_REACH_BELOW : MIRROR_REACH_NONE;
+        survey_from(r, r->index + 1);
+        return;
+    }
     if (is_allowed) {
         r->found.at[r->index].reach = r->asked;
     }

@@ -184,19 +184,35 @@ static int change_right(struct apply *a, const char *group, const char *key, boo
     return rpc_call(a->cli->rpc, V3_WRITE, "/auth/role/revoke", range, NULL, &a->error);
 }
 
-/* has_hosts: only for groups with hosts. */
+static int change_rights_of_kind(
+    struct apply *a, const char *group, json_t *keys, bool grants, bool are_prefixes)
+{
+    const json_t *unused;
+    const char *key;
+    int r = 0;
+
+    json_object_foreach(keys, key, unused)
+    {
+        if (r == 0 && is_prefix(key) == are_prefixes) {
+            r = change_right(a, group, key, grants);
+        }
+    }
+    return r;
+}
+
+/* A host that may read "/a/" alone takes the key "/a" for missing. So the permission for the key
+ * comes first, and goes last. has_hosts: only for groups with hosts. */
 static int change_rights(struct apply *a, json_t *all, bool grants, bool has_hosts)
 {
-    const char *group, *key;
-    json_t *keys, *unused;
+    const char *group;
+    json_t *keys;
     int r = 0;
 
     json_object_foreach(all, group, keys)
     {
-        json_object_foreach(
-            !has_hosts || apply_group_has_hosts(a, group) ? keys : NULL, key, unused)
-        {
-            r = r != 0 ? r : change_right(a, group, key, grants);
+        if (r == 0 && (!has_hosts || apply_group_has_hosts(a, group))) {
+            r = change_rights_of_kind(a, group, keys, grants, !grants);
+            r = r != 0 ? r : change_rights_of_kind(a, group, keys, grants, grants);
         }
     }
     return r;
