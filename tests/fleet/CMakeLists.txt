@@ -54,6 +54,8 @@ planted_bug(rollback_keeps_old_backends live agent/turn/hold.c "s/f->has_moved ?
 planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/")
 planted_bug(rollback_does_not_drain drain agent/turn/hold.c "s/is_live_only = is_holding/is_live_only = h->state >= HOLD_HOLDING/")
 planted_bug(bake_ignores_the_instance write agent/turn/hold.c "s/needs_instance(h) ? BASELINE/false ? BASELINE/")
+planted_bug(rollback_waits_for_a_stop "(units|live)" agent/turn/hold.c "s/h->state == HOLD_STOPPING_UNITS ?/false ?/")
+planted_bug(failed_write_starts_nothing units agent/cycle/attempt_moves.c "s/if (a->must_start_units/if (false/")
 planted_bug(crashes_do_not_count write agent/health/judge.c "s/n >= q->crashes/false/")
 planted_bug(late_host_commits_untested late agent/turn/late_rules.c "s/== PARTICIPANT_HOLDING/>= PARTICIPANT_TESTING/")
 planted_bug(stopping_agents_roll_back restart fleet/participant.c "s/f->call->back.wave <= 1/true/")

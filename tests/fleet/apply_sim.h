@@ -36,6 +36,7 @@ enum sim_fault {
     FAULT_WRONG,
     FAULT_RELOAD,
     FAULT_CHECK,
+    FAULT_WRITE,
     SIM_FAULTS
 };
 
@@ -68,6 +69,11 @@ struct sim_service {
     struct sim_files files, undo, checkpoint;
     bool is_swapped, has_checkpoint; /* they say whether `undo` and `checkpoint` exist */
     bool is_owed, is_committed;
+
+    /* With sim_scene.stop_ms, the version replaces a unit on which another unit depends. */
+    bool has_unit_tasks, is_dependent_stopped;
+    uint64_t stopped_at_ms; /* the stop lasts until then */
+    uint64_t unhindered_ms; /* when its rollback last had no need to wait for other services */
 
     struct sim_files running;
     uint64_t starts_at_ms; /* it restarts until then */
@@ -148,6 +154,7 @@ struct apply_totals {
     unsigned written, partial, stopped_by_canary, stopped_by_follower, stopped_by_witness;
     unsigned killed, outdated, lost, stopped_in_bake, paused;
     unsigned refreshed, drained, restarted, resumed, late, failed_late;
+    unsigned slow_rollbacks, started_after_failure;
 };
 
 /* What the seed has chosen, apart from the hosts. */
@@ -155,6 +162,7 @@ struct sim_scene {
     bool restarts; /* each reload is a restart, and has a pace */
     struct amount pace;
     uint64_t settle_ms;
+    uint64_t stop_ms; /* of the unit of the second service; 0: it has none */
     bool has_instance, drains, has_live_key;
     bool upgrades_in_bake; /* all agents restart together */
     bool has_fault;        /* of any kind, also the next two */
@@ -203,6 +211,10 @@ void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service);
 /* Rolls an undecided change back, and the checkpoint too if that is wanted. Returns whether it has.
  */
 bool sim_undo(struct sim_service *s, bool with_checkpoint);
+
+bool sim_has_units(const struct sim *sim, unsigned service);
+/* Returns when the stop ends. */
+uint64_t sim_stop_units(const struct sim *sim, struct sim_service *s);
 
 /* ---- apply_sim_hold.c ---- */
 

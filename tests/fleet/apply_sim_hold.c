@@ -24,7 +24,7 @@ enum hold_state sim_holds_slowest(const struct sim_host *h)
 
     for (unsigned i = 0; i < h->n_services; i++) {
         if (h->services[i].runner.is_held) {
-            slowest = MIN(slowest, h->services[i].runner.hold.state);
+            slowest = MIN(slowest, hold_progress(&h->services[i].runner.hold));
         }
     }
     return slowest;
@@ -39,8 +39,8 @@ static void end_job(struct sim_service *s)
         s->has_checkpoint = false;
         s->is_committed = true;
     } else if (r->job == HOLD_RESTORE) {
-        r->has_undone = sim_undo(s, true);
-    } else {
+        r->has_undone = sim_undo(s, true) || s->has_unit_tasks;
+    } else if (r->job == HOLD_CLOSE) {
         s->is_owed = false;
     }
     r->job = HOLD_WAIT;
@@ -62,7 +62,11 @@ static void work(struct sim *sim, struct sim_host *h, unsigned i, enum hold_work
         cycle_put_aside(&r->cycle);
         cycle_resume(&r->cycle);
     }
-    if (what >= HOLD_COMMIT) {
+    if (what == HOLD_STOP_UNITS) {
+        sim->totals->slow_rollbacks++;
+        r->job = what;
+        r->job_done_ms = sim_stop_units(sim, &h->services[i]);
+    } else if (what >= HOLD_COMMIT) {
         r->job = what;
         r->job_done_ms = sim->now_ms + chance_exp(&sim->chance, JOB_MS);
     } else if (what >= HOLD_INSTALL && what != HOLD_FOLLOW) {
@@ -88,6 +92,7 @@ static bool step(struct sim *sim, struct sim_host *h, unsigned i)
             .slowest = sim_holds_slowest(h),
             .signs = sim_signs(sim, h, i),
             .has_previous = true,
+            .must_stop_units = sim_has_units(sim, i) && s->files.is_new,
             .has_undone = r->has_undone,
             .has_moved = i == 0 && s->files.backend != h->agent.backend});
     work(sim, h, i, what);

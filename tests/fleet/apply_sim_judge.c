@@ -17,6 +17,8 @@
  * - restart: `decree restart` restarts each healthy host once. A restart of all agents restarts no
  *   program of a later wave.
  * - late: A late host keeps no version that locks it out, and gets a good version.
+ * - units: No rollback waits for the stop of another service. A unit that has stopped along with
+ *   another runs again when its service comes to rest, also after a failed write.
  * - progress: The apply ends, and all hosts come to rest. */
 #include <inttypes.h>
 #include <stdarg.h>
@@ -175,6 +177,24 @@ static void judge_pause(struct sim *sim, struct sim_host *h)
     }
 }
 
+static void judge_units(struct sim *sim, struct sim_host *h)
+{
+    struct sim_service *first = &h->services[0];
+    const struct sim_runner *second = &h->services[1].runner;
+    const bool awaits_rollback = second->is_held && second->hold.state > HOLD_HOLDING;
+    const bool rests = !awaits_rollback && second->cycle.state <= CYCLE_BACKOFF;
+
+    if (!first->runner.is_held || first->runner.hold.state != HOLD_RESTORED || h->has_trouble) {
+        first->unhindered_ms = sim->now_ms;
+    }
+    if (sim->now_ms - first->unhindered_ms > LIVE_MS) {
+        sim_violate(sim, "units: the rollback on %s waits for a stop", h->name);
+    }
+    if (h->services[1].is_dependent_stopped && rests && !h->has_trouble) {
+        sim_violate(sim, "units: %s leaves a unit stopped", h->name);
+    }
+}
+
 void sim_judge_tick(struct sim *sim)
 {
     sim_for_each_host (h, sim) {
@@ -183,6 +203,7 @@ void sim_judge_tick(struct sim *sim)
 
         judge_pause(sim, h);
         judge_live_key(sim, h);
+        judge_units(sim, h);
         if (!h->services[0].running.is_new || sim->is_written) {
             continue;
         }
@@ -368,6 +389,9 @@ void sim_judge_end(struct sim *sim)
         const bool is_new = sim->is_written && has_all_files(h, true);
 
         judge_late_host(sim, h);
+        if (h->services[1].is_dependent_stopped && h->away_until_ms == 0 && !h->is_paused) {
+            sim_violate(sim, "units: %s ends with a stopped unit", h->name);
+        }
         if (!is_new && !has_all_files(h, false)) {
             sim_violate(sim, "whole: %s has new files that it should not have", h->name);
         }

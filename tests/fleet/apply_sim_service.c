@@ -54,6 +54,29 @@ bool sim_changes(const struct sim_host *h)
     return h->services[0].is_changed;
 }
 
+/* ---- units ---- */
+
+bool sim_has_units(const struct sim *sim, unsigned service)
+{
+    return service == 1 && sim->scene.stop_ms != 0;
+}
+
+uint64_t sim_stop_units(const struct sim *sim, struct sim_service *s)
+{
+    if (!s->is_dependent_stopped) {
+        s->stopped_at_ms = sim->now_ms + sim->scene.stop_ms;
+    }
+    s->has_unit_tasks = s->is_dependent_stopped = true;
+    return s->stopped_at_ms;
+}
+
+static void start_units(struct sim_service *s)
+{
+    if (!s->runner.is_canceled) {
+        s->has_unit_tasks = s->is_dependent_stopped = false;
+    }
+}
+
 /* ---- the work of a cycle ---- */
 
 static void begin_reload(struct sim *sim, const struct sim_host *h, struct sim_service *s)
@@ -97,7 +120,7 @@ static struct staged stage(struct sim_service *s)
         .as = wanted->is_new == s->files.is_new && wanted->backend == s->files.backend
             ? STAGED_SAME
             : STAGED_READY,
-        .needs_reload = s->is_owed,
+        .needs_reload = s->is_owed || s->has_unit_tasks,
         .was_taken = true};
 }
 
@@ -134,7 +157,12 @@ static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned
     switch (r->work.work) {
     case WORK_STAGE:
         e.staged = stage(s);
+        e.staged.has_units = sim_has_units(sim, service) && e.staged.as == STAGED_READY;
         return e;
+    case WORK_START_UNITS:
+        sim->totals->started_after_failure++;
+        start_units(s);
+        break;
     case WORK_CHECK:
         e.ok = !r->rendered.is_new || s->fault != FAULT_CHECK;
         break;
@@ -150,11 +178,16 @@ static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned
         break;
     case WORK_RELOAD:
         e.ok = !s->files.is_new || s->fault != FAULT_RELOAD;
+        start_units(s);
         break;
     case WORK_CONTROL:
+    case WORK_STOP_UNITS:
         break;
     default:
-        end_job(s, &r->work);
+        e.ok = r->work.work != WORK_SWAP || !r->rendered.is_new || s->fault != FAULT_WRITE;
+        if (e.ok) {
+            end_job(s, &r->work);
+        }
         return e;
     }
     e.ok = e.ok && !r->is_canceled;
@@ -173,6 +206,12 @@ static void begin_work(
     r->work = action;
     r->is_canceled = false;
     r->done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, is_slow ? SLOW_WORK_MS : WORK_MS);
+    if (action.work == WORK_STOP_UNITS) {
+        r->done_ms = MAX(r->done_ms, sim_stop_units(sim, s));
+    }
+    if (action.work == WORK_RELOAD || action.work == WORK_START_UNITS) {
+        r->done_ms = MAX(r->done_ms, s->stopped_at_ms);
+    }
     if (action.work == WORK_RELOAD) {
         begin_reload(sim, h, s);
         r->done_ms = MAX(r->done_ms, s->starts_at_ms);
@@ -211,6 +250,9 @@ struct monitor_facts sim_signs(const struct sim *sim, const struct sim_host *h, 
 static void heed(struct sim *sim, struct sim_runner *r, unsigned notices)
 {
     r->is_canceled = r->is_canceled || (notices & NOTICE_CANCEL) != 0;
+    if (r->is_canceled && r->work.work == WORK_STOP_UNITS) { /* systemd goes on alone */
+        r->done_ms = MIN(r->done_ms, sim->now_ms);
+    }
     r->is_drained = r->is_drained && (notices & (NOTICE_UNDRAIN | NOTICE_RELEASE)) == 0;
     if ((notices & NOTICE_RECHECK) != 0) {
         r->sign_done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, WORK_MS);

@@ -122,6 +122,22 @@ static void make_waves(struct sim *sim)
     }
 }
 
+/* A shared program would fail for as long as the stop lasts. */
+static void make_units(struct sim *sim)
+{
+    enum { QUICK_STOP_MS = 50, SLOW_STOP_MS = 12 * 1000 };
+
+    if (!sim->hosts[0].services[1].is_changed || sim->hosts[0].shares_program ||
+        sim->scene.rules.is_restart) {
+        return;
+    }
+    sim->scene.stop_ms = sim->scene.restarts || one_in(sim, 3) ? QUICK_STOP_MS : SLOW_STOP_MS;
+    if (one_in(sim, 4)) {
+        sim->scene.has_fault = true;
+        some_host(sim)->services[1].fault = FAULT_WRITE;
+    }
+}
+
 static void make_scene(struct sim *sim)
 {
     struct sim_scene *scene = &sim->scene;
@@ -155,6 +171,7 @@ static void make_scene(struct sim *sim)
         make_fault(sim);
     }
     make_waves(sim);
+    make_units(sim);
     if (!scene->has_fault && scene->n_troubles == 0 && scene->put_at_ms == SIM_NEVER) {
         scene->upgrades_in_bake = scene->restarts && one_in(sim, 2);
     }

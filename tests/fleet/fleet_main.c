@@ -27,6 +27,8 @@ static void print_totals(const struct apply_totals *t)
         "hosts: %u rollbacks with newer backends, %u drains, %u turns resumed by a new agent, "
         "%u late turns passed, %u failed; %u restarts of a fleet\n",
         t->refreshed, t->drained, t->resumed, t->late, t->failed_late, t->restarted);
+    (void)printf("units: %u rollbacks with a stop, %u starts after a failed write\n",
+        t->slow_rollbacks, t->started_after_failure);
 }
 
 static bool has_all_events(const struct apply_totals *t)
@@ -34,7 +36,8 @@ static bool has_all_events(const struct apply_totals *t)
     const uint64_t counts[] = {totals.pasts, totals.second_victims, totals.unhealthy,
         totals.versions, t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower,
         t->stopped_by_witness, t->killed, t->outdated, t->lost, t->paused, t->stopped_in_bake,
-        t->refreshed, t->drained, t->resumed, t->late, t->failed_late, t->restarted};
+        t->refreshed, t->drained, t->resumed, t->late, t->failed_late, t->restarted,
+        t->slow_rollbacks};
 
     for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
         if (counts[i] == 0) {
