@@ -142,8 +142,9 @@ static void judge(struct helper *h)
     if (h->is_back) {
         unit_jobs_resume(&h->host, NOTE_CHANGED, true);
     }
-    unit_jobs_resume(&h->host, NOTE_INTERRUPTED, true);
     unit_judge_tasks(&h->host, &h->tasks);
+    unit_jobs_resume(&h->host, NOTE_INTERRUPTED, true);
+    unit_judge_interrupted(&h->host);
     for (size_t i = 0; i < h->named.n && !h->is_live; i++) {
         if (h->named.uses[i].verb == UNIT_RESTARTS) { /* it may only wait for its lock */
             (void)unit_tasks_get(&h->tasks, h->named.uses[i].unit);

@@ -71,12 +71,17 @@ void unit_judge_tasks(const struct unit_host *h, const struct unit_tasks *tasks)
 {
     _cleanup_str_list_ struct str_list changed =
         unit_note_load(h->state_fd, NOTE_CHANGED, h->service);
-    _cleanup_str_list_ struct str_list interrupted =
-        unit_note_load(h->state_fd, NOTE_INTERRUPTED, h->service);
 
     for (size_t i = 0; i < tasks->n; i++) {
         judge_task(h, &tasks->list[i], str_list_has(&changed, tasks->list[i].unit));
     }
+}
+
+void unit_judge_interrupted(const struct unit_host *h)
+{
+    _cleanup_str_list_ struct str_list interrupted =
+        unit_note_load(h->state_fd, NOTE_INTERRUPTED, h->service);
+
     for (size_t i = 0; i < interrupted.n; i++) {
         expect_steady(h, (struct unit){h->bus, interrupted.items[i]}, true);
     }

@@ -31,18 +31,17 @@ static bool has_changed(const struct unit_facts *f)
 }
 
 /* A list of instances asks for more than the file did. */
-static bool is_adopted(const struct unit_facts *f)
+static bool only_changes_owner(const struct unit_facts *f)
 {
-    return !f->before.is_owned && !has_changed(f) && f->after.instances.n == 0;
+    const bool has_instances = f->before.instances.n + f->after.instances.n > 0;
+
+    return f->before.is_owned != f->after.is_owned && !has_changed(f) && !has_instances;
 }
 
 static enum unit_run run_of_owned(const struct unit_facts *f)
 {
     const bool was_started = is_started_by(f, &f->before), starts = is_started_by(f, &f->after);
 
-    if (is_adopted(f)) {
-        return starts && !f->should_run && !f->is_oneshot ? RUN_JUDGE : RUN_NOTHING;
-    }
     if (was_started && !starts && f->after.is_owned) {
         return RUN_STOP;
     }
@@ -85,7 +84,7 @@ static enum unit_links links_of(const struct unit_facts *f)
         }
         return was_installed && needs_other_links ? LINKS_RENEW : LINKS_KEEP;
     }
-    if (is_adopted(f) || (was_installed && !has_changed(f))) {
+    if (was_installed && !has_changed(f)) {
         return LINKS_KEEP;
     }
     if (f->will_have_timer && has_same_links) { /* a job must not begin to run at each boot */
@@ -105,6 +104,11 @@ struct unit_task unit_rules_task(const struct unit_facts *f)
         return (struct unit_task){
             .run = f->is_job ? RUN_NOTHING : RUN_STOP, .links = LINKS_DISABLE};
     }
+    if (only_changes_owner(f)) {
+        const bool is_idle = !f->should_run && !f->is_oneshot && is_started_by(f, &f->after);
+
+        return (struct unit_task){.run = is_idle ? RUN_JUDGE : RUN_NOTHING};
+    }
     run = run_of(f);
     if (f->undo.run == RUN_START && run == RUN_STOP) {
         run = RUN_RESTART;
@@ -116,14 +120,16 @@ struct unit_task unit_rules_task(const struct unit_facts *f)
         .run = MAX(run, f->undo.run), .links = MAX(links_of(f), f->undo.links)};
 }
 
+/* A revert may return from any later version to the state before an adoption. */
 struct unit_task unit_rules_undo(const struct unit_facts *f, struct unit_task task)
 {
+    const bool adopts = only_changes_owner(f) && is_installed_by(f, &f->after) && !f->has_timer;
     struct unit_task undo = {0};
 
-    if (task.run >= RUN_START && !f->is_oneshot && !f->is_masked) {
+    if ((task.run >= RUN_START || adopts) && !f->is_oneshot && !f->is_masked) {
         undo.run = f->should_run ? RUN_START : RUN_STOP;
     }
-    if (task.links != LINKS_KEEP) {
+    if (task.links != LINKS_KEEP || adopts) {
         undo.links = f->is_enabled ? LINKS_ENABLE : LINKS_DISABLE;
     }
     return undo;

@@ -85,6 +85,22 @@ static void add_to_pending(struct unit_tasks *pending, const struct unit_task *t
     saved->active_since_us = t->active_since_us;
 }
 
+/* systemd may have forgotten by now on which unit they depend. */
+static void add_stopped_along(const struct unit_host *h, struct str_list *units)
+{
+    _cleanup_str_list_ struct str_list all =
+        unit_note_load(h->state_fd, NOTE_INTERRUPTED, h->service);
+    _cleanup_str_list_ struct str_list roots =
+        unit_note_load(h->state_fd, NOTE_TO_STOP, h->service);
+
+    for (size_t i = 0; i < all.n; i++) {
+        if (!str_list_has(&roots, all.items[i]) &&
+            !unit_is_active((struct unit){h->bus, all.items[i]})) {
+            str_list_put(units, all.items[i]);
+        }
+    }
+}
+
 /* The dependents of a unit that goes come back only with a rollback or a revert. */
 static void note_fate(const struct unit_plan *p, const struct unit_task *t)
 {
@@ -93,6 +109,7 @@ static void note_fate(const struct unit_plan *p, const struct unit_task *t)
 
     if (t->run == RUN_STOP) {
         dependents = unit_dependents_to_start(h, t);
+        add_stopped_along(h, &dependents);
         (void)unit_note_save(h->state_fd, NOTE_STOPPED, t->unit, &dependents);
     } else if (t->run != RUN_NOTHING) {
         dependents = unit_note_load(h->state_fd, NOTE_STOPPED, t->unit);

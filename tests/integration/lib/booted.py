@@ -30,6 +30,7 @@ NAMESPACES = ["--pid", "--mount", "--uts", "--net", "--ipc", "--cgroup"]
 CONFINED = ["setpriv", "--bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog,-wake_alarm,"
             "-audit_control,-audit_read,-audit_write,-mac_admin"]
 NUMBERS = itertools.cycle(range(1, 250))
+ROOT = os.environ.get("DECREE_HOST_ROOT", "/")  # such as another release of Debian
 PREPARED = "the host is prepared"
 
 # Arguments: name, address, and the command of the first process.
@@ -37,7 +38,7 @@ BOOT = f"""
 umask 022
 mount -t tmpfs tmpfs /tmp
 mkdir /tmp/upper /tmp/work /tmp/root
-mount -t overlay overlay -o lowerdir=/,upperdir=/tmp/upper,workdir=/tmp/work /tmp/root
+mount -t overlay overlay -o lowerdir={ROOT},upperdir=/tmp/upper,workdir=/tmp/work /tmp/root
 cd /tmp/root
 echo "$1" >/proc/sys/kernel/hostname
 echo 512 >/proc/sys/net/unix/max_dgram_qlen

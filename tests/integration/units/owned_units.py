@@ -7,21 +7,7 @@ import unittest
 from cluster import TOP, until
 from shipped_units import wait
 from systemd_fleet import FleetCase
-
-UNITS = "/etc/systemd/system"
-INSTALL = "[Install]\nWantedBy=multi-user.target\n"
-REFUSED = {"flags": "--gate false", "code": 6}
-MOTD = {"web/conf.d/motd.conf": "[file f]\nsrc = motd\ndest = /srv/motd\n", "web/templates/motd": "hello\n"}
-
-
-def sleeps(seconds, more=INSTALL):
-    return f"[Service]\nExecStart=/bin/sleep {seconds}\n{more}"
-
-
-def owned(units, more="", service="app"):
-    """`more` continues the last section."""
-    return {f"web/conf.d/{service}.conf": "".join(f"[unit {name}]\nsrc = {name}\n" for name in units) + more,
-            **{f"web/templates/{name}": text for name, text in units.items()}}
+from unit_sites import INSTALL, MOTD, REFUSED, UNITS, owned, sleeps
 
 
 def plain(units, reload):
@@ -41,9 +27,10 @@ class Units(FleetCase):
 
     def test_mistakes_fail_the_plan_or_the_canary(self):
         self.assertRegex(self.apply(owned({"app.service": sleeps(901, "KillMode=none\n" + INSTALL)})), "start +app.service +on web1")
-        for mistake in "Usr=nobody", "Restart=alwys", "ExecStartPre=/bin/absent":
+        for mistake in "Usr=nobody", "Restart=alwys", "ExecStart=/bin/true":
             self.assertIn("The plan has failed", self.apply(owned({"app.service": sleeps(902, f"{mistake}\n{INSTALL}")}), code=6))
-            self.assertRegex(self.first.run("decree why web1", check=False).stdout, "Usr|alwys|absent")
+            self.assertRegex(self.first.run("decree why web1", check=False).stdout, "Usr|alwys|more than one ExecStart")
+        self.assertRegex(self.apply(owned({"app.service": sleeps(902, f"ExecStartPre=/bin/absent\n{INSTALL}")}), code=6), "(?s)canary.*absent")
         crashes = "[Unit]\nStartLimitIntervalSec=1h\n" + sleeps("never", "Restart=always\nRestartSec=1ms\n" + INSTALL)
         self.assertRegex(self.apply(owned({"app.service": crashes}), code=6), "(?s)restart +app.service.*invalid time interval")
         self.assertEqual(self.state(), ["enabled", "901"])

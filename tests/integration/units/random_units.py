@@ -1,5 +1,6 @@
 """Adds, changes, renames, moves and removes units of each kind, with failures, reverts and reboots. After
-each step, the host must run the same units as a new host that joins with the live version."""
+each step, the host must run the same units as a new host that joins with the live version, and each daemon
+that the plan has not stopped must still run."""
 
 import copy
 import itertools
@@ -13,9 +14,11 @@ from cluster import until
 from shipped_units import install, wait
 from systemd_fleet import FleetCase
 
-STEPS = int(os.environ.get("DECREE_STEPS", "6"))
+STEPS = int(os.environ.get("DECREE_STEPS", "7"))
 SEED = int(os.environ.get("DECREE_SEED", "1"))
-KINDS = "service", "timer", "socket", "path", "target", "template", "drop-in"
+KINDS = "service", "timer", "socket", "path", "target", "template", "drop-in", "oneshot", "loader"
+RELATIONS = "Requires", "BindsTo", "PartOf"
+NEEDED = "service", "socket", "drop-in", "oneshot"  # the kinds with a service that stays active
 DESCRIBE = r"""cd /etc/systemd/system; find . -path '*/t-*' ! -type d -printf '%f %h %l\n'
 for unit in $(systemctl list-units --plain --no-legend 't-*' | cut -d' ' -f1); do
     pid=$(systemctl show --value -p MainPID $unit)
@@ -25,17 +28,37 @@ ss -Hltn | grep -o ':2[0-9][0-9][0-9][0-9] ' || true"""
 RUNNING = "systemctl list-units --plain --no-legend 't-*' | cut -d' ' -f1"
 
 
+def needing(relation, name):
+    return f"[Unit]\n{relation}={name}.service\nAfter={name}.service\n"
+
+
+def can_be_needed(units, name):
+    return name in units and units[name]["kind"] in NEEDED and units[name]["is_on"]
+
+
+def is_untouched(name, live, tried):
+    new = tried.get(name)
+    if not new or not new["is_on"] or "fault" in new or files_of(name, new) != files_of(name, live[name]):
+        return False
+    return not new["needs"] or is_untouched(new["needs"][1], live, tried)
+
+
 def files_of(name, unit):
     head, number = f"[Unit]\nDescription={unit['number']}\n", unit["number"]
     daemon, wanted = f"[Service]\nExecStart=/bin/sleep {number}\n", f"[Install]\nWantedBy={unit['target']}.target\n"
+    needs = needing(*unit["needs"]) if unit["needs"] else ""
+    slow = "ExecStop=/bin/sleep 3\n" * unit["is_slow"]
+    once = f"{head}[Service]\nType=oneshot\nExecStart=/bin/true\n"
     return {
-        "service": {f"{name}.service": daemon + wanted},
+        "service": {f"{name}.service": needs + daemon + slow + wanted},
+        "oneshot": {f"{name}.service": f"{needs}{once}RemainAfterExit=yes\n{slow}{wanted}"},
+        "loader": {f"{name}.service": once + wanted},
         "timer": {f"{name}.timer": f"{head}[Timer]\nOnCalendar=2090-01-01\nPersistent=true\n{wanted}", f"{name}.service": daemon},
         "socket": {f"{name}.socket": f"[Socket]\nListenStream=127.0.0.1:{number}\n{wanted}",
-                   f"{name}.service": f"[Unit]\nRequires={name}.socket\n[Service]\nExecStart=/bin/sleep 9999\n{wanted}"},
+                   f"{name}.service": f"[Unit]\n{unit['socket']}={name}.socket\n[Service]\nExecStart=/bin/sleep 9999\n{wanted}"},
         "path": {f"{name}.path": f"[Path]\nPathExists=/run/{number}\n{wanted}", f"{name}.service": daemon},
         "target": {f"{name}.target": head + wanted},
-        "template": {f"{name}@.service": daemon + wanted},
+        "template": {f"{name}@.service": needs + daemon + slow + wanted},
         "drop-in": {f"{name}.service": f"[Service]\nExecStart=/bin/sleep 9999 $N\n{wanted}",
                     **({f"{name}.service.d/n.conf": f"[Service]\nEnvironment=N={number}\n"} if number % 3 else {})},
     }[unit["kind"]]
@@ -46,7 +69,7 @@ def site_of(units):
     for name, unit in units.items():
         site["values.yaml"] += f"{name}:\n  enabled: {unit['is_on']}\n" + f"  instances: {unit['instances']}\n" * (unit["kind"] == "template")
         for file, text in files_of(name, unit).items():
-            site[f"web/templates/{file}"] = text.replace("sleep", "false") if unit.get("is_bad") else text
+            site[f"web/templates/{file}"] = text.replace("ExecStart=", unit.get("fault", "ExecStart="))
             site[f"web/conf.d/{unit['service']}.conf"] += (f"[unit {file}]\nsrc = {file}\nwhen = /{name}/enabled\n"
                                                            + f"instances = /{name}/instances\n" * ("@" in file))
     return site
@@ -57,7 +80,36 @@ class RandomUnits(FleetCase):
 
     def new_unit(self, kind):
         return {"kind": kind, "number": next(self.numbers), "service": self.chance.choice("abc"), "is_on": True,
-                "instances": ["x", "y"], "target": "multi-user"}
+                "instances": ["x", "y"], "target": "multi-user", "needs": None, "is_slow": self.chance.random() < 0.2,
+                "socket": self.chance.choice(["Requires", "Wants"])}
+
+    def relate(self, units):
+        """A unit needs only a unit with an earlier name, so there is no circle."""
+        for name, unit in units.items():
+            others = [other for other in units if other < name and can_be_needed(units, other)]
+            if unit["needs"] and unit["needs"][1] not in others:
+                unit["needs"] = None
+            if others and not unit["needs"] and self.chance.random() < 0.3:
+                unit["needs"] = self.chance.choice(RELATIONS), self.chance.choice(others)
+        return units
+
+    def install(self, unit, text):
+        self.first.write(f"/etc/systemd/system/{unit}", text)
+        self.first.run(f"systemctl daemon-reload; systemctl enable --now {unit}")
+
+    def add_stranger(self, live, step):
+        """A daemon that the site does not know. It replaces that of four steps ago."""
+        names, unit = [name for name in live if can_be_needed(live, name)], f"stranger-{step % 4}.service"
+        if names:
+            self.install(unit, needing(self.chance.choice(RELATIONS), self.chance.choice(names)) + "[Service]\nExecStart=/bin/sleep 9999\n")
+
+    def running_strangers(self):
+        return set(self.first.run(RUNNING.replace("'t-*'", "--state=active 'stranger-*'")).stdout.split())
+
+    def adopt(self, live):
+        name, unit = f"t-{next(self.numbers)}", self.new_unit("service")
+        self.install(*files_of(name, unit).popitem())
+        return {**live, name: unit}
 
     def edit(self, live):
         units, chance = copy.deepcopy(live), self.chance
@@ -74,7 +126,7 @@ class RandomUnits(FleetCase):
                 units[new_name] = units.pop(name)
             else:
                 del units[name]
-        return units
+        return self.relate(units)
 
     def deploy(self, units, flags="", code=0):
         self.first.run("rm -rf /srv/site")
@@ -109,32 +161,43 @@ class RandomUnits(FleetCase):
         self.chance, self.numbers = random.Random(SEED), itertools.count(20000)
         self.start_fleet()
         self.token = self.decree("token create --agent --group web").split()[-1]
-        versions = [{f"t-{i}": self.new_unit(kind) for i, kind in enumerate(KINDS)}]
+        versions = [self.relate({f"t-{i}": self.new_unit(kind) for i, kind in enumerate(KINDS)})]
         self.deploy(versions[0])
-        self.assertEqual(len(self.starts()), 9)
-        verbs = ["apply", "fail", "apply", "revert", "gate", "reboot"]
+        self.assertEqual(len(self.starts()), 10)
+        verbs = ["apply", "fail", "apply", "revert", "gate", "reboot", "adopt"]
+        oldest = 0  # a revert beyond an adoption would leave a unit that a new host lacks
         for step in range(STEPS):
-            verb = verbs[step] if step < len(verbs) else self.chance.choice(verbs + ["apply"])
-            live, before, said = versions[-1], self.starts(), ""
+            verb = verbs[step] if step < len(verbs) else self.chance.choice(verbs + ["apply", "apply", "fail"])
+            live = self.adopt(versions[-1]) if verb == "adopt" else versions[-1]
+            self.add_stranger(live, step)
+            before, strangers, said = self.starts(), self.running_strangers(), ""
             tried = self.edit(live)
             if verb == "reboot":
                 self.reboot()
             elif verb == "revert":
-                number = self.chance.randrange(max(0, len(versions) - 4), len(versions))
+                number = self.chance.randrange(max(oldest, len(versions) - 4), len(versions))
                 tried, said = versions[number], self.decree(f"site revert {number + 1} --yes")
-            elif verb == "apply":
+            elif verb in ("apply", "adopt"):
+                oldest = len(versions) if verb == "adopt" else oldest
+                tried = live if verb == "adopt" else tried
                 said = self.deploy(tried)
             else:
-                tried["t-extra"] = {**self.new_unit("service"), "is_bad": verb == "fail"}
+                tried["t-extra"] = self.new_unit("service")
+                if verb == "fail":
+                    victim = self.chance.choice([name for name in tried if can_be_needed(tried, name)])
+                    tried[victim]["fault"] = self.chance.choice(["ExecStart=/bin/false ", "ExecStartPre=/bin/false\nExecStart="])
                 said = self.deploy(tried, "--gate false" * (verb == "gate"), 6)
             if f"Version {len(versions) + 1} is written" in said:
                 versions.append(tried)
+                strangers -= set(re.findall(r"(?m)^stop +(\S+)", said))
             note, after = f"seed {SEED}, step {step}: {verb}\n{said}", self.starts()
+            self.assertNotRegex(said, "still down|fails too|files too", note)
+            if verb != "reboot":
+                self.assertLessEqual(strangers, self.running_strangers(), note)
             self.expect_state_of_new_host(f"new{step}", note)
             for unit in before if verb != "reboot" else ():
                 name, _, instance = unit.partition(".")[0].partition("@")
-                new = tried.get(name)
-                if new and new["is_on"] and files_of(name, new) == files_of(name, live[name]) and instance in ("", *new["instances"]):
+                if is_untouched(name, live, tried) and instance in ("", *tried[name]["instances"]):
                     self.assertEqual(after[unit], before[unit], f"{unit} was restarted; {note}")
 
 

@@ -1,4 +1,5 @@
 decree_integration_test(owned_units)
 decree_integration_test(random_units)
+decree_integration_test(running_units)
 decree_integration_test(unit_advice)
-decree_python_test(integration/random_units_long random_units LONG TIMEOUT 2400 ENV DECREE_STEPS=80)
+decree_python_test(integration/random_units_long random_units LONG TIMEOUT 3600 ENV DECREE_STEPS=200)
