@@ -308,8 +308,9 @@ static struct path_work switch_off_unit(const struct path_view *v, const struct 
 {
     const struct given_up_line *line =
         v->wanted != NULL ? given_up_find(&v->wanted->given_up, GIVEN_UP_OFF, r->path) : NULL;
-    const bool is_gone = line == NULL || line->is_gone;
-    struct path_work work = v->s->group != NULL ? give_up(r, is_gone) : delete_entry(r);
+    const bool is_revert = line != NULL && line->reverts_to != 0;
+    const bool had_original = is_revert && line->reverts_to <= r->original.replaced_at;
+    struct path_work work = v->s->group != NULL ? give_up(r, !had_original) : delete_entry(r);
 
     work.is_unit = true;
     return work;

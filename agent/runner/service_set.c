@@ -662,7 +662,7 @@ void service_set_release(struct service_entry *e, bool has_files)
         stop_entry(e);
     } else if (e->is_guest) {
         end_guest(e, has_files);
-    } else if (e->is_dropped && !outlives_removal(e)) {
+    } else if (e->is_dropped && (has_files || !outlives_removal(e))) {
         end_dropped(e);
     } else if (e->is_retiring || e->feed->feeds->is_paused) { /* no values will wake it */
         runner_wake(e->runner, EVENT_WAKE);

@@ -140,7 +140,7 @@ class RandomUnits(FleetCase):
         """A power cut. The files of a test host end with it, so its next systemd gets a copy of them."""
         disk = self.first.run("systemctl enable decreed decreed-agent; systemctl kill -s STOP decreed decreed-agent; cd /;"
                               "tar -c etc/systemd/system etc/decree etc/machine-id etc/passwd etc/group var/lib/decree* var/lib/systemd "
-                              "usr/*bin/decree* usr/lib/systemd/system/decree*", input=b"", text=False).stdout
+                              "usr/*bin/decree* lib/systemd/system/decree*", input=b"", text=False).stdout
         self.first.remove()
         self.first.__enter__()
         self.first.run("tar -x -C /; systemctl daemon-reload; systemctl start default.target multi-user.target", input=disk, text=False)
