@@ -218,6 +218,7 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
         &(struct hold_facts){.goal = orders->goal,
             .call = orders->call,
             .slowest = orders->slowest,
+            .n_delayed = orders->n_delayed,
             .signs = runner_monitor_facts(x->entry->runner),
             .has_previous = previous_of(x) != NULL,
             .must_stop_units = x->job.must_stop_units,

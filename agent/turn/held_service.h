@@ -19,6 +19,7 @@ struct hold_orders {
     const struct host_call *call;
     int64_t written_revision; /* for GOAL_COMMIT */
     enum hold_state slowest;
+    size_t n_delayed;
 };
 
 struct checkpoint_job {

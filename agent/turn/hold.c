@@ -183,12 +183,17 @@ static enum hold_work step_restored(struct hold *h, const struct hold_facts *f)
     if (f->slowest < HOLD_RESTORED) {
         return HOLD_WAIT;
     }
+    h->has_overtaken = f->n_delayed > (hold_is_delayed(h) ? 1 : 0);
     h->cycle->memory.last_reload = LAST_RELOAD_NONE;
     return move(h, HOLD_REFRESHING, f->has_moved ? HOLD_REFRESH : HOLD_GO_ON);
 }
 
 static enum hold_work conclude_rollback(struct hold *h)
 {
+    if (h->has_overtaken && h->cycle->memory.last_reload >= LAST_RELOAD_FAILED) {
+        h->has_overtaken = false;
+        return move(h, HOLD_AWAITING_OTHERS, HOLD_GO_ON);
+    }
     switch (h->cycle->memory.last_reload) {
     case LAST_RELOAD_FAILED:
         h->aftermath = "the reload with the previous files fails too";
@@ -208,6 +213,7 @@ static enum hold_work go_to_end(struct hold *h, const struct hold_facts *f)
     case HOLD_ENDING:
         return step_ending(h, f);
     case HOLD_NOTING_UNITS:
+        h->has_stopped_units = f->must_stop_units;
         return f->must_stop_units ? move(h, HOLD_STOPPING_UNITS, HOLD_STOP_UNITS)
                                   : move(h, HOLD_RESTORING, HOLD_RESTORE);
     case HOLD_STOPPING_UNITS:
@@ -221,7 +227,10 @@ static enum hold_work go_to_end(struct hold *h, const struct hold_facts *f)
             return conclude_rollback(h);
         }
         return f->slowest < HOLD_REFRESHING ? HOLD_WAIT : move(h, HOLD_RELOADING, HOLD_RELOAD);
+    case HOLD_AWAITING_OTHERS:
+        return f->n_delayed > 0 ? HOLD_WAIT : move(h, HOLD_RELOADING_AGAIN, HOLD_RELOAD);
     case HOLD_RELOADING:
+    case HOLD_RELOADING_AGAIN:
         return conclude_rollback(h);
     default:
         return move(h, HOLD_ENDED, HOLD_GO_ON);
@@ -244,6 +253,11 @@ enum hold_work hold_step(struct hold *h, const struct hold_facts *f)
         return HOLD_WAIT;
     }
     return h->is_abandoned ? move(h, HOLD_ENDED, HOLD_GO_ON) : go_to_end(h, f);
+}
+
+bool hold_is_delayed(const struct hold *h)
+{
+    return h->has_stopped_units && h->state <= HOLD_RELOADING;
 }
 
 /* A stop may take minutes. */

@@ -15,6 +15,9 @@
  * renews their files, and reloads. Otherwise, or if that round ends before its reload, the program
  * is reloaded with the checkpoint alone.
  *
+ * A rollback waits for no stop in another service. But it may need the previous files of that
+ * service, so a failed reload is repeated once they are back.
+ *
  * A restart is an installation without files, and has no way back. */
 #ifndef DECREE_AGENT_HOLD_H
 #define DECREE_AGENT_HOLD_H
@@ -49,6 +52,8 @@ enum hold_state {
     HOLD_RESTORED,
     HOLD_REFRESHING,
     HOLD_RELOADING,
+    HOLD_AWAITING_OTHERS,
+    HOLD_RELOADING_AGAIN,
     HOLD_CLOSING,
     HOLD_COMMITTING,
     HOLD_ENDED,
@@ -76,6 +81,7 @@ struct hold_facts {
     enum hold_goal goal;
     const struct host_call *call; /* for GOAL_PREPARE and GOAL_SWAP */
     enum hold_state slowest;      /* the least hold_progress of all held services */
+    size_t n_delayed;             /* of them, by hold_is_delayed */
     struct monitor_facts signs;
     bool has_previous;    /* it runs with files of a known definition */
     bool must_stop_units; /* by HOLD_NOTE_UNITS */
@@ -94,10 +100,11 @@ struct hold {
     bool was_up, was_broken; /* before the version; a new service was neither */
     enum baseline instance;
     bool is_canary, is_abandoned;
-    bool must_settle;           /* a program runs with the new files */
-    enum changes_state verdict; /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */
-    struct finding failure;     /* of the verdict; the caller clears it */
-    const char *aftermath;      /* static; what is still wrong after the rollback, or NULL */
+    bool has_stopped_units, has_overtaken; /* in its rollback */
+    bool must_settle;                      /* a program runs with the new files */
+    enum changes_state verdict;            /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */
+    struct finding failure;                /* of the verdict; the caller clears it */
+    const char *aftermath; /* static; what is still wrong after the rollback, or NULL */
 };
 
 /* Call it after all news, and each time until it returns HOLD_WAIT; but not during a job. */
@@ -105,6 +112,8 @@ enum hold_work hold_step(struct hold *h, const struct hold_facts *f);
 struct attempt_policy hold_policy(const struct hold *h);
 /* Its state, as far as other services have to wait for it. */
 enum hold_state hold_progress(const struct hold *h);
+/* A stop has delayed its rollback, which has not reloaded yet. */
+bool hold_is_delayed(const struct hold *h);
 /* For the participant. */
 enum changes_state hold_changes(const struct hold *h, enum hold_goal goal);
 

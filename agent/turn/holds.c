@@ -170,8 +170,10 @@ static bool step_all(struct holds *h)
     bool has_moved = false;
 
     h->orders.slowest = HOLD_ENDED;
+    h->orders.n_delayed = 0;
     holds_for_each (x, h) {
         h->orders.slowest = MIN(h->orders.slowest, hold_progress(&x->machine));
+        h->orders.n_delayed += hold_is_delayed(&x->machine);
     }
     holds_for_each (x, h) {
         has_moved = held_service_step(x, &h->orders) || has_moved;

@@ -90,6 +90,8 @@ static bool step(struct sim *sim, struct sim_host *h, unsigned i)
         &(struct hold_facts){.goal = h->agent.goal,
             .call = &h->agent.call,
             .slowest = sim_holds_slowest(h),
+            .n_delayed =
+                h->services[1].runner.is_held && hold_is_delayed(&h->services[1].runner.hold),
             .signs = sim_signs(sim, h, i),
             .has_previous = true,
             .must_stop_units = sim_has_units(sim, i) && s->files.is_new,
