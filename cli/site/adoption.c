@@ -164,14 +164,19 @@ static bool is_among_units(const struct original *f)
     return bytes_starts_with(bytes_str(f->path), BYTES_LITERAL(UNIT_FILE_DIRECTORY));
 }
 
-/* A tree would take all files below its source. The caller's. */
-static char *source_of(const struct drafting *d, const struct original *f, const char *rest)
+/* NULL if it can be adopted. Beside a tree, each changed file would restart all units. */
+static const char *why_no_unit(const struct drafting *d, const struct original *f)
 {
-    const bool is_below_tree =
-        d->o->top_dir != NULL && strlen(d->o->top) + 1 < strlen(UNIT_FILE_DIRECTORY);
+    const bool is_own =
+        bytes_starts_with(bytes_str(f->path), BYTES_LITERAL(UNIT_FILE_DIRECTORY "decree"));
 
-    return xasprintf(
-        "%s%s/%s", d->a->service, is_among_units(f) && is_below_tree ? "_units" : "", rest);
+    if (strlen(d->o->top) + 1 < strlen(UNIT_FILE_DIRECTORY)) {
+        return "units need a --from of their own";
+    }
+    if (is_own && strlen(d->o->top) < strlen(UNIT_FILE_DIRECTORY)) {
+        return "it belongs to Decree itself";
+    }
+    return f->is_link ? "systemctl makes such links" : NULL;
 }
 
 static bool needs_section(const struct drafting *d, const struct original *f)
@@ -205,7 +210,8 @@ static void add_secret(
 static void add_section(
     struct drafting *d, const struct original *f, const char *rest, struct strbuf *out)
 {
-    _cleanup_free_ char *name = unique_name(d, rest), *source = source_of(d, f, rest);
+    _cleanup_free_ char *name = unique_name(d, rest),
+                        *source = xasprintf("%s/%s", d->a->service, rest);
     const bool is_unit = unit_path_can_be_owned(f->path) && strpbrk(f->path, " ]#;") == NULL;
 
     if (is_unit) {
@@ -241,10 +247,10 @@ static void add_original(struct drafting *d, const struct original *f, struct st
 {
     const char *rest =
         d->o->top_dir != NULL ? f->path + strlen(d->o->top) + 1 : place_name(f->path);
-    _cleanup_free_ char *source = source_of(d, f, rest);
+    const char *why_not = is_among_units(f) ? why_no_unit(d, f) : NULL;
 
-    if (f->is_link && is_among_units(f)) {
-        originals_leave_out(d->o, f->path, "systemctl makes such links");
+    if (why_not != NULL) {
+        originals_leave_out(d->o, f->path, why_not);
         return;
     }
     if (needs_section(d, f)) {
@@ -257,10 +263,9 @@ static void add_original(struct drafting *d, const struct original *f, struct st
     }
     if (!f->is_secret) {
         add_entry(&d->a->files,
-            xasprintf("%s/" SITE_FILES_DIRECTORY "/%s%s", d->group, source,
-                f->is_link ? SITE_LINK_MARK : ""),
+            xasprintf("%s/%s%s", d->a->source_path, rest, f->is_link ? SITE_LINK_MARK : ""),
             f->contents);
-        d->has_tree = d->has_tree || (d->o->top_dir != NULL && !is_among_units(f));
+        d->has_tree = d->o->top_dir != NULL && !is_among_units(f);
     }
     d->a->n_files++;
 }
