@@ -319,14 +319,16 @@ int unit_run_jobs(
 {
     _cleanup_(sd_bus_slot_unrefp) sd_bus_slot *slot = NULL;
     struct batch b = {requests, n, n};
+    int rejection = 0;
     /* On a bus, strangers can send signals too. */
     int rc = sd_bus_match_signal(bus, &slot, sd_bus_is_bus_client(bus) ? MANAGER_NAME : NULL,
         MANAGER_PATH, MANAGER_INTERFACE, "JobRemoved", on_job_removed, &b);
 
     for (size_t i = 0; i < n && rc >= 0; i++) {
-        rc = queue_job(bus, &requests[i], reterr);
-        if (rc < 0) {
-            return rc;
+        if (queue_job(bus, &requests[i], reterr) < 0) {
+            (void)snprintf(requests[i].result, sizeof(requests[i].result), "rejected");
+            b.n_running--;
+            rejection = -EINVAL;
         }
     }
     while (rc >= 0 && b.n_running > 0) {
@@ -335,5 +337,5 @@ int unit_run_jobs(
             rc = -ETIMEDOUT;
         }
     }
-    return rc >= 0 ? 0 : err_because(reterr, rc, "cannot follow the jobs of systemd");
+    return rc >= 0 ? rejection : err_because(reterr, rc, "cannot follow the jobs of systemd");
 }

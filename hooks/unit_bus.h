@@ -66,7 +66,7 @@ struct unit_request {
 };
 
 /* Queues all jobs, so that systemd orders them, and waits for their results. Returns -errno with a
- * text if systemd rejects a request, or has no news for timeout_us. */
+ * text if systemd rejects a request, or has no news for timeout_us. The other jobs run anyway. */
 int unit_run_jobs(
     sd_bus *bus, struct unit_request *requests, size_t n, uint64_t timeout_us, struct err *reterr);
 

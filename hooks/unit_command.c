@@ -27,6 +27,7 @@ static const struct verb {
     {"kill", UNIT_USES, false},
     {"is-active", UNIT_USES, false},
     {"is-active-or-stopped", UNIT_USES, false},
+    {"reset-failed", UNIT_USES, false},
     {"status", UNIT_USES, false},
 };
 
@@ -49,6 +50,7 @@ static void note_unit(struct reading *r, const struct verb *verb, const char *na
 {
     _cleanup_free_ char *unit = unit_job_full_name(name);
     const bool is_service = unit_name_is(unit, ".service"), is_plain = unit_job_is_unit_name(name);
+    const bool is_of_daemon = is_service || unit_name_is(unit, ".socket");
 
     if (verb->kind == UNIT_RESTARTS && !unit_name_is(unit, ".timer")) {
         r->found.restarts = true;
@@ -57,7 +59,7 @@ static void note_unit(struct reading *r, const struct verb *verb, const char *na
         r->names_service = true;
         r->may_start_service = r->may_start_service || verb->starts_stopped;
     }
-    if (!is_service || !is_plain || verb->kind == UNIT_USES) {
+    if (!is_of_daemon || !is_plain || strcmp(verb->word, "kill") == 0) {
         r->found.does_more = true;
     }
     if (is_plain) {
@@ -85,9 +87,10 @@ static void read_systemctl(struct reading *r, char *const *words, size_t n)
 
 static bool does_nothing_itself(const char *program)
 {
-    static const char *const words[] = {"sudo", "sh", "bash", "exec", "true"};
+    static const char *const words[] = {"sudo", "sh", "bash", "exec", "true", "timeout", "sleep"};
 
-    return program[0] == '-' || names_find(words, ARRAY_SIZE(words), program) >= 0;
+    return strchr("-0123456789", program[0]) != NULL ||
+        names_find(words, ARRAY_SIZE(words), program) >= 0;
 }
 
 static void read_simple_command(struct reading *r, char *text)

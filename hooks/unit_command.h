@@ -32,7 +32,7 @@ struct unit_command {
     size_t n;
     bool restarts;       /* `restart` or `try-restart` of anything but a timer */
     bool leaves_stopped; /* it names service units, and would start none of them */
-    bool does_more;      /* than to start, reload or restart these service units */
+    bool does_more; /* than to start, reload, restart or ask these services and their sockets */
     /* A generous guess, for systemd's start limit alone: a wrong guess only delays the fifth reload
      * within ten seconds. */
     bool may_use_start;

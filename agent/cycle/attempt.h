@@ -139,7 +139,7 @@ struct attempt {
     struct attempt_check check;
     struct attempt_verify verify;
     enum attempt_state after_stop; /* of ATTEMPT_STOPPING_UNITS */
-    bool must_start_units;
+    bool has_stopped_units, must_start_units;
     bool is_final; /* the record remembers the refusal */
 };
 

@@ -6,6 +6,7 @@
 static void after_swap(const struct attempt_step *s)
 {
     s->a->files = FILES_NEW;
+    s->a->must_start_units = s->a->has_stopped_units;
     if (s->a->check.has_late) {
         attempt_move(s, ATTEMPT_CHECKING, WORK_CHECK_LATE);
     } else {

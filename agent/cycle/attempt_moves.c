@@ -73,6 +73,7 @@ void attempt_finish(const struct attempt_step *s, enum attempt_end how)
     if (a->must_start_units && !a->is_interrupted && a->stop != STOP_ABANDONS) {
         a->must_start_units = false;
         attempt_move(s, ATTEMPT_STARTING_UNITS, WORK_START_UNITS);
+        s->action->is_live = a->is_live_only;
     } else {
         attempt_move(s, ATTEMPT_DONE, WORK_NONE);
     }
@@ -112,6 +113,7 @@ void attempt_write(const struct attempt_step *s, enum attempt_state state)
 
 void attempt_after_stop(const struct attempt_step *s)
 {
+    s->a->has_stopped_units = s->event->ok;
     if (s->a->stop != STOP_NONE && s->a->after_stop == ATTEMPT_SWAPPING) {
         attempt_finish(s, END_STOPPED);
     } else {

@@ -201,7 +201,7 @@ enum cycle_work {
     WORK_CONTROL, /* the failed check, with the present files */
     WORK_CHECK_INSTANCE,
     WORK_VERIFY,
-    WORK_STOP_UNITS,  /* those that the next swap or rollback takes away; it cannot fail */
+    WORK_STOP_UNITS,  /* those that the next swap or rollback takes away; ok: there were some */
     WORK_START_UNITS, /* as the present files want them, without any other reload */
     WORK_SWAP,
     WORK_DRAIN, /* it ends at once if the instance has been out for long enough */

@@ -277,8 +277,9 @@ void runner_tell(struct runner *r, struct cycle_event e)
 void runner_take_crash(struct runner *r, const char *unit)
 {
     _cleanup_str_list_ struct str_list units = service_units(r->s, UNIT_ANY_VERB);
-    const bool is_concerned = str_list_has(&units, unit) || str_list_has(&r->units.owned, unit) ||
-        str_list_has(&r->units.interrupted, unit);
+    const bool is_dependent = !r->reloads.is_back && str_list_has(&r->units.interrupted, unit);
+    const bool is_concerned =
+        str_list_has(&units, unit) || str_list_has(&r->units.owned, unit) || is_dependent;
 
     if (!r->s->is_off && !runner_is_retired(r) && is_concerned) {
         log_warn("its unit has crashed unit=%s service=%s", unit, r->s->name);

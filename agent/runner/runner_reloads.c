@@ -205,6 +205,7 @@ static void choose_reloads(struct runner *r, const struct cycle_action *a)
 
     if (a->work == WORK_START_UNITS) {
         reloads_deinit(&r->reloads);
+        r->reloads.is_live = a->is_live;
     } else if (r->terms.policy.is_restart) {
         reloads_deinit(&r->reloads);
         LIST_ADD(r->reloads.list, r->reloads.n) = (struct reload){.command = &r->s->restart};

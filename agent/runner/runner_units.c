@@ -74,7 +74,8 @@ void runner_watch_units(struct runner *r)
 
 static void on_stop(struct service_command *c)
 {
-    runner_take_kind(container_of(c, struct runner, command), EVENT_DONE);
+    runner_take(container_of(c, struct runner, command),
+        (struct cycle_event){.kind = EVENT_DONE, .ok = true});
 }
 
 void runner_stop_units(struct runner *r)

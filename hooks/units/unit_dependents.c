@@ -6,12 +6,13 @@
 
 static const struct {
     const char *dependents, *needs;
+    bool is_optional; /* the dependent can run alone */
 } relations[] = {
-    {"RequiredBy", "Requires"},
-    {"BoundBy", "BindsTo"},
-    {"ConsistsOf", "PartOf"},
-    {"RequisiteOf", "Requisite"},
-    {"PropagatesStopTo", "StopPropagatedFrom"},
+    {"RequiredBy", "Requires", false},
+    {"BoundBy", "BindsTo", false},
+    {"ConsistsOf", "PartOf", true},
+    {"RequisiteOf", "Requisite", false},
+    {"PropagatesStopTo", "StopPropagatedFrom", true},
 };
 
 /* A unit that waits for its automatic restart is broken already. */
@@ -85,13 +86,23 @@ struct str_list unit_dependents(const struct unit_host *h, const struct unit_tas
     return found;
 }
 
+/* Such as a standby. */
+static bool may_start_for_ever(struct unit u)
+{
+    if (!unit_has(u, OF_UNIT, "ActiveState", "activating") ||
+        unit_has(u, OF_SERVICE, "Type", "oneshot")) {
+        return false;
+    }
+    return unit_number(u, OF_SERVICE, "TimeoutStartUSec", 't') == UINT64_MAX;
+}
+
 /* A target would start units that an operator has stopped, and a stopped transient unit is gone. */
 static bool may_start_again(struct unit u)
 {
     if (unit_name_is(u.name, ".target") || unit_is_job(u) || unit_is_oneshot(u)) {
         return false;
     }
-    return unit_number(u, OF_UNIT, "Transient", 'b') == 0 &&
+    return !may_start_for_ever(u) && unit_number(u, OF_UNIT, "Transient", 'b') == 0 &&
         unit_number(u, OF_UNIT, "RefuseManualStart", 'b') == 0;
 }
 
@@ -124,26 +135,54 @@ static int add_note(const struct unit_host *h, enum unit_note kind, const struct
     return unit_note_add(h->state_fd, kind, h->service, units);
 }
 
-int unit_dependents_note(const struct unit_host *h, const struct unit_tasks *tasks)
+static bool has_run(const struct unit_host *h, const char *unit)
 {
-    _cleanup_str_list_ struct str_list changed = {0}, interrupted = {0};
-    int rc;
+    return unit_counts_as_running(h, unit) && !unit_is_oneshot((struct unit){h->bus, unit});
+}
+
+int unit_dependents_note_interrupted(const struct unit_host *h, const struct unit_tasks *tasks)
+{
+    _cleanup_str_list_ struct str_list units = {0};
 
     for (const struct unit_task *t = tasks->list; t < tasks->list + tasks->n; t++) {
         _cleanup_str_list_ struct str_list dependents = unit_dependents_to_start(h, t);
-        const bool has_run =
-            unit_counts_as_running(h, t->unit) && !unit_is_oneshot((struct unit){h->bus, t->unit});
 
-        str_list_put_all(&interrupted, &dependents);
-        if (has_run && unit_task_stops(t)) {
-            str_list_put(&interrupted, t->unit);
+        str_list_put_all(&units, &dependents);
+        if (unit_task_stops(t) && has_run(h, t->unit)) {
+            str_list_put(&units, t->unit);
         }
-        if (has_run && (t->run == RUN_RESTART || t->run == RUN_JUDGE)) {
+    }
+    return add_note(h, NOTE_INTERRUPTED, &units);
+}
+
+int unit_dependents_note(const struct unit_host *h, const struct unit_tasks *tasks)
+{
+    _cleanup_str_list_ struct str_list changed = {0};
+    const int rc = unit_dependents_note_interrupted(h, tasks);
+
+    for (const struct unit_task *t = tasks->list; t < tasks->list + tasks->n; t++) {
+        if ((t->run == RUN_RESTART || t->run == RUN_JUDGE) && has_run(h, t->unit)) {
             str_list_put(&changed, t->unit);
         }
     }
-    rc = add_note(h, NOTE_INTERRUPTED, &interrupted);
     return rc == 0 ? add_note(h, NOTE_CHANGED, &changed) : rc;
+}
+
+/* An optional unit may have gone long ago, so it counts only if it ran before the change. */
+static void add_needs(const struct unit_host *h, const char *unit, struct str_list *needed)
+{
+    _cleanup_str_list_ struct str_list ran = unit_notes_running(h->state_fd, h->service);
+
+    for (size_t i = 0; i < ARRAY_SIZE(relations); i++) {
+        _cleanup_str_list_ struct str_list more =
+            unit_texts((struct unit){h->bus, unit}, OF_UNIT, relations[i].needs);
+
+        for (size_t k = 0; k < more.n; k++) {
+            if (!relations[i].is_optional || str_list_has(&ran, more.items[k])) {
+                str_list_put(needed, more.items[k]);
+            }
+        }
+    }
 }
 
 bool unit_stays_stopped(const struct unit_host *h, const char *unit)
@@ -160,11 +199,7 @@ bool unit_stays_stopped(const struct unit_host *h, const char *unit)
         if (unit_note_exists(h->state_fd, NOTE_STOPPED, u.name)) {
             return true;
         }
-        for (size_t k = 0; k < ARRAY_SIZE(relations); k++) {
-            _cleanup_str_list_ struct str_list more = unit_texts(u, OF_UNIT, relations[k].needs);
-
-            str_list_put_all(&needed, &more);
-        }
+        add_needs(h, u.name, &needed);
     }
     return false;
 }

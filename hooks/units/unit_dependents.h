@@ -23,6 +23,8 @@ struct str_list unit_dependents(const struct unit_host *h, const struct unit_tas
 struct str_list unit_dependents_to_start(const struct unit_host *h, const struct unit_task *t);
 /* Before the tasks run: notes their running units and dependents. Returns 0 or -errno. */
 int unit_dependents_note(const struct unit_host *h, const struct unit_tasks *tasks);
+/* The same, but only NOTE_INTERRUPTED. */
+int unit_dependents_note_interrupted(const struct unit_host *h, const struct unit_tasks *tasks);
 /* Whether a change has stopped the unit for good, or a unit that it needs. */
 bool unit_stays_stopped(const struct unit_host *h, const char *unit);
 

@@ -98,7 +98,6 @@ static void reload_daemon(const struct unit_host *h)
     }
 }
 
-/* A dependent may also need a unit that a later command brings back, so only the judge insists. */
 static void apply(struct helper *h, bool restarts_all)
 {
     for (size_t i = 0; h->is_live && i < h->tasks.n; i++) {
@@ -116,8 +115,7 @@ static void apply(struct helper *h, bool restarts_all)
         unit_plan_refresh(&h->host, &h->paths, &h->tasks);
     }
     (void)unit_dependents_note(&h->host, &h->tasks);
-    unit_jobs_start(&h->host, &h->tasks);
-    unit_jobs_resume(&h->host, NOTE_INTERRUPTED, false);
+    unit_jobs_start(&h->host, &h->tasks, h->is_back);
 }
 
 /* ---- the other verbs ---- */
@@ -131,20 +129,52 @@ static void note_named_units(const struct helper *h)
     for (const struct unit_use *use = h->named.uses; use < h->named.uses + h->named.n; use++) {
         unit_plan_command((struct unit){host->bus, use->unit}, use->verb, &coming);
     }
-    (void)unit_dependents_note(host, &coming);
+    if (h->is_live) { /* they must add nothing to the test of a held version */
+        (void)unit_dependents_note_interrupted(host, &coming);
+    } else {
+        (void)unit_dependents_note(host, &coming);
+    }
     if (unit_note_exists(host->state_fd, NOTE_INTERRUPTED, host->service)) {
         (void)unit_tasks_save(host->state_fd, host->service, &h->tasks);
+    }
+}
+
+static void resume_changed(const struct unit_host *h)
+{
+    _cleanup_str_list_ struct str_list failed = unit_jobs_resume(h, NOTE_CHANGED);
+
+    if (failed.n > 0) {
+        unit_fail((struct unit){h->bus, failed.items[0]}, "does not start again");
+    }
+}
+
+/* A dependent may be broken by itself. So it keeps no task open, and fails no rollback: each retry
+ * would restart a healthy unit. */
+static void end_tasks(const struct helper *h)
+{
+    _cleanup_str_list_ struct str_list failed = unit_jobs_resume(&h->host, NOTE_INTERRUPTED);
+
+    unit_tasks_remove(h->host.state_fd, h->host.service);
+    for (size_t i = 0; i < failed.n; i++) {
+        if (!h->is_back) {
+            unit_fail((struct unit){h->host.bus, failed.items[i]},
+                "depends on a changed unit, and does not start again");
+        }
+        (void)fprintf(
+            stderr, "%s does not start with the previous files either\n", failed.items[i]);
+    }
+    if (!h->is_back) {
+        unit_judge_interrupted(&h->host);
     }
 }
 
 static void judge(struct helper *h)
 {
     if (h->is_back) {
-        unit_jobs_resume(&h->host, NOTE_CHANGED, true);
+        resume_changed(&h->host);
     }
     unit_judge_tasks(&h->host, &h->tasks);
-    unit_jobs_resume(&h->host, NOTE_INTERRUPTED, true);
-    unit_judge_interrupted(&h->host);
+    end_tasks(h);
     for (size_t i = 0; i < h->named.n && !h->is_live; i++) {
         if (h->named.uses[i].verb == UNIT_RESTARTS) { /* it may only wait for its lock */
             (void)unit_tasks_get(&h->tasks, h->named.uses[i].unit);
@@ -153,7 +183,6 @@ static void judge(struct helper *h)
     for (size_t i = 0; i < h->tasks.n; i++) {
         unit_remarks_print((struct unit){h->host.bus, h->tasks.list[i].unit}, &h->tasks.list[i]);
     }
-    unit_tasks_remove(h->host.state_fd, h->host.service);
 }
 
 static void run(struct helper *h, const char *verb)

@@ -23,10 +23,15 @@ static void run_jobs(const struct unit_host *h, struct unit_request *jobs, size_
 }
 
 /* A job which another job has replaced is left to the judge. */
+static bool has_failed(const struct unit_request *job)
+{
+    return strcmp(job->result, "done") != 0 && strcmp(job->result, "canceled") != 0;
+}
+
 static void expect_success(const struct unit_host *h, const struct unit_request *jobs, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        if (strcmp(jobs[i].result, "done") != 0 && strcmp(jobs[i].result, "canceled") != 0) {
+        if (has_failed(&jobs[i])) {
             unit_fail((struct unit){h->bus, jobs[i].unit},
                 xasprintf("the job ended as '%s'", jobs[i].result));
         }
@@ -135,8 +140,10 @@ static void start_sockets(const struct unit_host *h, struct unit_tasks *tasks)
     }
 }
 
-void unit_jobs_start(const struct unit_host *h, struct unit_tasks *tasks)
+/* A dependent may also need a unit that a later command brings back, so only the judge insists. */
+void unit_jobs_start(const struct unit_host *h, struct unit_tasks *tasks, bool is_rollback)
 {
+    _cleanup_str_list_ struct str_list failed = {0};
     _cleanup_free_ struct unit_request *jobs = NULL;
     size_t n = 0;
 
@@ -150,11 +157,16 @@ void unit_jobs_start(const struct unit_host *h, struct unit_tasks *tasks)
     }
     (void)unit_tasks_save(h->state_fd, h->service, tasks);
     run_jobs(h, jobs, n);
+    if (!is_rollback) {
+        expect_success(h, jobs, n);
+    }
+    failed = unit_jobs_resume(h, NOTE_INTERRUPTED);
     expect_success(h, jobs, n);
 }
 
-void unit_jobs_resume(const struct unit_host *h, enum unit_note kind, bool is_strict)
+struct str_list unit_jobs_resume(const struct unit_host *h, enum unit_note kind)
 {
+    struct str_list failed = {0};
     _cleanup_str_list_ struct str_list units = unit_note_load(h->state_fd, kind, h->service);
     _cleanup_free_ struct unit_request *jobs = NULL;
     size_t n = 0;
@@ -168,10 +180,11 @@ void unit_jobs_resume(const struct unit_host *h, enum unit_note kind, bool is_st
             LIST_ADD(jobs, n) = (struct unit_request){u.name, .method = "StartUnit"};
         }
     }
-    if (is_strict) {
-        run_jobs(h, jobs, n);
-        expect_success(h, jobs, n);
-    } else {
-        (void)unit_run_jobs(h->bus, jobs, n, UINT64_MAX, NULL);
+    (void)unit_run_jobs(h->bus, jobs, n, UINT64_MAX, NULL);
+    for (size_t i = 0; i < n; i++) {
+        if (has_failed(&jobs[i])) {
+            str_list_put(&failed, jobs[i].unit);
+        }
     }
+    return failed;
 }

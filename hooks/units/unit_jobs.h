@@ -6,9 +6,10 @@
 
 /* A stop that takes too long goes on without the helper. */
 void unit_jobs_stop(const struct unit_host *h, const struct str_list *units);
-/* Sockets go first, and then all other units together. Saves the tasks as they advance. */
-void unit_jobs_start(const struct unit_host *h, struct unit_tasks *tasks);
-/* Starts the noted units that should run and do not. is_strict: a failed start is a failure. */
-void unit_jobs_resume(const struct unit_host *h, enum unit_note kind, bool is_strict);
+/* Sockets go first, and then all other units together. Saves the tasks as they advance. After a
+ * success, and in any rollback, the interrupted units follow. */
+void unit_jobs_start(const struct unit_host *h, struct unit_tasks *tasks, bool is_rollback);
+/* Starts the noted units that should run and do not. Returns those whose start has failed. */
+struct str_list unit_jobs_resume(const struct unit_host *h, enum unit_note kind);
 
 #endif

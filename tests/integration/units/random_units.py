@@ -38,7 +38,9 @@ def can_be_needed(units, name):
 
 def is_untouched(name, live, tried):
     new = tried.get(name)
-    if not new or not new["is_on"] or "fault" in new or files_of(name, new) != files_of(name, live[name]):
+    if not new or name not in live or not new["is_on"]:
+        return False
+    if "fault" in new or files_of(name, new) != files_of(name, live[name]):
         return False
     return not new["needs"] or is_untouched(new["needs"][1], live, tried)
 

@@ -76,6 +76,14 @@ class Dependents(UnitCase):
         self.assertIn("shop.service", self.apply({"web/templates/app.socket": socket("0700")}, "--bake 60s", 6).partition("failed")[2])
         self.expect("active", "app", "shop")
 
+    def test_one_that_is_broken_by_itself_fails_only_the_version(self):
+        self.apply(owned({"app.service": sleeps(900)}))
+        self.install({"shop.service": needs("app.service") + sleeps(901, "ExecStartPre=/bin/mkdir /run/once\n")})
+        said = self.apply({"web/templates/app.service": sleeps(902)}, code=6)
+        self.assertIn("shop.service: depends on a changed unit", said)
+        self.assertNotIn("still down", said)
+        self.apply({})
+
 
 class Daemons(UnitCase):
     def test_a_daemon_that_ends_or_is_skipped_fails_the_version(self):
@@ -131,6 +139,13 @@ class Stops(UnitCase):
         wait(self.first, "curl -s 127.0.0.1:8080 | grep -x two")
         self.first.run(f"test -e {UNITS}/app.service; touch /run/go")
         wait(self.first, "grep 'ended 6' /run/said")
+
+    def test_a_rollback_that_needs_the_files_of_a_stopping_service_is_repeated(self):
+        self.apply({**owned({"db.service": sleeps(900)}, service="db"), **owned({"app.service": needs("db.service") + sleeps(901)})})
+        said = self.apply({**owned({"new.service": sleeps(902, "ExecStop=/bin/sleep 4\n" + INSTALL)}, service="db"),
+                           **owned({"app.service": sleeps(903)})}, **REFUSED)
+        self.assertNotIn("still down", said)
+        self.expect("active", "db", "app")
 
     def test_a_long_wait_names_its_unit_and_an_agent_that_stops_starts_it_again(self):
         self.apply(owned({"app.service": sleeps(900, GATED_STOP + INSTALL)}))
@@ -190,7 +205,7 @@ class Adoption(UnitCase):
         describe = f"find {UNITS} -type l | sort; systemctl show -p InvocationID,ActiveState app idle job.timer; test ! -e /run/job"
         before = self.first.run(describe).stdout
         self.decree(f"site init /srv/site --from {UNITS}")
-        self.first.run(r"cd /srv/site/web/conf.d; grep -F '[unit app.service.d/a.conf]' system.conf; ! grep '^\[\(tree\|file\)' system.conf")
+        self.first.run(r"cd /srv/site/web/conf.d; grep -F '[unit app.service.d/a.conf]' system.conf; ! grep '^\[\(tree\|file\|unit decree\)' system.conf")
         self.apply({})
         self.assertEqual(self.first.run(describe).stdout, before)
         self.assertRegex(self.apply({"web/files/system/app.service": sleeps(902)}), "restart +app.service")

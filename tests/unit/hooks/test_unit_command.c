@@ -93,7 +93,8 @@ TEST(unit_command, knows_whether_it_does_anything_else)
     assert_true(does_more("nginx -s reload && systemctl restart exporter"));
     assert_true(does_more("systemctl kill --signal=HUP a; systemctl restart b"));
     assert_true(does_more("systemctl stop a; systemctl restart b"));
-    assert_true(does_more("systemctl restart a b.socket"));
+    assert_false(does_more("systemctl reset-failed a; timeout 30 systemctl restart a.socket a"));
+    assert_true(does_more("systemctl restart a b.timer"));
     assert_true(does_more("systemctl restart a $OTHER"));
     assert_true(does_more("ssh other systemctl restart a"));
 }
