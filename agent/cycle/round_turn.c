@@ -73,13 +73,12 @@ static void ask(struct round_step *s)
 void round_after_comparison(struct round_step *s)
 {
     struct cycle *c = s->c;
+    const bool may_wait = c->stop == STOP_NONE && c->halt == HALT_NONE;
 
     c->status.awaits_version = s->facts->awaits_version != NULL;
-    if (c->stop != STOP_NONE || c->halt != HALT_NONE) {
-        round_begin_again(s);
-    } else if (c->status.awaits_version) {
+    if (may_wait && c->status.awaits_version) {
         await_version(s);
-    } else if (s->facts->has_rollout) {
+    } else if (may_wait && s->facts->has_rollout) {
         ask(s);
     } else {
         round_begin_again(s);

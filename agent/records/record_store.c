@@ -37,7 +37,7 @@ struct record_store {
 };
 
 #define services_for_each(k, store)                                                                \
-    for (struct known_service *k = (void *)hmap_iter(&(store)->services, NULL); (k) != NULL;       \
+    for (struct known_service * (k) = (void *)hmap_iter(&(store)->services, NULL); (k) != NULL;    \
          (k) = (void *)hmap_iter(&(store)->services, &(k)->node))
 
 /* ---- the tables ---- */

@@ -19,7 +19,7 @@ bool unit_counts_as_running(const struct unit_host *h, const char *unit);
 struct str_list unit_services_of_socket(struct unit u);
 /* The running units that the task would interrupt, without its own unit. */
 struct str_list unit_dependents(const struct unit_host *h, const struct unit_task *t);
-/* The same, but only those that Decree may start again. */
+/* Leaves out the dependents that Decree must not start. */
 struct str_list unit_dependents_to_start(const struct unit_host *h, const struct unit_task *t);
 /* Before the tasks run: notes their running units and dependents. Returns 0 or -errno. */
 int unit_dependents_note(const struct unit_host *h, const struct unit_tasks *tasks);

@@ -9,7 +9,7 @@ void unit_jobs_stop(const struct unit_host *h, const struct str_list *units);
 /* Sockets go first, and then all other units together. Saves the tasks as they advance. After a
  * success, and in any rollback, the interrupted units follow. */
 void unit_jobs_start(const struct unit_host *h, struct unit_tasks *tasks, bool is_rollback);
-/* Starts the noted units that should run and do not. Returns those whose start has failed. */
+/* Starts the noted units again, unless they are stopped for good. Returns the failed units. */
 struct str_list unit_jobs_resume(const struct unit_host *h, enum unit_note kind);
 
 #endif
