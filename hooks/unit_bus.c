@@ -318,17 +318,19 @@ int unit_run_jobs(
     sd_bus *bus, struct unit_request *requests, size_t n, uint64_t timeout_us, struct err *reterr)
 {
     _cleanup_(sd_bus_slot_unrefp) sd_bus_slot *slot = NULL;
-    struct batch b = {requests, n, n};
+    struct batch b = {requests, n, 0};
     int rejection = 0;
     /* On a bus, strangers can send signals too. */
     int rc = sd_bus_match_signal(bus, &slot, sd_bus_is_bus_client(bus) ? MANAGER_NAME : NULL,
         MANAGER_PATH, MANAGER_INTERFACE, "JobRemoved", on_job_removed, &b);
 
     for (size_t i = 0; i < n && rc >= 0; i++) {
-        if (queue_job(bus, &requests[i], reterr) < 0) {
-            (void)snprintf(requests[i].result, sizeof(requests[i].result), "rejected");
-            b.n_running--;
-            rejection = -EINVAL;
+        if (requests[i].job == 0) {
+            const int queued = queue_job(bus, &requests[i], reterr);
+
+            requests[i].result[0] = '\0';
+            b.n_running += queued == 0;
+            rejection = queued < 0 ? queued : rejection;
         }
     }
     while (rc >= 0 && b.n_running > 0) {

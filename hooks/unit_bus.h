@@ -61,12 +61,13 @@ void unit_queue_stop(struct unit u);
 
 struct unit_request {
     const char *unit, *method; /* borrowed; a method such as "RestartUnit" */
-    uint32_t job;
-    char result[32]; /* as in the signal JobRemoved: "done" for a success */
+    uint32_t job;              /* 0: it is not queued */
+    char result[32];           /* as in the signal JobRemoved: "done" for a success */
 };
 
 /* Queues all jobs, so that systemd orders them, and waits for their results. Returns -errno with a
- * text if systemd rejects a request, or has no news for timeout_us. The other jobs run anyway. */
+ * text if systemd rejects a request, or has no news for timeout_us. The other jobs run anyway, and
+ * a further call repeats only the rejected requests. -ENOENT: a required unit is missing. */
 int unit_run_jobs(
     sd_bus *bus, struct unit_request *requests, size_t n, uint64_t timeout_us, struct err *reterr);
 

@@ -1,22 +1,42 @@
 /* The jobs of a step are queued together, so that systemd orders them. */
 #include "unit_jobs.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <uv.h>
 
 #include "unit_file.h"
 
 #define TIMER_STAMPS "/var/lib/systemd/timers"
 #define STOP_TIMEOUT_US (UINT64_C(100) * 1000 * 1000) /* systemd's default is 90 s */
 
-enum { SOCKET_TRIES = 5 };
+enum { SOCKET_TRIES = 5, MISSING_UNIT_MS = 10 * 1000, POLL_MS = 200 };
+
+/* Another service may be about to install a required unit, perhaps after a slow stop. */
+static bool may_still_come(const struct unit_host *h, uint64_t waited_ms)
+{
+    _cleanup_str_list_ struct str_list interrupted = unit_notes_of_others(h->state_fd, h->service);
+
+    return waited_ms < (interrupted.n > 0 ? STOP_TIMEOUT_US / 1000 : MISSING_UNIT_MS);
+}
 
 static void run_jobs(const struct unit_host *h, struct unit_request *jobs, size_t n)
 {
-    struct err e = {0};
+    _cleanup_err_ struct err e = {0};
+    int rc = unit_run_jobs(h->bus, jobs, n, UINT64_MAX, &e);
 
-    if (unit_run_jobs(h->bus, jobs, n, UINT64_MAX, &e) < 0) {
+    for (uint64_t ms = 0; rc == -ENOENT; ms += POLL_MS) {
+        const bool is_last = !may_still_come(h, ms);
+
+        uv_sleep(POLL_MS);
+        rc = unit_run_jobs(h->bus, jobs, n, UINT64_MAX, &e);
+        if (is_last) {
+            break;
+        }
+    }
+    if (rc < 0) {
         (void)fputs(e.text, stderr);
         _exit(1);
     }
@@ -116,7 +136,7 @@ static void start_socket(
         if (!passes_restart_on(u, &services)) {
             unit_jobs_stop(h, &services);
         }
-        job.result[0] = '\0';
+        job.job = 0;
         run_jobs(h, &job, 1);
         if (strcmp(job.result, "done") == 0 || !is_any_running(h, &services)) {
             break;

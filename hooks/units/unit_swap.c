@@ -101,7 +101,24 @@ static void add_stopped_along(const struct unit_host *h, struct str_list *units)
     }
 }
 
-/* The dependents of a unit that goes come back only with a rollback or a revert. */
+/* A later version may come after months, so it brings back only enabled dependents. */
+static void recall_dependents(const struct unit_plan *p, const char *unit)
+{
+    const struct unit_host *h = &p->host;
+    _cleanup_str_list_ struct str_list all = unit_note_load(h->state_fd, NOTE_STOPPED, unit),
+                                       wanted = {0};
+
+    for (size_t i = 0; i < all.n; i++) {
+        const bool is_enabled =
+            unit_has((struct unit){h->bus, all.items[i]}, OF_UNIT, "UnitFileState", "enabled");
+
+        if (is_enabled || p->change->direction != UNITS_FORWARD) {
+            str_list_put(&wanted, all.items[i]);
+        }
+    }
+    (void)unit_note_add(h->state_fd, NOTE_INTERRUPTED, h->service, &wanted);
+}
+
 static void note_fate(const struct unit_plan *p, const struct unit_task *t)
 {
     const struct unit_host *h = &p->host;
@@ -112,9 +129,8 @@ static void note_fate(const struct unit_plan *p, const struct unit_task *t)
         add_stopped_along(h, &dependents);
         (void)unit_note_save(h->state_fd, NOTE_STOPPED, t->unit, &dependents);
     } else if (t->run != RUN_NOTHING) {
-        dependents = unit_note_load(h->state_fd, NOTE_STOPPED, t->unit);
-        if (p->change->direction != UNITS_FORWARD && unit_task_starts(t)) {
-            (void)unit_note_add(h->state_fd, NOTE_INTERRUPTED, h->service, &dependents);
+        if (unit_task_starts(t)) {
+            recall_dependents(p, t->unit);
         }
         unit_note_remove(h->state_fd, NOTE_STOPPED, t->unit);
     }

@@ -155,9 +155,9 @@ class RandomUnits(FleetCase):
             host.run("systemctl start decreed-agent")
             until(120, "the new host has its files", lambda: re.search(r"([1-9]) of \1 services ok", host.show("decreed-agent", "StatusText")), 0.2)
             wanted = host.run(DESCRIBE).stdout
+            self.assertEqual(sorted(self.first.run(DESCRIBE).stdout.splitlines()), sorted(wanted.splitlines()), note)
             host.run("systemctl stop decreed-agent")
         wait(self.first, f"decree hosts forget {name}")
-        self.assertEqual(sorted(self.first.run(DESCRIBE).stdout.splitlines()), sorted(wanted.splitlines()), note)
 
     def test_a_host_runs_the_units_of_a_new_host(self):
         self.chance, self.numbers = random.Random(SEED), itertools.count(20000)
