@@ -227,6 +227,19 @@ static void plan_retry(const struct rollout_host *h, struct rollout_step *s)
     }
 }
 
+/* The claim of a quicker host has ended the order before this host has read it. */
+static bool has_missed_retry(const struct rollout_record *r, const struct rollout_host *h)
+{
+    if (!h->has_refused || h->phase != ROLLOUT_RESTS || h->retried_record == r->mod_revision) {
+        return false;
+    }
+    if (rollout_turn_exists(&r->hold) || rollout_turn_is_own(&r->trial, h)) {
+        return false;
+    }
+    return rollout_turn_exists(&r->trial) &&
+        rollout_version_same(r->trial.change.version, h->verdict.change.version);
+}
+
 static void answer(
     const struct rollout_view *v, const struct rollout_host *h, struct rollout_step *s)
 {
@@ -236,6 +249,9 @@ static void answer(
     if (s->action == ROLLOUT_REST && (!h->wish.insists || h->phase == ROLLOUT_RESTS) &&
         !rollout_turn_exists(&r->trial)) {
         plan_retry(h, s);
+    }
+    if (s->action == ROLLOUT_REST && has_missed_retry(r, h)) {
+        s->action = ROLLOUT_RETRY;
     }
     if (s->action != ROLLOUT_REST || h->phase == ROLLOUT_RESTS) {
         return;

@@ -86,6 +86,21 @@ static bool has_waiting_hosts(const struct fleet *f, const char *cohort)
     return false;
 }
 
+/* Such a host would keep the refused files, since it has no others. */
+static bool has_new_host(const struct fleet *f, const char *cohort)
+{
+    for (size_t i = 0; i < f->n; i++) {
+        host_record_for_each (s, f->hosts[i]) {
+            const bool lacks_files = s->state == SERVICE_HELD && s->rendered_revision == 0;
+
+            if (lacks_files && f->hosts[i]->is_alive && strcmp(s->cohort, cohort) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Returns the result in words. */
 static const char *await_retry(struct apply *a, const char *cohort, uint64_t deadline_ms)
 {
@@ -124,7 +139,7 @@ void apply_retry_versions(struct apply *a)
         const char *service = r->entry.service.text;
         json_auto_t *reply = NULL;
 
-        if (!holds_version(a, r)) {
+        if (!holds_version(a, r) || has_new_host(&all.fleet, r->cohort)) {
             continue;
         }
         if (a->options.is_dry_run) {

@@ -227,7 +227,7 @@ static int follow(struct run *run)
     const bool retries = !a->options.is_revert && apply_has_stuck_services(a);
     struct followed followed;
 
-    if (retries && !a->result.is_written) {
+    if (retries && !a->result.is_written && !a->options.writes_first) {
         apply_retry_versions(a);
     }
     followed = apply_follow(a);
@@ -252,7 +252,7 @@ static void end_dry_run(struct apply *a)
         return;
     }
     apply_say(a, "Nothing would change.\n");
-    if (!a->options.is_revert && apply_has_stuck_services(a)) {
+    if (!a->options.is_revert && !a->options.writes_first && apply_has_stuck_services(a)) {
         apply_retry_versions(a);
     }
 }

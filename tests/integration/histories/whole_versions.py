@@ -47,6 +47,15 @@ class WholeVersions(unittest.TestCase):
         self.assertFalse(self.lab.report("--strict")["written"])
         self.assertEqual(self.lab.files(), ["v1 two"] * 2)
 
+    def test_no_retry_gives_a_new_host_the_refused_files(self):
+        self.begin()
+        self.lab.write({"web/templates/app": "deadly\n"})
+        self.lab.apply("--write-first", code=REFUSED)
+        self.lab.join("c")
+        until(LIMIT_S, "the new host is held", lambda: self.lab.apply("--dry-run").count("would try again") == 0)
+        self.assertNotIn("tries again", self.lab.apply(code=REFUSED))
+        self.assertEqual(self.lab.files(), ["v1 one", "v1 one", ""])
+
     def test_no_apply_retries_a_refused_put(self):
         self.begin()
         self.lab.run("put", "/web/a", "two", "--wait", code=REFUSED)
