@@ -182,7 +182,9 @@ static void judge_units(struct sim *sim, struct sim_host *h)
     struct sim_service *first = &h->services[0];
     const struct sim_runner *second = &h->services[1].runner;
     const bool awaits_rollback = second->is_held && second->hold.state > HOLD_HOLDING;
-    const bool rests = !awaits_rollback && second->cycle.state <= CYCLE_BACKOFF;
+    const bool has_failed_write = second->cycle.status.whole.state == SERVICE_WRITE_FAILED;
+    const bool rests =
+        (!awaits_rollback || has_failed_write) && second->cycle.state <= CYCLE_BACKOFF;
 
     if (!first->runner.is_held || first->runner.hold.state != HOLD_RESTORED || h->has_trouble) {
         first->unhindered_ms = sim->now_ms;
