@@ -15,6 +15,16 @@ const struct service *runner_judged(const struct runner *r)
     return r->installed != NULL || r->feed.is_held ? r->installed : r->s;
 }
 
+/* A round that began before the removal of its service may have rendered it without its values. */
+static const struct finding *awaited_version(const struct runner *r)
+{
+    static const struct finding removed = {
+        SERVICE_QUEUED, .reason.cause = "the service is removed"};
+    const struct finding *why = r->env->awaits_version(r->data);
+
+    return why == NULL && r->will_retire && !r->is_retired ? &removed : why;
+}
+
 static struct cycle_facts facts_by_store(const struct runner *r)
 {
     const struct runner_env *env = r->env;
@@ -28,7 +38,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
     f.is_redefined = r->next != NULL;
     f.proof = host_site_proof(site, r->s, env->host);
     f.defined_at = r->s->group != NULL ? site->written_revision : 0;
-    f.awaits_version = env->awaits_version(r->data);
+    f.awaits_version = awaited_version(r);
     if (r->cycle.values.wish.is_revert) {
         f.settle_ms = 0;
     }
