@@ -11,7 +11,7 @@ import ssl
 import unittest
 
 import machine
-from backups_lab import restore, save
+from backups_lab import await_states, restore, save
 from cluster import until
 from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -124,7 +124,8 @@ class Large(unittest.TestCase):
             lab.apply()
         restore(lab.store, save(lab.store))
         lab.join("late")
-        until(LIMIT_S, "both hosts are ok", lambda: lab.store.attempt("hosts").stdout.count("2 of 2 ok") == 2, 0.1)
+        await_states(lab.store, a="ok", late="ok")  # a silent host shows its services as they were in the backup
+        until(LIMIT_S, "both hosts have their services", lambda: lab.store.attempt("hosts").stdout.count("2 of 2 ok") == 2, 0.1)
         self.assert_hosts_have(pages(2, 100_000, 1))
         lab.run("site", "revert", "1")
         self.assert_hosts_have(pages(2, 100_000, 0))
