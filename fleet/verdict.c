@@ -200,6 +200,10 @@ static bool has_arrived(const struct service_line *s, struct goal g)
     int taken = (s->has_live ? KIND_LIVE : 0) | (s->has_own ? KIND_OWN : 0);
     bool has_some_files = s->state == SERVICE_RENDER_ERROR || s->state == SERVICE_MISSING_KEY;
 
+    /* Live keys flow during an outage, and are not its cause. */
+    if (s->state == SERVICE_UNHEALTHY && g.kinds == KIND_LIVE && !g.is_of_site) {
+        return s->rendered_revision >= g.revision || (s->has_live && s->revision >= g.revision);
+    }
     /* In these states a service may have new files, and yet not run with all of them. */
     if (s->state == SERVICE_WAITING || s->state == SERVICE_DOWN || s->state == SERVICE_UNHEALTHY ||
         s->state == SERVICE_DENIED || s->state == SERVICE_NO_KEYS || s->state == SERVICE_PARTIAL ||

@@ -133,6 +133,7 @@ struct attempt {
     bool has_reloaded;   /* a reload has begun */
     bool is_unproven;    /* the unit is stopped, and has not read the live files */
     bool stays_down;     /* the previous files are back, and fail too */
+    bool skips_verify;   /* it has failed before this change of live keys */
     bool asks_former;    /* the new verify cannot judge the previous files */
     bool needs_instance; /* it has passed before the swap, or before a cut turn */
     bool was_crashing;   /* before the last reload */

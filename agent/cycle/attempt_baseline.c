@@ -1,5 +1,8 @@
 /* The second phase finds the baseline: does the service work before the swap? A host that fails
- * already cannot judge a change. In an apply, the policy brings the answer. */
+ * already cannot judge a change. In an apply, the policy brings the answer.
+ *
+ * A verify that fails already neither delays nor undoes a change of live keys. Otherwise the outage
+ * of one application would send the others back to their dead backends. */
 #include "attempt_phases.h"
 
 /* Without a turn, verify may hang on the dead backend that the change removes. */
@@ -7,12 +10,13 @@ enum { LOCAL_BASELINE_MS = 700 };
 
 uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s)
 {
-    return s->a->turn == TURN_GIVEN
-        ? attempt_verify_timeout_ms(s)
-        : MIN(attempt_verify_timeout_ms(s), (uint64_t)LOCAL_BASELINE_MS);
+    const bool can_wait = s->a->turn == TURN_GIVEN || (s->facts->has_pages && !s->a->is_live_only);
+    const uint64_t ms = attempt_verify_timeout_ms(s);
+
+    return can_wait ? ms : MIN(ms, (uint64_t)LOCAL_BASELINE_MS);
 }
 
-void attempt_swap(const struct attempt_step *s)
+static void swap(const struct attempt_step *s)
 {
     if (s->facts->policy.waits_before_swap) {
         attempt_move(s, ATTEMPT_READY, WORK_NONE);
@@ -60,21 +64,36 @@ bool attempt_runs_untested_files(const struct attempt_step *s)
     return is_turn_cut(s->a) || (s->a->role == ROLE_CANARY && s->memory->was_turn_cut);
 }
 
-static bool needs_baseline(const struct attempt_step *s)
+/* For the verdict of a rollout. */
+static bool needs_health(const struct attempt_step *s)
 {
-    return s->facts->has_rollout && (!s->a->is_unstarted || s->facts->has_verify);
+    if (s->facts->policy.knows_health || !s->facts->has_rollout) {
+        return false;
+    }
+    return !s->a->is_unstarted || s->facts->has_verify;
+}
+
+static bool needs_verify(const struct attempt_step *s)
+{
+    if (!attempt_has_verify(s)) {
+        return false;
+    }
+    if (s->facts->policy.knows_health) {
+        return s->facts->has_pages && s->facts->policy.waits_before_swap;
+    }
+    return needs_health(s) || s->facts->has_pages || attempt_only_follows_live_keys(s->a);
 }
 
 void attempt_find_baseline(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    if (!needs_baseline(s)) {
-        attempt_swap(s);
-    } else if (attempt_has_verify(s)) {
+    if (needs_verify(s)) {
         attempt_start_test(s, ATTEMPT_BASELINE, attempt_baseline_timeout_ms(s));
-    } else {
+    } else if (needs_health(s)) {
         swap_with_health(s, !a->staged.needs_reload || is_turn_cut(a));
+    } else {
+        swap(s);
     }
 }
 
@@ -83,9 +102,20 @@ static bool needs_former(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    return (s->facts->has_former || a->staged.lacks_stamp) && !a->is_unstarted &&
+    if (a->asks_former || a->is_unstarted || !needs_health(s)) {
+        return false;
+    }
+    return (s->facts->has_former || a->staged.lacks_stamp) &&
         (s->facts->former_verify_timeout_ms != 0 || a->turn != TURN_GIVEN ||
             a->role != ROLE_FOLLOWER);
+}
+
+/* A verify that always takes long says nothing by missing the short timeout. */
+static bool has_failed(const struct attempt_step *s)
+{
+    const bool is_slow = s->monitor->judge.signs[SIGN_VERIFY].pass_took_ms > LOCAL_BASELINE_MS / 2;
+
+    return s->event->command.timed_out ? !is_slow : !s->event->ok;
 }
 
 void attempt_after_baseline(const struct attempt_step *s)
@@ -93,9 +123,14 @@ void attempt_after_baseline(const struct attempt_step *s)
     struct attempt *a = s->a;
     const struct cycle_event *e = s->event;
 
-    if (!a->asks_former && !e->ok && needs_former(s)) {
+    if (!e->ok && needs_former(s)) {
         a->asks_former = true;
         attempt_find_baseline(s);
+        return;
+    }
+    a->skips_verify = attempt_only_follows_live_keys(a) && has_failed(s);
+    if (!needs_health(s)) {
+        swap(s);
         return;
     }
     s->action->notices |= a->asks_former ? 0 : NOTICE_NO_FORMER;

@@ -51,9 +51,7 @@ void attempt_before_swap(const struct attempt_step *s)
         attempt_prepare_reload(s);
     } else if (a->check.is_empty) {
         attempt_finish(s, END_TAKEN);
-    } else if (s->facts->policy.knows_health) {
-        attempt_swap(s);
-    } else if (s->facts->has_instance) {
+    } else if (s->facts->has_instance && !s->facts->policy.knows_health) {
         attempt_start_test(s, ATTEMPT_SAMPLING, attempt_baseline_timeout_ms(s));
     } else {
         attempt_find_baseline(s);

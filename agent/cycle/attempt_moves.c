@@ -146,6 +146,9 @@ bool attempt_uses_former(const struct attempt *a)
 
 bool attempt_has_verify(const struct attempt_step *s)
 {
+    if (s->a->skips_verify) {
+        return false;
+    }
     return attempt_uses_former(s->a) ? s->facts->former_verify_timeout_ms != 0
                                      : s->facts->has_verify;
 }

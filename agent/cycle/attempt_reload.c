@@ -96,7 +96,9 @@ void attempt_after_yield(const struct attempt_step *s)
     const struct judge_question crashes = {.now_ms = s->facts->now_ms, .crashes = JUDGE_CRASHES};
 
     s->a->was_crashing = judge_finds_failure(&s->monitor->judge, &crashes, NULL);
-    monitor_expect_reload(s->monitor, s->a->is_live_only);
+    if (!s->a->skips_verify) { /* else the outage goes on */
+        monitor_expect_reload(s->monitor, s->a->is_live_only);
+    }
     if (stops_before_reload(s)) {
         attempt_finish(s, END_STOPPED);
     } else if (s->facts->has_reload) {

@@ -36,6 +36,7 @@ struct cycle_facts {
 
     /* The definition in use. */
     bool has_check, has_reload, has_verify, has_instance, has_live_keys;
+    bool has_pages;    /* verify has URLs, which are compared with their answers before the swap */
     bool drains;       /* the instance leaves the catalog before a reload */
     bool hides_causes; /* they may quote the output of a command */
     uint64_t verify_timeout_ms;
@@ -158,6 +159,7 @@ struct cycle_event {
         bool has_no_result; /* systemd did not run it to its end */
         bool found_stopped; /* ok, but only because it spares a stopped unit */
         bool is_proven;     /* the program has loaded its files */
+        bool has_bad_page;  /* a URL fails, even if the run as a whole is ok */
         bool is_final;      /* a repetition cannot succeed */
     } command;
 

@@ -22,7 +22,10 @@ static void after_attempt_step(struct round_step *s)
         round_show(s, a->progress.state, &a->progress.reason);
     }
     if (a->files != FILES_PRESENT || a->has_reloaded) {
-        round_call_monitor(s, monitor_hurry);
+        /* A stream of changes must not put off the runs that measure an outage. */
+        const bool may_miss_outage = a->skips_verify || (a->is_live_only && s->facts->has_pages);
+
+        round_call_monitor(s, may_miss_outage ? monitor_doubt : monitor_hurry);
     }
     if (a->state != ATTEMPT_DONE) {
         return;

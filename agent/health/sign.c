@@ -37,6 +37,7 @@ void sign_take(struct sign *s, struct sign_run run)
     }
     if (run.ok) {
         s->has_passed = true;
+        s->pass_took_ms = run.ended_ms - run.began_ms;
         s->outage = (struct sign_outage){0};
     } else {
         prolong(&s->outage, run);

@@ -22,10 +22,15 @@ static void add_terms(const struct runner_terms *t, struct change *c)
 /* Without a step before the swap, the job does both at once. */
 static bool stays_staged(const struct runner *r)
 {
+    const struct cycle_facts f = runner_facts(r);
+
     if (r->rollout != NULL || r->is_retired) {
         return true;
     }
-    return runner_facts(r).has_instance || service_command_is_running(&r->signs.verify);
+    if (f.has_pages || (f.has_verify && r->cycle.round.is_live_only)) {
+        return true;
+    }
+    return f.has_instance || service_command_is_running(&r->signs.verify);
 }
 
 static void add_stored(struct runner *r, const struct cycle_action *a, struct change *c)
