@@ -419,6 +419,7 @@ static void start_services(struct agent *a)
                         .always_signals = o->ct != NULL},
             .host = o->name,
             .dir = &a->dir,
+            .http = v3_http_new(&a->loop),
             .feeds = source_feeds(a->source),
             .marks = agent_uses_store(o) ? marks_new(client, o->state_dir) : NULL,
             .repairs_drift = o->once || o->interval_ms != 0,
@@ -548,6 +549,7 @@ static void close_handles(struct agent *a)
     a->jobs = job_reporter_free(a->jobs);
     plan_desk_close(a->plans);
     service_set_deinit(&a->services);
+    env->http = v3_http_free(env->http);
     env->announcer = announcer_free(env->announcer);
     a->program = program_free(a->program);
     env->rollouts = rollouts_free(env->rollouts);

@@ -250,9 +250,10 @@ static struct v3_http_result result_of(const struct v3_http_request *r)
     /* A client of TLS 1.3 may send the request before the server refuses the certificate. */
     result.sent = (bytes_sent > 0 || (r->spec.never_repeats && r->was_sending)) &&
         (tls_error == NULL || r->has_reconnected);
-    result.error = tls_error != NULL ? tls_error->meaning
-        : r->code != CURLE_OK        ? error_of(r, result.sent)
-                                     : NULL;
+    result.library_error = r->code != CURLE_OK ? error_of(r, result.sent) : NULL;
+    result.error = tls_error != NULL ? tls_error->meaning : result.library_error;
+    result.is_unreachable = r->code == CURLE_COULDNT_CONNECT;
+    result.is_untrusted = is_untrusted(r->code);
     /* The SETTINGS of a server with only HTTP/2 look like HTTP/0.9. */
     result.is_other_protocol = r->code == CURLE_UNSUPPORTED_PROTOCOL;
     result.request = r;
@@ -618,6 +619,8 @@ static void set_request(struct v3_http_request *r)
         (void)curl_easy_setopt(e, CURLOPT_MAXAGE_CONN, (long)WRITE_IDLE_S);
     }
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, spec->closes ? 1L : 0L);
+    /* A resumed session would hide a new certificate. */
+    (void)curl_easy_setopt(e, CURLOPT_SSL_SESSIONID_CACHE, spec->closes ? 0L : 1L);
     (void)curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, spec->method);
     if (spec->method != NULL && strcmp(spec->method, "HEAD") == 0) {
         (void)curl_easy_setopt(e, CURLOPT_NOBODY, 1L);

@@ -31,6 +31,9 @@ struct v3_http_result {
     bool sent;              /* the request left this host, at least in part */
     bool too_large;         /* the answer was longer than body_max */
     bool is_other_protocol; /* the server does not speak this version of HTTP */
+    bool is_unreachable;    /* no connection came about */
+    bool is_untrusted;      /* the server's certificate has failed the check */
+    const char *library_error; /* as `error`, without advice that fits only a store */
     long status;            /* HTTP status, 0 when none came */
     struct bytes body;      /* without the bytes that on_data has used */
     const struct v3_http_request *request;

@@ -280,9 +280,29 @@ void service_command_start_helper(struct service_command *c, const struct servic
     service_command_start(c, s, &command, NULL, NULL, NULL, done);
 }
 
+void service_command_start_probe(struct service_command *c, const struct service *s,
+    const struct page_probe_spec *spec, void (*done)(struct service_command *c))
+{
+    service_command_deinit(c);
+    c->s = service_ref(s);
+    c->only_asks = c->has_no_result = c->found_stopped = false;
+    c->done = done;
+    c->probe = page_probe_start(spec);
+}
+
+void service_command_end_probe(struct service_command *c, struct pages_verdict verdict)
+{
+    c->probe = NULL;
+    c->ok = verdict.ok;
+    c->timed_out = !verdict.ok && verdict.has_hung;
+    c->has_bad_page = verdict.cause != NULL;
+    c->error = verdict.cause;
+    c->done(c);
+}
+
 bool service_command_is_running(const struct service_command *c)
 {
-    return c->running != NULL;
+    return c->running != NULL || c->probe != NULL;
 }
 
 struct reason service_command_reason(const struct service_command *c)
@@ -309,6 +329,9 @@ void service_command_cancel(struct service_command *c)
     if (c->running != NULL) {
         hook_cancel(c->running);
     }
+    if (c->probe != NULL) {
+        page_probe_cancel(c->probe);
+    }
 }
 
 void service_command_abandon(struct service_command *c)
@@ -325,7 +348,8 @@ void service_command_abandon(struct service_command *c)
 
 void service_command_deinit(struct service_command *c)
 {
-    decree_assert(c->running == NULL);
+    decree_assert(!service_command_is_running(c));
+    c->has_bad_page = false;
     free(c->error);
     c->error = NULL;
     free(TAKE_PTR(c->output_path));

@@ -11,6 +11,7 @@
 
 #include "digest.h"
 #include "hook.h"
+#include "page_probe.h"
 #include "program.h"
 #include "reason.h"
 #include "reload_guard.h"
@@ -43,6 +44,7 @@ struct service_command {
     bool has_no_result; /* systemd did not run the command or the job to its end */
     bool found_stopped; /* ok, but only because the job spares a stopped unit */
     bool is_impossible; /* the trial's mounts could not be made; the command did not run */
+    bool has_bad_page;  /* `error` names it, even if ok */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     char *output_path;  /* owned; where its output is, or NULL */
     char *remarks;      /* owned; the output of a successful job, or NULL */
@@ -55,6 +57,7 @@ struct service_command {
     bool is_job; /* of systemd (unit_job.h) */
     bool is_reload, has_guard, only_asks, awaits_program;
     struct hook *running;
+    struct page_probe *probe; /* runs in the place of a command */
     void (*done)(struct service_command *c);
 };
 
@@ -66,6 +69,11 @@ void service_command_start(struct service_command *c, const struct service *s,
     void (*done)(struct service_command *c));
 /* A command of unit_helper.h, which needs no other words. */
 void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c));
+/* For a verify with URLs. The probe's callback must call service_command_end_probe, which takes
+ * the verdict's cause, and calls done. */
+void service_command_start_probe(struct service_command *c, const struct service *s,
+    const struct page_probe_spec *spec, void (*done)(struct service_command *c));
+void service_command_end_probe(struct service_command *c, struct pages_verdict verdict);
 /* The path of the helper beside the running program, or of this program itself. The caller's. */
 char *service_command_helper(const char *name);
 bool service_command_is_running(const struct service_command *c);

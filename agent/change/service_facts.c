@@ -64,6 +64,7 @@ struct cycle_facts service_facts(
         .has_check = service_has_check(s),
         .has_reload = service_is_told(s),
         .has_verify = signs.has_verify,
+        .has_pages = signs.has_verify && s->verify.has_urls,
         .has_instance = signs.has_instance,
         .is_retired = s->is_off,
         .has_live_keys = s->live.n > 0,

@@ -8,5 +8,6 @@ void command_set(struct command *c, char **argv_consume)
     (void)argv_free(c->argv);
     unit_command_deinit(&c->units);
     c->argv = argv_consume;
+    c->has_urls = false;
     c->units = unit_command_read(c->argv);
 }

@@ -11,6 +11,7 @@ enum { COMMAND_TIMEOUT_MS = 30 * 1000 }; /* of a check, unless configured: it re
 struct command {
     char **argv;         /* owned; words before their expansion; NULL: no command */
     uint64_t timeout_ms; /* 0: no limit */
+    bool has_urls;       /* of a verify: the words are no command, but pages to ask */
     struct unit_command units; /* owned; what the words say */
 };
 

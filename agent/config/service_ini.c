@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "argv.h"
+#include "page_urls.h"
 #include "scope.h"
 #include "service_ini.h"
 #include "unit_file.h"
@@ -247,6 +248,18 @@ static bool is_quoted_whole(const char *command, bool is_elsewhere)
             (!is_elsewhere && stat(first, &st) == 0 && S_ISREG(st.st_mode)));
 }
 
+static int split_urls(struct parser *p, const char *text, struct command *to)
+{
+    _cleanup_err_ struct err e = {0};
+
+    if (page_urls_parse(text, &to->argv, &e) < 0) {
+        return fail(p, "verify: %s", e.text);
+    }
+    to->has_urls = true;
+    service_ini_note_release(p, "a URL in verify", "0.5.0");
+    return 0;
+}
+
 static int split(struct parser *p, const struct command_line *from, struct command *to)
 {
     _cleanup_err_ struct err e = {0};
@@ -256,6 +269,9 @@ static int split(struct parser *p, const struct command_line *from, struct comma
         return 0;
     }
     p->line = from->line;
+    if (to == &p->s.verify && page_urls_are_meant(from->text)) {
+        return split_urls(p, from->text, to);
+    }
     if (is_quoted_whole(from->text, p->origin->is_elsewhere)) {
         return fail(p, "quotes make the whole command the name of a program; remove the quotes");
     }

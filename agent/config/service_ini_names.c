@@ -6,6 +6,7 @@
 
 #include "duration.h"
 #include "haproxy_update.h"
+#include "page_urls.h"
 #include "replace.h"
 #include "service_ini.h"
 #include "suggest.h"
@@ -137,7 +138,7 @@ static int set_command(struct parser *p, const char *value)
 
     value = c == &p->verify ? text : value;
     *c = (struct command_line){.line = p->line, .file = p->s.n_files - 1};
-    if (p->s.group == NULL && c != &p->check) {
+    if (p->s.group == NULL && c != &p->check && !page_urls_are_meant(value)) {
         c->text = xstrdup(value);
     } else if (service_ini_mark_host(p, value, &c->text) < 0) {
         return -EINVAL;

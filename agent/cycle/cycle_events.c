@@ -129,8 +129,8 @@ static void step_monitor(struct round_step *s)
         monitor_take_crash(m, &f, e->unit);
     } else if (e->kind == EVENT_RECHECKED) {
         monitor_end_run(m, &f,
-            &(struct monitor_result){
-                e->ok, e->command.timed_out, e->command.found_stopped, e->reason});
+            &(struct monitor_result){e->ok, e->command.timed_out, e->command.found_stopped,
+                e->reason, e->command.has_bad_page});
     } else if (e->kind == EVENT_TIMER && monitor_begin_run(m, &f)) {
         s->action.notices |= NOTICE_RECHECK;
     }

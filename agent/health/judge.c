@@ -2,14 +2,14 @@
  * timeout, or a sign is bad too often. A crash comes first, since it explains the other two. */
 #include "judge.h"
 
-static const char *const sign_names[SIGNS] = {"verify", "the announced check"};
+static const char *const sign_names[SIGNS] = {"verify", "the announced check", "verify"};
 
 /* Before the cause of an outage. After a change, the state verify-failed names the sign. */
 static const char *const outage_words[][SIGNS] = {
     [OCCASION_CHANGE] = {"", "the announced check fails: "},
     [OCCASION_APPLY] = {"verify passed earlier in this apply, and fails now: ",
         "the announced check passed earlier in this apply, and fails now: "},
-    [OCCASION_REST] = {"verify fails with the present files: ", "the announced check fails: "},
+    [OCCASION_REST] = {"verify fails with the present files: ", "the announced check fails: ", ""},
 };
 
 void judge_deinit(struct judge *j)

@@ -7,8 +7,9 @@
 #include "finding.h"
 #include "sign.h"
 
-/* The signs that somebody runs. Crashes are only heard of. */
-enum sign_id { SIGN_VERIFY, SIGN_INSTANCE, SIGNS };
+/* The signs that somebody runs. Crashes are only heard of. At rest, a verify with URLs gives two
+ * signs: SIGN_VERIFY fails if all pages fail, and SIGN_PAGES if any page fails. */
+enum sign_id { SIGN_VERIFY, SIGN_INSTANCE, SIGN_PAGES, SIGNS };
 
 enum {
     JUDGE_CRASH_WINDOW_MS = 10 * 60 * 1000,

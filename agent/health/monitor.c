@@ -57,6 +57,7 @@ void monitor_review(struct monitor *m, const struct monitor_facts *f)
         .now_ms = f->now_ms,
         .timeout_ms = f->timeout_ms,
         .heeds[SIGN_VERIFY] = verifies_at_rest(f),
+        .heeds[SIGN_PAGES] = verifies_at_rest(f),
         .crashes = JUDGE_CRASHES};
 
     m->review_ms = judge_next_expiry_ms(&m->judge, f->now_ms);
@@ -80,13 +81,18 @@ void monitor_forgive(struct monitor *m)
     m->review_ms = 1;
 }
 
+static bool is_undecided(const struct sign *s, const struct monitor_facts *f)
+{
+    return (s->outage.n_runs > 0 || sign_flaps(s)) && !sign_has_lasted(s, f->timeout_ms);
+}
+
 static void schedule_after_verify(struct monitor *m, const struct monitor_facts *f)
 {
-    const struct sign *s = &m->judge.signs[SIGN_VERIFY];
-    const bool is_undecided = s->outage.n_runs > 0 || sign_flaps(s);
+    const struct sign *signs = m->judge.signs;
+    const bool is_urgent =
+        is_undecided(&signs[SIGN_VERIFY], f) || is_undecided(&signs[SIGN_PAGES], f);
 
-    schedule(
-        m, f, is_undecided && !sign_has_lasted(s, f->timeout_ms) ? FAILING_MS : 2 * m->interval_ms);
+    schedule(m, f, is_urgent ? FAILING_MS : 2 * m->interval_ms);
 }
 
 /* ---- the watch ---- */
@@ -302,6 +308,10 @@ void monitor_end_run(
     }
     judge_take_run(
         &m->judge, run.sign, (struct sign_run){ok, r->has_hung, run.began_ms, f->now_ms}, &r->why);
+    if (run.sign == SIGN_VERIFY && w->baseline != BASELINE_PASSES) { /* it has asked all pages */
+        judge_take_run(&m->judge, SIGN_PAGES,
+            (struct sign_run){!r->has_bad_page, r->has_hung, run.began_ms, f->now_ms}, &r->why);
+    }
     if (w->baseline == BASELINE_UNKNOWN) {
         find_baseline(w, &m->judge.signs[run.sign], f->now_ms);
     } else if (counts(m, run.sign)) {
@@ -317,10 +327,10 @@ void monitor_end_run(
 void monitor_expect_reload(struct monitor *m, bool is_live_only)
 {
     monitor_void_run(m);
-    for (enum sign_id id = 0; id < SIGNS; id++) {
-        sign_expect_gap(&m->judge.signs[id]);
-    }
+    sign_expect_gap(&m->judge.signs[SIGN_VERIFY]);
+    sign_expect_gap(&m->judge.signs[SIGN_INSTANCE]);
     if (!is_live_only) {
+        sign_expect_gap(&m->judge.signs[SIGN_PAGES]);
         judge_forgive(&m->judge);
     }
 }

@@ -64,6 +64,7 @@ struct monitor_result {
     bool ok, has_hung;
     bool found_stopped; /* ok, but only because it spares a stopped unit */
     struct reason why;
+    bool has_bad_page; /* `why` names it, even if ok */
 };
 
 void monitor_deinit(struct monitor *m);

@@ -186,7 +186,12 @@ struct host_tests *host_tests_new(const struct host_tests_env *env)
     (void)uv_timer_init(env->set->runners.command.loop, &t->timer);
     t->timer.data = t;
     service_set_for_each (e, env->set) {
-        monitor_watch(runner_monitor(e->runner), now_ms, baseline_of(e, env->call), instance);
+        const enum baseline verify = baseline_of(e, env->call);
+
+        if (verify == BASELINE_UNKNOWN) {
+            runner_forget_pages(e->runner);
+        }
+        monitor_watch(runner_monitor(e->runner), now_ms, verify, instance);
     }
     monitor_watch(&t->connection, now_ms, baseline_of_connection(env->call), BASELINE_NONE);
     host_tests_ask(t, TEST_ALL);

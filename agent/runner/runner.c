@@ -24,6 +24,7 @@ static void on_closed(uv_handle_t *timer)
     service_command_deinit(&r->command);
     service_command_deinit(&r->signs.verify);
     instance_check_reset(&r->signs.instance);
+    runner_deinit_pages(r);
     runner_deinit_reloads(r);
     runner_deinit_units(r);
     err_clear(&r->job.error);

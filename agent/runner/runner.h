@@ -24,6 +24,7 @@ struct runner_env {
     struct feeds *feeds;
     struct rollouts *rollouts;   /* NULL: no change waits for other hosts */
     struct marks *marks;         /* NULL: no key is secret */
+    struct v3_http *http;        /* for the URLs of verify */
     struct announcer *announcer; /* or NULL */
     bool repairs_drift;          /* of all services */
     bool is_once;                /* values do not change during this run */
@@ -91,6 +92,8 @@ void runner_wake_monitor(struct runner *r);
 void runner_forgive(struct runner *r);
 /* As monitor_unwatch, and ends the run for which the watch has asked. */
 void runner_unwatch(struct runner *r);
+/* An apply begins, and the next answers of the pages become its baseline. */
+void runner_forget_pages(struct runner *r);
 
 /* ---- questions ---- */
 

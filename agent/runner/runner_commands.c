@@ -9,7 +9,21 @@ struct cycle_event runner_command_event(const struct service_command *c)
     return (struct cycle_event){.kind = EVENT_DONE,
         .ok = c->ok,
         .reason = service_command_reason(c),
-        .command = {c->timed_out, c->has_no_result, .found_stopped = c->found_stopped}};
+        .command = {c->timed_out, c->has_no_result, .found_stopped = c->found_stopped,
+            .has_bad_page = c->has_bad_page}};
+}
+
+static void start_verify(struct runner *r, struct service_command *c, const struct service *s,
+    uint64_t timeout_ms, void (*done)(struct service_command *c))
+{
+    const struct command command = {s->verify.argv, .timeout_ms = timeout_ms};
+    const bool is_unstarted = c->program != NULL && program_is_unstarted(c->program);
+
+    if (s->verify.has_urls && !is_unstarted) {
+        runner_ask_pages(r, c, s, timeout_ms, done);
+    } else {
+        service_command_start(c, s, &command, NULL, NULL, NULL, done);
+    }
 }
 
 /* ---- the drain ---- */
@@ -63,9 +77,7 @@ void runner_start_alone(struct runner *r, const struct cycle_action *a)
     } else {
         r->command.stamp = r->stamp;
         r->command.request.is_back = false;
-        service_command_start(&r->command, s,
-            &(struct command){s->verify.argv, .timeout_ms = a->timeout_ms}, NULL, NULL, NULL,
-            on_verify);
+        start_verify(r, &r->command, s, a->timeout_ms, on_verify);
     }
 }
 
@@ -106,7 +118,7 @@ static void on_monitored_units(struct service_command *c)
     const bool has_verify = s != NULL && s->verify.argv != NULL;
 
     if (c->ok && is_wanted && has_verify) {
-        service_command_start(c, s, &s->verify, NULL, NULL, NULL, on_monitored_verify);
+        start_verify(r, c, s, s->verify.timeout_ms, on_monitored_verify);
     } else {
         on_monitored_verify(c);
     }
@@ -127,8 +139,7 @@ static void start_monitored_verify(struct runner *r, const struct service *s)
         service_command_start_helper(
             &r->signs.verify, s, UNITS_RUNNING, s->verify.timeout_ms, on_monitored_units);
     } else {
-        service_command_start(
-            &r->signs.verify, s, &s->verify, NULL, NULL, NULL, on_monitored_verify);
+        start_verify(r, &r->signs.verify, s, s->verify.timeout_ms, on_monitored_verify);
     }
 }
 

@@ -17,6 +17,7 @@ struct runner_terms {
     bool is_retired;
     struct wanted_paths *paths; /* or NULL */
     bool is_new_version; /* it gets a fresh try with refused files and instances, as a whole */
+    bool is_resumed;     /* the last agent has begun to install it */
     bool is_proposed, has_new_commands, repairs; /* as in struct change */
     struct version_place version;
 };

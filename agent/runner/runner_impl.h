@@ -27,6 +27,14 @@ struct runner_signs {
     struct cycle_action deferred; /* a verify or a swap that waits for the end of the run */
 };
 
+/* The change and the monitor never ask at the same time. */
+struct runner_pages {
+    struct service_command *command; /* of the last run */
+    bool is_survey;
+    struct pages answers;
+    struct pages latest, of_apply; /* baselines */
+};
+
 struct runner_updates {
     struct proxy_update job;
     struct update_counts counts;
@@ -87,6 +95,9 @@ struct runner {
     struct instance_check instance;
     struct drain *drain; /* NULL while the instance is in the catalog */
     struct runner_signs signs;
+
+    /* runner_pages.c */
+    struct runner_pages pages;
 
     /* runner_reloads.c */
     struct reloads reloads;
@@ -167,6 +178,13 @@ bool runner_start_drain(struct runner *r);
 /* WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);
+
+/* ---- runner_pages.c ---- */
+
+/* c is r->command or r->signs.verify. */
+void runner_ask_pages(struct runner *r, struct service_command *c, const struct service *s,
+    uint64_t timeout_ms, void (*done)(struct service_command *c));
+void runner_deinit_pages(struct runner *r);
 
 /* ---- runner_reloads.c ---- */
 

@@ -1,5 +1,5 @@
 /* The URL of a check: http://, https:// or tcp://HOST:PORT. libcurl reads it, so the host that a
- * caller allows is the host that is contacted. Private to the probe. */
+ * caller allows is the host that is contacted. */
 #ifndef DECREE_CLIENT_HEALTH_URL_H
 #define DECREE_CLIENT_HEALTH_URL_H
 

@@ -1,0 +1,134 @@
+/* Each request has a new connection, since an old worker keeps its connections after a reload. It
+ * ends with the first byte of the body.
+ *
+ * A request is repeated without the check of the certificate if this check fails, and at ::1 if
+ * nobody listens at 127.0.0.1. */
+#include "page_probe.h"
+
+#include <arpa/inet.h>
+
+#include "health_url.h"
+
+struct page_request {
+    struct page_probe *probe;
+    struct page *page;
+    struct v3_http_request *running;
+    enum { AT_ITS_ADDRESS, AT_IPV4_LOOPBACK, AT_IPV6_LOOPBACK } place;
+};
+
+struct page_probe {
+    struct page_probe_spec spec;
+    struct page_request *requests; /* one for each page */
+    size_t n_running;
+    uv_timer_t timer;
+    bool is_canceled;
+};
+
+static void on_closed(uv_handle_t *timer)
+{
+    _cleanup_free_ struct page_probe *p = timer->data;
+
+    free(p->requests);
+    p->spec.done(p->spec.data, p->is_canceled);
+}
+
+static void finish(uv_timer_t *timer)
+{
+    const struct page_probe *p = timer->data;
+
+    for (struct page_request *r = p->requests; r < p->requests + p->spec.pages->n; r++) {
+        if (r->running != NULL) {
+            v3_http_abort(TAKE_PTR(r->running));
+            free(r->page->error);
+            r->page->error = xstrdup("timed out");
+            r->page->has_hung = true;
+        }
+    }
+    if (!uv_is_closing((uv_handle_t *)timer)) {
+        uv_close((uv_handle_t *)timer, on_closed);
+    }
+}
+
+static void send_request(struct page_request *r);
+
+static void on_answer(void *data, const struct v3_http_result *result)
+{
+    struct page_request *r = data;
+    struct page *page = r->page;
+    const char *error = result->library_error != NULL ? result->library_error : "no status";
+
+    r->running = NULL;
+    if (result->is_untrusted && page->certificate_error == NULL) {
+        page->certificate_error = xstrdup(error);
+        send_request(r);
+        return;
+    }
+    page->status = result->status;
+    /* A host without IPv6 would give a misleading second reason. */
+    if (page->status == 0 && (page->error == NULL || !result->is_unreachable)) {
+        free(page->error);
+        page->error = xstrdup(error);
+    }
+    if (result->is_unreachable && r->place == AT_IPV4_LOOPBACK) {
+        r->place = AT_IPV6_LOOPBACK;
+        send_request(r);
+    } else if (--r->probe->n_running == 0) {
+        finish(&r->probe->timer);
+    }
+}
+
+static void send_request(struct page_request *r)
+{
+    /* Without a port, libcurl keeps the port of the URL. */
+    static const char *const routes[] = {
+        [AT_IPV4_LOOPBACK] = "127.0.0.1:", [AT_IPV6_LOOPBACK] = "[::1]:"};
+    const bool checks = r->page->checks_certificate && r->page->certificate_error == NULL;
+
+    r->running = v3_http_start(r->probe->spec.http,
+        &(struct v3_http_spec){.url = r->page->url,
+            .tls = &(struct tls_files){.ca_text = checks ? NULL : ""},
+            .connect_to = routes[r->place],
+            .timeout_ms = 2 * r->probe->spec.timeout_ms, /* the probe's timer comes first */
+            .limits_all = true,
+            .once = true,
+            .closes = true,
+            .on_done = on_answer,
+            .data = r});
+}
+
+static bool has_address(const char *url)
+{
+    _cleanup_health_url_ struct health_url parts = {0};
+    struct in_addr address;
+
+    (void)health_url_parse(url, NULL, &parts);
+    return parts.host_port[0] == '[' || inet_pton(AF_INET, parts.host, &address) == 1;
+}
+
+struct page_probe *page_probe_start(const struct page_probe_spec *spec)
+{
+    const size_t n = spec->pages->n;
+    struct page_probe *p = xmalloc(sizeof(*p));
+
+    decree_assert(n > 0);
+    *p = (struct page_probe){
+        .spec = *spec, .requests = xcalloc(n, sizeof(*p->requests)), .n_running = n};
+    (void)uv_timer_init(spec->loop, &p->timer);
+    p->timer.data = p;
+    uv_update_time(spec->loop);
+    (void)uv_timer_start(&p->timer, finish, spec->timeout_ms, 0);
+    for (size_t i = 0; i < n; i++) {
+        struct page *page = &spec->pages->items[i];
+
+        p->requests[i] = (struct page_request){
+            p, page, .place = has_address(page->url) ? AT_ITS_ADDRESS : AT_IPV4_LOOPBACK};
+        send_request(&p->requests[i]);
+    }
+    return p;
+}
+
+void page_probe_cancel(struct page_probe *p)
+{
+    p->is_canceled = true;
+    finish(&p->timer);
+}

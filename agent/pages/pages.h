@@ -1,0 +1,52 @@
+/* The URLs of a `verify` with their answers, and the rules that judge them. Pure.
+ *
+ * A *baseline* is the list of answers from before a change. A page that has failed there may be
+ * *excused*, so that the outage of one application leaves the others a working test. */
+#ifndef DECREE_AGENT_PAGES_H
+#define DECREE_AGENT_PAGES_H
+
+#include "alloc.h"
+
+/* The texts are owned. */
+struct page {
+    char *url;
+    bool checks_certificate; /* given */
+    bool is_excused;         /* in a baseline */
+
+    long status;             /* 0: no answer */
+    char *error;             /* why there is no answer; or NULL */
+    char *certificate_error; /* NULL unless the certificate was checked, and is not valid */
+    bool has_hung;
+};
+
+/* Begin with {0}. */
+struct pages {
+    struct page *items;
+    size_t n;
+};
+
+/* Returns the page with this URL, which is new unless the list has it. */
+struct page *pages_put(struct pages *all, const char *url);
+struct page *pages_find(const struct pages *all, const char *url);
+void pages_copy(struct pages *to, const struct pages *from);
+void pages_deinit(struct pages *all);
+
+/* It answers with 2xx or 3xx. */
+bool page_works(const struct page *p);
+/* "URL answers 502"; the caller's. */
+char *page_describe(const struct page *p);
+
+/* The pages that a change has to ask. Here and below, the URLs end with NULL. */
+struct pages pages_choose(char *const *urls, const struct pages *baseline);
+
+struct pages_verdict {
+    bool ok;
+    bool has_hung; /* each failed page has */
+    char *cause;   /* the caller's; names a failed page, even if ok. NULL if none has failed */
+};
+
+/* At least one page must work. Unless baseline is NULL, each page without an excuse must work. */
+struct pages_verdict pages_judge(
+    char *const *urls, const struct pages *answers, const struct pages *baseline);
+
+#endif
