@@ -30,9 +30,6 @@ struct mvcc {
     bool working;            /* a mvcc_work is under way: the keyspace is between two states */
 };
 
-/* The limit for revisions and versions: never reached by counting, and far from an overflow. */
-#define MVCC_REVISION_MAX (INT64_MAX / 2)
-
 /* The cost of a version besides its own allocation: its places in index and history. */
 enum { VERSION_OVERHEAD = 24 };
 

@@ -234,7 +234,7 @@ int mvcc_raise(struct mvcc *m, int64_t revision)
     if (revision <= m->revision) {
         return DECREE_ECOMPACTED;
     }
-    if (revision > MVCC_REVISION_MAX / 2) {
+    if (revision > MVCC_RAISE_MAX) {
         return DECREE_EFUTURE_REV;
     }
     m->revision = revision;

@@ -278,6 +278,9 @@ uint64_t mvcc_hash(struct mvcc *m, enum mvcc_hash_of of);
 /* Jumps to a later revision, and compacts there as mvcc_compact does. DECREE_ECOMPACTED if the
  * store has reached the revision already, DECREE_EFUTURE_REV if too few revisions would be left. */
 int mvcc_raise(struct mvcc *m, int64_t revision);
+/* The limit for revisions and versions: never reached by counting, and far from an overflow. */
+#define MVCC_REVISION_MAX (INT64_MAX / 2)
+#define MVCC_RAISE_MAX (MVCC_REVISION_MAX / 2)
 
 /* Raises the revision by `by` and compacts there. A client that saw a later state than the restored
  * backup then gets "compacted" and reads again, instead of waiting for revisions with other

@@ -159,8 +159,8 @@ static int start_raft(struct store *s, const struct wal_recovery *rec,
     return 0;
 }
 
-/* Starts raft again, with the entry that makes this member the whole cluster. `entries` has room
- * for it. */
+/* Starts raft again, with the entries that make this member the whole cluster. `entries` has room
+ * for them. */
 static int go_on_alone(struct store *s, struct wal_recovery *rec, struct raft_entry *entries,
     size_t n, struct err *reterr)
 {
@@ -171,7 +171,7 @@ static int go_on_alone(struct store *s, struct wal_recovery *rec, struct raft_en
         return err;
     }
     s->raft = raft_free(s->raft);
-    err = start_raft(s, rec, entries, n + 1, reterr);
+    err = start_raft(s, rec, entries, n + FORCE_NEW_CLUSTER_ENTRIES, reterr);
     if (err == 0) {
         (void)links_refresh(s);
     }
@@ -196,7 +196,7 @@ static int restore(
 {
     bool is_empty = rec->n_entries == 0 && !rec->has_snapshot;
     size_t n = is_empty ? 1 : rec->n_entries;
-    _cleanup_free_ struct raft_entry *entries = xcalloc(n + 1, sizeof(*entries));
+    _cleanup_free_ struct raft_entry *entries = xcalloc(n + FORCE_NEW_CLUSTER_ENTRIES, sizeof(*entries));
     bool joining;
     int err = 0;
 

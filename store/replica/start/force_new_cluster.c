@@ -6,12 +6,19 @@
  * committed too, even if the old majority never had them. So an unanswered write may turn out to
  * have happened, and every write that this member knows to be acknowledged stays.
  *
+ * The lost members may have given out later revisions, which locks use as fencing tokens. So an
+ * entry before the configuration raises the revision, as a restore does.
+ *
  * The cluster keeps its id. Other members that still run would go on without this one. Only the
  * operator can make sure that they never do. */
 #include "force_new_cluster.h"
 
+#include "calls.h"
+#include "entry_codec.h"
 #include "founding.h"
 #include "links.h"
+
+enum { REVISION_MARGIN = 1000000000 };
 
 /* Adds all other members to the removed ones. If they come back, they are refused and learn the
  * reason. */
@@ -30,6 +37,41 @@ static void forget_others(struct members *m, uint64_t self)
     }
 }
 
+/* The log is not applied yet. Each entry makes at most one revision, unless it is a raise. */
+static int64_t highest_revision(const struct store *s, const struct wal_recovery *rec)
+{
+    int64_t revision = mvcc_revision(s->mvcc);
+
+    for (size_t i = 0; i < rec->n_entries; i++) {
+        const struct wal_entry *stored = &rec->entries[i];
+        _cleanup_arena_ struct arena memory = {0};
+        struct entry e;
+
+        if (stored->type != RAFT_ENTRY_NORMAL || stored->payload == NULL) {
+            continue;
+        }
+        revision++;
+        if (entry_type_of(buf_bytes(stored->payload)) == ENTRY_RAISE &&
+            entry_read(stored->payload, &memory, &e) == 0 && e.compact.revision <= MVCC_RAISE_MAX) {
+            revision = MAX(revision, e.compact.revision);
+        }
+    }
+    return revision;
+}
+
+static struct buf *raise_payload(struct store *s, const struct wal_recovery *rec)
+{
+    const struct entry e = {.type = ENTRY_RAISE,
+        .is_format_2 = true,
+        .id = {.origin = s->id, .sequence = calls_next_id(s)},
+        .compact = {.revision = highest_revision(s, rec) + REVISION_MARGIN, .raises = true}};
+    struct buf *payload = NULL;
+    const int err = entry_encode(&e, &payload);
+
+    decree_assert(err == 0);
+    return payload;
+}
+
 static int append(struct store *s, struct wal_recovery *rec, const struct members *lone,
     struct raft_entry *ret, struct err *reterr)
 {
@@ -39,10 +81,13 @@ static int append(struct store *s, struct wal_recovery *rec, const struct member
     decree_assert(lone->n == 1 && lone->list[0].id == s->id && members_has_vote(&lone->list[0]));
     rec->term++;
     rec->vote = s->id;
-    *ret = (struct raft_entry){.id = {.term = rec->term, .index = last + 1},
+    ret[0] = (struct raft_entry){.id = {.term = rec->term, .index = last + 1},
+        .type = RAFT_ENTRY_NORMAL,
+        .payload = raise_payload(s, rec)};
+    ret[1] = (struct raft_entry){.id = {.term = rec->term, .index = last + 2},
         .type = RAFT_ENTRY_CONF,
         .payload = links_conf_payload(lone)};
-    err = founding_write(s, ret, rec->vote, reterr);
+    err = founding_write(s, ret, FORCE_NEW_CLUSTER_ENTRIES, rec->vote, reterr);
     if (err == 0) {
         s->state = REPLICA_FORCING;
     }
@@ -97,6 +142,6 @@ int force_new_cluster_begin(
     }
     log_warn("--force-new-cluster: THIS MEMBER IS THE CLUSTER NOW cluster=%016" PRIx64
              " member=%016" PRIx64 " index=%" PRIu64 " term=%" PRIu64,
-        s->cluster_id, s->id, ret->id.index, ret->id.term);
+        s->cluster_id, s->id, ret[1].id.index, ret[1].id.term);
     return 1;
 }

@@ -8,7 +8,7 @@
 
 struct founding {
     struct wal_append_req req;
-    struct wal_entry entry;
+    struct wal_entry entries[FOUNDING_ENTRIES_MAX];
 };
 
 void founding_campaign_if_alone(struct store *s)
@@ -28,12 +28,19 @@ bool replica_is_alone(const struct store *s)
     return raft_conf(s->raft)->n == 1;
 }
 
+static void drop_entries(struct founding *f)
+{
+    for (size_t i = 0; i < FOUNDING_ENTRIES_MAX; i++) {
+        f->entries[i].payload = buf_unref(f->entries[i].payload);
+    }
+}
+
 static void on_done(struct wal_append_req *req, int status)
 {
     struct store *s = req->data;
 
-    decree_assert(s->founding->entry.payload != NULL);
-    s->founding->entry.payload = buf_unref(s->founding->entry.payload);
+    decree_assert(s->founding->entries[0].payload != NULL);
+    drop_entries(s->founding);
     if (status == 0 && (s->state == REPLICA_FOUNDING || s->state == REPLICA_FORCING)) {
         s->state = REPLICA_RUNNING;
         replica_mark(s);
@@ -42,24 +49,27 @@ static void on_done(struct wal_append_req *req, int status)
 }
 
 int founding_write(
-    struct store *s, const struct raft_entry *entry_consume, uint64_t vote, struct err *reterr)
+    struct store *s, const struct raft_entry *entries_consume, size_t n, uint64_t vote, struct err *reterr)
 {
     struct founding *f = s->founding;
 
-    decree_assert(f->entry.payload == NULL && entry_consume->type == RAFT_ENTRY_CONF);
-    f->entry = (struct wal_entry){.index = entry_consume->id.index,
-        .term = entry_consume->id.term,
-        .type = (uint8_t)entry_consume->type,
-        .payload = entry_consume->payload};
+    decree_assert(f->entries[0].payload == NULL && n <= FOUNDING_ENTRIES_MAX);
+    decree_assert(entries_consume[n - 1].type == RAFT_ENTRY_CONF);
+    for (size_t i = 0; i < n; i++) {
+        f->entries[i] = (struct wal_entry){.index = entries_consume[i].id.index,
+            .term = entries_consume[i].id.term,
+            .type = (uint8_t)entries_consume[i].type,
+            .payload = entries_consume[i].payload};
+    }
     f->req = (struct wal_append_req){.has_hard = true,
-        .term = entry_consume->id.term,
+        .term = entries_consume[0].id.term,
         .vote = vote,
-        .entries = &f->entry,
-        .n_entries = 1,
+        .entries = f->entries,
+        .n_entries = n,
         .cb = on_done,
         .data = s};
     if (wal_append(s->wal, &f->req) != 0) {
-        f->entry.payload = buf_unref(f->entry.payload);
+        drop_entries(f);
         return err_set(reterr, -ENOSPC,
             "%s: no room for the log: free some space on this disk, then start the member again",
             s->o.data_dir);
@@ -74,7 +84,7 @@ int founding_begin(
 
     decree_assert(members_find(o->founders, s->id) != NULL);
     *ret = raft_bootstrap_entry(links_conf_payload(o->founders)); /* equal bytes at every founder */
-    err = founding_write(s, ret, RAFT_NONE, reterr);
+    err = founding_write(s, ret, 1, RAFT_NONE, reterr);
     if (err == 0) {
         s->state = REPLICA_FOUNDING;
         log_info("founding cluster=%016" PRIx64 " member=%016" PRIx64 " name=%s members=%zu dir=%s",
@@ -86,7 +96,7 @@ int founding_begin(
 static void deinit(struct store *s)
 {
     decree_assert(s->state == REPLICA_STOPPED);
-    buf_unref(s->founding->entry.payload);
+    drop_entries(s->founding);
 }
 
 const struct replica_part founding_part = {REPLICA_STATE(founding), .deinit = deinit};

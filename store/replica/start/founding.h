@@ -9,10 +9,10 @@
  * FOUNDING until the entry is durable. -ENOSPC. */
 int founding_begin(
     struct store *s, const struct replica_options *o, struct raft_entry *ret, struct err *reterr);
-/* Makes an entry durable, with its term and this vote, before the replica runs. Takes over the
- * reference on the payload, which stays valid until the replica runs or is closed. -ENOSPC. */
-int founding_write(
-    struct store *s, const struct raft_entry *entry_consume, uint64_t vote, struct err *reterr);
+enum { FOUNDING_ENTRIES_MAX = 2 };
+/* Makes entries durable, with their term and this vote, before the replica runs. Takes over the
+ * references on the payloads, which stay valid until the replica runs or is closed. -ENOSPC. */
+int founding_write(struct store *s, const struct raft_entry *entries_consume, size_t n, uint64_t vote, struct err *reterr);
 /* Elects this member at once if it is the only voter: there is no other leader to wait for. */
 void founding_campaign_if_alone(struct store *s);
 

@@ -280,7 +280,7 @@ TEST(force, a_member_forced_to_go_on_alone_serves_all_its_data)
     assert_int_equal(sim_put(&s, 1, "/alone", "1"), 0);
     assert_int_equal(replica_cluster_id(s.members[1].replica), cluster);
     assert_int_equal(sim_get(&s, 1, "/k29", &c), 0);
-    assert_int_equal(c.header.revision, 32);
+    assert_in_range(c.header.revision, 1000000032, 1000000100);
     assert_int_equal(replica_members(s.members[1].replica)->n, 1);
     for (int round = 0; round < 2; round++) { /* with the option still given, then without it */
         sim_kill(&s, 1);
