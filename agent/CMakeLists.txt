@@ -40,7 +40,7 @@ decree_library(agent
         cycle/cycle_events.c cycle/cycle_status.c cycle/cycle_values.c cycle/turn.c
         render/local_values.c render/marks.c
         render/preview.c
-        site/host_site.c site/site_read.c
+        site/host_site.c site/older_store.c site/site_read.c
         source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c

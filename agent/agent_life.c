@@ -246,6 +246,9 @@ static void on_loaded(void *data)
     if (a->o->once) {
         (void)uv_timer_again(&a->timer); /* the read may have used nearly all the time */
     }
+    if (a->reporter != NULL) {
+        reporter_doubt_record(a->reporter);
+    }
 }
 
 /* consul-template's -once and -dry follow the store too, but are no host in it. */

@@ -68,6 +68,7 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .is_beside_member = field_flag(json, "beside_member"),
         .groups = field_texts(a, json, "groups"),
         .site_revision = field_count(json, "site_revision"),
+        .held_serial = field_count(json, "held_serial"),
         .pause = operator_hold_read(a, json_object_get(json, "pause")),
         .has_failed_version = field_flag(json, "failed_version"),
         .is_pausing = field_flag(json, "pausing")};

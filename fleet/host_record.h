@@ -73,6 +73,7 @@ struct host_head {
     bool is_beside_member; /* it reaches the store without the network */
     struct texts groups;
     int64_t site_revision;      /* at which the agent has last read the site */
+    int64_t held_serial;        /* of its site, while the store has an older site; else 0 */
     bool has_failed_version;    /* it keeps its previous files until it is asked to try again */
     struct operator_hold pause; /* the last order. After its time it is no longer set */
     bool is_pausing;            /* a reload or a rollback is still under way */

@@ -62,6 +62,7 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     if (h->pause.since_ms != 0) {
         (void)json_object_set_new(head, "pause", operator_hold_json(&h->pause));
     }
+    field_set_count(head, "held_serial", h->held_serial);
     field_set_flag(head, "failed_version", h->has_failed_version);
     field_set_flag(head, "pausing", h->is_pausing);
     return head;

@@ -40,6 +40,20 @@ static const struct given_up_line *find_line(
     return NULL;
 }
 
+/* The line for a file that a lost version has written; or NULL. */
+static const struct given_up_line *find_loss(
+    const struct given_up *list, const struct path_record *r)
+{
+    for (size_t i = list->n; i-- > 0;) {
+        const struct given_up_line *line = &list->lines[i];
+
+        if (line->kind == GIVEN_UP_LOST && concerns(line, r)) {
+            return r->state == PATH_MANAGED || r->written_at >= line->revision ? line : NULL;
+        }
+    }
+    return NULL;
+}
+
 /* The last line of this kind whose dest covers the path; or NULL. */
 static const struct given_up_line *find_covering(
     const struct given_up *list, enum given_up_kind kind, const struct path_record *r)
@@ -270,7 +284,17 @@ static struct path_work follow_line(
     if (r->state == PATH_KEPT && line->reverts_to == 0) {
         return line->kind == GIVEN_UP_FILE && line->is_gone ? give_up(r, true) : keep(r);
     }
+    if (line->kind == GIVEN_UP_LOST) {
+        return give_up(r, line->reverts_to == 0);
+    }
     return give_up(r, line->is_gone);
+}
+
+static struct path_work follow_list(const struct wanted_paths *w, const struct path_record *r)
+{
+    const struct given_up_line *line = find_line(&w->given_up, r);
+
+    return follow_line(w, r, line != NULL ? line : find_loss(&w->given_up, r));
 }
 
 /* A file of a tree has a line of its own if its section has gone. A tree that stays has a line only
@@ -366,7 +390,7 @@ static struct path_work decide(const struct path_view *v, const struct path_reco
     if (w->has_unknown_dest) {
         return (struct path_work){.fate = FATE_NONE};
     }
-    return follow_line(w, r, find_line(&w->given_up, r));
+    return follow_list(w, r);
 }
 
 static struct path_work decide_alone(const struct path_view *v, const struct path_record *r)

@@ -8,12 +8,17 @@
 #include "set_names.h"
 
 static const char *const words[] = {
-    "file", "kept", "moved", "off", "back", "gone", "attrs", "claimed"};
-_Static_assert(ARRAY_SIZE(words) == GIVEN_UP_EXCEPT + 1, "each kind has a word");
+    "file", "kept", "moved", "off", "back", "gone", "attrs", "claimed", "lost"};
+_Static_assert(ARRAY_SIZE(words) == GIVEN_UP_LOST + 1, "each kind has a word");
+
+static bool has_dest(enum given_up_kind kind)
+{
+    return kind != GIVEN_UP_BACK && kind != GIVEN_UP_LOST;
+}
 
 static bool has_revision(enum given_up_kind kind)
 {
-    return kind == GIVEN_UP_KEPT || kind == GIVEN_UP_BACK;
+    return kind == GIVEN_UP_KEPT || !has_dest(kind);
 }
 
 static bool parse_line(char *text, struct given_up_line *ret)
@@ -28,7 +33,7 @@ static bool parse_line(char *text, struct given_up_line *ret)
         ret->revision = strtoll(strsep(&text, " "), NULL, 10);
     }
     ret->dest = text != NULL ? text : "";
-    return ret->dest[0] == (ret->kind == GIVEN_UP_BACK ? '\0' : '/');
+    return ret->dest[0] == (has_dest(ret->kind) ? '/' : '\0');
 }
 
 void given_up_parse(struct given_up *list, const char *group, struct bytes text)

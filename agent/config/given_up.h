@@ -11,8 +11,10 @@
  *                       restores no original that was equal to the site's first file
  *     attrs DEST        a revert has taken its mode, owner or group back
  *     claimed DEST      an exception within a reverted tree: an apply has deleted this file since
+ *     lost REV          the store has gone back to that version. The files of the lost versions
+ *                       have no lines, and are removed
  *
- * Releases before 0.5.0 ignore `kept`, `moved` and `back`. */
+ * Releases before 0.5.0 ignore `kept`, `moved`, `back` and `lost`. */
 #ifndef DECREE_AGENT_GIVEN_UP_H
 #define DECREE_AGENT_GIVEN_UP_H
 
@@ -28,11 +30,12 @@ enum given_up_kind {
     GIVEN_UP_GONE, /* only in the text; a parsed line has is_gone */
     GIVEN_UP_ATTRS,
     GIVEN_UP_EXCEPT,
+    GIVEN_UP_LOST,
 };
 
 struct given_up_line {
     enum given_up_kind kind;
-    const char *dest; /* "" for GIVEN_UP_BACK */
+    const char *dest; /* "" for GIVEN_UP_BACK and GIVEN_UP_LOST */
     int64_t revision; /* REV, or 0 */
     bool is_gone;
 

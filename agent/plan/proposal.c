@@ -249,10 +249,20 @@ static bool is_wanted(const struct proposal *p, const struct service *s, bool is
     return p->env.handler.is_wanted(p->env.handler.data, s, is_new);
 }
 
-static void add_service(struct proposal *p, const struct service *s)
+static bool is_redefined(const struct proposal *p, const struct service *s)
 {
     const struct service_entry *e = service_set_find(p->env.set, s->name);
-    bool is_new = s->group != NULL && (e == NULL || !service_equal(e->feed->s, s));
+
+    if (e == NULL || !service_equal(e->feed->s, s)) {
+        return true;
+    }
+    /* Its files have other values than the store, which the plan does not list as changes. */
+    return p->env.has_site && feed_is_ahead(e->feed);
+}
+
+static void add_service(struct proposal *p, const struct service *s)
+{
+    const bool is_new = s->group != NULL && is_redefined(p, s);
     _cleanup_free_ char *denial = source_denial(p->env.set->source, s);
 
     if (!is_wanted(p, s, is_new)) {
@@ -322,6 +332,9 @@ static void load_site(struct proposal *p)
     _cleanup_(services_config_deinit) struct services_config c = {0};
     _cleanup_err_ struct err e = {0};
 
+    if (source_is_ahead(p->env.set->source)) {
+        source_forget_denials(p->env.set->source);
+    }
     if (source_load_config(p->env.set->source, &p->site, &c, &e) < 0) {
         add_fault(p, "", PLAN_NOT_CHECKED, e.text, NULL);
     }

@@ -90,6 +90,13 @@ static void add_progress(const struct service_entry *e, struct service_line *lin
     line->has_own = f->s->own.n > 0 && (differ & INPUT_OWN) == 0;
 }
 
+static bool waits_for_newer_site(const struct feed *f, enum service_state state)
+{
+    const bool lacks_values = state == SERVICE_WAITING || state == SERVICE_NO_KEYS;
+
+    return feed_is_ahead(f) && (state == SERVICE_OK || lacks_values);
+}
+
 /* Such a service is well, but its files have only the live keys of the store. */
 static void mark_ahead(const struct feed *f, struct service_line *line)
 {
@@ -173,7 +180,7 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     if (f->is_held && line.state == SERVICE_OK) {
         mark_held(e, &line);
     }
-    if (feed_is_ahead(f) && (line.state == SERVICE_OK || line.state == SERVICE_WAITING)) {
+    if (waits_for_newer_site(f, line.state)) {
         mark_ahead(f, &line);
     }
     if (line.state == SERVICE_PAUSED) { /* commands of earlier releases wait for these */
@@ -278,6 +285,7 @@ char *host_status_describe(
             .is_beside_member = set->o->takes_site && is_beside_member(set),
             .groups = {site->groups, site->n},
             .site_revision = site_follower_read_revision(set->runners.feeds->site),
+            .held_serial = site_follower_held_serial(set->runners.feeds->site),
             .has_failed_version = has_failed,
             .pause = pause->order,
             .is_pausing = pause->is_pausing});

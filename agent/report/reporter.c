@@ -45,8 +45,8 @@ struct reporter {
 
     enum name_state name_state;
     int64_t name_revision;    /* of the key, as it was last seen; 0: it is not there */
+    int64_t taken_revision; /* at which this agent has last taken the name; 0: never */
     bool may_write;           /* other keys under the name */
-    bool has_had_name;        /* since the start */
     bool is_second_name;      /* the configured name was in use */
     uint64_t in_use_since_ms; /* when it was first seen in use; 0: it is not */
 
@@ -258,7 +258,7 @@ static void name_is_in_use(struct reporter *r, bool is_same_machine)
         free(r->name);
         r->name = name;
         r->is_second_name = true;
-        r->has_had_name = false;
+        r->taken_revision = 0;
         r->in_use_since_ms = 0;
     }
     r->write_at_ms = now + REPORTER_LOOK_AGAIN_MS;
@@ -273,10 +273,11 @@ static void on_name(struct reporter *r, const json_t *body)
     json_auto_t *owner = json_loadb((const char *)value.data, value.len, 0, NULL);
     bool is_same_machine = strcmp(v3_text(owner, "machine"), r->machine) == 0;
     bool is_same_process = strcmp(v3_text(owner, "process"), r->process) == 0;
+    /* The previous agent may have been killed, or the store has gone back to its time. An agent that
+     * has taken the name from this agent lives. */
+    bool is_earlier = r->taken_revision == 0 || v3_int(kv, "mod_revision") < r->taken_revision;
 
-    /* The agent that ran here before may have been killed. But if this agent has had the name, then
-     * another one has taken it, and lives. */
-    if (kv == NULL || is_same_process || (is_same_machine && !r->has_had_name)) {
+    if (kv == NULL || is_same_process || (is_same_machine && is_earlier)) {
         r->name_state = NAME_FREE;
         r->name_revision = v3_int(kv, "mod_revision");
         r->in_use_since_ms = 0;
@@ -302,7 +303,7 @@ static void on_written(struct reporter *r, const json_t *body)
         r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
     } else if (r->name_state == NAME_FREE) {
         r->name_state = NAME_OURS;
-        r->has_had_name = true;
+        r->taken_revision = v3_revision(body);
         set_may_write(r, true);
     }
 }
@@ -375,6 +376,11 @@ bool reporter_note_change(struct reporter *r, int64_t revision, struct bytes key
 {
     r->is_calm = false;
     return pace_note_change(&r->pace, revision, key, clock_boot_ms());
+}
+
+void reporter_doubt_record(struct reporter *r)
+{
+    r->written = 0;
 }
 
 void reporter_wake(struct reporter *r, bool is_urgent)

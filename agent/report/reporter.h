@@ -45,6 +45,8 @@ struct reporter_handler {
 /* client and handler must outlive the reporter. */
 struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const char *name,
     const struct reporter_handler *handler, void *data);
+/* The store was read anew. It may have gone back to an older record, so the next write is real. */
+void reporter_doubt_record(struct reporter *r);
 /* The record may have changed. is_urgent: the write does not wait for its pace (pace.h). */
 void reporter_wake(struct reporter *r, bool is_urgent);
 /* As pace_note_change. */

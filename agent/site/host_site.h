@@ -6,6 +6,7 @@
 #include "digest.h"
 #include "services_config.h"
 #include "site_keys.h"
+#include "site_serial.h"
 #include "version_place.h"
 #include "version_proof.h"
 
@@ -14,6 +15,7 @@ struct host_site {
     char *groups[SITE_HOST_GROUPS_MAX];         /* owned */
     struct buf *bundles[SITE_HOST_GROUPS_MAX];  /* references; NULL: the group has no services */
     struct digest_id ids[SITE_HOST_GROUPS_MAX]; /* of the bundles in the store; not saved */
+    struct site_serial serials[SITE_HOST_GROUPS_MAX]; /* older_store.h saves them */
     int64_t read_revision;    /* at which the store had this site; 0: never read */
     int64_t written_revision; /* of the newest version: older values do not fit it */
     /* Of the host's key below SITE_HOSTS, if the store guards all groups in it; else 0. Not saved.

@@ -23,6 +23,7 @@ enum group_key {
     KEY_CURRENT,
     KEY_PROOF,
     KEY_RESTORED,
+    KEY_SERIAL,
     KEY_PAUSE,
     KEY_PROPOSED,
     KEY_READER,
@@ -123,7 +124,8 @@ static json_t *proposed_operation(const struct site_read *r, const char *group, 
 
 static void add_group_reads(const struct site_read *r, const char *group, json_t *reads)
 {
-    static const char *const keys[KEY_PAUSE] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
+    static const char *const keys[KEY_PAUSE] = {
+        SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL};
 
     for (size_t i = 0; i < KEY_PAUSE; i++) {
         json_array_append_new(reads, site_get_operation(SITE_GROUPS "%s%s", group, keys[i]));
@@ -296,6 +298,17 @@ static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
         p->services.n = p->settled.n = 0;
     }
     s->written_revision = MAX(s->written_revision, MAX(bundle_revision, p->revision));
+}
+
+static void take_serial(struct site_read *r, size_t i, int64_t bundle_revision)
+{
+    struct host_site *s = &r->result.site;
+    const json_t *kv = group_key(r, i, KEY_SERIAL);
+    json_auto_t *json = parse_value(kv);
+
+    s->serials[i] = site_serial_read(json);
+    r->result.lacks_serial[i] =
+        v3_int(kv, "mod_revision") < MAX(bundle_revision, s->proofs[i].revision);
     r->result.restored_revision =
         MAX(r->result.restored_revision, v3_int(group_key(r, i, KEY_RESTORED), "mod_revision"));
 }
@@ -321,6 +334,7 @@ static bool take_group(struct site_read *r, size_t i)
     struct buf *proposed = proposed_bundle(r, i);
 
     take_proof(r, i, v3_int(kv, "mod_revision"));
+    take_serial(r, i, v3_int(kv, "mod_revision"));
     take_pause(r, i);
     s->bundles[i] = buf_unref(s->bundles[i]);
     if (proposed != NULL) {
@@ -449,6 +463,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
         json_decref(r->current);
         r->current = json_incref(reply->body);
         s->read_revision = v3_revision(reply->body);
+        s->written_revision = r->result.restored_revision = 0;
         ask_next_bundle(r);
     } else {
         take_bundle_reply(r, reply->body);

@@ -16,6 +16,7 @@ struct site_result {
     struct operator_hold pause; /* the newest order for the host; in the memory of the site */
     bool may_watch;             /* the host may read its own values, and so gets notices */
     const char *lack; /* not NULL: why groups are left out. No notice tells the end of a lack */
+    bool lacks_serial[SITE_HOST_GROUPS_MAX]; /* a command before 0.5.0 has written the group last */
 };
 
 struct site_read_env {

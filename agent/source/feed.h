@@ -94,7 +94,7 @@ bool feed_values(const struct feed *f, struct feed_values *ret);
 const struct finding *feed_trouble(const struct feed *f);
 /* Of the mirror; 0 while it has no values for the service. */
 int64_t feed_revision(const struct feed *f);
-/* The host keeps this service as it is, since a restored store has an older version of the site. */
+/* The host keeps this service as it is, since the store has an older version of the site. */
 bool feed_is_ahead(const struct feed *f);
 /* It is held or paused, or its definition and the mirror are of different versions of the site. */
 bool feed_is_withheld(const struct feed *f);

@@ -40,11 +40,22 @@ static json_t *witness_of(const struct origins *o, const struct feed *f)
     return json_object_get(o->witnesses, f->s->name);
 }
 
+/* A host that is ahead takes only live keys and the catalog. */
+static bool takes_values(const struct feed *f)
+{
+    for (size_t i = 0; i < f->s->live.n; i++) {
+        if (f->s->live.scopes[i][0] == '/') {
+            return true;
+        }
+    }
+    return !feed_is_ahead(f);
+}
+
 static bool has_lost_all_keys(const struct origins *o, const struct feed *f)
 {
     const struct service_scopes *scopes = &f->s->parts.values;
 
-    return witness_has_key(witness_of(o, f), f->s) &&
+    return takes_values(f) && witness_has_key(witness_of(o, f), f->s) &&
         mirror_newest(f->feeds->mirror, scopes->n, scopes->scopes) == NULL;
 }
 

@@ -255,6 +255,24 @@ bool rights_doubt(struct rights *r)
     return true;
 }
 
+void rights_forget_denials(struct rights *r)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < r->known.n; i++) {
+        if (r->known.at[i].reach == MIRROR_REACH_NONE) {
+            free(r->known.at[i].scope);
+        } else {
+            r->known.at[n++] = r->known.at[i];
+        }
+    }
+    r->known.n = n;
+    if (r->request != NULL) { /* its earlier answers may be outdated */
+        r->request = v3_cancel(r->request);
+        (void)uv_timer_start(&r->timer, on_timer, 0, 0);
+    }
+}
+
 void rights_stop(struct rights *r)
 {
     r->request = v3_cancel(r->request);

@@ -26,6 +26,8 @@ struct rights *rights_free(struct rights *r);
 
 /* The store has denied a request: starts a survey. Returns false if it has begun already. */
 bool rights_doubt(struct rights *r);
+/* Assumes again that the denied scopes are allowed, since an apply has granted them. */
+void rights_forget_denials(struct rights *r);
 enum mirror_reach rights_reach(const struct rights *r, const char *scope);
 /* The missing permissions of a service with their remedy, the caller's; or NULL. */
 char *rights_denial(const struct rights *r, const struct service *s);

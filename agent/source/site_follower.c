@@ -2,10 +2,9 @@
  * is newer than the known site starts a read. Services from the store get no values while site and
  * mirror are of different versions: a template must never meet the values of another version.
  *
- * A restore marks all groups, and puts their notices. A host with a newer version than the backup
- * is then *ahead*: it keeps its bundles, until a version is written or the marks are deleted.
+ * A host that is ahead of its store (older_store.h) keeps its bundles.
  *
- * STATEDIR/site has the site for a start without the store. */
+ * STATEDIR/site and STATEDIR/serials have the site for the next start. */
 #include "site_follower.h"
 
 #include <errno.h>
@@ -13,11 +12,11 @@
 
 #include "backoff.h"
 #include "log.h"
+#include "older_store.h"
 #include "saver.h"
-#include "site_read.h"
 #include "sync.h"
 
-static const char file_name[] = "site";
+static const char file_name[] = "site", serials_name[] = "serials";
 
 struct site_follower {
     struct site_follower_env env;
@@ -26,10 +25,11 @@ struct site_follower {
     char *layers[1 + SITE_HOST_GROUPS_MAX]; /* owned; the scopes of the notices */
     size_t n_layers;
     struct site_read *read;
-    struct saver *saver; /* may be NULL */
-    uv_timer_t timer;    /* until the next read */
+    struct saver *saver, *serials_saver; /* both or none are NULL */
+    uv_timer_t timer;                    /* until the next read */
     unsigned failures;
-    int64_t paused_revision; /* of the last read during a pause */
+    int64_t paused_revision;    /* of the last read during a pause */
+    struct older_store verdict; /* a paused host does not act on it */
     bool is_paused, is_ahead;
     bool is_unconfirmed; /* the mirror may come from another store */
     bool was_in_step, was_read, is_stopped;
@@ -67,6 +67,11 @@ bool site_follower_is_ahead(const struct site_follower *s)
     return s != NULL && s->is_ahead;
 }
 
+int64_t site_follower_held_serial(const struct site_follower *s)
+{
+    return s != NULL ? s->verdict.held_serial : 0;
+}
+
 bool site_follower_is_sure(const struct site_follower *s)
 {
     return s != NULL && s->failures == 0 && !s->is_unconfirmed;
@@ -100,8 +105,13 @@ int64_t site_follower_read_revision(const struct site_follower *s)
 
 bool site_follower_fits(const struct site_follower *s, int64_t revision)
 {
-    return s == NULL ||
-        (!s->is_unconfirmed && revision >= s->site.written_revision && !has_newer_notice(s));
+    if (s == NULL) {
+        return true;
+    }
+    if (s->is_unconfirmed || has_newer_notice(s)) {
+        return false;
+    }
+    return s->is_ahead || revision >= s->site.written_revision;
 }
 
 size_t site_follower_notices(const struct site_follower *s, char *const **ret)
@@ -112,37 +122,10 @@ size_t site_follower_notices(const struct site_follower *s, char *const **ret)
 
 /* ---- reading ---- */
 
-static int index_of(const struct host_site *site, const char *group)
+static bool is_other_version(const struct host_site *a, const struct host_site *b)
 {
-    return names_find((const char *const *)site->groups, site->n, group);
-}
-
-/* A host that leaves a group after the restore may get an older version too, and rightly so. */
-static bool is_ahead_of(const struct site_follower *s, const struct site_result *result)
-{
-    const struct host_site *own = &s->site, *read = &result->site;
-    bool has_same_groups = own->n == read->n;
-
-    for (size_t i = 0; i < read->n; i++) {
-        has_same_groups = has_same_groups && index_of(own, read->groups[i]) >= 0;
-    }
-    return read->written_revision < MIN(own->written_revision, result->restored_revision) &&
-        (s->is_ahead || has_same_groups || own->read_revision < result->restored_revision);
-}
-
-/* The groups are always those of the store, since it guards only their keys. */
-static void keep_bundles(const struct host_site *own, struct host_site *read)
-{
-    for (size_t i = 0; i < read->n; i++) {
-        int at = index_of(own, read->groups[i]);
-
-        if (at >= 0 && own->bundles[at] != NULL) {
-            (void)buf_unref(read->bundles[i]);
-            read->bundles[i] = buf_ref(own->bundles[at]);
-            read->ids[i] = own->ids[at];
-        }
-    }
-    read->written_revision = own->written_revision;
+    return a->written_revision != b->written_revision ||
+        memcmp(a->serials, b->serials, a->n * sizeof(a->serials[0])) != 0;
 }
 
 /* The result gets the former site. Returns false, and changes nothing, if services cannot be made.
@@ -151,23 +134,26 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     struct services_config *config, struct site_news *ret, struct err *reterr)
 {
     struct host_site former = s->site;
-    bool is_ahead = is_ahead_of(s, result), is_new;
+    const bool is_ahead = s->verdict.held_serial != 0;
+    bool is_new, has_other_keys;
 
     if (is_ahead) {
-        keep_bundles(&former, &result->site);
+        older_store_keep_site(&former, &result->site);
     }
     is_new = !host_site_equal(&former, &result->site);
     /* A canary that was ahead may have tried its own bundle in place of the store's. */
-    for (size_t i = 0; i < result->site.n && (is_ahead || (s->is_ahead && is_new)); i++) {
+    for (size_t i = 0; i < result->site.n && s->is_ahead && is_new; i++) {
         result->site.proofs[i].services.n = result->site.proofs[i].settled.n = 0;
     }
     if (is_new && s->env.load(s->env.data, &result->site, config, reterr) < 0) {
         return false;
     }
+    has_other_keys = is_new || is_ahead != s->is_ahead;
     *ret = (struct site_news){.config = is_new ? config : NULL,
-        .needs_other_notices = is_new || result->may_watch != (s->n_layers > 0),
-        .is_new_version = is_new || has_newer_notice(s) ||
-            former.written_revision != result->site.written_revision};
+        .needs_other_notices = has_other_keys || result->may_watch != (s->n_layers > 0),
+        .is_new_version =
+            has_other_keys || has_newer_notice(s) || is_other_version(&former, &result->site),
+        .is_released = s->is_ahead && !is_ahead};
     if (is_ahead && !s->is_ahead) {
         log_warn(SITE_AHEAD_REASON);
     }
@@ -185,6 +171,7 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     }
     if (ret->is_new_version && s->saver != NULL) {
         saver_hurry(s->saver);
+        saver_hurry(s->serials_saver);
     }
     return true;
 }
@@ -217,6 +204,7 @@ static void on_read(void *data, struct site_result *result)
     const char *trouble = result->failure;
 
     if (trouble == NULL) {
+        s->verdict = older_store_judge(s->verdict, &s->site, result);
         s->env.on_pause(s->env.data, &result->pause);
     }
     s->read = NULL; /* only now, so that the end of a pause starts no second read */
@@ -310,9 +298,26 @@ static void encode(void *data, struct strbuf *out)
     const struct site_follower *s = data;
     struct host_site site = s->site;
 
-    /* So the notice of the restore withholds the saved values at a start without the store. */
+    /* After a downgrade, only the notice of the restore withholds the saved values. */
     site.read_revision = s->is_ahead ? site.written_revision : site.read_revision;
     host_site_encode(&site, out);
+}
+
+static void encode_serials(void *data, struct strbuf *out)
+{
+    const struct site_follower *s = data;
+
+    older_store_encode(s->verdict, &s->site, out);
+}
+
+static void load_serials(struct site_follower *s)
+{
+    _cleanup_strbuf_ struct strbuf saved = {0};
+
+    (void)file_read_at(s->env.dir->fd, serials_name, SAVER_BYTES_MAX, &saved, NULL);
+    s->verdict = older_store_decode(strbuf_bytes(&saved), &s->site);
+    s->is_unconfirmed = s->verdict.held_serial != 0; /* the saved mirror has the older values */
+    s->serials_saver = saver_new(s->env.loop, s->env.dir->fd, serials_name, encode_serials, s);
 }
 
 struct site_follower *site_follower_new(const struct site_follower_env *env)
@@ -333,6 +338,7 @@ struct site_follower *site_follower_new(const struct site_follower_env *env)
     }
     set_layers(s, s->site.n > 0 ? env->host : NULL);
     s->saver = saver_new(env->loop, env->dir->fd, file_name, encode, s);
+    load_serials(s);
     return s;
 }
 
@@ -354,6 +360,7 @@ struct site_follower *site_follower_free(struct site_follower *s)
 {
     if (s != NULL) {
         (void)saver_free(s->saver);
+        (void)saver_free(s->serials_saver);
         host_site_deinit(&s->site);
         host_site_deinit(&s->offered);
         host_site_deinit(&s->spare);

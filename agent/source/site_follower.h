@@ -20,6 +20,7 @@ struct site_news {
     struct services_config *config; /* of a new site, for the handler to take; else NULL */
     bool needs_other_notices;       /* so the mirror must be planned again */
     bool is_new_version;
+    bool is_released; /* the host is no longer ahead */
 };
 
 struct site_follower_env {
@@ -49,8 +50,10 @@ const struct host_site *site_follower_site(const struct site_follower *s);
 bool site_follower_is_unread(const struct site_follower *s);
 /* The site comes from the present store, and the last read had no trouble. */
 bool site_follower_is_sure(const struct site_follower *s);
-/* The store was restored with an older version, and the host keeps its own version. */
+/* The store has an older version (older_store.h), and the host keeps its own version. */
 bool site_follower_is_ahead(const struct site_follower *s);
+/* As in struct older_store; also for a paused host. */
+int64_t site_follower_held_serial(const struct site_follower *s);
 /* Whether the definitions fit the mirror's values of this revision. */
 bool site_follower_fits(const struct site_follower *s, int64_t revision);
 /* The scopes with the notices. Returns their number. */

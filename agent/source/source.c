@@ -66,7 +66,18 @@ static void on_loaded(void *data)
     s->handler->on_loaded(s->data);
 }
 
-/* A host that is ahead of a restored store takes only live keys from it. */
+static bool is_mirrored(const struct mirror *m, struct bytes key)
+{
+    for (size_t i = 0; i < mirror_n_regions(m); i++) {
+        if (bytes_cmp(mirror_region_start(m, i), key) <= 0 &&
+            bytes_cmp(key, mirror_region_end(m, i)) < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A host that is ahead takes only live keys from the store, as far as it may read them. */
 static void blend_values(const struct source *s, struct feed *f)
 {
     bool is_ahead = feed_is_ahead(f) && f->s->live.n > 0 && feed_revision(f) != 0;
@@ -79,6 +90,12 @@ static void blend_values(const struct source *s, struct feed *f)
             service_inputs(f->s, s->feeds.mirror, feed_revision(f));
         _cleanup_inputs_ struct inputs *both = inputs_blend(now, INPUT_LIVE, kept);
 
+        for (const struct input *e = kept->list; e < kept->list + kept->n; e++) {
+            if (e->kind == INPUT_LIVE && !is_mirrored(s->feeds.mirror, e->key)) {
+                inputs_add(both, *e);
+            }
+        }
+        inputs_sort(both);
         (void)mirror_free(f->blend);
         f->blend = service_mirror(f->s, both);
     }
@@ -181,20 +198,38 @@ static const struct sync_handler sync_handler = {.on_settled = settle,
 
 /* ---- the plan of the mirror ---- */
 
+/* An older store lacks the permissions of the newer site, and the next version brings them. */
+static char *denial_of(const struct source *s, const struct feed *f)
+{
+    return feed_is_ahead(f) ? NULL : rights_denial(s->rights, f->s);
+}
+
+/* Returns the number of the service in the mirror, or FEED_NO_GROUP. */
+static size_t plan_feed(
+    const struct source *s, const struct feed *f, struct mirror *m, struct arena *memory)
+{
+    _cleanup_free_ char *denial = denial_of(s, f);
+    char **scopes = arena_calloc(memory, f->s->n_scopes + 1, sizeof(*scopes));
+    size_t n = 0;
+
+    for (size_t i = 0; i < f->s->n_scopes && denial == NULL; i++) {
+        if (rights_reach(s->rights, f->s->scopes[i]) != MIRROR_REACH_NONE) {
+            scopes[n++] = f->s->scopes[i];
+        }
+    }
+    return n > 0 ? mirror_add_service(m, n, scopes) : FEED_NO_GROUP;
+}
+
 /* Makes a mirror for the present feeds, which learn their groups. */
 static struct mirror *plan(struct source *s)
 {
     struct mirror *m = mirror_new(on_changed, s);
+    _cleanup_arena_ struct arena memory = {0};
     char *const *notices;
     size_t n_notices = site_follower_notices(s->feeds.site, &notices);
 
     feeds_for_each (f, &s->feeds) {
-        _cleanup_free_ char *denial = rights_denial(s->rights, f->s);
-
-        /* Until the build, this is the number of the service. */
-        f->group = denial == NULL && f->s->n_scopes > 0
-            ? mirror_add_service(m, f->s->n_scopes, f->s->scopes)
-            : FEED_NO_GROUP;
+        f->group = plan_feed(s, f, m, &memory); /* until the build */
     }
     for (size_t i = 0; i < n_notices; i++) {
         if (rights_reach(s->rights, notices[i]) != MIRROR_REACH_NONE) {
@@ -261,7 +296,7 @@ static void follow(struct source *s)
 /* Returns whether this is news. */
 static bool update_denial(const struct source *s, struct feed *f)
 {
-    _cleanup_free_ char *denial = rights_denial(s->rights, f->s);
+    _cleanup_free_ char *denial = denial_of(s, f);
 
     if (denial != NULL ? finding_has_cause(&f->denial, denial) : !finding_is_set(&f->denial)) {
         return false;
@@ -372,6 +407,9 @@ static void on_site_read(void *data, const struct site_news *news)
 {
     struct source *s = data;
 
+    if (news->is_released) {
+        rights_forget_denials(s->rights);
+    }
     if (news->config != NULL) {
         s->handler->on_config(s->data, news->config);
     }
@@ -577,6 +615,11 @@ enum mirror_reach source_reach(const void *source, const char *scope)
 char *source_denial(const struct source *s, const struct service *service)
 {
     return rights_denial(s->rights, service);
+}
+
+void source_forget_denials(struct source *s)
+{
+    rights_forget_denials(s->rights);
 }
 
 bool source_is_ahead(const struct source *s)

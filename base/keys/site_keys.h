@@ -14,7 +14,8 @@
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
  *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven
  *     SITE_GROUPS GROUP SITE_PIECES DIGEST    with large_files, a bundle only lists such pieces
- *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and an operator deletes it
+ *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and the next version deletes it
+ *     SITE_GROUPS GROUP SITE_SERIAL    of its last version (site_serial.h); outlives its services
  *     SITE_GROUPS GROUP SITE_PAUSE HOST       an order of `decree pause`, until the host has it
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_FREEZE                      the order of `decree site freeze`
@@ -47,6 +48,7 @@
 #define SITE_PIECES "/pieces/"
 #define SITE_PROOF "/proof"
 #define SITE_RESTORED "/restored"
+#define SITE_SERIAL "/serial"
 #define SITE_PAUSE "/pause/"
 #define SITE_PROPOSED "/proposed/"
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */

@@ -38,6 +38,9 @@ static enum plan_manner manner_of(const struct apply_options *o)
     if (o->is_dry_run) {
         return PLAN_WAITS_BRIEFLY;
     }
+    if (o->accepts_store) {
+        return PLAN_WAITS_FOR_APPLY;
+    }
     return o->is_revert && o->own_version == 0 ? PLAN_ENDS_APPLY : PLAN_WAITS_FOR_APPLY;
 }
 
@@ -50,7 +53,10 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .result = apply_result_make(cli->format == OUTPUT_JSON),
         .head = &no_version,
         .used_groups = json_object(),
-        .reach = {.changed_at = json_object(), .touched = json_object()},
+        .reach = {.changed_at = json_object(),
+            .touched = json_object(),
+            .outdated = json_object(),
+            .marked = json_object()},
         .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
         .new_marks = json_array(),
         .rights = {.grants = json_object(), .revocations = json_object()},
@@ -64,8 +70,9 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
 void apply_deinit(struct apply *a)
 {
     json_t *all[] = {a->groups, a->hosts, a->current, a->used_groups, a->reach.changed_at,
-        a->reach.touched, a->rights.grants, a->rights.revocations, a->new_marks, a->positions,
-        a->unproven, a->stored_parts, a->rights.roles};
+        a->reach.touched, a->reach.outdated, a->reach.marked, a->rights.grants,
+        a->rights.revocations, a->new_marks, a->positions, a->unproven, a->stored_parts,
+        a->rights.roles};
     struct tree *trees[] = {
         &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
 

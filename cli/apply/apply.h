@@ -11,6 +11,7 @@
 #include "open_plan.h"
 #include "plan_answers.h"
 #include "progress.h"
+#include "site_serial.h"
 #include "versions.h"
 
 /* The changes to the roles of groups. apply_rights.c finds them and makes them. */
@@ -44,7 +45,11 @@ struct apply_groups {
     json_t *changed_at;  /* {GROUP: the revision of its last version} */
     json_t *touched;     /* {GROUP: true}: its hosts must read this version */
     struct texts failed; /* these hosts still have the files of an earlier version */
-    bool is_restored;    /* no version has followed the restore of a backup */
+    json_t
+        *outdated; /* {GROUP: true}: the store has gone back, and its hosts may have a newer site */
+    json_t *marked;            /* {GROUP: true}: it has SITE_RESTORED */
+    struct site_serial serial; /* the newest in the store */
+    int64_t held_serial;       /* the newest on the hosts that are ahead of the store */
 };
 
 /* apply_publish.c fills it. */
@@ -111,6 +116,12 @@ struct apply {
 static inline bool apply_changes_group(const struct apply *a, const struct site_group *g)
 {
     return !json_equal(json_object_get(a->current, g->name), g->current);
+}
+
+/* Then even an equal site is tested and written, for all groups. */
+static inline bool apply_store_went_back(const struct apply *a)
+{
+    return json_object_size(a->reach.outdated) > 0;
 }
 
 /* NULL stands for an absent key. */

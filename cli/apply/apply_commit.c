@@ -2,8 +2,8 @@
  *
  *     if    the head is the version that was compared, nobody has put a changed key since, the
  *           plan is still open, and the command has seen all answers of the hosts
- *     then  values; SITE_CURRENT, proofs and notices of the touched groups; the record; the outcome
- *           of the version before; deletes unused parts
+ *     then  values; SITE_CURRENT, proofs, serials and notices of the touched groups; the record;
+ * the outcome of the version before; deletes unused parts
  *
  * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
 #include <inttypes.h>
@@ -15,7 +15,7 @@
 
 enum {
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
-    GARBAGE_MIN = 299,     /* so many deletions fit beside the most values */
+    GARBAGE_MIN = 49,      /* so many deletions fit beside the most values */
     TRIES_MAX = 20,        /* a guard of a range also fails for other keys in the range */
     ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
 };
@@ -25,7 +25,6 @@ struct version {
     const struct tree *writes;
     const struct version_record *record;
     json_t *current_before; /* as groups_read_current */
-    const json_t *touched;  /* {GROUP: true} */
     int64_t head_revision, values_revision;
     const json_t *further_guards;
 };
@@ -52,21 +51,16 @@ static void add_text(json_t *list, char *key_consume, const char *text)
             .is_deleted = text == NULL});
 }
 
-/* The notice makes each host of the group read the site, and say whether it has this version. */
 static void add_group(
     json_t *list, const struct version *v, const char *name, const json_t *current)
 {
     _cleanup_free_ char *text = json_dumps(current, JSON_COMPACT);
-    _cleanup_free_ char *number = xasprintf("%" PRId64, v->record->number);
 
     if (!json_equal(json_object_get(v->current_before, name), current)) {
         add_text(list, xasprintf(SITE_GROUPS "%s" SITE_CURRENT, name), text);
     }
     if (current == NULL) {
         add_text(list, xasprintf(SITE_GROUPS "%s" SITE_PROOF, name), NULL);
-    }
-    if (json_object_get(v->touched, name) != NULL) {
-        add_text(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, name), number);
     }
 }
 
@@ -261,6 +255,27 @@ static void add_findings(const struct apply *a, json_t *list)
     add_text(list, unwritten_key(a->record.time_ms), NULL);
 }
 
+/* The notice makes each host of the group read the site, and say whether it has this version. */
+static void add_notices(const struct apply *a, json_t *list)
+{
+    const struct site_serial next =
+        site_serial_next(a->reach.serial, a->reach.held_serial, a->record.time_ms);
+    _cleanup_free_ char *serial = json_take_text(site_serial_json(next));
+    _cleanup_free_ char *number = xasprintf("%" PRId64, apply_number(a));
+    const json_t *unused;
+    const char *group;
+
+    json_object_foreach(a->reach.touched, group, unused)
+    {
+        add_text(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, group), number);
+        add_text(list, xasprintf(SITE_GROUPS "%s" SITE_SERIAL, group), serial);
+    }
+    json_object_foreach(a->reach.marked, group, unused)
+    {
+        add_text(list, xasprintf(SITE_GROUPS "%s" SITE_RESTORED, group), NULL);
+    }
+}
+
 static json_t *plan_guards(const struct apply *a)
 {
     json_t *guards = json_array();
@@ -294,8 +309,7 @@ int apply_commit(struct apply *a)
     const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
     json_auto_t *further = json_array(), *guards = plan_guards(a), *reply = NULL;
     struct version_record record = a->record;
-    struct version v = {
-        &a->site, &a->writes, &record, a->current, a->reach.touched, a->head->revision, 0, guards};
+    struct version v = {&a->site, &a->writes, &record, a->current, a->head->revision, 0, guards};
     int r;
 
     if (a->n_write_tries == TRIES_MAX) {
@@ -308,6 +322,7 @@ int apply_commit(struct apply *a)
     record.digest = digest.text;
     record.has_pieces = a->site.has_large_files;
     add_findings(a, further);
+    add_notices(a, further);
     r = a->is_write_unsure ? apply_check_unchanged(a) : 0;
     if (r != 0 || a->result.is_written) {
         return r;

@@ -141,7 +141,11 @@ int apply_compare(struct apply *a)
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     name_parts_without_hosts(a);
     site_pack(&a->site, &a->packed);
-    a->result.is_changed = has_changes(a, current);
+    a->result.is_changed = has_changes(a, current) || apply_store_went_back(a);
+    if (apply_store_went_back(a)) {
+        apply_say(
+            a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
+    }
     list_changes(a);
     if (a->result.is_changed) {
         r = check_checkout(a);

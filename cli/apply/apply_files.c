@@ -174,6 +174,8 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
         return sets_no_further_attrs(l, line->dest);
     case GIVEN_UP_EXCEPT:
         return has_left_reverted_tree(l, line->dest);
+    case GIVEN_UP_LOST:
+        return !apply_store_went_back(l->a);
     default: /* a host that has missed a `kept` still needs a copy of that file */
         return true;
     }
@@ -372,6 +374,26 @@ static void go_back(struct listing *l)
     }
 }
 
+/* The command cannot compare the site with the lost versions, so it allows all that they may need.
+ */
+static void give_up_lost_versions(struct listing *l)
+{
+    json_t *sections = l->wanted != NULL && l->a->options.is_revert ? l->wanted->sections : NULL;
+    const json_t *section;
+    const char *name;
+
+    add_line(l, GIVEN_UP_LOST, "")->revision = l->a->head->revision;
+    json_object_foreach(sections, name, section)
+    {
+        const char *dest = v3_text(section, "dest");
+
+        (void)add_line(l, GIVEN_UP_ATTRS, dest);
+        if (is_tree(dest)) {
+            (void)add_line(l, GIVEN_UP_FILE, dest);
+        }
+    }
+}
+
 static void list_lines(struct listing *l)
 {
     const json_t *section;
@@ -388,6 +410,9 @@ static void list_lines(struct listing *l)
     json_object_foreach(l->last->sections, name, section)
     {
         compare_section(l, name, section);
+    }
+    if (apply_store_went_back(l->a) && removes_files(l->a)) {
+        give_up_lost_versions(l);
     }
     if (l->a->options.is_revert && removes_files(l->a)) {
         go_back(l);
@@ -453,7 +478,8 @@ int apply_give_up_files(struct apply *a, struct strbuf *text)
     struct listing l = {.a = a, .text = text};
     _cleanup_tree_ struct tree lists = {0};
 
-    l.is_same_site = has_files_of(a, &a->site, &a->last) && has_files_of(a, &a->last, &a->site);
+    l.is_same_site = !apply_store_went_back(a) && has_files_of(a, &a->site, &a->last) &&
+        has_files_of(a, &a->last, &a->site);
     for (size_t i = 0; i < a->last.n_groups; i++) {
         l.last = &a->last.groups[i];
         l.group = l.last->name;
@@ -463,6 +489,13 @@ int apply_give_up_files(struct apply *a, struct strbuf *text)
     for (size_t i = 0; i < a->site.n_groups; i++) {
         l.group = a->site.groups[i].name;
         if (site_find_group(&a->last, l.group) == NULL) {
+            add_list(l, &lists);
+        }
+    }
+    v3_for_each (name, apply_store_went_back(a) ? a->groups : NULL) {
+        l.group = json_string_value(name);
+        if (site_find_group(&a->last, l.group) == NULL &&
+            site_find_group(&a->site, l.group) == NULL) {
             add_list(l, &lists);
         }
     }

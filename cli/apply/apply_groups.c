@@ -37,11 +37,6 @@ static void take_group(struct apply *a, const struct tree *stored, const char *g
     for (size_t i = 0; i < failed.n; i++) {
         texts_add(&a->memory, &a->reach.failed, failed.items[i]);
     }
-    /* After a restore, its hosts wait for the next version. */
-    if (revision_of(find_key(stored, group, SITE_RESTORED)) >= changed_at) {
-        a->reach.is_restored = true;
-        touch(a, group);
-    }
 }
 
 int64_t apply_changed_at(const struct apply *a, const json_t *groups)
@@ -76,9 +71,71 @@ static void settle_head(struct apply *a)
     all[0].outcome = outcome_settle(&tally, noted);
 }
 
+/* ---- a store that has gone back ---- */
+
+static void take_serial(struct apply *a, const struct tree_entry *e)
+{
+    json_auto_t *json = e != NULL ? json_of_text(e->value) : NULL;
+    const struct site_serial serial = site_serial_read(json);
+
+    if (serial.number > a->reach.serial.number) {
+        a->reach.serial = serial;
+    }
+}
+
+/* Commands before 0.5.0 leave the mark of a restore behind. */
+static void take_mark(struct apply *a, const struct tree *stored, const char *group)
+{
+    const int64_t marked_at = revision_of(find_key(stored, group, SITE_RESTORED));
+    const int64_t changed_at = field_count(a->reach.changed_at, group);
+
+    field_set_flag(a->reach.marked, group, marked_at != 0);
+    field_set_flag(a->reach.outdated, group, changed_at != 0 && marked_at >= changed_at);
+}
+
+/* The record of a silent or slow host may be older than the version that releases the host. */
+static bool is_ahead(const struct apply *a, const struct tree *stored, const struct host_head *host)
+{
+    v3_for_each (name, host->held_serial != 0 ? json_object_get(a->hosts, host->name) : NULL) {
+        const char *group = json_string_value(name);
+        const int64_t serial_at = revision_of(find_key(stored, group, SITE_SERIAL));
+
+        if (host->site_revision >= MAX(serial_at, field_count(a->reach.changed_at, group))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void take_host(struct apply *a, const struct tree *stored, const struct host_head *host)
+{
+    if (host->has_failed_version && !texts_have(a->reach.failed, host->name)) {
+        texts_add(&a->memory, &a->reach.failed, host->name);
+    }
+    if (!is_ahead(a, stored, host)) {
+        return;
+    }
+    a->reach.held_serial = MAX(a->reach.held_serial, host->held_serial);
+    v3_for_each (group, json_object_get(a->hosts, host->name)) {
+        field_set_flag(a->reach.outdated, json_string_value(group), true);
+    }
+}
+
+/* ---- reading ---- */
+
+static void list_keys(const char *group, struct tree *keys)
+{
+    static const char *const names[] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s%s", group, names[i]);
+
+        tree_add(keys, (struct tree_entry){.key = bytes_str(key)});
+    }
+}
+
 int apply_read_groups(struct apply *a)
 {
-    static const char *const names[] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED};
     _cleanup_tree_ struct tree keys = {0}, stored = {0};
     const json_t *unused;
     const char *group;
@@ -86,10 +143,11 @@ int apply_read_groups(struct apply *a)
 
     json_object_foreach(a->current, group, unused)
     {
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-            _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s%s", group, names[i]);
-
-            tree_add(&keys, (struct tree_entry){.key = bytes_str(key)});
+        list_keys(group, &keys);
+    }
+    v3_for_each (name, a->groups) {
+        if (json_object_get(a->current, json_string_value(name)) == NULL) {
+            list_keys(json_string_value(name), &keys);
         }
     }
     (void)tree_sort(&keys);
@@ -101,12 +159,12 @@ int apply_read_groups(struct apply *a)
     {
         take_group(a, &stored, group);
     }
-    for (size_t i = 0; i < a->fleet.n; i++) { /* late hosts */
-        const struct host_head *head = &a->fleet.hosts[i]->head;
-
-        if (head->has_failed_version && !texts_have(a->reach.failed, head->name)) {
-            texts_add(&a->memory, &a->reach.failed, head->name);
-        }
+    v3_for_each (name, a->groups) {
+        take_serial(a, find_key(&stored, json_string_value(name), SITE_SERIAL));
+        take_mark(a, &stored, json_string_value(name));
+    }
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        take_host(a, &stored, &a->fleet.hosts[i]->head);
     }
     if (a->versions.n > 0) {
         settle_head(a);
@@ -182,8 +240,10 @@ bool apply_concerns_group(const struct apply *a, const struct site_group *g)
 static void touch_groups_of_lines(struct apply *a, const struct plan_answer *answer)
 {
     for (size_t i = 0; i < answer->n_lines; i++) {
-        if (answer->lines[i].canary.group != NULL) {
-            touch(a, answer->lines[i].canary.group);
+        const char *group = answer->lines[i].canary.group;
+
+        if (group != NULL && site_find_group(&a->site, group) != NULL) {
+            touch(a, group);
         }
     }
 }
@@ -206,6 +266,9 @@ void apply_find_touched(struct apply *a)
         if (site_find_group(&a->site, group) == NULL) {
             touch(a, group);
         }
+    }
+    v3_for_each (name, apply_store_went_back(a) ? a->groups : NULL) {
+        touch(a, json_string_value(name));
     }
     for (size_t i = 0; i < a->answers.n; i++) {
         touch_groups_of_lines(a, &a->answers.hosts[i].answer);

@@ -12,6 +12,7 @@ struct apply_options {
     bool is_revert;
     const char *directory;         /* of an apply */
     const char *target;            /* of a revert: the version that the user has named */
+    bool accepts_store;            /* of a revert: its target is the current version */
     int64_t own_version;           /* of the automatic revert: it leaves no other version */
     const char *restarted, *group; /* of a restart: the service, and the group of its hosts */
 

@@ -20,7 +20,10 @@
 
 static bool is_proposed(const struct apply *a, const struct site_group *g)
 {
-    return g != NULL && groups_index(a->groups, g->name) >= 0 && apply_changes_group(a, g);
+    if (g == NULL || groups_index(a->groups, g->name) < 0) {
+        return false;
+    }
+    return apply_changes_group(a, g) || apply_store_went_back(a);
 }
 
 /* ---- the question ---- */

@@ -95,6 +95,9 @@ static int restore_secrets(struct apply *a)
 
 static int find_target(struct apply *a, const struct version_record **ret)
 {
+    if (a->options.accepts_store) {
+        return versions_find(&a->versions, NULL, 0, ret, &a->error);
+    }
     if (a->options.target != NULL || a->versions.n <= 1) {
         return versions_find(&a->versions, a->options.target, 1, ret, &a->error);
     }

@@ -261,7 +261,7 @@ static void warn_of_restore(struct apply *a)
 {
     const bool has_secrets = a->site.n_marks > 0 || a->last.secrets.values.n > 0;
 
-    if (a->reach.is_restored && has_secrets && a->options.secrets_path == NULL) {
+    if (apply_store_went_back(a) && has_secrets && a->options.secrets_path == NULL) {
         apply_warn(a,
             BYTES_LITERAL("the cluster was restored, so the hosts get the secrets of the backup. "
                           "If a secret has changed since, apply the site with --secrets"));

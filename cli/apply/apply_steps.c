@@ -356,7 +356,7 @@ static int run_revert(struct run *run)
             "site log",
             a->head->author, a->head->number);
     }
-    if (r == 0 && o->own_version == 0) {
+    if (r == 0 && o->own_version == 0 && !o->accepts_store) {
         const bool follows_failure = unwritten_take(a->cli->rpc, a->head->number, !o->is_dry_run);
 
         if ((follows_failure || a->plan.queue.has_ended_checks) && o->target == NULL) {

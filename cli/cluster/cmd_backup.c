@@ -1,4 +1,4 @@
-/* backup save, status and accept.
+/* backup save and status.
  *
  *     ask the member --> check the room --> snapshot --> read the CA's key --> check by decreed
  *       --> write FILE --> remove old files --> the hook --> record the outcome
@@ -21,7 +21,6 @@
 #include "groups.h"
 #include "member.h"
 #include "new_file.h"
-#include "site_keys.h"
 #include "table.h"
 #include "this_host.h"
 
@@ -358,49 +357,6 @@ static int run_status(struct cli *cli, const struct args *args)
     return cmd_say(cli, backup_facts(&b), "The file is intact.\n");
 }
 
-/* ---- accept ---- */
-
-/* The notice lets the hosts read their site again. It keeps its value. */
-static int accept_group(
-    struct rpc *rpc, const char *group, bool *ret_was_marked, struct err *reterr)
-{
-    _cleanup_free_ char *mark = xasprintf(SITE_GROUPS "%s" SITE_RESTORED, group);
-    _cleanup_free_ char *notice = xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, group);
-    json_auto_t *keys = v3_keys(bytes_str(mark), BYTES_LITERAL("")), *reply = NULL;
-    int r = rpc_call(rpc, V3_WRITE, "/kv/txn",
-        json_pack("{s:[o], s:[{s:O}, {s:{s:o, s:b}}]}", "compare",
-            v3_compare_mod(json_copy(keys), "GREATER", 0), "success", "request_delete_range", keys,
-            "request_put", "key", v3_from_bytes(bytes_str(notice)), "ignore_value", 1),
-        &reply, reterr);
-
-    *ret_was_marked = v3_bool(reply, "succeeded");
-    return r;
-}
-
-static int run_accept(struct cli *cli, const struct args *args _unused_)
-{
-    json_auto_t *groups = NULL, *accepted = json_array();
-    _cleanup_err_ struct err e = {0};
-    int r = groups_read_names(cli->rpc, &groups, &e);
-
-    v3_for_each (group, groups) {
-        bool was_marked = false;
-
-        r = r != 0 ? r : accept_group(cli->rpc, json_string_value(group), &was_marked, &e);
-        if (was_marked) {
-            (void)json_array_append(accepted, group);
-        }
-    }
-    if (r != 0) {
-        return cmd_fail(r, &e);
-    }
-    return cmd_say(cli, json_pack("{s:O}", "groups", accepted), "%s\n",
-        json_array_size(accepted) > 0
-            ? "Hosts with a newer site, if any, go back to the site in the store, canaries first. "
-              "See: decree hosts"
-            : "No host waits for this: no site was restored, or it is accepted already.");
-}
-
 const struct command cmd_backup_save = {
     .name = "backup save",
     .usage = "[FILE]",
@@ -421,11 +377,4 @@ const struct command cmd_backup_status = {
                "As FILE or as the identity, - is standard input.\n",
     .flags = {FLAG(IDENTITY)},
     .run = run_status,
-};
-
-const struct command cmd_backup_accept = {
-    .name = "backup accept",
-    .summary = "after a restore, let hosts with a newer site go back to the backup's",
-    .details = "Until this command or the next decree apply, such hosts keep their files.\n",
-    .run = run_accept,
 };

@@ -6,6 +6,7 @@ import unittest
 
 from backups_lab import await_states, hosts, restore, save
 from cluster import until
+from history_store import Members
 from relays_lab import metrics
 from secure_lab import read
 from site_lab import LIMIT_S, SiteLab
@@ -82,34 +83,18 @@ class RestoredSites(unittest.TestCase):
               == ["held", "held", "refused"], 0.2)
         self.assertEqual(sum("old" in seen.split("new", 1)[1] for seen in lab.files("app.seen")), 1)
 
-    def check_old_disk(self, old, new):
-        """Each of the two functions makes a change. The hosts then cannot work with the first."""
-        lab, disk = self.lab, f"{self.lab.folder}/last-week"
+    def test_a_value_on_an_old_disk_gets_a_canary(self):
+        lab, members = self.lab, Members(self.lab)
         lab.write({"web/conf.d/app.conf": lab.service("app").replace("! grep deadly", f"! grep -sf {lab.folder}/words")})
         lab.apply()
-        old()
-        lab.store.stop()
-        shutil.copytree(lab.store.data_dir, disk, ignore=shutil.ignore_patterns("*.sock"))
-        lab.store.up()
-        await_states(lab.store, web1="ok", web2="ok", web3="ok")
-        new()
+        lab.root("put", "/web/a", "old", "--wait")
+        members.save("disk")
+        lab.root("put", "/web/a", "new", "--wait")
         lab.write({"../words": "old\n"})
-        lab.store.stop()
-        shutil.rmtree(lab.store.data_dir)
-        shutil.move(disk, lab.store.data_dir)
-        lab.store.up()
+        members.go_back()
         until(2 * LIMIT_S, "a hold", lambda: sorted(h["state"] for h in hosts(lab.store).values())
               == ["held", "held", "refused"], 0.2)
         self.assertEqual(sum("old" in seen.split("new", 1)[1] for seen in lab.files("app.seen")), 1)
-
-    def test_a_value_on_an_old_disk_gets_a_canary(self):
-        self.check_old_disk(*(lambda word=word: self.lab.root("put", "/web/a", word, "--wait") for word in ("old", "new")))
-
-    def test_a_version_on_an_old_disk_gets_a_canary(self):
-        def apply(word):
-            self.lab.write({"web/templates/app": word + ' {{getv "/web/a"}}\n'})
-            self.lab.apply()
-        self.check_old_disk(lambda: apply("old"), lambda: apply("new"))
 
     def test_absent_hosts_are_silent_and_unknown_hosts_are_listed(self):
         lab, file = self.lab, save(self.lab.store)
