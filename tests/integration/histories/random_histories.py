@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Drives a store, four agents and four nginx through random histories of a site. DECREE_BIN names the programs.
+"""Drives three members, four agents and four nginx through random histories of a site. DECREE_BIN names the programs.
 
     random_histories.py 1-300 -j 4     runs these seeds
     random_histories.py 17 --shrink    prints the fewest steps that still fail

@@ -35,7 +35,7 @@ shrink_max = 100%
 class Host:
     def __init__(self, lab, name, groups):
         self.name, self.oracle, self.absence = name, Oracle(groups), None
-        self.agent = Agent(lab, name)
+        self.agent, self.is_held = Agent(lab, name), False
         self.top = pathlib.Path(self.agent.dir)
         write_files(self.top, {"conf.d/a.conf": None, "nginx.conf": NGINX.replace("TOP", str(self.top)), "linked": line_of("linked"),
                                **{f"etc/{path}": line_of(text) for path, text in ORIGINALS.items()}})

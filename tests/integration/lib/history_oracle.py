@@ -97,6 +97,17 @@ class Oracle:
                     if s.dest in (path, path.split("/")[0]):
                         self.kept[path].add(self.seen.get(path))
 
+    def lose_versions(self, last_number, keys):
+        """The store has gone back, and will use the later numbers again."""
+        self.versions = {number: files for number, files in self.versions.items() if number <= last_number}
+        self.keys = dict(keys)
+
+    def doubt_removals(self):
+        """The next apply compares with the older site, so it does not know which files the lost versions have kept or moved."""
+        self.n_steps += 1
+        for path in self.written:
+            self.kept[path].add(self.seen.get(path))
+
     def has_service_for(self, site, path):
         return path in self.wanted or set(self.groups) <= set(site.groups.values()) and self.groups
 

@@ -13,6 +13,7 @@ from history_host import COMMANDS, Host
 from history_oracle import KEEPS_FILES, Rules
 from history_site import Impossible, Site, line_of, need
 from history_steps import HOSTS
+from history_store import Members
 from site_lab import LIMIT_S, REFUSED
 
 PATIENCE_S = float(os.environ.get("DECREE_PATIENCE", LIMIT_S))
@@ -33,6 +34,7 @@ class Run:
     def __init__(self, lab):
         self.lab, self.site, self.rules, self.done = lab, Site(False), KEEPS_FILES, []
         self.versions = []  # (number, site), also for an apply without a change
+        self.members, self.saved = Members(lab), None  # the versions and keys to which the store will go back
         self.keys = {"/put/word": "w0", "/live/backend": "b0", "/put/on": "yes"}
         for key, value in self.keys.items():
             lab.root("put", key, value)
@@ -63,6 +65,12 @@ class Run:
             row, files = reports.get(host.name, {}), host.files()
             is_edited = any(files.get(path) in host.oracle.edits[path] for path in host.oracle.wanted)
             state = host.absence or ("edited" if is_edited else "ok")
+            if host.is_held:
+                if host.oracle.wanted and row.get("state") not in ("held", "edited"):
+                    yield f"{host.name} is held, and reports {row.get('state')}: {row.get('reason')}"
+                continue
+            if not host.absence and "held_serial" in row:
+                yield f"{host.name} is still held"
             if state != "stopped" and row.get("state") != state:
                 yield f"{host.name} is {state}, and reports {row.get('state')}: {row.get('reason')}"
             if not host.absence and host.oracle.wanted and str(row.get("site_version")) != str(self.versions[-1][0]):
@@ -152,6 +160,7 @@ class Run:
         self.check()
 
     def switch(self):
+        need(not self.saved)
         self.put("/put/on", "" if self.keys["/put/on"] else "yes")
 
     def bad_put(self):
@@ -160,10 +169,71 @@ class Run:
         expect(lambda: [fault for host in self.running() for fault in host.faults()])
         self.put("/put/word", self.keys["/put/word"])
 
+    # ---- the store ----
+
+    def grow(self):
+        self.members.grow()
+
     def kill_store(self):
         self.lab.store.kill9()
         self.lab.store.up()
+        self.members.await_service()
         self.put("/live/backend", self.keys["/live/backend"] + "k")
+
+    def replace_member(self, index):
+        need(self.members.others() and not self.saved)  # hosts reject a store from before their CA
+        self.members.replace(int(index))
+        self.await_hosts()
+        self.check()
+
+    def save(self, way):
+        need(self.versions and not self.saved and (way != "force" or self.members.others()))
+        self.saved = list(self.versions), dict(self.keys)
+        self.members.save(way)
+        self.await_hosts()
+
+    def await_hosts(self):
+        """The store may have old records. A host reports its read of a new notice."""
+        revisions = {}
+        for name, host in self.hosts.items():
+            if host.absence == "stopped":
+                self.revoke_lease(name)
+            else:
+                revisions[name] = int(json.loads(self.lab.root("put", f"/_host/{name}/.notice", "", "-o", "json"))["header"]["revision"])
+        until(LIMIT_S, "the hosts find the store", lambda: revisions.keys() <= {
+            name for name, row in self.reports().items() if row["alive"] and row.get("site_revision", 0) >= revisions.get(name, 0)}, 0.2)
+
+    def lose_versions(self):
+        """No host goes back to the older site, and all get live keys. Other puts go back unless the host is held."""
+        need(self.saved)
+        live = {"/live/backend": self.keys["/live/backend"] + "r"}
+        newer_keys = {**self.keys, **live}
+        self.versions, self.keys, self.saved = self.saved[0], {**self.saved[1], **live}, None
+        self.members.go_back()
+        self.await_hosts()
+        self.lab.root("put", *live.popitem())
+        reports = self.reports()
+        for host in self.hosts.values():
+            host.is_held = not host.absence and "held_serial" in reports[host.name]
+            host.oracle.lose_versions(self.versions[-1][0], newer_keys if host.is_held else self.keys)
+        self.check()
+        for host in self.hosts.values():
+            host.is_held = False
+
+    def go_back_and_accept(self):
+        self.lose_versions()
+        number, site = self.versions[-1]
+        groups = json.loads(self.lab.run("backup", "accept", "-o", "json"))["groups"]
+        self.take_version(site, Rules(True, True, number), {"version": number + bool(groups), "written": bool(groups)})
+
+    def go_back_and_apply(self, edits=()):
+        site = self.site.edited(edits)
+        self.lose_versions()
+        self.write(site)
+        for host in self.hosts.values():
+            host.oracle.doubt_removals()
+        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune"))
+        assert not self.lab.report("--prune")["written"], "a second apply has written a version"
 
     # ---- hosts ----
 
@@ -179,8 +249,11 @@ class Run:
         """Its lease is revoked, so that no step waits a minute for the expiry."""
         end_process(self.host(name, None).agent.process, signal.SIGKILL)
         self.hosts[name].absence = "stopped"
-        alive, = json.loads(self.lab.root("get", f"_decree/alive/{name}", "-o", "json"))["kvs"]
-        self.lab.root("lease", "revoke", f"{int(alive['lease']):x}")
+        self.revoke_lease(name)
+
+    def revoke_lease(self, name):
+        for alive in json.loads(self.lab.store.attempt("get", f"_decree/alive/{name}", "-o", "json").stdout).get("kvs", []):
+            self.lab.store.attempt("lease", "revoke", f"{int(alive['lease']):x}")
 
     def start(self, name):
         self.host(name, "stopped").start()
@@ -219,7 +292,7 @@ class Run:
 
     def regroup(self, name, group):
         oracle = self.host(name, None).oracle
-        need(oracle.groups != [group] and self.versions)
+        need(oracle.groups != [group] and self.versions and not self.saved)
         self.lab.run("group", "remove" if group in oracle.groups else "add", group, name)
         oracle.groups = sorted({*oracle.groups} ^ {group})
         oracle.versions.clear()
@@ -242,7 +315,7 @@ class Run:
         self.hosts["new"] = Host(self.lab, "new", HOSTS["h1"])
         self.hosts["new"].oracle.follow(self.site, self.keys, self.rules)
         self.check()
-        if not any(step.startswith("regroup") for step in self.done):  # such a host stays in its old cohorts for a minute
+        if not any(step.startswith(("regroup", "go_back")) for step in self.done):  # such a host stays in its old cohorts for a minute
             expect(self.stale_keys)
         for name in self.hosts:
             self.stop(name)

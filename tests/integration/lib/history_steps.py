@@ -9,6 +9,7 @@ import itertools
 import random
 
 from history_site import CONDITIONS, DIRECTORIES, ENTRIES, GROUPS, SINGLE_DESTS, SINGLE_KINDS, Impossible, Site
+from history_store import WAYS
 
 HOSTS = {"h1": ["web", "db"], "h2": ["web"], "h3": ["web", "db"], "h4": ["db"]}
 FICKLE_HOSTS = "h2", "h3", "h4"  # h1 always runs, so each version has a tester
@@ -18,6 +19,7 @@ class Generator:
     def __init__(self, seed):
         self.chance, self.numbers = random.Random(seed), itertools.count(1)
         self.sites, self.away = [Site(False)], {}
+        self.n_saved = 0  # the store will go back to so many sites
 
     def pick(self, choices):
         return self.chance.choice(list(choices))
@@ -77,6 +79,18 @@ class Generator:
         leave, self.away[host] = self.pick([("stop", "start"), ("kill", "start"), ("stop", "fail_late"), ("pause", "unpause")])
         return f"{leave} {host}"
 
+    def save(self):
+        self.n_saved = len(self.sites)
+        return f"save {self.pick(WAYS)}"
+
+    def go_back(self):
+        ending = self.pick(["accept", "accept", "apply", "apply: "])
+        if ending == "apply: ":
+            ending += self.edits()
+        self.sites[self.n_saved:] = [self.sites[self.n_saved - 1 if ending == "accept" else -1]]
+        self.n_saved = 0
+        return f"go_back_and_{ending}"
+
     def step(self):
         host, n = self.pick(FICKLE_HOSTS), next(self.numbers)
         paths = sorted(path for s in self.sites[-1].sections.values() for path in s.paths())
@@ -90,14 +104,17 @@ class Generator:
             "absence": lambda: self.absence(host),
             "by_hand": lambda: f"edit {self.pick(HOSTS)} {self.pick(paths)} hand{n}",
             "group": lambda: f"regroup {host} {self.pick(GROUPS)}",
-            "store": lambda: "kill_store"}
-        return steps[self.weighted(apply=40, bad=6, crash=3, revert=15, put=8, absence=16, by_hand=8, group=3, store=1)]().strip()
+            "store": lambda: self.pick(["kill_store", "replace_member 0", "replace_member 1"]),
+            "time": self.go_back if self.n_saved else self.save}
+        return steps[self.weighted(apply=40, bad=6, crash=3, revert=15, put=8, absence=16, by_hand=8, group=3, store=4,
+                                   time=25 if self.n_saved else 12)]().strip()
 
 
 def history_of(seed, length=21):
     """Each second history has remove_files = yes."""
     generator = Generator(seed)
-    return ["remove_files"] * (seed % 2) + [f"apply: {generator.edits()}"] + [generator.step() for _ in range(length - 1)]
+    steps = ["grow", f"apply: {generator.edits()}"] + [generator.step() for _ in range(length - 1)]
+    return ["remove_files"] * (seed % 2) + steps + ([generator.go_back()] if generator.n_saved else [])
 
 
 def shorter(history):
