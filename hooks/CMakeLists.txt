@@ -1,11 +1,12 @@
-set(layers haproxy . units)
+set(layers haproxy . jobs units)
 
 decree_library(hooks
-    SOURCES argv.c calendar.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
+    SOURCES argv.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
         unit_kind.c unit_properties.c
         master.c master_log.c reload_guard.c subprocess.c unit_bus.c
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
+        jobs/calendar.c
         unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
         units/unit_dependents.c units/unit_jobs.c units/unit_notes.c units/unit_remarks.c units/unit_rules.c
         units/unit_swap.c units/unit_tasks.c
