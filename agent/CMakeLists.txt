@@ -1,4 +1,4 @@
-set(layers files records config rollout health cycle render site source change runner report plan turn .)
+set(layers files records pages config rollout health cycle render site source change runner report plan turn .)
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
@@ -13,7 +13,7 @@ decree_library(services
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
-        config/wanted_paths.c
+        config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/pages.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial)
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
@@ -51,7 +51,7 @@ decree_library(agent
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
-        runner/runner_reloads.c runner/runner_units.c runner/runner_values.c runner/service_set.c
+        runner/runner_pages.c runner/runner_reloads.c runner/runner_units.c runner/runner_values.c runner/service_set.c
         report/host_jobs.c report/host_status.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c
