@@ -87,6 +87,57 @@ int64_t job_success_ms(const json_t *runs)
     return newest;
 }
 
+static bool have_same_host(const json_t *a, const json_t *b)
+{
+    return json_equal(json_object_get(a, "host"), json_object_get(b, "host")) != 0;
+}
+
+/* A missing program is a fault of a single host, so the success of another host does not end it. */
+int64_t job_failing_since_ms(const json_t *runs)
+{
+    const json_t *newest = json_array_get(runs, 0);
+    int64_t since_ms = 0;
+    bool has_success = false;
+
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        const json_t *run = json_array_get(runs, i);
+        const enum job_state state = job_status_of(run, 0, 0).state;
+        const bool is_own = have_same_host(run, newest);
+
+        if (state == JOB_LOST || field_flag(run, "aborted")) {
+            continue;
+        }
+        if (!is_own && (has_success || has(run, "start_error"))) {
+            continue;
+        }
+        if (state == JOB_FAILED) {
+            since_ms = field_count(run, "started_ms");
+        } else if (is_own || !has(newest, "start_error")) {
+            return since_ms;
+        } else {
+            has_success = true;
+        }
+    }
+    return has_success ? since_ms : 0;
+}
+
+json_t *job_find_request(const json_t *runs, int64_t request)
+{
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        if (field_count(json_array_get(runs, i), "request") == request) {
+            return json_array_get(runs, i);
+        }
+    }
+    return NULL;
+}
+
+bool job_has_name(const char *full_name, const char *name)
+{
+    const char *dot = strrchr(full_name, '.');
+
+    return strcmp(full_name, name) == 0 || (dot != NULL && strcmp(dot + 1, name) == 0);
+}
+
 struct bytes job_key_split(struct bytes key, struct bytes *ret_rest)
 {
     struct bytes whole = bytes_skip(key, MIN(key.len, strlen(JOB_KEYS))), rest = whole;

@@ -7,7 +7,11 @@
  * A run has "host", "token", "every_ms", "slot_ms" and "started_ms"; later "took_ms"; and
  * "exit_code" unless it was cut short, or "start_error" if its command could not start. It may have
  * "on": its calendar; "max_missed"; "success_ms": the end of the last successful run before it; and
- * "output": the last lines of a failed run. */
+ * "output": the last lines of a failed run. "retries" counts its repetitions.
+ *
+ * The run of a section [job] has "agent": its host in `decree hosts`. It may have "request": a
+ * number from `decree jobs --run`; "aborted"; and "stopped": the names of stopped background
+ * processes. */
 #ifndef DECREE_FLEET_JOB_RECORD_H
 #define DECREE_FLEET_JOB_RECORD_H
 
@@ -23,7 +27,8 @@
 #define JOB_VARIABLE "DECREE_JOB"
 
 enum {
-    JOB_RUNS_MAX = 20,  /* kept for each job: about 4 KiB */
+    JOB_RUNS_MAX = 20, /* kept for each job: about 4 KiB */
+    JOB_RETRIES_MAX = 100,
     JOB_MISSED_MAX = 5, /* by default: a daily job may skip a long weekend */
 };
 
@@ -58,6 +63,12 @@ struct job_status job_status_now(
     const struct job_schedule *schedule, const json_t *run, int64_t holder, int64_t now_ms);
 /* The end of the last successful run, in milliseconds since 1970; or 0. */
 int64_t job_success_ms(const json_t *runs);
+/* The start of the failure that followed the last success; 0 if the runs show no such change. */
+int64_t job_failing_since_ms(const json_t *runs);
+/* The newest run with this "request", borrowed; or NULL. */
+json_t *job_find_request(const json_t *runs, int64_t request);
+/* Whether `name` is the full name, or the full name without its group. */
+bool job_has_name(const char *full_name, const char *name);
 /* Returns the job's name in a key, and the rest of the key from its slash on. */
 struct bytes job_key_split(struct bytes key, struct bytes *ret_rest);
 

@@ -6,12 +6,14 @@ decree_library(hooks
         master.c master_log.c reload_guard.c subprocess.c unit_bus.c
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
-        jobs/calendar.c
+        jobs/calendar.c jobs/cron.c jobs/job_shell.c jobs/job_unit.c
         unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
         units/unit_dependents.c units/unit_jobs.c units/unit_notes.c units/unit_remarks.c units/unit_rules.c
-        units/unit_swap.c units/unit_tasks.c
+        units/unit_swap.c units/unit_tasks.c units/job_judge.c units/job_results.c
     LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 decree_unit_test(calendar LIBS decree_hooks)
+decree_unit_test(job_shell LIBS decree_hooks)
+decree_fuzzer(calendar LIBS decree_hooks)
 decree_unit_test(hook LIBS decree_hooks)
 decree_unit_test(hook_argv LIBS decree_hooks)
 decree_unit_test(unit_command LIBS decree_hooks)

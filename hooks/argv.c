@@ -9,6 +9,7 @@ struct splitter {
     const char *line;
     const char *p;
     const char *shell_advice;
+    const char *pattern; /* the first */
     struct err *reterr;
     struct strbuf word;
 };
@@ -53,6 +54,17 @@ static int take_braces(struct splitter *s)
     return 0;
 }
 
+static bool is_at_pattern(const struct splitter *s)
+{
+    if (*s->p == '[') {
+        return s->p[strcspn(s->p, "] \t")] == ']';
+    }
+    if (*s->p == '~') {
+        return s->word.len == 0;
+    }
+    return *s->p == '*' || *s->p == '?';
+}
+
 static int take_word(struct splitter *s)
 {
     int rc = 0;
@@ -72,6 +84,9 @@ static int take_word(struct splitter *s)
                 "column %zu: %c needs a shell: %s, or put quotes around it",
                 (size_t)(s->p - s->line) + 1, c, s->shell_advice);
         } else {
+            if (s->pattern == NULL && is_at_pattern(s)) {
+                s->pattern = s->p;
+            }
             s->p += c == '\\';
             strbuf_append_char(&s->word, *s->p++);
         }
@@ -119,6 +134,18 @@ int argv_split_advising(const char *line, const char *shell_advice, char ***ret,
     }
     *ret = xreallocarray(argv, n + 1, sizeof(*argv));
     return 0;
+}
+
+const char *argv_find_pattern(const char *line)
+{
+    struct splitter s = {.line = line, .p = line, .shell_advice = ""};
+
+    while (*s.p != '\0' && take_word(&s) == 0) {
+        s.p += strspn(s.p, " \t");
+        strbuf_clear(&s.word);
+    }
+    strbuf_deinit(&s.word);
+    return s.pattern;
 }
 
 char **argv_copy(char *const *argv)

@@ -19,6 +19,8 @@ int argv_split(const char *line, char ***ret, struct err *reterr);
 /* The same, for an option with another way to a shell. */
 int argv_split_advising(
     const char *line, const char *shell_advice, char ***ret, struct err *reterr);
+/* The first unquoted *, ?, [ or leading ~ that a shell would expand, or NULL. */
+const char *argv_find_pattern(const char *line);
 /* Both accept NULL. */
 char **argv_copy(char *const *argv);
 bool argv_equal(char *const *a, char *const *b);

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "buf.h"
+#include "cron.h"
 #include "subprocess.h"
 
 #define ANALYZE "systemd-analyze"
@@ -30,7 +31,7 @@ static bool is_calendar_char(uint8_t c)
     return isalnum(c) || (c != '\0' && strchr("*-:,./~_+@", c) != NULL);
 }
 
-int calendar_clean(struct bytes text, char **ret, struct err *reterr)
+static int clean_words(struct bytes text, char **ret, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf clean = {0};
 
@@ -57,6 +58,19 @@ int calendar_clean(struct bytes text, char **ret, struct err *reterr)
     }
     *ret = strbuf_take_cstr(&clean);
     return 0;
+}
+
+int calendar_clean(struct bytes text, char **ret, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf translated = {0};
+
+    if (!cron_is_schedule(text)) {
+        return clean_words(text, ret, reterr);
+    }
+    if (cron_translate(text, &translated, reterr) < 0) {
+        return -EINVAL;
+    }
+    return clean_words(strbuf_bytes(&translated), ret, reterr);
 }
 
 static void on_line(void *ret_ms, const char *line)

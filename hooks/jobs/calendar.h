@@ -8,9 +8,9 @@
 
 enum { CALENDAR_BYTES_MAX = 250 };
 
-/* Gives the text, the caller's, with "UTC" unless it has a time zone. The result is safe in a unit
- * file and between quotes, but systemd may still reject it. Returns -EINVAL with a message, which
- * does not quote the text. */
+/* Gives the text, the caller's, with "UTC" unless it has a time zone. Translates a schedule of
+ * cron. The result is safe in a unit file and between quotes, but systemd may still reject it.
+ * Returns -EINVAL with a message, which does not quote the text. */
 int calendar_clean(struct bytes text, char **ret, struct err *reterr);
 
 /* systemd before version 245 ignores after_ms, and counts from the host's clock. */

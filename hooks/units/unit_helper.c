@@ -8,6 +8,7 @@
 #include <sys/file.h>
 
 #include "file.h"
+#include "job_judge.h"
 #include "unit_check.h"
 #include "unit_jobs.h"
 #include "unit_judge.h"
@@ -22,6 +23,7 @@ struct helper {
     struct str_list paths;
     struct unit_command named;
     struct unit_tasks tasks;
+    struct job_change version; /* zeroed for any other change */
 };
 
 bool unit_helper_is_named(const char *word)
@@ -183,6 +185,9 @@ static void judge(struct helper *h)
     for (size_t i = 0; i < h->tasks.n; i++) {
         unit_remarks_print((struct unit){h->host.bus, h->tasks.list[i].unit}, &h->tasks.list[i]);
     }
+    if (h->version.began_ms != 0) {
+        job_judge_begin(&h->host, &h->paths, &h->tasks, h->version);
+    }
 }
 
 static void run(struct helper *h, const char *verb)
@@ -198,7 +203,9 @@ static void run(struct helper *h, const char *verb)
         judge(h);
     } else if (strcmp(verb, UNITS_RUNNING) == 0) {
         unit_judge_changed(&h->host);
+        job_judge_runs(&h->host);
     } else if (strcmp(verb, UNITS_VERIFY) == 0) {
+        job_judge_look(&h->host, &h->paths);
         unit_judge_files(h->host.bus, &h->paths);
         unit_judge_changed(&h->host);
     } else {
@@ -211,6 +218,10 @@ static void read_word(struct helper *h, char *word)
 {
     if (word[0] == '/') {
         LIST_ADD(h->paths.items, h->paths.n) = word;
+    } else if (bytes_starts_with(bytes_str(word), BYTES_LITERAL(UNITS_BEGAN))) {
+        h->version.began_ms = strtoll(word + strlen(UNITS_BEGAN), NULL, 10);
+    } else if (strcmp(word, UNITS_OTHER_FILES) == 0) {
+        h->version.has_other_files = true;
     } else {
         char *unit = strsep(&word, "=");
         const long verb = word != NULL ? strtol(word, NULL, 10) : UNIT_RESTARTS;

@@ -20,12 +20,16 @@
 #define UNITS_JUDGE                                                                                \
     "units:judge" /* starts interrupted units, ends the tasks, and prints remarks                  \
                    */
-#define UNITS_RUNNING "units:running" /* fails if a changed daemon has ended */
-#define UNITS_VERIFY "units:verify"   /* the same, or if an owned unit has failed */
+#define UNITS_RUNNING "units:running" /* fails if a changed daemon has ended; judges jobs */
+#define UNITS_VERIFY "units:verify"   /* fails for such a daemon, or for a failed owned unit */
 
 #define UNITS_LIVE "live" /* no stopped unit restarts */
 #define UNITS_BACK "back" /* a rollback also starts the changed daemons that have ended */
 #define UNITS_ALL "all"
+
+/* Further words while a version is installed, for struct job_change. */
+#define UNITS_BEGAN "+began="
+#define UNITS_OTHER_FILES "+other-files"
 
 enum { UNIT_HELPER_WORDS_MIN = 4 };
 

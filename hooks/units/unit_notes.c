@@ -11,6 +11,7 @@ static const char *const directories[] = {
     [NOTE_CHANGED] = UNIT_TASKS_DIRECTORY "/.changed",
     [NOTE_INTERRUPTED] = UNIT_TASKS_DIRECTORY "/.interrupted",
     [NOTE_TO_STOP] = UNIT_TASKS_DIRECTORY "/.to-stop",
+    [NOTE_JOBS] = UNIT_TASKS_DIRECTORY "/.jobs",
     [NOTE_STOPPED] = UNIT_TASKS_DIRECTORY "/.stopped",
 };
 

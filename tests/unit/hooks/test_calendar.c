@@ -73,7 +73,32 @@ TEST(calendar, systemd_judges_the_text)
     assert_int_equal(calendar_next("03:00 Europe/Nowhere", 0, &ms, NULL), -EINVAL);
 }
 
-TEST_MAIN(UNIT(calendar, the_default_zone_is_utc),
+TEST(calendar, a_schedule_of_cron_is_translated_or_has_its_reason)
+{
+    static const char *const pairs[][2] = {{"30 3 1 * *", "*-*-01 03:30 UTC"},
+        {" */20\t9-17 * * SUN-thu Asia/Tokyo\r\n", "Mon..Thu,Sun *-*-* 09..17:00,20,40 Asia/Tokyo"},
+        {"@weekly", "Sun *-*-* 00:00 UTC"}, {"@hourly CET", "*-*-* *:00 CET"},
+        {"@1800000000", "@1800000000 UTC"}, {"@reboot", "[unit]"}, {"@dayly", "@daily"},
+        {"0 3 * *", "five fields"}, {"0 0 L * *", "from 1 to 31"},
+        {"0 3 * * * root", "only a time zone"}, {"0 0 3 * * ?", "seconds"},
+        {"0 3 * * 1,", "from 0 to 7"}, {"0 22-5 * * *", "write 22-23,0-5"},
+        {"5/10 * * * *", "write 5-59/10"}, {"0 0 30 2 *", "never"},
+        {"0 3 * * * A\"b", "fits no calendar"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+        _cleanup_free_ char *clean = NULL;
+        _cleanup_err_ struct err e = {0};
+
+        if (calendar_clean(bytes_str(pairs[i][0]), &clean, &e) == 0) {
+            assert_string_equal(clean, pairs[i][1]);
+        } else if (strstr(e.text, pairs[i][1]) == NULL) {
+            fail_msg("%s: %s", pairs[i][0], e.text);
+        }
+    }
+}
+
+TEST_MAIN(UNIT(calendar, a_schedule_of_cron_is_translated_or_has_its_reason),
+    UNIT(calendar, the_default_zone_is_utc),
     UNIT(calendar, a_clean_text_is_stable_and_stays_text_in_a_unit),
     UNIT(calendar, the_repeated_hour_of_autumn_has_one_due_time),
     UNIT(calendar, systemd_judges_the_text))

@@ -1,0 +1,20 @@
+/* Reads the units of a section [job], which agent/config/service_job.c writes. */
+#ifndef DECREE_HOOKS_JOB_UNIT_H
+#define DECREE_HOOKS_JOB_UNIT_H
+
+#include "bytes.h"
+
+#define JOB_LINE_NAME "X-Decree-Job="
+#define JOB_LINE_CALENDAR "OnCalendar="
+#define JOB_LINE_CRON "X-Decree-Cron=" /* only if the calendar is a translation */
+
+/* All results are the caller's. */
+
+/* "invoices.timer" for the job "web.invoices" and the kind ".timer". */
+char *job_unit_name(const char *job, const char *kind);
+/* The rest of the line with this start, or NULL. */
+char *job_unit_find(struct bytes text, const char *start);
+/* The same for an installed unit. Blocks. */
+char *job_unit_read(const char *unit, const char *start);
+
+#endif
