@@ -3,7 +3,6 @@
  * nothing, since a full pipe would block it. */
 #include "guard.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -15,13 +14,14 @@
 #include <sys/wait.h>
 
 #include "clock.h"
+#include "descendants.h"
 #include "file.h"
 #include "run_as.h"
 
 enum {
-    STAT_BYTES_MAX = 4096,
     COMMAND_LINE_MAX = 6 * 1024 * 1024, /* the kernel's limit */
-    DEPTH_MAX = 64,     /* deeper descendants move up when their ancestors are killed */
+    LIMIT_GRACE_MS = 10 * 1000,         /* from SIGTERM to SIGKILL, after a limit of the terms */
+    EXIT_TIMED_OUT = 124,               /* as from timeout(1) */
     KILL_AGAIN_MS = 20, /* a process may fork while /proc is read */
     STOPPED = -1,       /* the guard's answer in place of an exit code */
 };
@@ -32,62 +32,23 @@ struct order {
     int64_t signal; /* for the command, or 0 */
 };
 
+/* From the guard to decree. */
+struct answer {
+    bool is_final; /* else background processes are left */
+    struct guard_result result;
+};
+
 struct guard {
     int socket_fd, timer_fd, signal_fd;
     int failure_fd; /* an eventfd, raised if the command cannot start */
     uint64_t deadline_ms, grace_ms;
-    const char *user; /* or NULL */
+    struct guard_terms terms;
+    bool is_asked_to_end;
     pid_t command;
     int exit_code; /* STOPPED until the command has ended */
 };
 
 /* ---- descendants ---- */
-
-static pid_t parent_of(pid_t pid)
-{
-    _cleanup_free_ char *path = xasprintf("/proc/%d/stat", pid);
-    _cleanup_strbuf_ struct strbuf text = {0};
-    const char *name_end; /* in "PID (NAME) S PARENT" */
-
-    (void)file_read(path, STAT_BYTES_MAX, &text, NULL);
-    name_end = strrchr(strbuf_cstr(&text), ')');
-    return name_end != NULL ? (pid_t)strtol(name_end + strlen(") S"), NULL, 10) : 0;
-}
-
-static bool is_descendant(pid_t pid)
-{
-    for (int depth = 0; depth < DEPTH_MAX && pid > 1; depth++) {
-        pid = parent_of(pid);
-        if (pid == getpid()) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Lists them first: a process that a handler of the signal starts must not get the signal too. */
-static void signal_descendants(int number)
-{
-    _cleanup_free_ pid_t *pids = NULL;
-    DIR *proc = opendir("/proc");
-    const struct dirent *entry;
-    size_t n = 0;
-
-    if (proc == NULL) {
-        return;
-    }
-    while ((entry = readdir(proc)) != NULL) {
-        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-
-        if (is_descendant(pid)) {
-            LIST_ADD(pids, n) = pid;
-        }
-    }
-    (void)closedir(proc);
-    for (size_t i = 0; i < n; i++) {
-        (void)kill(pids[i], number);
-    }
-}
 
 /* Returns whether children are left. */
 static bool reap(struct guard *g)
@@ -107,7 +68,7 @@ static bool reap(struct guard *g)
 static void kill_descendants(struct guard *g)
 {
     while (reap(g)) {
-        signal_descendants(SIGKILL);
+        descendants_signal(SIGKILL);
         (void)poll(NULL, 0, KILL_AGAIN_MS);
     }
 }
@@ -117,7 +78,7 @@ static void kill_descendants(struct guard *g)
 static _noreturn_ void become_command(char *const *argv, pid_t guard, const struct guard *g)
 {
     /* The user comes first: a change of ids clears PR_SET_PDEATHSIG. */
-    bool has_user = g->user == NULL || run_as_become(g->user);
+    bool has_user = g->terms.user == NULL || run_as_become(g->terms.user);
     int code = EXIT_CANNOT_RUN;
 
     if (has_user && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard) {
@@ -141,20 +102,78 @@ static void await_event(const struct guard *g, uint64_t until_ms, int fd)
     while (read(g->signal_fd, &info, sizeof(info)) > 0) {}
 }
 
-/* Returns when the command has ended, or has to end. */
-static void follow_orders(struct guard *g)
+static bool asks_to_end(int64_t signal_number)
 {
-    while (reap(g) && g->exit_code == STOPPED && clock_boot_ms() < g->deadline_ms) {
-        struct order order;
-        ssize_t n = recv(g->socket_fd, &order, sizeof(order), MSG_DONTWAIT);
+    return signal_number != 0 && signal_number != SIGUSR1 && signal_number != SIGUSR2;
+}
 
-        if (n == sizeof(order)) {
-            g->deadline_ms = order.deadline_ms;
-            (void)kill(g->command, (int)order.signal);
-        } else if (n < 0 && errno == EAGAIN) {
-            await_event(g, g->deadline_ms, g->socket_fd);
-        } else {
-            return;
+/* Takes an order, or waits for news. Returns false at the limit, or if all work has to end. */
+static bool follow_order(struct guard *g, uint64_t limit_ms)
+{
+    const uint64_t until_ms = MIN(limit_ms, g->deadline_ms);
+    struct order order;
+    ssize_t n;
+
+    if (clock_boot_ms() >= until_ms) {
+        return false;
+    }
+    n = recv(g->socket_fd, &order, sizeof(order), MSG_DONTWAIT);
+    if (n < 0 && errno == EAGAIN) {
+        await_event(g, until_ms, g->socket_fd);
+        return true;
+    }
+    if (n != sizeof(order)) {
+        return false;
+    }
+    g->deadline_ms = order.deadline_ms;
+    g->is_asked_to_end |= asks_to_end(order.signal);
+    if (g->exit_code == STOPPED) {
+        (void)kill(g->command, (int)order.signal);
+    }
+    return true;
+}
+
+/* The lock lasts, so the grace does not depend on the lease. */
+static void stop_at_limit(struct guard *g)
+{
+    const uint64_t kill_ms = clock_boot_ms() + LIMIT_GRACE_MS;
+
+    descendants_signal(SIGTERM);
+    while (reap(g) && follow_order(g, kill_ms)) {}
+    kill_descendants(g);
+}
+
+static void await_background(struct guard *g, uint64_t limit_ms)
+{
+    const struct answer answer = {.result.exit_code = g->exit_code};
+
+    if (g->is_asked_to_end || (g->exit_code != 0 && g->terms.is_repeated)) {
+        return;
+    }
+    limit_ms = MIN(limit_ms, g->terms.background_end_ms);
+    limit_ms = MIN(limit_ms, clock_boot_ms() + g->terms.background_ms);
+    (void)send(g->socket_fd, &answer, sizeof(answer), MSG_NOSIGNAL);
+    (void)kill(getppid(), SIGCHLD); /* decree waits only for signals and for the store */
+    while (reap(g) && !g->is_asked_to_end && follow_order(g, limit_ms)) {}
+}
+
+/* Returns when the command has ended, or has to end. */
+static void follow_command(struct guard *g, struct guard_result *ret)
+{
+    const uint64_t limit_ms =
+        g->terms.timeout_ms != 0 ? clock_boot_ms() + g->terms.timeout_ms : UINT64_MAX;
+
+    while (reap(g) && g->exit_code == STOPPED && follow_order(g, limit_ms)) {}
+    ret->exit_code = g->exit_code;
+    if (g->exit_code == STOPPED && clock_boot_ms() >= limit_ms) {
+        stop_at_limit(g);
+        ret->has_timed_out = true;
+        ret->exit_code = g->exit_code == EXIT_SIGNAL_BASE + SIGKILL ? g->exit_code : EXIT_TIMED_OUT;
+    } else if (g->exit_code != STOPPED && g->terms.background_ms != 0 && reap(g)) {
+        await_background(g, limit_ms);
+        descendants_name(ret->stopped, sizeof(ret->stopped));
+        if (clock_boot_ms() < g->deadline_ms) {
+            stop_at_limit(g);
         }
     }
 }
@@ -165,7 +184,7 @@ static void stop_descendants(struct guard *g)
     uint64_t kill_ms = MIN(clock_boot_ms(), g->deadline_ms) + g->grace_ms;
 
     if (reap(g) && clock_boot_ms() < kill_ms) {
-        signal_descendants(SIGTERM);
+        descendants_signal(SIGTERM);
     }
     while (reap(g) && clock_boot_ms() < kill_ms) {
         await_event(g, kill_ms, -1);
@@ -190,7 +209,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
 {
     pid_t self = getpid();
     sigset_t all;
-    int answer = STOPPED;
+    struct answer answer = {.is_final = true, .result.exit_code = STOPPED};
     char **words = NULL;
     size_t n = 0;
 
@@ -200,7 +219,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
         LIST_ADD(words, n) = xstrdup(*argv);
     }
     LIST_ADD(words, n) = NULL;
-    g->user = g->user != NULL ? xstrdup(g->user) : NULL;
+    g->terms.user = g->terms.user != NULL ? xstrdup(g->terms.user) : NULL;
     rename_process("lock-guard");
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     if (clock_boot_ms() < g->deadline_ms) {
@@ -212,8 +231,7 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
             become_command(words, self, g);
         }
         (void)setsid(); /* a signal to the process group must miss the guard too */
-        follow_orders(g);
-        answer = g->exit_code;
+        follow_command(g, &answer.result);
         stop_descendants(g);
     }
     (void)send(g->socket_fd, &answer, sizeof(answer), MSG_NOSIGNAL);
@@ -247,13 +265,13 @@ static int take_signal(int signal_fd, struct guard_result *result)
         return 0;
     }
     number = (int)info.ssi_signo;
-    result->was_asked_to_end |= number != SIGUSR1 && number != SIGUSR2;
+    result->was_asked_to_end |= asks_to_end(number);
     /* The terminal has sent Ctrl-C to the command too. */
     return info.ssi_code == SI_KERNEL && number != SIGHUP ? 0 : number;
 }
 
 /* If the guard has left orders unread, an error comes before its answer. */
-static bool read_answer(int fd, int *ret)
+static bool read_answer(int fd, struct answer *ret)
 {
     ssize_t n;
 
@@ -263,24 +281,41 @@ static bool read_answer(int fd, int *ret)
     return n == sizeof(*ret);
 }
 
+/* Sends the next signal or a new deadline to the guard. */
+static void send_order(
+    struct guard *g, int fd, const struct session *session, struct guard_result *result)
+{
+    const struct order order = {session_deadline_ms(session), take_signal(g->signal_fd, result)};
+
+    if (order.deadline_ms != g->deadline_ms || order.signal != 0) {
+        g->deadline_ms = order.deadline_ms;
+        (void)send(fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+    if (result->was_asked_to_end && g->terms.on_signal != NULL) {
+        g->terms.on_signal(g->terms.data);
+        g->terms.on_signal = NULL;
+    }
+}
+
 int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
-    const char *user, struct guard_result *ret, struct err *reterr)
+    const struct guard_terms *terms, struct guard_result *ret, struct err *reterr)
 {
     _cleanup_close_ int signal_fd = guard_catch_signals(), fd = -1;
     _cleanup_close_ int timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     _cleanup_close_ int failure_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     struct guard g = {.timer_fd = timer_fd,
-        .user = user,
+        .terms = *terms,
         .failure_fd = failure_fd,
         .signal_fd = signal_fd,
         .deadline_ms = session_deadline_ms(session),
         .grace_ms = session_grace_ms(session),
         .exit_code = STOPPED};
+    struct answer answer = {0};
     int ends[2];
     pid_t guard;
 
     *ret = (struct guard_result){0};
-    if (parent_of(getpid()) != getppid()) {
+    if (!descendants_are_visible()) {
         return err_set(reterr, -ENOENT, "cannot guard %s: mount /proc", argv[0]);
     }
     if (signal_fd < 0 || timer_fd < 0 || failure_fd < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0 ||
@@ -299,19 +334,23 @@ int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
         return err_because(reterr, -errno, "cannot start %s", argv[0]);
     }
     do {
-        struct order order;
-
         rpc_turn(rpc, signal_fd);
-        order = (struct order){session_deadline_ms(session), take_signal(signal_fd, ret)};
-        if (order.deadline_ms != g.deadline_ms || order.signal != 0) {
-            g.deadline_ms = order.deadline_ms;
-            (void)send(fd, &order, sizeof(order), MSG_NOSIGNAL | MSG_DONTWAIT);
+        send_order(&g, fd, session, ret);
+        if (read_answer(fd, &answer) && !answer.is_final) {
+            send_order(&g, fd, session, ret); /* a signal to the unit may have ended the command */
+            if (!ret->was_asked_to_end) {
+                terms->on_background(terms->data, answer.result.exit_code);
+            }
         }
     } while (waitpid(guard, NULL, WNOHANG) == 0);
-    if (!read_answer(fd, &ret->exit_code)) {
+    send_order(&g, fd, session, ret);
+    while (read_answer(fd, &answer)) {}
+    if (!answer.is_final) {
         kill_descendants(&g);
         return err_set(reterr, SESSION_LOST, "stopped %s: its guard process has died", argv[0]);
     }
+    answer.result.was_asked_to_end = ret->was_asked_to_end;
+    *ret = answer.result;
     ret->cannot_start = eventfd_read(failure_fd, &(eventfd_t){0}) == 0;
     if (ret->exit_code == STOPPED) {
         return err_set(reterr, SESSION_LOST, "stopped %s, since the lock is lost: %s", argv[0],

@@ -296,7 +296,7 @@ int lock_run(struct lock *l, char *const *argv, struct guard_result *ret, struct
     if (rpc_pause(l->rpc, 0) != 0) {
         return RPC_INTERRUPTED;
     }
-    return guard_run(l->rpc, l->session, argv, l->user, ret, reterr);
+    return guard_run(l->rpc, l->session, argv, &l->terms, ret, reterr);
 }
 
 json_t *lock_compare_held(const struct lock *l)

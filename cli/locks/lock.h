@@ -21,7 +21,7 @@ struct lock {
     struct rpc *rpc;
     const char *name;
     uint64_t ttl_ms;
-    const char *user; /* of the command, or NULL */
+    struct guard_terms terms;
     bool is_election; /* values are proposals, and name no limit */
     bool is_quiet;    /* does not say whom it waits for */
     bool stays;       /* lock_deinit leaves the key until its lease ends */

@@ -93,7 +93,8 @@ int once_calendar_start(struct once_calendar *c, json_t *run, struct err *reterr
 
 void once_calendar_explain(const struct once_calendar *c, const char *name)
 {
-    static const char remedy[] = "To run it now, use decree once with --again";
+    const char *remedy = c->obeys ? "To run it now, use decree jobs with --run"
+                                  : "To run it now, use decree once with --again";
     const struct job_schedule *s = &c->schedule;
 
     if (s->mode != JOB_MODE_ACTIVE) {

@@ -1,0 +1,23 @@
+/* Reads jobs from the store, as the rows of `decree jobs -o json`. Outcomes as rpc_call. */
+#ifndef DECREE_CLI_JOB_ROWS_H
+#define DECREE_CLI_JOB_ROWS_H
+
+#include "commands.h"
+
+struct job_rows {
+    json_t *all; /* owned */
+    bool are_well;
+};
+
+void job_rows_deinit(struct job_rows *rows);
+/* The newest run of each job that the user may read. */
+int job_rows_read(const struct cli *cli, struct job_rows *ret, struct err *reterr);
+/* The same for the failed, lost, missed and overlong jobs. None after an error. */
+struct job_rows job_rows_troubled(const struct cli *cli);
+/* The runs of the job with exactly this name, the newest first. */
+int job_rows_read_runs(
+    const struct cli *cli, const char *name, struct job_rows *ret, struct err *reterr);
+/* Such as "failed with 3 after 2 retries"; the caller's. */
+char *job_row_result(const json_t *row);
+
+#endif
