@@ -7,6 +7,8 @@
 
 #include "calendar.h"
 #include "clock.h"
+#include "job_shell.h"
+#include "job_unit.h"
 #include "service_impl.h"
 #include "service_job.h"
 
@@ -43,7 +45,7 @@ static bool is_other_unit(const char *path)
     _cleanup_free_ char *job = NULL;
 
     (void)file_read(path, SERVICE_TEXT_MAX, &text, NULL);
-    job = service_job_name_in(strbuf_bytes(&text));
+    job = job_unit_find(strbuf_bytes(&text), JOB_LINE_NAME);
     return text.len > 0 && job == NULL;
 }
 
@@ -135,28 +137,58 @@ static bool has_program(const struct change *c, const char *program, uid_t user)
 static int check_command(const struct change *c, const struct service_file *f, struct err *reterr)
 {
     const char *name = f->job->user != NULL ? f->job->user : "root";
+    _cleanup_free_ char *program = service_job_program(f->job);
+    _cleanup_err_ struct err e = {0};
     struct passwd user;
 
+    if (f->job->has_shell && job_shell_check(JOB_SHELL, f->job->run, &e) == -EINVAL) {
+        return refuse(f, reterr, "%s", e.text);
+    }
     if (!find_user(name, &user)) {
         return refuse(f, reterr, "this host has no user '%s'; create the user first", name);
     }
-    if (!has_program(c, f->job->argv[0], user.pw_uid)) {
+    if (!has_program(c, program, user.pw_uid)) {
         return refuse(f, reterr,
             "this host has no program '%s' that %s may run; install it first, or add it to this "
             "service with mode = 0755",
-            f->job->argv[0], name);
+            program, name);
     }
     return 0;
+}
+
+static void append_time(struct strbuf *note, int64_t time_ms)
+{
+    const time_t time_s = (time_t)(time_ms / 1000);
+    char text[sizeof("2026-01-31T23:59:59Z")] = "";
+
+    (void)strftime(text, sizeof(text), "%FT%TZ", gmtime_r(&time_s, &(struct tm){0}));
+    strbuf_append_str(note, text);
+}
+
+/* A daily job that moves to a time which has just passed has no run on this day. */
+static void name_dropped_run(
+    const char *timer, const char *calendar, int64_t next_ms, struct strbuf *note)
+{
+    _cleanup_free_ char *present = job_unit_read(timer, JOB_LINE_CALENDAR);
+    int64_t present_ms = 0;
+
+    if (present == NULL || strcmp(present, calendar) == 0) {
+        return;
+    }
+    (void)calendar_next(present, (int64_t)clock_wall_ms(), &present_ms, NULL);
+    if (present_ms != 0 && present_ms != next_ms) {
+        strbuf_append_str(note, present_ms < next_ms ? ", and skips its run at " : ", instead of ");
+        append_time(note, present_ms);
+    }
 }
 
 static int check_calendar(
     const struct service_file *f, struct bytes timer, struct strbuf *note, struct err *reterr)
 {
-    _cleanup_free_ char *calendar = service_job_calendar_in(timer);
+    _cleanup_free_ char *calendar = job_unit_find(timer, JOB_LINE_CALENDAR);
+    _cleanup_free_ char *cron = job_unit_find(timer, JOB_LINE_CRON);
     _cleanup_err_ struct err e = {0};
-    char text[sizeof("2026-01-31T23:59:59Z")] = "";
     int64_t next_ms = 0;
-    time_t next_s;
 
     if (calendar == NULL) { /* an edit by hand stays */
         return 0;
@@ -168,9 +200,12 @@ static int check_calendar(
         return refuse(
             f, reterr, "on = %s: this time never comes; to suspend a job, use when", f->job->on);
     }
-    next_s = (time_t)(next_ms / 1000);
-    (void)strftime(text, sizeof(text), "%FT%TZ", gmtime_r(&next_s, &(struct tm){0}));
-    strbuf_printf(note, "%s%s is next due at %s", note->len > 0 ? "; " : "", f->job->name, text);
+    strbuf_printf(note, "%s%s is next due at ", note->len > 0 ? "; " : "", f->job->name);
+    append_time(note, next_ms);
+    if (cron != NULL) {
+        strbuf_printf(note, " (%s)", calendar);
+    }
+    name_dropped_run(f->unit, calendar, next_ms, note);
     return 0;
 }
 

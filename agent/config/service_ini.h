@@ -98,6 +98,8 @@ int service_ini_set_on(struct parser *p, const char *value);
 int service_ini_set_run(struct parser *p, const char *value);
 int service_ini_set_user(struct parser *p, const char *value);
 int service_ini_set_job_timeout(struct parser *p, const char *value);
+int service_ini_set_retries(struct parser *p, const char *value);
+int service_ini_set_job_ttl(struct parser *p, const char *value);
 /* Each readies a unit for the end of the section: first the timer, and then the new service. */
 int service_ini_complete_timer(struct parser *p);
 int service_ini_add_job_service(struct parser *p);

@@ -5,7 +5,10 @@
 
 #include "argv.h"
 #include "calendar.h"
+#include "cron.h"
 #include "duration.h"
+#include "job_record.h"
+#include "job_shell.h"
 #include "service_ini.h"
 #include "service_job.h"
 
@@ -49,11 +52,18 @@ int service_ini_set_on(struct parser *p, const char *value)
 {
     _cleanup_err_ struct err e = {0};
 
+    p->file->job->on_line = p->line;
     if (strstr(value, "{{") != NULL) {
         return fail(p, "on is a calendar or a key without braces, as in: on = /report/at");
     }
     if (value[0] == '/' && value[strspn(value, "/")] != '\0') {
         p->file->job->on = clean_key(value, strlen(value));
+        return 0;
+    }
+    /* The render translates it, so a suspended job loads with any schedule. */
+    if (cron_is_schedule(bytes_str(value))) {
+        service_ini_note_release(p, "a schedule of cron", "0.5.0");
+        p->file->job->on = xstrdup(value);
         return 0;
     }
     if (calendar_clean(bytes_str(value), &p->file->job->on, &e) < 0) {
@@ -64,19 +74,49 @@ int service_ini_set_on(struct parser *p, const char *value)
 
 int service_ini_set_run(struct parser *p, const char *value)
 {
+    p->file->job->run = xstrdup(value);
+    p->file->job->run_line = p->line;
+    return 0;
+}
+
+static bool is_quoted_whole(const char *line)
+{
+    const char *closing = strchr(line + 1, line[0]);
+
+    if (strchr("'\"", line[0]) == NULL || closing == NULL) {
+        return false;
+    }
+    return closing[1] == '\0' && strchr(line, ' ') != NULL;
+}
+
+static int wrap_in_shell(struct parser *p, struct service_job *job)
+{
+    static char shell[] = JOB_SHELL, option[] = "-c";
+
+    if (is_quoted_whole(job->run)) {
+        return fail(p, "quotes make the whole command the name of a program; remove the quotes");
+    }
+    job->argv = argv_copy((char *[]){shell, option, job->run, NULL});
+    return 0;
+}
+
+static int split_run(struct parser *p, struct service_job *job)
+{
     _cleanup_err_ struct err e = {0};
     const char *program;
 
-    if (argv_split_advising(value, "write sh -c 'COMMAND'", &p->file->job->argv, &e) < 0) {
+    if (argv_split_advising(job->run, "add shell = yes to this section", &job->argv, &e) < 0) {
         return fail(p, "the command cannot be split into words: %s", e.text);
     }
-    program = p->file->job->argv[0];
+    program = job->argv[0];
     if (program[0] != '/' && strchr(program, ' ') != NULL) {
         return fail(p, "quotes make the whole command the name of a program; remove the quotes");
     }
     if (program[0] != '/' && strchr(program, '/') != NULL) {
-        return fail(
-            p, "run begins with the name or the absolute path of a program; this is '%s'", program);
+        return fail(p,
+            "run begins with the name or the absolute path of a program, unless the section has "
+            "shell = yes; this is '%s'",
+            program);
     }
     return 0;
 }
@@ -102,6 +142,30 @@ int service_ini_set_job_timeout(struct parser *p, const char *value)
     return 0;
 }
 
+int service_ini_set_retries(struct parser *p, const char *value)
+{
+    char *end;
+    const long n = strtol(value, &end, 10);
+
+    if (*end != '\0' || n < 0 || n > JOB_RETRIES_MAX) {
+        return fail(p, "retries takes a number from 0 to %d", JOB_RETRIES_MAX);
+    }
+    p->file->job->n_retries = (unsigned)n;
+    return 0;
+}
+
+/* The store grants no longer lease to an agent. */
+int service_ini_set_job_ttl(struct parser *p, const char *value)
+{
+    static const struct duration_rule rule = {.min_ms = 2000, .max_ms = UINT64_C(10) * 60 * 1000};
+    _cleanup_err_ struct err e = {0};
+
+    if (duration_parse(value, &rule, &p->file->job->ttl_ms, &e) < 0) {
+        return fail(p, "ttl: %s", e.text);
+    }
+    return 0;
+}
+
 static int add_calendar_key(struct parser *p)
 {
     const char *on = p->file->job->on;
@@ -111,8 +175,12 @@ static int add_calendar_key(struct parser *p)
 
 int service_ini_complete_timer(struct parser *p)
 {
-    const struct service_job *job = p->file->job;
+    struct service_job *job = p->file->job;
 
+    p->line = job->run_line;
+    if (job->run != NULL && (job->has_shell ? wrap_in_shell : split_run)(p, job) < 0) {
+        return -EINVAL;
+    }
     p->line = p->section_line;
     if (job->on == NULL || job->argv == NULL) {
         return fail(

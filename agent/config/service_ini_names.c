@@ -9,6 +9,7 @@
 #include "page_urls.h"
 #include "replace.h"
 #include "service_ini.h"
+#include "service_job.h"
 #include "suggest.h"
 
 static const char *const section_names[] = {"", "[service]", "[file NAME]", "[files NAME]",
@@ -331,6 +332,11 @@ static int set_yes(struct parser *p, const char *value)
     return take_yes(p, value, MEMBER(p, bool));
 }
 
+static int set_job_shell(struct parser *p, const char *value)
+{
+    return take_yes(p, value, &p->file->job->has_shell);
+}
+
 static int set_mkdir(struct parser *p, const char *value)
 {
     return take_yes(p, value, &p->file->makes_dir);
@@ -496,6 +502,9 @@ static const struct row rows[] = {
     {"run", "0.4.0", JOB, service_ini_set_run, 0},
     {"user", "0.4.0", JOB, service_ini_set_user, 0},
     {"timeout", "0.4.0", JOB, service_ini_set_job_timeout, 0},
+    {"shell", "0.5.0", JOB, set_job_shell, 0},
+    {"retries", "0.5.0", JOB, service_ini_set_retries, 0},
+    {"ttl", "0.5.0", JOB, service_ini_set_job_ttl, 0},
 };
 _Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
 

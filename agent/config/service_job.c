@@ -7,10 +7,10 @@
 
 #include "argv.h"
 #include "calendar.h"
+#include "cron.h"
 #include "job_record.h"
-
-#define NAME_LINE "X-Decree-Job="
-#define CALENDAR_LINE "OnCalendar="
+#include "job_shell.h"
+#include "job_unit.h"
 
 void service_job_unref(struct service_job *job)
 {
@@ -18,6 +18,7 @@ void service_job_unref(struct service_job *job)
         free(job->name);
         free(job->on);
         free(job->user);
+        free(job->run);
         argv_free(job->argv);
         free(job);
     }
@@ -73,7 +74,7 @@ static void append_word(struct strbuf *out, const char *word)
 
 static void append_timer(struct strbuf *out, const char *calendar)
 {
-    strbuf_printf(out, "\n[Timer]\n" CALENDAR_LINE "%s\n", calendar);
+    strbuf_printf(out, "\n[Timer]\n" JOB_LINE_CALENDAR "%s\n", calendar);
     strbuf_append_str(out, "AccuracySec=1ms\nPersistent=true\n");
     strbuf_append_str(out, "\n[Install]\nWantedBy=timers.target\n");
 }
@@ -92,9 +93,15 @@ static void append_service(struct strbuf *out, const struct service *s,
         strbuf_append_str(out, " --as");
         append_word(out, job->user);
     }
+    if (job->n_retries != 0) {
+        strbuf_printf(out, " --retries %u", job->n_retries);
+    }
+    if (job->ttl_ms != 0) {
+        strbuf_printf(out, " --ttl %" PRIu64 "ms", job->ttl_ms);
+    }
     strbuf_append_str(out, s->reports_output ? " --report-output --" : " --");
     /* TimeoutStartSec= would count a substitute's wait, and pass a hanging job from host to host.
-     */
+     * `decree once` reads these words itself, and its earlier releases run them. */
     if (job->timeout_ms != 0) {
         strbuf_printf(out, " timeout -k 10 %" PRIu64, (job->timeout_ms + 999) / 1000);
     }
@@ -108,15 +115,22 @@ int service_job_render(const struct service *s, const struct service_file *f,
     struct strbuf *contents, struct err *reterr)
 {
     const struct service_job *job = f->job;
+    const bool is_cron = cron_is_schedule(strbuf_bytes(contents));
     _cleanup_free_ char *calendar = NULL;
 
     if (calendar_clean(strbuf_bytes(contents), &calendar, reterr) < 0) {
-        err_prefix(reterr, "%s:%d: the value of %s", f->src, f->line, job->on);
+        if (job->on[0] == '/') {
+            err_prefix(reterr, "%s:%d: the value of %s", f->src, f->line, job->on);
+        } else {
+            err_prefix(reterr, "%s:%d: on = %s", f->src, job->on_line, job->on);
+        }
         return -EINVAL;
     }
     strbuf_clear(contents);
-    strbuf_printf(contents, "[Unit]\nDescription=Job %s\n" NAME_LINE "%s\n", job->name, job->name);
+    strbuf_printf(
+        contents, "[Unit]\nDescription=Job %s\n" JOB_LINE_NAME "%s\n", job->name, job->name);
     if (service_job_is_timer(f)) {
+        strbuf_append_str(contents, is_cron ? JOB_LINE_CRON "yes\n" : "");
         append_timer(contents, calendar);
     } else {
         append_service(contents, s, job, calendar);
@@ -124,24 +138,9 @@ int service_job_render(const struct service *s, const struct service_file *f,
     return 0;
 }
 
-static char *find_line(struct bytes unit, struct bytes start)
+char *service_job_program(const struct service_job *job)
 {
-    while (unit.len > 0) {
-        const struct bytes line = bytes_cut(&unit, '\n');
+    _cleanup_free_ char *first = job->has_shell ? job_shell_program(job->run) : NULL;
 
-        if (bytes_starts_with(line, start)) {
-            return xstrndup((const char *)line.data + start.len, line.len - start.len);
-        }
-    }
-    return NULL;
-}
-
-char *service_job_name_in(struct bytes unit)
-{
-    return find_line(unit, BYTES_LITERAL(NAME_LINE));
-}
-
-char *service_job_calendar_in(struct bytes unit)
-{
-    return find_line(unit, BYTES_LITERAL(CALENDAR_LINE));
+    return xstrdup(first != NULL && first[0] == '/' ? first : job->argv[0]);
 }

@@ -13,9 +13,14 @@
 /* Owns all its members. */
 struct service_job {
     char *name; /* in the store: GROUP.NAME, or NAME in a local service */
-    char *on;   /* a clean calendar, or a key */
+    char *on;   /* a clean calendar, a schedule of cron, or a key */
     char *user; /* or NULL */
+    char *run;  /* as written */
     char **argv;
+    bool has_shell;
+    int on_line, run_line;
+    unsigned n_retries;
+    uint64_t ttl_ms;     /* 0: by the time between runs */
     uint64_t timeout_ms; /* 0: none */
     unsigned n_refs;
 };
@@ -29,8 +34,7 @@ char *service_job_template(const struct service_file *f);
 int service_job_render(const struct service *s, const struct service_file *f,
     struct strbuf *contents, struct err *reterr);
 
-/* Both read a unit, and return a text, the caller's; or NULL if the unit has no such line. */
-char *service_job_name_in(struct bytes unit);
-char *service_job_calendar_in(struct bytes unit);
+/* The program that each host needs, the caller's: a name or an absolute path. */
+char *service_job_program(const struct service_job *job);
 
 #endif

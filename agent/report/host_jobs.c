@@ -5,6 +5,7 @@
 
 #include <glob.h>
 
+#include "job_unit.h"
 #include "service_job.h"
 
 static struct job_timer *timer_of(struct host_jobs *jobs, const char *name)
@@ -50,8 +51,8 @@ static void find_timers(struct host_jobs *found)
         _cleanup_free_ char *name = NULL, *on = NULL;
 
         (void)file_read(paths.gl_pathv[i], SERVICE_TEXT_MAX, &text, NULL);
-        name = service_job_name_in(strbuf_bytes(&text));
-        on = service_job_calendar_in(strbuf_bytes(&text));
+        name = job_unit_find(strbuf_bytes(&text), JOB_LINE_NAME);
+        on = job_unit_find(strbuf_bytes(&text), JOB_LINE_CALENDAR);
         if (name != NULL && on != NULL) {
             struct job_timer *timer = timer_of(found, name);
 

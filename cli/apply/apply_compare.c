@@ -6,7 +6,16 @@
 #include "groups.h"
 #include "site_derived.h"
 #include "site_diff.h"
+#include "site_jobs.h"
 #include "site_pack.h"
+
+static void advise_on_jobs(struct apply *a)
+{
+    _cleanup_strbuf_ struct strbuf renamed = {0};
+
+    site_jobs_find_renamed(&a->last, &a->site, &renamed);
+    apply_warn(a, strbuf_bytes(&renamed));
+}
 
 /* Their names may be misspelt, so this comes before the question. */
 static void name_parts_without_hosts(struct apply *a)
@@ -140,6 +149,7 @@ int apply_compare(struct apply *a)
     apply_keep_diff(a);
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     name_parts_without_hosts(a);
+    advise_on_jobs(a);
     site_pack(&a->site, &a->packed);
     a->result.is_changed = has_changes(a, current) || apply_store_went_back(a);
     if (apply_store_went_back(a)) {

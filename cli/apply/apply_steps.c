@@ -390,6 +390,11 @@ static int read_directory(struct apply *a)
         a->record.checkout = checkout_read(&a->memory, a->options.directory, &a->site.files);
     }
     apply_warn(a, strbuf_bytes(&a->site.warnings));
+    for (struct bytes rest = strbuf_bytes(&a->site.notes); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        text_printf(stderr, "note: %.*s\n", (int)line.len, (const char *)line.data);
+    }
     return r != 0 ? r : check_faults(a, "");
 }
 

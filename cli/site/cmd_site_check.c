@@ -42,6 +42,10 @@ static void print_findings(const struct findings *f, FILE *notes)
     {
         text_printf(stderr, "warning: %s\n", line);
     }
+    json_object_foreach(f->notes, line, value)
+    {
+        text_printf(notes, "note: %s\n", line);
+    }
     json_object_foreach(f->unknown, line, value)
     {
         _cleanup_free_ char *services = names_brief(value);
@@ -59,8 +63,9 @@ static int finish(struct cli *cli, const struct findings *f, bool is_strict, con
         print_findings(f, stdout);
     }
     (void)cmd_say(cli,
-        json_pack("{s:o, s:o, s:O, s:I}", "mistakes", names_of(f->mistakes), "warnings",
-            names_of(f->warnings), "unknown", f->unknown, "files", (json_int_t)f->n_files),
+        json_pack("{s:o, s:o, s:O, s:I, s:o*}", "mistakes", names_of(f->mistakes), "warnings",
+            names_of(f->warnings), "unknown", f->unknown, "files", (json_int_t)f->n_files, "notes",
+            json_object_size(f->notes) > 0 ? names_of(f->notes) : NULL),
         "%zu file%s %s, with %zu mistake%s and %zu warning%s.\n", f->n_files,
         f->n_files == 1 ? "" : "s", done, n_mistakes, n_mistakes == 1 ? "" : "s", n_warnings,
         n_warnings == 1 ? "" : "s");

@@ -57,6 +57,7 @@ static void forget_meaning(struct site *s)
     strbuf_deinit(&s->marks);
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
+    strbuf_deinit(&s->notes);
     *s = (struct site){.files = s->files, .secrets = s->secrets, .strays = s->strays};
 }
 

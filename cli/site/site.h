@@ -103,6 +103,7 @@ struct site {
     struct packed rest; /* with large_files: the files outside the bundles */
     struct site_group *groups;
     size_t n_groups;
+    struct strbuf notes;  /* of site_lint: advice that fails no --strict */
     struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
     struct strbuf faults, warnings; /* lines about services and templates */
 };

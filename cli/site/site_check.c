@@ -10,11 +10,13 @@
 #include "offline.h"
 #include "progress.h"
 #include "scope.h"
+#include "site_jobs.h"
 
 void findings_deinit(struct findings *f)
 {
     json_decref(f->mistakes);
     json_decref(f->warnings);
+    json_decref(f->notes);
     json_decref(f->unknown);
 }
 
@@ -46,7 +48,8 @@ static struct findings read_site(
     struct offline *o, const struct site_input *input, bool has_any_host)
 {
     _cleanup_err_ struct err e = {0};
-    struct findings f = {.mistakes = json_object(), .warnings = json_object()};
+    struct findings f = {
+        .mistakes = json_object(), .warnings = json_object(), .notes = json_object()};
 
     if (offline_read(o, input, has_any_host, &e) < 0) {
         findings_add(f.mistakes, bytes_str(e.text));
@@ -54,10 +57,22 @@ static struct findings read_site(
     f.unknown = json_incref(o->unknown);
     findings_add(f.mistakes, strbuf_bytes(&o->site.faults));
     findings_add(f.warnings, strbuf_bytes(&o->site.warnings));
+    findings_add(f.notes, strbuf_bytes(&o->site.notes));
     return f;
 }
 
 /* ---- check ---- */
+
+static void check_jobs(
+    struct offline *o, const struct service *s, const struct rendered *r, struct findings *f)
+{
+    _cleanup_strbuf_ struct strbuf mistakes = {0};
+
+    if (!site_jobs_find_mistakes(r, &mistakes)) {
+        offline_note(o, s, "whether systemd accepts the calendar of each job");
+    }
+    findings_add(f->mistakes, strbuf_bytes(&mistakes));
+}
 
 /* Returns whether the service renders. A failure without a proof is no mistake. */
 static bool try_service(
@@ -70,6 +85,7 @@ static bool try_service(
 
     if (rc == 0) {
         add_render_warnings(o, &r, is_guess, f);
+        check_jobs(o, s, &r, f);
     }
     if (rc < 0 && is_guess) {
         _cleanup_free_ char *line = xasprintf("whether this fails there too: %s", e.text);
@@ -232,7 +248,7 @@ static struct findings check_clusters(struct site_input input, const struct str_
     _cleanup_err_ struct err e = {0};
     json_auto_t *mistakes = json_object(), *warnings = json_object();
     const int r = input.secrets != NULL ? site_secrets_read(&secrets, input.secrets, &e) : 0;
-    struct findings all = {.unknown = json_object()};
+    struct findings all = {.notes = json_object(), .unknown = json_object()};
 
     for (size_t i = 0; i < clusters->n && r == 0; i++) {
         _cleanup_(findings_deinit) struct findings f = {0};
@@ -242,6 +258,7 @@ static struct findings check_clusters(struct site_input input, const struct str_
         collect_lines(mistakes, f.mistakes, input.cluster);
         collect_lines(warnings, f.warnings, input.cluster);
         (void)json_object_update(all.unknown, f.unknown);
+        (void)json_object_update(all.notes, f.notes);
         all.n_files += f.n_files;
     }
     all.mistakes = name_clusters(mistakes, clusters->n);

@@ -17,6 +17,7 @@ struct site_input {
 /* All owned. Objects, for the order of their lines without repetitions. */
 struct findings {
     json_t *mistakes, *warnings;
+    json_t *notes;   /* or NULL */
     json_t *unknown; /* {what only a cluster knows: [SERVICE, …]} */
     size_t n_files;
 };

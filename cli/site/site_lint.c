@@ -12,6 +12,7 @@
 #include "services_config.h"
 #include "shape.h"
 #include "site.h"
+#include "site_jobs.h"
 #include "survey.h"
 #include "table.h"
 #include "values_txn.h"
@@ -582,6 +583,7 @@ void site_lint(struct site *s)
     lint_values(&l);
     lint_references(&l);
     finish(&l, &s->warnings);
+    site_jobs_lint(s);
     site_find_typos(s, &s->warnings);
 }
 

@@ -1,6 +1,8 @@
 /* Finds what an older agent does not know in the part of a site that reaches its host.
  * It fails with a new function or option, and keeps its files. But release 0.2.0 would print a
  * value with !template as it is, and pass {{.dest}} to a reload with its braces. */
+#include "cron.h"
+#include "service_job.h"
 #include "services_config.h"
 #include "shape.h"
 #include "site.h"
@@ -157,6 +159,34 @@ static void note_options(struct site_news *news, const struct service *s, const 
     }
 }
 
+static bool is_schedule_key(const struct site_group *g, struct bytes setting)
+{
+    for (size_t i = 0; i < g->config->n; i++) {
+        const struct service *s = g->config->services[i];
+
+        for (size_t k = 0; k < s->n_files; k++) {
+            if (s->files[k].job != NULL && bytes_is(setting, s->files[k].job->on)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void note_cron_values(struct site_news *news, const struct site *s,
+    const struct site_group *g, const char *host, const json_t *groups)
+{
+    for (size_t i = 0; i < s->values.n && news->text == NULL; i++) {
+        const struct tree_entry *e = &s->values.entries[i];
+
+        if (cron_is_schedule(e->value) && is_in_layers(e->key, host, groups) &&
+            is_schedule_key(g, layered_key_parse(e->key).setting)) {
+            news->text = xasprintf("a schedule of cron (%s:%u)", e->source, e->line);
+            news->release = "0.5.0";
+        }
+    }
+}
+
 struct site_news site_find_news(
     const struct site *s, const char *host, const char *release, const json_t *groups)
 {
@@ -167,6 +197,9 @@ struct site_news site_find_news(
 
         for (size_t i = 0; g != NULL && i < g->config->n; i++) {
             note_options(&news, g->config->services[i], release);
+        }
+        if (g != NULL && strverscmp(release, "0.5.0") < 0) {
+            note_cron_values(&news, s, g, host, groups);
         }
         if (g == NULL || strverscmp(release, "0.4.0") >= 0) {
             continue;

@@ -1,0 +1,172 @@
+/* Advice on jobs that run, but probably not as their author thinks. A text that may be meant as it
+ * is gets only a note: `find -name *.log` works without a shell. */
+#include "site_jobs.h"
+
+#include <ctype.h>
+
+#include "argv.h"
+#include "function.h"
+#include "service_job.h"
+#include "services_config.h"
+
+/* All borrowed. */
+struct site_job {
+    const struct service *service;
+    const struct service_file *timer;
+    const struct service_job *job;
+};
+
+struct site_jobs {
+    struct site_job *all;
+    size_t n;
+};
+
+static void site_jobs_deinit(struct site_jobs *jobs)
+{
+    free(jobs->all);
+}
+
+static void add_jobs(struct site_jobs *jobs, const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (service_job_is_timer(&s->files[i])) {
+            LIST_ADD(jobs->all, jobs->n) = (struct site_job){s, &s->files[i], s->files[i].job};
+        }
+    }
+}
+
+static struct site_jobs list_jobs(const struct site *s)
+{
+    struct site_jobs jobs = {0};
+
+    for (size_t g = 0; g < s->n_groups; g++) {
+        for (size_t i = 0; i < s->groups[g].config->n; i++) {
+            add_jobs(&jobs, s->groups[g].config->services[i]);
+        }
+    }
+    return jobs;
+}
+
+/* ---- text that stays text ---- */
+
+/* `docker ps --format '{{json .}}'` has a template of its own, which reads a field or a variable.
+ */
+static bool calls_function(const char *action)
+{
+    const char *name = action + strspn(action, "{- \t"), *end = name;
+
+    while (isalnum((unsigned char)*end)) {
+        end++;
+    }
+    if (function_find_confd(bytes_make(name, (size_t)(end - name))) == NULL) {
+        return false;
+    }
+    end += strcspn(end, ".$\"`}");
+    return *end != '.' && *end != '$';
+}
+
+static bool has_template(const char *run)
+{
+    for (const char *at = strstr(run, "{{"); at != NULL; at = strstr(at + 2, "{{")) {
+        if (calls_function(at)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_usual_name(const char *user)
+{
+    for (const char *c = user; *c != '\0'; c++) {
+        if (*c <= ' ' || *c > '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void lint_job(struct site *s, const struct service_file *f)
+{
+    const struct service_job *job = f->job;
+    _cleanup_free_ char *place = xasprintf("%s:%d", f->src, job->run_line);
+    const char *pattern = job->has_shell ? NULL : argv_find_pattern(job->run);
+
+    if (has_template(job->run)) {
+        strbuf_printf(&s->warnings,
+            "%s: run is no template, so the command gets {{…}} with its braces; render the value "
+            "into a file that the command reads\n",
+            place);
+    } else if (strstr(job->run, SERVICE_HOST_NAME) != NULL) {
+        strbuf_printf(
+            &s->notes, "%s: run is no template, so " SERVICE_HOST_NAME " stays text\n", place);
+    }
+    if (pattern != NULL) {
+        strbuf_printf(&s->notes,
+            "%s: the command gets %c as plain text. To expand it, add shell = yes to [%s]; to keep "
+            "it, put quotes around it\n",
+            place, *pattern, f->name);
+    }
+    if (strstr(job->run, "\\%") != NULL) {
+        strbuf_printf(&s->notes,
+            "%s: only a crontab needs \\%%, and between quotes the backslash stays; write %%\n",
+            place);
+    }
+    if (job->user != NULL && !is_usual_name(job->user)) {
+        strbuf_printf(&s->notes,
+            "%s:%d: the user has a blank or a character outside of ASCII; check its spelling\n",
+            f->src, f->line);
+    }
+}
+
+void site_jobs_lint(struct site *s)
+{
+    _cleanup_(site_jobs_deinit) struct site_jobs jobs = list_jobs(s);
+
+    for (size_t i = 0; i < jobs.n; i++) {
+        lint_job(s, jobs.all[i].timer);
+    }
+}
+
+/* ---- renames ---- */
+
+static bool has_name(const struct site_jobs *jobs, const char *name)
+{
+    for (size_t i = 0; i < jobs->n; i++) {
+        if (strcmp(jobs->all[i].job->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool are_alike(const struct site_job *a, const struct site_job *b)
+{
+    if (argv_equal(a->job->argv, b->job->argv) || strcmp(a->timer->unit, b->timer->unit) == 0) {
+        return true;
+    }
+    return strcmp(a->service->name, b->service->name) == 0 && strcmp(a->job->on, b->job->on) == 0;
+}
+
+void site_jobs_find_renamed(const struct site *last, const struct site *s, struct strbuf *ret)
+{
+    _cleanup_(site_jobs_deinit) struct site_jobs before = list_jobs(last), after = list_jobs(s);
+
+    for (size_t i = 0; i < before.n; i++) {
+        const char *old_name = before.all[i].job->name;
+
+        if (has_name(&after, old_name)) {
+            continue;
+        }
+        for (size_t k = 0; k < after.n; k++) {
+            const char *name = after.all[k].job->name;
+
+            if (are_alike(&before.all[i], &after.all[k]) && !has_name(&before, name)) {
+                strbuf_printf(ret,
+                    "the job %s replaces %s, but has its own lock, so it can overlap the last run "
+                    "of %s. To prevent that, remove the old job first, and wait until decree locks "
+                    "no longer lists it\n",
+                    name, old_name, old_name);
+            }
+        }
+    }
+}
