@@ -58,6 +58,8 @@ static struct why_request read_why(struct arena *a, const json_t *json)
         .service = field_text(a, json, "service"),
         .is_of_plan = field_flag(json, "of_plan"),
         .apply = field_count(json, "apply"),
+        .run = {field_text(a, json, "job"), field_count(json, "started_ms"),
+            field_count(json, "took_ms")},
         .seal_key = field_bytes(a, json, "seal_key")};
 }
 
@@ -113,10 +115,14 @@ static void write_running(const struct running_apply *running, json_t *json)
 
 static void write_why(const struct why_request *why, json_t *json)
 {
-    (void)json_object_set_new(json, "why",
-        json_pack("{s:o, s:o, s:b, s:I, s:o}", "hosts", set_json(why->hosts), "service",
-            text_json(why->service), "of_plan", why->is_of_plan, "apply", (json_int_t)why->apply,
-            "seal_key", bytes_json(why->seal_key)));
+    json_t *fields = json_pack("{s:o, s:o, s:b, s:I, s:o}", "hosts", set_json(why->hosts),
+        "service", text_json(why->service), "of_plan", why->is_of_plan, "apply",
+        (json_int_t)why->apply, "seal_key", bytes_json(why->seal_key));
+
+    field_set_text(fields, "job", why->run.job);
+    field_set_count(fields, "started_ms", why->run.started_ms);
+    field_set_count(fields, "took_ms", why->run.took_ms);
+    (void)json_object_set_new(json, "why", fields);
 }
 
 char *plan_question_format(const struct plan_question *q)

@@ -13,6 +13,10 @@ struct why_request {
     bool is_of_plan;
     int64_t apply; /* the number of its plan; 0: the question is about no apply */
     struct bytes seal_key;
+    struct why_run {
+        const char *job;             /* empty or NULL: the question is about the service */
+        int64_t started_ms, took_ms; /* as in its record */
+    } run;
 };
 
 /* Release 0.2.0 calls its canaries through PLAN_OPEN. The call itself lies in a guarded key. */

@@ -93,27 +93,23 @@ static char *time_option(const char *name, uint64_t time_ms)
     return xasprintf("--%s=@%" PRIu64 ".%03u", name, time_ms / 1000, (unsigned)(time_ms % 1000));
 }
 
-void unit_journal_start(struct unit_journal *j, const struct service *s, struct journal_span span)
+static void start(struct unit_journal *j, const char *unit, const struct str_list *patterns,
+    struct journal_span span)
 {
     static const char *const options[] = {
         "--reverse", "--lines=20", "--quiet", "--no-pager", "--no-hostname", "--utc"};
     char **argv = NULL;
     size_t n = 0;
 
-    decree_assert(j->running == NULL && unit_of(s) != NULL);
+    decree_assert(j->running == NULL && unit != NULL);
     LIST_ADD(argv, n) = service_command_helper("decreed-agent");
     LIST_ADD(argv, n) = xstrdup(UNIT_JOB_REPORT);
-    LIST_ADD(argv, n) = xstrdup(unit_of(s));
+    LIST_ADD(argv, n) = xstrdup(unit);
     for (size_t i = 0; i < ARRAY_SIZE(options); i++) {
         LIST_ADD(argv, n) = xstrdup(options[i]);
     }
-    for (size_t i = 0; i < s->n_files; i++) {
-        _cleanup_free_ char *pattern =
-            s->files[i].unit != NULL ? unit_name_with(s->files[i].unit, "*") : NULL;
-
-        if (pattern != NULL) {
-            LIST_ADD(argv, n) = xasprintf("--unit=%s", pattern);
-        }
+    for (size_t i = 0; i < patterns->n; i++) {
+        LIST_ADD(argv, n) = xasprintf("--unit=%s", patterns->items[i]);
     }
     if (span.since_ms != 0) {
         LIST_ADD(argv, n) = time_option("since", span.since_ms);
@@ -126,6 +122,23 @@ void unit_journal_start(struct unit_journal *j, const struct service *s, struct 
         &(struct hook_spec){.argv = (const char *const *)argv, .timeout_ms = TIMEOUT_MS}, on_helper,
         j);
     argv_free(argv);
+}
+
+void unit_journal_start(struct unit_journal *j, const struct service *s, struct journal_span span)
+{
+    _cleanup_str_list_ struct str_list patterns = {0};
+
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].unit != NULL) {
+            LIST_ADD(patterns.items, patterns.n) = unit_name_with(s->files[i].unit, "*");
+        }
+    }
+    start(j, unit_of(s), &patterns, span);
+}
+
+void unit_journal_start_unit(struct unit_journal *j, const char *unit, struct journal_span span)
+{
+    start(j, unit, &(struct str_list){0}, span);
 }
 
 bool unit_journal_is_running(const struct unit_journal *j)

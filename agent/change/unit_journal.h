@@ -28,6 +28,8 @@ bool unit_journal_explains(const struct service *s, enum service_state state);
 bool unit_journal_is_shared(const struct service *a, const struct service *b);
 /* Only for a service with a unit. `done` follows within seconds, and never inside this call. */
 void unit_journal_start(struct unit_journal *j, const struct service *s, struct journal_span span);
+/* The same for a single unit. */
+void unit_journal_start_unit(struct unit_journal *j, const char *unit, struct journal_span span);
 bool unit_journal_is_running(const struct unit_journal *j);
 /* No `done` follows. */
 void unit_journal_cancel(struct unit_journal *j);

@@ -8,9 +8,11 @@
  * masked at once, and kept in memory. */
 #include "why.h"
 
+#include "job_unit.h"
 #include "log.h"
 #include "plan_answer.h"
 #include "seal.h"
+#include "service_job.h"
 #include "why_keys.h"
 
 enum { OUTPUTS_MAX = 16, QUESTIONS_MAX = 8 }; /* the oldest gives way */
@@ -278,6 +280,47 @@ static void on_journal(struct unit_journal *journal, struct bytes lines)
     answer(q, NULL);
 }
 
+static bool is_about_run(const struct question *q)
+{
+    return q->request.run.job[0] != '\0';
+}
+
+/* NULL if no service has the job. */
+static const struct service_entry *entry_of_job(const struct question *q)
+{
+    service_set_for_each (e, q->owner->set) {
+        const struct service *s = e->feed->s;
+
+        for (size_t i = 0; i < s->n_files; i++) {
+            if (s->files[i].job != NULL && strcmp(s->files[i].job->name, q->request.run.job) == 0) {
+                return e;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* The mask knows only the secrets of the current files. */
+static void add_journal_of_run(struct question *q)
+{
+    const struct why_run *run = &q->request.run;
+    const struct service_entry *e = entry_of_job(q);
+    _cleanup_free_ char *unit = job_unit_name(run->job, SERVICE_JOB_SERVICE);
+    struct journal_span span = {.since_ms = (uint64_t)run->started_ms};
+
+    if (e == NULL || e->feed->is_held || runner_journal_span(e->runner).since_ms > span.since_ms) {
+        answer(q,
+            "its service has changed since, so secrets cannot be masked; run journalctl on the "
+            "host");
+        return;
+    }
+    if (run->took_ms != 0) {
+        span.until_ms = span.since_ms + (uint64_t)run->took_ms;
+    }
+    q->journal = (struct unit_journal){q->owner->set->runners.command.loop, .done = on_journal};
+    unit_journal_start_unit(&q->journal, unit, span);
+}
+
 static void add_journal(struct question *q)
 {
     const struct service_entry *e = asked_entry(q);
@@ -304,6 +347,8 @@ static void on_proof(void *data, const struct v3_reply *reply)
     } else if (s->group == NULL && ++q->n_proven < s->n_scopes &&
         why_scope_needs_proof(s->scopes[q->n_proven], q->n_proven)) {
         read_proof(q);
+    } else if (is_about_run(q)) {
+        add_journal_of_run(q);
     } else {
         add_journal(q);
     }
@@ -323,6 +368,19 @@ static void read_proof(struct question *q)
         on_proof, q);
 }
 
+static void find_job(struct question *q)
+{
+    const struct service_entry *e = entry_of_job(q);
+
+    if (e == NULL) {
+        answer(q, "the host has no section for this job, so its output is only on the host");
+        return;
+    }
+    service_replace(&q->output.service, e->feed->s);
+    strbuf_clear(&q->output.text);
+    read_proof(q);
+}
+
 static void on_marks(struct marks_waiter *waiter)
 {
     struct question *q = container_of(waiter, struct question, marks_waiter);
@@ -330,6 +388,8 @@ static void on_marks(struct marks_waiter *waiter)
     find_output(q);
     if (waiter->has_failed) {
         answer(q, "the agent cannot read which keys are secret; ask again");
+    } else if (is_about_run(q)) {
+        find_job(q);
     } else if (q->output.text.len == 0 && !has_journal(q)) {
         answer(q, "the host has no output of a failed command of this service");
     } else {
@@ -352,6 +412,8 @@ void why_ask(struct why *w, int64_t revision, const struct why_request *request)
     q->request = (struct why_request){.service = text_keep(&q->memory, request->service),
         .is_of_plan = request->is_of_plan,
         .apply = request->apply,
+        .run = {text_keep(&q->memory, request->run.job), request->run.started_ms,
+            request->run.took_ms},
         .seal_key = arena_copy(&q->memory, request->seal_key)};
     q->sender = (struct answer_sender){.lease = w->lease, .done = on_answered};
     marks_refresh(w->set->runners.marks, &q->marks_waiter, on_marks);

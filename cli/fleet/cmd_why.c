@@ -8,6 +8,7 @@
 #include "site_words.h"
 #include "table.h"
 #include "why_ask.h"
+#include "why_jobs.h"
 #include "why_keys.h"
 
 enum { ASKED_MAX = 50 /* each answer is a write of up to 64 KiB */ };
@@ -128,7 +129,7 @@ static int ask_all(const struct inquiry *x, struct rpc *rpc, struct err *reterr)
          it = json_object_iter_next(all, it)) {
         const json_t *question = json_object_iter_value(it);
         const struct why_question q = {v3_text(question, "service"), x->is_of_plan, x->apply,
-            json_object_get(question, "proofs"), json_object_get(question, "rows")};
+            json_object_get(question, "proofs"), .rows = json_object_get(question, "rows")};
         bool is_of_site = json_object_size(q.proofs) > 0 &&
             strstr(json_object_iter_key(json_object_iter(q.proofs)), SITE_KEYS) != NULL;
         _cleanup_err_ struct err e = {0};
@@ -255,7 +256,7 @@ static int run_why(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
-    json_auto_t *rows = json_array(), *questions = json_object();
+    json_auto_t *rows = json_array(), *questions = json_object(), *jobs = NULL;
     struct inquiry x = {args_has(args, FLAG_OF_PLAN), 0, rows, questions, 0};
     const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
     int r = x.is_of_plan && args->n_words < 2
@@ -264,6 +265,11 @@ static int run_why(struct cli *cli, const struct args *args)
 
     for (size_t i = 0; i < fleet.n; i++) {
         add_host(&x, fleet.hosts[i], args);
+    }
+    rpc_catch_interrupts(cli->rpc); /* an open question would keep plans waiting */
+    if (r == 0 && !x.is_of_plan && fleet.has_majority) {
+        jobs = why_jobs(cli, &fleet, args);
+        (void)json_array_extend(rows, jobs);
     }
     if (r == 0 && pattern != NULL && fleet.n == 0) {
         r = err_set(&e, CMD_SAID_NO, "there is no host \"%s\"; see decree hosts", pattern);
@@ -274,7 +280,6 @@ static int run_why(struct cli *cli, const struct args *args)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    rpc_catch_interrupts(cli->rpc); /* an open question would keep plans waiting */
     r = ask_all(&x, cli->rpc, &e);
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(rows);
@@ -297,6 +302,7 @@ const struct command cmd_why = {
     .details = "Without HOST it shows all failed services. HOST may be a pattern, as in 'web*'.\n"
                "If the last apply or restart has failed, its failed hosts follow. A service with\n"
                "a systemd: job also shows the state and the last journal lines of its unit.\n"
+               "A failed job shows the journal of its run; SERVICE may name such a job.\n"
                "The output of a service from the store needs the role root or _deploy. That of a\n"
                "local service needs permission to read and write its keys. Secrets are masked.\n",
     .flags = {FLAG(OF_PLAN)},

@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_WHY_ASK_H
 #define DECREE_CLI_WHY_ASK_H
 
+#include "plan_question.h"
 #include "rpc.h"
 
 struct why_question {
@@ -10,6 +11,7 @@ struct why_question {
     int64_t apply;  /* as in struct why_request */
     json_t *proofs; /* an object with these keys */
     json_t *rows;   /* by host. An answer adds "output" (escaped lines) or "note" to its row */
+    struct why_run run;
 };
 
 /* Outcomes as rpc_call, or CMD_SAID_NO while a plan stays open. */
