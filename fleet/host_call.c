@@ -90,7 +90,8 @@ char *host_call_format(const struct host_call *call)
 
 static struct call_gaps read_gaps(struct arena *a, const json_t *json)
 {
-    struct call_gaps g = {field_texts(a, json, "unproven"), field_texts(a, json, "why_unproven")};
+    struct call_gaps g = {field_texts(a, json, "unproven"), field_texts(a, json, "why_unproven"),
+        field_texts(a, json, "closed_gaps")};
     const size_t n = MIN(g.services.n, g.reasons.n);
 
     g.services.n = g.reasons.n = MIN(n, (size_t)CALL_GAPS_MAX);
@@ -125,6 +126,7 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_count(json, "revision", answer->revision);
     field_set_texts(json, "unproven", answer->unproven.services);
     field_set_texts(json, "why_unproven", answer->unproven.reasons);
+    field_set_texts(json, "closed_gaps", answer->unproven.closed);
     if (answer->result > CALL_PASSED) {
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
         field_set_texts(json, "recovered", answer->recovered);

@@ -67,9 +67,10 @@ extern const char *const call_result_names[CALL_RESULTS];
 
 enum { CALL_GAPS_MAX = 20 };
 
-/* Files that have passed, but may not be in effect. The lists have the same length. */
+/* Files that have passed, but may not be in effect. */
 struct call_gaps {
-    struct texts services, reasons;
+    struct texts services, reasons; /* of the same length */
+    struct texts closed; /* reasons that no longer count on any host: a job needs a single run */
 };
 
 struct call_answer {

@@ -149,6 +149,7 @@ void reloads_choose(
     n_own = add_own(r, c, judge, false);
     if (service_owns_units(judge)) {
         n_own += count_units(c, judge);
+        r->has_other_files = count_units(c, judge) < c->n_changed;
         r->restarts_units = judge->reload.argv == NULL && has_other_change(c, judge);
     }
     if (n_own == 0 || n_own < c->n_changed) {

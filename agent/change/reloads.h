@@ -21,9 +21,10 @@ struct reloads {
     size_t n, next;
     uint64_t took_ms;
     bool is_back;
-    bool restarts_units; /* another file has changed, and the service has no reload for it */
-    bool found_stopped;  /* by the last command of the service */
-    bool is_live;        /* as in struct cycle_action */
+    bool has_other_files; /* the service owns units, and a file that is no unit has changed */
+    bool restarts_units;  /* another file has changed, and the service has no reload for it */
+    bool found_stopped;   /* by the last command of the service */
+    bool is_live;         /* as in struct cycle_action */
 };
 
 /* judge: the definition whose commands count. It is c->s, or the former definition for a rollback.

@@ -117,6 +117,7 @@ static void on_monitored_units(struct service_command *c)
     const bool is_wanted = !r->cycle.monitor.run.is_void && r->cycle.state != CYCLE_STOPPED;
     const bool has_verify = s != NULL && s->verify.argv != NULL;
 
+    runner_close_gaps(r, c->remarks);
     if (c->ok && is_wanted && has_verify) {
         start_verify(r, c, s, s->verify.timeout_ms, on_monitored_verify);
     } else {

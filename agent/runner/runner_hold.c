@@ -1,5 +1,6 @@
 /* The runner's side of a hold. The cycle puts its status and its kept values aside, so after a
  * rollback the service is where it was, and after a commit only the kept values move on. */
+#include "clock.h"
 #include "drain.h"
 #include "kept_values.h"
 #include "runner_impl.h"
@@ -48,6 +49,9 @@ void runner_set_terms(struct runner *r, const struct runner_terms *terms)
             &r->cycle, kept != NULL ? service_adopt_inputs(terms->s, kept) : NULL, true);
     }
     inputs_replace(&r->terms.values, inputs_ref(terms->values));
+    if (terms->is_new_version) {
+        r->units.version_began_ms = clock_wall_ms();
+    }
     r->terms = *terms;
     service_replace(&r->s, terms->s);
     cycle_resume(&r->cycle);

@@ -50,6 +50,7 @@ struct inputs *runner_moved_values(const struct runner *r);
 struct reload_evidence {
     bool is_proven;       /* new workers have taken over */
     struct str_list gaps; /* sentences about files which may not be in effect, with the remedy */
+    struct str_list closed_gaps; /* a later run of a job has disproved these sentences */
 };
 
 const struct reload_evidence *runner_evidence(const struct runner *r);

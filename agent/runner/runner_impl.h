@@ -45,6 +45,8 @@ struct runner_units {
     bool has_tasks;                    /* changed files of systemd wait for unit_helper.h */
     struct str_list owned;             /* the service units of the last render */
     bool has_changed;                  /* NOTE_CHANGED has units */
+    bool has_jobs;                     /* NOTE_JOBS has units */
+    uint64_t version_began_ms;         /* since 1970 */
     struct str_list interrupted;       /* as in NOTE_INTERRUPTED */
     struct command note, apply, judge; /* of the running reloads */
     struct str_list named;             /* by them */
@@ -207,6 +209,8 @@ bool runner_needs_unit_judge(const struct runner *r);
 void runner_stop_units(struct runner *r);
 /* Whether the monitor also tests that the changed daemons still run. */
 bool runner_monitors_units(const struct runner *r);
+/* lines: the output of UNITS_RUNNING, which it cuts up; or NULL. */
+void runner_close_gaps(struct runner *r, char *lines);
 void runner_deinit_units(struct runner *r);
 
 #endif

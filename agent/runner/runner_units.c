@@ -1,5 +1,7 @@
 /* The runner's part for units of systemd. The swap has left tasks on disk (unit_swap.h). They come
  * before the service's own reloads, and the judgement of the units comes last. */
+#include <inttypes.h>
+
 #include "runner_impl.h"
 #include "unit_helper.h"
 #include "unit_plan.h"
@@ -11,6 +13,7 @@ void runner_find_unit_tasks(struct runner *r)
 
     u->has_tasks = unit_tasks_exist(fd, r->s->name);
     u->has_changed = unit_note_exists(fd, NOTE_CHANGED, r->s->name);
+    u->has_jobs = unit_note_exists(fd, NOTE_JOBS, r->s->name);
     str_list_deinit(&u->interrupted);
     u->interrupted = unit_note_load(fd, NOTE_INTERRUPTED, r->s->name);
     for (size_t i = 0; i < u->interrupted.n; i++) {
@@ -27,7 +30,17 @@ bool runner_has_unit_tasks(const struct runner *r)
 
 bool runner_monitors_units(const struct runner *r)
 {
-    return r->units.has_changed && runner_has_terms(r) && !r->s->is_off;
+    if (!runner_has_terms(r) || r->s->is_off) {
+        return false;
+    }
+    return r->units.has_changed || r->units.has_jobs;
+}
+
+void runner_close_gaps(struct runner *r, char *lines)
+{
+    while (lines != NULL && lines[0] != '\0') {
+        str_list_put(&r->evidence.closed_gaps, strsep(&lines, "\n"));
+    }
 }
 
 void runner_deinit_units(struct runner *r)
@@ -118,6 +131,14 @@ static struct str_list list_named(const struct runner *r)
     return words;
 }
 
+static void add_words_of_version(const struct runner *r, struct str_list *words)
+{
+    LIST_ADD(words->items, words->n) = xasprintf(UNITS_BEGAN "%" PRIu64, r->units.version_began_ms);
+    if (r->reloads.has_other_files) {
+        str_list_put(words, UNITS_OTHER_FILES);
+    }
+}
+
 static void prepend(struct reloads *all, struct reload step)
 {
     LIST_ADD(all->list, all->n) = step;
@@ -143,6 +164,9 @@ void runner_add_unit_steps(struct runner *r)
     if (u->named.n > 0 && unit_plan_is_possible()) {
         prepend(all, (struct reload){&u->note, .may_fail = true});
     }
+    if (r->terms.is_new_version && !all->is_back) {
+        add_words_of_version(r, &u->named);
+    }
     if (u->has_tasks || all->restarts_units) {
         prepend(all, (struct reload){.command = &u->apply});
     }
@@ -161,5 +185,6 @@ bool runner_needs_unit_judge(const struct runner *r)
     if (r->reloads.is_back) {
         return u->has_changed;
     }
-    return r->terms.is_new_version && r->s->reload.units.restarts; /* for its remarks */
+    /* For its remarks, and for the jobs. */
+    return r->terms.is_new_version && (r->s->reload.units.restarts || service_owns_units(r->s));
 }

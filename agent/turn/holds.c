@@ -264,7 +264,11 @@ void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *r
             continue;
         }
         const struct str_list *gaps = &runner_evidence(x->entry->runner)->gaps;
+        const struct str_list *closed = &runner_evidence(x->entry->runner)->closed_gaps;
 
+        for (size_t i = 0; i < closed->n && ret->closed.n < CALL_GAPS_MAX; i++) {
+            texts_add(a, &ret->closed, closed->items[i]);
+        }
         for (size_t i = 0; i < gaps->n && ret->reasons.n < CALL_GAPS_MAX; i++) {
             texts_add(a, &ret->services, x->name);
             texts_add(a, &ret->reasons, gaps->items[i]);

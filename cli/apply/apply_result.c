@@ -16,13 +16,15 @@ struct apply_result apply_result_make(bool is_json)
         .untested = json_array(),
         .unproven = json_array(),
         .gaps = json_object(),
+        .closed_gaps = json_object(),
         .warnings = json_array()};
 }
 
 void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
-        r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps};
+        r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps,
+        r->closed_gaps};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -93,6 +95,11 @@ void apply_result_note_gaps(struct apply_result *r, const char *host, const stru
 
         (void)object_below(object_below(object_below(r->gaps, gaps->services.items[i]), why), host);
     }
+    for (size_t i = 0; i < gaps->closed.n; i++) {
+        _cleanup_free_ char *why = text_escaped(bytes_str(gaps->closed.items[i]));
+
+        (void)object_below(r->closed_gaps, why);
+    }
 }
 
 static json_t *names_of(json_t *object)
@@ -114,7 +121,9 @@ void apply_result_name_gaps(struct apply_result *r)
     {
         json_object_foreach(reasons, why, hosts)
         {
-            add_untested(r, r->unproven, names_of(hosts), json_pack("[s]", service), why);
+            if (json_object_get(r->closed_gaps, why) == NULL) {
+                add_untested(r, r->unproven, names_of(hosts), json_pack("[s]", service), why);
+            }
         }
     }
 }

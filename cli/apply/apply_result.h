@@ -21,6 +21,7 @@ struct apply_result {
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unproven; /* an array like `untested` */
     json_t *gaps;     /* until then: by service and reason, an object with the names of the hosts */
+    json_t *closed_gaps;                     /* an object with reasons */
     json_t *plan, *arrival, *revert, *waves; /* or NULL */
 };
 
