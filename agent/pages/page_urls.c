@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <string.h>
 
 #include "argv.h"
 #include "health_url.h"

@@ -5,6 +5,8 @@
 #ifndef DECREE_AGENT_PAGES_H
 #define DECREE_AGENT_PAGES_H
 
+#include <stdbool.h>
+
 #include "alloc.h"
 
 /* The texts are owned. */
