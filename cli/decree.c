@@ -14,6 +14,7 @@
 #include "help.h"
 #include "log.h"
 #include "login.h"
+#include "login_reach.h"
 #include "this_host.h"
 
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
@@ -78,11 +79,39 @@ static const char *expected_cluster(
     return args_has(args, FLAG_RENDERED) ? NULL : cli->cluster;
 }
 
+static bool is_about_one_member(const struct command *command)
+{
+    static const struct command *const local[] = {
+        &cmd_backup_save, &cmd_backup_restore, &cmd_snapshot_save, &cmd_defrag, &cmd_log_level};
+
+    for (size_t i = 0; i < ARRAY_SIZE(local); i++) {
+        if (command == local[i]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* On a member's host, the other members follow its socket, as for its agent. The caller's. */
+static char *all_endpoints(const struct cli *cli, const struct command *command)
+{
+    _cleanup_free_ char *others = NULL;
+
+    if (cli->standing == CLI_OF_MEMBER && !is_about_one_member(command)) {
+        others = credentials_load_members(this_host_setting(cli->host, HOST_STATE_DIR));
+    }
+    if (others == NULL || !login_reach_is_all_tls(others)) {
+        return xstrdup(cli->endpoints);
+    }
+    return xasprintf("%s,%s", cli->endpoints, others);
+}
+
 /* Prepares the context of the command. cli->rpc is the caller's to free. */
 static int cli_prepare(
     struct cli *cli, const struct command *command, const struct args *args, struct err *reterr)
 {
     const char *endpoints = read_setting(args, FLAG_ENDPOINTS, "DECREE_ENDPOINTS");
+    _cleanup_free_ char *all = NULL;
     int r;
 
     *cli = (struct cli){.terminal = isatty(STDOUT_FILENO) == 1, .host = this_host_new()};
@@ -97,7 +126,8 @@ static int cli_prepare(
     if (r < 0) {
         return r;
     }
-    return rpc_new(&(struct v3_options){.endpoints = cli->endpoints,
+    all = all_endpoints(cli, command);
+    return rpc_new(&(struct v3_options){.endpoints = all,
                        .timeout_ms = cli->timeout_ms,
                        .debug = args_has(args, FLAG_DEBUG),
                        .tls = cli->tls},

@@ -263,6 +263,11 @@ const char *v3_client_endpoint(const struct v3_client *c)
     return has_own_member(c) ? c->given : v3_client_current_endpoint(c);
 }
 
+size_t v3_client_position(const struct v3_client *c)
+{
+    return c->endpoints.current;
+}
+
 void v3_client_start_at(struct v3_client *c, size_t endpoint)
 {
     decree_assert(endpoint < c->endpoints.n);

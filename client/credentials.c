@@ -52,7 +52,7 @@ struct credentials_renewer {
 
 /* ---- files ---- */
 
-static char *load_members(const char *parent)
+char *credentials_load_members(const char *parent)
 {
     _cleanup_free_ char *text = file_load(parent, CREDENTIALS_MEMBERS);
     const char *line = text != NULL ? strchr(text, '\n') : NULL;
@@ -74,7 +74,7 @@ bool credentials_init(struct credentials *c, const char *parent)
         c->endpoints[strcspn(c->endpoints, "\n")] = '\0';
     }
     c->relays = file_load(c->dir, RELAYS_FILE);
-    c->members = load_members(parent);
+    c->members = credentials_load_members(parent);
     (void)file_read(secret, JOIN_SECRET_BYTES, &c->secret, NULL);
     return access(c->ca, R_OK) == 0;
 }

@@ -21,6 +21,8 @@ struct credentials {
 /* Looks into PARENT/credentials, and sets all paths. Returns whether the host has joined. */
 bool credentials_init(struct credentials *c, const char *parent);
 void credentials_deinit(struct credentials *c);
+/* The members that the daemon with this state directory has learnt, the caller's; or NULL. */
+char *credentials_load_members(const char *parent);
 #define _cleanup_credentials_ _cleanup_(credentials_deinit)
 /* All known ways to the store, the newest first. The caller's; NULL if there is none. */
 char *credentials_endpoints(const struct credentials *c);

@@ -10,6 +10,7 @@ static const struct {
     int code;
 } others[] = {
     {V3_HTTP_OTHER_NAME, V3_EOTHER_NAME},
+    {V3_HTTP_OTHER_CA, V3_EOTHER_CA},
     {"a member is down or runs version", V3_EOLD_MEMBER},
     {"unknown service", DECREE_EUNIMPLEMENTED},
 };

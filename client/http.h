@@ -20,6 +20,7 @@ enum {
 
 #define V3_HTTP_LATE "no answer in time"
 #define V3_HTTP_OTHER_NAME "the server's certificate is not valid for this host name or address"
+#define V3_HTTP_OTHER_CA "the server's certificate is not signed by a known CA"
 #define V3_HTTP_CLOSED "the member has closed the connection"
 
 struct v3_http;

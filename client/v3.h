@@ -111,6 +111,8 @@ const char *v3_client_current_endpoint(const struct v3_client *c);
 const char *v3_client_endpoint(const struct v3_client *c);
 /* Makes the next request begin at this endpoint, counted from 0 in the order of the options. */
 void v3_client_start_at(struct v3_client *c, size_t endpoint);
+/* The position at which the next request begins. */
+size_t v3_client_position(const struct v3_client *c);
 
 /* For a caller with a short deadline: treats the current endpoint as failed. Its requests go on as
  * after a timeout, and its streams end. Their callbacks may run inside this call, so no callback
@@ -137,6 +139,7 @@ enum v3_outcome {
 enum {
     V3_EOLD_MEMBER = -EPROTONOSUPPORT, /* a member is down, or too old for the request */
     V3_EOTHER_NAME = -EKEYREJECTED,    /* the server's certificate lacks the endpoint's name */
+    V3_EOTHER_CA = -ENOKEY, /* the client does not know the CA of that certificate */
 };
 
 /* The DECREE_E or V3_E code of an error, or of the end of a watch; 0 for an unknown text. */

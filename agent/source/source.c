@@ -140,6 +140,11 @@ static void log_contact(const struct source *s, enum sync_contact contact, const
     } else if (contact == SYNC_REFUSED) {
         log_error("the store refuses this host, %s: %s%s%s", files, error,
             s->link.has_joined ? "" : ". ", s->link.has_joined ? "" : s->o->login_advice);
+    } else if (s->link.has_joined && v3_error_code(error) == V3_EOTHER_CA) {
+        log_error(
+            "this host refuses the CA of the store, %s. If the store was restored from before "
+            "its last CA, join again with a new token: %s",
+            files, error);
     } else if (!s->feeds.has_followed && strncmp(endpoint, "unix:", strlen("unix:")) == 0) {
         /* The store on this host starts together with the agent. */
         log_info("waiting for the store on this host, %s until it answers: %s", files, error);

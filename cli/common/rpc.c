@@ -22,6 +22,7 @@ struct rpc {
     bool defers_interrupts;
     struct v3_client *client;
     bool is_foreign;
+    bool has_called;
     struct read_ahead ahead;
 };
 
@@ -127,6 +128,7 @@ struct v3_client *rpc_new_client(struct rpc *c, uint64_t timeout_ms)
     if (new_client(c, c->endpoints, timeout_ms, &client, &e) < 0) {
         decree_fatal("%s", e.text); /* rpc_new has accepted the same options */
     }
+    v3_client_start_at(client, v3_client_position(c->client));
     return client;
 }
 
@@ -259,6 +261,7 @@ static int call_once(struct rpc *c, enum v3_kind kind, const char *path, json_t 
     if (request_consume == NULL) {
         return err_set(reterr, -EINVAL, "names and passwords must be text in UTF-8");
     }
+    c->has_called = true;
     request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
     while (!a.done) {
         if (wait_loop(c, kind == V3_READ && !c->defers_interrupts ? c->signal_fd : -1, -1) != 0 &&
@@ -290,12 +293,32 @@ static unsigned patience_ms(int cause)
     return 0;
 }
 
+/* A member that is cut off or frozen leaves the result of a write unknown, and such a write must not
+ * be repeated. So if a command begins with a write, a read finds a member with a majority first. */
+static int find_member(struct rpc *c, enum v3_kind kind, const char *path, struct err *reterr)
+{
+    const bool is_for_one_member = bytes_starts_with(bytes_str(path), BYTES_LITERAL("/maintenance/"));
+    const bool is_first_write = kind == V3_WRITE && !c->has_called;
+    _cleanup_err_ struct err e = {0};
+    int r;
+
+    if (!is_first_write || is_for_one_member || strchr(c->endpoints, ',') == NULL) {
+        return 0;
+    }
+    r = call_once(c, V3_READ, "/cluster/member/list", json_pack("{s:b}", "linearizable", 1), NULL, &e);
+    return r == V3_OK || r == V3_REFUSED ? 0 : err_copy(reterr, &e);
+}
+
 int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
     json_t **ret, struct err *reterr)
 {
     json_auto_t *request = request_consume;
     json_t *known = ret != NULL ? read_ahead_answer(&c->ahead, path, request) : NULL;
+    const int failure = find_member(c, kind, path, reterr);
 
+    if (failure != 0) {
+        return failure;
+    }
     if (known != NULL) {
         *ret = known;
         return 0;
@@ -347,6 +370,11 @@ const char *rpc_endpoint(const struct rpc *c)
     return v3_client_endpoint(c->client);
 }
 
+const char *rpc_endpoints(const struct rpc *c)
+{
+    return c->endpoints;
+}
+
 void rpc_start_at(struct rpc *c, size_t endpoint)
 {
     v3_client_start_at(c->client, endpoint);
@@ -370,6 +398,11 @@ static void on_status(void *data, const struct v3_reply *reply)
 
 json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms)
 {
+    return rpc_ask_each(c, "/maintenance/status", urls, timeout_ms);
+}
+
+json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64_t timeout_ms)
+{
     _cleanup_free_ struct probe *probes = xcalloc(json_array_size(urls) + 1, sizeof(*probes));
     json_t *rows = json_array();
 
@@ -381,7 +414,7 @@ json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms)
         *p = (struct probe){.row = json_pack("{s:O}", "endpoint", url), .sent_ns = clock_boot_ns()};
         json_array_append_new(rows, p->row);
         if (new_client(c, json_string_value(url), timeout_ms, &p->client, &e) == 0) {
-            (void)v3_post(p->client, V3_READ, "/maintenance/status", json_object(), on_status, p);
+            (void)v3_post(p->client, V3_READ, path, json_object(), on_status, p);
         } else {
             on_status(p, &(struct v3_reply){.reason = e.text});
         }

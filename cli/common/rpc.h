@@ -63,6 +63,8 @@ void rpc_prefer_grpc(struct rpc *c, bool is_on);
 
 /* The endpoint that has answered the last call. */
 const char *rpc_endpoint(const struct rpc *c);
+/* All of them, with commas. */
+const char *rpc_endpoints(const struct rpc *c);
 /* Makes the next call begin at this endpoint, counted from 0. */
 void rpc_start_at(struct rpc *c, size_t endpoint);
 
@@ -70,6 +72,9 @@ void rpc_start_at(struct rpc *c, size_t endpoint);
  * {"endpoint", "took_ms", "status" or "error"}; after an interrupt perhaps only the endpoint. A
  * timeout of 0 stands for a short default. */
 json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms);
+/* The same for another call without arguments. Its reply is the "status". */
+json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64_t timeout_ms);
+#define RPC_MEMBER_FACTS "/auth/member" /* trust.proto */
 
 /* Begins a stream on the first endpoint that serves it, and waits for the first result. Outcomes as
  * rpc_call. A caller has at most one stream at a time. */

@@ -8,22 +8,47 @@
 #include "fleet_keys.h"
 #include "table.h"
 
-/* Prefers a member with a leader. Returns false if no member has a leader. */
-static bool find_majority(struct cli *cli)
+/* A member with a full disk has a leader and an error, and its keys may be old. */
+enum fitness { MEMBER_SILENT, MEMBER_LEADERLESS, MEMBER_TROUBLED, MEMBER_HEALTHY };
+
+static enum fitness fitness_of(const json_t *status)
 {
-    json_auto_t *urls = cmd_split(cli->endpoints);
+    if (status == NULL) {
+        return MEMBER_SILENT;
+    }
+    if (v3_uint(status, "leader") == 0) {
+        return MEMBER_LEADERLESS;
+    }
+    return json_object_get(status, "errors") != NULL ? MEMBER_TROUBLED : MEMBER_HEALTHY;
+}
+
+static enum fitness choose_member(struct cli *cli, const char *endpoints)
+{
+    json_auto_t *urls = cmd_split(endpoints);
     json_auto_t *rows = rpc_statuses(cli->rpc, urls, cli->timeout_ms);
-    bool ret = false;
+    enum fitness best = MEMBER_SILENT;
 
-    for (size_t i = json_array_size(rows); i-- > 0;) {
-        const json_t *status = json_object_get(json_array_get(rows, i), "status");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const enum fitness fitness = fitness_of(json_object_get(json_array_get(rows, i), "status"));
 
-        if (status != NULL && (v3_uint(status, "leader") != 0 || !ret)) {
-            ret = v3_uint(status, "leader") != 0;
+        if (fitness > best) {
+            best = fitness;
             rpc_start_at(cli->rpc, i);
         }
     }
-    return ret;
+    return best;
+}
+
+/* Returns false if no member has a leader. A healthy member on this host spares the wait for the
+ * other members. */
+static bool find_majority(struct cli *cli)
+{
+    enum fitness best = choose_member(cli, cli->endpoints);
+
+    if (best != MEMBER_HEALTHY && strcmp(cli->endpoints, rpc_endpoints(cli->rpc)) != 0) {
+        best = choose_member(cli, rpc_endpoints(cli->rpc));
+    }
+    return best >= MEMBER_TROUBLED;
 }
 
 bool fleet_selects(const char *pattern, const char *name)

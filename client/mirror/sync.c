@@ -21,7 +21,11 @@ enum sync_contact sync_contact_of(int code)
 
 static void set_contact(struct sync *s, enum sync_contact contact, const char *error)
 {
-    if (s->contact != contact) {
+    const int code = error != NULL ? v3_error_code(error) : 0;
+    const bool needs_operator = code == V3_EOTHER_CA || code == V3_EOTHER_NAME;
+
+    if (s->contact != contact || (needs_operator && s->contact_code != code)) {
+        s->contact_code = code;
         s->contact = contact;
         s->handler.on_contact(s->data, contact, error);
     }

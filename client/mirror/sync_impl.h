@@ -56,6 +56,7 @@ struct sync {
     int64_t pulse_known; /* the newest revision when the pulse was sent */
     unsigned pulses;
     enum sync_contact contact; /* as it was last told */
+    int contact_code; /* of the error that was told with it */
     uv_timer_t pulse_timer;
     int open_handles;
 };

@@ -204,7 +204,7 @@ static int admit_write(struct store *s, struct store_call *c)
     } else if (takes_space(c) && !alarm_rules_have_space(s, payload->len)) {
         err = DECREE_ENO_SPACE;
     } else if (log_writes_are_refused(s) && !replica_leads(s)) {
-        err = DECREE_ENO_SPACE; /* the leader would do it, but this member could not answer */
+        err = DECREE_ENO_LEADER; /* the cluster has room, so the client should ask another member */
     } else if (s->commit > s->applied + APPLY_GAP_MAX || calls_are_full(s) ||
         calls_payload_bytes(s) + payload->len > PROPOSALS_BYTES_MAX) {
         err = DECREE_ETOO_MANY_REQUESTS;

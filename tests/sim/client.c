@@ -131,6 +131,7 @@ static bool is_definite(int status)
 {
     switch (status) {
     case DECREE_ENO_SPACE:
+    case DECREE_ENO_LEADER:
     case DECREE_ETOO_MANY_REQUESTS:
     case DECREE_ELEASE_NOT_FOUND:
     case DECREE_ELEASE_EXISTS:

@@ -147,12 +147,16 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
 }
 
 static void on_caught_up(
-    struct store_call *call, int status _unused_, const struct store_reply *reply _unused_)
+    struct store_call *call, int status, const struct store_reply *reply _unused_)
 {
     struct exchange *ex = rpc_exchange(call);
 
     intake_set_phase(ex, PHASE_REPLYING);
     *call = *rpc_of(ex)->put_aside;
+    if (status == DECREE_ETIMEOUT_APPLIED) { /* its disk is full, so it may lack the login */
+        rpc_fail(ex, DECREE_ENO_LEADER);
+        return;
+    }
     rpc_submit(ex);
 }
 
@@ -180,7 +184,9 @@ void rpc_submit(struct exchange *ex)
     int err = login_identify(ex, &rpc_of(ex)->call.by);
 
     if (err < 0 && !put_aside(ex)) {
-        rpc_fail(ex, err);
+        const bool may_be_new = err == DECREE_ECERT_REVOKED && !store_has_leader(api_store(ex));
+
+        rpc_fail(ex, may_be_new ? DECREE_ENO_LEADER : err);
         return;
     }
     api_call_submit(ex, &rpc_of(ex)->call);

@@ -4,7 +4,7 @@ mount."""
 import os
 import unittest
 
-from cluster import NO_ANSWER, Cluster, Refused, until
+from cluster import NO_ANSWER, Cluster, Refused, decree, until
 from disk_faults_lab import is_healthy, keys
 from disk_faults_lab import MIB, fill, small_disk
 
@@ -81,8 +81,11 @@ class FullDisk(unittest.TestCase):
                 # Without its log it could not learn the result of a write, so it forwards none.
                 answer = put(small, "/refused", "1")
                 self.assertIsInstance(answer, Refused, f"{answer}")
-                self.assertEqual(answer.status, 429)
+                self.assertEqual(answer.status, 503)
                 self.assertNotIn("/refused", keys(leader))
+                for words in ("put", "/passed", "on"), ("lock", "/job", "--", "true"):
+                    done = decree(*words, endpoints=f"{small.url},{leader.url}")
+                    self.assertEqual(done.returncode, 0, done.stderr)
                 small.kill9()
                 small.start()
                 for i in range(30):
