@@ -25,6 +25,7 @@
 #include "privileges.h"
 #include "replica.h"
 #include "secure.h"
+#include "shared_options.h"
 #include "store_tls.h"
 #include "trust.h"
 
@@ -318,6 +319,11 @@ static size_t limit_of(const struct options *o, enum option_id id, size_t ceilin
     return ceiling;
 }
 
+static void list_shared(const void *options, struct strbuf *out)
+{
+    shared_options_list(options, out);
+}
+
 static int open_api(
     struct store_process *p, const struct options *o, struct addresses *a, struct err *reterr)
 {
@@ -340,6 +346,8 @@ static int open_api(
         .has_fixed_ttl = strncmp(option_string(o, OPT_AUTH_TOKEN), "jwt", 3) == 0,
         .has_own_ca = p->secure != NULL,
         .cert_ttl_s = option_number(o, OPT_CERT_TTL) / 1000,
+        .list_shared = list_shared,
+        .list_shared_data = o,
     };
     int rc = addresses_open_inside(o, a, reterr);
 

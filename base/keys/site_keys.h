@@ -9,7 +9,9 @@
  *
  *     SITE_HOSTS NAME                  JSON: "groups", a list in their order. Only root writes it.
  *                                      "token": the groups of its join. "user": unless host:NAME.
- *                                      "trial": a further group, only for a plan
+ *                                      "trial": a further group, only for a plan. "vacant": its
+ *                                      member is removed, and an agent may take the name. Unless
+ *                                      the text is empty, its token must have this prefix
  *     SITE_GROUPS GROUP SITE_CURRENT   the digest of the group's present bundle
  *     SITE_GROUPS GROUP SITE_BUNDLES DIGEST   a bundle: the service files and templates of a group
  *     SITE_GROUPS GROUP SITE_PROOF     what the canaries of the last version have proven

@@ -46,7 +46,7 @@ struct tls_session {
     struct strbuf out;  /* for the socket */
     unsigned n_updates; /* of keys, in this call of tls_session_feed */
     const char *abuse;  /* static; why the session is over though OpenSSL would go on, or NULL */
-    bool is_ready, ignores_expiry;
+    bool is_ready, ignores_expiry, is_distrusted;
 };
 
 /* ---- context ---- */
@@ -530,7 +530,7 @@ struct tls_session *tls_session_free(struct tls_session *s)
     return NULL;
 }
 
-static int session_error(const struct tls_session *s, int result, struct err *reterr)
+static int session_error(struct tls_session *s, int result, struct err *reterr)
 {
     long verdict = SSL_get_verify_result(s->ssl);
 
@@ -546,6 +546,7 @@ static int session_error(const struct tls_session *s, int result, struct err *re
             return err_set(reterr, -EPROTO, "the certificate of the other side is refused: %s",
                 X509_verify_cert_error_string(verdict));
         }
+        s->is_distrusted = ERR_GET_REASON(ERR_peek_error()) == SSL_R_TLSV1_ALERT_UNKNOWN_CA;
         (void)fail(reterr,
             ERR_GET_REASON(ERR_peek_error()) > SSL_AD_REASON_OFFSET ? "the other side refuses TLS"
                                                                     : "TLS",
@@ -604,6 +605,11 @@ int tls_session_feed(
     }
     s->in = (struct bytes){0}; /* the caller's */
     return s->abuse != NULL ? err_set(reterr, -EPROTO, "TLS: %s", s->abuse) : rc;
+}
+
+bool tls_session_is_distrusted(const struct tls_session *s)
+{
+    return s->is_distrusted;
 }
 
 void tls_leave_thread(void)

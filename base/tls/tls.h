@@ -70,6 +70,8 @@ struct tls_session *tls_session_free(struct tls_session *s);
  * tls_session_take still has an alert for the other side. */
 int tls_session_feed(
     struct tls_session *s, struct bytes received, struct strbuf *ret_plain, struct err *reterr);
+/* The other side has ended the session, since it does not know the CA of this side. */
+bool tls_session_is_distrusted(const struct tls_session *s);
 /* Frees OpenSSL's memory for this thread. For a worker, after each job. */
 void tls_leave_thread(void);
 /* Encrypts plain bytes. Only when the session is ready. */

@@ -7,7 +7,7 @@ decree_library(http_wire
     PRIVATE_LIBS PkgConfig::CRYPTO)
 
 decree_library(http
-    SOURCES limits/budget.c limits/deadline.c conn.c conn_socket.c conn_tls.c decoder.c exchange.c h1.c h2.c
+    SOURCES limits/budget.c limits/ca_refusals.c limits/deadline.c conn.c conn_socket.c conn_tls.c decoder.c exchange.c h1.c h2.c
             backlog.c handshake_queue.c http_server.c intake.c listener.c room.c websocket.c
     LIBS decree_http_wire decree_job decree_tls
     PRIVATE_LIBS decree_acceptor decree_handshake PkgConfig::NGHTTP2)

@@ -147,6 +147,9 @@ static void end_step(struct conn_tls *t, const struct handshake_step *step)
     int rc = step->status;
 
     log_refusal(t, rc, &step->err);
+    if (rc == -EPROTO && tls_session_is_distrusted(t->session)) {
+        ca_refusals_add(&t->server->ca_refusals, t->conn->peer, uv_now(t->server->loop));
+    }
     if (rc != -EPROTO && tls_session_is_ready(t->session)) {
         t->ready = true;
         conn_renew_deadline(t->conn);

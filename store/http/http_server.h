@@ -5,6 +5,7 @@
 
 #include "backlog.h"
 #include "bound_socket.h"
+#include "ca_refusals.h"
 #include "conn.h"
 #include "decoder.h"
 #include "handshake_queue.h"
@@ -57,6 +58,7 @@ struct http_server {
     struct {
         uint64_t refused_connections, refused_requests, glitches;
     } counters;
+    struct ca_refusals ca_refusals;
     struct room room;
     struct intake intake;
 

@@ -81,6 +81,7 @@ const struct method methods[METHOD_COUNT] = {
         .call = STORE_AUTH},
     {TRUST("Authority", "/auth/ca", JOIN, AUTHORITY, trust_request)},
     {TRUST("Certify", "/auth/certify", JOIN, CERTIFY, certify_request)},
+    {TRUST("Member", "/auth/member", TRUST, MEMBER, trust_request)},
     {TRUST("Rotate", "/auth/ca/rotate", TRUST, ROTATE, rotate_request)},
     {TRUST("TokenAdd", "/auth/token/add", TRUST, TOKEN_ADD, join_token)},
     {TRUST("TokenList", "/auth/token/list", TRUST, TOKEN_LIST, trust_request)},

@@ -35,6 +35,7 @@ enum trust_call {
     TRUST_CALL_TOKEN_ADD,
     TRUST_CALL_TOKEN_REVOKE,
     TRUST_CALL_ROTATE,
+    TRUST_CALL_MEMBER,
 };
 
 struct method {
@@ -51,7 +52,7 @@ struct method {
     bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 58 };
+enum { METHOD_COUNT = 59 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);

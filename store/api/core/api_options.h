@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 struct journal;
+struct strbuf;
 struct tls_context;
 
 struct api_options {
@@ -36,6 +37,9 @@ struct api_options {
     /* `tls` trusts the cluster's own CA (trust.h), which signs certificates for so long. */
     bool has_own_ca;
     uint64_t cert_ttl_s;
+    /* Appends the options of member_options.h, each as NAME=VALUE with a NUL. May be NULL. */
+    void (*list_shared)(const void *data, struct strbuf *out);
+    const void *list_shared_data;
 };
 
 #endif

@@ -184,6 +184,17 @@ static int refuse_reported_name(
     return record != NULL ? refuse_name(host, reterr) : 0;
 }
 
+/* The values of a removed member go only to a token that may read them anyway. */
+static bool is_vacant_for(const struct membership *m, const struct trust_token *t)
+{
+    const char *prefix = json_string_value(json_object_get(m->value, "vacant"));
+
+    if (prefix == NULL || t->kind != JOIN_AGENT) {
+        return false;
+    }
+    return prefix[0] == '\0' || names_find(t->prefixes, t->n_prefixes, prefix) >= 0;
+}
+
 /* A repeated join finds the agent revoked already. */
 static bool is_promotion(const struct auth *a, const struct joining_host *h, const char *agent)
 {
@@ -239,6 +250,9 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     }
     if (is_promotion(a, h, agent)) {
         return add_groups(h, &m, groups, arena, ret, reterr);
+    }
+    if (is_vacant_for(&m, t)) {
+        return is_registered ? write_groups(&m, groups, groups, arena, ret) : 0;
     }
     returns = json_equal(json_object_get(m.value, "key"), key);
     if (t->kind == JOIN_AGENT && !is_registered && m.revision != 0 && !returns) {

@@ -25,6 +25,7 @@
 #include "fleet_keys.h"
 #include "host_groups.h"
 #include "login.h"
+#include "member_call.h"
 #include "rpc_impl.h"
 #include "tls.h"
 #include "trust.pb-c.h"
@@ -752,6 +753,8 @@ static void decide(const struct view *v)
     case TRUST_CALL_ROTATE:
         rotate(v, request);
         break;
+    case TRUST_CALL_MEMBER:
+        decree_assert(false);
     }
 }
 
@@ -785,6 +788,10 @@ static void look(struct exchange *ex)
 
 void trust_call(struct exchange *ex, ProtobufCMessage *m, size_t bytes)
 {
+    if (rpc_of(ex)->method->trust == TRUST_CALL_MEMBER) {
+        member_call(ex);
+        return;
+    }
     rpc_of(ex)->request = m;
     ex->intake.call_bytes = bytes;
     rpc_of(ex)->tries = 0;

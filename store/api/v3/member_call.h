@@ -1,0 +1,10 @@
+/* The call Member of trust.proto: the facts that only this member knows. */
+#ifndef DECREE_STORE_API_MEMBER_CALL_H
+#define DECREE_STORE_API_MEMBER_CALL_H
+
+#include "exchange.h"
+
+/* Answers at once, also without a leader and without a CA. */
+void member_call(struct exchange *ex);
+
+#endif
