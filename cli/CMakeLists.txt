@@ -35,6 +35,7 @@ decree_library(cli
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
         cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/child.c cluster/new_file.c cluster/store_user.c
+        cluster/cluster_options.c cluster/member_removal.c
         command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format

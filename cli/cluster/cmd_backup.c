@@ -16,6 +16,7 @@
 #include "cert.h"
 #include "child.h"
 #include "clock.h"
+#include "cluster_options.h"
 #include "cmd_snapshot.h"
 #include "file.h"
 #include "groups.h"
@@ -129,9 +130,10 @@ static json_t *endpoints_of(const json_t *members)
 static int collect(struct saving *s, struct err *reterr)
 {
     static const enum host_setting kept[] = {
-        HOST_DNS_NAME, HOST_BACKUP_RECIPIENT, HOST_BACKUP_HOOK};
+        HOST_DNS_NAME, HOST_BACKUP_RECIPIENT, HOST_BACKUP_HOOK, HOST_TAKES_SITE};
+    bool is_complete;
     struct backup *b = &s->backup;
-    json_t *options = json_object(), *authority = NULL;
+    json_t *options = cluster_options_read(s->cli, &is_complete), *authority = NULL;
     int r = backup_begin(b, reterr);
 
     for (size_t i = 0; i < ARRAY_SIZE(kept); i++) {

@@ -16,6 +16,7 @@
 #include "ini_file.h"
 #include "joining.h"
 #include "member.h"
+#include "member_options.h"
 #include "new_file.h"
 #include "shell_word.h"
 #include "table.h"
@@ -219,22 +220,53 @@ static const char *missing_option(const struct restoring *x, enum host_setting i
         : "";
 }
 
-/* Hosts check the name in the member's certificate, and the next backup must be encrypted too. */
+static bool has_name_of_backup(const struct restoring *x)
+{
+    const char *name = this_host_setting(x->cli->host, HOST_NAME);
+
+    return strcmp(name != NULL ? name : address_host_name(), v3_text(x->backup.head, "member")) ==
+        0;
+}
+
+static bool takes_option(const struct restoring *x, const char *name)
+{
+    if (this_host_has_option(x->cli->host, name)) {
+        return false;
+    }
+    if (strcmp(name, this_host_keys[HOST_TAKES_SITE]) == 0) { /* groups belong to the name */
+        return has_name_of_backup(x);
+    }
+    /* The hook is a program that this machine may lack, and the options for TLS need their files.
+     */
+    if (strcmp(name, this_host_keys[HOST_BACKUP_HOOK]) == 0) {
+        return false;
+    }
+    return member_option_is_shared(name) && strstr(name, "-cert-") == NULL;
+}
+
+/* Hosts check the name in the member's certificate, the next backup must be encrypted too, and the
+ * keys must fit into the quota. */
 static void keep_options(const struct restoring *x)
 {
-    static const enum host_setting kept[] = {HOST_DNS_NAME, HOST_BACKUP_RECIPIENT};
     _cleanup_close_ int fd =
         x->has_units ? open(this_host_file(), O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+    json_t *options = json_object_get(x->backup.head, "options");
+    const json_t *unused;
+    const char *name;
 
-    for (size_t i = 0; i < ARRAY_SIZE(kept); i++) {
-        const char *value = missing_option(x, kept[i]);
+    json_object_foreach(options, name, unused)
+    {
+        const char *value = v3_text(options, name);
         _cleanup_strbuf_ struct strbuf line = {0};
 
+        if (value[0] == '\0' || !takes_option(x, name)) {
+            continue;
+        }
         strbuf_append_char(&line, '\n');
-        ini_append_pair(&line, this_host_keys[kept[i]], value);
-        if (value[0] != '\0' && (file_write_all(fd, strbuf_bytes(&line)) < 0 || fsync(fd) < 0)) {
+        ini_append_pair(&line, name, value);
+        if (file_write_all(fd, strbuf_bytes(&line)) < 0 || fsync(fd) < 0) {
             text_printf(stderr, "decree: add this line to %s before the store starts: %s = %s\n",
-                this_host_file(), this_host_keys[kept[i]], value);
+                this_host_file(), name, value);
         }
     }
 }
@@ -264,10 +296,13 @@ static void print_next_steps(const struct restoring *x)
     } else {
         (void)puts("- Give this host one of these addresses, or each host needs a new token.");
     }
-    (void)puts("- Add members: decree token create\n"
-               "- In a minute, see decree hosts. Hosts with a newer site keep their files until\n"
-               "  decree apply.\n"
-               "- Repeat each decree hosts forget, and each change of users, since the backup.");
+    (void)puts(
+        "- Add members: decree token create\n"
+        "- In a minute, see decree hosts. Hosts with a newer site keep their files until\n"
+        "  decree apply.\n"
+        "- If a member was removed, or the CA replaced, since the backup, each host needs a\n"
+        "  new token. decree status lists the hosts that refuse the CA.\n"
+        "- Repeat each decree hosts forget, and each change of users, since the backup.");
     if (missing_option(x, HOST_BACKUP_HOOK)[0] != '\0') {
         text_printf(
             stdout, "- Set backup-hook again. It was: %s\n", missing_option(x, HOST_BACKUP_HOOK));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "member.h"
+#include "member_removal.h"
 #include "table.h"
 
 static uint64_t cluster_of(const json_t *reply)
@@ -97,7 +98,7 @@ static int run_add(struct cli *cli, const struct args *args)
             v3_uint(json_object_get(reply, "member"), "ID"), cluster_of(reply));
         member_print_start(cli,
             (struct member_start){
-                args->words[0], args->words[0], urls, json_object_get(reply, "members")},
+                args->words[0], args->words[0], urls, json_object_get(reply, "members"), NULL},
             stdout);
     }
     return EXIT_DONE;
@@ -129,13 +130,22 @@ static int change(
 
 static int run_remove(struct cli *cli, const struct args *args)
 {
-    json_auto_t *before = ca_before_removal(cli);
-    int code = change(cli, args, "/cluster/member/remove", NULL, "removed from");
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *members = NULL, *reply = NULL;
+    const json_t *member = NULL;
+    int r = member_list(cli->rpc, &members, &e);
 
-    if (code == EXIT_DONE) {
-        ca_explain_removal(before);
+    r = r != 0 ? r : member_resolve(members, args->words[0], NULL, &member, &e);
+    if (r == 0 && args_has(args, FLAG_DRY_RUN)) {
+        (void)member_removal_announce(cli, member);
+        return cmd_say(cli, json_object(), "A dry run: the member stays.\n");
     }
-    return code;
+    r = r != 0 ? r : member_removal_run(cli, member, &reply, &e);
+    if (r != 0) {
+        return member_fail(r, &e);
+    }
+    return cmd_say(cli, json_incref(reply), "Member %" PRIx64 " removed from cluster %" PRIx64 "\n",
+        v3_uint(member, "ID"), cluster_of(reply));
 }
 
 static int run_promote(struct cli *cli, const struct args *args)
@@ -249,7 +259,11 @@ const struct command cmd_member_remove = {
     .name = "member remove",
     .usage = "NAME|ID",
     .summary = "remove a member for good",
-    .details = "It stops by itself and is refused when it comes back.\n",
+    .details = "It stops by itself and is refused when it comes back. A cluster with its own CA\n"
+               "replaces the CA. The command first says which tokens, logins and backups that\n"
+               "ends, and afterwards how the member's host can go on as an agent.\n",
+    .flags = {FLAG(DRY_RUN)},
+    .flag_texts = FLAG_TEXTS({FLAG_DRY_RUN, "only say what the removal would end"}),
     .run = run_remove,
 };
 

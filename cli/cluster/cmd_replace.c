@@ -16,6 +16,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "member.h"
+#include "member_removal.h"
 
 enum {
     /* Pause between two attempts to promote: only an attempt shows whether the learner is in sync.
@@ -32,6 +33,7 @@ struct replace {
     json_t *members;             /* owned; as last seen */
     const json_t *old, *new;     /* in members, or NULL */
     uint64_t old_id, new_id;     /* 0 = not known */
+    int64_t old_lease; /* with which the agent of OLD holds its name; or 0 */
     struct err e;
 };
 
@@ -57,6 +59,24 @@ static int old_is_missing(struct replace *x)
         "add NAME --learner --peer-urls URL, start the new member as that command shows, and run "
         "this command again",
         missing);
+}
+
+/* Without --peer-urls, the new member takes the URLs of OLD. If an earlier run has removed OLD, the
+ * unstarted learner has them. */
+static int find_old_urls(struct replace *x)
+{
+    json_auto_t *members = NULL;
+    const json_t *old = NULL;
+    int r = member_list(x->cli->rpc, &members, &x->e);
+
+    r = r != 0 ? r : member_resolve(members, x->old_word, NULL, &old, &x->e);
+    v3_for_each (member, members) {
+        if (member_is_learner(member) && !member_is_started(member) && old == NULL) {
+            old = member;
+        }
+    }
+    x->urls = json_incref(json_object_get(old, "peerURLs"));
+    return old != NULL ? 0 : r;
 }
 
 static int look(struct replace *x)
@@ -189,7 +209,7 @@ static int check(struct replace *x, bool takes_over)
     if (takes_over && c.old_answers) {
         return err_set(&x->e, -EINVAL,
             "%s answers at these URLs. If an earlier run has replaced it, nothing is left to do. "
-            "Otherwise stop it first, or give the new member other URLs",
+            "Otherwise stop it first, or give the new member other URLs with --peer-urls",
             x->old_word);
     }
     if (c.voters == 0 && (takes_over || !c.old_answers)) {
@@ -218,12 +238,10 @@ static int change_member(struct replace *x, const char *path, uint64_t id)
 
 static int remove_old(struct replace *x)
 {
-    json_auto_t *before = ca_before_removal(x->cli);
-    int r = change_member(x, "/cluster/member/remove", x->old_id);
+    int r = member_removal_send(x->cli, x->old, x->old_lease, NULL, &x->e);
 
     if (r == 0) {
         say(x, "removed %s (%" PRIx64 ")\n", x->old_word, x->old_id);
-        ca_explain_removal(before);
     }
     return r;
 }
@@ -245,7 +263,7 @@ static int add_new(struct replace *x)
 static void tell_how(struct replace *x)
 {
     say(x, "\n");
-    member_print_start(x->cli, (struct member_start){x->name, x->old_name, x->urls, x->members},
+    member_print_start(x->cli, (struct member_start){x->name, x->old_name, x->urls, x->members, x->old},
         x->cli->format == OUTPUT_JSON ? stderr : stdout);
     say(x,
         "\n"
@@ -315,6 +333,16 @@ static int take_over(struct replace *x)
     return r;
 }
 
+/* Once the new member runs, the lease under this name may be its own. */
+static void prepare_removal(struct replace *x)
+{
+    const bool has_successor = x->new != x->old && member_is_started(x->new);
+
+    if (x->old != NULL && member_removal_announce(x->cli, x->old) && !has_successor) {
+        x->old_lease = member_removal_find_lease(x->cli, x->old_name);
+    }
+}
+
 static int go(struct replace *x, uint64_t wait_ms)
 {
     int r = look(x);
@@ -335,6 +363,7 @@ static int go(struct replace *x, uint64_t wait_ms)
         x->new_id = v3_uint(x->new, "ID");
         return 0;
     }
+    prepare_removal(x);
     if (x->old != NULL && x->old == x->new) {
         r = take_over(x);
     } else if (x->new == NULL) {
@@ -368,7 +397,7 @@ static int run_replace(struct cli *cli, const struct args *args)
 {
     struct replace x = {.cli = cli, .old_word = args->words[0], .name = args->values[FLAG_NAME]};
     uint64_t wait_ms = WAIT_MS;
-    int r = member_urls(args, &x.urls, &x.e);
+    int r = args_has(args, FLAG_PEER_URLS) ? member_urls(args, &x.urls, &x.e) : find_old_urls(&x);
     int exit_code;
 
     r = r != 0 ? r : args_duration(args, FLAG_WAIT, &wait_ms, &x.e);
@@ -387,13 +416,13 @@ static int run_replace(struct cli *cli, const struct args *args)
 
 const struct command cmd_member_replace = {
     .name = "member replace",
-    .usage = "OLD --peer-urls URLS",
+    .usage = "OLD",
     .summary = "replace a member, step by step",
     .details = "Checks that the members answer, adds the new member as a learner, shows the\n"
                "command to start it, waits until it is in sync, promotes it, and removes OLD (a\n"
                "name or an id). The command can be interrupted and run again: it continues where\n"
-               "it stopped. It never puts the majority at risk. To replace a member that has\n"
-               "lost its data, give the URLs that it had.\n",
+               "it stopped. It never puts the majority at risk. Without --peer-urls, the new\n"
+               "member takes the URLs of OLD, which must be down.\n",
     .flags = {FLAG(PEER_URLS), FLAG(NAME), FLAG(WAIT)},
     .run = run_replace,
 };

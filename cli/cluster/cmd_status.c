@@ -9,9 +9,11 @@
 #include "buf.h"
 #include "cmd_jobs.h"
 #include "cluster_name.h"
+#include "cluster_options.h"
 #include "hosts_table.h"
 #include "lasting_lock.h"
 #include "member.h"
+#include "progress.h"
 #include "site_words.h"
 #include "table.h"
 
@@ -105,6 +107,32 @@ static void survey_mark_relays(const struct survey *s)
     }
 }
 
+/* Adds "options" to the rows. Returns them by the names of the voters, the caller's. */
+static json_t *survey_ask_options(const struct survey *s, const struct cli *cli)
+{
+    json_auto_t *urls = json_array(), *asked = json_array(), *answers = NULL;
+    json_t *by_member = json_object();
+
+    v3_for_each (row, s->rows) {
+        if (json_object_get(row, "status") != NULL && !v3_bool(row, "relay")) {
+            (void)json_array_append(urls, json_object_get(row, "endpoint"));
+            (void)json_array_append(asked, row);
+        }
+    }
+    answers = rpc_ask_each(cli->rpc, RPC_MEMBER_FACTS, urls, cli->timeout_ms);
+    for (size_t i = 0; i < json_array_size(answers); i++) {
+        const json_t *facts = json_object_get(json_array_get(answers, i), "status");
+        json_auto_t *options = cluster_options_parse(facts);
+        json_t *row = json_array_get(asked, i);
+
+        if (facts != NULL) {
+            (void)json_object_set(row, "options", options);
+            (void)json_object_set(by_member, v3_text(row_member(s, row), "name"), options);
+        }
+    }
+    return by_member;
+}
+
 /* etcd reports an alarm as "memberID:123 alarm:NOSPACE ", and leaves out the member 0. */
 static void add_error(struct strbuf *out, const json_t *members, const char *error)
 {
@@ -182,6 +210,18 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
     return is_well;
 }
 
+static void warn_of_two_voters(const json_t *members)
+{
+    size_t n = 0;
+
+    v3_for_each (member, members) {
+        n += !member_is_learner(member);
+    }
+    if (n == 2) {
+        (void)puts("The cluster has two voters, so it stops if either fails. Add a third: decree token create");
+    }
+}
+
 static int print_survey(const struct cli *cli, const struct survey *s)
 {
     _cleanup_table_ struct table *t =
@@ -203,6 +243,7 @@ static int print_survey(const struct cli *cli, const struct survey *s)
         /* Scripts may count the lines of a cluster that makes no such backups. */
         if (s->backups != NULL && (cli->terminal || json_object_size(s->backups) > 0)) {
             (void)putchar('\n');
+            warn_of_two_voters(s->members);
             backup_report_print(s->backups);
         }
     }
@@ -216,6 +257,46 @@ static int print_survey(const struct cli *cli, const struct survey *s)
         return EXIT_UNREACHABLE;
     }
     return all_well ? EXIT_DONE : EXIT_SAID_NO;
+}
+
+static void print_held_hosts(const struct host_rows *all)
+{
+    json_auto_t *names = json_array();
+    _cleanup_free_ char *list = NULL;
+
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->rows[i].is_ahead) {
+            (void)json_array_append_new(names, text_json(all->rows[i].name));
+        }
+    }
+    if (json_array_size(names) == 0) {
+        return;
+    }
+    list = names_brief(names);
+    text_printf(stdout,
+        "The store has gone back to an older site, by a restore, a disk snapshot or force-new-cluster.\n"
+        "These hosts keep their newer files: %s\n"
+        "Apply your newest site with decree apply, or let them go back: decree backup accept\n", list);
+}
+
+/* Behind NAT, no host has reported the address from which it connects. */
+static void print_unknown_refusals(json_t *refusals)
+{
+    json_auto_t *addresses = json_array();
+    _cleanup_free_ char *list = NULL;
+    const json_t *is_known;
+    const char *address;
+
+    json_object_foreach(refusals, address, is_known)
+    {
+        if (json_is_false(is_known)) {
+            (void)json_array_append_new(addresses, json_string(address));
+        }
+    }
+    if (json_array_size(addresses) > 0) {
+        list = names_brief(addresses);
+        text_printf(stdout, "A client at %s refuses the cluster's CA, " HOST_ROWS_CA_REMEDY "\n", list);
+    }
 }
 
 /* Prints nothing in a cluster without a site and without troubled hosts, or without the rights. */
@@ -234,6 +315,8 @@ static void print_site(struct cli *cli)
     (void)fputs(all.site.n > 0 ? "\n" : "", stdout);
     host_rows_sort_worst_first(&all);
     hosts_table_print_first(&all, MIN(n_troubled, (size_t)HOSTS_MAX));
+    print_held_hosts(&all);
+    print_unknown_refusals(all.ca_refusals);
     if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
         (void)printf("For the output of failed commands, run: decree why\n");
     }
@@ -257,7 +340,7 @@ static void show_name(const struct cli *cli, json_t *rows)
 
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
-    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL;
+    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL, *options = NULL;
     json_auto_t *rows = rpc_statuses(cli->rpc, endpoints, cli->timeout_ms);
     struct survey s = {.rows = rows};
 
@@ -266,6 +349,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     s.backups = backups = list != NULL ? backup_report_read(cli->rpc) : NULL;
     survey_ask_others(&s, cli);
     survey_mark_relays(&s);
+    options = survey_ask_options(&s, cli);
     if (list != NULL) {
         show_name(cli, rows);
     }
@@ -273,6 +357,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
         print_site(cli);
         jobs_print_troubled(cli);
         lasting_locks_print_gone(cli->rpc);
+        cluster_options_print_differences(options);
     }
     return print_survey(cli, &s);
 }

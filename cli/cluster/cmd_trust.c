@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "cert.h"
+#include "cluster_options.h"
 #include "cmd_catalog_allow.h"
 #include "commands.h"
 #include "duration.h"
@@ -13,10 +14,8 @@
 #include "groups.h"
 #include "joining.h"
 #include "member.h"
-#include "shell_word.h"
 #include "site_keys.h"
 #include "table.h"
-#include "this_host.h"
 #include "wide_grant.h"
 
 /* ---- tokens ---- */
@@ -174,32 +173,16 @@ static int find_relays(struct rpc *rpc, const char *list, char **ret, struct err
     return r;
 }
 
-static void pass_on(const struct this_host *host, enum host_setting id, struct strbuf *flags)
-{
-    const char *value = this_host_setting(host, id);
-    _cleanup_free_ char *word = value != NULL ? shell_word(value) : NULL;
-
-    if (word != NULL) {
-        strbuf_printf(flags, "--%s %s ", this_host_keys[id], word);
-    }
-}
-
-/* A new member gets the name of the cluster, and the keys for its backups. The token stays the last
- * word. */
-char *token_command(const struct cli *cli, const struct join_token *t, bool takes_site)
+/* The token stays the last word. */
+char *token_command(const struct join_token *t, bool takes_site, const char *flags)
 {
     _cleanup_free_ char *plain = join_token_command(t);
-    _cleanup_strbuf_ struct strbuf flags = {0};
     const char *join = strstr(plain, "--join");
 
-    strbuf_append_str(&flags, takes_site ? "--services-from-store " : "");
-    if (t->kind == JOIN_MEMBER && cli->standing == CLI_OF_MEMBER) {
-        pass_on(cli->host, HOST_DNS_NAME, &flags);
-        pass_on(cli->host, HOST_BACKUP_RECIPIENT, &flags);
+    if (join == NULL) {
+        return TAKE_PTR(plain);
     }
-    return flags.len > 0
-        ? xasprintf("%.*s%s%s", (int)(join - plain), plain, strbuf_cstr(&flags), join)
-        : TAKE_PTR(plain);
+    return xasprintf("%.*s%s%s%s", (int)(join - plain), plain, takes_site ? "--services-from-store " : "", flags, join);
 }
 
 /* Only the command goes to standard output, so that a script can run it. */
@@ -212,7 +195,8 @@ static void print_token(
         "The user runs this once. It ends the user's previous certificate.",
         ("Run this on each new relay. Keep it secret: a relay may do everything. No member can go "
          "back to version 0.1.0 now.")};
-    _cleanup_free_ char *text = join_token_format(t), *command = token_command(cli, t, has_groups);
+    _cleanup_free_ char *flags = t->kind == JOIN_MEMBER ? cluster_options_flags(cli, NULL) : xstrdup("");
+    _cleanup_free_ char *text = join_token_format(t), *command = token_command(t, has_groups, flags);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
 
     if (cli->format == OUTPUT_JSON) {
@@ -297,7 +281,7 @@ static void separate_groups(json_t *token)
     }
 }
 
-static int token_list(struct rpc *rpc, json_t **ret, struct err *reterr)
+int token_list(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
     int r = rpc_call(rpc, V3_READ, "/auth/token/list", json_object(), ret, reterr);
 
@@ -307,7 +291,7 @@ static int token_list(struct rpc *rpc, json_t **ret, struct err *reterr)
     return r;
 }
 
-static void print_tokens(const json_t *reply, FILE *out)
+void token_print_list(const json_t *reply, FILE *out)
 {
     _cleanup_table_ struct table *table = NULL;
     bool has_groups = false;
@@ -344,7 +328,7 @@ static int run_list(struct cli *cli, const struct args *args _unused_)
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(reply);
     } else {
-        print_tokens(reply, stdout);
+        token_print_list(reply, stdout);
     }
     return EXIT_DONE;
 }
@@ -381,27 +365,6 @@ static void print_rotated(const struct cli *cli _unused_, const json_t *reply)
         "minutes.\nOther clients go on working; decree ca show prints the new CA for them.\n",
         v3_uint(reply, "generation"));
     (void)fputs(AFTER_ROTATION, stdout);
-}
-
-json_t *ca_before_removal(struct cli *cli)
-{
-    json_t *tokens = NULL;
-
-    (void)token_list(cli->rpc, &tokens, NULL);
-    return tokens;
-}
-
-void ca_explain_removal(const json_t *before)
-{
-    if (before != NULL) {
-        (void)fputs(
-            "The cluster replaces its CA if the member had the key.\n" AFTER_ROTATION, stderr);
-    }
-    if (json_array_size(json_object_get(before, "tokens")) > 0) {
-        (void)fputs(
-            "These tokens end. Give each autoscaler a new token (decree token create):\n", stderr);
-        print_tokens(before, stderr);
-    }
 }
 
 static int run_rotate(struct cli *cli, const struct args *args _unused_)

@@ -9,6 +9,7 @@
 
 #include "address.h"
 #include "buf.h"
+#include "cluster_options.h"
 #include "fleet_pages.h"
 #include "groups.h"
 #include "site_keys.h"
@@ -111,7 +112,7 @@ int member_urls(const struct args *args, json_t **ret, struct err *reterr)
     return json_array_size(*ret) > 0
         ? 0
         : err_set(reterr, -EINVAL,
-              "--peer-urls is missing: write http://HOST:2380, several URLs with commas");
+              "--peer-urls is missing: write https://HOST:2380, or http://HOST:2380 without TLS; several URLs with commas");
 }
 
 static void add_pairs(struct strbuf *out, const char *name, const json_t *urls)
@@ -151,8 +152,9 @@ static json_t *group_roles(struct rpc *rpc, const char *host)
 /* Returns false unless the cluster has its own CA. Groups and values belong to a name, so only a
  * successor with another name needs the groups in its token. */
 static bool print_join(
-    struct cli *cli, enum join_kind kind, const struct member_start *s, const char *urls, FILE *out)
+    struct cli *cli, enum join_kind kind, const struct member_start *s, const char *flags, FILE *out)
 {
+    _cleanup_free_ char *urls = cmd_join(s->urls, ",");
     bool is_renamed = strcmp(s->name, s->predecessor) != 0;
     json_t *request = json_pack("{s:i, s:o}", "ttl", JOIN_TOKEN_TTL_S, "read",
         is_renamed ? group_roles(cli->rpc, s->predecessor) : json_array());
@@ -162,7 +164,7 @@ static bool print_join(
     if (token_create(cli->rpc, kind, request, &token, NULL) != 0) {
         return false;
     }
-    command = token_command(cli, &token, took_site(cli, s->predecessor));
+    command = token_command(&token, took_site(cli, s->predecessor), flags);
     text_printf(out,
         "Start it on its host within an hour, with an empty data directory:\n\n"
         "    %s \\\n        --name %s --listen-peer-urls %s\n",
@@ -175,7 +177,7 @@ void member_print_start(struct cli *cli, struct member_start s, FILE *out)
     const json_t *urls = s.urls, *members = s.members;
     const char *name = s.name;
     _cleanup_strbuf_ struct strbuf cluster = {0};
-    _cleanup_free_ char *own = cmd_join(urls, ",");
+    _cleanup_free_ char *own = cmd_join(urls, ","), *flags = NULL;
     const char *first = json_string_value(json_array_get(urls, 0));
     enum join_kind kind = JOIN_MEMBER;
     int host_len;
@@ -193,7 +195,8 @@ void member_print_start(struct cli *cli, struct member_start s, FILE *out)
             add_pairs(&cluster, v3_text(member, "name"), theirs);
         }
     }
-    if (print_join(cli, kind, &s, own, out)) {
+    flags = kind == JOIN_MEMBER ? cluster_options_flags(cli, s.old) : xstrdup("");
+    if (print_join(cli, kind, &s, flags, out)) {
         return;
     }
     host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
@@ -203,8 +206,8 @@ void member_print_start(struct cli *cli, struct member_start s, FILE *out)
         "Start it on its host with an empty data directory:\n\n"
         "    decreed --name %s --data-dir /var/lib/decree --initial-cluster-state existing \\\n"
         "        --listen-client-urls %.*s:2379 --listen-peer-urls %s \\\n"
-        "        --initial-cluster %s%s\n",
-        name, strbuf_cstr(&cluster), own, name, host_len, first, own, strbuf_cstr(&cluster),
+        "        %s--initial-cluster %s%s\n",
+        name, strbuf_cstr(&cluster), own, name, host_len, first, own, flags, strbuf_cstr(&cluster),
         took_site(cli, s.predecessor) ? " --services-from-store" : "");
 }
 

@@ -41,6 +41,7 @@ struct member_start {
     const char *predecessor; /* its groups and its consent to services pass on; may be `name` */
     const json_t *urls;
     const json_t *members; /* the present list */
+    const json_t *old; /* the predecessor in this list, for its options; or NULL */
 };
 /* Prints the environment and the command line that start the new member. */
 void member_print_start(struct cli *cli, struct member_start s, FILE *out);

@@ -121,15 +121,14 @@ int log_walk(struct rpc *rpc, json_t *request, struct log_walk *w, struct err *r
 
 extern const struct command cmd_token_create, cmd_token_list, cmd_token_revoke, cmd_ca_show,
     cmd_ca_rotate, cmd_program_add;
-/* Tells the user what the removal of a member means, if the cluster has its own CA. `before` is the
- * result of ca_before_removal, which is the caller's, or NULL. */
-json_t *ca_before_removal(struct cli *cli);
-void ca_explain_removal(const json_t *before);
+/* Outcomes as rpc_call. */
+int token_list(struct rpc *rpc, json_t **ret, struct err *reterr);
+void token_print_list(const json_t *reply, FILE *out);
 /* Makes a token for joining. The request is a JoinToken of trust.proto without kind and digest.
  * *ret is the caller's, also after a failure. Outcomes as rpc_call. */
 int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
     struct join_token *ret, struct err *reterr);
-/* The command with which a host joins, the caller's. */
-char *token_command(const struct cli *cli, const struct join_token *t, bool takes_site);
+/* The command with which a host joins, the caller's. Each of the flags ends with a blank. */
+char *token_command(const struct join_token *t, bool takes_site, const char *flags);
 
 #endif

@@ -12,11 +12,12 @@
 
 const char *const this_host_keys[HOST_SETTINGS] = {"data-dir", "state-dir", "agent-socket",
     "listen-client-urls", "endpoints", "cacert", "cert", "key", "name", "role", "dns-name",
-    "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted", "secure"};
+    "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted", "secure", "services-from-store"};
 
 struct this_host {
     char *values[HOST_SETTINGS]; /* owned */
     char *socket_url;          /* owned */
+    struct strbuf text; /* of the file */
     struct err mistake;
     struct member_files files;
 };
@@ -57,12 +58,11 @@ static void check_backup_key(struct this_host *h, const struct ini *ini)
 /* Mistakes must not keep an operator from a store that still runs. */
 static void read_settings(struct this_host *h, const char *path)
 {
-    _cleanup_strbuf_ struct strbuf saved = {0};
     _cleanup_ini_ struct ini ini = {0};
     struct ini_value v;
 
-    if (access(path, F_OK) == 0 && file_read(path, INI_BYTES_MAX, &saved, &h->mistake) == 0) {
-        (void)ini_init(&ini, path, strbuf_bytes(&saved), &h->mistake);
+    if (access(path, F_OK) == 0 && file_read(path, INI_BYTES_MAX, &h->text, &h->mistake) == 0) {
+        (void)ini_init(&ini, path, strbuf_bytes(&h->text), &h->mistake);
     }
     for (int item; (item = ini_next(&ini, first_mistake(h))) != INI_END;) {
         if (item == INI_PAIR) {
@@ -117,6 +117,7 @@ struct this_host *this_host_free(struct this_host *h)
         free(h->values[i]);
     }
     member_files_deinit(&h->files);
+    strbuf_deinit(&h->text);
     err_clear(&h->mistake);
     free(h->socket_url);
     free(h);
@@ -126,6 +127,19 @@ struct this_host *this_host_free(struct this_host *h)
 const char *this_host_setting(const struct this_host *h, enum host_setting id)
 {
     return h->values[id];
+}
+
+bool this_host_has_option(const struct this_host *h, const char *name)
+{
+    _cleanup_ini_ struct ini ini = {0};
+
+    (void)ini_init(&ini, "", strbuf_bytes(&h->text), NULL);
+    for (int item; (item = ini_next(&ini, NULL)) != INI_END;) {
+        if (item == INI_PAIR && ini_name_is(&ini, name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const char *this_host_mistake(const struct this_host *h)

@@ -25,6 +25,7 @@ enum host_setting {
     HOST_BACKUP_HOOK,
     HOST_BACKUP_UNENCRYPTED,
     HOST_SECURE,
+    HOST_TAKES_SITE,
     HOST_SETTINGS
 };
 extern const char *const this_host_keys[HOST_SETTINGS];
@@ -39,6 +40,8 @@ struct this_host *this_host_free(struct this_host *h);
 
 /* NULL if the file does not set it. The first three settings have defaults. */
 const char *this_host_setting(const struct this_host *h, enum host_setting id);
+/* Does the file have a line for this option, which may be any option of decreed? */
+bool this_host_has_option(const struct this_host *h, const char *name);
 /* The first mistake in the file, or NULL. Settings may be missing because of it. */
 const char *this_host_mistake(const struct this_host *h);
 /* Appends a file among the credentials of the member behind `endpoints`, if root may trust it. */

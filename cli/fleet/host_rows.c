@@ -119,6 +119,37 @@ static void judge_denial(struct host_row *row, bool is_alive, const json_t *addr
     row->state = HOST_REFUSED;
 }
 
+/* ---- hosts that reject the cluster's certificate ---- */
+
+/* Such a host tries all members, so a single member knows it. */
+static json_t *read_ca_refusals(const struct cli *cli)
+{
+    json_auto_t *urls = json_pack("[s]", rpc_endpoint(cli->rpc));
+    json_auto_t *rows = rpc_ask_each(cli->rpc, RPC_MEMBER_FACTS, urls, cli->timeout_ms);
+    const json_t *facts = json_object_get(json_array_get(rows, 0), "status");
+    json_t *addresses = json_object();
+
+    v3_for_each (address, json_object_get(facts, "ca_refusals")) {
+        (void)json_object_set_new(addresses, json_string_value(address), json_false());
+    }
+    return addresses;
+}
+
+/* The handshake ends before the host shows its name, so only its address tells. */
+static void judge_silence(struct reading *r, struct host_row *row, const char *address)
+{
+    if (r->all->ca_refusals == NULL) {
+        r->all->ca_refusals = read_ca_refusals(r->cli);
+    }
+    if (json_object_get(r->all->ca_refusals, address) == NULL) {
+        return;
+    }
+    (void)json_object_set_new(r->all->ca_refusals, address, json_true());
+    (void)json_array_clear(row->notes);
+    free(row->reason);
+    row->reason = xasprintf("it refuses the cluster's CA from %s, " HOST_ROWS_CA_REMEDY, address);
+}
+
 /* ---- rows ---- */
 
 static char *services_of(const struct host_record *host)
@@ -168,6 +199,8 @@ static void add_row(struct reading *r, const struct host_record *host)
     if (address != NULL) {
         judge_denial(&row, host->is_alive, address);
         (void)json_object_del(r->denied, row.name);
+    } else if (!host->is_alive) {
+        judge_silence(r, &row, host->head.address);
     }
     if ((r->all->states >> row.state & 1) == 0) {
         row_deinit(&row);
@@ -175,6 +208,7 @@ static void add_row(struct reading *r, const struct host_record *host)
     }
     row.version = site_state_host_version(&r->all->site, host);
     row.takes_site = host->head.takes_site && host->head.groups.n > 0;
+    row.is_ahead = host->is_alive && host->head.held_serial != 0;
     row.release = xstrdup(host->head.version);
     row.services = services_of(host);
     row.json = r->wants_json ? json_of(&row, host) : NULL;
@@ -314,5 +348,6 @@ void host_rows_deinit(struct host_rows *all)
         row_deinit(&all->rows[i]);
     }
     free(all->rows);
+    json_decref(all->ca_refusals);
     site_state_deinit(&all->site);
 }

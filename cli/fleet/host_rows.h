@@ -7,12 +7,17 @@
 #include "service_state.h"
 #include "site_state.h"
 
+#define HOST_ROWS_CA_REMEDY                                                                        \
+    "as after a restore from before the last CA: restore a newer backup, or let it join with a "   \
+    "new token (decree token create --agent)"
+
 /* All owned. A row keeps no record, so a large fleet fits into little memory. */
 struct host_row {
     char *name;
     enum host_state state;
     struct host_version version;
     bool takes_site;
+    bool is_ahead; /* it runs, and has a newer site than the store */
     char *release;
     char *services; /* such as "3 of 3 ok, from lb, web" */
     char *reason;
@@ -28,6 +33,8 @@ struct host_rows {
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
     size_t n, counts[HOST_STATES];
     bool has_majority;
+    json_t
+        *ca_refusals; /* owned; {ADDRESS: whether a silent host has it}; NULL without such hosts */
     struct site_state site; /* without entries, unless the user may read them */
 };
 

@@ -51,7 +51,7 @@ class Members:
         shutil.rmtree(member.data_dir)
         self.await_service()
         with open(f"{lab.folder}/replace", "wb") as out:
-            command = subprocess.Popen([program("decree"), "member", "replace", member.name, "--peer-urls", member.peer_url], stdout=out, stderr=out,
+            command = subprocess.Popen([program("decree"), "member", "replace", member.name], stdout=out, stderr=out,
                                        env=environment(DECREE_ENDPOINTS=f"unix://{lab.store.data_dir}/agent.sock"))
         lab.cleanups.callback(end_process, command)
         until(LIMIT_S, "the command to join", lambda: "Waiting" in read(out.name) or command.poll() is not None)

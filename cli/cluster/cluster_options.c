@@ -1,0 +1,163 @@
+/* Root pastes these options into a shell on another host. So a member can name only the known
+ * options, and their values stay single words. */
+#include "cluster_options.h"
+
+#include <ctype.h>
+
+#include "member_options.h"
+#include "shell_word.h"
+#include "table.h"
+#include "this_host.h"
+
+/* ---- reading ---- */
+
+static bool is_one_line(const char *text)
+{
+    while (*text != '\0' && !iscntrl((unsigned char)*text)) {
+        text++;
+    }
+    return *text == '\0';
+}
+
+json_t *cluster_options_parse(const json_t *reply)
+{
+    const json_t *pairs = json_object_get(reply, "options");
+    json_t *options = json_object();
+
+    for (size_t i = json_array_size(pairs); i-- > 0;) {
+        const char *pair = json_string_value(json_array_get(pairs, i));
+        const char *sign = pair != NULL ? strchr(pair, '=') : NULL;
+        _cleanup_free_ char *name = sign != NULL ? xstrndup(pair, (size_t)(sign - pair)) : NULL;
+
+        if (name != NULL && member_option_is_shared(name) && is_one_line(sign)) {
+            (void)json_object_set_new(options, name, json_string(sign + 1));
+        }
+    }
+    return options;
+}
+
+/* The store's user may be unable to read the file, and a store before 0.5.0 tells no options. */
+static void add_own_file(const struct this_host *host, json_t *options)
+{
+    for (enum host_setting id = 0; id < HOST_SETTINGS; id++) {
+        const char *value = this_host_setting(host, id);
+
+        if (value != NULL && member_option_is_shared(this_host_keys[id])) {
+            (void)json_object_set_new(options, this_host_keys[id], json_string(value));
+        }
+    }
+}
+
+/* NULL if no URL answers. */
+static json_t *ask(const struct cli *cli, const json_t *urls)
+{
+    json_auto_t *rows = rpc_ask_each(cli->rpc, RPC_MEMBER_FACTS, urls, V3_TIMEOUT_MS);
+
+    v3_for_each (row, rows) {
+        if (json_object_get(row, "status") != NULL) {
+            return cluster_options_parse(json_object_get(row, "status"));
+        }
+    }
+    return NULL;
+}
+
+json_t *cluster_options_read(const struct cli *cli, bool *ret_is_complete)
+{
+    json_auto_t *urls = json_pack("[s]", rpc_endpoint(cli->rpc));
+    json_t *options = ask(cli, urls);
+
+    *ret_is_complete = options != NULL;
+    if (options == NULL) {
+        options = json_object();
+    }
+    if (cli->standing == CLI_OF_MEMBER) {
+        add_own_file(cli->host, options);
+    }
+    return options;
+}
+
+/* ---- for a new member ---- */
+
+char *cluster_options_flags(const struct cli *cli, const json_t *predecessor)
+{
+    json_auto_t *options = ask(cli, json_object_get(predecessor, "clientURLs"));
+    struct strbuf flags = {0};
+    bool is_complete = true;
+    const json_t *value;
+    const char *name;
+
+    if (options == NULL) {
+        options = cluster_options_read(cli, &is_complete);
+    }
+    if (!is_complete) {
+        text_printf(stderr,
+            "decree: %s does not tell its options, as before release 0.5.0. Copy them from its "
+            "decree.conf to the new member, above all backup-hook and quota-backend-bytes\n",
+            rpc_endpoint(cli->rpc));
+    }
+    json_object_foreach(options, name, value)
+    {
+        _cleanup_free_ char *word = shell_word(json_string_value(value));
+
+        strbuf_printf(
+            &flags, "--%s%c%s ", name, json_string_value(value)[0] == '-' ? '=' : ' ', word);
+    }
+    return strbuf_take_cstr(&flags);
+}
+
+/* ---- differences ---- */
+
+static bool is_same_everywhere(json_t *by_member, const char *name, const json_t *value)
+{
+    const json_t *options;
+    const char *member;
+
+    json_object_foreach(by_member, member, options)
+    {
+        if (!json_equal(json_object_get(options, name), value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void print_values(json_t *by_member, const char *name)
+{
+    const char *member, *separator = "";
+    const json_t *options;
+
+    (void)printf("The members differ in %s:", name);
+    json_object_foreach(by_member, member, options)
+    {
+        const char *value = v3_text(options, name);
+
+        text_printf(
+            stdout, "%s %s has %s", separator, member, value[0] != '\0' ? value : "the default");
+        separator = ",";
+    }
+    (void)puts(".");
+}
+
+void cluster_options_print_differences(json_t *by_member)
+{
+    json_auto_t *all = json_object();
+    bool has_printed = false;
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(by_member, name, value)
+    {
+        (void)json_object_update(all, value);
+    }
+    json_object_foreach(all, name, value)
+    {
+        if (!is_same_everywhere(by_member, name, value)) {
+            print_values(by_member, name);
+            has_printed = true;
+        }
+    }
+    if (has_printed) {
+        (void)puts("Give each member the same lines in decree.conf, and restart one member after "
+                   "the other.\n");
+    }
+}
