@@ -5,6 +5,7 @@
 #include "encrypted.h"
 #include "host_site.h"
 #include "offline.h"
+#include "older_store.h"
 #include "site_derived.h"
 #include "tree_pack.h"
 
@@ -77,6 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_pieces(rest);
     (void)encrypted_refuse(rest, "a", &e);
     (void)host_site_decode(rest, &host);
+    (void)older_store_decode(rest, &(struct host_site){.n = 1, .groups = {(char[]){"web"}}});
     (void)tree_unpack(&unpacked.files, rest);
     (void)site_parse(&unpacked, &e);
     err_clear(&e);

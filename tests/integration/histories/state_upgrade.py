@@ -6,21 +6,15 @@ import pathlib
 import shutil
 import subprocess
 import unittest
-from unittest import mock
 
 from cluster import environment, program, until
-from releases import FIFTH, FOURTH, PREVIOUS, THIRD, programs_of
+from releases import FIFTH, FOURTH, PREVIOUS, THIRD, release
 from site_lab import LIMIT_S, SiteLab
 
 ORIGINALS = {"a": "package a", "b": "package b", "kept": "package kept"}
 COMMANDS = "[service]\nshell = yes\nreload = echo >>TOP.reloads\nrollout = 1\n[file base]\nsrc = app\ndest = TOP.base\nkeys = /web\n"
 SET = "[files set]\neach = /web/set\nsrc = entry\ndest = TOP/{{.name}}\n"
 KEPT = "[file kept]\nsrc = app\ndest = TOP/kept\nkeys = /web\n"
-
-
-def release(name):
-    """Within this context, all programs are of that release."""
-    return mock.patch.dict(os.environ, DECREE_BIN=programs_of(name))
 
 
 class StateUpgrade(unittest.TestCase):

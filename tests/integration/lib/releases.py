@@ -4,10 +4,16 @@ import fcntl
 import os
 import subprocess
 import sys
+from unittest import mock
 
 from cluster import TOP
 
 FIRST, SECOND, THIRD, FOURTH, FIFTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0", "461bdd25"
+
+
+def release(name):
+    """Within this context, all programs are of that release."""
+    return mock.patch.dict(os.environ, DECREE_BIN=programs_of(name))
 
 
 def programs_of(release):

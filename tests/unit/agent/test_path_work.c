@@ -71,6 +71,18 @@ TEST(path_work, a_file_stays_unless_the_last_line_gives_it_up)
     expect(without_path("file /etc/\noff /etc/x"), r, "keeps, -");
 }
 
+TEST(path_work, a_file_of_a_lost_version_needs_no_line_of_its_own)
+{
+    struct path_record r = created("/etc/x", "/etc/x");
+
+    expect(without_path("lost 9"), r, "removes, -");
+    expect(without_path("lost 9\nback 9\nkept 11 /etc/x"), r, "keeps, -");
+    r.state = PATH_KEPT;
+    expect(without_path("lost 9"), r, "-, -");
+    expect(without_path("lost 9\nback 9"), r, "removes, -");
+    expect(without_path("lost 11\nback 11"), r, "-, -");
+}
+
 TEST(path_work, a_wanted_path_is_never_given_up)
 {
     struct site site = {{FILE_AT("/other/a"), FILE_AT("/etc/x")}, .given_up = "file /etc/x"};
@@ -128,6 +140,7 @@ TEST(path_work, a_revert_gives_a_kept_file_as_it_was_then)
 }
 
 TEST_MAIN(UNIT(path_work, a_file_stays_unless_the_last_line_gives_it_up),
+    UNIT(path_work, a_file_of_a_lost_version_needs_no_line_of_its_own),
     UNIT(path_work, a_wanted_path_is_never_given_up),
     UNIT(path_work, an_entry_goes_under_any_name_of_its_set),
     UNIT(path_work, the_nearest_service_stands_in_for_a_lost_service),
