@@ -2,7 +2,7 @@ set(layers files records pages config rollout health cycle render site source ch
 
 # Also for decreed-trial, a small program that starts quickly: it needs libc only.
 decree_library(trial
-    SOURCES files/path_follow.c files/place.c files/trial.c files/trial_mounts.c
+    SOURCES files/path_follow.c files/place.c files/trial.c files/trial_command.c files/trial_mounts.c
         files/file_copy.c files/file_meta.c files/place_make.c
     LIBS decree_base)
 # Reads services and templates. Also for the `decree` command.
@@ -72,6 +72,7 @@ endif()
 decree_unit_test(mask LIBS decree_agent)
 decree_unit_test(monitor LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)
+decree_unit_test(page_rules LIBS decree_services)
 decree_unit_test(path_work LIBS decree_agent)
 decree_unit_test(record_store LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)
@@ -85,6 +86,7 @@ decree_fuzzer(agent_state LIBS decree_agent)
 decree_fuzzer(agent_sync LIBS decree_agent)
 decree_fuzzer(agent_text LIBS decree_agent)
 decree_fuzzer(inputs LIBS decree_agent)
+decree_fuzzer(page_urls LIBS decree_services)
 decree_fuzzer(path_records LIBS decree_agent)
 decree_fuzzer(rollout LIBS decree_agent)
 decree_fuzzer(service LIBS decree_agent)

@@ -4,16 +4,6 @@
 
 #include "change_edits.h"
 
-bool service_has_check(const struct service *s)
-{
-    bool ret = s->check.argv != NULL;
-
-    for (size_t i = 0; i < s->n_files; i++) {
-        ret = ret || s->files[i].check.argv != NULL;
-    }
-    return ret;
-}
-
 static void on_check(struct service_command *command);
 
 /* A plan writes nothing outside its trial, so there {{.src}} is the destination. */
@@ -41,7 +31,12 @@ static void remove_source(struct check_run *run)
 
 static bool start_next(struct check_run *run)
 {
-    while (run->next <= run->rendered->n) {
+    const size_t last = run->place == CHECK_LIVE && run->is_blind ? 0 : run->rendered->n;
+    const char *program = service_proxy_program(run->change->s);
+
+    /* `nginx -t` gives the directories of the running workers to the user in the new files. */
+    run->trial.disarms_chown = program != NULL && strcmp(program, "nginx") == 0;
+    while (run->next <= last) {
         size_t i = run->next++;
         const struct change_file *f = i > 0 ? &run->change->files[i - 1] : NULL;
         const struct command *c =
@@ -74,6 +69,17 @@ static void make_trial(struct check_run *run)
     run->trial = (struct trial){.files = run->trial_files, .n = run->change->n_changed};
 }
 
+static void undo_sieve(struct check_run *run)
+{
+    struct change *c = run->change;
+
+    sieve_deinit(&run->sieve);
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        f->is_left_out = f->is_left_out && f->kind == CHANGE_NONE;
+    }
+    make_trial(run);
+}
+
 /* Returns whether the checks begin again. A sieve that has judged a member has also seen the edits
  * pass. */
 static bool retry_without_edits(struct check_run *run)
@@ -86,11 +92,7 @@ static bool retry_without_edits(struct check_run *run)
     if (!change_edits_try_without(c, &run->n_tries_without_edits)) {
         return false;
     }
-    sieve_deinit(&run->sieve);
-    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
-        f->is_left_out = f->is_left_out && f->kind == CHANGE_NONE;
-    }
-    make_trial(run);
+    undo_sieve(run);
     run->next = 0;
     return start_next(run);
 }
@@ -111,12 +113,47 @@ static enum sieve_step sift(struct check_run *run)
                                 : c->error);
 }
 
+/* The checks of single files follow after the swap too, since they have not run. */
+static void on_blind_control(struct service_command *command)
+{
+    struct check_run *run = container_of(command, struct check_run, command);
+
+    command->output_fd = run->output_fd;
+    if (!command->ok && !is_cut_short(run)) {
+        undo_sieve(run);
+        run->result = CHECK_UNDECIDED;
+        run->is_blind = false;
+    }
+    run->done(run);
+}
+
+static void start_blind_control(struct check_run *run)
+{
+    const struct service *s = run->change->s;
+
+    run->output_fd = run->command.output_fd;
+    run->command.output_fd = -1; /* the output of the check stays */
+    run->command.stamp = run->change->record.stamp;
+    service_command_start(&run->command, s, &s->check, NULL, NULL, NULL, on_blind_control);
+}
+
+static bool has_failed_blindly(const struct check_run *run)
+{
+    if (run->place != CHECK_IN_TRIAL || run->result != CHECK_FAILED || is_cut_short(run)) {
+        return false;
+    }
+    return run->is_blind && run->next == 1 && run->sieve.next == 0;
+}
+
 static void on_check(struct service_command *command)
 {
     struct check_run *run = container_of(command, struct check_run, command);
     enum sieve_step step = sift(run);
 
     remove_source(run);
+    if (run->place == CHECK_IN_TRIAL && run->next == 1) {
+        run->is_blind = run->is_blind && command->is_blind;
+    }
     if (!command->ok) {
         struct reason reason = service_command_reason(command);
 
@@ -136,7 +173,11 @@ static void on_check(struct service_command *command)
     run->result = step != SIEVE_FAILED                ? CHECK_PASSED
         : command->is_impossible && run->sieve.n == 0 ? CHECK_IMPOSSIBLE
                                                       : CHECK_FAILED;
-    run->done(run);
+    if (has_failed_blindly(run)) {
+        start_blind_control(run);
+    } else {
+        run->done(run);
+    }
 }
 
 /* Without a trial, the edits can only be checked with the present files. */
@@ -163,6 +204,8 @@ bool check_run_start(struct check_run *run, enum check_place place)
     run->command.stamp = run->rendered->stamp;
     run->n_tries_without_edits = 0;
     if (place == CHECK_IN_TRIAL) {
+        run->is_blind =
+            s->check.argv != NULL && !command_names_src(&s->check) && run->change->n_changed > 0;
         make_trial(run);
     }
     if (place == CHECK_STAGED && s->check.argv != NULL && change_edits_are_spared(run->change)) {
@@ -203,5 +246,5 @@ void check_run_reset(struct check_run *run)
     free(TAKE_PTR(run->trial_files));
     finding_clear(&run->failure);
     service_command_deinit(&run->command);
-    run->is_canceled = false;
+    run->is_canceled = run->is_blind = false;
 }

@@ -1,5 +1,8 @@
 /* Runs the checks of a change one after the other, for a cycle or for a plan. In a trial, the
- * failing files of a set with on_error = skip are found and left out (sieve.h). */
+ * failing files of a set with on_error = skip are found and left out (sieve.h).
+ *
+ * A check that opens none of the changed files is *blind*, and must run again after the swap. Its
+ * failure stands only if the present files pass. */
 #ifndef DECREE_AGENT_CHECK_RUN_H
 #define DECREE_AGENT_CHECK_RUN_H
 
@@ -11,12 +14,13 @@
 enum check_place {
     CHECK_IN_TRIAL, /* all checks; they see the new files in their places */
     CHECK_STAGED,   /* without a trial: the checks that name {{.src}} */
-    CHECK_LIVE,     /* without a trial: the other checks, after the swap */
+    CHECK_LIVE,     /* after the swap: the other checks, or only the blind check */
 };
 
 enum check_result {
     CHECK_PASSED,
     CHECK_FAILED,
+    CHECK_UNDECIDED,  /* a blind check fails with the present files too */
     CHECK_IMPOSSIBLE, /* the mounts of the trial have failed */
 };
 
@@ -33,18 +37,18 @@ struct check_run {
     bool has_verdict;       /* the last check has run to its end, or to its timeout */
     struct finding failure; /* of the last check that has failed, also in the sieve */
     size_t n_tries_without_edits;
+    bool is_blind; /* the check of the service, in each of its runs */
 
     /* Private. */
     enum check_place place;
     size_t next; /* 0 is the check of the service, and the checks of its files follow */
     bool is_canceled;
+    int output_fd; /* of the command, while it has none */
     struct trial_file *trial_files;
     struct trial trial;
     struct sieve sieve;
     struct check_source source;
 };
-
-bool service_has_check(const struct service *s);
 
 /* Returns false if there is no such check. Else `done` follows, later. */
 bool check_run_start(struct check_run *run, enum check_place place);

@@ -10,6 +10,7 @@
 #include "change_units.h"
 #include "check_run.h"
 #include "rollback.h"
+#include "service_facts.h"
 #include "state_queue.h"
 
 static enum staged_as leave(struct file_job *job, enum service_state why)

@@ -93,6 +93,15 @@ static void ask_program(struct service_command *c, bool only_watches)
     program_tell(c->program, &c->request);
 }
 
+static bool cut_ending(struct bytes *text, struct bytes ending)
+{
+    if (text->len < ending.len || !bytes_eq(bytes_skip(*text, text->len - ending.len), ending)) {
+        return false;
+    }
+    text->len -= ending.len;
+    return true;
+}
+
 static void on_hook(void *data, const struct hook_result *whole)
 {
     struct service_command *c = data;
@@ -102,6 +111,7 @@ static void on_hook(void *data, const struct hook_result *whole)
     if (c->has_guard) {
         c->verdict = reload_guard_take_verdict(&r->output, &cause);
     }
+    c->is_blind = c->trial != NULL && cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT));
     c->running = NULL;
     c->ok = hook_ok(r);
     c->timed_out = r->outcome == HOOK_TIMED_OUT;

@@ -1,7 +1,15 @@
 /* The cycle knows no command lines, only whether a command exists and how long it may take. */
 #include "service_facts.h"
 
-#include "check_run.h"
+bool service_has_check(const struct service *s)
+{
+    bool ret = s->check.argv != NULL;
+
+    for (size_t i = 0; i < s->n_files; i++) {
+        ret = ret || s->files[i].check.argv != NULL;
+    }
+    return ret;
+}
 
 static bool may_use_starts(const struct service *s)
 {
@@ -21,17 +29,6 @@ bool service_verifies_stamp(const struct service *s)
         }
     }
     return false;
-}
-
-const char *service_proxy_program(const struct service *s)
-{
-    const struct command *commands[] = {&s->reload, &s->check, &s->files[0].check};
-    const char *program = NULL;
-
-    for (size_t i = 0; i < ARRAY_SIZE(commands) && program == NULL; i++) {
-        program = reload_guard_program_of(commands[i]->argv);
-    }
-    return program;
 }
 
 struct str_list service_units(const struct service *s, unsigned verbs)

@@ -12,10 +12,9 @@ struct cycle_facts service_facts(
     const struct service *s, const struct service *newest, const struct service *former);
 /* Whether its verify asks for the stamp. */
 bool service_verifies_stamp(const struct service *s);
-/* "nginx" or "haproxy" if its reload or its check names this program; else NULL. */
-const char *service_proxy_program(const struct service *s);
 struct sign_facts service_signs(const struct service *s);
 /* The service units that its commands name; the caller's. */
 struct str_list service_units(const struct service *s, unsigned verbs);
+bool service_has_check(const struct service *s);
 
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "argv.h"
+#include "reload_guard.h"
 #include "gopath.h"
 #include "hook.h"
 #include "scope.h"
@@ -262,6 +263,17 @@ bool service_acts_alike(const struct service *a, const struct service *b)
         argv_equal(a->verify.argv, b->verify.argv) &&
         argv_equal(a->files[0].check.argv, b->files[0].check.argv) &&
         announce_spec_equal(&a->announce, &b->announce);
+}
+
+const char *service_proxy_program(const struct service *s)
+{
+    const struct command *commands[] = {&s->reload, &s->check, &s->files[0].check};
+    const char *program = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(commands) && program == NULL; i++) {
+        program = reload_guard_program_of(commands[i]->argv);
+    }
+    return program;
 }
 
 bool service_equal(const struct service *a, const struct service *b)

@@ -7,7 +7,7 @@
  *     [service]
  *     check  = haproxy -c -f /etc/haproxy/haproxy.cfg
  *     reload = systemctl reload haproxy
- *     verify = curl -fsS http://127.0.0.1:8404/health
+ *     verify = http://127.0.0.1:8404/health
  *
  *     [file haproxy.cfg]
  *     src  = haproxy.cfg.tmpl              # below CONFDIR/templates
@@ -310,5 +310,8 @@ static inline bool service_has_hooks(const struct service *s)
 {
     return service_first_reload(s) != NULL || s->verify.argv != NULL;
 }
+
+/* "nginx" or "haproxy" if its reload or its check names this program; else NULL. */
+const char *service_proxy_program(const struct service *s);
 
 #endif

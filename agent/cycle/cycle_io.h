@@ -150,8 +150,8 @@ struct cycle_event {
     } render;
     struct staged staged;
     struct {
-        bool has_late_checks; /* no trial was possible, so some checks must follow the swap */
-        bool is_unwritten;    /* likewise, and the files for {{.src}} could not be written */
+        bool has_late_checks; /* they have not seen the new files, and must follow the swap */
+        bool is_unwritten;    /* without a trial: the files for {{.src}} could not be written */
         bool is_empty;        /* each changed file of a set is left out */
     } check;
     struct {

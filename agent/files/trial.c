@@ -1,5 +1,5 @@
 /* The agent writes the list of files. The process of the trial reads it, enters a mount namespace
- * that nobody else sees, makes the mounts (trial_mounts.h), and becomes the command. */
+ * that nobody else sees, makes the mounts (trial_mounts.h), and runs the command (trial_command.h). */
 #include "trial.h"
 
 #include <errno.h>
@@ -10,12 +10,11 @@
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 
 #include "codec.h"
 #include "place.h"
-#include "trial_mounts.h"
+#include "trial_command.h"
 
 struct plan {
     void *list; /* mapped; has all strings and contents */
@@ -23,7 +22,7 @@ struct plan {
     const char *alias, *aliased; /* "": none */
     struct trial_place *places; /* owned; sorted by directory, so parents come first */
     size_t n;
-    bool in_user_namespace;
+    bool in_user_namespace, disarms_chown;
 };
 
 _printf_(2, 3) static int fail(int rc, const char *fmt, ...)
@@ -58,6 +57,7 @@ int trial_list(const struct trial *t)
 
     enc_text(&list, t->alias != NULL ? t->alias : "");
     enc_text(&list, t->alias != NULL ? t->aliased : "");
+    enc_u8(&list, t->disarms_chown);
     for (const struct trial_file *f = t->files; f < t->files + t->n; f++) {
         enc_text(&list, f->dest);
         enc_text(&list, f->source != NULL ? f->source : "");
@@ -152,6 +152,7 @@ static int read_list(struct plan *p)
     d = dec_make(bytes_make(p->list, p->list_len));
     p->alias = dec_text(&d);
     p->aliased = dec_text(&d);
+    p->disarms_chown = dec_u8(&d) != 0;
     while (d.bad || dec_left(&d) > 0) {
         struct trial_place place = {.file = dec_file(&d)};
 
@@ -235,7 +236,7 @@ static int make_alias(const struct plan *p)
 
 /* ---- the whole ---- */
 
-static int prepare(void)
+static int prepare(int *ret_watch)
 {
     _cleanup_close_ int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     char buffer[PATH_MAX];
@@ -249,6 +250,12 @@ static int prepare(void)
     rc = rc == 0 && p.alias[0] != '\0' ? make_alias(&p) : rc;
     if (e.text != NULL) {
         (void)fprintf(stderr, TRIAL_IMPOSSIBLE_TEXT "%s\n", e.text);
+    }
+    if (rc == 0) {
+        *ret_watch = trial_command_watch(p.places, p.n);
+    }
+    if (rc == 0 && p.disarms_chown) {
+        trial_command_disarm_chown();
     }
     for (size_t i = 0; i < p.n; i++) {
         free(p.places[i].directory);
@@ -268,12 +275,11 @@ static int prepare(void)
 
 int trial_main(char **argv)
 {
+    _cleanup_close_ int watch = -1;
+
     decree_assert(strcmp(argv[1], TRIAL_WORD) == 0);
-    if (argv[2] == NULL || prepare() < 0) {
+    if (argv[2] == NULL || prepare(&watch) < 0) {
         return TRIAL_IMPOSSIBLE;
     }
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* without the agent, nobody needs the check */
-    (void)execvp(argv[2], &argv[2]);
-    (void)fprintf(stderr, "%s: %s\n", argv[2], strerror(errno));
-    return errno == ENOENT ? 127 : 126;
+    return trial_command_run(&argv[2], watch);
 }

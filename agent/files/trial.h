@@ -4,7 +4,7 @@
  * nothing of it, and the kernel removes all mounts with the last process of the trial, also after
  * kill -9.
  *
- * A small program, decreed-trial, makes the mounts and then becomes the command. Without it, the
+ * A small program, decreed-trial, makes the mounts and then runs the command. Without it, the
  * agent runs its own program again, which takes longer. The list of files comes from the standard
  * input. */
 #ifndef DECREE_AGENT_TRIAL_H
@@ -30,6 +30,7 @@ struct trial {
     /* Unless `alias` is NULL: within the trial, this directory has only TRIAL_ALIAS_NAME, a link to
      * the directory of the file `aliased`. */
     const char *alias, *aliased;
+    bool disarms_chown; /* it succeeds, and does nothing */
 };
 
 #define TRIAL_ALIAS_NAME "new"
@@ -39,13 +40,16 @@ struct trial {
 enum { TRIAL_IMPOSSIBLE = 125 };
 #define TRIAL_IMPOSSIBLE_TEXT "decreed-agent: cannot test the files in their places: "
 
+enum { TRIAL_NOT_STARTED = 126, TRIAL_NOT_FOUND = 127 }; /* as in a shell */
+/* Ends the output if the command has opened none of the new files. */
+#define TRIAL_UNREAD_TEXT "\ndecree-trial: no new file was opened"
+
 /* The first argument of the program that begins a trial; the command follows. */
 #define TRIAL_WORD "trial-exec"
 
 /* Returns a descriptor from which trial_main reads the files, or -errno. The caller's. */
 int trial_list(const struct trial *t);
-/* Makes the mounts and becomes the command argv[2], argv[3] ... Returns only when that fails: the
- * exit status, after a line on standard error. */
+/* Makes the mounts and runs the command argv[2], argv[3] ... Returns the exit status. */
 int trial_main(char **argv);
 
 #endif

@@ -131,6 +131,9 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
     }
     note = note[0] == '\0' && kept != NULL ? kept : note;
     note = note[0] == '\0' ? strbuf_cstr(&t->due_times) : note;
+    if (note[0] == '\0' && result == PLAN_PASSED && t->checks.is_blind) {
+        note = "the check reads none of the changed files, so it runs again after they are replaced";
+    }
     t->has_line = true;
     t->line.result = result;
     t->line.reason.cause = keep_text(t, note);
@@ -419,7 +422,12 @@ static void judge_check(struct plan_service *t)
         return;
     }
     note = xasprintf("the check %s", run->failure.reason.cause);
-    if (!run->has_verdict) {
+    if (run->result == CHECK_UNDECIDED) {
+        t->line.reason.output_path = run->failure.reason.output_path;
+        finish(t, PLAN_NOT_CHECKED,
+            "the check reads none of the changed files, and fails with the present files. It "
+            "decides after they are replaced");
+    } else if (!run->has_verdict) {
         finish(t, PLAN_NOT_CHECKED, run->failure.reason.cause);
     } else if (t->s->reports_output) { /* it may quote proposed values */
         if (t->env.wants_diff) {

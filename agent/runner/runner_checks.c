@@ -7,12 +7,14 @@
 static struct cycle_event checks_event(struct runner *r, bool has_passed)
 {
     const struct check_run *run = &r->checks;
+    const bool is_unsure =
+        run->place == CHECK_IN_TRIAL && (run->is_blind || run->result == CHECK_UNDECIDED);
 
     renderer_note_left_out(&r->renderer, run->failure.reason.output_path);
     return (struct cycle_event){.kind = EVENT_DONE,
         .ok = has_passed,
         .reason = run->failure.reason,
-        .check = {.has_late_checks = run->place == CHECK_STAGED,
+        .check = {.has_late_checks = run->place == CHECK_STAGED || is_unsure,
             .is_empty = r->job.change.n_changed == 0},
         .command.timed_out = !has_passed && run->command.timed_out};
 }
@@ -87,7 +89,8 @@ static void on_checks(struct check_run *run)
             change_hide_sources(&r->job.change);
         }
         if (!starts_sieve(r)) {
-            runner_take(r, checks_event(r, run->result == CHECK_PASSED));
+            runner_take(
+                r, checks_event(r, run->result == CHECK_PASSED || run->result == CHECK_UNDECIDED));
         }
     }
 }

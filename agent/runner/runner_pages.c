@@ -3,6 +3,8 @@
  *
  * An apply has a baseline of its own, from the plan or from just before its swap. Later surveys
  * leave it alone, since they would excuse the harm of the version. */
+#include <inttypes.h>
+
 #include "log.h"
 #include "runner_impl.h"
 
@@ -111,7 +113,7 @@ static void name_excused(struct runner *r, char *const *urls)
         }
         answer = page_describe(before);
         line = xasprintf("%s even before the change, so verify leaves it out", answer);
-        log_info("%s service=%s", line, r->s->name);
+        log_info("%s service=%s rev=%" PRId64, line, r->s->name, r->cycle.revision);
         if (r->terms.is_new_version) {
             str_list_put(&r->evidence.gaps, line);
         }

@@ -1,0 +1,111 @@
+#include "unit.h"
+
+#include "argv.h"
+#include "buf.h"
+#include "page_urls.h"
+#include "pages.h"
+#include "splitmix.h"
+
+TEST(pages, a_wrong_url_gets_its_cause)
+{
+    static const char *const rows[][2] = {{"htp://a/", "no valid URL"}, {"http:/a", "no valid URL"},
+        {"http:///a", "no valid URL"}, {"tcp://a:1", "no valid URL"},
+        {"http://a:99999/", "no valid URL"}, {"http://a/ | grep ok", "'|' is no valid URL"},
+        {"http://a/,http://b/", "put a blank"}, {"http://ann:secret@a/", "has a login"},
+        {"http://a/{{stamp}}", "no stamp"}, {"http://b\xc3\xbc/", "xn--"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        _cleanup_err_ struct err e = {0};
+        char **urls;
+
+        assert_true(page_urls_are_meant(rows[i][0]));
+        assert_true(page_urls_parse(rows[i][0], &urls, &e) < 0);
+        assert_non_null(strstr(e.text, rows[i][1]));
+        assert_null(strstr(e.text, "secret"));
+    }
+    assert_false(page_urls_are_meant("curl http://a/"));
+    assert_false(page_urls_are_meant("systemd:is-active a"));
+}
+
+TEST(pages, any_spelling_of_a_list_gives_its_urls)
+{
+    static const char *const urls[] = {
+        "http://a", "https://a.example:8443/x?y=1,2&z=@", "http://[::1]/;"};
+    static const char *const quotes[] = {"", "\"", "'"}, *const gaps[] = {" ", ",\t", " ,  "};
+    uint64_t seed = 1;
+
+    for (size_t n = 1; n <= PAGE_URLS_MAX + 1; n++) {
+        _cleanup_strbuf_ struct strbuf text = {0};
+        char **found;
+
+        for (size_t i = 0; i < n; i++) {
+            const char *quote = quotes[splitmix_next(&seed) % 3];
+
+            strbuf_printf(
+                &text, "%s%s%s%s", quote, urls[i % 3], quote, gaps[splitmix_next(&seed) % 3]);
+        }
+        assert_int_equal(
+            page_urls_parse(strbuf_cstr(&text), &found, NULL) == 0, n <= PAGE_URLS_MAX);
+        for (size_t i = 0; found != NULL && i < n; i++) {
+            assert_string_equal(found[i], urls[i % 3]);
+        }
+        (void)argv_free(found);
+    }
+}
+
+/* A letter for each page: it is up, down, down and excused, or up with a self-signed certificate.
+ */
+static struct pages pages_of(const char *letters)
+{
+    struct pages all = {0};
+
+    for (size_t i = 0; letters[i] != '\0'; i++) {
+        struct page *p = pages_put(&all, i == 0 ? "a" : "b");
+
+        p->checks_certificate = true;
+        p->status = strchr("de", letters[i]) != NULL ? 502 : 200;
+        p->is_excused = letters[i] == 'e';
+        p->certificate_error = letters[i] == 's' ? xstrdup("self-signed") : NULL;
+    }
+    return all;
+}
+
+static void expect(const char *before, const char *now, bool ok, const char *cause)
+{
+    _cleanup_(pages_deinit) struct pages baseline = pages_of(before != NULL ? before : ""),
+                                         answers = pages_of(now);
+    const struct pages_verdict v = pages_judge((char *[]){(char[]){"a"}, (char[]){"b"}, NULL},
+        &answers, before != NULL ? &baseline : NULL);
+
+    assert_int_equal(v.ok, ok);
+    assert_string_equal(v.cause != NULL ? v.cause : "", cause);
+    free(v.cause);
+}
+
+TEST(pages, only_an_excused_page_may_fail)
+{
+    expect("uu", "ud", false, "b answers 502, and answered 200 before");
+    expect("ud", "ud", false, "b answers 502, and answered 502 before");
+    expect("u", "ud", false, "b answers 502");
+    expect("ue", "u", true, "");
+    expect("eu", "dd", false, "b answers 502, and answered 200 before; 1 more URL fails");
+}
+
+TEST(pages, a_service_is_broken_only_if_all_fail)
+{
+    expect(NULL, "ud", true, "b answers 502");
+    expect(NULL, "dd", false, "a answers 502; 1 more URL fails");
+    expect("ee", "dd", false, "a answers 502, and answered 502 before; 1 more URL fails");
+}
+
+TEST(pages, a_certificate_counts_if_it_was_valid)
+{
+    expect("s", "ss", true, "");
+    expect("su", "ss", false,
+        "b has an invalid certificate (self-signed), and had a valid one before");
+}
+
+TEST_MAIN(UNIT(pages, a_wrong_url_gets_its_cause),
+    UNIT(pages, any_spelling_of_a_list_gives_its_urls), UNIT(pages, only_an_excused_page_may_fail),
+    UNIT(pages, a_service_is_broken_only_if_all_fail),
+    UNIT(pages, a_certificate_counts_if_it_was_valid))
