@@ -17,6 +17,7 @@
 /* Of `show servers state`, in HAProxy's management guide. */
 enum { AT_BACKEND = 1, AT_NAME = 3, AT_ADDRESS = 4, AT_ADMIN = 6, AT_CHECK = 13, AT_PORT = 18 };
 enum { ADMIN_FORCED_MAINTENANCE = 0x01, CHECK_ENABLED = 0x04 };
+enum { ADDING_VERSION_MIN = 3 };
 
 struct row {
     char *name, *address; /* owned */
@@ -90,10 +91,8 @@ static struct row *find(const struct table *t, const char *name)
 
 /* ---- the memo ---- */
 
-static unsigned ask_for_worker(int fd)
+static unsigned number_after(const char *info, const char *label)
 {
-    static const char label[] = "\nPid: ";
-    _cleanup_free_ char *info = haproxy_ask(fd, "show info");
     const char *at = strstr(info, label);
 
     return at != NULL ? number_of(at + strlen(label)) : 0;
@@ -178,6 +177,16 @@ static void take_step(int fd, struct haproxy_step step, struct row *r)
     }
 }
 
+static bool adds_server(const struct haproxy_diff *d, const struct table *t)
+{
+    for (size_t i = 0; i < d->n; i++) {
+        if (d->steps[i].verb == HAPROXY_ADD && find(t, d->steps[i].server->name) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns whether there was any. */
 static bool delete_parked(int fd, const struct table *t)
 {
@@ -229,9 +238,14 @@ static void expect_removed(const struct table *before, const struct table *after
 
 char *haproxy_servers_update(int fd, const struct haproxy_diff *d, const char *memo)
 {
-    const unsigned worker = ask_for_worker(fd);
+    _cleanup_free_ char *info = haproxy_ask(fd, "show info");
+    const unsigned worker = number_after(info, "\nPid: ");
     _cleanup_(table_deinit) struct table before = read_table(fd), after = {0};
 
+    if (number_after(info, "\nVersion: ") < ADDING_VERSION_MIN && adds_server(d, &before)) {
+        haproxy_give_up(HAPROXY_OBSTACLE,
+            "before HAProxy 3.0, a server that is added at run time reuses no connection");
+    }
     if (number_of(memo) == worker) {
         read_memo(&before, memo);
     }

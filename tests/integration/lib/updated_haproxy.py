@@ -55,6 +55,9 @@ class Haproxy:
         with contextlib.suppress(OSError):
             return next((line for line in self.ask("show info").splitlines() if line.startswith("Pid:")), None)
 
+    def adds_servers(self):
+        return int(re.search(r"Version: (\d+)", self.ask("show info"))[1]) >= 3
+
     def servers(self):
         """By name: address, port, weight, whether it is checked, its maxconn, and whether it is in maintenance."""
         limits = {f"{c[0]}/{c[1]}": c[6] for c in (line.split(",") for line in self.ask("show stat").splitlines()) if len(c) > 6}

@@ -82,7 +82,7 @@ class Updates(unittest.TestCase):
             status = host.wait_applied(revision, 60)
             print(status["updates"])
             self.assertEqual(status["updates"]["done"], CHANGES + 1 - len(workers))
-            self.assertTrue(1 < len(workers) < CHANGES / 2, status)
+            self.assertTrue(1 < len(workers) < CHANGES * (0.5 if proxy.adds_servers() else 0.8), status)
 
     def start_backend(self):
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Page)
@@ -102,6 +102,12 @@ class Updates(unittest.TestCase):
                 connection.request("GET", "/")
                 return int(connection.getresponse().read())
 
+        def open_lasting():
+            connection = stack.enter_context(socket.create_connection(("127.0.0.1", proxy.port)))
+            connection.sendall(b"GET /lasting HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n")
+            self.assertIn(b" 101 ", connection.recv(999))
+            return connection
+
         def keep_visiting():
             while not enough.wait(0.003):
                 try:
@@ -112,14 +118,14 @@ class Updates(unittest.TestCase):
         with updated_haproxy(lines(ports)) as (host, proxy), contextlib.ExitStack() as stack:
             worker, lasting, drained = proxy.worker(), [], ports.pop()
             proxy.ask(f"set server app/s{drained} state maint")
+            for _ in [] if proxy.adds_servers() else ports:  # a server with a connection is never deleted, so it can return
+                lasting.append(open_lasting())
             visitor = threading.Thread(target=keep_visiting)
             visitor.start()
             stack.callback(visitor.join)
             stack.callback(enough.set)
             for step in range(100):
-                lasting.append(stack.enter_context(socket.create_connection(("127.0.0.1", proxy.port))))
-                lasting[-1].sendall(b"GET /lasting HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: echo\r\n\r\n")
-                self.assertIn(b" 101 ", lasting[-1].recv(999))
+                lasting.append(open_lasting())
                 chosen = chance.sample(ports, 1 + step % 3)
                 change(host, "cfg", lines(chosen + [drained] * chance.randrange(2)))
                 self.assertIn(visit(), chosen)
@@ -131,6 +137,13 @@ class Updates(unittest.TestCase):
             until(30, "the connections have ended", lambda: "CurrConns: 0" in proxy.ask("show info"))
             change(host, "cfg", lines(ports[:2]))
             self.assertEqual(set(proxy.servers()), {f"app/s{port}" for port in (*ports[:2], drained)})
+
+    def test_a_new_server_needs_a_reload_only_before_version_3(self):
+        with updated_haproxy() as (host, proxy):
+            worker = proxy.worker()
+            change(host, "cfg", f" server a 127.0.0.1:{free_ports(1)[0]}\n")
+            self.assertEqual(proxy.worker() == worker, proxy.adds_servers())
+            self.assertEqual("before HAProxy 3.0" not in host.log(), proxy.adds_servers())
 
     def test_a_crash_in_mid_update_ends_with_a_reload(self):
         port = free_ports(1)[0]
