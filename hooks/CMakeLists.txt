@@ -3,7 +3,7 @@ set(layers haproxy . jobs units)
 decree_library(hooks
     SOURCES argv.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
         unit_kind.c unit_properties.c
-        master.c master_log.c reload_guard.c subprocess.c unit_bus.c
+        master.c master_log.c reload_guard.c stale_mount.c subprocess.c unit_bus.c
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
         jobs/calendar.c jobs/cron.c jobs/job_shell.c jobs/job_unit.c

@@ -2,6 +2,9 @@
  * From version 3.1, HAProxy forks before it parses, so only this second sign tells a starting
  * worker from a ready worker.
  *
+ * A new worker of nginx unblocks the signal before it starts its modules, and keeps the master's
+ * title until they run.
+ *
  * Old workers may live for hours, so their number and their end say nothing. nginx gives them
  * another title. It also replaces a killed worker, so a new process alone is no proof. */
 #include "master.h"
@@ -14,8 +17,11 @@
 
 enum {
     POLL_MS = 5,
-    QUIET_MS = 500,     /* a quick rejection is never seen as loading */
-    HANDOVER_MS = 3000, /* an old worker may be busy with a request */
+    QUIET_MS = 500,            /* a quick rejection is never seen as loading */
+    HANDOVER_MS = 3000,        /* an old worker may be busy with a request */
+    START_MS = 30 * 1000,      /* nginx replaces a worker that crashes in its start for ever */
+    STAT_FIELDS_TO_START = 20, /* after the name (proc(5)) */
+    PIDFILE_BYTES_MAX = 4096,
     PROC_BYTES_MAX = 1024 * 1024,
 };
 
@@ -100,7 +106,7 @@ static pid_t *list_children(const struct master *m, size_t *ret_n)
     return children;
 }
 
-struct master master_find(pid_t pid)
+static struct master master_find(pid_t pid)
 {
     struct master m = {.pid = pid};
 
@@ -112,9 +118,44 @@ struct master master_find(pid_t pid)
     return m;
 }
 
+struct master master_find_by_pidfile(const char *path)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    (void)file_read(path, PIDFILE_BYTES_MAX, &text, NULL);
+    return master_find((pid_t)strtol(strbuf_cstr(&text), NULL, 10));
+}
+
+/* After an upgrade of nginx's binary, systemd takes the old master for the main process until the
+ * next reload. */
+struct master master_find_by_unit(struct unit u)
+{
+    _cleanup_free_ char *pidfile = unit_text(u, OF_SERVICE, "PIDFile");
+    const struct master of_unit = master_find((pid_t)unit_number(u, OF_SERVICE, "MainPID", 'u'));
+    const struct master of_file = master_find_by_pidfile(pidfile);
+
+    return of_unit.kind == MASTER_NGINX && of_file.kind == MASTER_NGINX ? of_file : of_unit;
+}
+
 const char *master_name(const struct master *m)
 {
     return m->kind == MASTER_NGINX ? "nginx" : "HAProxy";
+}
+
+static uint64_t start_ticks(pid_t pid)
+{
+    _cleanup_free_ char *stat = read_proc(pid, "stat");
+    const char *at = strrchr(stat, ')');
+
+    for (int i = 0; i < STAT_FIELDS_TO_START && at != NULL; i++) {
+        at = strchr(at + 1, ' ');
+    }
+    return at != NULL ? strtoull(at, NULL, 10) : 0;
+}
+
+bool master_is_younger(const struct master *m)
+{
+    return start_ticks(m->pid) >= start_ticks(getpid());
 }
 
 static bool note_workers_now(struct master *m)
@@ -151,6 +192,14 @@ static bool is_noted(const struct master *m, pid_t pid)
     return false;
 }
 
+/* After an upgrade of the binary, the new master is a child too. */
+static bool is_starting_worker(pid_t pid)
+{
+    _cleanup_free_ char *children = read_proc(pid, "children");
+
+    return has_master_title(pid) && children[0] == '\0';
+}
+
 static enum master_state judge_workers(const struct master *m)
 {
     size_t n;
@@ -169,6 +218,9 @@ static enum master_state judge_workers(const struct master *m)
         }
         if (look_at(pid, m->kind).defers_signal) {
             return MASTER_LOADING;
+        }
+        if (is_starting_worker(pid)) {
+            return MASTER_STARTING;
         }
         has_new = has_new || is_worker(m, pid);
     }
@@ -194,14 +246,16 @@ static enum master_state look(const struct master *m)
 enum master_state master_await(const struct master *m)
 {
     enum master_state last = MASTER_LOADING;
+    unsigned starting_ms = 0;
 
     for (unsigned same_ms = 0;; same_ms += POLL_MS) {
         const enum master_state state = look(m);
 
-        if (state == MASTER_RENEWED) {
+        starting_ms += state == MASTER_STARTING ? POLL_MS : 0;
+        if (state == MASTER_RENEWED || starting_ms >= START_MS) {
             return state;
         }
-        if (state != last || state == MASTER_LOADING) {
+        if (state != last || state == MASTER_LOADING || state == MASTER_STARTING) {
             same_ms = 0;
         }
         if (same_ms >= (state == MASTER_MIXED ? HANDOVER_MS : QUIET_MS)) {

@@ -6,10 +6,13 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "unit_bus.h"
+
 enum master_kind { MASTER_NONE, MASTER_NGINX, MASTER_HAPROXY };
 
 enum master_state {
     MASTER_LOADING,
+    MASTER_STARTING,  /* it is idle, and a new worker starts its modules */
     MASTER_UNCHANGED, /* it is idle, and has no new worker */
     MASTER_MIXED,     /* a new worker lives, but an old worker still takes connections */
     MASTER_RENEWED,   /* new workers have taken over */
@@ -23,9 +26,12 @@ struct master {
     size_t n_workers;
 };
 
-/* Takes any number. */
-struct master master_find(pid_t pid);
+/* Both give MASTER_NONE for any other program. */
+struct master master_find_by_pidfile(const char *path);
+struct master master_find_by_unit(struct unit u);
 const char *master_name(const struct master *m);
+/* Whether it has started after this process. */
+bool master_is_younger(const struct master *m);
 /* Waits until the master is idle, since a busy HAProxy loses a signal. Returns false if it has no
  * workers, or if /proc hides them. */
 bool master_note_workers(struct master *m);

@@ -16,17 +16,26 @@
 
 #include "file.h"
 #include "master_log.h"
+#include "stale_mount.h"
 #include "subprocess.h"
 #include "unit_kind.h"
 
 #define VERDICT_LINE "\ndecree-reload "
 
-enum { NOT_STARTED = 127, PIDFILE_BYTES_MAX = 4096 };
+enum { NOT_STARTED = 127 };
 
 /* Each option has a value, and "--" ends them. */
-enum option { OPTION_PIDFILE, OPTION_UNIT, OPTION_SPARE, OPTION_EXCUSE, OPTION_RESET, OPTIONS };
+enum option {
+    OPTION_PIDFILE,
+    OPTION_UNIT,
+    OPTION_SPARE,
+    OPTION_EXCUSE,
+    OPTION_RESET,
+    OPTION_FILE,
+    OPTIONS
+};
 static const char *const option_names[OPTIONS] = {
-    "--pidfile", "--unit", "--spare", "--excuse", "--reset"};
+    "--pidfile", "--unit", "--spare", "--excuse", "--reset", "--file"};
 static const char *const verdict_names[RELOAD_VERDICTS] = {
     "unproven", "proven", "started", "spared", "rejected"};
 
@@ -57,6 +66,9 @@ struct str_list reload_guard_words(const struct reload_guard *g, const struct un
         add_option(&words, OPTION_PIDFILE, &g->pidfile, 1);
     } else {
         add_option(&words, OPTION_UNIT, reloaded.items, reloaded.n);
+    }
+    if (words.n > 0) {
+        add_option(&words, OPTION_FILE, g->replaced.items, g->replaced.n);
     }
     if (g->spares_stopped && command->leaves_stopped) {
         add_option(&words, OPTION_EXCUSE, named.items, named.n);
@@ -128,13 +140,7 @@ static _noreturn_ void conclude(enum reload_verdict verdict, const char *cause)
 
 static struct master find_master(const struct proof *p)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
-
-    if (p->pidfile == NULL) {
-        return master_find((pid_t)unit_number(p->unit, OF_SERVICE, "MainPID", 'u'));
-    }
-    (void)file_read(p->pidfile, PIDFILE_BYTES_MAX, &text, NULL);
-    return master_find((pid_t)strtol(strbuf_cstr(&text), NULL, 10));
+    return p->pidfile != NULL ? master_find_by_pidfile(p->pidfile) : master_find_by_unit(p->unit);
 }
 
 static uint64_t unit_changed_us(const struct proof *p)
@@ -192,7 +198,7 @@ static bool has_new_master(const struct proof *p)
 {
     const struct master now = find_master(p);
 
-    return now.kind != MASTER_NONE && now.pid != p->master.pid;
+    return now.kind != MASTER_NONE && now.pid != p->master.pid && master_is_younger(&now);
 }
 
 static _noreturn_ void reject(
@@ -234,6 +240,19 @@ static enum reload_verdict end_proof(const struct proof *p)
         return RELOAD_UNPROVEN;
     }
     reject(p, state, alerts);
+}
+
+static void reject_stale_mounts(const struct proof *p, const struct str_list *replaced)
+{
+    const struct master m = find_master(p);
+    const char *path = m.kind != MASTER_NONE ? stale_mount_find(m.pid, replaced) : NULL;
+
+    if (path != NULL) {
+        conclude(RELOAD_REJECTED,
+            xasprintf("%s still sees the old %s, since its container has this single file mounted; "
+                      "mount the directory",
+                master_name(&m), path));
+    }
 }
 
 /* ---- the helper ---- */
@@ -324,6 +343,7 @@ void reload_guard_main(char *const *words)
     for (size_t i = 0; i < n; i++) {
         const enum reload_verdict found = end_proof(&proofs[i]);
 
+        reject_stale_mounts(&proofs[i], &options[OPTION_FILE]);
         verdict = MAX(verdict, found);
     }
     conclude(verdict, "");

@@ -9,10 +9,13 @@
 
 #define RELOAD_GUARD_WORD "guard-reload"
 
+enum { RELOAD_GUARD_FILES_MAX = 64 }; /* each takes two words of a command line */
+
 struct reload_guard {
-    const char *pidfile; /* of the master; NULL: it is the main process of a reloaded unit */
-    bool spares_stopped; /* a command that would only start stopped daemons does not run */
-    bool is_rollback;    /* the start limit of its units is reset */
+    const char *pidfile;      /* of the master; NULL: it is the main process of a reloaded unit */
+    bool spares_stopped;      /* a command that would only start stopped daemons does not run */
+    bool is_rollback;         /* the start limit of its units is reset */
+    struct str_list replaced; /* files that the master must not have mounted singly */
 };
 
 enum reload_verdict {

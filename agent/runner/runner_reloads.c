@@ -149,12 +149,27 @@ static void on_reload(struct service_command *c)
     runner_take(r, e);
 }
 
+static struct str_list replaced_files(const struct runner *r)
+{
+    const struct change *c = &r->job.change;
+    struct str_list paths = {0};
+
+    for (size_t i = 0; i < c->n && paths.n < RELOAD_GUARD_FILES_MAX; i++) {
+        if (c->files[i].kind == CHANGE_REPLACE && !r->reloads.is_back) {
+            str_list_put(&paths, c->files[i].dest);
+        }
+    }
+    return paths;
+}
+
 static void start_command(struct runner *r)
 {
+    _cleanup_str_list_ struct str_list replaced = replaced_files(r);
     const struct reload *x = current(r);
     const struct reload_guard guard = {.pidfile = is_of_service(r, x) ? r->s->proxy.pidfile : NULL,
         .spares_stopped = r->reloads.is_live,
-        .is_rollback = r->reloads.is_back};
+        .is_rollback = r->reloads.is_back,
+        .replaced = replaced};
 
     r->command.guard = &guard;
     service_command_start(&r->command, r->s, x->command, NULL, x->dest, NULL, on_reload);
