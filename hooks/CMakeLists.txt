@@ -1,7 +1,7 @@
 set(layers haproxy . jobs units)
 
 decree_library(hooks
-    SOURCES argv.c crash_watch.c hook.c manager.c outside.c program.c unit_command.c unit_job.c
+    SOURCES argv.c crash_watch.c hook.c installed_proxy.c proxy_servers.c manager.c outside.c program.c unit_command.c unit_job.c
         unit_kind.c unit_properties.c
         master.c master_log.c reload_guard.c stale_mount.c subprocess.c unit_bus.c
         haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
@@ -16,6 +16,7 @@ decree_unit_test(job_shell LIBS decree_hooks)
 decree_fuzzer(calendar LIBS decree_hooks)
 decree_unit_test(hook LIBS decree_hooks)
 decree_unit_test(hook_argv LIBS decree_hooks)
+decree_unit_test(proxy_servers LIBS decree_hooks)
 decree_unit_test(unit_command LIBS decree_hooks)
 decree_unit_test(haproxy_diff LIBS decree_hooks)
 decree_fuzzer(haproxy_diff LIBS decree_hooks)
