@@ -11,22 +11,13 @@
 #include <pwd.h>
 
 #include "encrypted.h"
+#include "installed_proxy.h"
 #include "link_mark.h"
 #include "place.h"
-#include "scope.h"
 #include "site.h"
 #include "unit_file.h"
 
 enum { NAME_BYTES_MAX = 100 }; /* of a service or a section, which also name files */
-
-static const struct {
-    const char *directory, *commands;
-} programs[] = {
-    {"/etc/nginx", "check  = nginx -t -q\nreload = systemd:reload-or-restart nginx\n"},
-    {"/etc/haproxy",
-        "check  = haproxy -c -f /etc/haproxy/haproxy.cfg\n"
-        "reload = systemd:reload-or-restart haproxy\n"},
-};
 
 struct drafting {
     struct adoption *a;
@@ -243,6 +234,27 @@ static void add_section(
     name_bare_parents(d, f->dir);
 }
 
+/* A guess; NULL if nothing points to another program. */
+static const char *why_of_other(const struct original *f)
+{
+    const char *text = (const char *)f->contents.data;
+
+    if (f->is_link && bytes_starts_with(f->contents, BYTES_LITERAL("/usr/"))) {
+        return "a package makes and removes this link";
+    }
+    if (f->is_link) {
+        return strstr(text, "/letsencrypt/") != NULL ? "certbot makes its target on each host"
+                                                     : NULL;
+    }
+    if (strstr(text, "# managed by Certbot") != NULL) {
+        return "certbot edits it";
+    }
+    if (strstr(text, "-----BEGIN CERTIFICATE-----") != NULL) {
+        return "a program such as certbot may renew this certificate and its key";
+    }
+    return NULL;
+}
+
 static void add_original(struct drafting *d, const struct original *f, struct strbuf *sections)
 {
     const char *rest =
@@ -267,6 +279,9 @@ static void add_original(struct drafting *d, const struct original *f, struct st
             f->contents);
         d->has_tree = d->o->top_dir != NULL && !is_among_units(f);
     }
+    if (why_of_other(f) != NULL) {
+        add_entry(&d->a->of_others, xstrdup(f->path), bytes_str(why_of_other(f)));
+    }
     d->a->n_files++;
 }
 
@@ -285,20 +300,35 @@ static void add_tree(struct drafting *d, struct strbuf *out)
 
 /* ---- the service ---- */
 
+static void add_proxy_commands(
+    struct adoption *a, const struct installed_proxy *p, struct strbuf *out)
+{
+    a->has_commands = a->is_proxy = true;
+    a->pages = adoption_pages_choose(&p->servers);
+    strbuf_printf(
+        out, "check  = %s\nreload = systemd:reload-or-restart %s\n", p->check, p->program);
+    strbuf_append_str(out, a->pages.urls.n > 0 ? "verify =" : "# verify = https://NAME/PAGE");
+    for (size_t i = 0; i < a->pages.urls.n; i++) {
+        strbuf_printf(out, " %s", a->pages.urls.items[i]);
+    }
+    strbuf_append_char(out, '\n');
+}
+
 static void add_commands(struct drafting *d, struct strbuf *out)
 {
+    _cleanup_(installed_proxy_deinit) struct installed_proxy proxy =
+        installed_proxy_find(d->o->top);
+
     strbuf_append_str(out, "[service]\n");
     if (d->has_units) {
-        strbuf_append_str(out, "# verify = COMMAND that fails if the program does not work\n");
+        strbuf_append_str(
+            out, "# verify = a URL, or a COMMAND that fails if the program does not work\n");
         d->a->has_commands = true;
         return;
     }
-    for (size_t i = 0; i < ARRAY_SIZE(programs); i++) {
-        if (scope_covers(bytes_str(programs[i].directory), bytes_str(d->o->top))) {
-            strbuf_append_str(out, programs[i].commands);
-            d->a->has_commands = true;
-            return;
-        }
+    if (proxy.program != NULL) {
+        add_proxy_commands(d->a, &proxy, out);
+        return;
     }
     strbuf_printf(out,
         "# check  = COMMAND that fails if the files are wrong\n"
@@ -353,4 +383,6 @@ void adoption_deinit(struct adoption *a)
     free(a->mark);
     tree_deinit(&a->files);
     tree_deinit(&a->secrets);
+    tree_deinit(&a->of_others);
+    adoption_pages_deinit(&a->pages);
 }

@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_ADOPTION_H
 #define DECREE_CLI_ADOPTION_H
 
+#include "adoption_pages.h"
 #include "originals.h"
 
 /* All owned. Begin with {0}. */
@@ -12,7 +13,9 @@ struct adoption {
     struct tree files;             /* as in struct site; not sorted */
     struct tree secrets;           /* by their paths in a directory for --secrets */
     size_t n_files;                /* on a host */
-    bool has_commands;
+    struct tree of_others;         /* adopted paths that another program writes, with the reason */
+    struct adoption_pages pages;
+    bool has_commands, is_proxy;
 };
 
 /* Adds to o->left_out. Returns 0, or -EINVAL with a text. */

@@ -1,5 +1,5 @@
 /* site init writes the smallest site that shows the whole way: a value, a template, and a service
- * that checks and reloads. */
+ * that checks, reloads and verifies. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -23,13 +23,13 @@ static const struct {
     {SITE_VALUES_FILE,
         "# Values for all hosts. Those in web/values.yaml and hosts/NAME.yaml would win.\n"
         "web:\n"
-        "  port: 8080\n"
         "  greeting: hello\n"},
     {"web/conf.d/nginx.conf",
         "# A service of the group web. Its hosts need nginx.\n"
         "[service]\n"
         "check  = nginx -t -q\n"
         "reload = systemd:reload-or-restart nginx.service\n"
+        "verify = http://localhost:8080/\n"
         "\n"
         "[file hello]\n"
         "src  = hello.conf.tmpl\n"
@@ -37,7 +37,7 @@ static const struct {
         "keys = /web\n"},
     {"web/templates/hello.conf.tmpl",
         "server {\n"
-        "    listen {{value \"/web/port\" | atoi}};\n"
+        "    listen 8080;\n"
         "    return 200 {{printf \"%s from %s\\n\" (value \"/web/greeting\") hostname | printf "
         "\"%q\"}};\n"
         "}\n"},
@@ -100,10 +100,12 @@ const struct command cmd_site_init = {
     .name = "site init",
     .usage = "DIRECTORY",
     .summary = "write a small site that works, or copy a server's files into a site",
-    .details = "The small site has a value, a template and a service for nginx.\n"
-               "\n"
-               "--from instead adds a service with the files, links, owners and modes of PATH to\n"
-               "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n",
+    .details =
+        "The small site has a value, a template and a service for nginx.\n"
+        "\n"
+        "--from instead adds a service with the files, links, owners and modes of PATH to\n"
+        "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n"
+        "For nginx and HAProxy, it requests their front pages here, and lists them in verify.\n",
     .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP)},
     .run = run_init,
 };

@@ -246,19 +246,58 @@ static void remove_written(const struct init *x)
 
 /* ---- the report ---- */
 
-static json_t *list_left_out(struct tree *left_out, struct strbuf *text)
+static json_t *list_paths(struct tree *paths, const char *label, struct strbuf *text)
 {
     json_t *list = json_array();
 
-    (void)tree_sort(left_out);
-    for (size_t i = 0; i < left_out->n; i++) {
-        _cleanup_free_ char *path = text_escaped(left_out->entries[i].key);
-        const char *why = (const char *)left_out->entries[i].value.data;
+    (void)tree_sort(paths);
+    for (size_t i = 0; i < paths->n; i++) {
+        _cleanup_free_ char *path = text_escaped(paths->entries[i].key);
+        const char *why = (const char *)paths->entries[i].value.data;
 
-        strbuf_printf(text, "left out %s: %s\n", path, why);
+        strbuf_printf(text, "%s %s: %s\n", label, path, why);
         json_array_append_new(list, json_pack("{s:s, s:s}", "path", path, "reason", why));
     }
     return list;
+}
+
+static void name_files_of_others(struct adoption *a, json_t *json, struct strbuf *text)
+{
+    (void)json_object_set_new(json, "other_owners", list_paths(&a->of_others, "look at", text));
+    if (a->of_others.n > 0) {
+        strbuf_printf(text,
+            "Decree and another program would undo each other's changes. To leave such a file "
+            "out,\n"
+            "delete it from %s/, and any section for it from %s.\n",
+            a->source_path, a->conf_path);
+    }
+}
+
+static json_t *list_lines(const struct str_list *lines, const char *label, struct strbuf *text)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < lines->n; i++) {
+        _cleanup_free_ char *line = text_escaped(bytes_str(lines->items[i]));
+
+        strbuf_printf(text, "%s %s\n", label, line);
+        json_array_append_new(list, json_string(line));
+    }
+    return list;
+}
+
+static void name_pages(const struct adoption_pages *p, json_t *json, struct strbuf *text)
+{
+    (void)json_object_set_new(json, "verify", list_lines(&p->urls, "verify asks", text));
+    (void)json_object_set_new(
+        json, "not_verified", list_lines(&p->omitted, "not in verify:", text));
+    if (p->urls.n == 0) {
+        strbuf_append_str(text,
+            "No front page answers with 2xx here. Fill in verify, or a wrong upstream reaches all "
+            "hosts.\n");
+    } else if (p->omitted.n > 0) {
+        strbuf_append_str(text, "Add a page of each further application to verify.\n");
+    }
 }
 
 /* Files below a home directory are rarely secrets, so the operator must decide. */
@@ -285,10 +324,14 @@ static int report(struct cli *cli, struct init *x)
     _cleanup_free_ char *site = shell_word(x->request.directory), *secrets = shell_word(x->secrets);
     _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
     _cleanup_strbuf_ struct strbuf text = {0};
-    json_t *json =
-        json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service", a->service, "files",
-            (json_int_t)a->n_files, "left_out", list_left_out(&x->originals.left_out, &text));
+    json_t *json = json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service",
+        a->service, "files", (json_int_t)a->n_files, "left_out",
+        list_paths(&x->originals.left_out, "left out", &text));
 
+    name_files_of_others(&x->adoption, json, &text);
+    if (a->is_proxy) {
+        name_pages(&a->pages, json, &text);
+    }
     strbuf_printf(&text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
         a->n_files == 1 ? "" : "s");
     if (!a->has_commands) {

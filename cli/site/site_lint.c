@@ -15,6 +15,8 @@
 #include "site_jobs.h"
 #include "survey.h"
 #include "table.h"
+#include "unit_helper.h"
+#include "unit_job.h"
 #include "values_txn.h"
 
 enum { ORDERED_ITEMS_MAX = 10, VALUE_WARNINGS_MAX = 20 };
@@ -555,6 +557,23 @@ static void visit_files(struct lint *l, void (*visit)(struct lint *l, const stru
     }
 }
 
+/* A systemd job implies a verify, which only asks whether the unit is active. */
+static void note_unverified_proxy(struct lint *l, const struct service_file *f)
+{
+    const char *program = f == l->s->files ? service_proxy_program(l->s) : NULL;
+    char *const *verify = l->s->verify.argv;
+
+    if (program == NULL || l->s->announce.texts[ANNOUNCE_CHECK] != NULL) {
+        return;
+    }
+    if (verify == NULL || unit_job_is_named(verify[0]) || unit_helper_is_named(verify[0])) {
+        warn(l, (struct template_place){l->conf, 0},
+            "nothing requests a page from %s, so a wrong upstream would reach all hosts; add "
+            "verify = https://NAME/PAGE",
+            program);
+    }
+}
+
 static void finish(struct lint *l, struct strbuf *out)
 {
     const json_t *unused;
@@ -585,6 +604,9 @@ void site_lint(struct site *s)
     finish(&l, &s->warnings);
     site_jobs_lint(s);
     site_find_typos(s, &s->warnings);
+    l = (struct lint){.site = s, .lines = json_object()};
+    visit_files(&l, note_unverified_proxy);
+    finish(&l, &s->notes);
 }
 
 /* sops puts quotes around `no`, and each file in a directory of secrets is a text. */

@@ -106,7 +106,7 @@ class FiveHosts(unittest.TestCase):
             before = state()
             fourth.run("systemd-run -q /usr/bin/python3 -m http.server -d /var/empty 8081")
             until(LIMIT_S, "the port is taken", lambda: fourth.run("curl -s localhost:8081", check=False).returncode == 0, 0.1)
-            done = first.run("cd /root; sed -i s/8080/8081/ site/values.yaml; decree apply site --yes", check=False)
+            done = first.run("cd /root; sed -i 's/8080;/& listen 8081;/' site/web/templates/*; decree apply site --yes", check=False)
             self.assertEqual(done.returncode, REFUSED, done.stdout)
             self.assertRegex(done.stdout, r"(?s)failed +web4: nginx: reload-failed.*Address already in use.*Nothing is written")
             self.assertEqual(state(), before)
