@@ -1,0 +1,130 @@
+"""The rules of a `verify` with URLs, against a server whose pages depend on the managed files."""
+
+import contextlib
+import http.server
+import pathlib
+import socket
+import threading
+import unittest
+
+from agent_host import Host
+from site_lab import LIMIT_S, REFUSED, SiteLab
+
+
+class Page(http.server.BaseHTTPRequestHandler):
+    """/NAME fails while NAME is down, or while the file of the asked host has the word breaks-NAME."""
+
+    def do_GET(self):  # noqa: N802
+        name, host = self.path[1:], self.headers["Host"].split(":")[0]
+        file = pathlib.Path(self.server.file_of(host))
+        if name in self.server.hanging:
+            self.rfile.read(1)
+            return
+        fails = name in self.server.down or (file.exists() and f"breaks-{name}" in file.read_text())
+        with contextlib.suppress(OSError):
+            self.wfile.write(b"HTTP/1.0 %d X\r\nLocation: /down\r\n\r\nx" % (502 if fails else 302 if name == "moved" else 200))
+            while name == "endless":
+                self.wfile.write(bytes(999))
+
+
+class Ipv6Server(http.server.ThreadingHTTPServer):
+    address_family = socket.AF_INET6
+
+
+class Case(unittest.TestCase):
+    def serve(self, file_of, address="127.0.0.1"):
+        self.server = (Ipv6Server if ":" in address else http.server.ThreadingHTTPServer)((address, 0), Page)
+        self.server.file_of, self.server.down, self.server.hanging = file_of, {"down"}, set()
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        self.addCleanup(self.server.server_close)
+        self.addCleanup(self.server.shutdown)
+
+    def urls(self, *names):
+        return " ".join(f"http://{{{{.host}}}}:{self.server.server_port}/{name}" for name in names)
+
+
+class LocalService(Case):
+    def begin(self, *names, address="127.0.0.1", **options):
+        self.host = self.enterContext(Host())
+        self.serve(lambda _: self.host.dest(), address)
+        self.host.service(verify=self.urls(*names), verify_timeout="2s", settle="0", **options)
+        revision = self.host.put("/app/v", "one")
+        self.host.start()
+        self.host.wait_applied(revision, LIMIT_S)
+
+    def takes(self, value):
+        revision = self.host.put("/app/v", value)
+        self.host.wait_log(f"leaves it out service=app rev={revision}", LIMIT_S)
+        self.host.wait_file(value + "\n")
+
+    def refuses(self, name, kept):
+        self.host.put("/app/v", f"breaks-{name}")
+        self.assertIn(f"/{name} answers 502, and answered 200 before", str(self.host.wait_status("verify-failed", limit_s=LIMIT_S)))
+        self.host.wait_file(kept + "\n")
+
+    def outage(self, **options):
+        self.begin("shop", "blog", "wiki", "moved", "endless", **options)
+        self.server.down.add("blog")
+        self.server.hanging.add("wiki")
+        self.takes("two")
+        self.refuses("shop", "two")
+
+    def test_a_put_is_judged_by_the_pages_that_work(self):
+        self.outage(reload="true")
+
+    def test_so_is_a_put_without_a_rollout(self):
+        self.outage()
+
+    def test_so_are_live_keys(self):
+        self.outage(reload="true", live="/app")
+
+    def test_a_name_also_reaches_a_server_with_only_ipv6(self):
+        with socket.socket(socket.AF_INET6) as probe:
+            try:
+                probe.bind(("::1", 0))
+            except OSError:
+                self.skipTest("needs ::1")
+        self.begin("shop", address="::1")
+        self.refuses("shop", "one")
+
+
+class Site(Case):
+    def setUp(self):
+        self.lab = self.enterContext(SiteLab())
+
+    def service(self, name, *pages):
+        return self.lab.service(name, more=f"verify = {self.urls(*pages)}\nverify_timeout = 2s")
+
+    def test_a_new_url_must_pass(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda host: f"{lab.folder}/{host}/app")
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop")})
+        lab.apply()
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop", "down")})
+        self.assertIn("/down answers 502", lab.apply(code=REFUSED))
+
+    def test_a_witness_notices_a_second_outage(self):
+        lab = self.lab
+        lab.join("a")
+        lab.join("front", groups="lb")
+        self.serve(lambda _: f"{lab.folder}/a/app")
+        lab.write({"lb/conf.d/proxy.conf": self.service("proxy", "shop", "blog"), "lb/templates/proxy": "proxy\n"})
+        lab.apply()
+        self.server.down.add("blog")
+        lab.write({"web/templates/app": "good\n"})
+        lab.apply()
+        lab.write({"web/templates/app": "breaks-shop\n"})
+        self.assertRegex(lab.apply(code=REFUSED), r"http://front:\d+/shop answers 502, and answered 200 before")
+        self.assertEqual(lab.files()[0], "good")
+
+    def test_site_check_names_a_wrong_url_and_a_proxy_without_any(self):
+        lab = self.lab
+        lab.write({"web/conf.d/app.conf": lab.service("app", more="verify = http://a/ htps://b/")})
+        self.assertIn("app.conf:5: verify: 'htps://b/' is no valid URL", lab.run("site", "check", str(lab.site), code=2))
+        lab.write({"web/conf.d/app.conf": "[service]\nreload = systemd:reload nginx\n[file a]\nsrc = app\ndest = /a\nkeys = /web\n"})
+        self.assertRegex(lab.run("site", "check", "--strict", str(lab.site)), "note: web/conf.d/app.conf: .*verify = ")
+
+
+if __name__ == "__main__":
+    unittest.main()
