@@ -4,6 +4,7 @@
  * command loses its login with the removal, and can only say how to get the token. */
 #include "member_removal.h"
 
+#include "clock.h"
 #include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "grant.h"
@@ -173,6 +174,20 @@ static bool print_join(struct cli *cli, const char *host, const json_t *groups, 
     return true;
 }
 
+/* The host can join only when its store has heard of the removal, and has stopped. */
+static void await_stop(struct cli *cli, const json_t *member)
+{
+    enum { PATIENCE_MS = 10 * 1000, PAUSE_MS = 200 };
+    const uint64_t until_ms = clock_boot_ms() + PATIENCE_MS;
+    bool answers = true;
+
+    while (answers && clock_boot_ms() < until_ms && rpc_pause(cli->rpc, PAUSE_MS) == 0) {
+        json_auto_t *rows = rpc_statuses(cli->rpc, json_object_get(member, "clientURLs"), 0);
+
+        answers = json_object_get(json_array_get(rows, 0), "status") != NULL;
+    }
+}
+
 /* While a member is replaced, the host of this name may be its successor. */
 static bool owns_name(struct cli *cli, const json_t *member)
 {
@@ -204,6 +219,7 @@ int member_removal_run(struct cli *cli, const json_t *member, json_t **ret, stru
     if (r != 0 || (json_array_size(groups) == 0 && !has_local_services(fleet_find(&fleet, host)))) {
         return r;
     }
+    await_stop(cli, member);
     text_printf(stderr, "\nThe host %s keeps its files, but gets no more changes. ", host);
     if (loses_login || !print_join(cli, host, groups, prefixes)) {
         (void)fputs("To keep it as an agent, get its command on a remaining member:\n\n"

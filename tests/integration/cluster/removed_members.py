@@ -63,6 +63,7 @@ class RemovedMembers(unittest.TestCase):
         host.start("--services-from-store")  # it asks for the CA at its start
         until(LIMIT_S, "the host has the next CA", lambda: read(host.credentials, "ca.crt") != ca)
         restore(lab.store, file)
+        self.assertEqual(lab.root("ca", "show"), ca)
         until(LIMIT_S, "the host is listed", lambda: re.search(r"web3 .*refuses the cluster's CA.*new token", lab.run("status")), 0.2)
         until(LIMIT_S, "the agent says why", lambda: "refuses the CA of the store" in host.log())
         host.stop()
