@@ -254,6 +254,7 @@ bool runner_start_reload(struct runner *r, const struct cycle_action *a)
 void runner_clear_evidence(struct runner *r)
 {
     str_list_deinit(&r->evidence.gaps);
+    str_list_deinit(&r->evidence.closed_gaps);
     r->evidence = (struct reload_evidence){0};
 }
 
