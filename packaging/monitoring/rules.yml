@@ -271,4 +271,4 @@ groups:
           summary: 'The job {{ $labels.name }} has the state {{ $labels.state }}.'
           description: >-
             "decree jobs" shows its due time, its runs and their hosts. Check the timer and the
-            journal there. "decree once" with --again runs the job now.
+            journal there. "decree jobs NAME --run" runs the job now.

@@ -1,0 +1,113 @@
+"""Single runs of a section [job] under systemd: its shell, its background processes, its end, and its output."""
+
+import json
+import unittest
+
+from job_fleet import NEVER, JobCase, job
+from shipped_units import wait
+
+HOLD = "while [ ! -e /srv/go ]; do sleep 0.1; done"
+
+
+class Runs(JobCase):
+    def test_a_line_of_a_crontab_runs_now_with_its_user_and_its_secrets(self):
+        web, = self.start_fleet()
+        web.run("useradd -m billing; touch /home/billing/a.cache")
+        web.write("/srv/secrets.yaml", "billing: {token: hunter2-hunter2}\n")
+        said = self.apply({
+            "site.conf": "secret = /billing/token\n",
+            "web/conf.d/a.conf": "[job tick]\non = 30 3 29 2 *\nuser = billing\nshell = yes\n"
+                                 "run = rm ~/*.cache && echo 100% $(id -un) || { echo bad $TOKEN; exit 3; }\n"
+                                 "[unit tick.service.d/env.conf]\nsrc = drop-in\n"
+                                 "[file env]\nsrc = env\nkeys = /billing\ndest = /etc/tick.env\nmode = 0600\n",
+            "web/templates/drop-in": "[Service]\nEnvironmentFile=/etc/tick.env\n",
+            "web/templates/env": 'TOKEN={{value "/billing/token"}}\n'}, "--strict --secrets /srv/secrets.yaml")
+        self.assertIn("T03:30:00Z (*-02-29 03:30 UTC)", said)
+        self.assertRegex(said, "untested .*tick.service has had no successful run")
+        next_ms = self.await_run(state="scheduled")["next_ms"]
+        self.assertEqual(self.decree("jobs tick --run"), "100% billing\n")
+        self.assertIn("bad hunter2-hunter2", self.decree("jobs web.tick --run", 3))
+        web.run("systemctl start tick")
+        self.assertEqual([(run["state"], run.get("next_ms")) for run in self.runs()], [("failed", next_ms), ("ok", None)])
+        for words in "", "web1 tick":
+            said = self.decree(f"why {words}")
+            self.assertRegex(said, r"(?s)web1, job web.tick: failed with 3.*cannot remove.*bad ")
+            self.assertNotRegex(said, "hunter2|100%|No service")
+        self.assertIn("cannot remove", json.loads(self.decree("why -o json"))[0]["output"])
+
+        web.write("/srv/secrets.yaml", "billing: {token: another-secret}\n")
+        self.apply({}, "--secrets /srv/secrets.yaml")
+        self.assertIn("secrets cannot be masked", self.decree("why"))
+        self.assertIn("failed with 3", self.decree("jobs tick", 1))
+        self.decree("once db.tick --on @yearly -- true")
+        self.assertIn("db.tick, web.tick", self.decree("jobs tick", 1))
+        self.assertIn("no unit for the job", self.decree("jobs db.tick --run", 2))
+
+    def test_a_local_job_shows_its_cause(self):
+        web, = self.start_fleet()
+        web.write("/etc/decree/conf.d/a.conf", f"[job tick]\non = {NEVER}\nrun = ls /nonexistent\n")
+        web.run("systemctl reload decreed-agent")
+        wait(web, "systemctl is-active tick.timer")
+        self.decree("jobs tick --run", 2)
+        self.assertIn("cannot access", self.decree("why"))
+
+    def test_background_processes_keep_the_lock_until_a_limit(self):
+        web1, web2 = self.start_fleet(2)
+        self.apply(job(f"({HOLD}; echo done >>/srv/log) &"))
+        self.make_due()
+        web2.run("systemctl start --no-block tick")
+        self.await_run(state="ok")
+        self.assertIn("web2", self.decree("locks"))
+        web1.run("systemctl start tick")
+        web2.run("touch /srv/go; decree jobs tick")
+        self.await_rest()
+        self.assertEqual(self.log(), [[], ["done"]])
+
+        self.apply(job("setsid sleep 999 &", "timeout = 4s\n"))
+        self.assertIn("background processes of web.tick: sleep", self.decree("jobs tick --run"))
+        self.assertIn("ok; stopped sleep", self.decree("jobs"))
+        self.apply(job("tail -f /dev/null &", on="*:*:0/3"))
+        wait(web1, "test $(decree jobs tick | grep -c 'ok; stopped tail') -ge 2")
+
+    def test_only_the_last_failure_counts(self):
+        web, = self.start_fleet()
+        self.apply(job(f"echo $DECREE_LOCK_TOKEN >>/srv/log; mkdir /srv/failed && exit 3; {HOLD}; exit 4", "retries = 1\n"))
+        self.queue(web)
+        wait(web, "journalctl -u tick | grep 'failed with 3; retry 1 of 1 follows in 10'")
+        self.assertIn("running", self.decree("jobs"))
+        web.run("touch /srv/go")
+        run = self.await_run(state="failed", exit_code=4, retries=1)
+        self.assertEqual((self.log(), len(self.runs())), ([[str(run["token"])] * 2], 1))
+
+    def test_a_stop_aborts_a_run_and_a_shutdown_passes_it_on(self):
+        web1, web2 = self.start_fleet(2)
+        for script, more in ((HOLD, "retries = 1\n"), ("exit 3", "retries = 9\n"), (f"trap '' TERM; {HOLD}", "ttl = 10s\n")):
+            self.apply(job(script, more))
+            self.queue(web2, web1)
+            web2.run("systemctl stop --no-block tick")
+            run = self.await_run(state="failed", aborted=True)
+            web2.run("systemctl kill -s KILL tick" if "trap" in script else "true")
+            self.await_rest()
+            self.assertEqual(self.runs()[0]["token"], run["token"])
+        self.apply(job(HOLD))
+        self.queue(web2, web1)
+        web1.run("touch /srv/go")
+        web2.run("systemctl exit", check=False)
+        self.await_run(state="ok", host="web1")
+
+    def test_a_host_without_the_program_leaves_the_run_to_another_host(self):
+        web1, web2 = self.start_fleet(2)
+        for lines in "run = /srv/true\ntimeout = 1h\nretries = 3", "run = cd /srv && ./true | cat\nshell = yes":
+            site = {"web/conf.d/a.conf": f"[job tick]\non = {NEVER}\n{lines}\n"}
+            self.assertIn("no program '/srv/true'", self.apply(site, code=6))
+            for host in self.hosts:
+                host.run("cp /bin/true /srv")
+            self.apply(site)
+            self.make_due()
+            web2.run("rm /srv/true; ! systemctl start tick")
+            web1.run("systemctl start tick")
+            self.assertEqual([(run["host"], run["exit_code"]) for run in self.runs()[:2]], [("web1", 0), ("web2", 127)])
+
+
+if __name__ == "__main__":
+    unittest.main()

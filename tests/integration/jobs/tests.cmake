@@ -1,0 +1,5 @@
+decree_integration_test(cron_schedules)
+decree_integration_test(job_mistakes)
+decree_integration_test(job_runs NEEDS decreed-trial)
+decree_integration_test(job_bakes LONG NEEDS decreed-trial TIMEOUT 1200)
+decree_integration_test(job_outages LONG NEEDS decreed-trial TIMEOUT 2400) # builds the previous release
