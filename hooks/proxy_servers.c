@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "file.h"
+#include "replace.h"
 
 enum {
     PORT_HTTP = 80,
@@ -297,7 +298,8 @@ void proxy_servers_read_haproxy(struct proxy_servers *all, struct bytes text)
 
     while (text.len > 0) {
         const struct bytes whole = bytes_cut(&text, '\n');
-        _cleanup_free_ char *line = xstrndup((const char *)whole.data, whole.len);
+        _cleanup_free_ char *raw = xstrndup((const char *)whole.data, whole.len);
+        _cleanup_free_ char *line = text_replace(raw, "\t", " ");
         _cleanup_str_list_ struct str_list words = {0};
 
         line[strcspn(line, "#\r")] = '\0';

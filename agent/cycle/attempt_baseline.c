@@ -73,15 +73,24 @@ static bool needs_health(const struct attempt_step *s)
     return !s->a->is_unstarted || s->facts->has_verify;
 }
 
+/* The first files of a service must pass, whatever was before. */
+static bool may_skip_verify(const struct attempt *a)
+{
+    return a->is_live_only && !a->staged.is_first && a->staged.revision != 0;
+}
+
 static bool needs_verify(const struct attempt_step *s)
 {
     if (!attempt_has_verify(s)) {
         return false;
     }
+    if (may_skip_verify(s->a)) {
+        return true;
+    }
     if (s->facts->policy.knows_health) {
         return s->facts->has_pages && s->facts->policy.waits_before_swap;
     }
-    return needs_health(s) || s->facts->has_pages || attempt_only_follows_live_keys(s->a);
+    return needs_health(s) || s->facts->has_pages;
 }
 
 void attempt_find_baseline(const struct attempt_step *s)
@@ -128,7 +137,7 @@ void attempt_after_baseline(const struct attempt_step *s)
         attempt_find_baseline(s);
         return;
     }
-    a->skips_verify = attempt_only_follows_live_keys(a) && has_failed(s);
+    a->skips_verify = may_skip_verify(a) && has_failed(s);
     if (!needs_health(s)) {
         swap(s);
         return;

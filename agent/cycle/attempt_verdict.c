@@ -85,13 +85,22 @@ void attempt_roll_back(const struct attempt_step *s)
     attempt_write(s, ATTEMPT_RESTORING);
 }
 
+static bool may_be_cause(const struct attempt_step *s, bool is_judged)
+{
+    const struct attempt *a = s->a;
+
+    if (s->facts->policy.trusts_live_keys && a->failure.state == SERVICE_VERIFY_FAILED) {
+        return false;
+    }
+    /* A service cannot start without its first files, so they stay. */
+    return attempt_blames_change(a) || (is_judged && !a->staged.is_first);
+}
+
 /* is_judged: false if a reload did not end by itself. This says nothing about the files, but it may
  * hang on the next host too. */
 void attempt_conclude_failing(const struct attempt_step *s, bool is_judged)
 {
     const struct attempt *a = s->a;
-    /* A service cannot start without its first files, so they stay. */
-    bool has_previous = !a->staged.is_first || attempt_blames_change(a);
 
     if (a->files == FILES_BACK || !attempt_has_files(a)) {
         attempt_conclude_down(s);
@@ -99,7 +108,7 @@ void attempt_conclude_failing(const struct attempt_step *s, bool is_judged)
         attempt_fail(s, SERVICE_DOWN, "the service has still not taken its files");
     } else if (s->facts->policy.leaves_failure) {
         attempt_finish(s, END_REFUSED);
-    } else if (has_previous && (is_judged || attempt_blames_change(a))) {
+    } else if (may_be_cause(s, is_judged)) {
         attempt_roll_back(s);
     } else {
         attempt_move(s, ATTEMPT_REAPPLYING, WORK_KEEP);

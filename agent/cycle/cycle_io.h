@@ -19,7 +19,8 @@ struct attempt_policy {
     bool is_single;         /* the cycle halts after this round */
     bool is_canary;         /* a single crash fails the change */
     bool is_live_only;
-    bool is_restart; /* its reload is neither repeated nor ended */
+    bool trusts_live_keys; /* a failure of verify does not roll them back */
+    bool is_restart;       /* its reload is neither repeated nor ended */
 };
 
 /* The signs of the definition from which the present files come. */

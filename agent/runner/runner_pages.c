@@ -63,7 +63,7 @@ static bool may_excuse(const struct runner *r)
     if (!is_of_change(r) || a->is_live_only) {
         return true;
     }
-    if (!a->staged.was_taken) {
+    if (a->staged.revision == 0) {
         return false;
     }
     return !may_have_change || !has_working_page(&r->pages.answers);
@@ -74,7 +74,7 @@ static bool surveys_for_apply(const struct runner *r)
     if (r->pages.of_apply.n == 0 || watched_as(r) == BASELINE_UNKNOWN) {
         return true;
     }
-    return is_of_change(r) && runner_has_terms(r);
+    return is_of_change(r) && r->terms.is_new_version;
 }
 
 static void keep_survey(struct runner *r)

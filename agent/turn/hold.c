@@ -30,6 +30,9 @@ struct attempt_policy hold_policy(const struct hold *h)
         .is_single = !is_holding,
         .is_canary = h->is_canary && h->state == HOLD_INSTALLING,
         .is_live_only = is_holding,
+        /* They have not failed the version, and the previous backends may be long gone. */
+        .trusts_live_keys =
+            h->state == HOLD_REFRESHING && h->must_settle && h->verdict == CHANGES_NONE,
         .is_restart = is_restart};
 }
 

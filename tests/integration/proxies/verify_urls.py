@@ -8,6 +8,7 @@ import threading
 import unittest
 
 from agent_host import Host
+from cluster import until
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
@@ -117,6 +118,25 @@ class Site(Case):
         lab.write({"web/templates/app": "breaks-shop\n"})
         self.assertRegex(lab.apply(code=REFUSED), r"http://front:\d+/shop answers 502, and answered 200 before")
         self.assertEqual(lab.files()[0], "good")
+
+    def test_an_outage_that_fails_an_apply_brings_no_old_backend_back(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda _: f"{lab.folder}/a/app")
+        lab.root("put", "/be/a", "old")
+        lab.write({"web/conf.d/app.conf": lab.service("app", "/be", f"live = /be\nverify = {self.urls('shop', 'blog')}\nverify_timeout = 2s"),
+                   "web/templates/app": 'v1 {{getv "/be/a"}}\n'})
+        lab.apply()
+        lab.write({"web/templates/app": 'v2 {{getv "/be/a"}}\n'})
+        applying = lab.apply_up_to_gate()
+        self.server.down.add("blog")
+        lab.root("put", "/be/a", "new")
+        until(LIMIT_S, "the backend has moved", lambda: "new" in lab.files("app.seen")[0])
+        lab.open_gate()
+        self.assertEqual(applying.wait(), REFUSED)
+        lab.root("put", "/be/a", "newer")
+        until(LIMIT_S, "it has moved again", lambda: lab.files() == ["v1 newer"])
+        self.assertNotIn("old", lab.files("app.seen")[0].partition("new")[2])
 
     def test_site_check_names_a_wrong_url_and_a_proxy_without_any(self):
         lab = self.lab
