@@ -3,6 +3,8 @@
  */
 #include "why_jobs.h"
 
+#include <inttypes.h>
+
 #include "job_record.h"
 #include "job_rows.h"
 #include "table.h"
@@ -60,10 +62,15 @@ static void fetch_journal(
     }
 }
 
+static bool is_missed(const json_t *run)
+{
+    return strcmp(v3_text(run, "state"), job_state_names[JOB_MISSED]) == 0;
+}
+
 /* NULL if the host can be asked. */
 static const char *why_unasked(const json_t *run, const struct host_record *host, size_t n_asked)
 {
-    if (strcmp(v3_text(run, "state"), job_state_names[JOB_MISSED]) == 0) {
+    if (is_missed(run)) {
         return "no host has begun the run; see systemctl list-timers on its hosts";
     }
     if (host == NULL || !host->is_alive) {
@@ -76,19 +83,31 @@ static const char *why_unasked(const json_t *run, const struct host_record *host
                                 : NULL;
 }
 
+static char *cause_of(const json_t *run)
+{
+    struct strbuf text = {0};
+
+    if (is_missed(run)) {
+        return xasprintf("see decree jobs %s", v3_text(run, "job"));
+    }
+    strbuf_printf(&text, "the run of %s", text_time(v3_uint(run, "started_ms")).text);
+    if (v3_bool(run, "aborted")) {
+        strbuf_append_str(&text, " was aborted");
+    } else if (v3_int(run, "exit_code") != 0) {
+        strbuf_printf(&text, " exited with %" PRId64, v3_int(run, "exit_code"));
+    } else {
+        strbuf_append_str(&text, " has no result");
+    }
+    return strbuf_take_cstr(&text);
+}
+
 static json_t *row_of(const json_t *run, const char *host)
 {
-    _cleanup_free_ char *result = job_row_result(run), *cause = NULL;
-    _cleanup_free_ char *title = xasprintf("job %s", v3_text(run, "job"));
+    _cleanup_free_ char *cause = cause_of(run), *title = xasprintf("job %s", v3_text(run, "job"));
 
-    if (strcmp(v3_text(run, "state"), job_state_names[JOB_MISSED]) != 0) {
-        cause = xasprintf("the run began at %s", text_time(v3_uint(run, "started_ms")).text);
-    } else {
-        cause = xasprintf("see decree jobs %s", v3_text(run, "job"));
-    }
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "host", host[0] != '\0' ? host : "-",
-        "service", title, "job", v3_text(run, "job"), "state", result, "reason", cause, "cause",
-        cause);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "host", is_missed(run) ? "-" : host,
+        "service", title, "job", v3_text(run, "job"), "state", v3_text(run, "state"), "reason",
+        cause, "cause", cause);
 }
 
 json_t *why_jobs(const struct cli *cli, const struct fleet *fleet, const struct args *args)

@@ -2,6 +2,7 @@
 #include "cmd_jobs.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "job_rows.h"
 #include "job_start.h"
@@ -17,6 +18,31 @@ static bool has_calendar(const json_t *run)
 static void add_text(struct table *t, const char *text)
 {
     table_add(t, bytes_str(text[0] != '\0' ? text : "-"), 0);
+}
+
+static char *result_of(const json_t *row)
+{
+    const int64_t n_missed = v3_int(row, "missed"), n_retries = v3_int(row, "retries");
+    struct strbuf text = {0};
+
+    strbuf_append_str(&text, v3_bool(row, "overlong") ? "overlong" : v3_text(row, "state"));
+    if (v3_int(row, "exit_code") != 0) {
+        strbuf_printf(&text, " with %" PRId64, v3_int(row, "exit_code"));
+    }
+    if (n_retries > 0) {
+        strbuf_printf(
+            &text, " after %" PRId64 " %s", n_retries, n_retries == 1 ? "retry" : "retries");
+    }
+    if (v3_bool(row, "aborted")) {
+        strbuf_append_str(&text, "; aborted");
+    } else if (v3_text(row, "stopped")[0] != '\0') {
+        strbuf_printf(&text, "; stopped %s", v3_text(row, "stopped"));
+    }
+    if (n_missed > 0 && !has_calendar(row)) {
+        strbuf_printf(
+            &text, "; no run in the last %" PRId64 " slot%s", n_missed, n_missed == 1 ? "" : "s");
+    }
+    return strbuf_take_cstr(&text);
 }
 
 static void print_output(const json_t *run)
@@ -45,7 +71,7 @@ static void print_table(const json_t *rows)
     t = table_new(shows_next ? "JOB|EVERY?|STARTED|HOST|TOOK?|RESULT|NEXT"
                              : "JOB|EVERY|STARTED|HOST|TOOK|RESULT");
     v3_for_each (run, rows) {
-        _cleanup_free_ char *result = job_row_result(run);
+        _cleanup_free_ char *result = result_of(run);
         const struct quantity every = text_age(v3_int(run, "every_ms"));
         const struct quantity took = text_age(v3_int(run, "took_ms"));
 

@@ -1,8 +1,6 @@
 /* A row is the record of a run, with the name and the status of its job. */
 #include "job_rows.h"
 
-#include <inttypes.h>
-
 #include "clock.h"
 #include "escape.h"
 #include "lock.h"
@@ -180,29 +178,4 @@ int job_rows_read_runs(
 
     *ret = rows_of(kvs, LIST_RUNS);
     return r;
-}
-
-char *job_row_result(const json_t *row)
-{
-    const int64_t n_missed = v3_int(row, "missed"), n_retries = v3_int(row, "retries");
-    struct strbuf text = {0};
-
-    strbuf_append_str(&text, v3_bool(row, "overlong") ? "overlong" : v3_text(row, "state"));
-    if (v3_int(row, "exit_code") != 0) {
-        strbuf_printf(&text, " with %" PRId64, v3_int(row, "exit_code"));
-    }
-    if (n_retries > 0) {
-        strbuf_printf(
-            &text, " after %" PRId64 " %s", n_retries, n_retries == 1 ? "retry" : "retries");
-    }
-    if (v3_bool(row, "aborted")) {
-        strbuf_append_str(&text, "; aborted");
-    } else if (v3_text(row, "stopped")[0] != '\0') {
-        strbuf_printf(&text, "; stopped %s", v3_text(row, "stopped"));
-    }
-    if (n_missed > 0 && json_object_get(row, "on") == NULL) {
-        strbuf_printf(
-            &text, "; no run in the last %" PRId64 " slot%s", n_missed, n_missed == 1 ? "" : "s");
-    }
-    return strbuf_take_cstr(&text);
 }

@@ -17,7 +17,5 @@ struct job_rows job_rows_troubled(const struct cli *cli);
 /* The runs of the job with exactly this name, the newest first. */
 int job_rows_read_runs(
     const struct cli *cli, const char *name, struct job_rows *ret, struct err *reterr);
-/* Such as "failed with 3 after 2 retries"; the caller's. */
-char *job_row_result(const json_t *row);
 
 #endif

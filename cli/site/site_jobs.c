@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "argv.h"
+#include "calendar.h"
 #include "function.h"
 #include "service_job.h"
 #include "services_config.h"
@@ -118,12 +119,27 @@ static void lint_job(struct site *s, const struct service_file *f)
     }
 }
 
+/* A suspended job is not rendered, so its mistake would show only when somebody resumes it. */
+static void lint_suspended(struct site *s, const struct site_job *j)
+{
+    const bool has_condition = j->timer->when != NULL || j->service->when != NULL;
+    _cleanup_free_ char *calendar = NULL;
+    _cleanup_err_ struct err e = {0};
+
+    if (has_condition && j->job->on[0] != '/' &&
+        calendar_clean(bytes_str(j->job->on), &calendar, &e) < 0) {
+        strbuf_printf(&s->notes, "%s:%d: this job cannot be switched on: %s\n", j->timer->src,
+            j->job->on_line, e.text);
+    }
+}
+
 void site_jobs_lint(struct site *s)
 {
     _cleanup_(site_jobs_deinit) struct site_jobs jobs = list_jobs(s);
 
     for (size_t i = 0; i < jobs.n; i++) {
         lint_job(s, jobs.all[i].timer);
+        lint_suspended(s, &jobs.all[i]);
     }
 }
 

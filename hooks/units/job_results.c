@@ -54,9 +54,14 @@ void job_results_report(const char *state_dir, const char *unit, struct job_resu
 
 /* ---- as systemd sees it ---- */
 
+/* If systemd cannot even fork, as without an EnvironmentFile=, the unit never leaves the inactive
+ * state. But each start tests the conditions. */
 static int64_t last_start_ms(struct unit u)
 {
-    return (int64_t)(unit_number(u, OF_UNIT, "InactiveExitTimestamp", 't') / 1000);
+    const bool has_begun = !unit_has(u, OF_SERVICE, "Result", "resources");
+    const char *property = has_begun ? "InactiveExitTimestamp" : "ConditionTimestamp";
+
+    return (int64_t)(unit_number(u, OF_UNIT, property, 't') / 1000);
 }
 
 static bool was_aborted(struct unit u)

@@ -19,6 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         decree_assert(job_schedule_is_due(&schedule, NULL, now_ms));
     }
     decree_assert(status.n_missed >= 0 && job_success_ms(runs) >= 0);
+    decree_assert(job_failing_since_ms(runs) >= 0);
     decree_assert(!status.is_well || status.state <= JOB_OVERLONG);
     decree_assert(!backup_record_has_failed(&backup, now_ms) || backup.error[0] != '\0');
     return 0;

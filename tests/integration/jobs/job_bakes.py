@@ -83,7 +83,7 @@ class Bakes(JobCase):
     def test_a_paused_host_runs_only_what_no_other_host_has_run(self):
         web1, web2 = self.start_fleet(2)
         self.apply({**job("echo ran >>/srv/log", "when = /tick/on\n"), "values.yaml": "tick: {'on': true}\n"})
-        web2.run("decree pause")
+        web2.run("decree pause -m test")
         self.make_due()
         web2.run("systemctl start --no-block tick")
         wait(web2, "journalctl -u tick | grep 'is paused'")

@@ -12,7 +12,7 @@ class Check(unittest.TestCase):
     def expect(self, code, pattern, run="true", on="@daily", **more):
         with tempfile.TemporaryDirectory() as site:
             for name, text in {"web/conf.d/a.conf": f"[job a]\non = {on}\nrun = {run}\n", "web/files/a": "#!/bin/sh\n",
-                               "values.yaml": "at: {cron: 61 * * * *, time: '25:00', good: 0 3 * * *}\n"}.items():
+                               "values.yaml": "at: {cron: 61 * * * *, time: '25:00', good: 0 3 * * *, enabled: false}\n"}.items():
                 pathlib.Path(site, name).parent.mkdir(parents=True, exist_ok=True)
                 pathlib.Path(site, name).write_text(text, "utf-8")
             done = decree("site", "check", site, "--strict", **more)
@@ -28,6 +28,9 @@ class Check(unittest.TestCase):
             self.expect(2, f"mistake: .*a.conf:[12]: .*{words}", on=on)
         for on in "2020-01-01", "/at/good", "03:30 Europe/Berlin":
             self.expect(0, "^2 files checked", on=on)
+
+    def test_a_suspended_job_with_a_wrong_schedule_gets_a_note(self):
+        self.expect(0, "note: .*a.conf:2: .*0 to 23", on="0 25 * * *\nwhen = /at/enabled")
 
     def test_without_systemd_only_a_schedule_of_cron_is_checked(self):
         self.expect(0, "Only a cluster knows whether systemd", on="25:00", env=environment(PATH="/nonexistent"))

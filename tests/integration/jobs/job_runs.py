@@ -31,7 +31,7 @@ class Runs(JobCase):
         self.assertEqual([(run["state"], run.get("next_ms")) for run in self.runs()], [("failed", next_ms), ("ok", None)])
         for words in "", "web1 tick":
             said = self.decree(f"why {words}")
-            self.assertRegex(said, r"(?s)web1, job web.tick: failed with 3.*cannot remove.*bad ")
+            self.assertRegex(said, r"(?s)web1, job web.tick: failed: .*exited with 3.*cannot remove.*bad ")
             self.assertNotRegex(said, "hunter2|100%|No service")
         self.assertIn("cannot remove", json.loads(self.decree("why -o json"))[0]["output"])
 

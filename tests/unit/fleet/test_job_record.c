@@ -73,7 +73,36 @@ TEST(backup_record, a_long_error_is_cut_and_an_old_failure_ends)
     assert_int_equal(backup_record_parse(&memory, BYTES_LITERAL("[")).saved_ms, 0);
 }
 
-TEST_MAIN(UNIT(job_record, only_whole_slots_are_missed),
+/* A history has a host and a result for each run, the newest first. The runs start at 9, 8, … */
+static int64_t failing_since(const char *history)
+{
+    json_auto_t *runs = json_array();
+
+    for (int ms = 9; *history != '\0'; history += 2, ms--) {
+        json_t *run = json_pack("{s:s#, s:i}", "host", history, 1, "started_ms", ms);
+
+        if (history[1] != '?') {
+            json_object_set_new(run, history[1] == '!' ? "start_error" : "exit_code",
+                json_integer(history[1] != '+'));
+        }
+        json_array_append_new(runs, run);
+    }
+    return job_failing_since_ms(runs);
+}
+
+/* + ok, - failed, ! lacks the program, ? lost */
+TEST(job_record, a_job_fails_since_the_run_after_its_last_success)
+{
+    assert_int_equal(failing_since("a-b+a-"), 9);
+    assert_int_equal(failing_since("a-b-a+"), 8);
+    assert_int_equal(failing_since("a-b?b!a+"), 9);
+    assert_int_equal(failing_since("a-b-"), 0);
+    assert_int_equal(failing_since("a!b+b-"), 9);
+    assert_int_equal(failing_since("a!b+a!b+"), 7);
+}
+
+TEST_MAIN(UNIT(job_record, a_job_fails_since_the_run_after_its_last_success),
+    UNIT(job_record, only_whole_slots_are_missed),
     UNIT(job_record, a_run_without_a_result_lives_with_its_lock),
     UNIT(job_record, no_numbers_overflow_and_no_job_recovers_by_waiting),
     UNIT(backup_record, a_long_error_is_cut_and_an_old_failure_ends))
