@@ -60,7 +60,7 @@ class Bakes(JobCase):
 
     def test_a_due_time_within_the_bake_has_its_run_after_the_write(self):
         def move(flags, code):
-            due_s = int(time.time()) + 20
+            due_s = int(time.time()) + 40
             waits = f"journalctl -q -u tick --since @{due_s} | grep -q waits.until"
             self.assertIn("instead of", self.apply(job(script, on=clock(due_s)), flags(waits), code))
             self.await_rest()

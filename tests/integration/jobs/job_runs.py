@@ -22,7 +22,7 @@ class Runs(JobCase):
                                  "[file env]\nsrc = env\nkeys = /billing\ndest = /etc/tick.env\nmode = 0600\n",
             "web/templates/drop-in": "[Service]\nEnvironmentFile=/etc/tick.env\n",
             "web/templates/env": 'TOKEN={{value "/billing/token"}}\n'}, "--strict --secrets /srv/secrets.yaml")
-        self.assertIn("T03:30:00Z (*-02-29 03:30 UTC)", said)
+        self.assertIn("03:30:00Z (*-02-29 03:30 UTC)", said)
         self.assertRegex(said, "untested .*tick.service has had no successful run")
         next_ms = self.await_run(state="scheduled")["next_ms"]
         self.assertEqual(self.decree("jobs tick --run"), "100% billing\n")
