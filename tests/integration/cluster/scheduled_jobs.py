@@ -8,14 +8,11 @@ import unittest
 
 from booted import Host, connect
 from cluster import TOP, until
+from job_fleet import clock
 from shipped_units import WAIT_S, install, wait
 
 MOTD = "[file motd]\nlink = /etc/hostname\ndest = /srv/motd\n"
 PROGRAM = "/usr/local/bin/invoices"
-
-
-def clock(time_s):
-    return time.strftime("%T", time.gmtime(time_s))
 
 
 class Fleet(unittest.TestCase):
@@ -52,7 +49,7 @@ class Fleet(unittest.TestCase):
         for web in self.webs:
             web.run("touch /tmp/hold")
         due_s = int(time.time()) + 25
-        self.apply(f"[job invoices]\non = {clock(due_s)}\nuser = billing\n"
+        self.apply(f"[job invoices]\non = {clock(due_s)}\nuser = billing\nttl = 20s\n"
                    f"""run = {PROGRAM} %n '$HOME' '${{HOME}} "a" \\n' ';' '' Größe\n""")
         self.await_job(job="web.invoices", state="scheduled", next_ms=due_s * 1000)
         wait(self.store, "[ $(decree locks | grep -c waits) = 2 ]")
@@ -75,7 +72,7 @@ class Fleet(unittest.TestCase):
         self.webs[1].write("/lib/systemd/system/packaged.service", "[Service]\nExecStart=/bin/true\n")
         self.webs[1].write("/etc/systemd/system/handmade.timer", "[Timer]\nOnCalendar=daily\n")
         for name, lines, text in (("a", "on = 25:00\nrun = true", "systemd rejects"),
-                                  ("a", "on = 0 3 * * *\nrun = true", "systemd rejects"),
+                                  ("a", "on = daily\nrun = true &&\nshell = yes", "shell cannot read"),
                                   ("a", "on = *-02-30\nrun = true", "never comes"),
                                   ("a", "on = daily\nrun = true\nuser = biling", "no user 'biling'"),
                                   ("a", "on = daily\nrun = invoice", "no program 'invoice'"),
@@ -143,14 +140,24 @@ class Fleet(unittest.TestCase):
     def test_the_lines_of_the_guides_work_on_a_joined_host(self):
         web = self.webs[0]
         jobs, locks = (pathlib.Path(TOP, "docs/guides", name).read_text("utf-8") for name in ("jobs.md", "locks.md"))
-        self.apply(re.sub("(?m)^ +", "", re.search(r"(?s)\[job .*?\n\n", jobs)[0]))
+        files = {"values.yaml": "billing: {token: a $b}"}
+        for name, block in re.findall(r"(billing.conf|web/[\w./]+\w)[^\n]*:\n\n((?:    .*\n|\n)+)", jobs):
+            path = name if "/" in name else f"web/conf.d/{name}"
+            files[path] = files.get(path, "") + re.sub("(?m)^ +", "", block)
+        for path, text in files.items():
+            self.store.write(f"/srv/site/{path}", text)
+        for host in self.webs:
+            host.write("/srv/billing/invoices", f'#!/bin/sh\n{PROGRAM} "$API_TOKEN"\n')
+            host.run("chmod 755 /srv/billing/invoices; mkdir /var/cache/shop; touch -d -9days /var/cache/shop/old")
+        self.store.run("decree site check /srv/site --strict; decree apply /srv/site --yes --strict")
+        web.run("systemctl is-active tidy.timer; systemctl start tidy; rmdir /var/cache/shop")
         self.await_job(state="scheduled")
         web.run("for name in /usr/local/bin/report /tmp/migrate /tmp/backup /tmp/serve; do cp /bin/true $name; done")
-        lines = re.findall(r"(?m)^    [$0* ]*(decree (?!observe|role|lock --group).*)", jobs + locks)
+        lines = re.findall(r"(?m)^    [$0* ]*(decree (?!apply|why|observe|role|lock --group).*)", jobs + locks)
         self.assertGreater(len(lines), 7)
         for line in lines:
             web.run(f"cd /tmp; {line}")
-        self.assertIn("billing|", self.runs()[0])
+        self.assertIn("billing|a $b|", self.runs()[0])
         done = web.run("setpriv --reuid billing decree once web.a --on daily -- true", check=False)
         self.assertRegex(done.stderr, "no login.*--as USER")
         self.assertEqual(done.returncode, 3)

@@ -16,13 +16,13 @@ from systemd_fleet import FleetCase
 
 STEPS = int(os.environ.get("DECREE_STEPS", "7"))
 SEED = int(os.environ.get("DECREE_SEED", "1"))
-KINDS = "service", "timer", "socket", "path", "target", "template", "drop-in", "oneshot", "loader"
+KINDS = "service", "timer", "socket", "path", "target", "template", "drop-in", "oneshot", "loader", "job"
 RELATIONS = "Requires", "BindsTo", "PartOf"
 NEEDED = "service", "socket", "drop-in", "oneshot"  # the kinds with a service that stays active
 DESCRIBE = r"""cd /etc/systemd/system; find . -path '*/t-*' ! -type d -printf '%f %h %l\n'
 for unit in $(systemctl list-units --plain --no-legend 't-*' | cut -d' ' -f1); do
     pid=$(systemctl show --value -p MainPID $unit)
-    echo $unit $(systemctl show -p SubState,Description,Listen,Paths $unit | sort) $(cat /proc/${pid:-0}/cmdline 2>/dev/null | tr '\0' ' ')
+    echo $unit $(systemctl show -p SubState,Description,Listen,Paths,TimersCalendar $unit | sort) $(cat /proc/${pid:-0}/cmdline 2>/dev/null | tr '\0' ' ')
 done
 ss -Hltn | grep -o ':2[0-9][0-9][0-9][0-9] ' || true"""
 RUNNING = "systemctl list-units --plain --no-legend 't-*' | cut -d' ' -f1"
@@ -54,6 +54,7 @@ def files_of(name, unit):
     return {
         "service": {f"{name}.service": needs + daemon + slow + wanted},
         "oneshot": {f"{name}.service": f"{needs}{once}RemainAfterExit=yes\n{slow}{wanted}"},
+        "job": {name: f"on = {number % 60} 0 29 2 */7\nshell = yes\nrun = echo {number} >>/srv/runs\n"},
         "loader": {f"{name}.service": once + wanted},
         "timer": {f"{name}.timer": f"{head}[Timer]\nOnCalendar=2090-01-01\nPersistent=true\n{wanted}", f"{name}.service": daemon},
         "socket": {f"{name}.socket": f"[Socket]\nListenStream=127.0.0.1:{number}\n{wanted}",
@@ -71,6 +72,9 @@ def site_of(units):
     for name, unit in units.items():
         site["values.yaml"] += f"{name}:\n  enabled: {unit['is_on']}\n" + f"  instances: {unit['instances']}\n" * (unit["kind"] == "template")
         for file, text in files_of(name, unit).items():
+            if unit["kind"] == "job":
+                site[f"web/conf.d/{unit['service']}.conf"] += f"[job {name}]\n{text}when = /{name}/enabled\n"
+                continue
             site[f"web/templates/{file}"] = text.replace("ExecStart=", unit.get("fault", "ExecStart="))
             site[f"web/conf.d/{unit['service']}.conf"] += (f"[unit {file}]\nsrc = {file}\nwhen = /{name}/enabled\n"
                                                            + f"instances = /{name}/instances\n" * ("@" in file))
@@ -145,7 +149,7 @@ class RandomUnits(FleetCase):
                               "usr/*bin/decree* lib/systemd/system/decree*", input=b"", text=False).stdout
         self.first.remove()
         self.first.__enter__()
-        self.first.run("tar -x -C /; systemctl daemon-reload; systemctl start default.target multi-user.target", input=disk, text=False)
+        self.first.run("tar -x -C /; systemctl daemon-reload; systemctl start default.target multi-user.target timers.target", input=disk, text=False)
         wait(self.first, "decree status")
 
     def expect_state_of_new_host(self, name, note):
@@ -165,7 +169,7 @@ class RandomUnits(FleetCase):
         self.token = self.decree("token create --agent --group web").split()[-1]
         versions = [self.relate({f"t-{i}": self.new_unit(kind) for i, kind in enumerate(KINDS)})]
         self.deploy(versions[0])
-        self.assertEqual(len(self.starts()), 10)
+        self.assertEqual(len(self.starts()), 11)
         verbs = ["apply", "fail", "apply", "revert", "gate", "reboot", "adopt"]
         oldest = 0  # a revert beyond an adoption would leave a unit that a new host lacks
         for step in range(STEPS):
@@ -194,6 +198,7 @@ class RandomUnits(FleetCase):
                 strangers -= set(re.findall(r"(?m)^stop +(\S+)", said))
             note, after = f"seed {SEED}, step {step}: {verb}\n{said}", self.starts()
             self.assertNotRegex(said, "still down|fails too|files too", note)
+            self.first.run("test ! -e /srv/runs")
             if verb != "reboot":
                 self.assertLessEqual(strangers, self.running_strangers(), note)
             self.expect_state_of_new_host(f"new{step}", note)
