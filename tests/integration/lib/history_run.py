@@ -204,18 +204,20 @@ class Run:
             name for name, row in self.reports().items() if row["alive"] and row.get("site_revision", 0) >= revisions.get(name, 0)}, 0.2)
 
     def lose_versions(self):
-        """No host goes back to the older site, and all get live keys. Other puts go back unless the host is held."""
+        """No host goes back to the older site, and all get the live keys that they may read. Other puts go back unless the host is held."""
         need(self.saved)
         live = {"/live/backend": self.keys["/live/backend"] + "r"}
-        newer_keys = {**self.keys, **live}
+        newer_keys = self.keys
         self.versions, self.keys, self.saved = self.saved[0], {**self.saved[1], **live}, None
         self.members.go_back()
         self.await_hosts()
-        self.lab.root("put", *live.popitem())
-        reports = self.reports()
+        self.lab.root("put", "/live/backend", live["/live/backend"])
+        reports, (number, older) = self.reports(), self.versions[-1]
+        readers = {older.groups[s.service] for s in older.sections.values() if s.kind == "live"}
         for host in self.hosts.values():
+            held_keys = {**newer_keys, **live} if readers & {*host.oracle.groups} else newer_keys
             host.is_held = not host.absence and "held_serial" in reports[host.name]
-            host.oracle.lose_versions(self.versions[-1][0], newer_keys if host.is_held else self.keys)
+            host.oracle.lose_versions(number, held_keys if host.is_held else self.keys)
         self.check()
         for host in self.hosts.values():
             host.is_held = False
