@@ -172,6 +172,29 @@ const struct path_record *path_record_new(const struct path_record *draft)
     return ret;
 }
 
+static struct saved_file limit_saved_file(struct saved_file f, int64_t limit)
+{
+    f.written_at = MIN(f.written_at, limit);
+    f.replaced_at = MIN(f.replaced_at, limit);
+    return f;
+}
+
+const struct path_record *path_record_limit_revisions(const struct path_record *r, int64_t limit)
+{
+    struct saved_file kept[PATH_KEPT_FILES_MAX];
+    struct path_record draft = *r;
+
+    decree_assert(r->n_kept <= PATH_KEPT_FILES_MAX);
+    for (size_t i = 0; i < r->n_kept; i++) {
+        kept[i] = limit_saved_file(r->kept[i], limit);
+    }
+    draft.kept = kept;
+    draft.written_at = MIN(r->written_at, limit);
+    draft.original = limit_saved_file(r->original, limit);
+    draft.edit = limit_saved_file(r->edit, limit);
+    return path_record_new(&draft);
+}
+
 struct bytes path_record_bytes(const struct path_record *r)
 {
     return bytes_make(shared_of(r)->encoded, shared_of(r)->len);

@@ -71,6 +71,8 @@ struct path_record {
 
 /* Copies all that the draft points to. */
 const struct path_record *path_record_new(const struct path_record *draft);
+/* A new record, in which no revision is above the limit. */
+const struct path_record *path_record_limit_revisions(const struct path_record *r, int64_t limit);
 /* Returns NULL for corrupt bytes. */
 const struct path_record *path_record_decode(struct bytes encoded);
 void path_record_encode(const struct path_record *draft, struct strbuf *out);

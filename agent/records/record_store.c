@@ -333,6 +333,18 @@ int record_store_remove_service(const struct state_dir *dir, const char *service
     return commit_and_unlock(dir, service, &next, false);
 }
 
+int record_store_limit_revisions(const struct state_dir *dir, const char *revision)
+{
+    const int64_t limit = strtoll(revision, NULL, 10);
+    _cleanup_record_set_ struct record_set next = {0};
+
+    (void)pthread_mutex_lock(&dir->records->log_lock);
+    for (size_t i = 0; i < dir->records->all.n_paths; i++) {
+        record_set_put(&next, path_record_limit_revisions(dir->records->all.paths[i], limit));
+    }
+    return commit_and_unlock(dir, "", &next, true);
+}
+
 /* ---- life ---- */
 
 static int replay(const struct state_dir *dir, struct bytes log, struct err *reterr)

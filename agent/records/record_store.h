@@ -34,5 +34,8 @@ int record_store_commit(
     const struct state_dir *dir, const char *service, const struct record_set *s, bool is_synced);
 /* The service has left the host. Its paths keep their records. */
 int record_store_remove_service(const struct state_dir *dir, const char *service);
+/* The store has gone back to this revision, and will give the later revisions to other versions.
+ * Lowers them in the records of all paths. The number is a text, for state_queue_call. */
+int record_store_limit_revisions(const struct state_dir *dir, const char *revision);
 
 #endif

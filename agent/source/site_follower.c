@@ -13,7 +13,9 @@
 #include "backoff.h"
 #include "log.h"
 #include "older_store.h"
+#include "record_store.h"
 #include "saver.h"
+#include "state_queue.h"
 #include "sync.h"
 
 static const char file_name[] = "site", serials_name[] = "serials";
@@ -128,6 +130,17 @@ static bool is_other_version(const struct host_site *a, const struct host_site *
         memcmp(a->serials, b->serials, a->n * sizeof(a->serials[0])) != 0;
 }
 
+/* The files of the lost versions must count as older than each later version. A host that has been
+ * away may find such a version already. */
+static void forget_lost_revisions(const struct site_follower *s)
+{
+    const bool has_later_version = !s->is_ahead && s->site.written_revision != 0;
+    _cleanup_free_ char *limit = xasprintf(
+        "%" PRId64, has_later_version ? s->site.written_revision - 1 : s->site.read_revision);
+
+    state_queue_call(s->env.dir, record_store_limit_revisions, limit);
+}
+
 /* The result gets the former site. Returns false, and changes nothing, if services cannot be made.
  */
 static bool take_site(struct site_follower *s, struct site_result *result,
@@ -161,6 +174,10 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     s->is_ahead = is_ahead;
     s->site = result->site;
     result->site = former;
+    if (s->site.read_revision != 0 && s->site.read_revision < former.written_revision &&
+        s->env.dir->records != NULL) {
+        forget_lost_revisions(s);
+    }
     s->is_unconfirmed = false;
     s->was_read = true;
     set_layers(s, result->may_watch ? s->env.host : NULL);

@@ -5,6 +5,7 @@ an edit, a version that keeps files, or a group that the host has left. For a ru
 text. A host that has missed several versions may have the result of any of them."""
 
 import collections
+import re
 
 from history_site import DIRECTORIES
 
@@ -111,10 +112,14 @@ class Oracle:
     def has_service_for(self, site, path):
         return path in self.wanted or set(self.groups) <= set(site.groups.values()) and self.groups
 
+    def with_live_key(self, texts):
+        """A late host gives its previous files the live key while it waits for its turn."""
+        return texts | {re.sub(r" b\d\w*$", " " + self.keys["/live/backend"], text) for text in texts if text}
+
     def allowed(self, path):
         if path not in self.wanted:
             fates = self.fates[path] or {self.seen.get(path)}
-            return fates | self.kept[path] | self.removed(path) if self.n_steps > 1 else fates
+            return fates | self.with_live_key(self.kept[path]) | self.removed(path) if self.n_steps > 1 else fates
         text = self.wanted[path].text_with(self.keys)
         if self.is_edited(path) and self.written[path] == text:
             return {self.seen[path]}

@@ -192,6 +192,11 @@ class Run:
         self.members.save(way)
         self.await_hosts()
 
+    def write_much(self):
+        """The revisions of a busy cluster, which a disk snapshot loses too."""
+        revision = int(self.lab.store.contents(count_only=True)["header"]["revision"])
+        self.lab.store.call("/v3/kv/compaction", {"revision": revision, "raise_to": revision + 100_000})
+
     def await_hosts(self):
         """The store may have old records. A host reports its read of a new notice."""
         revisions = {}
