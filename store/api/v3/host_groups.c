@@ -184,7 +184,7 @@ static int refuse_reported_name(
     return record != NULL ? refuse_name(host, reterr) : 0;
 }
 
-/* The values of a removed member go only to a token that may read them anyway. */
+/* The values of a removed member go only to a token with the permission to read them. */
 static bool is_vacant_for(const struct membership *m, const struct trust_token *t)
 {
     const char *prefix = json_string_value(json_object_get(m->value, "vacant"));

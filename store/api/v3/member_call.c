@@ -1,4 +1,4 @@
-/* The options name a program that a new member runs as root. So they come from this member's own
+/* A new member runs its backup-hook as root. So the options come from this member's own
  * configuration, and never from a key. */
 #include "member_call.h"
 
@@ -32,7 +32,7 @@ static void write_refusals(const struct http_server *server, struct pbw *w)
 
 void member_call(struct exchange *ex)
 {
-    /* A member that reads its log again may not know yet that authentication is on. */
+    /* While the member reads its log again, authentication may still look off. */
     const int err =
         store_has_caught_up(api_store(ex)) ? login_check(ex, RIGHT_ROOT) : DECREE_ENO_LEADER;
     struct pbw w;

@@ -1,4 +1,4 @@
-/* The call Member of trust.proto: the facts that only this member knows. */
+/* The call Member of trust.proto: facts from the memory and the configuration of this member. */
 #ifndef DECREE_STORE_API_MEMBER_CALL_H
 #define DECREE_STORE_API_MEMBER_CALL_H
 

@@ -202,6 +202,10 @@ class NoServer(unittest.TestCase):
             second.settimeout(1)
 
             def drop():
+                with first.accept()[0] as probe:  # the read that chooses the member
+                    while not probe.recv(65536).endswith(b"}"):
+                        pass
+                    probe.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}")
                 connection, _ = first.accept()
                 seen.append(connection.recv(65536))
                 connection.close()
