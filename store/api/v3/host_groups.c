@@ -184,13 +184,20 @@ static int refuse_reported_name(
     return record != NULL ? refuse_name(host, reterr) : 0;
 }
 
-/* The values of a removed member go only to a token with the permission to read them. */
-static bool is_vacant_for(const struct membership *m, const struct trust_token *t)
+/* The name of a removed member needs a token for all its groups, and for its own values. */
+static bool is_vacant_for(
+    const struct membership *m, const struct trust_token *t, const json_t *of_token)
 {
+    const json_t *groups = json_object_get(m->value, "groups");
     const char *prefix = json_string_value(json_object_get(m->value, "vacant"));
 
     if (prefix == NULL || t->kind != JOIN_AGENT) {
         return false;
+    }
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        if (!has_name(of_token, json_array_get(groups, i))) {
+            return false;
+        }
     }
     return prefix[0] == '\0' || names_find(t->prefixes, t->n_prefixes, prefix) >= 0;
 }
@@ -251,7 +258,7 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     if (is_promotion(a, h, agent)) {
         return add_groups(h, &m, groups, arena, ret, reterr);
     }
-    if (is_vacant_for(&m, t)) {
+    if (is_vacant_for(&m, t, groups)) {
         return is_registered ? write_groups(&m, groups, groups, arena, ret) : 0;
     }
     returns = json_equal(json_object_get(m.value, "key"), key);

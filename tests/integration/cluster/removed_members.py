@@ -48,7 +48,7 @@ class RemovedMembers(unittest.TestCase):
         lab.apply("--strict")
         self.assertEqual(read(self.agent.dir, "app"), "v2 mine")
 
-    def test_a_host_without_values_takes_any_token(self):
+    def test_a_host_without_values_takes_any_token_of_its_groups(self):
         self.remove()
         self.lab.apply()
         self.agent.start("--services-from-store", "--join", self.lab.store.token("--agent", "--group", "web"))
