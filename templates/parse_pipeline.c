@@ -62,6 +62,25 @@ static struct node *parse_variable(struct parser *p, const struct token *t)
     return parser_fail(p, t->line, "undefined variable %.*s", TEXT_ARG(t->text));
 }
 
+/* As in {{ name }} and {{name|filter}}. */
+static bool is_like_jinja(const struct parser *p, const struct token *t)
+{
+    const struct bytes before = bytes_make(p->t->source.data, t->pos);
+    struct bytes after = bytes_skip(p->t->source, t->pos + t->text.len);
+    size_t start = before.len;
+
+    while (start > 0 && before.data[start - 1] == ' ') {
+        start--;
+    }
+    while (after.len > 0 && after.data[0] == ' ') {
+        after = bytes_skip(after, 1);
+    }
+    if (start == 0 || before.data[start - 1] != '{') {
+        return false;
+    }
+    return after.len > 0 && strchr("}|", after.data[0]) != NULL;
+}
+
 static struct node *parse_function(struct parser *p, const struct token *t)
 {
     const char *substitute = function_substitute(p->t->syntax.dialect, t->text);
@@ -78,6 +97,11 @@ static struct node *parse_function(struct parser *p, const struct token *t)
     if (p->find == function_find_for_value && function_find_confd(t->text) != NULL) {
         return parser_fail(p, t->line,
             "a value cannot call %.*s; call it in the template of the file", TEXT_ARG(t->text));
+    }
+    if (p->find == function_find_confd && is_like_jinja(p, t)) {
+        return parser_fail(p, t->line,
+            "there is no function %.*s; for a variable as in Jinja, write {{value \"/path/name\"}}",
+            TEXT_ARG(t->text));
     }
     if (substitute == NULL && p->find == function_find_confd &&
         function_find_consul(t->text) != NULL) {
