@@ -281,7 +281,10 @@ int loader_add_templates(struct loader *l, const char *path, struct service *s, 
     service_set_scopes(s);
     s->has_stamp = service_calls(s, "stamp");
     s->reads_time = service_calls(s, "datetime") || service_calls(s, "timestamp");
-    return check_stamp(path, s, reterr) < 0 ? -EINVAL : check_keys(path, s, reterr);
+    if (check_stamp(path, s, reterr) < 0) {
+        return -EINVAL;
+    }
+    return l->from->may_lack_keys ? 0 : check_keys(path, s, reterr);
 }
 
 void loader_free_templates(struct loader *l)

@@ -38,6 +38,7 @@ struct config_sources {
     /* The services are for another machine: looks up no users, groups or paths, and logs nothing.
      */
     bool is_elsewhere;
+    bool may_lack_keys; /* a template that reads keys needs no `keys` */
     const char *only; /* not NULL: of the bundles, only the service with this name */
 };
 

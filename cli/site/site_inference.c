@@ -1,0 +1,228 @@
+/* Gives a section without `keys` the first part of each path that its template spells out. The line
+ * goes into the service's file in memory, so agents of any release, a revert and an export see an
+ * ordinary service.
+ *
+ * `keys` is also the permission of the hosts. So near a secret, a section gets only the exact
+ * paths. */
+#include <ctype.h>
+
+#include "saved_text.h"
+#include "services_config.h"
+#include "site.h"
+#include "survey.h"
+
+#define COMMENT " # inferred from the template"
+
+struct inference {
+    struct bytes marks;
+    struct str_list keys;
+    bool is_computed;
+};
+
+/* ---- the keys ---- */
+
+static bool is_near_secret(struct bytes marks, const char *top)
+{
+    _cleanup_free_ char *below = xasprintf("%s/", top);
+
+    while (marks.len > 0) {
+        const struct bytes mark = layered_key_parse(bytes_cut(&marks, '\n')).setting;
+
+        if (bytes_starts_with(mark, bytes_str(below)) ||
+            bytes_starts_with(bytes_str(below), mark)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Decree's own keys begin with an underscore, and other characters would need quotes. */
+static bool is_plain_key(const char *key)
+{
+    if (key[0] != '/' || strchr("/_.", key[1]) != NULL) {
+        return false;
+    }
+    for (const char *c = key; *c != '\0'; c++) {
+        if (isascii(*c) && !isalnum((unsigned char)*c) && strchr("/._-@:+", *c) == NULL) {
+            return false;
+        }
+    }
+    return strstr(key, "/..") == NULL;
+}
+
+/* The path, up to the part with a wildcard. The caller's; NULL if the template computes it. */
+static char *spelled_path(const struct template_read *read)
+{
+    const bool takes_pattern =
+        strcmp(read->function, "gets") == 0 || strcmp(read->function, "getvs") == 0;
+    const char *path = read->pattern, *end;
+
+    if (path == NULL || path[0] != '/') {
+        return NULL;
+    }
+    end = strpbrk(path, "*?[");
+    if (end == NULL) {
+        return xstrdup(path);
+    }
+    end = memrchr(path, '/', (size_t)(end - path));
+    return takes_pattern ? xstrndup(path, (size_t)(end - path)) : NULL;
+}
+
+static void add_read(void *data, const struct template_read *read)
+{
+    static const char *const without_keys[] = {"groupHosts", "hostLabel", "hostFact"};
+    struct inference *x = data;
+    _cleanup_free_ char *path = spelled_path(read), *top = NULL;
+    const char *key = "";
+
+    if (names_find(without_keys, ARRAY_SIZE(without_keys), read->function) >= 0) {
+        return;
+    }
+    if (path != NULL && path[0] != '\0') {
+        top = xstrndup(path, 1 + strcspn(path + 1, "/"));
+        key = is_near_secret(x->marks, top) ? path : top;
+    }
+    x->is_computed = x->is_computed || !is_plain_key(key);
+    str_list_put(&x->keys, key);
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* The value of `keys`, the caller's; NULL if the section needs none, or must name them itself. */
+static char *infer(const struct service_file *f, struct bytes marks)
+{
+    struct inference x = {.marks = marks};
+    struct strbuf text = {0};
+
+    if (f->n_scopes > 0 || f->finds_keys) {
+        return NULL;
+    }
+    template_survey(f->template, &(struct template_survey){.data = &x, .on_read = add_read});
+    if (x.keys.n > 0) {
+        qsort(x.keys.items, x.keys.n, sizeof(*x.keys.items), by_text);
+    }
+    for (size_t i = 0; i < x.keys.n && !x.is_computed; i++) {
+        strbuf_printf(&text, "%s%s", i > 0 ? ", " : "", x.keys.items[i]);
+    }
+    str_list_deinit(&x.keys);
+    return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
+}
+
+/* ---- the file ---- */
+
+static char *infer_at(const struct service *service, int line, struct bytes marks)
+{
+    for (size_t i = 0; i < service->n_files; i++) {
+        if (service->files[i].line == line) {
+            return infer(&service->files[i], marks);
+        }
+    }
+    return NULL;
+}
+
+static void flush_keys(struct strbuf *out, char **keys)
+{
+    if (*keys != NULL) {
+        strbuf_printf(out, "keys = %s" COMMENT "\n", *keys);
+        free(TAKE_PTR(*keys));
+    }
+}
+
+/* The new line takes the place of a blank line if it can, so messages keep their line numbers.
+ * Returns whether any section has got keys. */
+static bool rewrite(
+    const struct service *service, const char *text, struct bytes marks, struct strbuf *out)
+{
+    char *keys = NULL;
+    bool has_any = false;
+    struct bytes rest = bytes_str(text);
+
+    for (int number = 1; rest.len > 0; number++) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+        const char first = (char)line.data[strspn((const char *)line.data, " \t\r")];
+
+        if (keys != NULL && first == '\n') {
+            flush_keys(out, &keys);
+            continue;
+        }
+        if (first == '[') {
+            flush_keys(out, &keys);
+            keys = infer_at(service, number, marks);
+            has_any = has_any || keys != NULL;
+        }
+        strbuf_append_bytes(out, line);
+        strbuf_append_char(out, '\n');
+    }
+    flush_keys(out, &keys);
+    return has_any;
+}
+
+static void rewrite_group(
+    struct site *s, const struct site_group *g, struct bytes marks, struct tree *ret_files)
+{
+    const struct config_bundle bundle = {g->name, g->texts, g->n_texts};
+    const struct config_sources from = {.host.name = SITE_ANY_HOST,
+        .bundles = &bundle,
+        .n_bundles = 1,
+        .is_elsewhere = true,
+        .may_lack_keys = true};
+    _cleanup_(services_config_deinit) struct services_config c = {0};
+
+    (void)services_config_load(&from, &c, NULL);
+    for (size_t i = 0; i < c.n; i++) {
+        _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", g->name, c.services[i]->name);
+        const struct tree_entry *file = tree_find(&s->files, bytes_str(path));
+        _cleanup_strbuf_ struct strbuf text = {0}, rewritten = {0};
+
+        if (file == NULL || saved_text_decode(file->value, path, &text, NULL) < 0) {
+            continue;
+        }
+        if (rewrite(c.services[i], strbuf_cstr(&text), marks, &rewritten)) {
+            tree_add(&s->without_keys, *file);
+            tree_add(ret_files,
+                (struct tree_entry){.key = file->key, .value = strbuf_bytes(&rewritten)});
+        }
+    }
+}
+
+int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr)
+{
+    _cleanup_tree_ struct tree rewritten = {0};
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    int r;
+
+    tree_add_all(&s->files, &s->without_keys);
+    tree_deinit(&s->without_keys);
+    r = site_parse(s, reterr);
+    strbuf_append_bytes(&marks, strbuf_bytes(&s->marks));
+    strbuf_append_bytes(&marks, further_marks);
+    for (size_t i = 0; i < s->n_groups && r == 0; i++) {
+        if (s->groups[i].config->n_faults > 0) {
+            rewrite_group(s, &s->groups[i], strbuf_bytes(&marks), &rewritten);
+        }
+    }
+    tree_add_all(&s->files, &rewritten);
+    return rewritten.n > 0 ? site_parse(s, reterr) : r;
+}
+
+void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out)
+{
+    for (size_t i = 0; i < s->without_keys.n; i++) {
+        const struct bytes path = s->without_keys.entries[i].key;
+        const struct tree_entry *before = tree_find(&last->files, path);
+
+        for (struct bytes rest = tree_find(&s->files, path)->value; rest.len > 0;) {
+            const struct bytes line = bytes_cut(&rest, '\n');
+            const size_t len = bytes_find(line, BYTES_LITERAL(COMMENT), 0);
+
+            if (len < line.len &&
+                (before == NULL || bytes_find(before->value, line, 0) == before->value.len)) {
+                strbuf_printf(out, "infer    %s: %.*s\n", (const char *)path.data, (int)len,
+                    (const char *)line.data);
+            }
+        }
+    }
+}
