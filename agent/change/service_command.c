@@ -50,6 +50,8 @@ static char *describe(struct service_command *c, const struct hook_result *r, st
     if (c->s->reports_output) {
         strbuf_append_str(&text, ": ");
         strbuf_append(&text, output.data, MIN(output.len, (size_t)SERVICE_COMMAND_TEXT_MAX));
+    }
+    if (c->s->reports_output && !c->is_plan) { /* the answer to a plan has no output */
         return strbuf_take_cstr(&text);
     }
     rc = file_write_at(c->output_fd, name, r->output);

@@ -422,8 +422,8 @@ static void judge_check(struct plan_service *t)
         return;
     }
     note = xasprintf("the check %s", run->failure.reason.cause);
+    t->line.reason.output_path = run->failure.reason.output_path;
     if (run->result == CHECK_UNDECIDED) {
-        t->line.reason.output_path = run->failure.reason.output_path;
         finish(t, PLAN_NOT_CHECKED,
             "the check reads none of the changed files, and fails with the present files. It "
             "decides after they are replaced");
@@ -435,7 +435,6 @@ static void judge_check(struct plan_service *t)
         }
         finish(t, PLAN_REFUSED, "the check failed; --diff HOST shows its output");
     } else {
-        t->line.reason.output_path = run->failure.reason.output_path;
         finish(t, PLAN_REFUSED, note);
     }
 }

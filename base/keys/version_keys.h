@@ -27,6 +27,7 @@
 #define VERSIONS_OUTCOMES SITE_VERSIONS "outcomes/"
 #define VERSIONS_UNWRITTEN SITE_VERSIONS "unwritten/"
 #define VERSIONS_RESTARTS SITE_VERSIONS "restarts/"
+#define VERSIONS_DRY_RUN SITE_VERSIONS "dry-run" /* the hosts and services of its failed checks */
 #define VERSIONS_REPORTS SITE_VERSIONS "reports/"
 #define VERSIONS_REPORT_DIFF "/diff"
 #define VERSIONS_REPORT_HOSTS "/hosts"

@@ -1,0 +1,22 @@
+/* The words of the checks that have failed in a plan. A *row* is as in `decree why -o json`. */
+#ifndef DECREE_CLI_FAILED_CHECKS_H
+#define DECREE_CLI_FAILED_CHECKS_H
+
+#include "plan_answers.h"
+#include "rpc.h"
+
+/* A row for each check with an output; the caller's. */
+json_t *failed_checks_list(const struct plan_answers *answers);
+/* After the plan has ended: asks the hosts, and adds the outputs to the rows. A failure is silent,
+ * since the plan's table has the command that repeats the question. */
+void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, json_t *rows);
+/* Prints equal outputs once. */
+void failed_checks_print(const json_t *rows);
+
+/* A dry run has no entry in the log of the site, so this notes its rows for `decree why`. Call it
+ * before they have outputs. */
+void failed_checks_note_dry_run(struct rpc *rpc, json_t *rows);
+/* Fetches and prints them, unless a version was written since. service may be NULL. */
+void failed_checks_show_dry_run(struct rpc *rpc, const struct fleet *fleet, const char *service);
+
+#endif
