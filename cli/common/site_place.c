@@ -1,0 +1,62 @@
+/* Each file of a site is optional, and other programs have a values.yaml or a conf.d too. So a site
+ * is known by its site.conf, or by a section of a service. */
+#include "site_place.h"
+
+#include <errno.h>
+#include <glob.h>
+
+#include "file.h"
+#include "shell_word.h"
+
+#define USUAL_DIRECTORY "site"
+
+enum { SERVICE_BYTES_MAX = 1024 * 1024 };
+
+static bool is_service_file(const char *path)
+{
+    static const char *const sections[] = {"[file", "[tree ", "[unit ", "[job ", "[template]"};
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    (void)file_read(path, SERVICE_BYTES_MAX, &text, NULL);
+    for (size_t i = 0; i < ARRAY_SIZE(sections); i++) {
+        if (strcasestr(strbuf_cstr(&text), sections[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *default_place(void)
+{
+    _cleanup_(globfree) glob_t found = {0};
+
+    (void)glob("*/conf.d/*.conf", 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        if (is_service_file(found.gl_pathv[i])) {
+            return ".";
+        }
+    }
+    return access("site.conf", F_OK) == 0 ? "." : USUAL_DIRECTORY;
+}
+
+const char *site_place_of(const struct args *args)
+{
+    return args->n_words > 0 ? args->words[0] : default_place();
+}
+
+int site_place_check(const struct args *args, struct err *reterr)
+{
+    if (args->n_words > 0 || access(default_place(), F_OK) == 0) {
+        return 0;
+    }
+    return err_set(reterr, -EINVAL,
+        "there is no site here, and no ./" USUAL_DIRECTORY
+        ". Name its directory, or start one: decree init");
+}
+
+char *site_place_word(const char *directory)
+{
+    _cleanup_free_ char *word = shell_word(directory);
+
+    return strcmp(directory, default_place()) == 0 ? xstrdup("") : xasprintf(" %s", word);
+}
