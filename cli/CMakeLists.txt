@@ -8,7 +8,7 @@ decree_library(cli
         common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         common/login_reach.c common/login_variable.c common/read_ahead.c
-        common/cluster_name.c common/kept_logins.c common/named_login.c
+        common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
         wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
         keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
@@ -25,7 +25,7 @@ decree_library(cli
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
         fleet/drift_rows.c fleet/plan_lease.c fleet/plan_queue.c
-        fleet/cmd_why.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
+        fleet/failed_checks.c fleet/why_inquiry.c fleet/cmd_why.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/overview.c
         fleet/cmd_hosts_show.c fleet/hosts_table.c fleet/site_state.c fleet/site_words.c
         fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c

@@ -3,6 +3,7 @@
 
 #include "catalog.h"
 #include "commands.h"
+#include "hint.h"
 #include "table.h"
 
 enum { REASON_COLUMNS = 70 };
@@ -114,10 +115,10 @@ static int run_catalog(struct cli *cli, const struct args *args)
     } else if (view.n_instances > 0) {
         print_table(instances);
     } else if (service != NULL) {
-        text_printf(
+        hint_printf(
             stderr, "There is no instance of \"%s\". To list all: decree catalog\n", service);
     } else {
-        text_printf(
+        hint_printf(
             stderr, "There is no instance. To add one: decree announce SERVICE --port PORT\n");
     }
     return is_well ? EXIT_DONE : EXIT_SAID_NO;

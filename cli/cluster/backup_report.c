@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "command_line.h"
 #include "fleet_keys.h"
+#include "hint.h"
 #include "table.h"
 
 json_t *backup_report_read(struct rpc *rpc)
@@ -107,6 +108,6 @@ void backup_report_print(json_t *records)
         text_printf(stdout, "Last backup: %s ago, on %s.\n",
             text_age(MAX(now_ms - newest_ms, INT64_C(0))).text, newest);
     } else {
-        (void)puts("No backup yet. On a member, run: decree backup save");
+        hint_printf(stdout, "No backup yet. On a member, run: decree backup save\n");
     }
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "commands.h"
+#include "hint.h"
 #include "fleet_pages.h"
 #include "login.h"
 #include "table.h"
@@ -54,6 +55,19 @@ static int run_user_passwd(struct cli *cli, const struct args *args)
 static void print_user(const struct cli *cli _unused_, const json_t *reply)
 {
     print_list(reply, "roles", " ");
+}
+
+/* The store does not note who has made a token. */
+static void name_open_tokens(const struct cli *cli, const json_t *reply _unused_)
+{
+    json_auto_t *list = NULL;
+
+    if (token_list(cli->rpc, &list, NULL) != 0 || json_array_size(json_object_get(list, "tokens")) == 0) {
+        return;
+    }
+    (void)fflush(stdout);
+    hint_printf(stderr, "These tokens stay valid. If the user may know one: decree token revoke ID\n");
+    token_print_list(list, stderr);
 }
 
 static void print_users(const struct cli *cli _unused_, const json_t *reply)
@@ -330,7 +344,7 @@ CALL(cmd_auth_disable, "auth disable", NULL, "let everybody do everything", V3_W
 CALL(cmd_auth_status, "auth status", NULL, "show whether clients need a login", V3_READ,
     "/auth/status", .print = print_status);
 CALL(cmd_user_delete, "user delete", "NAME", "remove a user", V3_WRITE, "/auth/user/delete",
-    {"name"}, .says = "User $1 deleted\n");
+    {"name"}, .says = "User $1 deleted\n", .print = name_open_tokens);
 CALL(cmd_user_get, "user get", "NAME", "show the roles of a user", V3_READ, "/auth/user/get",
     {"name"}, .says = "User: $1\nRoles: ", .print = print_user);
 CALL(cmd_user_list, "user list", NULL, "list the users", V3_READ, "/auth/user/list",

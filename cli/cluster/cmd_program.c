@@ -7,6 +7,7 @@
 #include <openssl/rand.h>
 
 #include "commands.h"
+#include "hint.h"
 #include "member.h"
 #include "program_lines.h"
 #include "selection.h"
@@ -173,10 +174,10 @@ static int run_add(struct cli *cli, const struct args *args)
     }
     if (rpc_call(cli->rpc, V3_READ, "/auth/status", json_object(), &status, NULL) == 0 &&
         !v3_bool(status, "enabled")) {
-        (void)fprintf(stderr,
+        hint_printf(stderr,
             "Authentication is off, so its permissions limit nothing: see decree auth enable\n");
     }
-    (void)fprintf(stderr, "The login works until: decree user delete %s\n", p.name);
+    hint_printf(stderr, "The login works until: decree user delete %s\n", p.name);
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(login);
     } else {

@@ -10,6 +10,7 @@
 #include "cmd_jobs.h"
 #include "cluster_name.h"
 #include "cluster_options.h"
+#include "hint.h"
 #include "hosts_table.h"
 #include "lasting_lock.h"
 #include "member.h"
@@ -218,7 +219,7 @@ static void warn_of_two_voters(const json_t *members)
         n += !member_is_learner(member);
     }
     if (n == 2) {
-        (void)puts("The cluster has two voters, so it stops if either fails. Add a third: decree token create");
+        hint_printf(stdout, "The cluster has two voters, so it stops if either fails. Add a third: decree token create\n");
     }
 }
 
@@ -250,9 +251,8 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     if (!any_up) {
         (void)fflush(stdout);
         if (cli->standing == CLI_OTHER) {
-            (void)fputs("decree: no decreed answers; is it running? Start decreed, name it with "
-                        "--endpoints, or run decree login\n",
-                stderr);
+            hint_printf(stderr, "decree: no decreed answers; is it running? Start decreed, name it with "
+                        "--endpoints, or run decree login\n");
         }
         return EXIT_UNREACHABLE;
     }
@@ -273,7 +273,7 @@ static void print_held_hosts(const struct host_rows *all)
         return;
     }
     list = names_brief(names);
-    text_printf(stdout,
+    hint_printf(stdout,
         "The store has gone back to an older site, by a restore, a disk snapshot or force-new-cluster.\n"
         "These hosts keep their newer files: %s\n"
         "Apply your newest site with decree apply, or let them go back: decree backup accept\n", list);
@@ -318,7 +318,7 @@ static void print_site(struct cli *cli)
     print_held_hosts(&all);
     print_unknown_refusals(all.ca_refusals);
     if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
-        (void)printf("For the output of failed commands, run: decree why\n");
+        hint_printf(stdout, "For the output of failed commands, run: decree why\n");
     }
     (void)putchar('\n');
 }

@@ -12,7 +12,9 @@
 #include "duration.h"
 #include "fleet_keys.h"
 #include "groups.h"
+#include "hint.h"
 #include "joining.h"
+#include "login.h"
 #include "member.h"
 #include "site_keys.h"
 #include "table.h"
@@ -79,6 +81,9 @@ static int check_flags(
         return err_set(reterr, -EINVAL,
             "--read needs --agent: a member reads everything, and a user has its roles");
     }
+    if (!args_has(args, FLAG_FOR) && (args_has(args, FLAG_USER_ROLES) || args_has(args, FLAG_PRINT_VALUE))) {
+        return err_set(reterr, -EINVAL, "--role and --print are for a user: add --for NAME");
+    }
     if (args_has(args, FLAG_FOR) && !join_name_is_valid(args->values[FLAG_FOR])) {
         return err_set(reterr, -EINVAL, "--for: the name in a certificate has " JOIN_NAME_RULE);
     }
@@ -128,6 +133,30 @@ static int add_groups(struct rpc *rpc, const char *list, json_t *prefixes, struc
     }
     r = r != 0 ? r : groups_read_current(rpc, &current, reterr);
     return r != 0 ? r : groups_check_overlap(hosts, current, reterr);
+}
+
+/* A cluster without a CA, or a misspelt role, must leave no user behind. */
+static int ensure_user(struct rpc *rpc, const char *name, const char *role, struct err *reterr)
+{
+    int r = rpc_call(rpc, V3_READ, "/auth/ca", json_object(), NULL, reterr);
+
+    if (r == 0 && strcmp(role, "root") != 0) {
+        r = rpc_call(rpc, V3_READ, "/auth/role/get", json_pack("{s:s}", "role", role), NULL, reterr);
+    }
+    if (r != 0) {
+        err_prefix(reterr, "--role %s (see decree role list)", role);
+        return r;
+    }
+    r = rpc_call(rpc, V3_WRITE, "/auth/user/add",
+        json_pack("{s:s, s:{s:b}}", "name", name, "options", "no_password", true), NULL, reterr);
+    if (r == 0) {
+        (void)fprintf(stderr, "The user %s is created.\n", name);
+    } else if (reterr->cause != DECREE_EUSER_EXISTS) {
+        return r;
+    }
+    err_clear(reterr);
+    return rpc_call(rpc, V3_WRITE, "/auth/user/grant",
+        json_pack("{s:s, s:s}", "user", name, "role", role), NULL, reterr);
 }
 
 static const char *relay_url(const json_t *member)
@@ -193,8 +222,7 @@ static void print_token(
         "Run this on each new member. Keep it secret: a member may do everything.",
         "Run this on each new host.",
         "The user runs this once. It ends the user's previous certificate.",
-        ("Run this on each new relay. Keep it secret: a relay may do everything. No member can go "
-         "back to version 0.1.0 now.")};
+        "Run this on each new relay. Keep it secret: a relay may do everything."};
     _cleanup_free_ char *flags = t->kind == JOIN_MEMBER ? cluster_options_flags(cli, NULL) : xstrdup("");
     _cleanup_free_ char *text = join_token_format(t), *command = token_command(t, has_groups, flags);
     json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
@@ -225,6 +253,9 @@ static int run_create(struct cli *cli, const struct args *args)
     if (r == 0 && args_has(args, FLAG_VIA)) {
         r = find_relays(cli->rpc, args->values[FLAG_VIA], &relays, &e);
     }
+    if (r == 0 && args_has(args, FLAG_USER_ROLES)) {
+        r = ensure_user(cli->rpc, args->values[FLAG_FOR], args->values[FLAG_USER_ROLES], &e);
+    }
     if (r == 0 && has_groups) {
         r = add_groups(cli->rpc, args->values[FLAG_HOST_GROUPS], prefixes, &e);
     }
@@ -245,18 +276,23 @@ static int run_create(struct cli *cli, const struct args *args)
     }
     if (r != 0 && e.cause == DECREE_EUSER_NOT_FOUND) {
         err_prefix(
-            &e, "add the user first (decree user add %s --no-password)", args->values[FLAG_FOR]);
+            &e, "give --role ROLE, or add the user first (decree user add %s --no-password)", args->values[FLAG_FOR]);
     }
     if (r != 0) {
         return cmd_fail(r, &e);
     }
     if (kind == JOIN_AGENT && !args_has(args, FLAG_READ) && !has_groups) {
-        (void)fprintf(stderr,
+        hint_printf(stderr,
             "Without --read PREFIX a host may read no keys, until you run: decree hosts grant HOST "
             "PREFIX\n");
     }
     v3_for_each (prefix, prefixes) {
         wide_grant_check_prefix(json_string_value(prefix), "run: decree token revoke TOKEN");
+    }
+    if (args_has(args, FLAG_PRINT_VALUE)) {
+        _cleanup_password_ char *text = join_token_format(&token);
+
+        return login_print(cli, text);
     }
     token.relays = TAKE_PTR(relays);
     print_token(cli, &token, ttl_ms, has_groups);
@@ -360,7 +396,7 @@ static void print_ca(const struct cli *cli _unused_, const json_t *reply)
 
 static void print_rotated(const struct cli *cli _unused_, const json_t *reply)
 {
-    (void)printf(
+    hint_printf(stdout, 
         "The cluster has CA %" PRIu64 " now. Members use it at once, and agents within five "
         "minutes.\nOther clients go on working; decree ca show prints the new CA for them.\n",
         v3_uint(reply, "generation"));
@@ -387,7 +423,7 @@ const struct command cmd_token_create = {
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
     .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(READ), FLAG(MAY_ANNOUNCE), FLAG(FORGET_AFTER),
-        FLAG(VIA), FLAG(RELAY), FLAG(FOR), FLAG(TTL)},
+        FLAG(VIA), FLAG(RELAY), FLAG(FOR), FLAG(USER_ROLES), FLAG(PRINT_VALUE), FLAG(TTL)},
     .run = run_create,
 };
 

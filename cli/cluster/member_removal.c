@@ -8,6 +8,7 @@
 #include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "grant.h"
+#include "hint.h"
 #include "member.h"
 #include "shell_word.h"
 #include "table.h"
@@ -26,20 +27,19 @@ bool member_removal_announce(struct cli *cli, const json_t *member)
             ? "The cluster replaces its CA when this member is removed:\n"
             : "The cluster replaces its CA if this member has begun to join:\n",
         stderr);
-    (void)fputs(
+    hint_printf(stderr,
         "- Backups: after a restore of any earlier backup or disk snapshot, each host needs a new\n"
         "  token. The packages make a new backup; else run: decree backup save\n"
         "- Logins: users with a password must log in again. Certificates stay valid, except that "
         "of\n"
-        "  the member's own host.\n",
-        stderr);
+        "  the member's own host.\n");
     if (json_array_size(json_object_get(tokens, "tokens")) == 0) {
         (void)fputs(
             "- Tokens: all tokens for joining end, and the cluster has none now.\n", stderr);
         return true;
     }
-    (void)fputs(
-        "- These tokens end. Give each autoscaler a new token (decree token create):\n", stderr);
+    hint_printf(
+        stderr, "- These tokens end. Give each autoscaler a new token (decree token create):\n");
     token_print_list(tokens, stderr);
     return true;
 }
@@ -222,17 +222,17 @@ int member_removal_run(struct cli *cli, const json_t *member, json_t **ret, stru
     await_stop(cli, member);
     text_printf(stderr, "\nThe host %s keeps its files, but gets no more changes. ", host);
     if (loses_login || !print_join(cli, host, groups, prefixes)) {
-        (void)fputs("To keep it as an agent, get its command on a remaining member:\n\n"
-                    "    decree token create --agent",
-            stderr);
+        hint_printf(stderr,
+            "To keep it as an agent, get its command on a remaining member:\n\n"
+            "    decree token create --agent");
         print_flag("--group", groups);
         print_flag("--read", prefixes);
         (void)fputs("\n\n", stderr);
     }
     if (has_local_services(fleet_find(&fleet, host))) {
-        (void)fputs("Its local services then need permissions; decree hosts prints the commands.\n",
-            stderr);
+        hint_printf(stderr,
+            "Its local services then need permissions; decree hosts prints the commands.\n");
     }
-    text_printf(stderr, "If the host is gone for good: decree hosts forget %s\n", name);
+    hint_printf(stderr, "If the host is gone for good: decree hosts forget %s\n", name);
     return 0;
 }

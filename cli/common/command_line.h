@@ -114,7 +114,7 @@ enum exit_code {
     X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \
     X(ITS_LABELS, "labels", 0, "LABELS", "its labels, for hostLabel: zone=a,rack=7")               \
     X(HOSTS_FROM, "hosts", 0, "FILE", "the output of decree hosts -o json, for groupHosts")        \
-    X(OUT, "out", 0, "DIR", "a new or empty directory for the files")                              \
+    X(OUT, "out", 0, "DIR", "write the files into this new or empty directory")                      \
     X(WAIT_HOSTS, "wait", 0, NULL,                                                                 \
         "wait until the hosts have the change; exit with 6 if refused, 7 on timeout")              \
     X(WAIT_TIMEOUT, "wait-timeout", 0, "DURATION",                                                 \
@@ -182,6 +182,8 @@ enum exit_code {
         "with --agent: forget and revoke a host that is silent for so long [never]")               \
     X(FOR, "for", 0, "USER", "for a person or a program: a certificate of this user")              \
     X(PRINT_LOGIN, "print", 0, NULL, "print the login as a value for DECREE_LOGIN; keep nothing")  \
+    X(USER_ROLES, "role", 0, "ROLE", "with --for: create the user if needed, and grant this role") \
+    X(PRINT_VALUE, "print", 0, NULL, "with --for: print a value for DECREE_LOGIN, and no token")   \
     X(TTL, "ttl", 0, "DURATION", "how long the token is valid [1h]")                               \
     X(WAIT, "wait", 0, "DURATION", "how long to wait for the new member [10m]")
 
@@ -234,6 +236,7 @@ enum cli_standing {
     CLI_OF_MEMBER,
     CLI_OF_AGENT,
     CLI_OF_VARIABLE,
+    CLI_OF_LOGIN, /* a kept login has given the endpoints */
     CLI_SHUT_OUT, /* the host has a login, but this user cannot read it */
 };
 
@@ -243,6 +246,7 @@ struct cli {
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;
     const char *cluster; /* of --to or its variable; or NULL */
+    char *guess;         /* owned; the cluster, if it is one of several and nobody has named it */
     struct tls_files tls;
     struct this_host *host; /* owned; `endpoints` and `tls` may point here */
     enum cli_standing standing;
@@ -257,6 +261,7 @@ enum {
     COMMAND_TAKES_REST = 1,   /* the words after "--" go to args.rest */
     COMMAND_RAW = 2,          /* all words after the command are handed over unread */
     COMMAND_KEY_OPTIONAL = 4, /* a flag such as --prefix may stand for the first argument */
+    COMMAND_NEEDS_SITE = 16,  /* its argument has a default, which must exist (site_place.h) */
     COMMAND_TAKES_SECRET = 8, /* an unknown flag may be a secret value: errors do not repeat it */
 };
 

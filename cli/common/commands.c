@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "commit.h"
 #include "file.h"
+#include "hint.h"
 #include "release.h"
 #include "table.h"
 
@@ -27,7 +28,7 @@ int cmd_fail(int outcome, const struct err *e)
     const char *text = e->text != NULL ? e->text : "failed";
 
     (void)fflush(stdout);
-    text_printf(stderr, "decree: %s%s\n", text, login_advice(e->cause));
+    hint_printf(stderr, "decree: %s%s\n", text, login_advice(e->cause));
     switch (outcome) {
     case CMD_SAID_NO:
         return EXIT_SAID_NO;
@@ -43,6 +44,16 @@ int cmd_fail(int outcome, const struct err *e)
     default:
         return EXIT_INTERNAL;
     }
+}
+
+bool cmd_read_yes(void)
+{
+    char answer[64];
+
+    if (fgets(answer, sizeof(answer), stdin) == NULL) {
+        return false;
+    }
+    return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
 }
 
 int cmd_read_input(const char *path, struct strbuf *ret, struct err *reterr)
@@ -142,9 +153,14 @@ int cmd_say(const struct cli *cli, json_t *value_consume, const char *fmt, ...)
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(value_consume);
     } else {
+        _cleanup_strbuf_ struct strbuf text = {0};
+        _cleanup_free_ char *whole = NULL;
+
         va_start(ap, fmt);
-        (void)vprintf(fmt, ap);
+        strbuf_vprintf(&text, fmt, ap);
         va_end(ap);
+        whole = hint_complete(strbuf_cstr(&text));
+        (void)fputs(whole, stdout);
     }
     json_decref(value_consume);
     return EXIT_DONE;

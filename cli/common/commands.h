@@ -10,7 +10,7 @@
 extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn, cmd_log;
 extern const struct command cmd_export, cmd_import, cmd_edit, cmd_diff, cmd_revert;
 extern const struct command cmd_secret_add, cmd_secret_remove, cmd_secret_list, cmd_why;
-extern const struct command cmd_plan_put, cmd_plan_del, cmd_plan_import, cmd_plan_txn;
+extern const struct command cmd_plan, cmd_plan_put, cmd_plan_del, cmd_plan_import, cmd_plan_txn;
 extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_alive,
     cmd_lease_timetolive, cmd_lease_list;
 extern const struct command cmd_lock, cmd_locks, cmd_elect, cmd_observe, cmd_once, cmd_jobs;
@@ -80,6 +80,8 @@ static inline bool cmd_wants_table(const struct cli *cli)
 {
     return cli->format == OUTPUT_TABLE || (cli->format == OUTPUT_AUTO && cli->terminal);
 }
+/* Reads the answer to a question from standard input. */
+bool cmd_read_yes(void);
 /* "USER@MACHINE" of the person at this command, with escapes; the caller's. */
 char *cmd_author(void);
 /* Splits a list at its commas into an array of strings, the caller's. */

@@ -250,6 +250,7 @@ static void find_on_host(struct cli *cli, const struct args *args, bool takes_ke
         if (cli->endpoints_given && login_reach_is_all_tls(cli->endpoints)) {
             prefer_endpoints(c, cli->endpoints);
         }
+        cli->standing = cli->endpoints_given ? CLI_OTHER : CLI_OF_LOGIN;
         (void)credentials_refresh(c, NULL); /* the command reports failures */
         use(cli, args, c->endpoints, credentials_files(c));
     } else if (is_member) {
@@ -274,6 +275,7 @@ static int find_named(
     const char *fallback = cli->endpoints;
 
     if (named_login_find(cluster, c, &others)) {
+        cli->standing = CLI_OF_LOGIN;
         if (c->cert != NULL) {
             (void)credentials_refresh(c, NULL);
         }
@@ -351,7 +353,7 @@ static int parse_user_token(const char *text, struct join_token *ret, struct err
 }
 
 /* Only the value goes to standard output, so that a script can pass it on. */
-static int print_login(const struct cli *cli, const char *text)
+int login_print(const struct cli *cli, const char *text)
 {
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_password_ char *word = NULL;
@@ -428,15 +430,19 @@ bool login_is_token(const char *word)
 {
     enum { NAME_BYTES_MAX = 64 }; /* a cut token should not be taken for a name */
 
+    if (strcmp(word, "-") == 0) {
+        return true;
+    }
     return strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX;
 }
 
 static int run_login(struct cli *cli, const struct args *args)
 {
-    const char *word = args->words[0];
+    _cleanup_password_ char *line = strcmp(args->words[0], "-") == 0 ? read_line("Token") : NULL;
+    const char *word = line != NULL ? line : args->words[0];
 
-    if (login_is_token(word)) {
-        return args_has(args, FLAG_PRINT_LOGIN) ? print_login(cli, word) : login_with_token(word);
+    if (login_is_token(args->words[0])) {
+        return args_has(args, FLAG_PRINT_LOGIN) ? login_print(cli, word) : login_with_token(word);
     }
     if (args_has(args, FLAG_PRINT_LOGIN)) {
         _cleanup_err_ struct err e = {0};
@@ -457,7 +463,8 @@ const struct command cmd_login = {
                "\n"
                "With a TOKEN of decree token create --for USER, it keeps a certificate and the\n"
                "endpoints in ~/.config/decree/credentials. Later commands need no flags, and\n"
-               "renew the certificate. Remove ~/.config/decree to log out.\n"
+               "renew the certificate. Remove ~/.config/decree to log out. With - for TOKEN,\n"
+               "it reads the token from standard input.\n"
                "\n"
                "Logins at other clusters stay. --to or --endpoints chooses among them, and\n"
                "otherwise the newest certificate serves. XDG_CONFIG_HOME replaces ~/.config.\n"

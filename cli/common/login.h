@@ -17,6 +17,9 @@ void login_advise(const struct cli *cli, int exit_code);
  * authentication needs none. Outcomes as rpc_call. */
 int login_begin(struct cli *cli, const struct args *args, struct err *reterr);
 
+/* Trades a user's token for a value of DECREE_LOGIN, and prints it. Returns the exit code. */
+int login_print(const struct cli *cli, const char *text);
+
 /* Whether the argument of `decree login` is a token, and no name. */
 bool login_is_token(const char *word);
 

@@ -6,6 +6,7 @@
 #include "fleet_pages.h"
 #include "grant.h"
 #include "groups.h"
+#include "hint.h"
 #include "overview.h"
 #include "site_keys.h"
 #include "table.h"
@@ -91,8 +92,8 @@ static int run_list(struct cli *cli, const struct args *args _unused_)
     } else if (json_array_size(v.names) > 0) {
         table_print(table, stdout);
     } else {
-        (void)fputs(
-            "There are no groups. Begin with: decree token create --agent --group web\n", stderr);
+        hint_printf(
+            stderr, "There are no groups. Begin with: decree token create --agent --group web\n");
     }
     return EXIT_DONE;
 }
@@ -184,7 +185,7 @@ static void print_group(const json_t *group)
     _cleanup_table_ struct table *table = table_new("PERMISSION|KEYS");
     _cleanup_free_ char *services = cmd_join(json_object_get(group, "services"), ", ");
 
-    text_printf(
+    hint_printf(
         stdout, "Services: %s\n", services[0] != '\0' ? services : "none; see decree apply");
     (void)putchar('\n');
     print_hosts(json_object_get(group, "hosts"));

@@ -8,6 +8,7 @@
 #include "fleet_pages.h"
 #include "grant.h"
 #include "groups.h"
+#include "hint.h"
 #include "plan_ask.h"
 #include "secret_marks.h"
 #include "site_keys.h"
@@ -261,7 +262,7 @@ static void try_host(
     save(&undo, host);
     rpc_defer_interrupts(c->cli->rpc, false);
     if (undo.calls.outcome != 0) {
-        text_printf(stderr,
+        hint_printf(stderr,
             "decree: %s may still read the values of %s: %s. Run: decree group remove %s %s\n",
             host, group, undo.calls.err.text, group, host);
     }
@@ -402,7 +403,7 @@ static int run_remove(struct cli *cli, const struct args *args)
             (void)json_array_append(left, name);
             save(&c, host);
         } else if (c.calls.outcome == 0) {
-            text_printf(
+            hint_printf(
                 stderr, "decree: %s is not in the group %s; see decree group\n", host, group);
         }
         take_role(&c, host, group);

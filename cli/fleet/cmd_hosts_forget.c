@@ -7,6 +7,7 @@
 #include "cmd_group.h"
 #include "fleet_keys.h"
 #include "fleet_pages.h"
+#include "hint.h"
 #include "lasting_lock.h"
 #include "table.h"
 
@@ -30,7 +31,7 @@ static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
                 NULL, reterr) == 0) {
             found = found || i == 0;
             if (!found) {
-                text_printf(stderr,
+                hint_printf(stderr,
                     "%s has lost its role, but its login is no certificate of a token. To end it, "
                     "see: decree user list\n",
                     name);
@@ -157,7 +158,7 @@ static int forget_host(struct cli *cli, const char *name)
             name);
     } else if (v3_int(deleted, "deleted") == 0 && !is_revoked && !has_knocked && !had_groups &&
         !had_instances && !had_locks) {
-        text_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
+        hint_printf(stderr, "decree: there is no host %s; see decree hosts\n", name);
     } else {
         return EXIT_DONE;
     }

@@ -4,6 +4,7 @@
 #include "clock.h"
 #include "commands.h"
 #include "fleet_pages.h"
+#include "hint.h"
 #include "host_rows.h"
 #include "shell_word.h"
 #include "site_words.h"
@@ -162,7 +163,7 @@ static void print_host(const struct shown_host *h, const json_t *applies)
     }
     print_applies(applies);
     if (h->record != NULL && (row->state == HOST_DOWN || row->state == HOST_REFUSED)) {
-        text_printf(stdout, "\nFor the output of its failed commands, run: decree why %s%s\n",
+        hint_printf(stdout, "\nFor the output of its failed commands, run: decree why %s%s\n",
             row->name[0] == '-' ? "-- " : "", word);
     }
 }

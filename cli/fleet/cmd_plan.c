@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "changes.h"
+#include "failed_checks.h"
 #include "fleet_pages.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
@@ -235,8 +236,20 @@ static void print_json(const struct plan *p, size_t against)
     (void)printf("\n");
 }
 
+static void show_failed_checks(struct cli *cli, const struct plan *p)
+{
+    json_auto_t *rows = failed_checks_list(&p->answers);
+    _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_err_ struct err e = {0};
+
+    if (json_array_size(rows) > 0 && fleet_read(cli, NULL, &fleet, &e) == 0) {
+        failed_checks_fetch(cli->rpc, &fleet, rows);
+        failed_checks_print(rows);
+    }
+}
+
 /* The diffs come first, so that their text cannot pose as the result. */
-static void print_text(const struct plan *p, size_t against, bool was_sent)
+static void print_text(struct cli *cli, const struct plan *p, size_t against, bool was_sent)
 {
     size_t n = p->answers.n;
 
@@ -246,6 +259,7 @@ static void print_text(const struct plan *p, size_t against, bool was_sent)
     }
     if (n > 0) {
         plan_answers_print(&p->answers, false, stdout);
+        show_failed_checks(cli, p);
         (void)printf("%zu of %zu hosts agree.", n - against, n);
     } else {
         (void)printf(p->proposal.n > 0 ? "No host reads these keys." : "No value changes.");
@@ -275,7 +289,7 @@ static int run_plan(struct plan *p, struct cli *cli, const struct args *args, in
         if (cli->format == OUTPUT_JSON) {
             print_json(p, against);
         } else {
-            print_text(p, against, applies);
+            print_text(cli, p, against, applies);
         }
     }
     return r != 0      ? cmd_fail(r == RPC_INTERRUPTED ? CMD_SAID_NO : r, &p->error)

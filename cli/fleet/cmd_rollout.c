@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "commands.h"
 #include "fleet_keys.h"
+#include "hint.h"
 #include "reverts.h"
 #include "rollouts.h"
 #include "shell_word.h"
@@ -70,11 +71,11 @@ static void print_ways_out(const struct open_rollout *r)
     }
     text_printf(stdout, "\n%s: correct or revert %s%s%s. Or run one of:\n", r->entry.service.text,
         has_templates ? "the templates" : "", has_templates && keys[0] != '\0' ? ", " : "", keys);
-    text_printf(
+    hint_printf(
         stdout, "    decree rollout retry %s    # another host tries the current values\n", group);
-    text_printf(
+    hint_printf(
         stdout, "    decree rollout resume %s   # the change is good: the others take it\n", group);
-    text_printf(stdout, "    decree rollout abort %s    # prints how to revert it\n", group);
+    hint_printf(stdout, "    decree rollout abort %s    # prints how to revert it\n", group);
 }
 
 static int run_rollout(struct cli *cli, const struct args *args)
@@ -127,8 +128,8 @@ static void print_decision(struct cli *cli, const struct open_rollout *r, enum r
         return;
     }
     if (rollout_site_group(r).len > 0) {
-        (void)printf("If the change came with a version of the site, run:\n"
-                     "    decree site revert\n");
+        hint_printf(stdout, "If the change came with a version of the site, run:\n"
+                     "    decree rollback\n");
     } else if (turn->change.has_new_templates) {
         (void)printf(
             "The change has new templates: put the previous templates back on the hosts.\n");
@@ -169,7 +170,7 @@ static int decide(struct cli *cli, const struct args *args, enum rollout_order o
         return cmd_fail(r, &e);
     }
     if (all.n == 0) {
-        (void)fprintf(stderr, "decree: no such rollout is under way; see decree rollout\n");
+        hint_printf(stderr, "decree: no such rollout is under way; see decree rollout\n");
         return EXIT_SAID_NO;
     }
     if (all.n > 1) {
@@ -183,7 +184,7 @@ static int decide(struct cli *cli, const struct args *args, enum rollout_order o
     }
     r = cmd_call(cli, V3_WRITE, "/kv/txn", rollout_order_txn(all.items, order), &reply);
     if (r == 0 && !v3_bool(reply, "succeeded")) {
-        (void)fprintf(stderr, "decree: the rollout has just changed; see decree rollout\n");
+        hint_printf(stderr, "decree: the rollout has just changed; see decree rollout\n");
         return EXIT_SAID_NO;
     }
     if (r == 0 && cli->format != OUTPUT_JSON) {

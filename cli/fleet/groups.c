@@ -81,8 +81,6 @@ static void ensure_guard(struct grant *g)
                 0, &reply) &&
             v3_bool(reply, "succeeded")) {
             grant_allow(g, "READ", GRANT_KEY, SITE_KEYS, "");
-            (void)fputs(
-                "This is the first group. From now on you cannot downgrade to 0.1.0.\n", stderr);
         }
     }
 }

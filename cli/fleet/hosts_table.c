@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "hint.h"
 #include "overview.h"
 #include "table.h"
 
@@ -34,6 +35,7 @@ static void add_reason(struct table *t, const struct host_row *row)
 {
     const json_t *notes = row->notes;
     _cleanup_strbuf_ struct strbuf cell = {0};
+    _cleanup_free_ char *whole = NULL;
 
     append_shortened(&cell, row->reason);
     for (size_t i = 0; i < json_array_size(notes) && i <= NOTES_MAX; i++) {
@@ -41,7 +43,8 @@ static void add_reason(struct table *t, const struct host_row *row)
         append_shortened(&cell,
             i < NOTES_MAX ? json_string_value(json_array_get(notes, i)) : "-o json has more notes");
     }
-    table_add(t, strbuf_bytes(&cell), 0);
+    whole = hint_complete(strbuf_cstr(&cell));
+    table_add(t, bytes_str(whole), 0);
 }
 
 /* "-": the user may not read the versions, or the host's files are older than all of them. */

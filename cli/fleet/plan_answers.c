@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "drift_rows.h"
+#include "hint.h"
 #include "overview.h"
 #include "progress.h"
 #include "scope.h"
@@ -433,5 +434,5 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
     overview_print(&o, t);
     (void)fputc('\n', out);
     print_drift(a, out);
-    (void)fputs(strbuf_cstr(&notes), out);
+    hint_printf(out, "%s", strbuf_cstr(&notes));
 }

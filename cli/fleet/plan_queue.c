@@ -6,6 +6,7 @@
 
 #include "clock.h"
 #include "commands.h"
+#include "hint.h"
 #include "plan_keys.h"
 #include "plan_question.h"
 #include "site_state.h"
@@ -183,9 +184,9 @@ static void name_bake(struct rpc *rpc, struct told *told)
         return;
     }
     told->bake_ends_ms = ends_ms;
-    text_printf(stderr,
+    hint_printf(stderr,
         "decree: its current bake has %s left, and further waves may follow. To end that apply "
-        "and roll its hosts back: decree site revert\n",
+        "and roll its hosts back: decree rollback\n",
         text_age(ends_ms - (int64_t)clock_wall_ms()).text);
 }
 

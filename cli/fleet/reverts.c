@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "commands.h"
+#include "hint.h"
 #include "scope.h"
 #include "shell_word.h"
 #include "table.h"
@@ -25,7 +26,7 @@ static void print_changed(const char *prefix, const struct tree *t, const struct
 
         if (!is_within(live, key) &&
             (same == NULL || (same->revision < e->revision && !bytes_eq(same->value, e->value)))) {
-            text_printf(stdout, "    decree revert %s --rev %" PRId64 "\n", word, revision);
+            hint_printf(stdout, "    decree revert %s --rev %" PRId64 "\n", word, revision);
         }
     }
 }
@@ -48,8 +49,8 @@ static bool print_revert(struct cli *cli, struct selection s, struct texts live,
         print_changed(s.key, &now, &then, live, revision);
         print_changed(s.key, &then, &now, live, revision);
     } else if (now.n + then.n > 0) {
-        (void)printf("    decree revert %s%s --rev %" PRId64 "\n", s.is_prefix ? "--prefix " : "",
-            s.key, revision);
+        hint_printf(stdout, "    decree revert %s%s --rev %" PRId64 "\n",
+            s.is_prefix ? "--prefix " : "", s.key, revision);
     }
     return true;
 }
@@ -74,8 +75,9 @@ void reverts_print(struct cli *cli, const struct service_line *line, int64_t rev
             print_revert(cli, (struct selection){below, true}, s.live, revision);
     }
     if (n_named == 0 || n_named < s.keys.n) {
-        (void)printf("    run decree revert with --rev %" PRId64
-                     " for all 'keys' in the file of the service\n",
+        hint_printf(stdout,
+            "    run decree revert with --rev %" PRId64
+            " for all 'keys' in the file of the service\n",
             revision);
     }
 }

@@ -3,6 +3,7 @@
 #include "wide_grant.h"
 
 #include "fleet_keys.h"
+#include "hint.h"
 #include "joining.h"
 #include "shell_word.h"
 #include "table.h"
@@ -11,7 +12,7 @@
 
 static void warn(const char *subject, const char *remedy)
 {
-    text_printf(stderr,
+    hint_printf(stderr,
         "decree: warning: %s covers " SITE_HOST_VALUES " or " SITE_GROUP_VALUES
         ", with the values and secrets of all other hosts. Grant narrower prefixes instead, and "
         "%s\n",

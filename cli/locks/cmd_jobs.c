@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "hint.h"
 #include "job_rows.h"
 #include "job_start.h"
 #include "lock.h"
@@ -102,7 +103,7 @@ void jobs_print_troubled(const struct cli *cli)
 
     if (!rows.are_well) {
         print_table(rows.all);
-        (void)puts("For the runs of a job, run: decree jobs NAME\n");
+        hint_printf(stdout, "For the runs of a job, run: decree jobs NAME\n\n");
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "clock.h"
 #include "fleet_keys.h"
+#include "hint.h"
 #include "selection.h"
 #include "shell_word.h"
 #include "table.h"
@@ -109,7 +110,7 @@ void lasting_locks_print_gone(struct rpc *rpc)
         _cleanup_free_ char *word = shell_word(host);
 
         if (is_gone(rpc, v3_text(holder, "agent"))) {
-            text_printf(stdout,
+            hint_printf(stdout,
                 "%s is silent, and has held the lock %s since %s.\n"
                 "If it is gone for good, run: decree hosts forget %s\n\n",
                 host, v3_text(holder, "lock"), text_time(v3_uint(holder, "since_ms")).text, word);

@@ -10,6 +10,7 @@
 
 #include "changes.h"
 #include "file.h"
+#include "hint.h"
 #include "tree_store.h"
 #include "tree_text.h"
 
@@ -155,7 +156,7 @@ static void draft_keep(const struct edit *x)
     _cleanup_free_ char *key = quoted(x->selection.key), *path = quoted(x->path);
     bool is_tree = x->selection.is_prefix;
 
-    (void)fprintf(stderr,
+    hint_printf(stderr,
         "Your edit is kept. To compare it with the store, and to write it:\n"
         "  decree diff %s%s --file %s\n"
         "  decree %s %s %s %s\n",

@@ -247,7 +247,7 @@ static int run_revert(struct cli *cli, const struct args *args)
     if (r == 0 && revision == 0) {
         r = err_set(&e, -EINVAL,
             "revert is for keys, and needs --rev REVISION; decree log KEY shows the revisions. "
-            "For a version of the site, run decree site revert");
+            "For a version of the site, run decree rollback");
     }
     r = r != 0 ? r : arrival_prepare_if_asked(&arrival, cli, args, &e);
     r = r != 0 ? r : tree_store_read(&then, cli->rpc, s, revision, &e);

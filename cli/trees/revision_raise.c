@@ -82,8 +82,8 @@ int revision_raise(const struct changes *c, int64_t source_revision, const struc
     }
     (void)fprintf(stderr,
         "decree: %s the revision to %" PRId64 ", above etcd's %" PRId64 ". This compacts older "
-        "revisions, and prevents a downgrade to 0.1.0%s\n",
+        "revisions%s\n",
         is_dry ? "would raise" : "raised", goal, source_revision,
-        is_dry ? "; --keep-revision avoids both" : "");
+        is_dry ? "; --keep-revision avoids that" : "");
     return 0;
 }

@@ -11,6 +11,7 @@
 #include "colour.h"
 #include "commands.h"
 #include "fleet_keys.h"
+#include "hint.h"
 #include "host_watch.h"
 #include "shell_word.h"
 #include "table.h"
@@ -217,7 +218,7 @@ static void print_arrived(const struct arrivals *all)
     text = names_brief(names);
     if (text[0] != '\0') {
         colour_print_state(stdout, BYTES_LITERAL("arrived"));
-        text_printf(stdout, "  %s\n", text);
+        hint_printf(stdout, "  %s\n", text);
     }
 }
 
@@ -252,7 +253,7 @@ static void print_hidden(json_t *hidden)
         _cleanup_free_ char *names = names_brief(hosts);
 
         if (named++ < NAMED_MAX) {
-            text_printf(stdout,
+            hint_printf(stdout,
                 "hidden   %s: %s comes first; to change the value there, write this key\n", names,
                 key);
         }
@@ -284,7 +285,7 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
         w->a->version != 0 ? w->a->version : all->change->revision, all->counts[ARRIVAL_ARRIVED],
         all->n_concerned, all->n_concerned == 1 ? "" : "s");
     if (all->lost_service != NULL) {
-        text_printf(
+        hint_printf(
             stdout, " The service %s works with it on none of its hosts.\n", all->lost_service);
     } else {
         (void)printf("%s\n", endings[outcome]);
@@ -326,7 +327,7 @@ static int conclude(struct waiting *w, enum outcome outcome, json_t *result)
         print_hidden(hidden);
         print_outcome(w, outcome);
         if (why != NULL) {
-            text_printf(stdout, "To see why, run: %s\n", why);
+            hint_printf(stdout, "To see why, run: %s\n", why);
         }
     }
     return codes[outcome];

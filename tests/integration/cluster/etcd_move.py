@@ -61,7 +61,7 @@ class Import(unittest.TestCase):
             self.assertIn("would raise", copy(member, etcd.url, "--dry-run"))
             self.assertEqual(revision(member), 2)
             with watch(member, 22) as early:
-                self.assertIn("prevents a downgrade", copy(member, etcd.url))
+                self.assertIn("compacts older", copy(member, etcd.url))
                 self.assertEqual(int(next(early)["events"][0]["kv"]["mod_revision"]), MARGIN + 22)
             with watch(member, 22) as late:
                 self.assertEqual(int(next(late)["compact_revision"]), MARGIN + 21)
