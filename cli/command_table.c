@@ -20,19 +20,18 @@ const struct command_row commands[] = {
     {.heading = "Deploy a site",
         .topic = "deploy",
         .command = &cmd_apply,
-        .examples = "decree apply site/\n"
-                    "decree apply site/ --dry-run --diff web1\n"
-                    "decree apply site/ --yes -m 'raise the timeouts'\n"},
-    {.command = &cmd_site_init,
-        .examples = "decree site init site/\ndecree site init site/ --from /etc/nginx\n"},
-    {.command = &cmd_site_check, .examples = "decree site check site/ --strict\n"},
+        .examples = "decree apply\ndecree apply site/ --yes -m 'raise the timeouts'\n"},
+    {.command = &cmd_plan, .examples = "decree plan\ndecree plan --diff web1\n"},
+    {.command = &cmd_site_init, .examples = "decree init\ndecree init --from /etc/nginx\n"},
+    {.command = &cmd_site_check, .examples = "decree check --strict\n"},
     {.command = &cmd_site_render,
-        .examples = "decree site render site/ --host web1 --group web,common --out /tmp/web1\n"},
+        .examples =
+            "decree render\ndecree render --host web1 --group web,common --out /tmp/web1\n"},
     {.command = &cmd_site_log, .examples = "decree site log\ndecree site log 9\n"},
     {.command = &cmd_site_diff,
         .examples = "decree site diff site/\ndecree site diff 7 9\n"
                     "decree site diff old/ site/ --rendered --hosts hosts.json\n"},
-    {.command = &cmd_site_revert, .examples = "decree site revert\ndecree site revert 7\n"},
+    {.command = &cmd_site_revert, .examples = "decree rollback\ndecree rollback 7\n"},
     {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
     {.command = &cmd_site_cluster, .examples = "decree site cluster production\n"},
     {.command = &cmd_site_freeze,
@@ -61,7 +60,8 @@ const struct command_row commands[] = {
     {.heading = "Add and remove hosts",
         .topic = "join",
         .command = &cmd_token_create,
-        .examples = "decree token create --agent --group web\ndecree token create --for ann\n"},
+        .examples =
+            "decree token create --agent --group web\ndecree token create --for ann --role root\n"},
     {.command = &cmd_token_list, .examples = "decree token list\n"},
     {.command = &cmd_token_revoke, .examples = "decree token revoke 5f0c21ab\n"},
     {.command = &cmd_group, .examples = "decree group\n"},
@@ -197,9 +197,11 @@ const struct command_row *command_find(int n, char *const *words, int *ret_n_nam
 
 bool command_is_in_group(const struct command *command, const char *group)
 {
+    const char *name = strchr(command->name, ' ') == NULL && command->alias != NULL ? command->alias
+                                                                                    : command->name;
     size_t len = strlen(group);
 
-    return strncmp(command->name, group, len) == 0 && command->name[len] == ' ';
+    return strncmp(name, group, len) == 0 && name[len] == ' ';
 }
 
 bool command_group_exists(const char *group)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chosen_cluster.h"
 #include "cluster_name.h"
 #include "cmd_site.h"
 #include "command_table.h"
@@ -15,6 +16,7 @@
 #include "log.h"
 #include "login.h"
 #include "login_reach.h"
+#include "site_place.h"
 #include "this_host.h"
 
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
@@ -57,9 +59,7 @@ static int read_cluster(struct cli *cli, const struct args *args, struct err *re
     return 0;
 }
 
-/* The name that the store must have, or NULL. Some commands work without a store. */
-static const char *expected_cluster(
-    const struct cli *cli, const struct command *command, const struct args *args)
+static bool needs_store(const struct command *command, const struct args *args)
 {
     static const struct command *const offline[] = {&cmd_site_init, &cmd_site_check,
         &cmd_site_render, &cmd_snapshot_status, &cmd_snapshot_restore, &cmd_backup_status,
@@ -67,16 +67,23 @@ static const char *expected_cluster(
 
     for (size_t i = 0; i < ARRAY_SIZE(offline); i++) {
         if (command == offline[i]) {
-            return NULL;
+            return false;
         }
     }
     if (command == &cmd_login && login_is_token(args->words[0])) {
-        return NULL;
+        return false;
     }
     if (command == &cmd_pause || command == &cmd_unpause) {
-        return args->n_words > 0 || args_has(args, FLAG_ONLY_GROUP) ? cli->cluster : NULL;
+        return args->n_words > 0 || args_has(args, FLAG_ONLY_GROUP);
     }
-    return args_has(args, FLAG_RENDERED) ? NULL : cli->cluster;
+    return !args_has(args, FLAG_RENDERED);
+}
+
+/* The name that the store must have, or NULL. */
+static const char *expected_cluster(
+    const struct cli *cli, const struct command *command, const struct args *args)
+{
+    return needs_store(command, args) ? cli->cluster : NULL;
 }
 
 static bool is_about_one_member(const struct command *command)
@@ -155,7 +162,9 @@ int main(int argc, char **argv)
             return exit_code;
         }
     } else if (command_line_parse(argc, argv, &command, &args, &e) < 0) {
-        return cmd_fail(-EINVAL, &e);
+        exit_code = cmd_fail(-EINVAL, &e);
+        command_advise(command, exit_code);
+        return exit_code;
     }
     if (command == NULL || args_has(&args, FLAG_HELP)) {
         help_print(command);
@@ -164,16 +173,24 @@ int main(int argc, char **argv)
     if (command == &cmd_help) {
         return help_explain(args.n_words, args.words);
     }
+    if ((command->traits & COMMAND_NEEDS_SITE) != 0 && site_place_check(&args, &e) < 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
     exit_code = cli_prepare(&cli, command, &args, &e) < 0 ? -EINVAL : login_begin(&cli, &args, &e);
     /* A login can read the name only when it has succeeded. */
     if (exit_code == 0 && command != &cmd_login && expected_cluster(&cli, command, &args) != NULL) {
         exit_code = cluster_name_expect(cli.rpc, cli.cluster, &e);
     }
+    if (exit_code == 0 && needs_store(command, &args) && strcmp(argv[1], COMPLETE_WORD) != 0) {
+        chosen_cluster_announce(&cli);
+    }
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
+    command_advise(command, exit_code);
     login_advise(&cli, exit_code);
     rpc_free(cli.rpc);
     this_host_free(cli.host);
     free(cli.token);
+    free(cli.guess);
     credentials_deinit(&cli.credentials);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         (void)fprintf(stderr, "decree: standard output: %s\n", strerror(errno));

@@ -10,6 +10,7 @@
 #include "buf.h"
 #include "command_table.h"
 #include "commands.h"
+#include "hint.h"
 #include "suggest.h"
 
 static bool group_help_wanted(int n, char *const *words, const struct args *a)
@@ -24,8 +25,12 @@ static const char *other_name(const char *word)
 {
     static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
         {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
-        {"endpoint", "status"}, {"restore", "backup restore"}, {"rollback", "site revert"},
-        {"deploy", "apply"}, {"resume", "unpause"}, {"init", "site init"}};
+        {"endpoint", "status"}, {"restore", "backup restore"}, {"undo", "rollback"},
+        {"deploy", "apply"}, {"resume", "unpause"}, {"validate", "check"}, {"lint", "check"},
+        {"test", "check"}, {"preview", "plan"}, {"template", "render"}, {"history", "site log"},
+        {"versions", "site log"}, {"freeze", "site freeze"}, {"unfreeze", "site unfreeze"},
+        {"nodes", "hosts"}, {"inventory", "hosts"}, {"ping", "hosts"}, {"ps", "hosts"},
+        {"reload", "restart"}, {"cron", "jobs"}, {"join", "token create"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {
@@ -33,6 +38,31 @@ static const char *other_name(const char *word)
         }
     }
     return NULL;
+}
+
+/* For a word that is no command, or whose command works on single keys. */
+static const char *advice_on(const char *word)
+{
+    static const char *const habits[][2] = {
+        {"logs", "decree why shows the output of a failure, and decree site log lists the applies"},
+        {"logout", "To log out, remove ~/.config/decree"},
+        {"install", "The script install-hosts of the tarball installs Decree over SSH"},
+        {"diff", "To see what a site would change: decree plan, or decree site diff DIRECTORY"},
+        {"revert", "To return to the previous version of the site: decree rollback"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(habits); i++) {
+        if (strcmp(word, habits[i][0]) == 0) {
+            return habits[i][1];
+        }
+    }
+    return NULL;
+}
+
+void command_advise(const struct command *command, int exit_code)
+{
+    if (command != NULL && exit_code == EXIT_USAGE && advice_on(command->name) != NULL) {
+        hint_printf(stderr, "%s\n", advice_on(command->name));
+    }
 }
 
 static int command_unknown(int n, char *const *words, struct err *reterr)
@@ -52,6 +82,10 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
     if (group.len != 0) {
         return err_set(
             reterr, -EINVAL, "\"%s\" is not a command; there is: %s", two, strbuf_cstr(&group));
+    }
+    if (advice_on(words[0]) != NULL) {
+        return err_set(
+            reterr, -EINVAL, "\"%s\" is not a command. %s", words[0], advice_on(words[0]));
     }
     if (other_name(words[0]) != NULL) {
         s.best = other_name(words[0]);

@@ -9,5 +9,7 @@
  * wrong word and a similar word, if there is one. */
 int command_line_parse(int argc, char **argv, const struct command **ret_command, struct args *ret,
     struct err *reterr);
+/* After a usage error: names the command that the user may have meant. command may be NULL. */
+void command_advise(const struct command *command, int exit_code);
 
 #endif

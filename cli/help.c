@@ -36,11 +36,11 @@ static void print_daily_commands(void)
 {
     (void)printf("decree: deploy configuration files to many hosts, with canaries and rollback\n\n"
                  "Daily commands:\n"
-                 "  site init DIR   start a site; --from /etc/nginx copies a server's files\n"
-                 "  site check DIR  find its mistakes, without a cluster\n"
-                 "  apply DIR       test it on the hosts, and make it live on all or on none\n"
-                 "  site log        list the last applies\n"
-                 "  site revert     roll back to the last version that worked\n"
+                 "  init            start a site; --from /etc/nginx copies a server's files\n"
+                 "  check, render   find its mistakes, or print its files, without a cluster\n"
+                 "  plan            show what it would change on the hosts\n"
+                 "  apply           test it on the hosts, and make it live on all or on none\n"
+                 "  rollback        return to the last version that worked; see site log\n"
                  "  status          show whether the store, the hosts and the jobs are well\n"
                  "  hosts           list the hosts with their states\n"
                  "  why             show why a host has refused a change\n"
@@ -92,7 +92,7 @@ static void print_program(void)
         "  6  a host has refused the change, before or after the write; or the change is held\n"
         "  7  the change is written, but has not reached all hosts in time\n"
         "\n"
-        "\"decree help COMMAND\" explains a command. Begin with: decree site init site/\n");
+        "\"decree help COMMAND\" explains a command. Begin with: decree init\n");
 }
 
 static void print_group(const char *group)

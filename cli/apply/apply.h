@@ -186,6 +186,8 @@ int apply_give_up_files(struct apply *a, struct strbuf *text);
 int apply_compare_rights(struct apply *a);
 /* Refuses a user who could not grant the new rights. */
 int apply_check_user(struct apply *a);
+/* apply_denied.c: adds the commands that grant all missing permissions to the error. */
+void apply_explain_denial(struct apply *a);
 /* Whether this group has hosts, and lacks a needed right. */
 bool apply_awaits_grant(const struct apply *a, const char *group);
 /* For the plan: the rights of the existing groups. */

@@ -134,6 +134,7 @@ int apply_compare(struct apply *a)
     r = r != 0 ? r : apply_read_secrets(a);
     derive(a);
     site_diff_files(&a->last, &a->site, true, a->result.files, &a->result.text);
+    site_name_inferred(&a->site, &a->last, &a->result.text);
     strbuf_append_bytes(&a->result.text, strbuf_bytes(&given_up));
     v3_for_each (name, a->result.kept_services) {
         strbuf_printf(&a->result.text,

@@ -79,31 +79,13 @@ static int check_agents(struct apply *a)
         names);
 }
 
-static bool has_used_option(const struct apply *a)
-{
-    for (size_t i = 0; i < a->versions.n; i++) {
-        if (a->versions.all[i].has_pieces) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int apply_check_large_files(struct apply *a)
 {
-    int r;
-
     if (!a->site.has_large_files) {
         suggest_option(a);
         return 0;
     }
-    r = check_agents(a);
-    if (r == 0 && !has_used_option(a)) {
-        apply_say(a,
-            "This is the first version with large_files. While it is on, you cannot downgrade to "
-            "0.2.0.\n");
-    }
-    return r;
+    return check_agents(a);
 }
 
 /* ---- other news ---- */

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "arrival.h"
+#include "site_place.h"
 
 enum { GATE_INTERVAL_MS = 30 * 1000 };
 
@@ -83,7 +84,7 @@ int apply_options_read(
         ret->target = word;
         ret->skips_checks = ret->skips_checks || (ret->writes_first && !ret->is_dry_run);
     } else {
-        ret->directory = word;
+        ret->directory = site_place_of(args);
     }
     if (max_failures != NULL && !amount_parse(max_failures, &ret->max_failures)) {
         return err_set(

@@ -10,6 +10,7 @@
 
 #include "apply.h"
 #include "colour.h"
+#include "failed_checks.h"
 #include "groups.h"
 #include "participant.h"
 #include "plan_ask.h"
@@ -364,6 +365,24 @@ size_t apply_find_edits(struct apply *a)
     return n;
 }
 
+static void show_failed_checks(struct apply *a)
+{
+    json_auto_t *rows = failed_checks_list(&a->answers);
+
+    if (json_array_size(rows) == 0) {
+        return;
+    }
+    open_plan_end(&a->plan);
+    if (a->options.is_dry_run) {
+        failed_checks_note_dry_run(a->cli->rpc, rows);
+    }
+    failed_checks_fetch(a->cli->rpc, &a->fleet, rows);
+    (void)json_object_set(a->result.plan, "outputs", rows);
+    if (!a->result.is_json) {
+        failed_checks_print(rows);
+    }
+}
+
 size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs)
 {
     size_t n_against;
@@ -372,6 +391,9 @@ size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs)
     n_against = count_against(a);
     if (n_against > 0 || !a->options.skips_checks) {
         show(a, diffs, n_against == 0);
+    }
+    if (n_against > 0) {
+        show_failed_checks(a);
     }
     return n_against;
 }

@@ -2,6 +2,7 @@
 #include "apply_result.h"
 
 #include "colour.h"
+#include "hint.h"
 #include "progress.h"
 #include "table.h"
 
@@ -36,11 +37,15 @@ void apply_result_deinit(struct apply_result *r)
 
 void apply_result_say(struct apply_result *r, const char *format, ...)
 {
+    _cleanup_strbuf_ struct strbuf message = {0};
+    _cleanup_free_ char *whole = NULL;
     va_list ap;
 
     va_start(ap, format);
-    strbuf_vprintf(&r->text, format, ap);
+    strbuf_vprintf(&message, format, ap);
     va_end(ap);
+    whole = hint_complete(strbuf_cstr(&message));
+    strbuf_append_str(&r->text, whole);
     if (!r->is_json) {
         colour_print_report(strbuf_bytes(&r->text));
         (void)fflush(stdout);

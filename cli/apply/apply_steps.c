@@ -11,6 +11,7 @@
 #include "apply.h"
 #include "checkout.h"
 #include "outcomes.h"
+#include "secret_marks.h"
 
 enum { PROMPT_LOOK_MS = 100 };
 
@@ -39,7 +40,6 @@ static bool has_consent(const struct apply *a)
 static int confirm(struct apply *a, const char *question)
 {
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    char answer[64] = "";
 
     if (!can_ask(a)) {
         return err_set(&a->error, -EINVAL,
@@ -49,10 +49,7 @@ static int confirm(struct apply *a, const char *question)
     (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->cluster.text[0] != '\0' ? " in " : "",
         a->cluster.text);
     while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
-    if (input.revents != 0 && fgets(answer, sizeof(answer), stdin) == NULL) {
-        answer[0] = '\0';
-    }
-    if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0) {
+    if (input.revents != 0 && cmd_read_yes()) {
         return 0;
     }
     return err_set(&a->error, CMD_SAID_NO, "nothing is written");
@@ -71,6 +68,19 @@ static int ask_for_consent(struct run *run)
     return confirm(a, a->options.is_revert ? "Go back to that version" : "Apply this version");
 }
 
+static int confirm_grants(struct apply *a)
+{
+    v3_for_each (row, a->result.rights) {
+        const char *key = v3_text(row, "read"), *group = v3_text(row, "group");
+
+        if (strcmp(v3_text(row, "action"), "grant") == 0 && apply_awaits_grant(a, group)) {
+            apply_say(a, "The hosts of the group %s need to %s %s%s.\n", group,
+                key[0] != '\0' ? "read the values in" : "announce", key, v3_text(row, "announce"));
+        }
+    }
+    return confirm(a, "Allow this, so that they can test the version");
+}
+
 /* The hosts read the keys of the plan themselves. Without consent they go untested. */
 static int grant_for_plan(struct apply *a)
 {
@@ -86,7 +96,7 @@ static int grant_for_plan(struct apply *a)
         return 0;
     }
     if (!has_consent(a)) {
-        r = confirm(a, "Grant the new permissions, so that the hosts can test this version");
+        r = confirm_grants(a);
     }
     return r != 0 ? r : apply_grant_early(a);
 }
@@ -215,6 +225,9 @@ static int fail(struct apply *a, int r)
             apply_number(a));
     } else if (r == RPC_INTERRUPTED) {
         r = err_set(&a->error, CMD_SAID_NO, "interrupted before the write");
+    } else if (r == V3_REFUSED &&
+        (a->error.cause == DECREE_EPERMISSION_DENIED || a->rights.needs_root)) {
+        apply_explain_denial(a);
     }
     apply_result_set_error(&a->result, a->error.text);
     return cmd_fail(r, &a->error);
@@ -327,7 +340,7 @@ static int stay(struct apply *a)
     }
     apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
     if (good != NULL) {
-        apply_say(a, "To roll back from version %" PRId64 ": decree site revert %" PRId64 "\n",
+        apply_say(a, "To roll back from version %" PRId64 ": decree rollback %" PRId64 "\n",
             a->head->number, good->number);
     }
     return EXIT_DONE;
@@ -368,6 +381,12 @@ static int run_revert(struct run *run)
         apply_say(a, "Rolling back to version %" PRId64 ".\n", a->revert.target->number);
     }
     code = run_steps(run, r != 0 ? r : check_faults(a, ""));
+    if (a->result.is_written && !o->accepts_store) {
+        apply_say(a,
+            "Your directory is unchanged, so its next apply, as after a merge, would undo this "
+            "rollback.\n"
+            "To stop applies until you have fixed it: decree site freeze -m 'rolled back'\n");
+    }
     if (code != EXIT_DONE || a->revert.n_lost_secrets == 0) {
         return code;
     }
@@ -380,17 +399,28 @@ static int run_revert(struct run *run)
 
 /* ---- apply ---- */
 
+/* `decree secret add` may have marked a prefix that site.conf lacks. */
+static int heed_stored_marks(struct apply *a)
+{
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    const int r =
+        a->site.without_keys.n > 0 ? secret_marks_read(a->cli->rpc, &marks, &a->error) : 0;
+
+    return marks.len > 0 ? site_infer_keys(&a->site, strbuf_bytes(&marks), &a->error) : r;
+}
+
 static int read_directory(struct apply *a)
 {
     int r = site_load(&a->site, a->options.directory, a->cli->cluster, &a->error);
 
+    r = r != 0 || a->site.faults.len > 0 ? r : heed_stored_marks(a);
     r = r != 0 ? r : site_check_sizes(&a->site, &a->error);
     if (r == 0) {
         site_lint(&a->site);
         a->record.checkout = checkout_read(&a->memory, a->options.directory, &a->site.files);
     }
     apply_warn(a, strbuf_bytes(&a->site.warnings));
-    for (struct bytes rest = strbuf_bytes(&a->site.notes); rest.len > 0;) {
+    for (struct bytes rest = strbuf_bytes(&a->site.notes); rest.len > 0 && !a->result.is_json;) {
         const struct bytes line = bytes_cut(&rest, '\n');
 
         text_printf(stderr, "note: %.*s\n", (int)line.len, (const char *)line.data);
@@ -453,7 +483,7 @@ static void go_back(struct apply *a)
         return;
     }
     if (!a->options.reverts_on_refusal || !is_written) {
-        apply_say(a, "To roll back: decree site revert %" PRId64 "\n", good->number);
+        apply_say(a, "To roll back: decree rollback %" PRId64 "\n", good->number);
         return;
     }
     apply_say(a, "\n");

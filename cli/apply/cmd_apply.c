@@ -1,5 +1,6 @@
-/* The commands `apply` and `site revert`. apply_steps.c runs both. */
+/* The commands `apply`, `plan` and `rollback`. apply_steps.c runs them. */
 #include "apply.h"
+#include "chosen_cluster.h"
 
 static int run(struct cli *cli, const struct args *args, enum apply_kind kind)
 {
@@ -9,12 +10,24 @@ static int run(struct cli *cli, const struct args *args, enum apply_kind kind)
     if (apply_options_read(args, kind, &options, &e) != 0) {
         return apply_refuse_options(cli, &options, e.text);
     }
+    if (chosen_cluster_confirm(cli, args, options.is_revert ? "Roll back" : "Go on with", &e) !=
+        0) {
+        return cmd_fail(CMD_SAID_NO, &e);
+    }
     return apply_run(cli, &options, NULL);
 }
 
 static int run_apply(struct cli *cli, const struct args *args)
 {
     return run(cli, args, APPLY_WRITES);
+}
+
+static int run_plan(struct cli *cli, const struct args *args)
+{
+    struct args dry = *args;
+
+    dry.flags.has[FLAG_DRY_RUN] = true;
+    return run(cli, &dry, APPLY_WRITES);
 }
 
 static int run_revert(struct cli *cli, const struct args *args)
@@ -25,6 +38,11 @@ static int run_revert(struct cli *cli, const struct args *args)
 #define APPLY_FLAGS                                                                                \
     FLAG(YES), FLAG(DRY_RUN), FLAG(SHOW_SECRETS), FLAG(OVERWRITE), FLAG(NO_PLAN), FLAG(DIFF),      \
         FLAG(STRICT), FLAG(WAIT_TIMEOUT), FLAG(WRITE_FIRST), FLAG(GATE), FLAG(KEEP_FILES)
+
+#define DIRECTORY_FLAGS                                                                            \
+    FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),                       \
+        FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES), FLAG(WAVES), FLAG(BAKE),        \
+        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE)
 
 #define STRICT_ON_HOSTS                                                                            \
     {                                                                                              \
@@ -47,7 +65,7 @@ static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON
 
 const struct command cmd_apply = {
     .name = "apply",
-    .usage = "DIRECTORY",
+    .usage = "[DIRECTORY]",
     .summary = "bring the services, templates and values of a directory to the hosts",
     .details = "Shows what differs from the last version, runs the checks on all hosts, and asks.\n"
                "Then canaries install the version and verify it, and the other hosts follow in\n"
@@ -55,22 +73,37 @@ const struct command cmd_apply = {
                "\n"
                "DIRECTORY has values.yaml, hosts/NAME.yaml, and for each group GROUP/conf.d,\n"
                "GROUP/templates, GROUP/files and GROUP/values.yaml. Exits with 0 when the version\n"
-               "is live, with 6 if a host fails it, and with 7 on a timeout after the write.\n",
-    .flags = {APPLY_FLAGS, FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),
-        FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES), FLAG(WAVES), FLAG(BAKE),
-        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE)},
+               "is live, with 6 if a host fails it, and with 7 on a timeout after the write.\n"
+               "Without DIRECTORY, the site is the current directory, or else ./site.\n",
+    .flags = {APPLY_FLAGS, DIRECTORY_FLAGS},
+    .traits = COMMAND_NEEDS_SITE,
     .flag_texts = apply_flag_texts,
     .run = run_apply,
 };
 
+const struct command cmd_plan = {
+    .name = "plan",
+    .usage = "[DIRECTORY]",
+    .summary = "show what an apply would change, and run the checks on all hosts",
+    .details = "Changes no file. It takes the flags of apply, and exits with 6 if a check fails.\n"
+               "For single keys, see plan put, plan del, plan import and plan txn.\n",
+    .flags = {APPLY_FLAGS, DIRECTORY_FLAGS},
+    .flag_texts = FLAG_TEXTS(DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
+        {FLAG_YES, "let the hosts read new keys for the time of the plan"}),
+    .traits = COMMAND_NEEDS_SITE,
+    .run = run_plan,
+};
+
 const struct command cmd_site_revert = {
-    .name = "site revert",
+    .name = "rollback",
+    .alias = "site revert",
     .usage = "[VERSION]",
     .summary = "roll back to the last version that worked, or to VERSION",
-    .details = "Does not ask. Applies the old version as a new version, with plan and canaries.\n"
+    .details = "Applies the old version as a new version, with plan and canaries.\n"
                "Deletes the services, values and files that later versions have added, and\n"
                "restores replaced files and secrets. Right after a failed apply that has written\n"
-               "nothing, it changes nothing unless you name a VERSION.\n",
+               "nothing, it changes nothing unless you name a VERSION.\n"
+               "It asks first only if you have several logins, and name no cluster with --to.\n",
     .flags = {APPLY_FLAGS, FLAG(KEEP_SECRETS), FLAG(REPAIR)},
     .flag_texts = revert_flag_texts,
     .run = run_revert,

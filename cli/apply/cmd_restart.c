@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "apply.h"
+#include "chosen_cluster.h"
 #include "groups.h"
 #include "outcomes.h"
 #include "plan_ask.h"
@@ -230,6 +231,9 @@ static int run_restart(struct cli *cli, const struct args *args)
     if (apply_options_read(args, APPLY_RESTARTS, &options, &e) != 0) {
         return cmd_fail(-EINVAL, &e);
     }
+    if (chosen_cluster_confirm(cli, args, "Restart it in", &e) != 0) {
+        return cmd_fail(CMD_SAID_NO, &e);
+    }
     apply_init(&a, cli, &options);
     code = run_steps(&a);
     apply_publish_end(&a);
@@ -253,6 +257,6 @@ const struct command cmd_restart = {
         {FLAG_STRICT, "fail if any host is silent, paused or broken"},
         {FLAG_MESSAGE, "a line for decree site log, such as the reason"},
         {FLAG_GATE, "run this shell command here after each canary and wave; if it fails, stop"},
-        {FLAG_YES, "has no effect, since the command does not ask"}),
+        {FLAG_YES, "do not ask which of your clusters is meant"}),
     .run = run_restart,
 };

@@ -13,6 +13,7 @@
 #include "saved_text.h"
 #include "site_check.h"
 #include "site_keys.h"
+#include "site_place.h"
 #include "v3.h"
 
 /* ---- the result ---- */
@@ -63,9 +64,9 @@ static int finish(struct cli *cli, const struct findings *f, bool is_strict, con
         print_findings(f, stdout);
     }
     (void)cmd_say(cli,
-        json_pack("{s:o, s:o, s:O, s:I, s:o*}", "mistakes", names_of(f->mistakes), "warnings",
+        json_pack("{s:o, s:o, s:O, s:I, s:o*, s:O*}", "mistakes", names_of(f->mistakes), "warnings",
             names_of(f->warnings), "unknown", f->unknown, "files", (json_int_t)f->n_files, "notes",
-            json_object_size(f->notes) > 0 ? names_of(f->notes) : NULL),
+            json_object_size(f->notes) > 0 ? names_of(f->notes) : NULL, "contents", f->contents),
         "%zu file%s %s, with %zu mistake%s and %zu warning%s.\n", f->n_files,
         f->n_files == 1 ? "" : "s", done, n_mistakes, n_mistakes == 1 ? "" : "s", n_warnings,
         n_warnings == 1 ? "" : "s");
@@ -108,7 +109,7 @@ static int run_check(struct cli *cli, const struct args *args)
         return cmd_fail(-EINVAL, &e);
     }
     f = site_check(&(struct site_input){
-        args->words[0], args->values[FLAG_SECRETS_FROM], hosts, args->values[FLAG_TO]});
+        site_place_of(args), args->values[FLAG_SECRETS_FROM], hosts, args->values[FLAG_TO]});
     return finish(cli, &f, args_has(args, FLAG_NO_WARNINGS), "checked");
 }
 
@@ -118,13 +119,12 @@ static int read_groups(
     const char **groups = arena_calloc(memory, SITE_HOST_GROUPS_MAX, sizeof(*groups));
 
     ret->groups = groups;
-    if (!args_has(args, FLAG_HOST_NAME) || !args_has(args, FLAG_ITS_GROUPS) ||
-        !args_has(args, FLAG_OUT)) {
-        return err_set(
-            reterr, -EINVAL, "site render needs --host NAME, --group GROUPS and --out DIR");
-    }
-    if (!join_name_is_valid(ret->name)) {
+    if (ret->name != NULL && !join_name_is_valid(ret->name)) {
         return err_set(reterr, -EINVAL, "--host: the name of a host has " JOIN_NAME_RULE);
+    }
+    if (!args_has(args, FLAG_ITS_GROUPS)) {
+        ret->groups = NULL;
+        return 0;
     }
     for (struct bytes rest = bytes_str(args->values[FLAG_ITS_GROUPS]); rest.len > 0;) {
         const char *group = (const char *)arena_copy(memory, bytes_cut(&rest, ',')).data;
@@ -142,6 +142,21 @@ static int read_groups(
     return 0;
 }
 
+/* As head(1) prints several files. */
+static void print_contents(const struct cli *cli, json_t *contents)
+{
+    const json_t *text;
+    const char *dest, *gap = "";
+
+    json_object_foreach(contents, dest, text)
+    {
+        text_printf(stdout, "%s==> %s <==\n", gap, dest);
+        text_print(bytes_str(json_string_value(text)), cli->terminal);
+        gap = "\n";
+    }
+    (void)fflush(stdout);
+}
+
 static int run_render(struct cli *cli, const struct args *args)
 {
     _cleanup_(findings_deinit) struct findings f = {0};
@@ -155,10 +170,15 @@ static int run_render(struct cli *cli, const struct args *args)
     if (read_groups(args, &memory, &host, &e) < 0 || read_hosts(args, &hosts, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    f = site_render(
-        &(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM], hosts, cli->cluster},
+    f = site_render(&(struct site_input){site_place_of(args), args->values[FLAG_SECRETS_FROM],
+                        hosts, cli->cluster},
         &host, args->values[FLAG_OUT]);
-    return finish(cli, &f, false, "written");
+    if (args_has(args, FLAG_OUT) || cli->format == OUTPUT_JSON) {
+        return finish(cli, &f, false, "written");
+    }
+    print_contents(cli, f.contents);
+    print_findings(&f, stderr);
+    return json_object_size(f.mistakes) > 0 ? EXIT_USAGE : EXIT_DONE;
 }
 
 static void append_diff(const json_t *row, struct strbuf *out)
@@ -217,8 +237,10 @@ int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
 }
 
 const struct command cmd_site_check = {
-    .name = "site check",
-    .usage = "DIRECTORY",
+    .name = "check",
+    .alias = "site check",
+    .usage = "[DIRECTORY]",
+    .traits = COMMAND_NEEDS_SITE,
     .summary = "find the mistakes in a site, without a cluster",
     .details =
         "Reads the site as decree apply does, and renders each service. Runs no command of a\n"
@@ -229,11 +251,15 @@ const struct command cmd_site_check = {
 };
 
 const struct command cmd_site_render = {
-    .name = "site render",
-    .usage = "DIRECTORY",
-    .summary = "write the files of a host below a directory, without a cluster",
-    .details = "Each file lies below --out, at its dest, and has its mode. Runs no command of a\n"
-               "service, and needs no login. --to chooses the values of a cluster.\n",
+    .name = "render",
+    .alias = "site render",
+    .usage = "[DIRECTORY]",
+    .traits = COMMAND_NEEDS_SITE,
+    .summary = "print the files of a host, without a cluster",
+    .details =
+        "Runs no command of a service, and needs no login. A site with several groups needs\n"
+        "--group, and --to chooses the values of a cluster. Secrets are masked. With --out,\n"
+        "each file is written below that directory instead, at its dest, with its mode.\n",
     .flags = {FLAG(HOST_NAME), FLAG(ITS_GROUPS), FLAG(OUT), FLAG(ITS_ADDRESS), FLAG(ITS_LABELS),
         FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_render,

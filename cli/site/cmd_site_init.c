@@ -4,13 +4,14 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "chosen_cluster.h"
 #include "cmd_site.h"
 #include "commands.h"
 #include "file.h"
 #include "init_from.h"
-#include "shell_word.h"
 #include "site.h"
 #include "site_check.h"
+#include "site_place.h"
 
 static const struct {
     const char *path, *text;
@@ -33,8 +34,7 @@ static const struct {
         "\n"
         "[file hello]\n"
         "src  = hello.conf.tmpl\n"
-        "dest = /etc/nginx/conf.d/hello.conf\n"
-        "keys = /web\n"},
+        "dest = /etc/nginx/conf.d/hello.conf\n"},
     {"web/templates/hello.conf.tmpl",
         "server {\n"
         "    listen 8080;\n"
@@ -43,7 +43,7 @@ static const struct {
         "}\n"},
 };
 
-static int write_site(const char *path, struct err *reterr)
+static int write_site(const char *path, const char *conf_line, struct err *reterr)
 {
     enum { DIRECTORY_MODE = 0777, FILE_MODE = 0644 };
     _cleanup_close_ int fd = -1;
@@ -61,47 +61,53 @@ static int write_site(const char *path, struct err *reterr)
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(files) && rc == 0; i++) {
-        rc = site_write_file(fd, files[i].path, bytes_str(files[i].text), FILE_MODE);
+        _cleanup_free_ char *text = xasprintf("%s%s", i == 0 ? conf_line : "", files[i].text);
+
+        rc = site_write_file(fd, files[i].path, bytes_str(text), FILE_MODE);
     }
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot write into %s", path);
 }
 
-static int write_example(struct cli *cli, const struct args *args)
+static int write_example(struct cli *cli, struct init_request request)
 {
-    _cleanup_free_ char *word = shell_word(args->words[0]);
+    _cleanup_free_ char *word = site_place_word(request.directory);
     _cleanup_err_ struct err e = {0};
-    int r = write_site(args->words[0], &e);
+    int r = write_site(request.directory, request.conf_line, &e);
 
     return r != 0
         ? cmd_fail(r, &e)
         : cmd_say(cli, json_pack("{s:s}", "group", "web"),
-              "%s has a site in which the group web serves a greeting on port 8080. Next:\n\n"
-              "  decree token create --agent --group web   # for each host with nginx\n"
-              "  decree apply %s\n",
-              word, word);
+              "The directory %s has a site in which the group web serves a greeting on port 8080.\n"
+              "Its hosts need nginx. Next:\n\n  decree apply%s\n",
+              request.directory, word);
 }
 
 static int run_init(struct cli *cli, const struct args *args)
 {
     const char *group = args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : "web";
+    /* A script that names the directory may add its own line. */
+    _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
+    const struct init_request request = {
+        site_place_of(args), args->values[FLAG_COPY_FROM], group, line};
     _cleanup_err_ struct err e = {0};
 
     if (args_has(args, FLAG_COPY_FROM)) {
-        return init_from_run(
-            cli, (struct init_request){args->words[0], args->values[FLAG_COPY_FROM], group});
+        return init_from_run(cli, request);
     }
     if (args_has(args, FLAG_FOR_GROUP)) {
         return cmd_fail(err_set(&e, -EINVAL, "--group needs --from PATH"), &e);
     }
-    return write_example(cli, args);
+    return write_example(cli, request);
 }
 
 const struct command cmd_site_init = {
-    .name = "site init",
-    .usage = "DIRECTORY",
+    .name = "init",
+    .alias = "site init",
+    .usage = "[DIRECTORY]",
     .summary = "write a small site that works, or copy a server's files into a site",
     .details =
-        "The small site has a value, a template and a service for nginx.\n"
+        "The small site has a value, a template and a service for nginx. Without\n"
+        "DIRECTORY it goes to ./site, and is meant for the cluster of --to or of your login.\n"
         "\n"
         "--from instead adds a service with the files, links, owners and modes of PATH to\n"
         "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n"

@@ -4,6 +4,7 @@
 
 #include "colour.h"
 #include "commands.h"
+#include "hint.h"
 #include "secret_marks.h"
 #include "site_words.h"
 #include "table.h"
@@ -62,8 +63,9 @@ static void print_list(const struct cli *cli, const struct site_state *s)
     }
     table_print(t, stdout);
     if (has_unwritten && cli->terminal) {
-        (void)printf("\nA version in parentheses is not written. For details: decree site log "
-                     "VERSION\n");
+        hint_printf(stdout,
+            "\nA version in parentheses is not written. For details: decree site log "
+            "VERSION\n");
     }
 }
 

@@ -16,6 +16,7 @@
 #include "shell_word.h"
 #include "site.h"
 #include "site_check.h"
+#include "site_place.h"
 #include "table.h"
 
 #define SECRETS_ENDING "-secrets"
@@ -110,7 +111,8 @@ static int extend_conf(struct init *x, struct site *s)
     _cleanup_strbuf_ struct strbuf whole = {0};
 
     if (s->files.n == 0) {
-        strbuf_append_str(&x->conf_lines, "large_files = yes\nremove_files = yes\n");
+        strbuf_printf(
+            &x->conf_lines, "%slarge_files = yes\nremove_files = yes\n", x->request.conf_line);
     }
     if (x->adoption.secrets.n > 0 && !secret_is_marked(strbuf_bytes(&s->marks), bytes_str(mark))) {
         const bool is_open = conf.len > 0 && conf.data[conf.len - 1] != '\n';
@@ -146,7 +148,8 @@ static int check_whole_site(struct init *x)
         return -EINVAL;
     }
     tree_add_all(&s.files, &x->adoption.files);
-    if (site_parse(&s, &x->error) < 0 || site_check_sizes(&s, &x->error) < 0) {
+    if (site_infer_keys(&s, BYTES_LITERAL(""), &x->error) < 0 ||
+        site_check_sizes(&s, &x->error) < 0) {
         return -EINVAL;
     }
     if (s.faults.len > 0) {
@@ -321,7 +324,8 @@ static void name_private_parent(const struct init *x, json_t *json, struct strbu
 static int report(struct cli *cli, struct init *x)
 {
     const struct adoption *a = &x->adoption;
-    _cleanup_free_ char *site = shell_word(x->request.directory), *secrets = shell_word(x->secrets);
+    _cleanup_free_ char *site = site_place_word(x->request.directory),
+                        *secrets = shell_word(x->secrets);
     _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
     _cleanup_strbuf_ struct strbuf text = {0};
     json_t *json = json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service",
@@ -345,8 +349,7 @@ static int report(struct cli *cli, struct init *x)
     if (a->secrets.n < a->n_files) {
         name_private_parent(x, json, &text);
     }
-    strbuf_printf(&text,
-        "Next, see how the hosts of the group %s differ:\n\n  decree apply %s --dry-run",
+    strbuf_printf(&text, "Next, see how the hosts of the group %s differ:\n\n  decree plan%s",
         x->request.group, site);
     if (clusters.n > 1) {
         strbuf_printf(&text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");

@@ -6,6 +6,7 @@
 
 struct init_request {
     const char *directory, *from, *group;
+    const char *conf_line; /* for a new site.conf */
 };
 
 /* Returns the exit code. */

@@ -58,13 +58,17 @@ static void forget_meaning(struct site *s)
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
     strbuf_deinit(&s->notes);
-    *s = (struct site){.files = s->files, .secrets = s->secrets, .strays = s->strays};
+    *s = (struct site){.files = s->files,
+        .without_keys = s->without_keys,
+        .secrets = s->secrets,
+        .strays = s->strays};
 }
 
 void site_deinit(struct site *s)
 {
     forget_meaning(s);
     tree_deinit(&s->files);
+    tree_deinit(&s->without_keys);
     shaped_deinit(&s->secrets);
     strbuf_deinit(&s->strays);
 }

@@ -83,9 +83,10 @@ struct site_group {
 
 /* All owned. */
 struct site {
-    struct tree files;      /* by their paths in the directory */
-    struct tree values;     /* by their keys in the store */
-    struct tree shapes;     /* of the values (shape.h) */
+    struct tree files;        /* by their paths in the directory */
+    struct tree without_keys; /* the files that site_infer_keys has changed, as they were */
+    struct tree values;       /* by their keys in the store */
+    struct tree shapes;       /* of the values (shape.h) */
     struct shaped defaults; /* all of SITE_DEFAULTS_DIRECTORY; `values` has the visible defaults */
     struct shaped secrets;  /* of site_set_secrets, without their texts; site_parse keeps them */
     struct site_reference *references;
@@ -140,6 +141,14 @@ bool site_has_warning_at(const struct site *s, const char *line);
 int site_conf_parse(struct site *s, struct bytes text, struct err *reterr);
 /* The option `clusters` of the site in this directory. site_parse reports the mistakes. */
 struct str_list site_conf_clusters(const char *directory);
+
+/* ---- site_inference.c ---- */
+
+/* As site_parse, but first adds `keys` to the sections that lack them. further_marks: of secrets,
+ * beside the marks of the site. A second call begins with the original files. */
+int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr);
+/* Appends a line for each inferred `keys` that is new since the last version. */
+void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out);
 
 /* ---- site_lint.c ---- */
 

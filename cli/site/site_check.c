@@ -18,6 +18,7 @@ void findings_deinit(struct findings *f)
     json_decref(f->warnings);
     json_decref(f->notes);
     json_decref(f->unknown);
+    json_decref(f->contents);
 }
 
 void findings_add(json_t *to, struct bytes text)
@@ -334,6 +335,56 @@ static void write_files(const struct rendered *r, int out, struct findings *f)
     }
 }
 
+static json_t *describe_file(const struct rendered_file *x, struct mask *mask)
+{
+    _cleanup_strbuf_ struct strbuf masked = {0};
+    json_t *text;
+
+    mask_apply(mask, strbuf_bytes(&x->contents), &masked);
+    if (x->file->kind == FILE_LINK) {
+        return json_sprintf("(a link to %s)\n", strbuf_cstr(&masked));
+    }
+    text = strlen(strbuf_cstr(&masked)) == masked.len ? json_string(strbuf_cstr(&masked)) : NULL;
+    return text != NULL ? text
+                        : json_sprintf("(%zu bytes that are no UTF-8 text)\n", x->contents.len);
+}
+
+static void collect_files(
+    const struct offline *o, const struct service *s, const struct rendered *r, struct findings *f)
+{
+    _cleanup_mask_ struct mask mask = {.marks = strbuf_bytes(&o->site.marks)};
+
+    offline_fill_mask(o, s, &mask);
+    for (const struct rendered_file *x = r->files; x < r->files + r->n; x++) {
+        if (!x->is_left_out && x->file->kind != FILE_ABSENT) {
+            (void)json_object_set_new(f->contents, x->dest, describe_file(x, &mask));
+            f->n_files++;
+        }
+    }
+}
+
+/* Returns NULL with a mistake unless a single group has services. */
+static const char *only_group(const struct site *s, struct findings *f)
+{
+    json_auto_t *names = json_array();
+    _cleanup_free_ char *list = NULL, *line = NULL;
+    const char *found = NULL;
+
+    for (size_t i = 0; i < s->n_groups; i++) {
+        if (s->groups[i].config->n > 0) {
+            found = s->groups[i].name;
+            json_array_append_new(names, json_string(found));
+        }
+    }
+    if (json_array_size(names) == 1) {
+        return found;
+    }
+    list = names_brief(names);
+    line = xasprintf("the site has several groups (%s); choose with --group", list);
+    findings_add(f->mistakes, bytes_str(found != NULL ? line : "the site has no service"));
+    return NULL;
+}
+
 static void render_host(
     struct offline *o, const struct host_facts *host, int out, struct findings *f)
 {
@@ -353,7 +404,11 @@ static void render_host(
         } else {
             add_render_warnings(o, &r, is_guess, f);
         }
-        write_files(&r, out, f);
+        if (out >= 0) {
+            write_files(&r, out, f);
+        } else {
+            collect_files(o, c.services[i], &r, f);
+        }
     }
 }
 
@@ -363,8 +418,21 @@ struct findings site_render(
     _cleanup_(offline_deinit) struct offline o = {0};
     struct findings f = read_site(&o, input, false);
     _cleanup_err_ struct err e = {0};
-    _cleanup_close_ int fd = json_object_size(f.mistakes) == 0 ? open_out(out, &e) : -1;
+    _cleanup_close_ int fd = -1;
+    struct host_facts facts = *host;
+    const char *group;
 
+    facts.name = host->name != NULL ? host->name : SITE_ANY_HOST;
+    if (host->groups == NULL && json_object_size(f.mistakes) == 0) {
+        group = only_group(&o.site, &f);
+        facts.groups = &group;
+        facts.n_groups = 1;
+    }
+    if (out == NULL) {
+        f.contents = json_object();
+    } else if (json_object_size(f.mistakes) == 0) {
+        fd = open_out(out, &e);
+    }
     findings_add(f.mistakes, bytes_str(e.text != NULL ? e.text : ""));
     for (size_t i = 0; i < host->n_groups && o.is_read; i++) {
         _cleanup_free_ char *line = xasprintf(
@@ -373,8 +441,8 @@ struct findings site_render(
         findings_add(
             f.warnings, bytes_str(site_find_group(&o.site, host->groups[i]) == NULL ? line : ""));
     }
-    if (fd >= 0) {
-        render_host(&o, host, fd, &f);
+    if (json_object_size(f.mistakes) == 0) {
+        render_host(&o, &facts, fd, &f);
     }
     return f;
 }

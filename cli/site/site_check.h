@@ -17,8 +17,9 @@ struct site_input {
 /* All owned. Objects, for the order of their lines without repetitions. */
 struct findings {
     json_t *mistakes, *warnings;
-    json_t *notes;   /* or NULL */
-    json_t *unknown; /* {what only a cluster knows: [SERVICE, …]} */
+    json_t *notes;    /* or NULL */
+    json_t *unknown;  /* {what only a cluster knows: [SERVICE, …]} */
+    json_t *contents; /* {DEST: text}, of a render without a directory; else NULL */
     size_t n_files;
 };
 
@@ -26,7 +27,8 @@ void findings_deinit(struct findings *f);
 
 /* Without input->cluster, it checks each cluster of the site. */
 struct findings site_check(const struct site_input *input);
-/* out: a new or empty directory. */
+/* out: a new or empty directory, or NULL. A host without a name stands for any host, and a host
+ * whose groups are NULL is in the site's only group. */
 struct findings site_render(
     const struct site_input *input, const struct host_facts *host, const char *out);
 

@@ -70,7 +70,7 @@ static int parse_for(
 
         s->files.entries[i].is_deleted = name != NULL && strcmp(name, cluster) != 0;
     }
-    return site_parse(s, reterr);
+    return site_infer_keys(s, BYTES_LITERAL(""), reterr);
 }
 
 int site_load(struct site *s, const char *directory, const char *cluster, struct err *reterr)

@@ -270,7 +270,7 @@ static int check_is_site(const struct reading *r, const char *path, struct err *
     if (r->site->files.n == 0) {
         return err_set(reterr, -EINVAL,
             "%s is no site: it has neither GROUP/conf.d/NAME.conf nor " SITE_VALUES_FILE
-            "; decree site init DIR writes a small site",
+            "; decree init DIR writes a small site",
             path);
     }
     return 0;

@@ -70,7 +70,7 @@ class Large(unittest.TestCase):
         lab.write(files)
         self.assertIn("With large_files = yes", lab.apply("--strict"))
         lab.write(OPTION)
-        self.assertIn("cannot downgrade", lab.apply("--strict"))
+        self.assertNotIn("downgrade", lab.apply("--strict"))
         stored = self.pieces()
         a.stop()
         a.start("--services-from-store")

@@ -80,12 +80,12 @@ class Reverts(unittest.TestCase):
         for value in "bad", "deadly":
             lab.write({"values.yaml": f"web/a: {value}"})
             lab.apply(code=REFUSED)
-            self.assertIn("decree site revert 1", lab.run("site", "revert"))
+            self.assertIn("decree rollback 1", lab.run("site", "revert"))
             self.assertEqual((lab.files(), lab.versions()), (["v1 two"] * 2, [2, 1]))
         lab.write({"web/templates/app": "{{ if }"})
         for directory in lab.site, lab.site / "typo":
             lab.run("apply", str(directory), code=2)
-            self.assertIn("decree site revert 1", lab.run("site", "revert"))
+            self.assertIn("decree rollback 1", lab.run("site", "revert"))
         self.assertEqual(lab.root("site", "log").count("not written"), 4)
         lab.run("site", "revert")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
@@ -94,7 +94,7 @@ class Reverts(unittest.TestCase):
         lab = self.lab
         for value in "deadly", "still-deadly":
             lab.write({"values.yaml": f"web/a: {value}"})
-            self.assertIn("decree site revert 1", lab.apply("--write-first", code=REFUSED))
+            self.assertIn("decree rollback 1", lab.apply("--write-first", code=REFUSED))
         lab.run("site", "revert")
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "refused", "arrived"]))
 

@@ -1,6 +1,6 @@
 // ---- the revert of a rollout ----
 // After a put, the keys get their earlier values. Hosts name the keys and the revision, so the user sees each
-// key before it is written. Only `decree site revert` can take a version back, since it tests the hosts.
+// key before it is written. Only `decree rollback` can take a version back, since it tests the hosts.
 
 const SITE_HEAD = VERSIONS + "head";
 const REVERT_KEYS_MAX = 5000; // in a scope: the page reads them twice, with their values
@@ -72,6 +72,6 @@ async function revertOf({parts, base}) {
   const changes = base > 0 ? await changesSince(parts, scopes, base) : [];
   if (changes.length) return keysRevertOf(changes, base);
   throw new Error("No key that you may read has an earlier value. " + (parts.some(s => s.from)
-    ? "For services and templates, see decree site log, and run: decree site revert"
+    ? "For services and templates, see decree site log, and run: decree rollback"
     : "If the templates have changed, put the previous templates back on the hosts."));
 }

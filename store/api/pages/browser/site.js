@@ -100,7 +100,7 @@ function diffOf(text) {
   return lines.length ? h("pre.diff", lines) : h("p.quiet", "No file and no value changes.");
 }
 
-const revertCommand = number => h("pre.note", `decree site revert ${number}`.trim());
+const revertCommand = number => h("pre.note", `decree rollback ${number}`.trim());
 
 function revertAdvice(entry, {live, running}) {
   if (entry === running && entry.number) return [h("p", "To stop it, and roll its hosts back:"), revertCommand("")];
