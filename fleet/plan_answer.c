@@ -64,6 +64,7 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .n_removed = field_count(json, "removed"),
         .diff_key = field_bytes(a, json, "diff_key"),
         .is_diff_sealed = field_flag(json, "sealed"),
+        .is_undecided = field_flag(json, "undecided"),
         .is_edit = field_flag(json, "edited"),
         .warnings = field_texts(a, json, "warnings"),
         .canary = read_canary(a, json_object_get(json, "canary"))};
@@ -214,6 +215,7 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     reason_write(&line->reason, json, "note");
     field_set_text(json, "note", note);
     field_set_flag(json, "sealed", line->is_diff_sealed);
+    field_set_flag(json, "undecided", line->is_undecided);
     field_set_flag(json, "edited", line->is_edit);
     if (line->warnings.n > 0) {
         (void)json_object_set_new(json, "warnings", texts_json(line->warnings));

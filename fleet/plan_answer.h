@@ -83,6 +83,7 @@ struct plan_line {
     int64_t n_files, n_added, n_removed;
     struct bytes diff_key; /* below PLAN_DIFFS; may be empty */
     bool is_diff_sealed;   /* see SITE_PROPOSED_READER */
+    bool is_undecided;     /* its check reads no changed file, and fails with the present files */
     bool is_edit;          /* the files differ only because somebody has edited them */
     struct texts warnings;
     struct texts units[PLAN_UNIT_VERBS];

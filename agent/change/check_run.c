@@ -2,6 +2,7 @@
  * says nothing about a file, so it ends the run. */
 #include "check_run.h"
 
+#include "argv.h"
 #include "change_edits.h"
 
 static void on_check(struct service_command *command);
@@ -137,8 +138,16 @@ static void start_blind_control(struct check_run *run)
     service_command_start(&run->command, s, &s->check, NULL, NULL, NULL, on_blind_control);
 }
 
+bool check_is_known(const struct service *s, const struct service *installed)
+{
+    return installed != NULL && argv_equal(s->check.argv, installed->check.argv);
+}
+
 static bool has_failed_blindly(const struct check_run *run)
 {
+    if (!run->is_known) {
+        return false;
+    }
     if (run->place != CHECK_IN_TRIAL || run->result != CHECK_FAILED || is_cut_short(run)) {
         return false;
     }

@@ -31,6 +31,7 @@ struct check_run {
     struct rendered *rendered;
     bool hides_causes; /* from the reason of a left-out file */
     void (*done)(struct check_run *run);
+    bool is_known; /* the installed service has the same check; a new check may just be mistyped */
 
     /* Found. `command` has the details of the last check. */
     enum check_result result;
@@ -50,6 +51,8 @@ struct check_run {
     struct check_source source;
 };
 
+/* For is_known. installed may be NULL. */
+bool check_is_known(const struct service *s, const struct service *installed);
 /* Returns false if there is no such check. Else `done` follows, later. */
 bool check_run_start(struct check_run *run, enum check_place place);
 /* Runs the failed check again with the present files. `done` follows; command.ok has the result. */

@@ -113,7 +113,7 @@ static void on_hook(void *data, const struct hook_result *whole)
     if (c->has_guard) {
         c->verdict = reload_guard_take_verdict(&r->output, &cause);
     }
-    c->is_blind = c->trial != NULL && cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT));
+    c->is_blind = c->trial != NULL && (cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT)) || r->output_cut);
     c->running = NULL;
     c->ok = hook_ok(r);
     c->timed_out = r->outcome == HOOK_TIMED_OUT;

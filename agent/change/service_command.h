@@ -44,7 +44,7 @@ struct service_command {
     bool has_no_result; /* systemd did not run the command or the job to its end */
     bool found_stopped; /* ok, but only because the job spares a stopped unit */
     bool is_impossible; /* the trial's mounts could not be made; the command did not run */
-    bool is_blind;      /* it has opened none of the trial's files */
+    bool is_blind;      /* it may have opened none of the trial's files */
     bool has_bad_page;  /* `error` names it, even if ok */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     char *output_path;  /* owned; where its output is, or NULL */

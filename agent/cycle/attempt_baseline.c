@@ -10,7 +10,7 @@ enum { LOCAL_BASELINE_MS = 700 };
 
 uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s)
 {
-    const bool can_wait = s->a->turn == TURN_GIVEN || (s->facts->has_pages && !s->a->is_live_only);
+    const bool can_wait = !s->a->is_live_only && (s->a->turn == TURN_GIVEN || s->facts->has_pages);
     const uint64_t ms = attempt_verify_timeout_ms(s);
 
     return can_wait ? ms : MIN(ms, (uint64_t)LOCAL_BASELINE_MS);

@@ -14,12 +14,14 @@ struct page_request {
     struct page *page;
     struct v3_http_request *running;
     enum { AT_ITS_ADDRESS, AT_IPV4_LOOPBACK, AT_IPV6_LOOPBACK } place;
+    bool is_repeated;
 };
 
 struct page_probe {
     struct page_probe_spec spec;
     struct page_request *requests; /* one for each page */
     size_t n_running;
+    uint64_t began_ms;
     uv_timer_t timer;
     bool is_canceled;
 };
@@ -64,6 +66,7 @@ static void on_answer(void *data, const struct v3_http_result *result)
         return;
     }
     page->status = result->status;
+    page->took_ms = uv_now(r->probe->spec.loop) - r->probe->began_ms;
     /* A host without IPv6 would give a misleading second reason. */
     if (page->status == 0 && (page->error == NULL || !result->is_unreachable)) {
         free(page->error);
@@ -71,6 +74,9 @@ static void on_answer(void *data, const struct v3_http_result *result)
     }
     if (result->is_unreachable && r->place == AT_IPV4_LOOPBACK) {
         r->place = AT_IPV6_LOOPBACK;
+        send_request(r);
+    } else if (!page_works(page) && r->probe->spec.asks_twice && !r->is_repeated) {
+        r->is_repeated = true;
         send_request(r);
     } else if (--r->probe->n_running == 0) {
         finish(&r->probe->timer);
@@ -116,6 +122,7 @@ struct page_probe *page_probe_start(const struct page_probe_spec *spec)
     (void)uv_timer_init(spec->loop, &p->timer);
     p->timer.data = p;
     uv_update_time(spec->loop);
+    p->began_ms = uv_now(spec->loop);
     (void)uv_timer_start(&p->timer, finish, spec->timeout_ms, 0);
     for (size_t i = 0; i < n; i++) {
         struct page *page = &spec->pages->items[i];

@@ -13,6 +13,7 @@ struct page_probe_spec {
     struct v3_http *http;
     struct pages *pages; /* borrowed until done; gets the answers */
     uint64_t timeout_ms; /* for all together */
+    bool asks_twice;     /* after a failure */
     /* Runs once, later. The probe is gone by then. */
     void (*done)(void *data, bool is_canceled);
     void *data;

@@ -6,6 +6,7 @@
 #define DECREE_AGENT_PAGES_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "alloc.h"
 
@@ -19,6 +20,7 @@ struct page {
     char *error;             /* why there is no answer; or NULL */
     char *certificate_error; /* NULL unless the certificate was checked, and is not valid */
     bool has_hung;
+    uint64_t took_ms;
 };
 
 /* Begin with {0}. */

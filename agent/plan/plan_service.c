@@ -423,11 +423,8 @@ static void judge_check(struct plan_service *t)
     }
     note = xasprintf("the check %s", run->failure.reason.cause);
     t->line.reason.output_path = run->failure.reason.output_path;
-    if (run->result == CHECK_UNDECIDED) {
-        finish(t, PLAN_NOT_CHECKED,
-            "the check reads none of the changed files, and fails with the present files. It "
-            "decides after they are replaced");
-    } else if (!run->has_verdict) {
+    t->line.is_undecided = run->result == CHECK_UNDECIDED;
+    if (!run->has_verdict) {
         finish(t, PLAN_NOT_CHECKED, run->failure.reason.cause);
     } else if (t->s->reports_output) { /* it may quote proposed values */
         if (t->env.wants_diff) {
@@ -551,6 +548,7 @@ struct plan_service *plan_service_start(const struct plan_service_env *env, cons
         .question = *env->question,
         .checks = {
             env->command, &t->change, &t->rendered, .hides_causes = true, .done = on_checks}};
+    t->checks.is_known = check_is_known(s, env->present);
     t->checks.command.is_plan = true;
     t->checks.command.program = NULL;
     t->lookups = lookups_new(env->command.loop, step_soon, t);

@@ -31,6 +31,7 @@ struct runner_signs {
 struct runner_pages {
     struct service_command *command; /* of the last run */
     bool is_survey;
+    uint64_t timeout_ms;
     struct pages answers;
     struct pages latest, of_apply; /* baselines */
 };

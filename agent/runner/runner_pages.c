@@ -54,19 +54,45 @@ static bool has_working_page(const struct pages *all)
     return false;
 }
 
-static bool may_excuse(const struct runner *r)
+static bool was_listed(const struct runner *r, const struct page *page)
+{
+    for (char *const *url = previous_urls(r); *url != NULL; url++) {
+        if (strcmp(*url, page->url) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_excused(const struct runner *r, const struct page *page)
 {
     const struct attempt *a = &r->cycle.attempt;
     /* After a crash of the agent, the program may already run with the files of this change. */
     const bool may_have_change = r->terms.is_resumed || a->staged.needs_reload;
 
-    if (!is_of_change(r) || a->is_live_only) {
-        return true;
+    if (!is_of_change(r)) {
+        return !page_works(page) && was_listed(r, page);
     }
+    /* A new host may come up during an outage, and its earlier answers say nothing. */
     if (a->staged.revision == 0) {
-        return false;
+        return !runner_has_terms(r);
     }
-    return !may_have_change || !has_working_page(&r->pages.answers);
+    if (page_works(page) || a->is_live_only) {
+        return !page_works(page);
+    }
+    return was_listed(r, page) && (!may_have_change || !has_working_page(&r->pages.answers));
+}
+
+/* Live keys cannot wait for a page that always takes long, so its last answer stands. */
+static void recall_slow_page(const struct runner_pages *p, struct page *page)
+{
+    const struct page *last = pages_find(&p->latest, page->url);
+
+    if (page->has_hung && last != NULL && last->took_ms > p->timeout_ms / 2) {
+        page->status = last->status;
+        page->took_ms = last->took_ms;
+        page->checks_certificate = false;
+    }
 }
 
 static bool surveys_for_apply(const struct runner *r)
@@ -81,12 +107,11 @@ static void keep_survey(struct runner *r)
 {
     struct runner_pages *p = &r->pages;
 
-    for (char *const *url = previous_urls(r); *url != NULL; url++) {
-        struct page *page = pages_find(&p->answers, *url);
-
-        if (page != NULL && !page_works(page)) {
-            page->is_excused = may_excuse(r);
+    for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
+        if (is_of_change(r) && r->cycle.attempt.is_live_only) {
+            recall_slow_page(p, page);
         }
+        page->is_excused = is_excused(r, page);
     }
     pages_copy(&p->latest, &p->answers);
     if (surveys_for_apply(r)) {
@@ -111,8 +136,9 @@ static void name_excused(struct runner *r, char *const *urls)
         if (before == NULL || !before->is_excused || (now != NULL && page_works(now))) {
             continue;
         }
-        answer = page_describe(before);
-        line = xasprintf("%s even before the change, so verify leaves it out", answer);
+        answer = page_describe(page_works(before) && now != NULL ? now : before);
+        line = xasprintf("%s%s, so verify leaves it out", answer,
+            page_works(before) ? "" : " even before the change");
         log_info("%s service=%s rev=%" PRId64, line, r->s->name, r->cycle.revision);
         if (r->terms.is_new_version) {
             str_list_put(&r->evidence.gaps, line);
@@ -149,6 +175,14 @@ static bool needs_survey(const struct runner *r)
     return watched_as(r) != BASELINE_PASSES || r->pages.of_apply.n == 0;
 }
 
+/* The previous files need not serve a URL that came with the change. */
+static void excuse_all_failures(struct pages *baseline)
+{
+    for (size_t i = 0; i < baseline->n; i++) {
+        baseline->items[i].is_excused = !page_works(&baseline->items[i]);
+    }
+}
+
 void runner_ask_pages(struct runner *r, struct service_command *c, const struct service *s,
     uint64_t timeout_ms, void (*done)(struct service_command *c))
 {
@@ -158,6 +192,10 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
     pages_deinit(&p->answers);
     p->command = c;
     p->is_survey = needs_survey(r);
+    p->timeout_ms = timeout_ms;
+    if (is_of_change(r) && r->cycle.attempt.files == FILES_BACK) {
+        excuse_all_failures(&p->latest);
+    }
     if (p->is_survey) {
         add_to_survey(&p->answers, s->verify.argv);
         add_to_survey(&p->answers, previous_urls(r)); /* for a rollback */
@@ -165,7 +203,8 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
         p->answers = pages_choose(s->verify.argv, baseline_of_run(r));
     }
     service_command_start_probe(c, s,
-        &(struct page_probe_spec){c->loop, r->env->http, &p->answers, timeout_ms, on_answers, r},
+        &(struct page_probe_spec){
+            c->loop, r->env->http, &p->answers, timeout_ms, p->is_survey, on_answers, r},
         done);
 }
 

@@ -281,7 +281,12 @@ static void correct_results(struct apply *a)
             const bool is_excused = a->options.is_revert || field_flag(passed, line->service);
             const bool checks_names = !a->options.is_revert && !a->options.skips_checks;
 
-            if (line->result == PLAN_REFUSED && is_excused && fails_anyway(a, line, before)) {
+            if (line->is_undecided && !field_flag(passed, line->service)) {
+                line->result = PLAN_NOT_CHECKED;
+                line->reason.cause = "the check reads none of the changed files, and fails with "
+                                     "the present files. It decides after they are replaced";
+            } else if (line->result == PLAN_REFUSED && is_excused &&
+                fails_anyway(a, line, before)) {
                 line->result = PLAN_BROKEN;
             } else if (checks_names && verdict_blames_left_out(&a->writes, before, &line->reason)) {
                 line->result = PLAN_REFUSED;

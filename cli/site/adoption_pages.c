@@ -22,9 +22,9 @@ static void omit(struct adoption_pages *p, char *sentence_consume)
     free(sentence_consume);
 }
 
-static void ask(struct adoption_pages *p, struct page_probe_spec spec, const struct str_list *urls)
+static struct pages fetch(struct page_probe_spec spec, const struct str_list *urls)
 {
-    _cleanup_(pages_deinit) struct pages pages = {0};
+    struct pages pages = {0};
 
     for (size_t i = 0; i < urls->n; i++) {
         (void)pages_put(&pages, urls->items[i]);
@@ -32,6 +32,32 @@ static void ask(struct adoption_pages *p, struct page_probe_spec spec, const str
     spec.pages = &pages;
     (void)page_probe_start(&spec);
     (void)uv_run(spec.loop, UV_RUN_DEFAULT);
+    return pages;
+}
+
+/* The agent will ask them all at once. */
+static void drop_limited(struct adoption_pages *p, struct page_probe_spec spec)
+{
+    _cleanup_(pages_deinit) struct pages pages = fetch(spec, &p->urls);
+
+    str_list_deinit(&p->urls);
+    p->urls = (struct str_list){0};
+    for (size_t i = 0; i < pages.n; i++) {
+        _cleanup_free_ char *answer = page_describe(&pages.items[i]);
+
+        if (page_works(&pages.items[i])) {
+            str_list_put(&p->urls, pages.items[i].url);
+        } else {
+            omit(
+                p, xasprintf("%s at the second request; exempt loopback from rate limits", answer));
+        }
+    }
+}
+
+static void ask(struct adoption_pages *p, struct page_probe_spec spec, const struct str_list *urls)
+{
+    _cleanup_(pages_deinit) struct pages pages = fetch(spec, urls);
+
     for (size_t i = 0; i < pages.n; i++) {
         if (page_works(&pages.items[i]) && pages.items[i].status < STATUS_REDIRECT) {
             str_list_put(&p->urls, pages.items[i].url);
@@ -68,6 +94,9 @@ struct adoption_pages adoption_pages_choose(const struct proxy_servers *servers)
                 xasprintf("%s listens at %s, and not at loopback",
                     s->name != NULL ? s->name : "a server", s->other_address));
         }
+    }
+    if (p.urls.n > 0) {
+        drop_limited(&p, spec);
     }
     (void)v3_http_free(spec.http);
     (void)uv_run(&loop, UV_RUN_DEFAULT);

@@ -71,7 +71,8 @@ for level in {[h.path(level) for level in (*LEVELS, "out/run")]}:
     assert os.readlink("link") == open("link").read() == "kept"
     socket.socket(socket.AF_UNIX).connect("s")
     assert level.endswith("run") or open("new").read() == "one"
-    assert not os.path.exists(f"/proc/{{os.getppid()}}/root{{level}}/new")
+    agent = open(f"/proc/{{os.getppid()}}/stat").read().split()[3]
+    assert not os.path.exists(f"/proc/{{agent}}/root{{level}}/new")
 """)
         h.write("conf/templates/t", '{{getv "/app/v"}}')
         h.write("conf/conf.d/app.conf", f"[service]\nreport_output = yes\ncheck = {sys.executable} {check}\n"

@@ -603,7 +603,7 @@ class Commands(unittest.TestCase):
             h.put("/app/v", "one")
             self.assertEqual(h.run("--once")[0], 0)
             self.assertEqual(h.read("out/app"), "one\n")
-            h.service(check="false")
+            h.service(check=f"grep -q one {h.dest()}")
             h.put("/app/v", "two")
             code, _, err = h.run("--once")
             self.assertEqual(code, 1)

@@ -55,6 +55,7 @@ class Neighbours(FleetCase):
         self.first.write("/srv/box/nginx.conf", conf("two", "typo;"))
         self.apply(boxed("four"))
         self.expect_page("four")
+        self.apply(version(conf("five"), f"check = nginx --typo\n{BOX_RELOAD}", "/srv/box"), "--dry-run", code=6)
 
     def test_a_singly_mounted_file_is_not_live(self):
         self.start_box("/srv/box/nginx.conf:/etc/nginx/nginx.conf")

@@ -5,6 +5,7 @@ import http.server
 import pathlib
 import socket
 import threading
+import time
 import unittest
 
 from agent_host import Host
@@ -21,6 +22,7 @@ class Page(http.server.BaseHTTPRequestHandler):
         if name in self.server.hanging:
             self.rfile.read(1)
             return
+        time.sleep(0.9 if name == "slow" else 0)
         fails = name in self.server.down or (file.exists() and f"breaks-{name}" in file.read_text())
         with contextlib.suppress(OSError):
             self.wfile.write(b"HTTP/1.0 %d X\r\nLocation: /down\r\n\r\nx" % (502 if fails else 302 if name == "moved" else 200))
@@ -79,6 +81,15 @@ class LocalService(Case):
     def test_so_are_live_keys(self):
         self.outage(reload="true", live="/app")
 
+    def test_a_slow_page_guards_live_keys_too(self):
+        self.begin("shop", "slow", reload="true", live="/app")
+        self.refuses("slow", "one")
+
+    def test_a_new_host_comes_up_during_an_outage(self):
+        self.begin("shop", "down", reload="true")
+        self.host.wait_log("fails with files that it has accepted", LIMIT_S)
+        self.host.wait_file("one\n")
+
     def test_a_name_also_reaches_a_server_with_only_ipv6(self):
         with socket.socket(socket.AF_INET6) as probe:
             try:
@@ -104,6 +115,17 @@ class Site(Case):
         lab.apply()
         lab.write({"web/conf.d/app.conf": self.service("app", "shop", "down")})
         self.assertIn("/down answers 502", lab.apply(code=REFUSED))
+
+    def test_a_host_joins_during_an_outage(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda host: f"{lab.folder}/{host}/app")
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop", "blog")})
+        lab.apply()
+        self.server.down.add("blog")
+        lab.join("b")
+        until(LIMIT_S, "b is only unhealthy", lambda: "unhealthy" in lab.store.attempt("hosts", "show", "b").stdout, 0.2)
+        self.assertEqual(lab.files(), ["v1 one"] * 2)
 
     def test_a_witness_notices_a_second_outage(self):
         lab = self.lab
