@@ -36,3 +36,4 @@ decree_integration_test(simulated_host NEEDS decree-bench)
 decree_integration_test(released_sites LONG TIMEOUT 1800) # builds a release
 decree_integration_test(mixed_fleet LONG TIMEOUT 1800) # builds a release
 decree_integration_test(summaries_page LONG)
+decree_integration_test(daily_use)

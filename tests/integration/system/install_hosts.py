@@ -1,0 +1,140 @@
+"""install-hosts, run by an ordinary user against servers that have only sshd, sudo and nginx."""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+from releases import PREVIOUS, programs_of
+from shipped_units import wait
+from ssh_hosts import SshCase
+
+# Notes its arguments. The call with the number in ~/kill-at loses its script, and then its own connection.
+SSH = """#!/bin/sh
+echo "$@" >>~/calls
+if grep -qs 'This will' ~/said && [ "$(echo >>~/steps; wc -l <~/steps)" = "$(cat ~/kill-at)" ]; then
+    (sleep 0.05; kill -KILL 0) &
+fi
+exec /usr/bin/ssh "$@"
+"""
+STATE = "find /usr/local/bin /usr/local/sbin /etc/decree -printf '%p %C@\\n'; pgrep -x decreed; pgrep -x decreed-agent; pgrep -x nginx"
+
+
+class InstallHosts(SshCase):
+    def begin(self, count):
+        self.boot(count)
+        self.type("mkdir -p new .local/bin; tar -xf decree-*.tar.gz -C new --strip-components=1")
+        self.laptop.run("install /dev/stdin /home/ann/.local/bin/ssh", input=SSH)
+        self.names = " ".join(host.name for host in self.hosts)
+        return self.hosts
+
+    def install(self, words, code=0):
+        return self.type(f"new/install-hosts {words}", code)
+
+    def expect_site(self, greeting, members):
+        self.assertEqual(self.type("curl -sS " + " ".join(f"{h.name}:8080" for h in self.hosts)).splitlines(),
+                         [f"{greeting} from {h.name}" for h in self.hosts])
+        listed = json.loads(self.type("decree member list -o json"))["members"]
+        self.assertEqual(sorted(m.get("name") for m in listed if not m.get("isLearner")), members.split())
+
+    def states(self):
+        return [host.run(f"set +e; {STATE}", check=False).stdout for host in self.hosts]
+
+    def test_three_commands_give_a_live_site(self):
+        web1, *_ = self.begin(4)
+        said = self.install(f"--yes --name production --group web {self.names}") + self.type("decree init && decree apply --yes --strict")
+        self.assertNotRegex(said, "downgrade|warning|note:")
+        self.expect_site("hello", "web1 web2 web3")
+        self.assertNotRegex(self.type("cat calls") + "".join(host.journal("-t sudo") for host in self.hosts), "decree-(member|agent|user)-")
+        before = self.states(), self.type("cat .config/decree/credentials/own.crt")
+        self.assertIn("Nothing to do", self.install(f"--name production --group web {self.names}"))
+        self.assertEqual((self.states(), self.type("cat .config/decree/credentials/own.crt")), before)
+        web1.run("systemctl stop decreed.socket decreed")
+        self.type("sed -i s/hello/again/ site/values.yaml; decree apply --yes")
+        wait(web1, "curl -s localhost:8080 | grep again")
+        self.expect_site("again", "web1 web2 web3")
+
+    def test_a_third_host_makes_three_members(self):
+        for host in self.begin(3):
+            host.run("sed -i s/NOPASSWD:// /etc/sudoers.d/ann")
+        typed = "printf 'sesame\\ny\\n' | script -qec 'new/install-hosts %s' /dev/null"
+        self.assertRegex(self.type(typed % "web1 web2"), r"store: web1\s+make agents: web2")
+        self.type(typed % self.names + " && decree init && decree apply --yes --strict")
+        self.expect_site("hello", "web1 web2 web3")
+
+    def test_a_killed_run_is_finished_by_the_next(self):
+        """Each run is killed one step later than the last, and begins again with the first step after any progress."""
+        self.begin(4)
+        at, last_plan, n_kills = 1, "", 0
+        while True:
+            said = self.type(f"echo {at} >kill-at; rm -f steps; setsid -w new/install-hosts --yes {self.names} >said 2>&1; cat said; rm said")
+            self.assertNotIn("install-hosts:", said)
+            if "are ready" in said or "Nothing to do" in said:
+                break
+            plan = re.findall("^  .*", said, re.M)
+            at, last_plan, n_kills = at + 1 if plan == last_plan or at == 1 else 1, plan, n_kills + 1
+        self.assertGreater(n_kills, 10)
+        self.type("decree init && decree apply --yes --strict")
+        self.expect_site("hello", "web1 web2 web3")
+
+    def test_each_obstacle_is_named_before_any_change(self):
+        web1, web2, web3 = self.begin(3)
+        self.assertIn("Add --yes", self.install(self.names, 1))
+        web2.run("nft 'add table inet t; add chain inet t c { type filter hook input priority 0; tcp dport 2380 drop; }'")
+        self.assertRegex(self.install(f"--yes {self.names}", 1), "web1 cannot reach port 2380 of web2.* firewall")
+        web3.run("install /dev/stdin /usr/local/bin/uname", input="#!/bin/sh\necho riscv64\n")
+        self.assertRegex(self.install("--yes web1 127.0.0.1 web3 ann@web1", 1), "(?s)works: ssh 127.0.0.1.*web3 is riscv64.*both called web1")
+        web1.run("test ! -e /etc/decree")
+        for host in web1, web2:
+            host.copy(self.tarball, "/tmp/")
+            host.run("cd /tmp; tar -xf decree-*.gz; decree-*/install; /usr/local/bin/decree put /mine $(hostname)")
+        self.assertIn("different clusters", self.install("--yes web1 web2", 1))
+        web2.run("/usr/local/bin/decree get /mine | grep web2; /usr/local/bin/decree del /mine")
+        self.assertIn("web2: has joined", self.install("--yes web1 web2"))
+        self.assertIn("web1", self.type("decree get /mine"))
+
+    def previous_tarball(self):
+        """The installer of the previous release, with its programs and units."""
+        programs, tree = pathlib.Path(programs_of(PREVIOUS)), self.folder / "old"
+        source = programs.parents[2]
+        for directory in "bin", "sbin", "lib/decree", "lib/systemd/system", "share/decree":
+            (tree / directory).mkdir(parents=True)
+        for file, place in ((programs / "decree", "bin"), (programs / "decreed", "sbin"), (programs / "decreed-agent", "sbin"),
+                            (source / "packaging/tarball/install", "."), (source / "packaging/tarball/setup", "lib/decree"),
+                            (source / "packaging/decree.conf", "share/decree")):
+            shutil.copy(file, tree / place)
+        for unit in source.glob("packaging/systemd/decree*.*"):
+            (tree / "lib/systemd/system" / unit.name).write_text(re.sub(r"([=-])/usr/(s?bin|lib)/", r"\1/usr/local/\2/", unit.read_text()))
+        subprocess.run("sed -i s/@GLIBC@/2.34/ old/lib/decree/setup; chmod +x old/install old/lib/decree/setup; tar -cf old.tar old",
+                       shell=True, cwd=self.folder, check=True)
+        return self.folder / "old.tar"
+
+    def test_an_upgrade_reloads_nothing_and_needs_a_healthy_cluster(self):
+        def run(host, script):
+            return host.run(f"PATH=/usr/local/bin:/usr/local/sbin:$PATH; cd; {script}").stdout
+
+        (web1, web2, web3, web4), old = self.begin(4), self.previous_tarball()
+        for host in self.hosts:
+            host.copy(old, "/root/")
+            run(host, "tar -xf old.tar; old/install")
+        run(web1, "echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl restart decreed-agent")
+        for host, flag in (web2, ""), (web3, ""), (web4, "--agent"):
+            run(host, run(web1, f"decree token create --group web {flag}"))
+        wait(web1, "/usr/local/bin/decree group add web web1 && /usr/local/bin/decree hosts | grep '4 hosts, 4 ok'")
+        run(web1, "decree site init site; decree apply site --yes --strict")
+        workers = [run(host, "pgrep -x nginx") for host in self.hosts]
+        run(web3, "systemctl stop decreed.socket decreed")
+        self.assertIn("not healthy", self.install("--yes web1 web2", 1))
+        self.assertIn("0.4.0", run(web1, "decree version"))
+        run(web3, "systemctl start decreed")
+        wait(web1, "/usr/local/bin/decree status")
+        self.assertIn("one at a time: web1 web2 web3", self.install(f"--yes {self.names}"))
+        wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.4.0 /tmp/hosts")
+        self.assertEqual([run(host, "pgrep -x nginx") for host in self.hosts], workers)
+        self.expect_site("hello", "web1 web2 web3")
+
+
+if __name__ == "__main__":
+    unittest.main()

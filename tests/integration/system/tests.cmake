@@ -1,0 +1,1 @@
+decree_integration_test(install_hosts RELEASE programs TIMEOUT 1800)
