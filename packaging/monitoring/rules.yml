@@ -223,7 +223,7 @@ groups:
           summary: 'Services of {{ $labels.job }} that have their files and fail their verify: {{ $value }}.'
           description: >-
             "decree hosts" lists them, and "decree why" shows what verify prints. If they have
-            failed since the last apply, "decree site revert" takes it back.
+            failed since the last apply, "decree rollback" takes it back.
 
       - alert: DecreeHostsSilent
         expr: |

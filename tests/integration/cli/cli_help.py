@@ -51,7 +51,7 @@ class Help(unittest.TestCase):
         self.assertNotIn("root", flag_help("import", "--dry-run"))
 
     def test_a_word_of_the_field_leads_to_its_command(self):
-        self.assertIn('did you mean "site revert"?', decree("rollback").stderr)
+        self.assertIn('did you mean "rollback"?', decree("undo").stderr)
 
     def test_the_manual_shows_only_commands_and_flags_that_exist(self):
         names = sorted((name for names in sections().values() for name in names), key=len, reverse=True)
