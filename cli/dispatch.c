@@ -40,7 +40,7 @@ static const char *other_name(const char *word)
     return NULL;
 }
 
-/* For a word that is no command, or whose command works on single keys. */
+/* These words are no commands, or commands for single keys. */
 static const char *advice_on(const char *word)
 {
     static const char *const habits[][2] = {

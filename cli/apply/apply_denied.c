@@ -1,5 +1,5 @@
 /* The store denies a request as a whole, and does not say for which key. So after a denial, each
- * first part of the site's keys is tested by itself, with a write that never happens. The user gets
+ * first part of the site's keys is tested by itself, with a write in a dead branch. The user gets
  * all missing permissions at once, as commands for root. */
 #include "apply.h"
 #include "cert.h"

@@ -1,14 +1,14 @@
-/* The site of a command line that names none. */
+/* The site of a command line without a directory. */
 #ifndef DECREE_CLI_SITE_PLACE_H
 #define DECREE_CLI_SITE_PLACE_H
 
 #include "command_line.h"
 
-/* The first argument; else "." if that is a site, and else "site". */
+/* The first argument; else "." if it is a site, and else "site". */
 const char *site_place_of(const struct args *args);
 /* Returns -EINVAL with a text if there is neither an argument nor a site at the default place. */
 int site_place_check(const struct args *args, struct err *reterr);
-/* What follows the command in a hint: nothing for the default place, else a blank and the quoted
+/* The argument for a hint: nothing for the default place, else a blank and the quoted
  * directory. The caller's. */
 char *site_place_word(const char *directory);
 

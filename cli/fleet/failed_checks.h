@@ -1,4 +1,4 @@
-/* The words of the checks that have failed in a plan. A *row* is as in `decree why -o json`. */
+/* The words of the failed checks of a plan. A *row* is as in `decree why -o json`. */
 #ifndef DECREE_CLI_FAILED_CHECKS_H
 #define DECREE_CLI_FAILED_CHECKS_H
 
@@ -8,7 +8,7 @@
 /* A row for each check with an output; the caller's. */
 json_t *failed_checks_list(const struct plan_answers *answers);
 /* After the plan has ended: asks the hosts, and adds the outputs to the rows. A failure is silent,
- * since the plan's table has the command that repeats the question. */
+ * since the plan's table has a command to repeat the question. */
 void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, json_t *rows);
 /* Prints equal outputs once. */
 void failed_checks_print(const json_t *rows);

@@ -1,4 +1,4 @@
-/* Collects the rows that need an output from their hosts, and fetches them all. */
+/* Collects rows, and fetches their outputs from the hosts. */
 #ifndef DECREE_CLI_WHY_INQUIRY_H
 #define DECREE_CLI_WHY_INQUIRY_H
 
@@ -15,7 +15,7 @@ struct inquiry {
 
 /* The row has "host" and "service". It gets a "note" if the host cannot be asked. */
 void inquiry_want_output(struct inquiry *x, json_t *row, const struct host_record *host);
-/* Returns the outcome of the first question that has failed. */
+/* Returns the outcome of the first failed question. */
 int inquiry_ask(const struct inquiry *x, struct rpc *rpc, struct err *reterr);
 
 #endif

@@ -132,7 +132,7 @@ static int extend_conf(struct init *x, struct site *s)
     return 0;
 }
 
-/* Finds a dest that another service has, and a site that becomes too large. */
+/* Finds a dest of another service, and too large a site. */
 static int check_whole_site(struct init *x)
 {
     _cleanup_site_ struct site s = {0};

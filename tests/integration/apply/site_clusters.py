@@ -36,7 +36,7 @@ class Laptop(unittest.TestCase):
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               env=environment(HOME=str(self.home), PATH=path, DECREE_CONFIG_FILE="/dev/null", **variables))
         self.assertEqual(done.returncode, code, done.stdout)
-        return done.stdout
+        return re.sub(r"(?m)^cluster: .*\n", "", done.stdout)  # from standard error, with several logins
 
     def token(self, lab, name="ann", roles=("root",)):
         lab.store.attempt("user", "add", name, "--no-password")

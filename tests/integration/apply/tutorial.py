@@ -38,7 +38,8 @@ def type_in(host, command, last_code):
         except OSError:  # the command has closed the terminal
             pass
         code = shell.wait()
-    return re.sub(r".*\r|\x1b\[K", "", shown.decode().replace("\r\n", "\n")), code
+    # A test host may not write to the audit log.
+    return re.sub(r".*\r|\x1b\[K|sudo: unable to send audit.*\n", "", shown.decode().replace("\r\n", "\n")), code
 
 
 class Tutorial(SshCase):

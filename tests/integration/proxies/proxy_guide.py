@@ -73,11 +73,11 @@ class Recipes(FleetCase):
         (host,), (command, service), dest = self.start_fleet(), examples("A proxy in a container"), "/srv/nginx/nginx.conf"
         host.write(dest, conf("200 one"))
         host.run(MAKE_IMAGE)
-        host.run("systemd-run --wait --pipe sh", input=command)
+        host.run("systemd-run --wait --pipe -p KillMode=process sh", input=command)
         self.assertIn('unknown directive "typo"', self.apply(version(conf("200 two", "typo;"), service, dest), code=6))
         self.assertNotIn("untested", self.apply(version(conf("200 two"), service, dest), "--strict"))
         self.assertEqual(host.run("curl -s localhost").stdout, "two")
-        host.run("systemd-run --wait --pipe sh", input="podman rm -f web; " + command.replace("nginx:", "nginx/nginx.conf:"))
+        host.run("systemd-run --wait --pipe -p KillMode=process sh", input="podman rm -f web; " + command.replace("nginx:", "nginx/nginx.conf:"))
         self.assertIn("mount the directory", self.apply(version(conf("200 three"), service, dest), code=6))
 
     @needs("keepalived")
@@ -92,7 +92,7 @@ class Recipes(FleetCase):
         self.first.run(command.replace("web2", standby.name))
         self.apply({**version(shop("200 $hostname")), "site.conf": first}, "--strict")
         workers = active.run("pgrep -x nginx").stdout
-        self.assertRegex(self.apply(version(shop("500")), code=6), f"failed +{standby.name}")
+        self.assertRegex(self.apply(version(shop("500")), code=6), f"canary +{standby.name}: failed")
         self.assertEqual(active.run("pgrep -x nginx").stdout, workers)
         self.apply(version(shop("200 new-$hostname")), "--strict")
         self.assertEqual(self.first.run(f"curl -s -H 'Host: shop.example' {address}").stdout, f"new-{active.name}")
