@@ -62,11 +62,30 @@ static void set_exit_code(const struct run *run, int code)
     (void)json_object_set_new(run->record, "exit_code", json_integer(code));
 }
 
+/* The runs, without the earlier failures that a version has caused. The caller's. */
+static json_t *unblamed_runs(const struct job *j)
+{
+    const int64_t correction_ms = job_now_ms(j) - (int64_t)clock_wall_ms();
+    const int64_t blamed_ms = job_results_blamed_ms(j->section.state_dir, j->section.unit);
+    json_t *runs = json_array();
+
+    for (size_t i = 0; i < json_array_size(j->runs); i++) {
+        json_t *run = json_array_get(j->runs, i);
+        const bool is_later = field_count(run, "started_ms") > blamed_ms + correction_ms;
+
+        if (i == 0 || is_later || job_status_of(run, 0, 0).state != JOB_FAILED) {
+            (void)json_array_append(runs, run);
+        }
+    }
+    return runs;
+}
+
 /* Tells the agent, which may be testing a version. */
 static void note_result(const struct run *run, int exit_code)
 {
     const struct job *j = run->job;
-    const int64_t first_ms = job_failing_since_ms(j->runs);
+    json_auto_t *runs = unblamed_runs(j);
+    const int64_t first_ms = job_failing_since_ms(runs);
     const int64_t skew_ms = run->began_ms - v3_int(run->record, "started_ms");
     struct job_results news = {0};
 

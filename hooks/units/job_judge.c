@@ -1,5 +1,7 @@
 /* A version has broken a job if a run with all new files fails, and if the job had not failed
  * before the swap. A run between the swap and the last reload sees a mixture, and proves nothing.
+ * Failures that a version has caused do not count as earlier failures, or its next apply would
+ * pass.
  *
  * NOTE_JOBS has both times in its first line, and then the units. */
 #include "job_judge.h"
@@ -84,6 +86,7 @@ void job_judge_runs(const struct unit_host *h)
         const struct job_results r = job_results_read(h->state_fd, (struct unit){h->bus, unit});
 
         if (is_since(r.failed_ms, ready_ms) && r.failing_since_ms >= began_ms) {
+            job_results_blame_version(h->state_fd, unit);
             (void)fprintf(stderr, "the job %s has failed with the new files; see journalctl -u %s",
                 unit, unit);
             _exit(1);

@@ -7,11 +7,13 @@
 #include <inttypes.h>
 #include <signal.h>
 
+#include "clock.h"
 #include "job_unit.h"
 #include "unit_tasks.h"
 
 #define REPORTED UNIT_TASKS_DIRECTORY "/.reported-runs"
 #define SEEN UNIT_TASKS_DIRECTORY "/.seen-runs"
+#define BLAMED UNIT_TASKS_DIRECTORY "/.blamed-runs"
 
 /* See "Process Exit Codes" in systemd.exec(5). */
 enum { SETUP_STATUS_MIN = 200, SETUP_STATUS_MAX = 245 };
@@ -50,6 +52,18 @@ void job_results_report(const char *state_dir, const char *unit, struct job_resu
         r.failing_since_ms = news.failing_since_ms;
     }
     save(state_fd, REPORTED, unit, r);
+}
+
+void job_results_blame_version(int state_fd, const char *unit)
+{
+    save(state_fd, BLAMED, unit, (struct job_results){.failed_ms = (int64_t)clock_wall_ms()});
+}
+
+int64_t job_results_blamed_ms(const char *state_dir, const char *unit)
+{
+    _cleanup_close_ int state_fd = open(state_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return load(state_fd, BLAMED, unit).failed_ms;
 }
 
 /* ---- as systemd sees it ---- */
@@ -95,7 +109,9 @@ static struct job_results look(int state_fd, struct unit u, bool is_section)
         return known;
     }
     if (has_failed && (!is_section || has_failed_to_start(u))) {
-        r.failing_since_ms = r.good_ms > r.failed_ms ? began_ms : r.failing_since_ms;
+        const int64_t healthy_ms = MAX(r.good_ms, load(state_fd, BLAMED, u.name).failed_ms);
+
+        r.failing_since_ms = healthy_ms > r.failed_ms ? began_ms : r.failing_since_ms;
         r.failed_ms = began_ms;
     } else {
         r.good_ms = began_ms;

@@ -14,5 +14,9 @@ struct job_results {
 void job_results_report(const char *state_dir, const char *unit, struct job_results news);
 /* Also notes the last run that systemd knows, since its next start erases the result. */
 struct job_results job_results_read(int state_fd, struct unit u);
+/* Notes that a version has caused the failures up to now, so they excuse no later version. */
+void job_results_blame_version(int state_fd, const char *unit);
+/* The time of the last such note, or 0. */
+int64_t job_results_blamed_ms(const char *state_dir, const char *unit);
 
 #endif

@@ -48,6 +48,19 @@ class Bakes(JobCase):
         self.assertIn(BROKEN, self.apply(job("false new", QUICK), flags, 6))
         self.assertNotIn(UNPROVEN, self.apply(job("true new", QUICK), flags))
 
+    def test_a_failed_version_fails_again_unless_the_job_also_fails_without_it(self):
+        web, = self.start_fleet()
+        good = job("test ! -e /srv/down", QUICK)
+        unstartable = {**job("true new", "[unit tick.service.d/a.conf]\nsrc = a\n" + QUICK),
+                       "web/templates/a": "[Service]\nUser=nosuch\n"}
+        flags = "--bake 2s --gate \"sh -c 'if grep -q new /srv/tick; then decree jobs tick --run; fi; true'\""
+        self.apply(good)
+        self.decree("jobs tick --run")
+        for site in 2 * [job("false new", QUICK)] + 2 * [unstartable]:
+            self.assertIn(BROKEN, self.apply(site, flags, 6))
+        web.run("touch /srv/down; ! decree jobs tick --run")
+        self.assertIn(UNPROVEN, self.apply(job("false new", QUICK), flags))
+
     def test_the_job_of_a_plain_timer_counts_too(self):
         def site(line):
             return owned({"tick.timer": f"[Timer]\nOnCalendar={OFTEN}\nAccuracySec=1ms\n[Install]\nWantedBy=timers.target\n",
