@@ -170,7 +170,7 @@ static int take_first_turn(struct job *j, struct err *reterr)
     return r != 0 ? r : once_take_turn(j, reterr);
 }
 
-int once_section_run(struct job *j, struct guard_result *ret, struct err *reterr)
+static int serve_call(struct job *j, struct guard_result *ret, struct err *reterr)
 {
     int r = take_first_turn(j, reterr);
 
@@ -185,4 +185,29 @@ int once_section_run(struct job *j, struct guard_result *ret, struct err *reterr
         r = once_take_turn(j, reterr);
     }
     return r;
+}
+
+/* If the timer fires while its unit serves a request, systemd makes no second call. */
+static bool has_hidden_due_time(const struct job *j, const struct guard_result *result)
+{
+    if (j->section.request == 0 || result->was_asked_to_end) {
+        return false;
+    }
+    return job_schedule_is_due(&j->calendar.schedule, NULL, job_now_ms(j));
+}
+
+int once_section_run(struct job *j, struct guard_result *ret, struct err *reterr)
+{
+    int r = serve_call(j, ret, reterr);
+
+    if (r != 0 || !has_hidden_due_time(j, ret)) {
+        return r;
+    }
+    text_printf(stderr, "decree: %s has become due meanwhile; this host queues again\n", j->name);
+    once_leave_queue(j);
+    j->called_ms = clock_boot_ms();
+    j->section.request = 0;
+    j->section.is_paused = is_paused(j->section.state_dir);
+    r = serve_call(j, ret, reterr);
+    return r == CMD_SAID_NO ? 0 : r;
 }

@@ -1,9 +1,10 @@
 """Single runs of a section [job] under systemd: its shell, its background processes, its end, and its output."""
 
 import json
+import time
 import unittest
 
-from job_fleet import NEVER, JobCase, job
+from job_fleet import NEVER, JobCase, clock, job
 from shipped_units import wait
 
 HOLD = "while [ ! -e /srv/go ]; do sleep 0.1; done"
@@ -42,6 +43,14 @@ class Runs(JobCase):
         self.decree("once db.tick --on @yearly -- true")
         self.assertIn("db.tick, web.tick", self.decree("jobs tick", 1))
         self.assertIn("no unit for the job", self.decree("jobs db.tick --run", 2))
+
+    def test_a_due_time_during_a_requested_run_has_its_own_run(self):
+        self.start_fleet()
+        due_s = int(time.time()) + 40
+        self.apply(job(f"echo ran >>/srv/log; until [ $(date +%s) -gt {due_s + 2} ]; do sleep 0.2; done", on=clock(due_s)))
+        self.decree("jobs tick --run")
+        self.await_run(20, state="ok", next_ms=(due_s + 86400) * 1000)
+        self.assertEqual(self.log(), [["ran", "ran"]])
 
     def test_a_local_job_shows_its_cause(self):
         web, = self.start_fleet()
