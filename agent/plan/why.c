@@ -300,6 +300,28 @@ static const struct service_entry *entry_of_job(const struct question *q)
     return NULL;
 }
 
+static bool has_secrets(const struct why *w, const struct service_entry *e)
+{
+    _cleanup_mask_ struct mask mask = {.marks = marks_known(w->set->runners.marks)};
+
+    runner_fill_mask(e->runner, &mask);
+    return mask.pieces.n > 0;
+}
+
+/* A job may read the files of any service, such as the environment of its application. */
+static bool may_have_new_secrets(const struct why *w, int64_t since_ms)
+{
+    service_set_for_each (e, w->set) {
+        const bool has_new_files =
+            e->feed->is_held || runner_status(e->runner).file_changed_ms > since_ms;
+
+        if (has_new_files && has_secrets(w, e)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The mask knows only the secrets of the current files. */
 static void add_journal_of_run(struct question *q)
 {
@@ -312,6 +334,12 @@ static void add_journal_of_run(struct question *q)
         answer(q,
             "its service has changed since, so secrets cannot be masked; run journalctl on the "
             "host");
+        return;
+    }
+    if (may_have_new_secrets(q->owner, run->started_ms)) {
+        answer(q,
+            "a service with secrets has changed since, so its earlier secrets cannot be masked; "
+            "run journalctl on the host");
         return;
     }
     if (run->took_ms != 0) {

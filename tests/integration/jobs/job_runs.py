@@ -52,6 +52,22 @@ class Runs(JobCase):
         self.await_run(20, state="ok", next_ms=(due_s + 86400) * 1000)
         self.assertEqual(self.log(), [["ran", "ran"]])
 
+    def test_a_replaced_secret_of_another_service_stays_hidden(self):
+        def apply(site, token):
+            web.write("/srv/secrets.yaml", f"shop: {{token: {token}}}\n")
+            self.apply(site, "--secrets /srv/secrets.yaml")
+
+        web, = self.start_fleet()
+        site = {**job("cat /etc/shop.env; false"), "site.conf": "secret = /shop/token\n",
+                "web/conf.d/shop.conf": "[file env]\nsrc = env\nkeys = /shop\ndest = /etc/shop.env\nmode = 0600\n",
+                "web/templates/env": 'TOKEN={{value "/shop/token"}}\n'}
+        apply(site, "hunter2-hunter2")
+        self.decree("jobs tick --run", 1)
+        apply({**site, "web/conf.d/plain.conf": "[file a]\ncopy = tick\ndest = /srv/plain\n"}, "hunter2-hunter2")
+        self.assertIn("TOKEN=(secret)", self.decree("why"))
+        apply({}, "another-secret")
+        self.assertIn("secrets cannot be masked", self.decree("why"))
+
     def test_a_local_job_shows_its_cause(self):
         web, = self.start_fleet()
         web.write("/etc/decree/conf.d/a.conf", f"[job tick]\non = {NEVER}\nrun = ls /nonexistent\n")
