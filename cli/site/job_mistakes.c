@@ -69,11 +69,19 @@ static int check_shell_line(const char *line, struct err *reterr)
     return job_shell_check("bash", line, NULL) == 0 ? 0 : -EINVAL;
 }
 
+/* A dash between blanks may belong to a path, as in "/opt/Shop - Tools/run". */
+static bool has_option(const char *word)
+{
+    const char *dash = strstr(word, " -");
+
+    return dash != NULL && dash[strlen(" -")] != ' ';
+}
+
 static int check_first_word(const char *word, struct err *reterr)
 {
     static const char *const of_shell[] = {"cd", ".", "source", "export", "exec"};
 
-    if (strstr(word, " -") != NULL || strstr(word, " /") != NULL) {
+    if (has_option(word) || strstr(word, " /") != NULL) {
         return err_set(reterr, -EINVAL,
             "quotes make the whole command the name of a program; remove the quotes");
     }

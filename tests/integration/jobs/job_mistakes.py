@@ -55,6 +55,7 @@ class Check(unittest.TestCase):
     def test_a_right_command_gets_no_advice(self):
         for run in "find -name '*.log' -o -name \\*~", "rm ~/*\nshell = yes", "docker ps --format '{{json .}} {{.ID}}'", "[ -e a ]":
             self.expect(0, "^2 files checked", run)
+        self.expect(0, "^2 files checked", "'/opt/Shop - Tools/run'")
 
 
 if __name__ == "__main__":
