@@ -141,6 +141,14 @@ static int cli_prepare(
         &cli->rpc, reterr);
 }
 
+/* cron mails each line of a job's output. */
+static bool must_be_quiet(const struct command *command, const char *first_word)
+{
+    const bool runs_job = command == &cmd_once || command == &cmd_lock;
+
+    return strcmp(first_word, COMPLETE_WORD) == 0 || (runs_job && isatty(STDERR_FILENO) != 1);
+}
+
 int main(int argc, char **argv)
 {
     const struct command *command;
@@ -181,7 +189,7 @@ int main(int argc, char **argv)
     if (exit_code == 0 && command != &cmd_login && expected_cluster(&cli, command, &args) != NULL) {
         exit_code = cluster_name_expect(cli.rpc, cli.cluster, &e);
     }
-    if (exit_code == 0 && needs_store(command, &args) && strcmp(argv[1], COMPLETE_WORD) != 0) {
+    if (exit_code == 0 && needs_store(command, &args) && !must_be_quiet(command, argv[1])) {
         chosen_cluster_announce(&cli);
     }
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);

@@ -237,6 +237,7 @@ struct service_origin {
     const char *group;             /* NULL: a local file */
     const struct host_facts *host; /* may be NULL */
     bool is_elsewhere;             /* the users and programs of this machine say nothing */
+    bool may_lack_keys;            /* `live` and its like need not lie within any `keys` */
 };
 
 /* Each parse function reads one file of CONFDIR/conf.d, called path in messages, and gives the

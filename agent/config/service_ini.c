@@ -344,7 +344,7 @@ static int complete_marks(struct parser *p)
     struct service *s = &p->s;
 
     for (size_t i = 0; i < p->n_marks; i++) {
-        if (!overlaps(s, p->marks[i].scope)) {
+        if (!overlaps(s, p->marks[i].scope) && !p->origin->may_lack_keys) {
             p->line = p->marks[i].line;
             return fail(p,
                 "%s names %s, which no file has in its keys; write the full key, with its prefix",

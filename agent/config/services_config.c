@@ -37,7 +37,7 @@ static char *name_of(const char *file)
 /* A service that cannot be loaded still wants its paths. Mostly the host only lacks a user. */
 static void want_paths_of_fault(struct loader *l, const char *name, struct bytes text)
 {
-    const struct service_origin origin = {l->template_dir, l->bundle->group, &l->from->host, true};
+    const struct service_origin origin = {l->template_dir, l->bundle->group, &l->from->host, true, false};
     struct service *s = NULL;
     _cleanup_err_ struct err e = {0};
 
@@ -59,6 +59,7 @@ static void load_file(struct loader *l, const char *file)
     const struct service_origin origin = {.template_dir = l->template_dir,
         .group = l->bundle != NULL ? l->bundle->group : NULL,
         .host = &l->from->host,
+        .may_lack_keys = l->from->may_lack_keys,
         .is_elsewhere = l->from->is_elsewhere};
     const char *prefix = l->from->prefix != NULL ? l->from->prefix : "";
     struct service *s = NULL;

@@ -11,7 +11,6 @@
 #include "apply.h"
 #include "checkout.h"
 #include "outcomes.h"
-#include "secret_marks.h"
 
 enum { PROMPT_LOOK_MS = 100 };
 
@@ -399,21 +398,11 @@ static int run_revert(struct run *run)
 
 /* ---- apply ---- */
 
-/* `decree secret add` may have marked a prefix that site.conf lacks. */
-static int heed_stored_marks(struct apply *a)
-{
-    _cleanup_strbuf_ struct strbuf marks = {0};
-    const int r =
-        a->site.without_keys.n > 0 ? secret_marks_read(a->cli->rpc, &marks, &a->error) : 0;
-
-    return marks.len > 0 ? site_infer_keys(&a->site, strbuf_bytes(&marks), &a->error) : r;
-}
-
 static int read_directory(struct apply *a)
 {
     int r = site_load(&a->site, a->options.directory, a->cli->cluster, &a->error);
 
-    r = r != 0 || a->site.faults.len > 0 ? r : heed_stored_marks(a);
+    r = r != 0 ? r : site_heed_stored_marks(&a->site, a->cli->rpc, &a->error);
     r = r != 0 ? r : site_check_sizes(&a->site, &a->error);
     if (r == 0) {
         site_lint(&a->site);

@@ -30,13 +30,19 @@ static const char *default_place(void)
 {
     _cleanup_(globfree) glob_t found = {0};
 
+    if (access("site.conf", F_OK) == 0) {
+        return ".";
+    }
+    if (access(USUAL_DIRECTORY "/site.conf", F_OK) == 0) { /* a copy of a group may lie beside it */
+        return USUAL_DIRECTORY;
+    }
     (void)glob("*/conf.d/*.conf", 0, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         if (is_service_file(found.gl_pathv[i])) {
             return ".";
         }
     }
-    return access("site.conf", F_OK) == 0 ? "." : USUAL_DIRECTORY;
+    return USUAL_DIRECTORY;
 }
 
 const char *site_place_of(const struct args *args)

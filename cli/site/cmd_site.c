@@ -37,7 +37,8 @@ static int read_side(struct cli *cli, const struct versions *records, const char
         struct cluster_name name;
 
         r = cluster_name_read(cli->rpc, &name, reterr);
-        return r != 0 ? r : site_load_older(ret, word, name.text, reterr);
+        r = r != 0 ? r : site_load_older(ret, word, name.text, reterr);
+        return r != 0 ? r : site_heed_stored_marks(ret, cli->rpc, reterr);
     }
     r = word == NULL && back == records->n ? 0
                                            : versions_find(records, word, back, &record, reterr);

@@ -151,7 +151,7 @@ void site_list_sources(const struct tree_entry *conf, json_t *ret)
     _cleanup_free_ char *group = xstrndup(path, strcspn(path, "/"));
     _cleanup_free_ char *templates = xasprintf("%s/templates", group);
     const struct service_origin origin = {
-        templates, group, &(struct host_facts){.name = SITE_ANY_HOST}, true};
+        templates, group, &(struct host_facts){.name = SITE_ANY_HOST}, true, false};
     struct service *s = NULL;
 
     (void)service_parse_ini("", path, conf->value, &origin, &s, NULL);

@@ -7,6 +7,7 @@
 #include "commands.h"
 #include "piece_keys.h"
 #include "request_limits.h"
+#include "secret_marks.h"
 #include "shape.h"
 #include "site_pack.h"
 #include "tree_pack.h"
@@ -267,6 +268,15 @@ static int read_keys(struct rpc *rpc, const struct tree *keys, bool names_denied
         }
     }
     return 0;
+}
+
+int site_heed_stored_marks(struct site *s, struct rpc *rpc, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    const int r =
+        s->without_keys.n > 0 && s->faults.len == 0 ? secret_marks_read(rpc, &marks, reterr) : 0;
+
+    return marks.len > 0 ? site_infer_keys(s, strbuf_bytes(&marks), reterr) : r;
 }
 
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr)

@@ -31,5 +31,7 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
 /* The same, but a key without permission is no error: it is added to ret_denied. */
 int values_read_permitted(struct rpc *rpc, const struct tree *keys, struct tree *ret,
     struct tree *ret_denied, struct err *reterr);
+/* Infers `keys` again, since `decree secret add` may have marked more than site.conf does. */
+int site_heed_stored_marks(struct site *s, struct rpc *rpc, struct err *reterr);
 
 #endif

@@ -39,6 +39,7 @@ class WithoutCluster(Typing):
         self.assertIn("decree apply\n", self.sh("decree init"))
         for place in ".", "site":
             self.assertIn("==> /etc/nginx/conf.d/hello.conf <==\nserver {", self.sh(f"cd {place}; decree check --strict; decree render"))
+        self.assertIn("1 file checked", self.sh("cp -r site/web old; decree check; rm -r old"))
         self.assertIn("(lb, web); choose with --group", self.sh("cd site; rm site.conf; cp -r web lb; decree render", 2))
         self.assertIn("hello from lb1", self.sh("decree render --group lb --host lb1"))
 
@@ -56,14 +57,14 @@ class WithoutCluster(Typing):
             self.assertIn("as in Jinja", self.sh(f"echo '{braces}' >site/web/templates/hello.conf.tmpl; decree check", 2))
 
     def test_keys_are_inferred_in_any_saved_file_but_never_guessed(self):
-        conf = "[file a]\nsrc = a\n\ndest = /a\n[file b]\nsrc = a\ndest = /b\n  [file c]\nsrc = a\ndest = /c"
+        conf = "[service]\nlive = /env\n[file a]\nsrc = a\n\ndest = /a\n[file b]\nsrc = a\ndest = /b\n  [file c]\nsrc = a\ndest = /c"
         write_files(self.home, {"site/values.yaml": "env: prod\n", "site/g/templates/a": '{{value "/env"}}\n'})
         for saved in conf.encode(), conf.replace("\n", "\r\n").encode("utf-8-sig"), conf.encode("utf-16"):
             write_files(self.home, {"site/g/conf.d/a.conf": saved})
             self.assertEqual(self.sh("decree render").count("prod"), 3)
         for call in 'value (printf "/env/%s" hostname)', 'ls "/"', 'gets "/*/a"', 'value "/_host/b/a"', 'value "/a,/b"', '"/a" | value':
             write_files(self.home, {"site/g/templates/a": '{{value "/env"}}{{' + call + "}}"})
-            self.assertIn("has neither 'keys'", self.sh("decree check", 2))
+            self.assertIn("no file has in its keys", self.sh("decree check", 2))
 
 
 class WithCluster(Typing):
