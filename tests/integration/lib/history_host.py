@@ -32,6 +32,18 @@ shrink_max = 100%
 """
 
 
+def served_at(top):
+    """The texts of the files that a visitor gets; None for an error."""
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(LIMIT_S)
+        connection.connect(str(top / "http"))
+        connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        answer = connection.recv(65536).decode()
+        if answer.startswith("HTTP/1.1 200"):
+            return sorted(re.findall(r"X-File: (.*)\r", answer))
+    return None
+
+
 class Host:
     def __init__(self, lab, name, groups):
         self.name, self.oracle, self.absence = name, Oracle(groups), None
@@ -67,15 +79,7 @@ class Host:
         return self.look(lambda path: f"{path.lstat().st_mode & 0o777:04o}")
 
     def served(self):
-        """The texts of the files that a visitor gets; None for an error."""
-        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(LIMIT_S)
-            connection.connect(str(self.top / "http"))
-            connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
-            answer = connection.recv(65536).decode()
-            if answer.startswith("HTTP/1.1 200"):
-                return sorted(re.findall(r"X-File: (.*)\r", answer))
-        return None
+        return served_at(self.top)
 
     def n_reloads(self):
         return len(read(self.top, "reloads"))

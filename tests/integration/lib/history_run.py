@@ -9,6 +9,7 @@ import subprocess
 import time
 
 from cluster import end_process, until
+from history_front import Front
 from history_host import COMMANDS, Host
 from history_oracle import KEEPS_FILES, Rules
 from history_site import Impossible, Site, line_of, need
@@ -35,6 +36,7 @@ class Run:
         self.lab, self.site, self.rules, self.done = lab, Site(False), KEEPS_FILES, []
         self.versions = []  # (number, site), also for an apply without a change
         self.members, self.saved = Members(lab), None  # the versions and keys to which the store will go back
+        self.front = None
         self.keys = {"/put/word": "w0", "/live/backend": "b0", "/put/on": "yes"}
         for key, value in self.keys.items():
             lab.root("put", key, value)
@@ -94,6 +96,9 @@ class Run:
     def write(self, site, poison=None):
         top = self.lab.folder + "/{{.host}}"
         files = site.files(COMMANDS.replace("TOP", top), top)
+        if self.front:
+            files = {path: self.front.with_urls(text).replace("keys = /live\n", "" if "when" not in text else "keys = /live\n")
+                     for path, text in files.items()}
         if poison:
             service, group = min(site.groups.items())
             files[f"{group}/conf.d/{service}.conf"] += f"[file bad]\ncopy = bad\ndest = {top}/etc/conf/bad\n"
@@ -107,6 +112,10 @@ class Run:
             self.site, self.rules = site, rules
             self.follow(rules)
         self.check(int(report["version"]) if report["written"] else None)
+
+    def urls(self):
+        """From now on verify has URLs, some keys are inferred, and backends move during the outage of another application."""
+        self.front = Front(self.lab)
 
     def remove_files(self):
         self.site.removes_files = True
@@ -152,7 +161,8 @@ class Run:
 
     def put(self, key, value):
         need(self.versions)
-        self.lab.run("put", key, value, "--wait", "--wait-timeout=40s")
+        with self.front.outage() if self.front and key.startswith("/live/") else contextlib.nullcontext():
+            self.lab.run("put", key, value, "--wait", "--wait-timeout=40s")
         self.keys[key] = value
         for host in self.hosts.values():
             host.oracle.versions.clear()  # a revert does not undo a put

@@ -111,10 +111,10 @@ class Generator:
 
 
 def history_of(seed, length=21):
-    """Each second history has remove_files = yes."""
+    """Each second history has remove_files = yes, and each third has URLs in verify."""
     generator = Generator(seed)
     steps = ["grow", f"apply: {generator.edits()}"] + [generator.step() for _ in range(length - 1)]
-    return ["remove_files"] * (seed % 2) + steps + ([generator.go_back()] if generator.n_saved else [])
+    return ["remove_files"] * (seed % 2) + ["urls"] * (seed % 3 == 0) + steps + ([generator.go_back()] if generator.n_saved else [])
 
 
 def shorter(history):
