@@ -14,7 +14,7 @@ from ssh_hosts import SshCase
 # Notes its arguments. The call with the number in ~/kill-at loses its script, and then its own connection.
 SSH = """#!/bin/sh
 echo "$@" >>~/calls
-if grep -qs 'This will' ~/said && [ "$(echo >>~/steps; wc -l <~/steps)" = "$(cat ~/kill-at)" ]; then
+if grep -qs 'This will' ~/said && [ "$(echo >>~/steps; wc -l <~/steps)" -ge "$(cat ~/kill-at)" ]; then
     (sleep 0.05; kill -KILL 0) &
 fi
 exec /usr/bin/ssh "$@"
@@ -61,7 +61,9 @@ class InstallHosts(SshCase):
             host.run("sed -i s/NOPASSWD:// /etc/sudoers.d/ann")
         typed = "printf 'sesame\\ny\\n' | script -qec 'new/install-hosts %s' /dev/null"
         self.assertRegex(self.type(typed % "web1 web2"), r"store: web1\s+make agents: web2")
-        self.type(typed % self.names + " && decree init && decree apply --yes --strict")
+        self.assertRegex(self.type(typed % f"--group db {self.names}"), r"run as root: web3\s")
+        self.assertNotIn("web2", self.type("decree group show db"))
+        self.type("decree group add web web3 && decree init && decree apply --yes --strict")
         self.expect_site("hello", "web1 web2 web3")
 
     def test_a_killed_run_is_finished_by_the_next(self):
