@@ -1,7 +1,6 @@
 """What a restore does to hosts with a site: newer versions, old values, and hosts that it lacks."""
 
 import json
-import shutil
 import unittest
 
 from backups_lab import await_states, hosts, restore, save
