@@ -4,6 +4,8 @@
 
 #include <ctype.h>
 
+#include "ini_file.h"
+#include "member.h"
 #include "member_options.h"
 #include "shell_word.h"
 #include "table.h"
@@ -19,6 +21,19 @@ static bool is_one_line(const char *text)
     return *text == '\0';
 }
 
+/* The options for backups are spelled as in the file. A flag accepts neither "on" nor "off". */
+static void set_option(json_t *options, const char *name, const char *value)
+{
+    const bool is_boolean = strcmp(name, this_host_keys[HOST_BACKUP_UNENCRYPTED]) == 0;
+    const int truth = is_boolean ? ini_boolean(value) : -1;
+
+    if (truth == 0) {
+        (void)json_object_del(options, name);
+        return;
+    }
+    (void)json_object_set_new(options, name, json_string(truth == 1 ? "yes" : value));
+}
+
 json_t *cluster_options_parse(const json_t *reply)
 {
     const json_t *pairs = json_object_get(reply, "options");
@@ -30,7 +45,7 @@ json_t *cluster_options_parse(const json_t *reply)
         _cleanup_free_ char *name = sign != NULL ? xstrndup(pair, (size_t)(sign - pair)) : NULL;
 
         if (name != NULL && member_option_is_shared(name) && is_one_line(sign)) {
-            (void)json_object_set_new(options, name, json_string(sign + 1));
+            set_option(options, name, sign + 1);
         }
     }
     return options;
@@ -43,7 +58,7 @@ static void add_own_file(const struct this_host *host, json_t *options)
         const char *value = this_host_setting(host, id);
 
         if (value != NULL && member_option_is_shared(this_host_keys[id])) {
-            (void)json_object_set_new(options, this_host_keys[id], json_string(value));
+            set_option(options, this_host_keys[id], value);
         }
     }
 }
@@ -78,6 +93,29 @@ json_t *cluster_options_read(const struct cli *cli, bool *ret_is_complete)
 
 /* ---- for a new member ---- */
 
+/* A relay has joined without the options. If a relay serves this command, returns the client URLs
+ * of the voters, the caller's; else NULL. */
+static json_t *voters_behind_relay(const struct cli *cli)
+{
+    json_auto_t *reply = NULL;
+    json_t *members, *urls;
+    uint64_t serving_id;
+
+    (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &reply, NULL);
+    members = json_object_get(reply, "members");
+    serving_id = v3_uint(json_object_get(reply, "header"), "member_id");
+    if (!member_is_relay(member_by_id(members, serving_id))) {
+        return NULL;
+    }
+    urls = json_array();
+    v3_for_each (member, members) {
+        if (!member_is_learner(member)) {
+            (void)json_array_extend(urls, json_object_get(member, "clientURLs"));
+        }
+    }
+    return urls;
+}
+
 char *cluster_options_flags(const struct cli *cli, const json_t *predecessor)
 {
     json_auto_t *options = ask(cli, json_object_get(predecessor, "clientURLs"));
@@ -87,9 +125,16 @@ char *cluster_options_flags(const struct cli *cli, const json_t *predecessor)
     const char *name;
 
     if (options == NULL) {
-        options = cluster_options_read(cli, &is_complete);
+        json_auto_t *voters = voters_behind_relay(cli);
+
+        options = voters != NULL ? ask(cli, voters) : cluster_options_read(cli, &is_complete);
     }
-    if (!is_complete) {
+    if (options == NULL) {
+        text_printf(stderr,
+            "decree: %s is a relay, and no voter tells its options. Copy them from a voter's "
+            "decree.conf to the new member, above all backup-hook and quota-backend-bytes\n",
+            rpc_endpoint(cli->rpc));
+    } else if (!is_complete) {
         text_printf(stderr,
             "decree: %s does not tell its options, as before release 0.5.0. Copy them from its "
             "decree.conf to the new member, above all backup-hook and quota-backend-bytes\n",

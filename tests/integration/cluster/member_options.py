@@ -9,6 +9,7 @@ import unittest
 
 from backups_lab import restore, save
 from cluster import TOP, Cluster, decree
+from relays_lab import add_relay
 from site_lab import SiteLab
 
 HOOK = "/opt/it's $(here)/copy"
@@ -34,6 +35,15 @@ class MemberOptions(unittest.TestCase):
         lab.newcomer("m2").up(*words)
         self.assertNotIn("differ", lab.run("status"))
         self.assertNotIn("quota", lab.root("token", "create", "--agent"))
+
+    def test_a_token_from_a_relay_has_the_options_of_a_voter(self):
+        self.assertIn("--quota-backend-bytes 4G", add_relay(self.start(), "r1").root("token", "create"))
+
+    def test_a_boolean_of_the_file_is_spelled_as_a_flag_needs_it(self):
+        lab = self.start()
+        for word, flags in ("On", ["yes"]), ("off", []):
+            pathlib.Path(lab.folder, "m1.conf").write_text(f"backup-unencrypted = {word}\n")
+            self.assertEqual(re.findall(r"--backup-unencrypted (\S+)", lab.root("token", "create")), flags)
 
     def test_status_names_the_members_that_differ_but_only_to_root(self):
         lab = self.start()
