@@ -109,10 +109,22 @@ static bool has_own_values(struct cli *cli, const char *prefix)
         v3_int(reply, "count") > (notice != NULL ? 1 : 0);
 }
 
+/* Writes nothing if the key has changed since `kv` was read. */
+static void save_entry(struct cli *cli, const char *key, const json_t *kv, const json_t *entry)
+{
+    _cleanup_free_ char *text = json_dumps(entry, JSON_COMPACT);
+
+    (void)rpc_call(cli->rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o], s:[o]}", "compare",
+            v3_compare_mod(grant_keys(GRANT_KEY, key, ""), "EQUAL", v3_int(kv, "mod_revision")),
+            "success", v3_put_operation(bytes_str(key), bytes_str(text), 0)),
+        NULL, NULL);
+}
+
 /* Lets an agent take the name (site_keys.h). Appends what its token needs. */
 static void vacate_name(struct cli *cli, const char *host, json_t *groups, json_t *prefixes)
 {
-    _cleanup_free_ char *key = xasprintf(SITE_HOSTS "%s", host), *memory = NULL, *text = NULL;
+    _cleanup_free_ char *key = xasprintf(SITE_HOSTS "%s", host), *memory = NULL;
     _cleanup_free_ char *values = xasprintf(SITE_HOST_VALUES "%s/", host);
     json_auto_t *kv = read_key(cli, key, ""), *entry = json_of_text(v3_bytes(kv, "value", &memory));
     const bool is_private = has_own_values(cli, values);
@@ -120,15 +132,21 @@ static void vacate_name(struct cli *cli, const char *host, json_t *groups, json_
     if (json_object_set_new(entry, "vacant", json_string(is_private ? values : "")) < 0) {
         return;
     }
-    text = json_dumps(entry, JSON_COMPACT);
-    (void)rpc_call(cli->rpc, V3_READ, "/kv/txn",
-        json_pack("{s:[o], s:[o]}", "compare",
-            v3_compare_mod(grant_keys(GRANT_KEY, key, ""), "EQUAL", v3_int(kv, "mod_revision")),
-            "success", v3_put_operation(bytes_str(key), bytes_str(text), 0)),
-        NULL, NULL);
+    save_entry(cli, key, kv, entry);
     (void)json_array_extend(groups, json_object_get(entry, "groups"));
     if (is_private) {
         (void)json_array_append_new(prefixes, json_string(values));
+    }
+}
+
+/* The member stays. Its mark would not guard the values that the host gets later. */
+static void keep_name(struct cli *cli, const char *host)
+{
+    _cleanup_free_ char *key = xasprintf(SITE_HOSTS "%s", host), *memory = NULL;
+    json_auto_t *kv = read_key(cli, key, ""), *entry = json_of_text(v3_bytes(kv, "value", &memory));
+
+    if (json_object_del(entry, "vacant") == 0) {
+        save_entry(cli, key, kv, entry);
     }
 }
 
@@ -216,6 +234,9 @@ int member_removal_run(struct cli *cli, const json_t *member, json_t **ret, stru
     loses_login = cli->standing == CLI_OF_MEMBER && serves_this_command(cli, member);
     vacate_name(cli, host, groups, prefixes);
     r = member_removal_send(cli, member, member_removal_find_lease(cli, host), ret, reterr);
+    if (r == V3_REFUSED) {
+        keep_name(cli, host);
+    }
     if (r != 0 || (json_array_size(groups) == 0 && !has_local_services(fleet_find(&fleet, host)))) {
         return r;
     }

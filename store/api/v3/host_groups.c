@@ -202,6 +202,17 @@ static bool is_vacant_for(
     return prefix[0] == '\0' || names_find(t->prefixes, t->n_prefixes, prefix) >= 0;
 }
 
+/* The mark of a vacant name must go when a member takes the name. It would not guard the values
+ * that the host gets later. */
+static bool fills_vacancy(const struct membership *m, const struct joining_host *h)
+{
+    if (h->token->kind == JOIN_AGENT || !h->is_registered) {
+        return false;
+    }
+    return json_object_get(m->value, "vacant") != NULL &&
+        json_object_get(m->value, "groups") != NULL;
+}
+
 /* A repeated join finds the agent revoked already. */
 static bool is_promotion(const struct auth *a, const struct joining_host *h, const char *agent)
 {
@@ -254,6 +265,9 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
     err = err != 0 ? err : membership_read(store, host, arena, &m);
     if (err != 0) {
         return err;
+    }
+    if (fills_vacancy(&m, h)) {
+        return write_groups(&m, json_object_get(m.value, "groups"), groups, arena, ret);
     }
     if (is_promotion(a, h, agent)) {
         return add_groups(h, &m, groups, arena, ret, reterr);

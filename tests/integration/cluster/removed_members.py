@@ -54,6 +54,23 @@ class RemovedMembers(unittest.TestCase):
         self.agent.start("--services-from-store", "--join", self.lab.store.token("--agent", "--group", "web"))
         until(LIMIT_S, "the host has the version", lambda: read(self.agent.dir, "app") == "v1 one\n")
 
+    def test_a_rejected_removal_leaves_the_name_taken(self):
+        lab = self.lab
+        third = lab.newcomer("m3")
+        third.up("--join", lab.store.token())
+        until(LIMIT_S, "three voters", lambda: "isLearner" not in lab.root("member", "list", "-o", "json"))
+        third.stop()
+        self.assertNotEqual(lab.store.attempt("member", "remove", "web2").returncode, 0)
+        self.assertNotIn("vacant", lab.value("_decree/site/hosts/web2"))
+
+    def test_a_member_that_returns_takes_its_name_again(self):
+        self.remove()
+        shutil.rmtree(self.member.data_dir)
+        self.member.up("--join", self.lab.store.token())
+        entry = self.lab.value("_decree/site/hosts/web2")
+        self.assertIn('"groups":["web"]', entry)
+        self.assertNotIn("vacant", entry)
+
     def test_hosts_that_refuse_a_restored_ca_are_listed(self):
         lab = self.lab
         host, = lab.join("web3", allows=("--address", "127.0.0.1", "--services-from-store"))
