@@ -476,11 +476,14 @@ uint64_t coordinator_foresee(struct coordinator *c)
 
 /* ---- life ---- */
 
-/* After a failure in the last apply, the host itself may be at fault, and must not keep a veto. An
- * old agent cannot verify again, and the host of a member tests no network. */
+/* A URL that fails already cannot show the harm of a version. After a failure in the last apply,
+ * the host itself may be at fault, and must not keep a veto. An old agent cannot verify again, and
+ * the host of a member tests no network. */
 static unsigned drawback_of(const struct apply_host *h)
 {
-    return 4U * h->has_failed_before + 2U * h->is_old + h->is_beside_member;
+    const unsigned n_failing_pages = (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX);
+
+    return 8U * n_failing_pages + 4U * h->has_failed_before + 2U * h->is_old + h->is_beside_member;
 }
 
 void coordinator_init(struct coordinator *c)

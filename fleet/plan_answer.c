@@ -101,8 +101,9 @@ bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind)
 
 struct host_health host_health_read(struct arena *a, const json_t *record)
 {
-    return (struct host_health){
-        field_texts(a, record, "failing"), field_flag(record, "cannot_connect")};
+    return (struct host_health){.failing = field_texts(a, record, "failing"),
+        .cannot_connect = field_flag(record, "cannot_connect"),
+        .n_failing_pages = field_count(record, "failing_pages")};
 }
 
 struct plan_answer plan_answer_parse(struct bytes text)
@@ -262,6 +263,7 @@ void host_health_write(const struct host_health *health, json_t *record)
 {
     field_set_texts(record, "failing", health->failing);
     field_set_flag(record, "cannot_connect", health->cannot_connect);
+    field_set_count(record, "failing_pages", health->n_failing_pages);
 }
 
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number)

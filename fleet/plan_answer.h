@@ -95,8 +95,9 @@ struct plan_line {
 
 /* The health of a host when an apply begins. */
 struct host_health {
-    struct texts failing; /* the services that fail with their current files */
-    bool cannot_connect;  /* no new connection reaches the store */
+    struct texts failing;    /* the services that fail with their current files */
+    bool cannot_connect;     /* no new connection reaches the store */
+    int64_t n_failing_pages; /* URLs of verify */
 };
 
 struct host_health host_health_read(struct arena *a, const json_t *record);

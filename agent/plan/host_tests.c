@@ -232,6 +232,7 @@ struct host_health host_tests_baseline(const struct host_tests *t, struct arena 
         if (monitor_was_broken(runner_monitor(e->runner))) {
             texts_add(a, &health.failing, e->name);
         }
+        health.n_failing_pages += runner_count_excused_pages(e->runner);
     }
     return health;
 }

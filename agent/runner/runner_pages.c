@@ -124,6 +124,16 @@ void runner_forget_pages(struct runner *r)
     pages_deinit(&r->pages.of_apply);
 }
 
+int64_t runner_count_excused_pages(const struct runner *r)
+{
+    int64_t n = 0;
+
+    for (size_t i = 0; i < r->pages.of_apply.n; i++) {
+        n += r->pages.of_apply.items[i].is_excused;
+    }
+    return n;
+}
+
 /* ---- runs ---- */
 
 static void name_excused(struct runner *r, char *const *urls)

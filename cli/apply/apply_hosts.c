@@ -119,6 +119,7 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
 
     h->paces = paces;
     h->health.cannot_connect = answer->health.cannot_connect;
+    h->health.n_failing_pages = answer->health.n_failing_pages;
     for (size_t i = 0; i < answer->health.failing.n; i++) {
         texts_add(&a->memory, &h->health.failing, answer->health.failing.items[i]);
     }

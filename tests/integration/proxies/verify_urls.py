@@ -14,7 +14,7 @@ from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 class Page(http.server.BaseHTTPRequestHandler):
-    """/NAME fails while NAME is down, or while the file of the asked host has the word breaks-NAME."""
+    """/NAME fails while NAME or HOST/NAME is down, or while the file of the asked host has the word breaks-NAME."""
 
     def do_GET(self):  # noqa: N802
         name, host = self.path[1:], self.headers["Host"].split(":")[0]
@@ -23,7 +23,8 @@ class Page(http.server.BaseHTTPRequestHandler):
             self.rfile.read(1)
             return
         time.sleep(0.9 if name == "slow" else 0)
-        fails = name in self.server.down or (file.exists() and f"breaks-{name}" in file.read_text())
+        is_down = name in self.server.down or f"{host}/{name}" in self.server.down
+        fails = is_down or (file.exists() and f"breaks-{name}" in file.read_text())
         with contextlib.suppress(OSError):
             self.wfile.write(b"HTTP/1.0 %d X\r\nLocation: /down\r\n\r\nx" % (502 if fails else 302 if name == "moved" else 200))
             while name == "endless":
@@ -126,6 +127,18 @@ class Site(Case):
         lab.join("b")
         until(LIMIT_S, "b is only unhealthy", lambda: "unhealthy" in lab.store.attempt("hosts", "show", "b").stdout, 0.2)
         self.assertEqual(lab.files(), ["v1 one"] * 2)
+
+    def test_the_canary_is_a_host_where_the_url_works(self):
+        lab = self.lab
+        for host in "abc":
+            lab.join(host)
+        self.serve(lambda host: f"{lab.folder}/{host}/app")
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop", "blog")})
+        lab.apply()
+        self.server.down.update({"a/blog", "c/blog"})
+        lab.write({"web/templates/app": "breaks-blog\n"})
+        lab.apply(code=REFUSED)
+        self.assertEqual(["breaks-blog" in seen for seen in lab.files("app.seen")], [False, True, False])
 
     def test_a_witness_notices_a_second_outage(self):
         lab = self.lab
