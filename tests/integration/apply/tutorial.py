@@ -8,7 +8,6 @@ import pty
 import re
 import select
 import subprocess
-import unittest
 
 from booted import ENVIRONMENT, Host, connect
 from cluster import until
