@@ -471,6 +471,14 @@ static void go_back(struct apply *a)
     if (good == NULL) {
         return;
     }
+    if (a->reach.held_serial != 0) {
+        apply_say(a,
+            "Nothing is rolled back, since the hosts had a newer site than version %" PRId64 ".\n"
+            "Fix your site and apply it, or go back to the older site: decree rollback %" PRId64
+            "\n",
+            good->number, good->number);
+        return;
+    }
     if (!a->options.reverts_on_refusal || !is_written) {
         apply_say(a, "To roll back: decree rollback %" PRId64 "\n", good->number);
         return;

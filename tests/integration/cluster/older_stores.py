@@ -7,7 +7,7 @@ import unittest
 from backups_lab import await_states, hosts
 from cluster import until
 from history_store import Members
-from site_lab import LIMIT_S, SiteLab
+from site_lab import LIMIT_S, REFUSED, SiteLab
 
 LIVE = "live = /live, /tls/live\nmin_keys = /live 0"
 
@@ -90,6 +90,22 @@ class OlderStores(unittest.TestCase):
         self.lose("disk", {"values.yaml": "web: {a: two}", "../words": "one\n"})
         self.assertIn("all hosts keep their files", lab.run("backup", "accept", code=1))
         self.assertEqual(lab.files(), ["two", "two"])
+
+    def test_a_refused_apply_does_not_revert_to_the_older_site(self):
+        lab = self.lab
+        self.lose("disk", {"web/templates/app": "new"})
+        lab.write({"web/templates/app": "deadly"})
+        for flags in (), ("--write-first",):
+            said = lab.apply("--revert-on-refusal", *flags, code=REFUSED)
+            self.assertEqual(lab.files(), ["new", "new"], said)
+
+    def test_a_restart_keeps_the_newer_site(self):
+        lab = self.lab
+        lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /live", f"restart = cd {lab.folder}/{{{{.host}}}} && cp app started")})
+        lab.apply()
+        self.lose("disk", {"web/templates/app": '{{getv "/web/a"}}', "values.yaml": "web: {a: two}"})
+        lab.run("restart", "app")
+        self.assertEqual(lab.files() + lab.files("started"), ["two"] * 4)
 
     def test_the_next_serial_is_above_a_lost_serial_from_a_fast_clock(self):
         lab, key = self.lab, "_decree/site/groups/web/serial"
