@@ -187,7 +187,8 @@ static const struct template_case fields_cases[] = {
     {"pipe_first", "{{| 1}}", "", "t:1: expected a value, got |"},
     {"double_pipe", "{{1 || 2}}", "", "t:1: expected a value, got |"},
     {"comma", "{{print 1, 2}}", "", "t:1: expected a space or }}, got ,"},
-    {"undefined_fn", "{{nope}}", "", "t:1: there is no function nope"},
+    {"undefined_fn", "{{nope}}", "",
+        "t:1: there is no function nope; for a variable as in Jinja, write {{value \"/path/name\"}}"},
     {"undefined_fn2", "a\nb\n  {{nope 1}}", "", "t:3: there is no function nope"},
     {"cgetv", "{{cgetv `x`}}", "", "t:1: there is no function cgetv"},
 };
