@@ -52,6 +52,7 @@ class InstallHosts(SshCase):
         self.assertIn("Nothing to do", self.install(f"--name production --group web {self.names}"))
         self.assertEqual((self.states(), self.type("cat .config/decree/credentials/own.crt")), before)
         web1.run("systemctl stop decreed.socket decreed")
+        self.assertIn("web1: the unit decreed is stopped", self.install(self.names))
         self.type("sed -i s/hello/again/ site/values.yaml; decree apply --yes")
         wait(web1, "curl -s localhost:8080 | grep again")
         self.expect_site("again", "web1 web2 web3")
