@@ -8,6 +8,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <uv.h>
 
 #include "backup_file.h"
 #include "child.h"
@@ -173,14 +175,17 @@ static int make_data(const struct restoring *x, const char *dir, struct err *ret
     _cleanup_free_ char *credentials = xasprintf("%s/" CREDENTIALS_DIR, dir);
     struct bytes authority = v3_bytes(x->backup.head, "authority", &memory);
     const char *name = this_host_setting(x->cli->host, HOST_NAME);
+    /* Two restores of the same backup are two clusters, whose members must not mix. */
+    _cleanup_free_ char *token = xasprintf("restored-%" PRIu64, uv_hrtime());
     pid_t pid;
     int r;
 
     name = name != NULL                     ? name
         : authority.len > 0 || x->has_units ? address_host_name()
                                             : "default";
-    pid = child_start((const char *const[]){decreed, "snapshot", "restore", "/dev/stdin",
-                          "--data-dir", dir, "--name", name, "--log-level", "warn", NULL},
+    pid = child_start(
+        (const char *const[]){decreed, "snapshot", "restore", "/dev/stdin", "--data-dir", dir,
+            "--name", name, "--initial-cluster-token", token, "--log-level", "warn", NULL},
         x->backup.fd, STDERR_FILENO, reterr);
     r = pid < 0 ? pid : child_wait(pid, decreed, reterr);
     r = r == 0 && authority.len > 0 ? dir_make(credentials, reterr) : r;
@@ -294,9 +299,10 @@ static void print_next_steps(const struct restoring *x)
     if (name[0] != '\0') {
         text_printf(stdout, "- Point %s to this host.\n", name);
     } else {
-        (void)puts("- Give this host one of these addresses, or each host needs a new token.");
+        (void)puts("- This host must have one of these addresses, or each host needs a new token.");
     }
     (void)puts(
+        "- Never start an old member with its data: two old members form a second cluster.\n"
         "- Add members: decree token create\n"
         "- In a minute, see decree hosts. Hosts with a newer site keep their files until\n"
         "  decree apply.\n"

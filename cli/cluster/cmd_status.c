@@ -34,6 +34,12 @@ static uint64_t row_member_id(const json_t *row)
                           : v3_uint(row, "ID");
 }
 
+/* 0 without an answer. */
+static uint64_t row_cluster_id(const json_t *row)
+{
+    return v3_uint(json_object_get(json_object_get(row, "status"), "header"), "cluster_id");
+}
+
 /* Has this member answered, or was any of its URLs asked? */
 static bool member_heard(const struct survey *s, const json_t *member)
 {
@@ -223,6 +229,26 @@ static void warn_of_two_voters(const json_t *members)
     }
 }
 
+/* The exit code stays, since a script may ask several clusters on purpose. */
+static void warn_of_two_clusters(const json_t *rows)
+{
+    const json_t *first = NULL;
+
+    v3_for_each (row, rows) {
+        if (row_cluster_id(row) == 0) {
+            continue;
+        }
+        first = first != NULL ? first : row;
+        if (row_cluster_id(row) != row_cluster_id(first)) {
+            (void)fflush(stdout);
+            text_printf(stderr, "decree: warning: %s and %s belong to different clusters, and a command may reach either. "
+                "After a restore, stop the old members, and join their hosts with a new token\n",
+                v3_text(first, "endpoint"), v3_text(row, "endpoint"));
+            return;
+        }
+    }
+}
+
 static int print_survey(const struct cli *cli, const struct survey *s)
 {
     _cleanup_table_ struct table *t =
@@ -248,6 +274,7 @@ static int print_survey(const struct cli *cli, const struct survey *s)
             backup_report_print(s->backups);
         }
     }
+    warn_of_two_clusters(s->rows);
     if (!any_up) {
         (void)fflush(stdout);
         if (cli->standing == CLI_OTHER) {

@@ -34,7 +34,7 @@ char *fleet_silence_remedy(const char *name, const struct host_record *record)
     _cleanup_free_ char *word = shell_word(name);
 
     return xasprintf("start its agent%s, or run decree hosts forget %s%s",
-        needs_store ? " and its store" : "", name[0] == '-' ? "-- " : "", word);
+        needs_store ? " (and its store, if decree member list has it)" : "", name[0] == '-' ? "-- " : "", word);
 }
 
 void fleet_warn(const struct fleet *f)

@@ -53,7 +53,7 @@ class Answers(BakeCase):
         self.assertRegex(lab.run("site", "log"), r"\n3 .* partial .*\[failed on failing: app: verify-failed")
         self.assertRegex(lab.run("site", "log"), r"\n2 .* arrived .*\[silent: away; paused: paused\]")
         self.assertIn("lacks services-from-store", lab.run("hosts", "show", "local"))
-        self.assertRegex(lab.run("why", "away"), "away is silent: start its agent and its store, or .* forget away")
+        self.assertRegex(lab.run("why", "away"), "away is silent: start its agent .and its store, if .*, or .* forget away")
         lab.run("unpause", "paused")
         away.start("--services-from-store")
         self.await_versions(a=3, paused=3, away=3, failing=2, other=3, local=None)

@@ -96,6 +96,19 @@ class Backups(BackupCase):
         self.m1.up()
         self.assertEqual(self.m1.root("get", "/web/a", "--raw"), "later")
 
+    def test_two_restores_of_a_backup_are_two_clusters(self):
+        file, ids = save(self.m1), set()
+        for _ in range(2):
+            restore(self.m1, file)
+            ids.add(json.loads(self.m1.root("member", "list", "-o", "json"))["header"]["cluster_id"])
+        self.assertEqual(len(ids), 2)
+
+    def test_status_warns_of_members_of_two_clusters(self):
+        other, = self.enterContext(Lab()).found()
+        ours, theirs = (f"unix://{member.data_dir}/agent.sock" for member in (self.m1, other))
+        self.assertNotIn("different clusters", run(self.m1, "status"))
+        self.assertIn("different clusters", run(self.m1, "status", "--endpoints", f"{ours},{theirs}"))
+
     def test_the_newest_stay_and_so_do_the_backups_of_an_earlier_cluster(self):
         earlier = save(self.m1)
         restore(self.m1, earlier)
