@@ -35,7 +35,7 @@ decree_library(cli
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
         cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/child.c cluster/new_file.c cluster/store_user.c
-        cluster/cluster_options.c cluster/member_removal.c
+        cluster/cluster_options.c cluster/member_removal.c cluster/member_start.c
         command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
@@ -55,4 +55,4 @@ decree_fuzzer(plan_answer LIBS decree_cli)
 decree_fuzzer(site LIBS decree_cli decree_agent)
 decree_fuzzer(tree_text LIBS decree_cli)
 decree_test(cli_circles NEEDS decree_cli COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
-    $<TARGET_FILE:decree_cli> ${CMAKE_CURRENT_SOURCE_DIR} --allow cmd_trust.c,member.c)
+    $<TARGET_FILE:decree_cli> ${CMAKE_CURRENT_SOURCE_DIR})
