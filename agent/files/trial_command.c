@@ -123,5 +123,5 @@ int trial_command_run(char **argv, int watch)
     if (code != TRIAL_NOT_FOUND && code != TRIAL_NOT_STARTED && poll(&events, 1, 0) <= 0) {
         (void)fputs(TRIAL_UNREAD_TEXT, stderr);
     }
-    return code;
+    _exit(code); /* no exit handler may change the result of the check */
 }

@@ -9,7 +9,7 @@
 void trial_command_disarm_chown(void);
 /* Returns a descriptor for trial_command_run; -1 if the files cannot be watched. */
 int trial_command_watch(const struct trial_place *places, size_t n);
-/* Returns the command's exit status, or ends by its signal. */
+/* Ends this process with the command's exit status, or by its signal. */
 int trial_command_run(char **argv, int watch);
 
 #endif

@@ -97,7 +97,9 @@ static void on_checks(struct check_run *run)
 
 bool runner_check(struct runner *r, const struct cycle_action *a, struct cycle_event *ret)
 {
-    r->checks.is_known = check_is_known(r->s, r->installed);
+    const bool has_had_files = r->job.change.record.revision != 0;
+
+    r->checks.is_known = has_had_files && check_is_known(r->s, r->installed);
     if (check_run_start(&r->checks, a->work == WORK_CHECK ? CHECK_IN_TRIAL : CHECK_LIVE)) {
         return false;
     }
