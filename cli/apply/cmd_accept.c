@@ -45,7 +45,7 @@ static int run_accept(struct cli *cli, const struct args *args)
     code = apply_run(cli, &options, &result);
     if (code == EXIT_DONE || v3_bool(result, "written")) {
         return cmd_say(cli, json_pack("{s:O}", "groups", groups),
-            "The site in the store counts again, also for hosts that return later. "
+            "The site in the store is accepted. Hosts that return later go back to it too. "
             "See: decree hosts\n");
     }
     if (code != EXIT_HOST_REFUSED) {

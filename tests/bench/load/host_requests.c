@@ -46,7 +46,8 @@ static const struct keys regions[] = {{.start = "/_group/web/"}, {.start = "/_ho
 enum { CHANGED_REGIONS = 4 };
 
 static const struct keys site[] = {{.start = "_decree/site/hosts/$H"}, {.start = GROUP "current"},
-    {.start = GROUP "proof"}, {.start = GROUP "restored"}, {.start = GROUP "pause/$H"}};
+    {.start = GROUP "proof"}, {.start = GROUP "restored"}, {.start = GROUP "serial"},
+    {.start = GROUP "pause/$H"}};
 static const struct keys proposal[] = {
     {GROUP "proposed/bundle/$L", .end = GROUP "proposed/bundle/$L/"},
     {GROUP "proposed/reader/$L", .end = GROUP "proposed/reader/$L/"}};

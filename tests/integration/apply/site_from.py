@@ -115,7 +115,7 @@ class Guards(unittest.TestCase):
 
     def test_it_adds_to_a_site_for_several_clusters(self):
         self.site.write({"site.conf": "clusters = a, b\n", "clusters/a.yaml": "x: 1", "clusters/b.yaml": "x: 2"})
-        self.assertIn("--dry-run --to b", self.site.run("init", "--from", self.source, "--to", "b"))
+        self.assertRegex(self.site.run("init", "--from", self.source, "--to", "b"), r"decree plan \S+ --to b")
 
     def test_an_encrypted_file_arrives_as_it_is(self):
         text, out = "$ANSIBLE_VAULT;1.1;AES256\n3031\n", self.site.folder / "out"

@@ -91,7 +91,7 @@ class Answers(BakeCase):
         lab.agents[0].process.send_signal(signal.SIGCONT)
         lab.write({"values.yaml": "web:\n  a: one\n"})
         self.assertIn("is unchanged", lab.apply())
-        self.assertEqual(lab.run("why"), "No service has failed\n")
+        self.assertRegex(lab.run("why"), "^No service has failed\n\nA plan has failed")  # the dry run above
         self.assertIn("no version 9", lab.run("site", "log", "9", code=SAID_NO))
         self.assertIn("no number", lab.run("site", "log", "x", code=USAGE))
         self.assertIn("no host", lab.run("hosts", "show", "a*", code=SAID_NO))

@@ -55,7 +55,7 @@ class Packages(unittest.TestCase):
             host.run("mv -T /var/lib/decree.old /var/lib/decree")
             self.refused(host, "decree status", "systemctl status decreed")
             host.run("systemctl start decreed\n" + commands("operations/backup.md", "decree snapshot save /root") +
-                     "decree put /a later\n" + commands("operations/backup.md", "systemctl stop decreed &&") +
+                     "decree put /a later\n" + commands("operations/backup.md", "systemctl stop decreed &&.*\n +decree snapshot") +
                      "decree get /a | grep kept; rm -r /var/lib/decree.old")
 
             pids = host.show(UNITS, "MainPID").split()

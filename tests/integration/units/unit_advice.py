@@ -12,8 +12,8 @@ class Advice(FleetCase):
     def test_it_fits_a_unit(self):
         self.start_fleet()
         site = {"values.yaml": "app: {time: never}\n", "web/templates/app": UNIT, "web/conf.d/app.conf": SECTION}
-        self.assertRegex(self.apply(site, code=2), r"\[unit app.service] has neither.*keys = /")
-        said = self.apply({"web/conf.d/app.conf": SECTION + "keys = /app\n"}, code=6)
+        said = self.apply(site, code=6)
+        self.assertRegex(said, "infer .*keys = /app")
         self.assertIn("A canary has failed", said)
         self.assertNotIn("--write-first", said)
         self.assertIn("GROUP.NAME", self.decree("jobs app", code=1))
