@@ -100,6 +100,7 @@ struct attempt_memory {
 struct attempt_check {
     uint64_t began_ms;
     bool has_failed, is_obsolete, has_late, is_empty;
+    bool has_failed_before_swap; /* without reading the new files */
 };
 
 struct attempt_verify {

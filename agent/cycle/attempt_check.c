@@ -72,6 +72,7 @@ void attempt_after_check(const struct attempt_step *s)
         attempt_keep_failure(s, SERVICE_CHECK_FAILED);
     }
     if (a->files == FILES_PRESENT) {
+        a->check.has_failed_before_swap = e->check.is_undecided;
         attempt_before_swap(s);
     } else if (e->ok) {
         attempt_prepare_reload(s);

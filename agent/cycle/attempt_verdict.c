@@ -10,12 +10,21 @@ bool attempt_blames_change(const struct attempt *a)
     return a->health == HEALTH_UP || a->health == HEALTH_FALLEN;
 }
 
+/* The cause may lie with the host, and may go away. */
+static bool check_fails_anyway(const struct attempt *a)
+{
+    return a->check.has_failed && a->check.has_failed_before_swap && !a->check.is_obsolete;
+}
+
 /* The service works with its previous files. But it may have been down, and have started only now.
  */
 static bool is_proof(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
+    if (check_fails_anyway(a)) {
+        return false;
+    }
     if (a->check.has_failed) {
         return a->failure.state == SERVICE_CHECK_FAILED && !a->check.is_obsolete;
     }
@@ -130,6 +139,9 @@ void attempt_after_refuse(const struct attempt_step *s)
     } else if (a->stays_down || a->failure.state == SERVICE_BROKEN) {
         attempt_fail(s, a->stays_down ? SERVICE_DOWN : SERVICE_BROKEN,
             "cannot judge the new files, kept the previous ones");
+    } else if (check_fails_anyway(a)) {
+        attempt_fail(
+            s, a->failure.state, "the check refused the new files, kept the previous ones");
     } else {
         if (a->has_reloaded) {
             log_info("the service may only just have started, so the new files are tried once more "

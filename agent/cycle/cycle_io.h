@@ -152,6 +152,7 @@ struct cycle_event {
     struct staged staged;
     struct {
         bool has_late_checks; /* they have not seen the new files, and must follow the swap */
+        bool is_undecided;    /* such a check fails with the present files */
         bool is_unwritten;    /* without a trial: the files for {{.src}} could not be written */
         bool is_empty;        /* each changed file of a set is left out */
     } check;

@@ -15,6 +15,7 @@ static struct cycle_event checks_event(struct runner *r, bool has_passed)
         .ok = has_passed,
         .reason = run->failure.reason,
         .check = {.has_late_checks = run->place == CHECK_STAGED || is_unsure,
+            .is_undecided = is_unsure && run->result == CHECK_UNDECIDED,
             .is_empty = r->job.change.n_changed == 0},
         .command.timed_out = !has_passed && run->command.timed_out};
 }

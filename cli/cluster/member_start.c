@@ -46,8 +46,8 @@ static json_t *group_roles(struct rpc *rpc, const char *host)
 
 /* Returns false unless the cluster has its own CA. Groups and values belong to a name, so only a
  * successor with another name needs the groups in its token. */
-static bool print_join(
-    struct cli *cli, enum join_kind kind, const struct member_start *s, const char *flags, FILE *out)
+static bool print_join(struct cli *cli, enum join_kind kind, const struct member_start *s,
+    const char *flags, FILE *out)
 {
     _cleanup_free_ char *urls = cmd_join(s->urls, ",");
     bool is_renamed = strcmp(s->name, s->predecessor) != 0;

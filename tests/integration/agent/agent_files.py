@@ -51,6 +51,16 @@ class Files(unittest.TestCase):
                 self.assertEqual(os.listdir(h.out), ["app"])
             os.remove(h.dest())
 
+    @machine.needs("trials")
+    def test_files_are_tried_again_after_a_check_that_fails_with_any_files(self):
+        h = self.h
+        h.service(check=f"test ! -e {h.path('fails')}", reload="true")
+        self.once("one")
+        h.write("fails", "")
+        self.assertEqual((self.once("two").returncode, h.read("out/app")), (1, "one\n"))
+        os.remove(h.path("fails"))
+        self.assertEqual((self.once("two").returncode, h.read("out/app")), (0, "two\n"))
+
     def try_nested_files(self, prepare):
         h = self.h
         machine.require("mounts")
