@@ -123,6 +123,15 @@ bool change_edits_try_without(struct change *c, size_t *n_tries)
     return n > 0 && choice <= n_singles;
 }
 
+void change_edits_keep_all(struct change *c)
+{
+    for (struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->edit.kind != EDIT_NONE) {
+            set_dropped(c, f, false);
+        }
+    }
+}
+
 void change_edits_drop_spared(struct change *c)
 {
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {

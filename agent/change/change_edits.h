@@ -13,6 +13,7 @@ void change_edits_spare(struct change *c);
 /* After a failed check: drops the next choice of edits. *n_tries begins at 0. Returns false, with
  * all edits in place again, if no choice is left. */
 bool change_edits_try_without(struct change *c, size_t *n_tries);
+void change_edits_keep_all(struct change *c);
 void change_edits_drop_spared(struct change *c);
 bool change_edits_are_spared(const struct change *c);
 /* Of the edits that are in place after the change; 0 without any. */

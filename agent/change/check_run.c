@@ -1,9 +1,17 @@
 /* The sieve may ask for the checks again, with fewer files in the trial. A check that was cut short
- * says nothing about a file, so it ends the run. */
+ * says nothing about a file, so it ends the run.
+ *
+ * A check also reads the files of other services, which change meanwhile: `nginx -t` fails if a
+ * file vanishes between its listing and its reading. So a failure counts only if the agent has
+ * written no file during the check. The same holds for a success that would put the blame on an
+ * edit. */
 #include "check_run.h"
 
 #include "argv.h"
 #include "change_edits.h"
+#include "file_put.h"
+
+enum { REPETITIONS_MAX = 3 }; /* live keys may change files all the time */
 
 static void on_check(struct service_command *command);
 
@@ -98,6 +106,46 @@ static bool retry_without_edits(struct check_run *run)
     return start_next(run);
 }
 
+static bool is_judging_edits(const struct check_run *run)
+{
+    return run->n_tries_without_edits > 0 && run->sieve.next == 0;
+}
+
+static bool is_doubtful(const struct check_run *run)
+{
+    if (is_cut_short(run) || run->n_repetitions == REPETITIONS_MAX) {
+        return false;
+    }
+    if (file_put_has_run_since(run->put_mark)) {
+        return !run->command.ok || is_judging_edits(run);
+    }
+    if (run->command.ok || run->place == CHECK_LIVE) {
+        return false;
+    }
+    /* Other programs can disturb a check too, so a single failure costs no edit. */
+    return run->n_repetitions == 0 && change_edits_digest(run->change) != 0;
+}
+
+static void note_repetition(struct check_run *run)
+{
+    run->n_repetitions++;
+    run->put_mark = file_put_mark();
+}
+
+static bool repeat(struct check_run *run)
+{
+    note_repetition(run);
+    if (is_judging_edits(run)) {
+        run->n_tries_without_edits = 0;
+        change_edits_keep_all(run->change);
+        undo_sieve(run);
+        run->next = 0;
+    } else {
+        run->next--;
+    }
+    return start_next(run);
+}
+
 static enum sieve_step sift(struct check_run *run)
 {
     const struct service_command *c = &run->command;
@@ -157,9 +205,13 @@ static bool has_failed_blindly(const struct check_run *run)
 static void on_check(struct service_command *command)
 {
     struct check_run *run = container_of(command, struct check_run, command);
-    enum sieve_step step = sift(run);
+    enum sieve_step step;
 
     remove_source(run);
+    if (is_doubtful(run) && repeat(run)) {
+        return;
+    }
+    step = sift(run);
     if (run->place == CHECK_IN_TRIAL && run->next == 1) {
         run->is_blind = run->is_blind && command->is_blind;
     }
@@ -193,7 +245,13 @@ static void on_check(struct service_command *command)
 static void on_check_of_edits(struct service_command *command)
 {
     struct check_run *run = container_of(command, struct check_run, command);
+    const struct service *s = run->change->s;
 
+    if (is_doubtful(run)) {
+        note_repetition(run);
+        service_command_start(command, s, &s->check, NULL, NULL, NULL, on_check_of_edits);
+        return;
+    }
     if (!command->ok && !is_cut_short(run)) {
         change_edits_drop_spared(run->change);
         command->ok = true; /* the check after the swap decides */
@@ -212,6 +270,8 @@ bool check_run_start(struct check_run *run, enum check_place place)
     run->next = 0;
     run->command.stamp = run->rendered->stamp;
     run->n_tries_without_edits = 0;
+    run->n_repetitions = 0;
+    run->put_mark = file_put_mark();
     if (place == CHECK_IN_TRIAL) {
         run->is_blind =
             s->check.argv != NULL && !command_names_src(&s->check) && run->change->n_changed > 0;

@@ -42,7 +42,9 @@ struct check_run {
 
     /* Private. */
     enum check_place place;
-    size_t next; /* 0 is the check of the service, and the checks of its files follow */
+    size_t next;       /* 0 is the check of the service, and the checks of its files follow */
+    unsigned put_mark; /* file_put_mark at the start, or at the last repetition */
+    unsigned n_repetitions;
     bool is_canceled;
     int output_fd; /* of the command, while it has none */
     struct trial_file *trial_files;

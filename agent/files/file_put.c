@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/vfs.h>
@@ -24,6 +25,8 @@
 #include "log.h"
 
 enum { BATCH_MAX = 128 };
+
+static atomic_uint n_puts_begun, n_puts_ended;
 
 struct draft {
     const struct file_wish *wish;
@@ -449,14 +452,26 @@ int file_put(const struct file_wish *wishes, size_t n, enum file_overwrite how, 
     struct writer writer = {.dir.fd = -1, .how = how};
     int rc = 0;
 
+    n_puts_begun += n > 0;
     for (size_t at = 0; at < n && rc == 0; at += batch) {
         rc = put_batch(&writer, wishes + at, MIN(n - at, batch), reterr);
     }
+    n_puts_ended += n > 0;
     if (rc == 0) {
         rc = sync_directories(&writer, wishes, n, reterr);
     }
     place_dir_close(&writer.dir);
     return rc;
+}
+
+unsigned file_put_mark(void)
+{
+    return n_puts_ended;
+}
+
+bool file_put_has_run_since(unsigned mark)
+{
+    return n_puts_begun != mark;
 }
 
 int file_put_hidden(const struct file_wish *wish, struct err *reterr)

@@ -33,4 +33,8 @@ int file_put(const struct file_wish *wishes, size_t n, enum file_overwrite how, 
 /* Writes the file under its hidden name (place_stage_path), and does not sync it. */
 int file_put_hidden(const struct file_wish *wish, struct err *reterr);
 
+/* Tell whether any thread has been in file_put since the mark. These two calls do not block. */
+unsigned file_put_mark(void);
+bool file_put_has_run_since(unsigned mark);
+
 #endif

@@ -33,6 +33,7 @@ decree_integration_test(hidden_secrets)
 decree_integration_test(site_clusters)
 decree_integration_test(fleet_costs)
 decree_integration_test(simulated_host NEEDS decree-bench)
+decree_integration_test(disturbed_checks)
 decree_integration_test(released_sites LONG TIMEOUT 1800) # builds a release
 decree_integration_test(mixed_fleet LONG TIMEOUT 1800) # builds a release
 decree_integration_test(summaries_page LONG)
