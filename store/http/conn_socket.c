@@ -65,6 +65,16 @@ struct budget_owner conn_socket_prepare(struct conn *c)
     return owner;
 }
 
+void conn_socket_acknowledge(const struct conn *c)
+{
+    const int on = 1;
+    uv_os_fd_t fd;
+
+    if (uv_fileno(&c->handle, &fd) == 0) {
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
+    }
+}
+
 size_t conn_socket_untaken(const struct conn *c)
 {
     int in_kernel = 0;

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "conn_socket.h"
 #include "handshake.h"
 #include "http_server.h"
 
@@ -152,6 +153,9 @@ static void end_step(struct conn_tls *t, const struct handshake_step *step)
     }
     if (rc != -EPROTO && tls_session_is_ready(t->session)) {
         t->ready = true;
+        if (step->plain.len == 0) {
+            conn_socket_acknowledge(t->conn);
+        }
         conn_renew_deadline(t->conn);
         t->server->config.hooks->tls_peer(t->conn, t->session);
         set_counted(t, TLS_SESSION_BYTES + tls_session_chain_bytes(t->session));
