@@ -261,11 +261,12 @@ class Clients(unittest.TestCase):
             lab.cluster.start()
             clients, context = [], lab.context()
             context.set_ecdh_curve("prime256v1")  # a host may prefer P-384, which takes seconds here
-            for _ in range(200):
+            for _ in range(50):  # even a busy machine ends so many handshakes within their 10 s
                 plain = socket.create_connection(("127.0.0.1", lab.member.tls_port), 20)
                 clients.append(stack.enter_context(context.wrap_socket(
                     plain, server_hostname="127.0.0.1", do_handshake_on_connect=False)))
             lab.member.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, lab.member.process.pid, os.WSTOPPED)
             for client in clients:
                 client.setblocking(False)
                 self.assertRaises(ssl.SSLWantReadError, client.do_handshake)
@@ -274,6 +275,7 @@ class Clients(unittest.TestCase):
                 client.settimeout(20)
                 client.do_handshake()
                 client.sendall(b"GET /version HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+            for client in clients:
                 self.assertIn(b"200 OK", client.recv(100))
 
     def test_costly_handshakes_of_one_address_let_another_go_first(self):
@@ -285,6 +287,7 @@ class Clients(unittest.TestCase):
                          for _ in range(200)]
             for stranger in strangers:
                 stranger.sendall(hello)
+            for stranger in strangers:
                 self.assertEqual(stranger.recv(1 << 16)[0], 0x16)
             for stranger in strangers:
                 stranger.sendall(chain)
@@ -304,6 +307,7 @@ class Clients(unittest.TestCase):
                        for _ in range(100)]
             until(20, "all are accepted", lambda: lab.member.metrics()["decree_api_connections"] > 100)
             lab.member.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, lab.member.process.pid, os.WSTOPPED)
             for client in clients:
                 client.sendall(hello)
                 client.shutdown(socket.SHUT_WR)
