@@ -4,7 +4,7 @@ decree_library(hooks
     SOURCES argv.c crash_watch.c hook.c installed_proxy.c proxy_servers.c manager.c outside.c program.c unit_command.c unit_job.c
         unit_kind.c unit_properties.c
         master.c master_log.c reload_guard.c stale_mount.c subprocess.c unit_bus.c
-        haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
+        haproxy/haproxy_answers.c haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
         jobs/calendar.c jobs/cron.c jobs/job_shell.c jobs/job_unit.c
         unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
@@ -20,6 +20,9 @@ decree_unit_test(proxy_servers LIBS decree_hooks)
 decree_unit_test(unit_command LIBS decree_hooks)
 decree_unit_test(haproxy_diff LIBS decree_hooks)
 decree_fuzzer(haproxy_diff LIBS decree_hooks)
+decree_fuzzer(haproxy_answers LIBS decree_hooks)
+decree_fuzzer(master_log LIBS decree_hooks)
+decree_fuzzer(unit_state LIBS decree_hooks)
 decree_unit_test(unit_file LIBS decree_hooks)
 decree_unit_test(unit_rules LIBS decree_hooks)
 decree_fuzzer(unit_file LIBS decree_hooks)

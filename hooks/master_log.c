@@ -54,13 +54,14 @@ static void take_line(void *data, const char *line)
 
 static void read_file(int fd, struct str_list *alerts)
 {
-    struct strbuf bytes = {0};
-    _cleanup_free_ char *text = NULL;
+    _cleanup_strbuf_ struct strbuf text = {0};
 
-    (void)file_read_fd(fd, LOG_BYTES_MAX, &bytes);
-    text = strbuf_take_cstr(&bytes);
-    for (char *rest = text; rest != NULL;) {
-        take_line(alerts, strsep(&rest, "\n"));
+    (void)file_read_fd(fd, LOG_BYTES_MAX, &text);
+    for (struct bytes rest = strbuf_bytes(&text); rest.len > 0;) {
+        const struct bytes bytes = bytes_cut(&rest, '\n');
+        _cleanup_free_ char *line = xstrndup((const char *)bytes.data, bytes.len);
+
+        take_line(alerts, line);
     }
 }
 

@@ -11,118 +11,47 @@
 #include "haproxy_servers.h"
 
 #include "crc32c.h"
+#include "haproxy_answers.h"
 #include "haproxy_socket.h"
 #include "str_list.h"
 
-/* Of `show servers state`, in HAProxy's management guide. */
-enum { AT_BACKEND = 1, AT_NAME = 3, AT_ADDRESS = 4, AT_ADMIN = 6, AT_CHECK = 13, AT_PORT = 18 };
-enum { ADMIN_FORCED_MAINTENANCE = 0x01, CHECK_ENABLED = 0x04 };
 enum { ADDING_VERSION_MIN = 3 };
 
-struct row {
-    char *name, *address; /* owned */
-    unsigned port;
-    bool is_in_maintenance, is_checked;
-    /* Of the memo. */
-    bool is_parked, is_of_operator;
-    uint32_t digest;
-};
-
-struct table {
-    struct row *rows; /* sorted */
-    size_t n;
-};
-
-/* ---- the table ---- */
-
-static unsigned number_of(const char *text)
+static struct haproxy_table read_table(int fd)
 {
-    return (unsigned)strtoul(text, NULL, 10);
-}
+    _cleanup_free_ char *answer = haproxy_ask(fd, "show servers state");
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct row *)a)->name, ((const struct row *)b)->name);
-}
-
-static struct table read_table(int fd)
-{
-    _cleanup_free_ char *text = haproxy_ask(fd, "show servers state");
-    struct table t = {0};
-
-    for (char *rest = text; rest != NULL;) {
-        _cleanup_str_list_ struct str_list line = str_list_split(strsep(&rest, "\n"));
-        const char **cells = line.items;
-
-        if (line.n <= AT_PORT || cells[0][0] == '#') {
-            continue;
-        }
-        LIST_ADD(t.rows, t.n) =
-            (struct row){.name = xasprintf("%s/%s", cells[AT_BACKEND], cells[AT_NAME]),
-                .address = xstrdup(cells[AT_ADDRESS]),
-                .port = number_of(cells[AT_PORT]),
-                .is_in_maintenance = (number_of(cells[AT_ADMIN]) & ADMIN_FORCED_MAINTENANCE) != 0,
-                .is_checked = (number_of(cells[AT_CHECK]) & CHECK_ENABLED) != 0};
-    }
-    if (t.n > 0) {
-        qsort(t.rows, t.n, sizeof(*t.rows), by_name);
-    }
-    return t;
-}
-
-static void table_deinit(struct table *t)
-{
-    for (size_t i = 0; i < t->n; i++) {
-        free(t->rows[i].name);
-        free(t->rows[i].address);
-    }
-    free(t->rows);
-}
-
-static int compare_with_row(const void *name, const void *row)
-{
-    return strcmp(name, ((const struct row *)row)->name);
-}
-
-static struct row *find(const struct table *t, const char *name)
-{
-    return t->n > 0 ? bsearch(name, t->rows, t->n, sizeof(*t->rows), compare_with_row) : NULL;
+    return haproxy_table_parse(answer);
 }
 
 /* ---- the memo ---- */
 
-static unsigned number_after(const char *info, const char *label)
-{
-    const char *at = strstr(info, label);
-
-    return at != NULL ? number_of(at + strlen(label)) : 0;
-}
-
-static void read_memo(struct table *t, const char *memo)
+static void read_memo(struct haproxy_table *t, const char *memo)
 {
     _cleanup_free_ char *text = xstrdup(memo);
 
     for (char *rest = text; rest != NULL;) {
         _cleanup_str_list_ struct str_list line = str_list_split(strsep(&rest, "\n"));
-        struct row *r = line.n == 3 ? find(t, line.items[0]) : NULL;
+        struct haproxy_row *r = line.n == 3 ? haproxy_table_find(t, line.items[0]) : NULL;
 
         if (r != NULL) {
             r->is_parked = true;
-            r->digest = number_of(line.items[1]);
-            r->is_of_operator = number_of(line.items[2]) != 0 && r->is_in_maintenance;
+            r->digest = haproxy_number(line.items[1]);
+            r->is_of_operator = haproxy_number(line.items[2]) != 0 && r->is_in_maintenance;
         }
     }
 }
 
-static char *format_memo(unsigned worker, const struct table *before, const struct table *after)
+static char *format_memo(
+    unsigned worker, const struct haproxy_table *before, const struct haproxy_table *after)
 {
     struct strbuf memo = {0};
 
     strbuf_printf(&memo, "%u\n", worker);
     for (size_t i = 0; i < before->n; i++) {
-        const struct row *r = &before->rows[i];
+        const struct haproxy_row *r = &before->rows[i];
 
-        if (r->is_parked && find(after, r->name) != NULL) {
+        if (r->is_parked && haproxy_table_find(after, r->name) != NULL) {
             strbuf_printf(&memo, "%s %u %d\n", r->name, r->digest, r->is_of_operator);
         }
     }
@@ -150,7 +79,7 @@ static void add(int fd, const struct haproxy_server *s)
     free(haproxy_ask(fd, "enable server %s", s->name));
 }
 
-static void revive(int fd, const struct haproxy_server *s, struct row *r)
+static void revive(int fd, const struct haproxy_server *s, struct haproxy_row *r)
 {
     if (!r->is_parked || r->digest != digest_of_options(s)) {
         haproxy_give_up(HAPROXY_FAILED, "an earlier server still has the name of a new server");
@@ -162,7 +91,7 @@ static void revive(int fd, const struct haproxy_server *s, struct row *r)
     }
 }
 
-static void take_step(int fd, struct haproxy_step step, struct row *r)
+static void take_step(int fd, struct haproxy_step step, struct haproxy_row *r)
 {
     if (step.verb == HAPROXY_MOVE) {
         move(fd, step.server);
@@ -177,10 +106,11 @@ static void take_step(int fd, struct haproxy_step step, struct row *r)
     }
 }
 
-static bool adds_server(const struct haproxy_diff *d, const struct table *t)
+static bool adds_server(const struct haproxy_diff *d, const struct haproxy_table *t)
 {
     for (size_t i = 0; i < d->n; i++) {
-        if (d->steps[i].verb == HAPROXY_ADD && find(t, d->steps[i].server->name) == NULL) {
+        if (d->steps[i].verb == HAPROXY_ADD &&
+            haproxy_table_find(t, d->steps[i].server->name) == NULL) {
             return true;
         }
     }
@@ -188,12 +118,12 @@ static bool adds_server(const struct haproxy_diff *d, const struct table *t)
 }
 
 /* Returns whether there was any. */
-static bool delete_parked(int fd, const struct table *t)
+static bool delete_parked(int fd, const struct haproxy_table *t)
 {
     bool has_any = false;
 
     for (size_t i = 0; i < t->n; i++) {
-        const struct row *r = &t->rows[i];
+        const struct haproxy_row *r = &t->rows[i];
 
         if (r->is_parked && !r->is_of_operator) {
             free(haproxy_ask(fd, "disable server %s", r->name));
@@ -206,7 +136,8 @@ static bool delete_parked(int fd, const struct table *t)
 
 /* ---- reading back ---- */
 
-static void expect_present(struct haproxy_step step, const struct row *old, const struct row *r)
+static void expect_present(
+    struct haproxy_step step, const struct haproxy_row *old, const struct haproxy_row *r)
 {
     const struct haproxy_server *s = step.server;
 
@@ -225,10 +156,11 @@ static void expect_present(struct haproxy_step step, const struct row *old, cons
     }
 }
 
-static void expect_removed(const struct table *before, const struct table *after)
+static void expect_removed(const struct haproxy_table *before, const struct haproxy_table *after)
 {
     for (size_t i = 0; i < before->n; i++) {
-        const struct row *r = before->rows[i].is_parked ? find(after, before->rows[i].name) : NULL;
+        const struct haproxy_row *r =
+            before->rows[i].is_parked ? haproxy_table_find(after, before->rows[i].name) : NULL;
 
         if (r != NULL && !r->is_in_maintenance) {
             haproxy_give_up(HAPROXY_FAILED, "a removed server still gets requests");
@@ -239,29 +171,30 @@ static void expect_removed(const struct table *before, const struct table *after
 char *haproxy_servers_update(int fd, const struct haproxy_diff *d, const char *memo)
 {
     _cleanup_free_ char *info = haproxy_ask(fd, "show info");
-    const unsigned worker = number_after(info, "\nPid: ");
-    _cleanup_(table_deinit) struct table before = read_table(fd), after = {0};
+    const unsigned worker = haproxy_number_after(info, "\nPid: ");
+    _cleanup_(haproxy_table_deinit) struct haproxy_table before = read_table(fd), after = {0};
 
-    if (number_after(info, "\nVersion: ") < ADDING_VERSION_MIN && adds_server(d, &before)) {
+    if (haproxy_number_after(info, "\nVersion: ") < ADDING_VERSION_MIN && adds_server(d, &before)) {
         haproxy_give_up(HAPROXY_OBSTACLE,
             "before HAProxy 3.0, a server that is added at run time reuses no connection");
     }
-    if (number_of(memo) == worker) {
+    if (haproxy_number(memo) == worker) {
         read_memo(&before, memo);
     }
     for (size_t i = 0; i < d->n; i++) {
-        take_step(fd, d->steps[i], find(&before, d->steps[i].server->name));
+        take_step(fd, d->steps[i], haproxy_table_find(&before, d->steps[i].server->name));
     }
     after = read_table(fd);
     for (size_t i = 0; i < d->n; i++) {
         const char *name = d->steps[i].server->name;
 
         if (d->steps[i].verb != HAPROXY_REMOVE) {
-            expect_present(d->steps[i], find(&before, name), find(&after, name));
+            expect_present(
+                d->steps[i], haproxy_table_find(&before, name), haproxy_table_find(&after, name));
         }
     }
     if (delete_parked(fd, &before)) {
-        table_deinit(&after);
+        haproxy_table_deinit(&after);
         after = read_table(fd);
     }
     expect_removed(&before, &after);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "file.h"
+#include "haproxy_answers.h"
 #include "haproxy_entries.h"
 #include "haproxy_servers.h"
 #include "str_list.h"
@@ -42,32 +43,15 @@ struct update {
 static struct str_list ask_for_configs(int fd)
 {
     _cleanup_free_ char *answer = haproxy_ask(fd, "show env HAPROXY_CFGFILES");
-    struct str_list paths = {0};
-    char *rest = answer;
 
-    answer[strcspn(answer, "\n")] = '\0';
-    (void)strsep(&rest, "=");
-    while (rest != NULL) {
-        LIST_ADD(paths.items, paths.n) = xstrdup(strsep(&rest, ";"));
-    }
-    return paths;
+    return haproxy_config_paths(answer);
 }
 
-/* A line is "ID (PATH) pattern loaded from file …". */
 static struct str_list ask_for_patterns(int fd, const char *kind)
 {
     _cleanup_free_ char *answer = haproxy_ask(fd, "show %s", kind);
-    struct str_list paths = {0};
 
-    for (char *rest = answer; rest != NULL;) {
-        const char *begin = strchr(strsep(&rest, "\n"), '(');
-        const char *end = begin != NULL ? strstr(begin, ") pattern loaded from file") : NULL;
-
-        if (end != NULL) {
-            LIST_ADD(paths.items, paths.n) = xstrndup(begin + 1, (size_t)(end - begin) - 1);
-        }
-    }
-    return paths;
+    return haproxy_pattern_paths(answer);
 }
 
 static bool is_same_file(const char *a, const char *b)
@@ -175,28 +159,17 @@ static const char *kind_of(const struct patterns *p)
     return p->is_map ? "map" : "acl";
 }
 
-/* A line of the answer is "ADDRESS KEY VALUE". */
 static bool has_entries(int fd, const struct patterns *p)
 {
     _cleanup_free_ char *answer = haproxy_ask(fd, "show %s%s", kind_of(p), p->name);
-    struct bytes shown = bytes_str(answer), rest = bytes_str(p->text), key, value;
 
-    while (haproxy_next_entry(&rest, p->is_map, &key, &value)) {
-        struct bytes line = bytes_cut(&shown, '\n');
-
-        (void)bytes_cut(&line, ' ');
-        if (!bytes_eq(bytes_cut(&line, p->is_map ? ' ' : '\n'), key) || !bytes_eq(line, value)) {
-            return false;
-        }
-    }
-    return shown.len == 0;
+    return haproxy_shows_entries(answer, bytes_str(p->text), p->is_map);
 }
 
 static void replace_patterns(int fd, const struct patterns *p)
 {
     _cleanup_free_ char *prepared = haproxy_ask(fd, "prepare %s%s", kind_of(p), p->name);
-    const char *colon = strchr(prepared, ':');
-    const unsigned long version = colon != NULL ? strtoul(colon + 1, NULL, 10) : 0;
+    const unsigned long version = haproxy_number_after(prepared, ":");
     struct bytes rest = bytes_str(p->text), key, value;
     bool ok = version != 0;
 

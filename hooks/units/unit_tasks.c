@@ -175,7 +175,7 @@ void unit_undo_save(int state_fd, const char *unit, uint32_t digest, struct unit
     }
     t->run = undo.run;
     t->links = undo.links;
-    if (all.n > UNDOS_MAX) {
+    if (all.n > UNDOS_MAX && t != &all.list[1]) {
         all.list[1] = (struct unit_task){.unit = all.list[1].unit};
     }
     (void)unit_tasks_save(state_fd, file, &all);
