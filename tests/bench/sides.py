@@ -36,6 +36,8 @@ def installed(wanted="etcd,decree"):
     for side in set(wanted.split(",")) - set(found):
         say(f"no figures of {side}: " + ("apt-get install etcd-server" if side == "etcd" else
                                          f"{program('decreed')} is missing"))
+    if "etcd" in found:
+        say(subprocess.check_output(["etcd", "--version"], text=True).splitlines()[0])
     return found
 
 
