@@ -1,4 +1,4 @@
-# Runs .ci/run on a fresh Debian 12.
+# Runs .ci/run on a fresh Debian 12, with the linters as a job of their own.
 name: ci
 
 on:
@@ -15,7 +15,16 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  tests:
+  run:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: linters
+            command: tests/run --ci -R '^lint$'
+          - name: tests
+            command: .ci/run -E '^lint$'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -33,4 +42,4 @@ jobs:
           # The linters compare their exemptions with an earlier release, and upgrade tests build it.
           fetch-depth: 0
           persist-credentials: false
-      - run: .ci/run
+      - run: ${{ matrix.command }}

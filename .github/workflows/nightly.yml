@@ -1,4 +1,4 @@
-# Runs all tests each night, on a fresh Debian 12.
+# Runs all tests, the fuzzers and new random histories each night, on a fresh Debian 12.
 name: nightly
 
 on:
@@ -10,7 +10,23 @@ permissions:
   contents: read
 
 jobs:
-  tests:
+  run:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: tests
+            command: tests/run --long
+          - name: fuzzers
+            command: tests/fuzz/run --seconds 120 -j "$(nproc)"
+          # Each night has other seeds.
+          - name: histories
+            command: |
+              packaging/install-dependencies build test
+              packaging/compile build/test -DCMAKE_BUILD_TYPE=Test decreed decreed-agent decree
+              first=$((GITHUB_RUN_NUMBER * 300))
+              DECREE_BIN=$PWD/build/test/bin tests/integration/histories/random_histories.py "$first-$((first + 299))" -j "$(nproc)"
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
@@ -28,4 +44,12 @@ jobs:
           # The linters compare their exemptions with an earlier release, and upgrade tests build it.
           fetch-depth: 0
           persist-credentials: false
-      - run: tests/run --long
+      - run: ${{ matrix.command }}
+      - name: Keep the inputs that have crashed
+        if: failure() && matrix.name == 'fuzzers'
+        uses: actions/upload-artifact@v4
+        with:
+          name: crashes
+          path: |
+            build/fuzz/crashes
+            build/fuzz/*.log

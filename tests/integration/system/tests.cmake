@@ -1,1 +1,2 @@
 decree_integration_test(install_hosts RELEASE programs TIMEOUT 1800)
+decree_integration_test(skips)

@@ -47,7 +47,7 @@ int main(int argc, char **argv)
             mount("none", "/proc/sys", "tmpfs", 0, NULL) == 0) {
             (void)execl("/proc/self/exe", argv[0], "hidden", NULL);
         }
-        perror("cannot hide /proc/sys");
+        perror("skipped: cannot hide /proc/sys");
         return SKIPPED;
     }
     (void)alarm(LIMIT_S);
