@@ -423,7 +423,7 @@ TEST(manual, its_services_are_accepted)
     char *next;
     int n = 0;
 
-    assert_int_equal(file_read("../../../docs/guides/recipes.md", 1 << 20, &manual, NULL), 0);
+    assert_int_equal(file_read("../../../packaging/examples/README.md", 1 << 20, &manual, NULL), 0);
     strbuf_append_str(&manual, "\nend");
     (void)strbuf_cstr(&manual);
     for (char *line = (char *)manual.data; line != NULL; line = next) {
