@@ -153,4 +153,5 @@ class Upgrades(HeldCase):
         self.agents[2].start("--services-from-store")
         until(LIMIT_S, "live keys flow", lambda: len(self.seen()[2]) == 3)
         self.assertEqual(self.seen()[2], ["v1 one b1 c1", "v2 one b1 c1", "v2 one b2 c1"])
-        self.assertEqual(len(json.loads(self.lab.store.attempt("hosts", "c", "-o", "json").stdout)["hosts"][0]["services"]), 2)
+        until(LIMIT_S, "the host reports both services",
+              lambda: len(json.loads(self.lab.store.attempt("hosts", "c", "-o", "json").stdout)["hosts"][0]["services"]) == 2)
