@@ -21,7 +21,7 @@ target_include_directories(decree_commit PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 # TLS apart from the rest of base: most programs do without OpenSSL.
-decree_library(cert SOURCES tls/agent_identity.c tls/cert.c tls/seal.c
+decree_library(cert SOURCES tls/agent_identity.c tls/cert.c tls/seal.c tls/sshsig.c keys/value_list.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)
 decree_library(tree SOURCES text/shape.c text/tree.c text/tree_pack.c text/tree_yaml.c text/yaml_nodes.c text/yaml_number.c

@@ -48,6 +48,7 @@
 #define SITE_PROPOSED_CALL "host/"
 /* After SITE_PROPOSED, and before the number of the lease. See agent/site/site_read.h. */
 #define SITE_PROPOSED_BUNDLE "bundle/"
+#define SITE_PROPOSED_SIGNED "signed/" /* the statement of a signed site */
 #define SITE_PROPOSED_PIECE "piece/" /* and its digest with a slash */
 #define SITE_PROPOSED_CANARY "canary/"
 /* JSON. The diff has the lines of hand-made files, and is sealed for "seal_key". With "private",

@@ -18,6 +18,8 @@
  *     SITE_GROUPS GROUP SITE_PIECES DIGEST    with large_files, a bundle only lists such pieces
  *     SITE_GROUPS GROUP SITE_RESTORED  empty; a restore puts it, and the next version deletes it
  *     SITE_GROUPS GROUP SITE_SERIAL    of its last version (site_serial.h); outlives its services
+ *     SITE_GROUPS GROUP SITE_SIGNED    the statement of a signed site (statement.h), in every group
+ *     SITE_GROUPS GROUP SITE_SIGNERS SERIAL   likewise, each statement that has set the signers
  *     SITE_GROUPS GROUP SITE_PAUSE HOST       an order of `decree pause`, until the host has it
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_FREEZE                      the order of `decree site freeze`
@@ -37,6 +39,7 @@
 #define SITE_DERIVED "/.site"
 #define SITE_SHAPES SITE_DERIVED "/shapes"  /* of its values, and of shared values (shape.h) */
 #define SITE_ROSTERS SITE_DERIVED "/hosts/" /* and a group: "NAME ADDRESS LABELS" in each line */
+#define SITE_HOST_LIST SITE_DERIVED "/list" /* value_list.h */
 
 #define SITE_KEYS "_decree/site/"
 #define SITE_KEYS_END "_decree/site0"
@@ -51,9 +54,16 @@
 #define SITE_PROOF "/proof"
 #define SITE_RESTORED "/restored"
 #define SITE_SERIAL "/serial"
+#define SITE_SIGNED "/signed"
+#define SITE_SIGNERS "/signers/"
+#define SITE_SIGNERS_END "/signers0"
+#define SITE_SIGNERS_ENTRY SITE_SIGNERS "%019" PRId64
 #define SITE_PAUSE "/pause/"
 #define SITE_PROPOSED "/proposed/"
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
+#define SITE_LISTS ".values/"     /* further files in the bundle of a signed site: value_list.h */
+#define SITE_GROUP_LIST SITE_LISTS "group"
+#define SITE_HOST_DIGESTS SITE_LISTS "hosts/"
 
 /* With the name of a group: the role of its hosts. A token lists these roles among its prefixes. */
 #define SITE_GROUP_ROLE "_group:"
