@@ -295,6 +295,27 @@ static void refuse_lost_services(struct arrivals *a)
     }
 }
 
+/* A single odd pin stops no apply. But a version is held unless some pinned host accepts it. */
+static void hold_unsigned_version(struct arrivals *a)
+{
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        const struct arrival_host *h = a->hosts[i];
+
+        if (has_arrived(h) && h->record != NULL && h->record->head.pin == PIN_PASSED) {
+            return;
+        }
+    }
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        struct arrival_host *h = a->hosts[i];
+        const bool is_broken = h->site_revision != 0 && h->verdict.state == ARRIVAL_BROKEN;
+
+        if (is_broken && h->record != NULL && pin_refuses(h->record->head.pin)) {
+            set_verdict(
+                a, h, (struct verdict){true, ARRIVAL_HELD, NULL, xstrdup(h->verdict.reason)});
+        }
+    }
+}
+
 /* ---- the outcome ---- */
 
 static void judge_news(struct arrivals *a, uint64_t now_ms)
@@ -308,6 +329,7 @@ static void judge_news(struct arrivals *a, uint64_t now_ms)
     }
     if (a->n_news > 0 && a->is_read && n[ARRIVAL_WAITING] + n[ARRIVAL_HELD] == 0 &&
         n[ARRIVAL_BROKEN] > 0) {
+        hold_unsigned_version(a);
         refuse_lost_services(a);
     }
     a->n_news = 0;

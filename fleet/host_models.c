@@ -66,6 +66,7 @@ static void rename_line(const struct renaming *r, struct service_line *s)
     s->keys = rename_texts(r, s->keys);
     s->live = rename_texts(r, s->live);
     s->own = rename_texts(r, s->own);
+    s->ignored = rename_texts(r, s->ignored);
     s->reason.cause = rename_text(r, s->reason.cause);
     s->cohort = rename_text(r, s->cohort);
     s->key_counts = rename_tallies(r, s->key_counts);

@@ -53,6 +53,13 @@ static struct tallies read_states(struct arena *a, const json_t *head)
     return (struct tallies){items, n_kept};
 }
 
+static enum pin_result read_pin(struct arena *a, const json_t *head)
+{
+    const int i = names_find(pin_result_names, PIN_RESULTS, field_text(a, head, "pin"));
+
+    return i >= 0 ? (enum pin_result)i : PIN_UNSIGNED;
+}
+
 bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
 {
     json_auto_t *json = load_object(line);
@@ -69,6 +76,7 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .groups = field_texts(a, json, "groups"),
         .site_revision = field_count(json, "site_revision"),
         .held_serial = field_count(json, "held_serial"),
+        .pin = read_pin(a, json),
         .pause = operator_hold_read(a, json_object_get(json, "pause")),
         .has_failed_version = field_flag(json, "failed_version"),
         .is_pausing = field_flag(json, "pausing")};
@@ -91,6 +99,7 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
         .keys = field_texts(a, json, "keys"),
         .live = field_texts(a, json, "live"),
         .own = field_texts(a, json, "own"),
+        .ignored = field_texts(a, json, "ignored"),
         .state_name =
             service_state_find(detail) != SERVICE_UNKNOWN ? detail : field_text(a, json, "state"),
         .reason = reason_read(a, json, "error"),
@@ -229,6 +238,11 @@ const struct tally *tallies_find(struct tallies all, const char *name)
 bool host_head_is_old(const struct host_head *head)
 {
     return strverscmp(head->version, "0.3.0") < 0;
+}
+
+bool host_head_knows_pins(const struct host_head *head)
+{
+    return strverscmp(head->version, "0.5.0") >= 0;
 }
 
 uint64_t host_count_services(const struct host_head *head)

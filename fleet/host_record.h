@@ -8,6 +8,7 @@
 
 #include "buf.h"
 #include "operator_hold.h"
+#include "pin.h"
 #include "reason.h"
 #include "service_state.h"
 #include "update_counts.h"
@@ -23,6 +24,10 @@ struct tallies {
     size_t n;
 };
 
+enum { IGNORED_KEYS_MAX = 16 }; /* in a line */
+#define IGNORED_KEY_FORMAT                                                                         \
+    "%s is ignored, since the site is signed; apply it, or declare it unsigned"
+
 struct service_line {
     const char *name;
     const char *dest;             /* of its first file; "" if it was never configured correctly */
@@ -31,6 +36,7 @@ struct service_line {
     const char *from;             /* the group of a service from the store */
     const char *overrides;        /* services from the store that lose against this local service */
     struct texts keys, live, own; /* the scopes that it follows, and two parts of them */
+    struct texts ignored;         /* keys that differ from the signed site */
 
     enum service_state state;
     const char *state_name; /* from a reader: also of an unknown state */
@@ -74,6 +80,7 @@ struct host_head {
     struct texts groups;
     int64_t site_revision;      /* at which the agent has last read the site */
     int64_t held_serial;        /* of its site, while the store has an older site; else 0 */
+    enum pin_result pin;        /* its verdict on the site in the store */
     bool has_failed_version;    /* it keeps its previous files until it is asked to try again */
     struct operator_hold pause; /* the last order. After its time it is no longer set */
     bool is_pausing;            /* a reload or a rollback is still under way */
@@ -139,6 +146,8 @@ const struct service_line *host_record_service_if_troubled(
 const struct tally *tallies_find(struct tallies all, const char *name);
 /* The agent is older than release 0.3.0: it can be a canary, but joins no wave of an apply. */
 bool host_head_is_old(const struct host_head *head);
+/* The agent has release 0.5.0 or later. */
+bool host_head_knows_pins(const struct host_head *head);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);
 enum host_state service_line_coarse(const struct service_line *s);

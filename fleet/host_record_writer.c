@@ -31,6 +31,7 @@ json_t *service_line_json(const struct service_line *s)
 
     reason_write(&s->reason, line, "error");
     field_set_texts(line, "more_dests", s->more_dests);
+    field_set_texts(line, "ignored", s->ignored);
     field_set_count(line, "unlisted_dests", s->n_unlisted_dests);
     update_counts_write(&s->updates, line);
     field_set_text(line, "why_reloaded", s->why_reloaded);
@@ -63,6 +64,7 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
         (void)json_object_set_new(head, "pause", operator_hold_json(&h->pause));
     }
     field_set_count(head, "held_serial", h->held_serial);
+    field_set_text(head, "pin", pin_result_names[h->pin]);
     field_set_flag(head, "failed_version", h->has_failed_version);
     field_set_flag(head, "pausing", h->is_pausing);
     return head;
@@ -115,6 +117,7 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
     list_texts(out, s->keys);
     list_texts(out, s->live);
     list_texts(out, s->own);
+    list_texts(out, s->ignored);
     list_texts(out, s->reason.left_out);
     for (size_t i = 0; i < s->key_counts.n; i++) {
         list_text(out, s->key_counts.items[i].name);

@@ -58,6 +58,7 @@ struct plan_question {
     bool tries_refused;    /* an earlier refusal of the same files does not fail the plan */
     bool is_revert;        /* no guard of a new version applies */
     bool is_unchecked;     /* no check runs */
+    bool may_ignore_keys;  /* signing may begin for a key that differs from the site */
     int64_t reverts_to;    /* as in struct version_place */
     bool overwrites_edits; /* likewise */
     bool repairs;          /* edited files are written again */

@@ -427,6 +427,9 @@ static struct verdict judge_site(const struct host_record *r, int64_t revision)
     if (r->head.site_revision < revision) {
         return by_host(ARRIVAL_WAITING, xstrdup("has not read the site yet"));
     }
+    if (pin_refuses(r->head.pin)) {
+        return by_host(ARRIVAL_BROKEN, xstrdup(pin_refusal_text(r->head.pin)));
+    }
     host_record_for_each (s, r) {
         if (s->overrides[0] != '\0') {
             return by_host(ARRIVAL_SILENT,
@@ -436,21 +439,42 @@ static struct verdict judge_site(const struct host_record *r, int64_t revision)
     return by_host(ARRIVAL_ARRIVED, NULL);
 }
 
+/* A key of a put that the signed service has seen, and ignores; or NULL. */
+static const char *find_ignored(const struct written_change *c, const struct service_line *s)
+{
+    for (size_t i = 0; i < s->ignored.n; i++) {
+        const struct bytes key = bytes_str(s->ignored.items[i]);
+        const struct tree_entry *changed = tree_find(&c->changed, key);
+        const struct tree_entry *e = changed != NULL ? changed : tree_find(&c->unchanged, key);
+
+        if (e != NULL && s->revision >= e->revision) {
+            return s->ignored.items[i];
+        }
+    }
+    return NULL;
+}
+
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host)
 {
     const struct host_record *r = host->record;
     struct verdict v =
         host->site_revision != 0 ? judge_site(r, host->site_revision) : (struct verdict){0};
-    /* Until the host has read the site, its lines describe the previous definitions. */
-    const struct host_record *current = v.state != ARRIVAL_WAITING ? r : NULL;
+    /* Until the host has taken the site, its lines describe the previous definitions. */
+    const struct host_record *current =
+        v.state != ARRIVAL_WAITING && v.state != ARRIVAL_BROKEN ? r : NULL;
 
     host_record_for_each (line, current) {
         struct service_verdict s = verdict_on_service(c, host, line);
+        const char *ignored = host->site_revision == 0 ? find_ignored(c, line) : NULL;
         bool is_noted = s.concern == CONCERN_BYSTANDER && v.state == ARRIVAL_ARRIVED &&
             v.service == NULL && service_state_coarse(line->state) > HOST_BEHIND;
 
         v.is_concerned = v.is_concerned || s.concern != CONCERN_NONE;
-        if (s.state > v.state || is_noted) {
+        if (ignored != NULL) {
+            verdict_deinit(&v);
+            v = by_host(ARRIVAL_REFUSED, xasprintf(IGNORED_KEY_FORMAT, ignored));
+            v.service = xstrdup(line->name);
+        } else if (s.state > v.state || is_noted) {
             verdict_deinit(&v);
             v = verdict_by_service(s.state, line);
         }

@@ -31,6 +31,8 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .secret_shapes = field_bytes(a, json, "secret_shapes"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors"),
             field_flag(json, "uncommitted")},
+        .statement = field_text(a, json, "statement"),
+        .signer = field_text(a, json, "signer"),
         .left = field_count(json, "left"),
         .after = field_count(json, "after"),
         .restarted = field_text(a, json, "restarted"),
@@ -77,6 +79,7 @@ static json_t *common_json(const struct version_record *v)
     }
     field_set_count(json, "version", v->number);
     field_set_text(json, "digest", v->digest);
+    field_set_text(json, "signer", v->signer);
     field_set_count(json, "left", v->left);
     return json;
 }
@@ -88,6 +91,7 @@ char *version_record_format(const struct version_record *v)
     if (v->number != 0) {
         (void)json_object_set_new(json, "secrets", secrets_json(v));
         field_set_flag(json, "pieces", v->has_pieces);
+        field_set_text(json, "statement", v->statement);
         field_set_text(json, "ancestors", v->checkout.ancestors);
     }
     if (v->number != 0 && v->secret_shapes.len > 0) {

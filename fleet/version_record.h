@@ -39,6 +39,8 @@ struct version_record {
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
+    const char *statement;      /* of a signed site, with its signature */
+    const char *signer;         /* its name, for people; nothing proves it */
     int64_t left;               /* of a revert: the reverted version; else 0 */
 
     /* Of an apply without a write. */
