@@ -34,18 +34,20 @@ void join_token_deinit(struct join_token *t)
 {
     free(t->endpoints);
     free(t->relays);
+    free(t->pin);
     explicit_bzero(t, sizeof(*t));
 }
 
-static void make_blob(const struct join_token *t, uint8_t ret[BLOB_BYTES])
+static void make_blob(const struct join_token *t, struct strbuf *ret)
 {
+    const struct bytes pin = bytes_str(t->pin != NULL ? t->pin : "");
     uint32_t sum;
 
-    memcpy(ret, t->ca.data, DIGEST_BYTES);
-    memcpy(ret + DIGEST_BYTES, t->secret, JOIN_SECRET_BYTES);
-    sum = crc32c(t->kind, ret, CHECKED_BYTES);
-    ret[CHECKED_BYTES] = (uint8_t)sum;
-    ret[CHECKED_BYTES + 1] = (uint8_t)(sum >> 8);
+    strbuf_append(ret, t->ca.data, DIGEST_BYTES);
+    strbuf_append(ret, t->secret, JOIN_SECRET_BYTES);
+    sum = crc32c(crc32c(t->kind, ret->data, CHECKED_BYTES), pin.data, pin.len);
+    strbuf_append(ret, (const uint8_t[]){(uint8_t)sum, (uint8_t)(sum >> 8)}, 2);
+    strbuf_append_bytes(ret, pin);
 }
 
 /* Reads "decree-KIND-BASE64". */
@@ -53,17 +55,17 @@ static bool read_head(struct bytes head, struct join_token *ret)
 {
     for (ret->kind = 0; ret->kind < JOIN_KIND_END; ret->kind++) {
         _cleanup_free_ char *prefix = xasprintf("decree-%s-", join_kind_names[ret->kind]);
-        _cleanup_strbuf_ struct strbuf blob = {0};
+        _cleanup_strbuf_ struct strbuf blob = {0}, expected = {0};
         size_t n = strlen(prefix);
-        uint8_t expected[BLOB_BYTES];
 
         if (bytes_starts_with(head, bytes_str(prefix)) &&
             base64_decode(&blob, bytes_make(head.data + n, head.len - n)) == 0 &&
-            blob.len == BLOB_BYTES) {
+            blob.len >= BLOB_BYTES) {
             memcpy(ret->ca.data, blob.data, DIGEST_BYTES);
             memcpy(ret->secret, blob.data + DIGEST_BYTES, JOIN_SECRET_BYTES);
-            make_blob(ret, expected);
-            return memcmp(expected, blob.data, BLOB_BYTES) == 0;
+            ret->pin = blob.len > BLOB_BYTES ? xstrdup(strbuf_cstr(&blob) + BLOB_BYTES) : NULL;
+            make_blob(ret, &expected);
+            return bytes_eq(strbuf_bytes(&expected), strbuf_bytes(&blob));
         }
     }
     return false;
@@ -107,6 +109,7 @@ int join_token_parse(const char *text, struct join_token *ret, struct err *reter
     *ret = (struct join_token){0};
     if (at == NULL || !read_head(bytes_make(text, (size_t)(at - text)), ret) ||
         !read_endpoints(at + 1, ret)) {
+        free(TAKE_PTR(ret->pin));
         return err_set(reterr, DECREE_EINVALID_CONFIG,
             "the token is incomplete or mistyped: copy it again, from \"decree-\" to the last "
             "port. decree token create prints a new token");
@@ -128,11 +131,11 @@ static void write_urls(const char *urls, struct strbuf *out)
 char *join_token_format(const struct join_token *t)
 {
     struct strbuf text = {0};
-    uint8_t blob[BLOB_BYTES];
+    _cleanup_strbuf_ struct strbuf blob = {0};
 
-    make_blob(t, blob);
+    make_blob(t, &blob);
     strbuf_printf(&text, "decree-%s-", join_kind_names[t->kind]);
-    base64_encode(&text, bytes_make(blob, sizeof(blob)));
+    base64_encode(&text, strbuf_bytes(&blob));
     strbuf_append_char(&text, '@');
     write_urls(t->endpoints, &text);
     if (t->relays != NULL) {

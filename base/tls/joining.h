@@ -10,7 +10,8 @@
  *
  *     decree-KIND-BASE64@HOST:PORT,HOST:PORT[+HOST:PORT,HOST:PORT]
  *
- * BASE64 holds the digest of the CA's key, the secret, and a checksum against typing errors. The
+ * BASE64 holds the digest of the CA's key, the secret, and a checksum against typing errors. A pin
+ * (pin.h) may follow them. The
  * addresses are client ports of members, and behind the plus of an agent's relays. They prove
  * nothing, so people may change them. */
 
@@ -30,6 +31,7 @@ struct join_token {
     uint8_t secret[JOIN_SECRET_BYTES];
     char *endpoints; /* owned; https:// URLs with commas */
     char *relays;    /* the same, or NULL */
+    char *pin;       /* owned; its text, or NULL */
 };
 
 /* Makes a token with a new secret, and without CA and endpoints. */
