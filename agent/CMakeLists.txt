@@ -5,6 +5,8 @@ decree_library(trial
     SOURCES files/path_follow.c files/place.c files/trial.c files/trial_command.c files/trial_mounts.c
         files/file_copy.c files/file_meta.c files/place_make.c
     LIBS decree_base)
+# Also for a join and for `decree pin`.
+decree_library(pin_file SOURCES files/pin_file.c LIBS decree_fleet)
 # Reads services and templates. Also for the `decree` command.
 decree_library(services
     SOURCES files/claims.c files/config_trust.c files/set_names.c
@@ -13,14 +15,15 @@ decree_library(services
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
-        config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/pages.c
-    LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial)
+        config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/pages.c
+    LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial
+    PRIVATE_LIBS decree_cert)
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
-    SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c
+    SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
         render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
         render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c
-        render/mask.c render/mask_search.c
+        render/mask.c render/mask_search.c render/signed_render.c
     LIBS decree_consul_mirror decree_fleet decree_services
     PRIVATE_LIBS decree_cert decree_tree resolv)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
@@ -40,7 +43,7 @@ decree_library(agent
         cycle/cycle_events.c cycle/cycle_status.c cycle/cycle_values.c cycle/turn.c
         render/local_values.c render/marks.c
         render/preview.c
-        site/host_site.c site/older_store.c site/site_read.c
+        site/host_site.c site/older_store.c site/site_gate.c site/site_read.c
         source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
@@ -59,7 +62,7 @@ decree_library(agent
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c turn/turn_shell.c
         agent_life.c downgrade.c readiness.c signals.c
-    LIBS decree_notify decree_render
+    LIBS decree_notify decree_pin_file decree_render
     PRIVATE_LIBS decree_cert)
 
 decree_unit_test(agent_mirror LIBS decree_agent)

@@ -41,16 +41,19 @@ static int render_inputs(const struct pass *p, const struct inputs *inputs, stru
 
 static bool has_read(void *data, struct bytes key)
 {
-    return readset_has(((struct pass *)data)->reads, key);
+    return service_render_reads(((struct pass *)data)->reads, key);
 }
 
+/* The gate would put the signed values in the place of the other values. */
 static bool is_same(void *data, const struct inputs *other)
 {
     const struct pass *done = data;
     _cleanup_(rendered_deinit) struct rendered files = {0};
+    struct mirror *m = service_mirror(done->s, other);
+    const int rc = service_render_ungated(done->s, source_of(done->r, m), NULL, &files, NULL);
 
-    return render_inputs(&(struct pass){done->s, done->r, NULL, &files}, other, NULL) == 0 &&
-        rendered_equal(&files, done->files);
+    (void)mirror_free(m);
+    return rc == 0 && rendered_equal(&files, done->files);
 }
 
 static struct inputs *describe(struct pass *done, const struct inputs *kept,

@@ -8,10 +8,11 @@
 
 struct loader {
     const struct config_sources *from;
-    const struct config_bundle *bundle; /* being read; NULL: the local files */
-    const struct config_text **sorted;  /* owned; its files, by their paths */
-    char *conf_dir;                     /* owned; absolute, or the group of the bundle */
-    char *template_dir;                 /* owned */
+    const struct config_bundle *bundle;  /* being read; NULL: the local files */
+    const struct config_text **sorted;   /* owned; its files, by their paths */
+    struct signed_values *signed_values; /* a reference to its lists, or NULL */
+    char *conf_dir;                      /* owned; absolute, or the group of the bundle */
+    char *template_dir;                  /* owned */
     struct config_trust trust;
     struct hmap templates;
     struct hmap copies;

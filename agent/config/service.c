@@ -9,6 +9,7 @@
 #include "hook.h"
 #include "scope.h"
 #include "service_job.h"
+#include "signed_values.h"
 #include "template.h"
 
 struct service *service_new(const char *name, struct bytes text)
@@ -218,6 +219,7 @@ struct service *service_free(struct service *s)
         service_scopes_clear(&s->parts.grown);
         service_scopes_clear(&s->parts.values);
         service_scopes_clear(&s->parts.catalog);
+        (void)signed_values_unref(s->signed_values);
         free(s->group);
         free(s->when);
         free(s->overrides);

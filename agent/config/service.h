@@ -196,6 +196,7 @@ struct service {
     char **scopes; /* all that the agent follows for it: sorted, none within another; may be none */
     size_t n_scopes;
     struct service_parts parts;
+    struct signed_values *signed_values; /* a reference; NULL unless the site is signed */
     /* Of a service from the store: "/_host/NAME/", then "/_group/GROUP/" for each group of the
      * host. Their keys hide the keys for all hosts (site_keys.h). */
     struct service_scopes layers;

@@ -6,6 +6,7 @@
 #include "catalog_keys.h"
 #include "scope.h"
 #include "service_impl.h"
+#include "signed_values.h"
 #include "site_keys.h"
 
 enum { SIBLINGS_MAX = 8 }; /* more grown directories beside each other become their parent */
@@ -134,6 +135,9 @@ void service_set_scopes(struct service *s)
             LIST_ADD(p->values.scopes, p->values.n) =
                 xasprintf("%s%s", s->layers.scopes[i], &SITE_DERIVED[1]);
         }
+    }
+    if (s->signed_values != NULL && s->signed_values->host_list != NULL) {
+        add(&p->values, s->signed_values->host_list);
     }
     reduce(&p->values);
     if (p->catalog.n > 0) {

@@ -9,6 +9,7 @@
 
 #include "config_loader.h"
 #include "log.h"
+#include "signed_values.h"
 #include "site_keys.h"
 
 static bool ends_with(const char *name, const char *end)
@@ -78,6 +79,10 @@ static void load_file(struct loader *l, const char *file)
         s->host = host_facts_copy(&l->from->host);
         s->digest += host_facts_hash(s->host);
         rc = loader_add_templates(l, path, s, &e);
+    }
+    if (rc == 0 && l->signed_values != NULL) {
+        signed_values_attach(l->signed_values, s);
+        service_set_scopes(s);
     }
     if (rc < 0) {
         config_add_fault(l->c, origin.group, name, e.text);
@@ -159,6 +164,7 @@ static void loader_deinit(struct loader *l)
 {
     free(l->confd);
     free(l->sorted);
+    (void)signed_values_unref(l->signed_values);
     free(l->conf_dir);
     free(l->template_dir);
     loader_free_templates(l);
@@ -206,6 +212,7 @@ static void load_bundle(
 {
     _cleanup_(loader_deinit) struct loader l = {.from = from,
         .bundle = b,
+        .signed_values = from->is_elsewhere ? NULL : signed_values_load(from, b),
         .conf_dir = xstrdup(b->group),
         .template_dir = xasprintf("%s/templates", b->group),
         .sorted = xcalloc(b->n + 1, sizeof(*l.sorted)),

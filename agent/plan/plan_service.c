@@ -11,6 +11,7 @@
 #include "change_edits.h"
 #include "plan_units.h"
 #include "check_run.h"
+#include "host_record.h"
 #include "job_check.h"
 #include "kept_values.h"
 #include "plan_files.h"
@@ -18,6 +19,7 @@
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
+#include "signed_render.h"
 #include "state_queue.h"
 
 enum {
@@ -282,6 +284,28 @@ static struct plan_canary canary_of(const struct plan_service *t, const struct r
         .is_exempt = !t->env.is_restart && s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
 }
 
+/* Fails for a proposed key that the service would ignore, and for a stored key that would vanish
+ * from its files because signing begins. */
+static int check_ignored_keys(struct plan_service *t, const struct readset *reads)
+{
+    _cleanup_tree_ struct tree keys = signed_render_ignored(t->s, t->env.values, reads), before = {0};
+
+    if (keys.n > 0 && t->present != NULL) {
+        before = signed_render_ignored(t->present, t->env.values, reads);
+    }
+    for (size_t i = 0; i < keys.n; i++) {
+        const char *key = (const char *)keys.entries[i].key.data;
+
+        if (tree_find(t->env.changed, keys.entries[i].key) != NULL) {
+            return err_set(&t->error, -EINVAL, IGNORED_KEY_FORMAT, key);
+        }
+        if (!t->question.may_ignore_keys && tree_find(&before, keys.entries[i].key) == NULL) {
+            return err_set(&t->error, -EINVAL, IGNORED_KEY_FORMAT ". To do without it, add --overwrite", key);
+        }
+    }
+    return 0;
+}
+
 static void render(struct plan_service *t)
 {
     _cleanup_(readset_deinit) struct readset reads = {
@@ -297,6 +321,9 @@ static void render(struct plan_service *t)
         ? 0
         : service_render(t->s, (struct render_source){t->env.values, t->lookups, &recall, false},
               &reads, &t->rendered, &t->error);
+    if (rc != SERVICE_RENDER_WAITS && check_ignored_keys(t, &reads) < 0) {
+        rc = -ENODATA;
+    }
     if (rc != -EAGAIN && rc != -ENODATA) { /* a canary would lack keys or instances too */
         t->line.canary = canary_of(t, &reads);
     }

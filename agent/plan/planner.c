@@ -412,7 +412,7 @@ static void on_read(void *data, const char *failure)
         end_round(p);
         return;
     }
-    if (r->question.has_calls) {
+    if (r->question.has_calls && !r->proposal->is_refused) {
         r->tests = host_tests_new(
             &(struct host_tests_env){.set = p->env.set, .on_news = on_tests, .data = p});
     }

@@ -352,6 +352,22 @@ static void load_site(struct proposal *p)
     add_present_services(p, &c);
 }
 
+/* The proposal gets no services, so no check runs. A host that refuses the current version too, or
+ * may have a wrong clock, is no judge of the proposal. */
+static void refuse_site(struct proposal *p, enum pin_result result)
+{
+    const bool may_be_at_fault =
+        result == PIN_AHEAD || pin_refuses(site_follower_pin(p->env.set->runners.feeds->site));
+
+    p->is_refused = true;
+    p->env.handler.on_fault(p->env.handler.data,
+        &(struct plan_line){.service = "",
+            .result = PLAN_REFUSED,
+            .reason.cause = pin_refusal_text(result),
+            .control = may_be_at_fault ? PLAN_CONTROL_FAILED : PLAN_CONTROL_PASSED});
+    go_on(p, read_values, 0);
+}
+
 static void read_site(struct proposal *p);
 
 static void on_site(void *data, struct site_result *result)
@@ -364,6 +380,12 @@ static void on_site(void *data, struct site_result *result)
         p->has_failed = true;
         return;
     }
+    if (pin_refuses(result->pin)) {
+        refuse_site(p, result->pin);
+        return;
+    }
+    p->is_for_plan = result->is_for_plan;
+    p->serial = MAX(p->serial, result->serial);
     p->site = result->site;
     result->site = (struct host_site){0};
     p->reader = TAKE_PTR(result->reader);
@@ -380,6 +402,7 @@ static void read_site(struct proposal *p)
 
     p->read = site_read_start(&(struct site_read_env){.client = source_client(set->source),
         .host = set->o->name,
+        .dir = set->runners.dir,
         .present = present_site(p),
         .spare = spare_site(p),
         .trusts_groups = !p->has_failed && site_follower_is_sure(set->runners.feeds->site),
@@ -391,6 +414,13 @@ static void read_site(struct proposal *p)
 
 /* ---- life ---- */
 
+static int64_t pinned_serial(const struct proposal *p)
+{
+    _cleanup_arena_ struct arena memory = {0};
+
+    return site_gate_pin(&memory, p->env.set->runners.dir).serial;
+}
+
 struct proposal *proposal_read(const struct proposal_env *env)
 {
     struct proposal *p = xcalloc(1, sizeof(*p));
@@ -398,6 +428,7 @@ struct proposal *proposal_read(const struct proposal_env *env)
     p->env = *env;
     p->env.has_site = env->has_site && env->lease != 0 && env->set->runners.feeds->site != NULL;
     p->groups_revision = present_site(p)->groups_revision;
+    p->serial = pinned_serial(p);
     (void)uv_timer_init(env->set->runners.command.loop, &p->timer);
     p->timer.data = p;
     go_on(p, p->env.has_site ? read_site : take_present_services, 0);
@@ -407,6 +438,11 @@ struct proposal *proposal_read(const struct proposal_env *env)
 bool proposal_is_current(const struct proposal *p)
 {
     return p->groups_revision == present_site(p)->groups_revision;
+}
+
+bool proposal_may_install(const struct proposal *p)
+{
+    return !p->is_for_plan && p->serial >= pinned_serial(p);
 }
 
 void proposal_read_again(struct proposal *p, struct proposal_handler handler)

@@ -45,10 +45,13 @@ struct proposal {
     json_t *reader;             /* SITE_PROPOSED_READER; or NULL */
     char **leaving;             /* present services which go, or give a file to another service */
     size_t n_leaving;
+    bool is_refused; /* by the pin; it has no services then */
 
     /* Private. */
     struct proposal_env env;
     int64_t groups_revision; /* as in struct host_site, when the read began */
+    bool is_for_plan;        /* its signer has not agreed to install it */
+    int64_t serial;          /* of its statement, or of the pin when the read began */
     void (*next)(struct proposal *p);
     uv_timer_t timer;
     struct v3_request *request;
@@ -63,6 +66,8 @@ struct proposal {
 struct proposal *proposal_read(const struct proposal_env *env);
 /* After `done`: whether the host still has the groups for which it was read. */
 bool proposal_is_current(const struct proposal *p);
+/* After `done`: false if it is signed only for a plan, or the pin has a newer version by now. */
+bool proposal_may_install(const struct proposal *p);
 /* After `done`: reads the stored values anew, and keeps the services and the proposed values. */
 void proposal_read_again(struct proposal *p, struct proposal_handler handler);
 /* No callback follows. Also allowed in `done`. NULL is accepted; returns NULL. */

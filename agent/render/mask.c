@@ -12,6 +12,7 @@
 #include "mask_search.h"
 #include "scope.h"
 #include "secret_keys.h"
+#include "service_inputs.h"
 #include "service_render.h"
 #include "shape.h"
 
@@ -183,6 +184,16 @@ static void add_private_keys(struct mask *m, const struct service *s)
     }
 }
 
+/* The files have the signed values, also if the store has other values. */
+static void add_signed_values(struct mask *m, const struct service *s, const struct mirror *values)
+{
+    _cleanup_gated_ struct gated g = service_gate(s, values);
+
+    for (size_t i = 0; i < g.values->n && g.ignored.n > 0; i++) {
+        mask_add(m, g.values->list[i].key, g.values->list[i].value);
+    }
+}
+
 static void note_files(struct mask *m, const struct rendered *r)
 {
     for (const struct rendered_file *f = r->files; f < r->files + r->n; f++) {
@@ -211,6 +222,9 @@ void mask_add_service(
 
         scope_end(bytes_str(s->scopes[i]), &end);
         mirror_walk_as(values, true, bytes_str(s->scopes[i]), strbuf_bytes(&end), add_entry, m);
+    }
+    if (s->signed_values != NULL && m->marks.len > 0) {
+        add_signed_values(m, s, values);
     }
     if (m->pieces.n == n_before && !is_diffed) {
         return;

@@ -381,7 +381,7 @@ static uint64_t timeless_of(struct view real)
     return (real.result->timeless * 31 + real.s->templates_digest) << 32 | digest;
 }
 
-int service_render(const struct service *s, struct render_source from, struct readset *reads,
+int service_render_ungated(const struct service *s, struct render_source from, struct readset *reads,
     struct rendered *ret, struct err *reterr)
 {
     struct view v = {.s = s,

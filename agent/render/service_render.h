@@ -66,6 +66,9 @@ enum { SERVICE_RENDER_WAITS = 1 };
  * on. */
 int service_render(const struct service *s, struct render_source from, struct readset *reads,
     struct rendered *ret, struct err *reterr);
+/* The same without the gate of a signed service (signed_render.c). Never write these files. */
+int service_render_ungated(const struct service *s, struct render_source from, struct readset *reads,
+    struct rendered *ret, struct err *reterr);
 void rendered_warn(struct rendered *r, const char *text);
 bool rendered_equal(const struct rendered *a, const struct rendered *b);
 void rendered_note_left_out(struct rendered *r, const char *member, const char *why);

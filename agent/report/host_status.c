@@ -104,7 +104,7 @@ static void mark_ahead(const struct feed *f, struct service_line *line)
 
     line->has_live = line->state == SERVICE_OK && line->is_settled && f->blend != NULL;
     line->state = SERVICE_HELD;
-    line->reason = (struct reason){.cause = SITE_AHEAD_REASON};
+    line->reason = (struct reason){.cause = site_follower_why_ahead(f->feeds->site)};
     line->revision = MAX(line->revision, feed_revision(f));
     line->rendered_revision = site_follower_site(f->feeds->site)->written_revision;
     line->is_settled = line->is_settled || is_withheld;
@@ -163,6 +163,7 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     _cleanup_mask_ struct mask mask = {.marks = marks_known(e->set->runners.marks)};
     _cleanup_strbuf_ struct strbuf cause = {0};
     _cleanup_free_ struct tally *counts = NULL;
+    _cleanup_arena_ struct arena memory = {0};
     char *dests[DESTS_MAX];
 
     line.name = s->name;
@@ -172,6 +173,7 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.keys = (struct texts){s->scopes, s->n_scopes};
     line.live = (struct texts){s->live.scopes, s->live.n};
     line.own = (struct texts){s->own.scopes, s->own.n};
+    line.ignored = runner_ignored_keys(e->runner, &memory);
     line.has_journal = unit_journal_explains(s, line.state);
     if (e->is_dropped && !f->is_held && !f->feeds->is_paused) {
         mark_removed(e, &line);
@@ -286,6 +288,7 @@ char *host_status_describe(
             .groups = {site->groups, site->n},
             .site_revision = site_follower_read_revision(set->runners.feeds->site),
             .held_serial = site_follower_held_serial(set->runners.feeds->site),
+            .pin = site_follower_pin(set->runners.feeds->site),
             .has_failed_version = has_failed,
             .pause = pause->order,
             .is_pausing = pause->is_pausing});

@@ -132,7 +132,8 @@ static void add_scopes(
     }
 }
 
-struct inputs *service_inputs(const struct service *s, const struct mirror *m, int64_t revision)
+static struct inputs *stored_inputs(
+    const struct service *s, const struct mirror *m, int64_t revision)
 {
     struct walk w = {.s = s, .all = inputs_new(NULL)};
 
@@ -143,6 +144,28 @@ struct inputs *service_inputs(const struct service *s, const struct mirror *m, i
     add_scopes(&w, m, &s->parts.catalog, true);
     inputs_sort(w.all);
     return w.all;
+}
+
+struct gated service_gate(const struct service *s, const struct mirror *m)
+{
+    _cleanup_inputs_ struct inputs *stored = stored_inputs(s, m, 0);
+
+    return value_gate_pass(s, stored);
+}
+
+struct inputs *service_inputs(const struct service *s, const struct mirror *m, int64_t revision)
+{
+    _cleanup_gated_ struct gated g = {0};
+
+    if (s->signed_values == NULL) {
+        return stored_inputs(s, m, revision);
+    }
+    g = service_gate(s, m);
+    g.values->version.revision = revision;
+    for (size_t i = 0; i < g.values->n; i++) {
+        classify(s, &g.values->list[i]);
+    }
+    return TAKE_PTR(g.values);
 }
 
 struct inputs *service_adopt_inputs(const struct service *s, const struct inputs *all)

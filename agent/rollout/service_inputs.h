@@ -4,7 +4,7 @@
 
 #include "inputs.h"
 #include "mirror.h"
-#include "service.h"
+#include "value_gate.h"
 
 /* A key outside the scopes counts as INPUT_OWN: it may belong to another host. */
 enum input_kind service_kind_of(const struct service *s, struct bytes key);
@@ -18,6 +18,9 @@ int64_t service_definition(const struct service *s);
 char *service_group_prefix(const struct service *s);
 char *service_group(const struct service *s);
 
+/* For a signed service: its keys in the mirror, after the gate. */
+struct gated service_gate(const struct service *s, const struct mirror *m);
+/* They have passed the gate too, so an ignored key is no change. */
 struct inputs *service_inputs(const struct service *s, const struct mirror *m, int64_t revision);
 /* A copy with the kinds of this service, and without keys outside its scopes. */
 struct inputs *service_adopt_inputs(const struct service *s, const struct inputs *all);

@@ -114,6 +114,8 @@ const struct cycle *runner_cycle(const struct runner *r);
 struct service_line runner_status(const struct runner *r);
 /* Its reason advises FLEET_GRANT. */
 bool runner_lacks_rights(const struct runner *r);
+/* The keys that its signed service ignores at present; only the newest, if they are many. */
+struct texts runner_ignored_keys(const struct runner *r, struct arena *memory);
 /* Adds the present and the earlier values, which its files or the output of a command may hold. */
 void runner_fill_mask(struct runner *r, struct mask *mask);
 

@@ -84,6 +84,15 @@ bool runner_keeps_values(const struct runner *r)
     return r->rollout != NULL || r->s->live.n > 0 || service_is_tested_in_applies(r->s);
 }
 
+/* Equal definitions may differ in the signed values of this host, or of its further groups. */
+static bool has_kept_definition(const struct runner *r, const struct inputs *kept)
+{
+    if (r->s->signed_values != NULL && r->kept != NULL && !service_equal(r->kept, r->s)) {
+        return false;
+    }
+    return kept->definition == service_definition(r->s);
+}
+
 static void adopt_values(struct runner *r)
 {
     struct inputs *known = r->cycle.values.kept;
@@ -93,7 +102,7 @@ static void adopt_values(struct runner *r)
 
     /* For a service from the store, its record still knows the refused files. */
     cycle_adopt_values(&r->cycle, kept, r->s->group != NULL);
-    if (kept != NULL && kept->definition == service_definition(r->s)) {
+    if (kept != NULL && has_kept_definition(r, kept)) {
         service_replace(&r->kept, r->s);
     } else if (kept != NULL && r->kept != NULL && !kept_templates_fit(r->kept, r->s)) {
         service_replace(&r->kept, NULL);
@@ -197,6 +206,7 @@ void runner_offer_previous(struct runner *r, const struct service *s)
     if (kept == NULL || kept->definition != service_definition(s) || service_equal(s, r->s)) {
         return;
     }
+    value_gate_follow_pin(s, r->s->signed_values != NULL, kept);
     service_replace(&r->installed, s);
     service_replace(&r->former, s);
     service_replace(&r->kept, kept_templates_fit(s, r->s) ? s : NULL);

@@ -4,6 +4,7 @@
 #include "kept_values.h"
 #include "runner_impl.h"
 #include "service_inputs.h"
+#include "signed_render.h"
 
 static const struct finding *shown_finding(const struct runner *r)
 {
@@ -83,6 +84,35 @@ void runner_set_config_error(struct runner *r, const char *text)
 bool runner_lacks_rights(const struct runner *r)
 {
     return shown_finding(r)->state == SERVICE_DENIED || rollout_denial_of(r) != NULL;
+}
+
+/* A deletion has the revision 0, and may be the newest change. */
+static int by_age(const void *a, const void *b)
+{
+    const uint64_t x = (uint64_t)((const struct tree_entry *)a)->revision - 1;
+    const uint64_t y = (uint64_t)((const struct tree_entry *)b)->revision - 1;
+
+    return (x < y) - (x > y);
+}
+
+struct texts runner_ignored_keys(const struct runner *r, struct arena *memory)
+{
+    _cleanup_tree_ struct tree keys = {0};
+    struct texts names = {0};
+
+    if (r->feed.s->signed_values == NULL || feed_revision(&r->feed) == 0) {
+        return names;
+    }
+    if (!feed_is_withheld(&r->feed) && !feed_is_ahead(&r->feed)) {
+        keys = signed_render_ignored(r->feed.s, r->env->feeds->mirror, &r->renderer.reads);
+    }
+    if (keys.n > IGNORED_KEYS_MAX) {
+        qsort(keys.entries, keys.n, sizeof(*keys.entries), by_age);
+    }
+    for (size_t i = 0; i < MIN(keys.n, (size_t)IGNORED_KEYS_MAX); i++) {
+        texts_add(memory, &names, (const char *)keys.entries[i].key.data);
+    }
+    return names;
 }
 
 void runner_fill_mask(struct runner *r, struct mask *mask)

@@ -92,6 +92,28 @@ void older_store_keep_site(const struct host_site *own, struct host_site *read)
     read->written_revision = MIN(own->written_revision, read->read_revision);
 }
 
+/* A host without services needs the notices of the store's groups, or it would never read again. */
+void older_store_keep_groups(const struct host_site *own, struct host_site *read)
+{
+    struct host_site kept = {.read_revision = read->read_revision};
+    bool has_services = false;
+
+    for (size_t i = 0; i < read->n; i++) {
+        read->bundles[i] = buf_unref(read->bundles[i]);
+        read->serials[i] = (struct site_serial){0};
+    }
+    older_store_keep_site(own, read);
+    for (size_t i = 0; i < own->n; i++) {
+        has_services = has_services || own->bundles[i] != NULL;
+    }
+    if (has_services && !host_site_equal(own, read)) {
+        host_site_share(&kept, own);
+        host_site_deinit(read);
+        *read = kept;
+        older_store_keep_site(own, read);
+    }
+}
+
 /* ---- on disk ---- */
 
 void older_store_encode(struct older_store verdict, const struct host_site *own, struct strbuf *out)

@@ -17,6 +17,9 @@ struct older_store older_store_judge(
 /* Gives the read site the bundles of the host. The groups stay those of the store, since the store
  * guards only their keys. */
 void older_store_keep_site(const struct host_site *own, struct host_site *read);
+/* The same after a refusal by the pin: no bundle of the store stays, and the services keep their
+ * groups. */
+void older_store_keep_groups(const struct host_site *own, struct host_site *read);
 
 /* The serials are saved beside the site, whose format release 0.4.0 must be able to read. */
 void older_store_encode(

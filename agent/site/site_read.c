@@ -6,28 +6,33 @@
  * role of its group exists. So both are asked first, and CURRENT reads the groups again.
  *
  * The guard of a group stays. So a read that trusts the known groups asks for no role, and for the
- * authentication only before it takes a bundle that it does not know. */
+ * authentication only before it takes a bundle that it does not know.
+ *
+ * Each result passes site_gate.h, also a proposed or an empty site. */
 #include "site_read.h"
 
 #include <inttypes.h>
 
 #include "cert.h"
+#include "clock.h"
 #include "piece_keys.h"
 #include "plan_keys.h"
 #include "sync.h"
 
 enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE, READ_PIECES };
 
-/* The reply in CURRENT has the host's key, and then these keys of each group. */
+/* The reply in CURRENT has the host's key, and then a nested txn with these keys for each group. */
 enum group_key {
     KEY_CURRENT,
     KEY_PROOF,
     KEY_RESTORED,
     KEY_SERIAL,
+    KEY_SIGNED,
     KEY_PAUSE,
+    KEY_HISTORY,
     KEY_PROPOSED,
     KEY_READER,
-    GROUP_KEYS
+    KEY_PROPOSED_SIGNED,
 };
 
 struct site_read {
@@ -38,9 +43,10 @@ struct site_read {
     struct site_result result;
     json_t *membership; /* owned */
     int64_t membership_revision;
-    json_t *current;      /* owned; the reply in CURRENT */
-    size_t index;         /* of the next role or bundle */
-    struct pieces pieces; /* of the bundle before it, in PIECES */
+    json_t *current;       /* owned; the reply in CURRENT */
+    int64_t history_after; /* the serial of the pin */
+    size_t index;          /* of the next role or bundle */
+    struct pieces pieces;  /* of the bundle before it, in PIECES */
 };
 
 json_t *site_get_operation(const char *format, ...)
@@ -54,11 +60,24 @@ json_t *site_get_operation(const char *format, ...)
     return json_pack("{s:{s:o}}", "request_range", "key", v3_from_bytes(strbuf_bytes(&key)));
 }
 
+static const json_t *response_of(const json_t *reply, size_t i, const char *kind)
+{
+    return json_object_get(json_array_get(json_object_get(reply, "responses"), i), kind);
+}
+
+static const json_t *pairs_of(const json_t *reply, size_t i)
+{
+    return json_object_get(response_of(reply, i, "response_range"), "kvs");
+}
+
 const json_t *site_get_result(const json_t *reply, size_t i)
 {
-    const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
+    return json_array_get(pairs_of(reply, i), 0);
+}
 
-    return json_array_get(json_object_get(json_object_get(response, "response_range"), "kvs"), 0);
+static const json_t *group_reply(const struct site_read *r, size_t i)
+{
+    return response_of(r->current, 1 + i, "response_txn");
 }
 
 /* A read of a bundle with its parts. */
@@ -72,8 +91,7 @@ static json_t *site_bundle_operation(char *key_consume)
 /* The bundle that the i-th read has found, or NULL. */
 static struct buf *site_bundle_result(const json_t *reply, size_t i)
 {
-    const json_t *response = json_array_get(json_object_get(reply, "responses"), i);
-    const json_t *kvs = json_object_get(json_object_get(response, "response_range"), "kvs");
+    const json_t *kvs = pairs_of(reply, i);
     struct strbuf bundle;
 
     if (json_array_size(kvs) == 0) {
@@ -94,8 +112,47 @@ static json_t *parse_value(const json_t *kv)
     return json_of_text(text);
 }
 
+static struct statements read_statements(
+    const struct site_read *r, struct arena *a, enum group_key key)
+{
+    struct statements all = {0};
+
+    for (size_t i = 0; i < r->result.site.n; i++) {
+        v3_for_each (kv, pairs_of(group_reply(r, i), key)) {
+            _cleanup_free_ char *memory = NULL;
+
+            statements_add(a, &all, v3_bytes(kv, "value", &memory));
+        }
+    }
+    return all;
+}
+
+static void pass_gate(struct site_read *r)
+{
+    _cleanup_arena_ struct arena a = {0};
+    struct pin_offer offer = {.host = r->env.host,
+        .history = read_statements(r, &a, KEY_HISTORY),
+        .written = read_statements(r, &a, KEY_SIGNED),
+        .proposed = read_statements(r, &a, KEY_PROPOSED_SIGNED),
+        .plan_time_ms = r->env.plan_lease != 0 ? (int64_t)clock_wall_ms() : 0};
+    const struct pin_verdict verdict = site_gate_judge(&a, r->env.dir, &r->result.site, offer);
+
+    r->result.pin = verdict.result;
+    r->result.is_for_plan = verdict.is_for_plan;
+    r->result.serial = verdict.serial;
+    if (verdict.result == PIN_UNREADABLE) { /* a full disk may get room */
+        r->result.lack = pin_refusal_text(verdict.result);
+    }
+    statements_deinit(&offer.history);
+    statements_deinit(&offer.written);
+    statements_deinit(&offer.proposed);
+}
+
 static void finish(struct site_read *r, const char *failure)
 {
+    if (failure == NULL) {
+        pass_gate(r);
+    }
     r->result.failure = failure;
     r->env.done(r->env.data, &r->result);
     site_read_cancel(r);
@@ -111,9 +168,13 @@ static void ask(struct site_read *r, enum read_state state, const char *path, js
     r->request = v3_post(r->env.client, V3_READ, path, body_consume, on_reply, r);
 }
 
-static size_t keys_per_group(const struct site_read *r)
+static json_t *history_operation(const struct site_read *r, const char *group)
 {
-    return r->env.plan_lease != 0 ? GROUP_KEYS : KEY_PROPOSED;
+    _cleanup_free_ char *start =
+        xasprintf(SITE_GROUPS "%s" SITE_SIGNERS_ENTRY, group, r->history_after + 1);
+    _cleanup_free_ char *end = xasprintf(SITE_GROUPS "%s" SITE_SIGNERS_END, group);
+
+    return json_pack("{s:o}", "request_range", v3_keys(bytes_str(start), bytes_str(end)));
 }
 
 static json_t *proposed_operation(const struct site_read *r, const char *group, const char *part)
@@ -122,20 +183,24 @@ static json_t *proposed_operation(const struct site_read *r, const char *group, 
         xasprintf(SITE_GROUPS "%s" SITE_PROPOSED "%s%" PRId64, group, part, r->env.plan_lease));
 }
 
-static void add_group_reads(const struct site_read *r, const char *group, json_t *reads)
+static json_t *group_operation(const struct site_read *r, const char *group)
 {
     static const char *const keys[KEY_PAUSE] = {
-        SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL};
+        SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL, SITE_SIGNED};
+    json_t *reads = json_array();
 
     for (size_t i = 0; i < KEY_PAUSE; i++) {
         json_array_append_new(reads, site_get_operation(SITE_GROUPS "%s%s", group, keys[i]));
     }
     json_array_append_new(
         reads, site_get_operation(SITE_GROUPS "%s" SITE_PAUSE "%s", group, r->env.host));
+    json_array_append_new(reads, history_operation(r, group));
     if (r->env.plan_lease != 0) {
         json_array_append_new(reads, proposed_operation(r, group, SITE_PROPOSED_BUNDLE));
         json_array_append_new(reads, proposed_operation(r, group, SITE_PROPOSED_READER));
+        json_array_append_new(reads, proposed_operation(r, group, SITE_PROPOSED_SIGNED));
     }
+    return json_pack("{s:{s:o}}", "request_txn", "success", reads);
 }
 
 static void ask_keys(struct site_read *r, enum read_state state)
@@ -143,7 +208,7 @@ static void ask_keys(struct site_read *r, enum read_state state)
     json_t *reads = json_pack("[o]", site_get_operation(SITE_HOSTS "%s", r->env.host));
 
     for (size_t i = 0; i < r->result.site.n; i++) {
-        add_group_reads(r, r->result.site.groups[i], reads);
+        json_array_append_new(reads, group_operation(r, r->result.site.groups[i]));
     }
     r->index = 0;
     ask(r, state, "/kv/txn", json_pack("{s:o}", "success", reads));
@@ -206,15 +271,9 @@ static bool take_known(struct site_read *r, size_t i, const struct host_site *si
     return true;
 }
 
-static size_t position_of(const struct site_read *r, size_t i, enum group_key key)
-{
-    decree_assert(key < keys_per_group(r));
-    return 1 + keys_per_group(r) * i + key;
-}
-
 static const json_t *group_key(const struct site_read *r, size_t i, enum group_key key)
 {
-    return site_get_result(r->current, position_of(r, i, key));
+    return site_get_result(group_reply(r, i), key);
 }
 
 /* ---- pieces ---- */
@@ -279,7 +338,7 @@ static struct buf *proposed_bundle(struct site_read *r, size_t i)
     if (r->result.reader == NULL) {
         r->result.reader = parse_value(group_key(r, i, KEY_READER));
     }
-    return site_bundle_result(r->current, position_of(r, i, KEY_PROPOSED));
+    return site_bundle_result(group_reply(r, i), KEY_PROPOSED);
 }
 
 /* Earlier commands and the page write versions without a proof. Nor has a canary seen the groups
@@ -475,8 +534,10 @@ static void on_reply(void *data, const struct v3_reply *reply)
 struct site_read *site_read_start(const struct site_read_env *env)
 {
     struct site_read *r = xcalloc(1, sizeof(*r));
+    _cleanup_arena_ struct arena memory = {0};
 
     r->env = *env;
+    r->history_after = site_gate_pin(&memory, env->dir).serial;
     if (!env->trusts_groups || env->present->groups_revision == 0 || env->takes_trial) {
         ask_keys(r, READ_GROUPS);
         return r;

@@ -2,16 +2,19 @@
 #ifndef DECREE_AGENT_SITE_READ_H
 #define DECREE_AGENT_SITE_READ_H
 
-#include "host_site.h"
 #include "operator_hold.h"
+#include "site_gate.h"
 #include "v3.h"
 
 struct site_read;
 
 struct site_result {
-    struct host_site site;      /* the callback may take it */
-    json_t *reader;             /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
-    const char *failure;        /* not NULL: there is no result */
+    struct host_site site; /* the callback may take it */
+    json_t *reader;        /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
+    const char *failure;   /* not NULL: there is no result */
+    enum pin_result pin;   /* after a refusal, nothing may use the bundles or the groups */
+    bool is_for_plan;      /* both as in struct pin_verdict */
+    int64_t serial;
     int64_t restored_revision;  /* of the newest SITE_RESTORED of its groups; 0: none */
     struct operator_hold pause; /* the newest order for the host; in the memory of the site */
     bool may_watch;             /* the host may read its own values, and so gets notices */
@@ -22,6 +25,7 @@ struct site_result {
 struct site_read_env {
     struct v3_client *client;
     const char *host;
+    const struct state_dir *dir;     /* with the pin */
     const struct host_site *present; /* its bundles are not fetched again */
     const struct host_site *offered; /* nor are these; may be NULL */
     const struct host_site *spare;   /* nor the pieces of these; may be NULL */

@@ -2,7 +2,8 @@
  * is newer than the known site starts a read. Services from the store get no values while site and
  * mirror are of different versions: a template must never meet the values of another version.
  *
- * A host that is ahead of its store (older_store.h) keeps its bundles.
+ * A host that is ahead of its store (older_store.h) keeps its bundles. A host whose pin refuses
+ * the site (site_gate.h) counts as ahead too.
  *
  * STATEDIR/site and STATEDIR/serials have the site for the next start. */
 #include "site_follower.h"
@@ -13,6 +14,7 @@
 #include "backoff.h"
 #include "log.h"
 #include "older_store.h"
+#include "pin_file.h"
 #include "record_store.h"
 #include "saver.h"
 #include "state_queue.h"
@@ -32,6 +34,9 @@ struct site_follower {
     unsigned failures;
     int64_t paused_revision;    /* of the last read during a pause */
     struct older_store verdict; /* a paused host does not act on it */
+    enum pin_result pin;        /* likewise */
+    char *pin_text;             /* owned; the file when the last read began */
+    uv_timer_t pin_timer;       /* runs during a refusal */
     bool is_paused, is_ahead;
     bool is_unconfirmed; /* the mirror may come from another store */
     bool was_in_step, was_read, is_stopped;
@@ -67,6 +72,20 @@ bool site_follower_is_unread(const struct site_follower *s)
 bool site_follower_is_ahead(const struct site_follower *s)
 {
     return s != NULL && s->is_ahead;
+}
+
+const char *site_follower_why_ahead(const struct site_follower *s)
+{
+    if (s->pin != PIN_UNPINNED) {
+        return pin_refusal_text(pin_refuses(s->pin) ? s->pin : PIN_OLDER);
+    }
+    return "the store was restored with an older version of the site, so the files stay. Apply the "
+           "newest version again, or let the hosts go back: decree backup accept";
+}
+
+enum pin_result site_follower_pin(const struct site_follower *s)
+{
+    return s != NULL ? s->pin : PIN_UNPINNED;
 }
 
 int64_t site_follower_held_serial(const struct site_follower *s)
@@ -147,10 +166,12 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     struct services_config *config, struct site_news *ret, struct err *reterr)
 {
     struct host_site former = s->site;
-    const bool is_ahead = s->verdict.held_serial != 0;
+    const bool is_ahead = s->verdict.held_serial != 0 || pin_refuses(s->pin);
     bool is_new, has_other_keys;
 
-    if (is_ahead) {
+    if (pin_refuses(s->pin)) {
+        older_store_keep_groups(&former, &result->site);
+    } else if (is_ahead) {
         older_store_keep_site(&former, &result->site);
     }
     is_new = !host_site_equal(&former, &result->site);
@@ -168,7 +189,7 @@ static bool take_site(struct site_follower *s, struct site_result *result,
             has_other_keys || has_newer_notice(s) || is_other_version(&former, &result->site),
         .is_released = s->is_ahead && !is_ahead};
     if (is_ahead && !s->is_ahead) {
-        log_warn(SITE_AHEAD_REASON);
+        log_warn("%s", site_follower_why_ahead(s));
     }
     s->was_in_step = s->was_in_step && is_ahead == s->is_ahead;
     s->is_ahead = is_ahead;
@@ -211,6 +232,34 @@ static void on_timer(uv_timer_t *timer)
     site_follower_read(timer->data);
 }
 
+static char *load_pin_text(const struct site_follower *s)
+{
+    char *text = file_load(s->env.dir->path, STATE_PIN);
+
+    return text != NULL ? text : xstrdup("");
+}
+
+static void on_pin_timer(uv_timer_t *timer)
+{
+    struct site_follower *s = timer->data;
+    _cleanup_free_ char *text = load_pin_text(s);
+
+    if (strcmp(text, s->pin_text) != 0) {
+        site_follower_read(s);
+    }
+}
+
+/* No notice tells of `decree pin`, so a refusing host looks at the file. */
+static void take_pin(struct site_follower *s, enum pin_result pin)
+{
+    enum { LOOK_MS = 250 };
+
+    s->pin = pin;
+    if (pin_refuses(pin)) {
+        (void)uv_timer_start(&s->pin_timer, on_pin_timer, LOOK_MS, LOOK_MS);
+    }
+}
+
 static void on_read(void *data, struct site_result *result)
 {
     static const struct backoff backoff = {SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS};
@@ -222,6 +271,7 @@ static void on_read(void *data, struct site_result *result)
 
     if (trouble == NULL) {
         s->verdict = older_store_judge(s->verdict, &s->site, result);
+        take_pin(s, result->pin);
         s->env.on_pause(s->env.data, &result->pause);
     }
     s->read = NULL; /* only now, so that the end of a pause starts no second read */
@@ -246,9 +296,13 @@ void site_follower_read(struct site_follower *s)
 {
     if (s != NULL && !s->is_stopped) {
         (void)uv_timer_stop(&s->timer);
+        (void)uv_timer_stop(&s->pin_timer);
         (void)site_read_cancel(s->read);
+        free(s->pin_text);
+        s->pin_text = load_pin_text(s);
         s->read = site_read_start(&(struct site_read_env){.client = s->env.client,
             .host = s->env.host,
+            .dir = s->env.dir,
             .present = &s->site,
             .offered = &s->offered,
             .spare = &s->spare,
@@ -344,7 +398,9 @@ struct site_follower *site_follower_new(const struct site_follower_env *env)
 
     s->env = *env;
     (void)uv_timer_init(env->loop, &s->timer);
-    s->timer.data = s;
+    (void)uv_timer_init(env->loop, &s->pin_timer);
+    s->timer.data = s->pin_timer.data = s;
+    s->pin = file_exists(env->dir->path, STATE_PIN) ? PIN_PASSED : PIN_UNPINNED;
     if (!env->saves) {
         return s;
     }
@@ -365,12 +421,18 @@ void site_follower_stop(struct site_follower *s)
         s->is_stopped = true;
         s->read = site_read_cancel(s->read);
         (void)uv_timer_stop(&s->timer);
+        (void)uv_timer_stop(&s->pin_timer);
     }
 }
 
 static void on_closed(uv_handle_t *timer)
 {
     free(timer->data);
+}
+
+static void on_pin_timer_closed(uv_handle_t *timer)
+{
+    uv_close((uv_handle_t *)&((struct site_follower *)timer->data)->timer, on_closed);
 }
 
 struct site_follower *site_follower_free(struct site_follower *s)
@@ -382,7 +444,8 @@ struct site_follower *site_follower_free(struct site_follower *s)
         host_site_deinit(&s->offered);
         host_site_deinit(&s->spare);
         set_layers(s, NULL);
-        uv_close((uv_handle_t *)&s->timer, on_closed);
+        free(s->pin_text);
+        uv_close((uv_handle_t *)&s->pin_timer, on_pin_timer_closed);
     }
     return NULL;
 }

@@ -6,12 +6,9 @@
 #include "host_site.h"
 #include "mirror.h"
 #include "operator_hold.h"
+#include "pin.h"
 #include "state_dir.h"
 #include "v3.h"
-
-#define SITE_AHEAD_REASON                                                                          \
-    "the store was restored with an older version of the site, so the files stay. Apply the "      \
-    "newest version again, or let the hosts go back: decree backup accept"
 
 struct site_follower;
 
@@ -50,8 +47,13 @@ const struct host_site *site_follower_site(const struct site_follower *s);
 bool site_follower_is_unread(const struct site_follower *s);
 /* The site comes from the present store, and the last read had no trouble. */
 bool site_follower_is_sure(const struct site_follower *s);
-/* The store has an older version (older_store.h), and the host keeps its own version. */
+/* The store has an older version (older_store.h), or the pin refuses its version, and the host
+ * keeps its own version. */
 bool site_follower_is_ahead(const struct site_follower *s);
+/* Cause and remedy, while it is ahead. */
+const char *site_follower_why_ahead(const struct site_follower *s);
+/* The verdict of the last read. Before it, a host with a pin has PIN_PASSED. */
+enum pin_result site_follower_pin(const struct site_follower *s);
 /* As in struct older_store; also for a paused host. */
 int64_t site_follower_held_serial(const struct site_follower *s);
 /* Whether the definitions fit the mirror's values of this revision. */

@@ -408,6 +408,25 @@ static int load_site(
     return source_load_config(data, site, ret, reterr);
 }
 
+/* Also before new services replace them, since a runner may go on with its previous definition. */
+static void gate_services(const struct source *s)
+{
+    const bool is_pinned = site_follower_pin(s->feeds.site) != PIN_UNPINNED;
+
+    feeds_for_each (f, &s->feeds) {
+        if (f->s->group != NULL) {
+            value_gate_follow_pin(
+                f->s, is_pinned, is_pinned ? s->handler->kept_values(s->data, f->s) : NULL);
+        }
+    }
+}
+
+static void configure(const struct source *s, struct services_config *c_consume)
+{
+    s->handler->on_config(s->data, c_consume);
+    gate_services(s);
+}
+
 static void on_site_read(void *data, const struct site_news *news)
 {
     struct source *s = data;
@@ -415,8 +434,9 @@ static void on_site_read(void *data, const struct site_news *news)
     if (news->is_released) {
         rights_forget_denials(s->rights);
     }
+    gate_services(s);
     if (news->config != NULL) {
-        s->handler->on_config(s->data, news->config);
+        configure(s, news->config);
     }
     if (news->needs_other_notices) {
         (void)plan_and_wake(s);
@@ -441,7 +461,7 @@ bool source_reload(struct source *s, enum feed_news news)
         log_error("cannot read the configuration again, the previous one stays in use: %s", e.text);
         return false;
     }
-    s->handler->on_config(s->data, &c);
+    configure(s, &c);
     (void)plan_again(s);
     feeds_tell(&s->feeds, news);
     if (news == FEED_RETRY && s->feeds.consul != NULL &&
@@ -544,6 +564,7 @@ void source_start(struct source *s)
 {
     const struct agent_options *o = s->o;
 
+    gate_services(s);
     (void)mirror_free(s->feeds.mirror);
     s->feeds.mirror = plan(s);
     /* A single run must fail without the store: the saved keys may be of any age. */
@@ -639,5 +660,5 @@ void source_doubt_login(struct source *s)
 
 bool source_is_refused(const struct source *s)
 {
-    return s->is_refused;
+    return s->is_refused || pin_refuses(site_follower_pin(s->feeds.site));
 }

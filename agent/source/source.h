@@ -68,7 +68,8 @@ void source_forget_denials(struct source *s);
 bool source_is_ahead(const struct source *s);
 /* As store_login_doubt. */
 void source_doubt_login(struct source *s);
-/* The store refuses the login, or a file of values has a mistake: waiting would not help. */
+/* The store refuses the login, the pin refuses the site, or a file of values has a mistake: waiting
+ * would not help. */
 bool source_is_refused(const struct source *s);
 
 #endif

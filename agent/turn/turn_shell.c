@@ -136,7 +136,10 @@ static void borrow(struct turn_shell *t)
     const char *restarted =
         call->is_restart && call->services.n > 0 ? call->services.items[0] : NULL;
 
-    if (t->now.proposal != NULL) {
+    if (t->now.proposal != NULL && !proposal_may_install(t->now.proposal)) {
+        note_trouble(t, CHANGES_UNFIT, "",
+            "this version is signed only for a plan, or the host has a newer version");
+    } else if (t->now.proposal != NULL) {
         t->now.revision = t->now.proposal->revision;
         t->now.put_revision = turn_proposal_hold(&t->holds, t->now.proposal, call);
     } else if (restarted != NULL && !turn_proposal_hold_for_restart(&t->holds, restarted)) {
