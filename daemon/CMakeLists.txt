@@ -6,7 +6,7 @@ decree_executable(decreed
         join_flags.c promotion.c
         kept_sockets.c privileges.c restore_edits.c secure.c store_main.c store_tls.c supervisor.c
     LIBS decree_options decree_node decree_peer decree_replica decree_api decree_before_sleep decree_tls
-        decree_fleet decree_notify PkgConfig::SSL)
+        decree_fleet decree_notify decree_pin_file PkgConfig::SSL)
 if(CMAKE_BUILD_TYPE STREQUAL "Release") # sanitizers bring their own malloc
     target_compile_definitions(decreed PRIVATE DECREE_JEMALLOC)
     target_link_libraries(decreed PRIVATE PkgConfig::JEMALLOC)

@@ -74,6 +74,15 @@ static void lend_credentials(const struct options *o)
     }
 }
 
+/* The agent beside a member needs only the pin of a token. */
+static bool agent_needs_token(const struct options *o)
+{
+    _cleanup_join_token_ struct join_token token = {0};
+
+    return join_token_parse(option_string(o, OPT_JOIN), &token, NULL) == 0 &&
+        (role_of(o) == ROLE_AGENT || token.pin != NULL);
+}
+
 /* Replaces this process by the agent, and passes on the agent's options. */
 static _noreturn_ void become_agent(const struct options *o)
 {
@@ -84,7 +93,7 @@ static _noreturn_ void become_agent(const struct options *o)
     const char *argv[OPT_END * 2 + 6] = {"decreed-agent"};
     int argc = options_to_argv(o, FOR_AGENT, argv, 1);
 
-    if (role_of(o) == ROLE_AGENT && option_is_set(o, OPT_JOIN)) {
+    if (agent_needs_token(o)) {
         (void)setenv(JOIN_VARIABLE, option_string(o, OPT_JOIN), 1);
     }
     if (role_of(o) == ROLE_BOTH && !option_is_set(o, OPT_ENDPOINTS)) {

@@ -23,6 +23,7 @@
 #include "log.h"
 #include "options.h"
 #include "outside.h"
+#include "pin_file.h"
 #include "program.h"
 #include "reload_guard.h"
 #include "services_config.h"
@@ -51,6 +52,37 @@ static void leave_original(struct credentials *c, const struct credentials_reque
     }
 }
 
+static const char *wanted_name(const struct options *o)
+{
+    return address_host_name()[0] != '\0' && !option_is_set(o, OPT_NAME) ? address_host_name()
+                                                                         : option_string(o, OPT_NAME);
+}
+
+/* A member's agent has no credentials of its own, so its token is new until it has a site. */
+static bool is_about_to_join(const char *state_dir, const struct join_token *token)
+{
+    _cleanup_credentials_ struct credentials c = {0};
+
+    if (token->kind != JOIN_AGENT) {
+        return !file_exists(state_dir, "site");
+    }
+    return !credentials_init(&c, state_dir) || !credentials_are_from(&c, token) || agent_identity_is_copied(c.dir);
+}
+
+/* Before the first contact with the store. */
+static int take_pin(const struct options *o, struct err *reterr)
+{
+    const bool only_looks = option_flag(o, OPT_DIFF) || option_flag(o, OPT_RENDER) || option_flag(o, OPT_CHECK_CONFIG);
+    _cleanup_free_ char *state_dir = option_state_dir(o);
+    _cleanup_join_token_ struct join_token token = {0};
+
+    (void)join_token_parse(option_string(o, OPT_JOIN), &token, NULL);
+    if (only_looks || token.pin == NULL || !is_about_to_join(state_dir, &token)) {
+        return 0;
+    }
+    return pin_file_take_token(state_dir, &token, wanted_name(o), reterr);
+}
+
 /* A host that has joined may report only under the name in its certificate, also after a change of
  * the host name. token may be NULL. The result is the caller's. */
 static char *agent_name(
@@ -59,9 +91,7 @@ static char *agent_name(
     _cleanup_credentials_ struct credentials c = {0};
     bool has_joined =
         credentials_init(&c, state_dir) && (token == NULL || credentials_are_from(&c, token));
-    const char *name = address_host_name()[0] != '\0' && !option_is_set(o, OPT_NAME)
-        ? address_host_name()
-        : option_string(o, OPT_NAME);
+    const char *name = wanted_name(o);
     char *joined = NULL;
 
     if (has_joined && !is_preview) {
@@ -245,7 +275,7 @@ static int run(const struct options *o, char **program_words)
     /* Memory contains keys: no core dumps. Commands do not inherit this, unlike a limit. */
     (void)prctl(PR_SET_DUMPABLE, 0);
     if (config_trust_check_file(option_config_file(o), &e) < 0 ||
-        read_program(o, program_words, &program, &e) < 0 ||
+        read_program(o, program_words, &program, &e) < 0 || take_pin(o, &e) < 0 ||
         (!option_flag(o, OPT_CHECK_CONFIG) && read_password(o, &password, &e) < 0)) {
         log_error("cannot start: %s", e.text);
         return AGENT_CANNOT_START;

@@ -27,6 +27,7 @@
 #include "log.h"
 #include "node_notes.h"
 #include "offline.h"
+#include "pin_file.h"
 #include "privileges.h"
 #include "promotion.h"
 #include "secure.h"
@@ -315,6 +316,7 @@ static int change_cluster(const struct host *h, struct err *reterr)
     static const char *const agent_files[] = {"mirror", "members", CREDENTIALS_DIR, NULL};
     int rc = SYSTEMCTL(reterr, "stop", AGENT_UNIT, SOCKET_UNIT, STORE_UNIT);
 
+    rc = rc == 0 ? pin_file_take_token(h->state_dir, &h->token, name_of(h), reterr) : rc;
     /* After a crash, a store in the data directory must find options with which it can start. */
     rc = rc == 0 && h->is_member ? join_flags_save(&h->flags, reterr) : rc;
     rc = rc == 0 ? replace_files(h->state_dir, agent_files, !h->is_member, reterr) : rc;
