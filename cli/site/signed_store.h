@@ -1,0 +1,49 @@
+/* The statements in the groups of a store (site_keys.h), and which of them a command believes. */
+#ifndef DECREE_CLI_SIGNED_STORE_H
+#define DECREE_CLI_SIGNED_STORE_H
+
+#include "pin.h"
+#include "versions.h"
+
+/* All owned. Begin with {0}. */
+struct signed_store {
+    struct statements history, written;
+    struct str_list groups; /* with any such key; the caller adds further groups */
+    struct tree keys;       /* each SITE_SIGNED with its value, and each entry of the history */
+    struct arena memory;
+};
+
+void signed_store_deinit(struct signed_store *s);
+#define _cleanup_signed_store_ _cleanup_(signed_store_deinit)
+
+/* Adds the keys of a group; NULL: of all groups. Outcomes as rpc_call. */
+int signed_store_read(
+    struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr);
+/* Whether each group has this statement and the whole history. */
+bool signed_store_is_whole(const struct signed_store *s, struct bytes statement);
+/* Gives each group the entries that it lacks. Outcomes as rpc_call. */
+int signed_store_copy_history(const struct signed_store *s, struct rpc *rpc, struct err *reterr);
+/* Adds the writes that bring a statement to each group; with is_entry also to its history. */
+void signed_store_list_writes(const struct signed_store *s, const struct statement *statement,
+    bool is_entry, struct tree *ret);
+
+/* What a command knows without the store. */
+struct trust {
+    const char *cluster;
+    struct pairs signers;
+};
+
+/* cluster: of --to, or NULL. The store's name for itself never counts. */
+struct trust trust_of_site(const struct site *s, const char *cluster);
+bool trust_accepts(struct trust t, const struct statement *s);
+
+/* The signers that the hosts should have now: by the newest trusted entry and its successors, or
+ * else by the newest entry. PIN_NONE if signing is off. */
+struct pin signed_store_signers(const struct signed_store *s, struct trust t);
+/* The newest trusted version since signing was last switched off, or NULL. */
+const struct version_record *signed_store_base(
+    struct signed_store *s, struct trust t, const struct versions *all, struct statement *ret);
+/* For the next statement: the time, or more if a trusted statement has used it. */
+int64_t signed_store_serial(const struct signed_store *s, struct trust t);
+
+#endif
