@@ -5,7 +5,7 @@ set(layers common wait keys trees locks catalog fleet site apply cluster .)
 decree_library(cli
     SOURCES
         common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
-        common/colour.c common/table_layout.c
+        common/child.c common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         common/login_reach.c common/login_variable.c common/read_ahead.c
         common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
@@ -34,7 +34,7 @@ decree_library(cli
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
-        cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/child.c cluster/new_file.c cluster/store_user.c
+        cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/new_file.c cluster/store_user.c
         cluster/cluster_options.c cluster/member_removal.c cluster/member_start.c
         command_table.c dispatch.c
     LIBS decree_client decree_fleet

@@ -34,6 +34,7 @@ const struct command_row commands[] = {
     {.command = &cmd_site_revert, .examples = "decree rollback\ndecree rollback 7\n"},
     {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
     {.command = &cmd_site_cluster, .examples = "decree site cluster production\n"},
+    {.command = &cmd_site_unsign, .examples = "decree site unsign --to production\n"},
     {.command = &cmd_site_freeze,
         .examples = "decree site freeze -m 'sale until Monday' --for 3d\n"},
     {.command = &cmd_site_unfreeze, .examples = "decree site unfreeze\n"},
@@ -42,6 +43,7 @@ const struct command_row commands[] = {
         .examples =
             "decree pause -m 'incident 4711'\ndecree pause web1 web2 -m debugging --for 2h\n"},
     {.command = &cmd_unpause, .examples = "decree unpause\ndecree unpause --group web\n"},
+    {.command = &cmd_pin, .examples = "decree pin\n"},
 
     {.heading = "See what the hosts do",
         .topic = "inspect",

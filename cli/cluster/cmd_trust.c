@@ -18,6 +18,7 @@
 #include "member.h"
 #include "site_keys.h"
 #include "table.h"
+#include "token_pin.h"
 #include "wide_grant.h"
 
 /* ---- tokens ---- */
@@ -246,10 +247,13 @@ static int run_create(struct cli *cli, const struct args *args)
     json_auto_t *prefixes = cmd_split(args_has(args, FLAG_READ) ? args->values[FLAG_READ] : "");
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_err_ struct err e = {0};
-    _cleanup_free_ char *relays = NULL;
+    _cleanup_free_ char *relays = NULL, *pin = NULL;
     bool has_groups = args_has(args, FLAG_HOST_GROUPS);
     int r = check_flags(args, &ttl_ms, &silence_ms, &e);
 
+    if (r == 0 && args_has(args, FLAG_SITE)) {
+        r = token_pin_make(cli, args, &pin, &e);
+    }
     if (r == 0 && args_has(args, FLAG_VIA)) {
         r = find_relays(cli->rpc, args->values[FLAG_VIA], &relays, &e);
     }
@@ -295,6 +299,7 @@ static int run_create(struct cli *cli, const struct args *args)
         return login_print(cli, text);
     }
     token.relays = TAKE_PTR(relays);
+    token.pin = TAKE_PTR(pin);
     print_token(cli, &token, ttl_ms, has_groups);
     return EXIT_DONE;
 }
@@ -422,7 +427,7 @@ const struct command cmd_token_create = {
     .details = "For a cluster that was started with decreed --secure. Any number of hosts can\n"
                "join with a token until it ends; a user's token works once. The token is the\n"
                "last word of the command, and the field \"token\" of -o json.\n",
-    .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(READ), FLAG(MAY_ANNOUNCE), FLAG(FORGET_AFTER),
+    .flags = {FLAG(AGENT), FLAG(HOST_GROUPS), FLAG(SITE), FLAG(READ), FLAG(MAY_ANNOUNCE), FLAG(FORGET_AFTER),
         FLAG(VIA), FLAG(RELAY), FLAG(FOR), FLAG(USER_ROLES), FLAG(PRINT_VALUE), FLAG(TTL)},
     .run = run_create,
 };

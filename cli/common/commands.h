@@ -33,7 +33,7 @@ extern const struct command cmd_user_add, cmd_user_delete, cmd_user_get, cmd_use
 extern const struct command cmd_role_add, cmd_role_delete, cmd_role_get, cmd_role_list,
     cmd_role_grant_permission, cmd_role_revoke_permission;
 extern const struct command cmd_apply, cmd_site_log, cmd_site_diff, cmd_site_revert,
-    cmd_site_export, cmd_site_cluster;
+    cmd_site_export, cmd_site_cluster, cmd_site_unsign, cmd_pin;
 extern const struct command cmd_site_freeze, cmd_site_unfreeze, cmd_pause, cmd_unpause, cmd_restart;
 extern const struct command cmd_version;
 

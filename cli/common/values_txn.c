@@ -20,6 +20,15 @@ json_t *txn_nest(json_t *list_consume)
     return ret;
 }
 
+/* A put has no field for a lease, since the fields of a request are limited. */
+void values_txn_add(json_t *list, const struct tree_entry *e)
+{
+    json_array_append_new(list,
+        e->is_deleted ? json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(e->key))
+                      : json_pack("{s:{s:o, s:o}}", "request_put", "key", v3_from_bytes(e->key),
+                            "value", v3_from_bytes(e->value)));
+}
+
 size_t values_txn_bytes(const struct tree *writes)
 {
     size_t bytes = 0;

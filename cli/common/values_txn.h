@@ -18,6 +18,8 @@ enum {
 /* Puts the operations of a txn into nested txns, each with up to NESTED_MAX of them. */
 enum { NESTED_MAX = 14 }; /* nested lists share TXN_OPS_MAX */
 json_t *txn_nest(json_t *list_consume);
+/* Appends a put, or with is_deleted a deletion. */
+void values_txn_add(json_t *list, const struct tree_entry *e);
 size_t values_txn_bytes(const struct tree *writes);
 /* Sends the txn with these writes. Has the outcomes of rpc_call, or CMD_SAID_NO. */
 int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_consume, json_t **ret,

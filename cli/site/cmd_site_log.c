@@ -31,7 +31,17 @@ static char *notes_of(const struct site_entry *e)
     return strbuf_take_cstr(&text);
 }
 
-static void add_row(struct table *t, const struct site_entry *e)
+static bool has_signed_version(const struct site_state *s)
+{
+    for (size_t i = 0; i < s->n; i++) {
+        if (s->entries[i].record.signer[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_row(struct table *t, const struct site_entry *e, bool has_signers)
 {
     const struct version_record *v = &e->record;
     _cleanup_free_ char *number = site_entry_cell(e), *notes = notes_of(e);
@@ -45,6 +55,9 @@ static void add_row(struct table *t, const struct site_entry *e)
     }
     table_addf(t, "%s", site_entry_outcome(e));
     table_addf(t, "%s", site_entry_user(e));
+    if (has_signers) {
+        table_addf(t, "%s", v->signer[0] != '\0' ? v->signer : "-");
+    }
     table_addf(t, "%.8s%s", v->checkout.commit[0] != '\0' ? v->checkout.commit : "-",
         v->checkout.has_changes ? "+changes" : "");
     table_addf(t, "%s", v->author);
@@ -53,12 +66,14 @@ static void add_row(struct table *t, const struct site_entry *e)
 
 static void print_list(const struct cli *cli, const struct site_state *s)
 {
+    const bool has_signers = has_signed_version(s);
     _cleanup_table_ struct table *t =
-        table_new("VERSION|TIME|REVISION?|OUTCOME|USER|COMMIT|AUTHOR?|MESSAGE");
+        table_new(has_signers ? "VERSION|TIME|REVISION?|OUTCOME|USER|SIGNER|COMMIT|AUTHOR?|MESSAGE"
+                              : "VERSION|TIME|REVISION?|OUTCOME|USER|COMMIT|AUTHOR?|MESSAGE");
     bool has_unwritten = false;
 
     for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
-        add_row(t, e);
+        add_row(t, e, has_signers);
         has_unwritten = has_unwritten || site_entry_number(e) != e->record.number;
     }
     table_print(t, stdout);
@@ -148,6 +163,7 @@ static void print_entry(const struct site_entry *e, struct bytes diff)
     print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
     print_field("user", xstrdup(v->user));
     print_field("author", xstrdup(v->author));
+    print_field("signer", xstrdup(v->signer));
     print_field("commit",
         xasprintf("%s%s", v->checkout.commit, v->checkout.has_changes ? " with changes" : ""));
     print_field("message", xstrdup(v->message));

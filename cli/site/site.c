@@ -18,10 +18,12 @@ static void packed_deinit(struct packed *p)
     strbuf_deinit(&p->whole);
     pieces_deinit(&p->pieces);
     strbuf_deinit(&p->list);
+    *p = (struct packed){0};
 }
 
 static void pack(const struct site *s, struct tree_entry *files, size_t n, struct packed *ret)
 {
+    packed_deinit(ret);
     tree_pack(&(struct tree){.entries = files, .n = n}, &ret->whole);
     if (s->has_large_files) {
         pieces_cut(&ret->pieces, strbuf_bytes(&ret->whole));
@@ -55,12 +57,15 @@ static void forget_meaning(struct site *s)
     site_references_deinit(s);
     free(s->mark_lines);
     strbuf_deinit(&s->marks);
+    strbuf_deinit(&s->unsigned_scopes);
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
     strbuf_deinit(&s->notes);
     *s = (struct site){.files = s->files,
         .without_keys = s->without_keys,
         .secrets = s->secrets,
+        .signers = s->signers,
+        .signers_memory = s->signers_memory,
         .strays = s->strays};
 }
 
@@ -71,11 +76,18 @@ void site_deinit(struct site *s)
     tree_deinit(&s->without_keys);
     shaped_deinit(&s->secrets);
     strbuf_deinit(&s->strays);
+    arena_deinit(&s->signers_memory);
+}
+
+bool site_is_list_file(const char *path)
+{
+    return strcmp(path, SITE_SEALED_FILE) == 0 ||
+        bytes_starts_with(bytes_str(strchrnul(path, '/')), BYTES_LITERAL("/" SITE_LISTS));
 }
 
 bool site_is_own_file(const char *path)
 {
-    return fnmatch("*/" SITE_GIVEN_UP, path, FNM_PATHNAME) == 0;
+    return fnmatch("*/" SITE_GIVEN_UP, path, FNM_PATHNAME) == 0 || site_is_list_file(path);
 }
 
 void site_drop_own_files(struct site *s)
@@ -340,7 +352,7 @@ static char *group_of(const char *path)
     if (strcmp(top, path) == 0 || strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
         return NULL;
     }
-    if (site_is_cluster_file(path)) {
+    if (site_is_cluster_file(path) || site_is_cluster_signers(path)) {
         return NULL;
     }
     if (strcmp(top, SITE_VALUES_DIRECTORY) == 0 || strcmp(top, SITE_DEFAULTS_DIRECTORY) == 0) {
@@ -362,6 +374,19 @@ static void pack_rest(struct site *s)
         }
     }
     pack(s, files, n, &s->rest);
+}
+
+void site_repack(struct site *s)
+{
+    for (struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
+        free(TAKE_PTR(g->texts));
+        g->n_texts = 0;
+        (void)collect_files(s, g);
+        field_set_text(g->current, "bundle", site_digest(packed_stored(&g->bundle)).text);
+    }
+    if (s->has_large_files) {
+        pack_rest(s);
+    }
 }
 
 int site_parse(struct site *s, struct err *reterr)
@@ -417,6 +442,11 @@ int site_check_sizes(const struct site *s, struct err *reterr)
         return err_set(reterr, -EINVAL,
             "a site has at most %d MiB; for %d MiB, set large_files = yes in " SITE_CONF_FILE,
             SITE_BYTES_MAX >> 20, SITE_LARGE_BYTES_MAX >> 20);
+    }
+    if (bytes > SITE_LARGE_BYTES_MAX && site_is_signed(s)) {
+        return err_set(reterr, -EINVAL,
+            "a site has at most %d MiB, also with large_files; give its services narrower keys",
+            SITE_LARGE_BYTES_MAX >> 20);
     }
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {

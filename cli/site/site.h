@@ -8,6 +8,7 @@
 #include "amount.h"
 #include "digest.h"
 #include "err.h"
+#include "named_lines.h"
 #include "pieces.h"
 #include "secret_keys.h"
 #include "str_list.h"
@@ -19,6 +20,8 @@
 #define SITE_DEFAULTS_DIRECTORY "defaults.d"
 #define SITE_FILES_DIRECTORY "files"
 #define SITE_CONF_FILE "site.conf"
+#define SITE_SIGNERS_FILE "signers"
+#define SITE_SEALED_FILE ".sealed" /* of a version: site_lists.h */
 #define SITE_CLUSTERS_DIRECTORY "clusters"
 #define SITE_HOSTS_DIRECTORY "hosts"
 /* The loader needs the valid name of a host. */
@@ -95,6 +98,9 @@ struct site {
     int *mark_lines;     /* in SITE_CONF_FILE */
     size_t n_marks;
     struct str_list clusters;
+    struct strbuf unsigned_scopes; /* as VALUE_LIST_UNSIGNED */
+    struct pairs signers;          /* of a directory, as in a statement; site_parse keeps them */
+    struct arena signers_memory;
     bool refuses_stale; /* an old checkout */
     bool removes_files; /* each apply has --remove-files */
     char *first;        /* the group of the first canaries, or NULL */
@@ -114,11 +120,15 @@ void site_deinit(struct site *s);
 
 /* Makes the rest anew from `files`. Faults are no error, so that an old version stays readable. */
 int site_parse(struct site *s, struct err *reterr);
+/* Makes the bundles anew, after a change of files that have no meaning for site_parse. */
+void site_repack(struct site *s);
 /* Refuses a site that is too large, or a service whose copies and trees are. Only for a new
  * version: a stored version may be from a release with other limits. */
 int site_check_sizes(const struct site *s, struct err *reterr);
 /* A file that `decree apply` adds to the operator's files. */
 bool site_is_own_file(const char *path);
+/* Such a file of a signed site (site_lists.h). */
+bool site_is_list_file(const char *path);
 /* The meaning of the site stays as it is, until the next site_parse. */
 void site_drop_own_files(struct site *s);
 const struct site_group *site_find_group(const struct site *s, const char *name);
@@ -227,6 +237,25 @@ int site_load(struct site *s, const char *directory, const char *cluster, struct
 int site_load_older(struct site *s, const char *directory, const char *cluster, struct err *reterr);
 /* Refuses a site unless it is meant for the cluster with this name, which may be "". */
 int site_check_cluster(const struct site *s, const char *cluster, struct err *reterr);
+
+/* ---- site_signers.c ---- */
+
+static inline bool site_is_signed(const struct site *s)
+{
+    return s->signers.keys.n > 0;
+}
+
+bool site_is_cluster_signers(const char *path);
+/* Before site_parse, and without the files of other clusters: fills `signers`. */
+int site_signers_parse(struct site *s, struct err *reterr);
+
+/* ---- site_free_keys.c ---- */
+
+bool site_is_unsigned_key(const struct site *s, struct bytes key);
+/* Whether some service reads the key, and would ignore a put if the site is signed. */
+bool site_signs_key(const struct site *s, struct bytes key);
+/* Adds a note for each section into whose file the store can write any text. */
+void site_note_free_text(struct site *s);
 
 /* ---- site_values.c ---- */
 

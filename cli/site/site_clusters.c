@@ -27,11 +27,11 @@ static char *cluster_of(const struct tree_entry *file)
 {
     const char *path = (const char *)file->key.data;
 
-    if (!site_is_cluster_file(path)) {
+    if (!site_is_cluster_file(path) && !site_is_cluster_signers(path)) {
         return NULL;
     }
     path += strlen(SITE_CLUSTERS_DIRECTORY "/");
-    return xstrndup(path, strlen(path) - strlen(".yaml"));
+    return xstrndup(path, (size_t)(strrchr(path, '.') - path));
 }
 
 /* A misspelt file would leave its cluster with the values of values.yaml. */
@@ -70,7 +70,16 @@ static int parse_for(
 
         s->files.entries[i].is_deleted = name != NULL && strcmp(name, cluster) != 0;
     }
-    return site_infer_keys(s, BYTES_LITERAL(""), reterr);
+    if (site_signers_parse(s, reterr) < 0 || site_infer_keys(s, BYTES_LITERAL(""), reterr) < 0) {
+        return -EINVAL;
+    }
+    if (site_is_signed(s) && s->clusters.n == 0) {
+        return err_set(reterr, -EINVAL,
+            SITE_SIGNERS_FILE
+            ": a signature names its cluster. Add a line to " SITE_CONF_FILE ", such as "
+            "clusters = production, and let root run: decree site cluster production");
+    }
+    return 0;
 }
 
 int site_load(struct site *s, const char *directory, const char *cluster, struct err *reterr)

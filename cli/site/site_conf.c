@@ -7,6 +7,7 @@
 #include "file.h"
 #include "groups.h"
 #include "ini_file.h"
+#include "path_clean.h"
 #include "secret_marks.h"
 #include "site.h"
 #include "suggest.h"
@@ -27,6 +28,26 @@ static int add_mark(struct site *s, struct ini_value v, int line, struct err *re
         ? 0
         : err_set(reterr, -EINVAL, "the marks have more than %d KiB; mark a common prefix instead",
               SECRET_MARKS_BYTES_MAX >> 10);
+}
+
+static int add_unsigned(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    _cleanup_free_ char *given = xasprintf("/%s", v.text), *below = NULL;
+    _cleanup_strbuf_ struct strbuf scope = {0};
+
+    if (strpbrk(v.text, v.is_quoted ? "\n*{" : "\n*{, \t#;") != NULL) {
+        return err_set(reterr, -EINVAL,
+            "write a line for each prefix, without patterns: unsigned = /lb/certs/");
+    }
+    path_clean(&scope, bytes_str(given));
+    below = xasprintf("%s/", strbuf_cstr(&scope));
+    if (scope.len <= 1 || site_is_reserved(bytes_str(below))) {
+        return err_set(reterr, -EINVAL,
+            "unsigned takes a prefix such as /lb/certs/, which also covers the values of groups "
+            "and hosts");
+    }
+    strbuf_printf(&s->unsigned_scopes, "%s\n", strbuf_cstr(&scope));
+    return 0;
 }
 
 static int set_first(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
@@ -131,7 +152,8 @@ static const struct site_option {
     int (*set)(struct site *s, struct ini_value v, int line, struct err *reterr);
 } options[] = {{"secret", add_mark}, {"first", set_first}, {"waves", set_waves}, {"bake", set_bake},
     {"spread", set_spread}, {"max_failures", set_max_failures}, {"large_files", set_large_files},
-    {"stale_checkout", set_stale}, {"clusters", set_clusters}, {"remove_files", set_remove_files}};
+    {"stale_checkout", set_stale}, {"clusters", set_clusters}, {"remove_files", set_remove_files},
+    {"unsigned", add_unsigned}};
 
 static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
 {
@@ -150,7 +172,7 @@ static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
     return err_set(reterr, -EINVAL,
         "this file has only lines such as: secret = /lb/certs/, first = staging, waves = 10%%, "
         "clusters = production, bake = 5m, spread = zone, max_failures = 1, large_files = yes, "
-        "remove_files = yes, or stale_checkout = error");
+        "remove_files = yes, unsigned = /lb/certs/, or stale_checkout = error");
 }
 
 static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)
@@ -202,5 +224,6 @@ struct str_list site_conf_clusters(const char *directory)
     free(s.first);
     free(s.mark_lines);
     strbuf_deinit(&s.marks);
+    strbuf_deinit(&s.unsigned_scopes);
     return s.clusters;
 }

@@ -27,8 +27,7 @@ static void add_shape(
     tree_add(all, (struct tree_entry){.key = strbuf_bytes(&key), .value = shape->value});
 }
 
-/* The host for which the scope covers this key, the caller's; or NULL. */
-static char *host_of(const char *scope, const char *key)
+char *site_host_of_key(const char *scope, const char *key)
 {
     _cleanup_free_ char *pattern = text_replace(scope, SITE_HOST_WORD, SERVICE_SET_NAME);
     _cleanup_free_ char *path = NULL, *name = NULL;
@@ -61,7 +60,8 @@ static void add_shared(
     for (size_t i = tree_seek(shapes, start);
          i < shapes->n && bytes_starts_with(shapes->entries[i].key, start); i++) {
         const struct tree_entry *e = &shapes->entries[i];
-        _cleanup_free_ char *host = word != NULL ? host_of(scope, (const char *)e->key.data) : NULL;
+        _cleanup_free_ char *host =
+            word != NULL ? site_host_of_key(scope, (const char *)e->key.data) : NULL;
 
         if (layered_key_parse(e->key).setting.len < e->key.len) {
             continue;

@@ -14,5 +14,7 @@ void roster_add(struct tree *roster, const char *group, struct roster_host h);
 /* Adds the keys, and sorts. */
 void site_derive(const struct site *s, const struct tree *roster, struct tree *ret);
 bool site_is_derived(struct bytes key);
+/* The host for which a scope with SITE_HOST_WORD covers this key, the caller's; or NULL. */
+char *site_host_of_key(const char *scope, const char *key);
 
 #endif

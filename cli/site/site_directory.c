@@ -63,6 +63,7 @@ static const struct rule {
     {"*/conf.d/*.y*ml", USE_WARN, "a service is an INI file, NAME.conf"},
     {"*/*", USE_MENTION, NULL},
     {"*.y*ml", USE_MENTION, NULL},
+    {"*[Ss]igners*", USE_MENTION, NULL},
     {"*", USE_IGNORE, NULL},
 };
 
@@ -77,10 +78,15 @@ struct reading {
     char *inner_site; /* owned; a directory below the top that has a group with a service */
 };
 
+static const struct rule taken = {.use = USE_TAKE};
+
 static const struct rule *rule_of(const char *path)
 {
     const struct rule *r = rules;
 
+    if (strcmp(path, SITE_SIGNERS_FILE) == 0) { /* a group may have this name too */
+        return &taken;
+    }
     while (r < &rules[ARRAY_SIZE(rules) - 1] &&
         fnmatch(r->pattern, path,
             FNM_PATHNAME | FNM_LEADING_DIR | (r->use == USE_REFUSE ? FNM_CASEFOLD : 0)) != 0) {
@@ -92,7 +98,6 @@ static const struct rule *rule_of(const char *path)
 /* Without the option `clusters`, this directory is a group like any other. */
 static const struct rule *rule_with_clusters(const char *path)
 {
-    static const struct rule taken = {.use = USE_TAKE};
     static const struct rule misnamed = {SITE_CLUSTERS_DIRECTORY "/*.[yj]*", USE_REFUSE,
         "rename it to " SITE_CLUSTERS_DIRECTORY "/NAME.yaml"};
     const struct rule *usual = rule_of(path);
@@ -100,7 +105,7 @@ static const struct rule *rule_with_clusters(const char *path)
     if (usual->use != USE_MENTION) {
         return usual;
     }
-    if (site_is_cluster_file(path)) {
+    if (site_is_cluster_file(path) || site_is_cluster_signers(path)) {
         return &taken;
     }
     return fnmatch(misnamed.pattern, path, FNM_PATHNAME | FNM_CASEFOLD) == 0 ? &misnamed : usual;

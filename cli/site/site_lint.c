@@ -607,6 +607,7 @@ void site_lint(struct site *s)
     l = (struct lint){.site = s, .lines = json_object()};
     visit_files(&l, note_unverified_proxy);
     finish(&l, &s->notes);
+    site_note_free_text(s);
 }
 
 /* sops puts quotes around `no`, and each file in a directory of secrets is a text. */

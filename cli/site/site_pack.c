@@ -3,6 +3,7 @@
 #include "site_pack.h"
 
 #include "codec.h"
+#include "statement.h"
 #include "tree_pack.h"
 
 void site_pack(const struct site *s, struct strbuf *out)
@@ -21,6 +22,14 @@ void site_pack(const struct site *s, struct strbuf *out)
     (void)tree_sort(&lists);
     enc_u8(out, PIECES_FORMAT);
     tree_pack(&lists, out);
+}
+
+const char *site_statement_digest(struct arena *a, const struct site *s)
+{
+    _cleanup_strbuf_ struct strbuf whole = {0};
+
+    tree_pack(&s->files, &whole);
+    return statement_digest(a, strbuf_bytes(&whole));
 }
 
 bool site_unpack_lists(struct tree *ret, struct bytes packed)

@@ -8,6 +8,8 @@
 
 /* Appends the version's value below VERSIONS_PARTS. */
 void site_pack(const struct site *s, struct strbuf *out);
+/* The line `site` of its statement. */
+const char *site_statement_digest(struct arena *a, const struct site *s);
 /* Reads the lists of a version with large_files. Returns false if they are corrupt. */
 bool site_unpack_lists(struct tree *ret, struct bytes packed);
 /* The group of an entry of these lists, for piece_key. */
