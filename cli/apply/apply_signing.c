@@ -1,0 +1,176 @@
+/* Adds the lists of values to a signed site, and signs it. The store keeps each statement that it
+ * has seen. So before a person has agreed, a statement is only `for plan`. */
+#include "apply.h"
+#include "fleet_pages.h"
+#include "plan_keys.h"
+#include "signing_key.h"
+#include "site_diff.h"
+#include "site_pack.h"
+
+/* ---- lists ---- */
+
+static int seal_secrets(struct apply *a, struct sealed *ret)
+{
+    const struct tree *staying = &a->secrets.staying, *supplied = &a->secrets.supplied.values;
+
+    for (size_t i = 0; i < staying->n; i++) {
+        const struct bytes key = staying->entries[i].key;
+        const struct tree_entry *e = tree_find(&a->signing.sealed.secrets.values, key);
+
+        if (!apply_signs_secret(a, key)) {
+            continue;
+        }
+        if (e == NULL) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "no present signer has signed the secret %s, and the store's word does not count. "
+                "Give it "
+                "with --secrets, or delete it with --secrets and --prune. Nothing is written",
+                (const char *)key.data);
+        }
+        tree_add(&ret->secrets.values, *e);
+    }
+    for (size_t i = 0; i < supplied->n; i++) {
+        if (apply_signs_secret(a, supplied->entries[i].key)) {
+            sealed_add(ret, &supplied->entries[i]);
+        }
+    }
+    (void)tree_sort(&ret->secrets.values);
+    return 0;
+}
+
+/* These lines go on in the new version, and rest on the store's word. */
+static void show_given_up(struct apply *a, const struct site_group *g)
+{
+    _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, g->name);
+    const struct tree_entry *last = tree_find(&a->last.files, bytes_str(path));
+    const struct site *site = a->signing.base == &a->signing.older ? a->signing.base : NULL;
+    const struct tree_entry *base = site != NULL ? tree_find(&site->files, bytes_str(path)) : NULL;
+
+    if (last != NULL && !same_value(last, base)) {
+        strbuf_printf(&a->result.text,
+            "adopt    group %s: the store's list of files that have left the site", g->name);
+        site_diff_lines(
+            base != NULL ? base->value : (struct bytes){0}, last->value, &a->result.text);
+        strbuf_append_char(&a->result.text, '\n');
+    }
+}
+
+int apply_add_lists(struct apply *a)
+{
+    struct apply_signing *s = &a->signing;
+    _cleanup_sealed_ struct sealed sealed = {.salt = s->sealed.salt};
+    int r = seal_secrets(a, &sealed);
+
+    if (r != 0) {
+        return r;
+    }
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        str_list_put(&s->store.groups, a->site.groups[i].name);
+        if (!s->trusts_last) {
+            show_given_up(a, &a->site.groups[i]);
+        }
+    }
+    site_add_lists(&a->site, &sealed, strbuf_bytes(&a->marks), &a->derived);
+    r = a->options.is_revert ? 0 : site_check_sizes(&a->site, &a->error);
+    if (r != 0) {
+        err_prefix(&a->error, "each group of a signed site has a copy of its values");
+    }
+    return r;
+}
+
+void apply_warn_of_first_signature(struct apply *a)
+{
+    bool has_other_changes = json_array_size(a->result.values) > 0;
+
+    if (!a->signing.is_on || a->signing.base != NULL) {
+        return;
+    }
+    v3_for_each (row, a->result.files) {
+        has_other_changes = has_other_changes || strchr(v3_text(row, "path"), '/') != NULL;
+    }
+    if (has_other_changes && a->head->number != 0) {
+        apply_warn(a,
+            BYTES_LITERAL(
+                "no present signer has signed an earlier version, so decree rollback cannot "
+                "undo these changes. It is safer to apply the change of " SITE_SIGNERS_FILE
+                " alone first"));
+    }
+}
+
+/* ---- the statement ---- */
+
+int apply_sign(struct apply *a, enum statement_purpose purpose)
+{
+    struct apply_signing *s = &a->signing;
+    struct statement statement = {.cluster = s->trust.cluster,
+        .serial = signed_store_serial(&s->store, s->trust),
+        .purpose = purpose,
+        .site = site_statement_digest(&a->memory, &a->site),
+        .signers = a->site.signers,
+        .from = s->from};
+    int r;
+
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        pairs_add(&a->memory, &statement.bundles, g->name,
+            statement_digest(&a->memory, strbuf_bytes(&g->bundle.whole)));
+    }
+    r = signing_key_sign(&a->memory, s->usable, &statement, &a->error);
+    if (r != 0) {
+        return r;
+    }
+    s->statement = statement;
+    a->record.statement = (const char *)statement.stored.data;
+    a->record.signer = pairs_get(s->usable, statement.key);
+    for (size_t i = 0; i < a->bundles.n; i++) { /* of the plan before the question */
+        if (strstr((const char *)a->bundles.entries[i].key.data,
+                SITE_PROPOSED SITE_PROPOSED_SIGNED) != NULL) {
+            a->bundles.entries[i].value = statement.stored;
+        }
+    }
+    return 0;
+}
+
+/* ---- after the write ---- */
+
+json_t *apply_list_unpinned(const struct apply *a)
+{
+    json_t *names = json_array();
+
+    for (size_t i = 0; i < a->fleet.n && a->signing.is_on; i++) {
+        const struct host_head *head = &a->fleet.hosts[i]->head;
+
+        if (head->groups.n > 0 && head->pin == PIN_UNPINNED) {
+            (void)json_array_append_new(names, text_json(head->name));
+        }
+    }
+    return names;
+}
+
+void apply_name_pins(struct apply *a, const json_t *unpinned)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+    json_auto_t *lists = json_object();
+    const json_t *names;
+    const char *title;
+
+    if (json_array_size(unpinned) == 0 || fleet_read_brief(a->cli->rpc, &fleet, &a->error) != 0) {
+        return;
+    }
+    v3_for_each (name, unpinned) {
+        const struct host_record *host = fleet_find(&fleet, json_string_value(name));
+
+        if (host != NULL && host->head.pin != PIN_UNPINNED) {
+            names_add(lists, "Pinned from now on", host->head.name);
+        } else if (host != NULL) {
+            names_add(lists,
+                host_head_knows_pins(&host->head) ? "Not pinned yet" : "Too old to check",
+                host->head.name);
+        }
+    }
+    json_object_foreach(lists, title, names)
+    {
+        _cleanup_free_ char *text = names_brief(names);
+
+        apply_say(a, "%s: %s.\n", title, text);
+    }
+}

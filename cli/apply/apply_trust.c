@@ -1,0 +1,328 @@
+/* A new version takes over parts of an earlier version: secrets, and services that have left the
+ * directory. The store may have forged that version, and the signature would then make the forgery
+ * valid. So these parts come only from the *base*, whose signature the command has checked:
+ *
+ *     an apply   the newest version that the directory's signers have signed
+ *     a revert   its target. Without a directory, the hosts must judge its key, which is in `from`
+ */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "apply.h"
+#include "site_pack.h"
+#include "table.h"
+
+static int read_statements(struct apply *a)
+{
+    struct signed_store *store = &a->signing.store;
+
+    v3_for_each (name, a->groups) {
+        str_list_put(&store->groups, json_string_value(name));
+    }
+    return signed_store_read(store, a->cli->rpc, NULL, &a->error);
+}
+
+static bool is_site_of(struct apply *a, const struct statement *s, const struct site *site)
+{
+    return s->purpose == STATEMENT_FOR_APPLY &&
+        strcmp(s->site, site_statement_digest(&a->memory, site)) == 0;
+}
+
+static void name_signer(struct apply *a, const struct version_record *v, const struct statement *s)
+{
+    apply_say(a, "Version %" PRId64 " was signed by %s at %s.\n", v->number,
+        pairs_get(a->signing.trust.signers, s->key), text_time((uint64_t)s->serial).text);
+}
+
+/* Whether a running host waits for a new signature. */
+static bool has_waiting_host(const struct apply *a)
+{
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        const struct host_record *host = a->fleet.hosts[i];
+
+        if (host->is_alive && pin_refuses(host->head.pin) && host->head.pin < PIN_OTHER_CLUSTER) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool needs_renewal(const struct apply *a)
+{
+    if (!a->signing.trusts_last || apply_store_went_back(a) || has_waiting_host(a)) {
+        return true;
+    }
+    return !signed_store_is_whole(&a->signing.store, bytes_str(a->head->statement));
+}
+
+/* The secrets that the new version may keep. A marked value of the site stays too when it leaves,
+ * but the marks in the store do not count. */
+static struct sealed secrets_of(const struct apply *a, const struct site *version)
+{
+    struct sealed sealed = sealed_read(version);
+
+    for (size_t i = 0; i < version->values.n; i++) {
+        const struct tree_entry *e = &version->values.entries[i];
+        const bool is_marked = secret_is_marked(strbuf_bytes(&version->marks), e->key) ||
+            secret_is_marked(strbuf_bytes(&a->site.marks), e->key);
+        const bool may_stay =
+            is_marked && (a->options.keeps_secrets || site_find_given(&a->site, e->key) == NULL);
+
+        if (may_stay && !site_is_default(e) && !site_is_unsigned_key(version, e->key)) {
+            sealed_add(&sealed, e);
+        }
+    }
+    (void)tree_sort(&sealed.secrets.values);
+    return sealed;
+}
+
+/* ---- an apply ---- */
+
+static void find_base(struct apply *a)
+{
+    struct apply_signing *s = &a->signing;
+    struct statement found;
+    const struct version_record *record =
+        signed_store_base(&s->store, s->trust, &a->versions, &found);
+    const struct site *site = record == a->head ? &a->last : &s->older;
+
+    if (record != NULL && record != a->head &&
+        versions_load(a->cli->rpc, record, &a->last, &s->older, NULL) != 0) {
+        record = NULL;
+    }
+    if (record != NULL && is_site_of(a, &found, site)) {
+        s->base = site;
+        name_signer(a, record, &found);
+    }
+    s->trusts_last = s->base == &a->last;
+    if (!s->trusts_last && a->head->number != 0 && s->store.history.n > 0) {
+        apply_say(a,
+            "No present signer has signed version %" PRId64
+            ", and the differences below are from it.\n",
+            a->head->number);
+    }
+    s->sealed = secrets_of(a, s->base != NULL ? s->base : &(struct site){0});
+}
+
+static bool was_signer(const struct signed_store *store, const struct pin *now, const char *key)
+{
+    for (size_t i = 0; i < store->history.n && store->history.items[i].serial < now->serial; i++) {
+        if (pairs_get(store->history.items[i].signers, key) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The hosts decide, so these errors only come earlier, and name the cause. After a restore, the
+ * hosts know more than the history does. */
+static int choose_keys(struct apply *a, const struct pin *now)
+{
+    const struct apply_options *o = &a->options;
+    const bool replaces_keys = o->overwrites || (o->writes_first && o->skips_checks);
+    const bool allows_any = now->state != PIN_SET || replaces_keys || apply_store_went_back(a);
+    struct apply_signing *s = &a->signing;
+
+    for (size_t i = 0; i < s->trust.signers.keys.n; i++) {
+        const char *key = s->trust.signers.keys.items[i], *name = s->trust.signers.values.items[i];
+        const bool is_known = pairs_get(now->signers, key) != NULL;
+
+        if (!is_known && !o->overwrites && was_signer(&s->store, now, key)) {
+            return err_set(&a->error, CMD_SAID_NO,
+                SITE_SIGNERS_FILE
+                ": the key of %s was removed from this cluster, and would come back. Run git pull "
+                "first, or add --overwrite. Nothing is written",
+                name);
+        }
+        if (is_known || allows_any) {
+            pairs_add(&a->memory, &s->usable, key, name);
+        }
+    }
+    if (s->usable.keys.n == 0) {
+        return err_set(&a->error, CMD_SAID_NO,
+            SITE_SIGNERS_FILE ": the hosts know none of these keys. Keep a present key for one "
+                              "more apply, and sign with it. "
+                              "If all keys are lost, add --write-first --no-plan, and then run "
+                              "decree pin on each host");
+    }
+    return 0;
+}
+
+static int begin_unsigned(struct apply *a)
+{
+    if (!a->reach.is_signed) {
+        return 0;
+    }
+    if (a->options.overwrites) {
+        return read_statements(a);
+    }
+    return err_set(&a->error, CMD_SAID_NO,
+        "the site in this cluster is signed, and %s has no file " SITE_SIGNERS_FILE
+        ". Run git pull first, or "
+        "switch signing off with decree site unsign. If no host is pinned, add --overwrite. "
+        "Nothing is written",
+        a->options.directory);
+}
+
+int apply_trust_directory(struct apply *a)
+{
+    struct apply_signing *s = &a->signing;
+    struct pin now;
+    int r;
+
+    if (!site_is_signed(&a->site)) {
+        return begin_unsigned(a);
+    }
+    r = read_statements(a);
+    if (r != 0) {
+        return r;
+    }
+    s->is_on = true;
+    s->trust = trust_of_site(&a->site, a->cli->cluster);
+    s->trust.cluster = text_keep(&a->memory, s->trust.cluster);
+    find_base(a);
+    now = signed_store_signers(&s->store, s->trust);
+    s->renews = !pairs_have_same_keys(now.signers, s->trust.signers) || needs_renewal(a);
+    return choose_keys(a, &now);
+}
+
+/* ---- a revert ---- */
+
+static void add_source(
+    struct apply *a, const struct version_record *v, const struct statement *source)
+{
+    struct texts *from = &a->signing.from;
+
+    for (size_t i = 0; i <= source->from.n; i++) {
+        const char *key = i < source->from.n ? source->from.items[i] : source->key;
+
+        if (!texts_have(*from, key)) {
+            texts_add(&a->memory, from, key);
+        }
+    }
+    name_signer(a, v, source);
+}
+
+/* A revert changes no signer, so neither its diff nor a later export may show the earlier keys. */
+static void keep_signers_file(struct apply *a)
+{
+    const struct tree_entry *present = tree_find(&a->last.files, BYTES_LITERAL(SITE_SIGNERS_FILE));
+
+    tree_add(&a->site.files,
+        present != NULL
+            ? *present
+            : (struct tree_entry){.key = BYTES_LITERAL(SITE_SIGNERS_FILE), .is_deleted = true});
+    (void)tree_sort(&a->site.files);
+}
+
+static int refuse_target(struct apply *a)
+{
+    const int64_t number = a->revert.target->number;
+
+    return err_set(&a->error, CMD_SAID_NO,
+        "the site is signed, and no present signer has signed version %" PRId64
+        " for this cluster. Apply that "
+        "version from git. Or run decree site export DIR %" PRId64
+        ", read the files, add your file " SITE_SIGNERS_FILE ", and apply DIR",
+        number, number);
+}
+
+static int check_target(struct apply *a, const struct statement *target)
+{
+    const struct trust *t = &a->signing.trust;
+
+    if (a->options.accepts_store) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "the site is signed, so only a signer can release the hosts: apply the site, or go "
+            "back to the backup's site with decree rollback %" PRId64,
+            a->head->number);
+    }
+    if (!is_site_of(a, target, &a->site)) {
+        return refuse_target(a);
+    }
+    if (t->cluster[0] == '\0') {
+        return err_set(&a->error, -EINVAL,
+            "this site is signed, and is for several clusters; choose with --to NAME");
+    }
+    return trust_accepts(*t, target) && strcmp(t->cluster, a->cluster.text) == 0 ? 0
+                                                                                 : refuse_target(a);
+}
+
+static void take_target(struct apply *a, const struct statement *target)
+{
+    const struct statement head = statement_read(&a->memory, bytes_str(a->head->statement));
+    struct apply_signing *s = &a->signing;
+
+    s->base = &a->site;
+    s->sealed = secrets_of(a, &a->site);
+    s->trusts_last = trust_accepts(s->trust, &head) && is_site_of(a, &head, &a->last);
+    s->renews = needs_renewal(a);
+    add_source(a, a->revert.target, target);
+    tree_deinit(&a->site.secrets.shapes);
+    tree_add_all(&a->site.secrets.shapes, &s->sealed.secrets.shapes);
+}
+
+int apply_trust_target(struct apply *a)
+{
+    const struct statement target =
+        statement_read(&a->memory, bytes_str(a->revert.target->statement));
+    struct apply_signing *s = &a->signing;
+    struct pin now;
+    int r;
+
+    if (target.serial == 0 && !a->reach.is_signed) {
+        return 0;
+    }
+    r = read_statements(a);
+    s->trust.cluster = text_keep(&a->memory, trust_of_site(&a->site, a->cli->cluster).cluster);
+    now = pin_follow(pin_offered(&target, &s->store.history), &s->store.history);
+    if (now.state != PIN_SET) { /* signing was off in between */
+        now = pin_offered(statements_newest(&s->store.written), &s->store.history);
+    }
+    s->is_on = a->reach.is_signed || now.state == PIN_SET;
+    s->usable = s->trust.signers = now.signers;
+    r = r == 0 && s->is_on ? check_target(a, &target) : r;
+    if (r == 0 && s->is_on) {
+        take_target(a, &target);
+    }
+    keep_signers_file(a);
+    site_drop_lists(&a->site);
+    return r;
+}
+
+bool apply_trusts_restored(const struct apply *a, struct bytes key, struct bytes value)
+{
+    const struct tree_entry *sealed = tree_find(&a->signing.sealed.secrets.values, key);
+
+    if (!apply_signs_secret(a, key)) {
+        return true;
+    }
+    return sealed != NULL && value_list_has_secret(sealed->value, value_list_prehash(key, value));
+}
+
+void apply_trust_current_secrets(struct apply *a)
+{
+    const struct statement head = statement_read(&a->memory, bytes_str(a->head->statement));
+    const struct tree *lost = &a->revert.lost_secrets;
+    struct apply_signing *s = &a->signing;
+    _cleanup_sealed_ struct sealed current = {0};
+
+    if (!s->trusts_last || (lost->n == 0 && !a->options.keeps_secrets)) {
+        return;
+    }
+    add_source(a, a->head, &head);
+    current = secrets_of(a, &a->last);
+    if (a->options.keeps_secrets) {
+        shaped_deinit(&s->sealed.secrets);
+        tree_add_all(&s->sealed.secrets.values, &current.secrets.values);
+        tree_add_all(&s->sealed.secrets.shapes, &current.secrets.shapes);
+    }
+    for (size_t i = 0; i < lost->n; i++) {
+        const struct bytes key = lost->entries[i].key;
+        const struct tree_entry *e = tree_find(&current.secrets.values, key);
+
+        tree_add(&s->sealed.secrets.values,
+            e != NULL ? *e : (struct tree_entry){.key = key, .is_deleted = true});
+    }
+    (void)tree_sort(&s->sealed.secrets.values);
+}
