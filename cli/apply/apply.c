@@ -15,7 +15,7 @@
 #include "site_freeze.h"
 
 static const struct version_record no_version = {
-    .digest = "", .author = "", .checkout = {"", "", false}};
+    .digest = "", .statement = "", .author = "", .checkout = {"", "", false}};
 
 /* Cuts a long message between two characters. */
 static const char *keep_message(struct apply *a, const char *text)
@@ -73,8 +73,8 @@ void apply_deinit(struct apply *a)
         a->reach.touched, a->reach.outdated, a->reach.marked, a->rights.grants,
         a->rights.revocations, a->new_marks, a->positions, a->unproven, a->stored_parts,
         a->rights.roles};
-    struct tree *trees[] = {
-        &a->derived, &a->revert.unwanted_secrets, &a->now, &a->writes, &a->bundles};
+    struct tree *trees[] = {&a->derived, &a->revert.unwanted_secrets, &a->revert.lost_secrets,
+        &a->now, &a->writes, &a->bundles};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -96,6 +96,9 @@ void apply_deinit(struct apply *a)
     tree_deinit(&a->secrets.skipped);
     site_deinit(&a->site);
     site_deinit(&a->last);
+    site_deinit(&a->signing.older);
+    sealed_deinit(&a->signing.sealed);
+    signed_store_deinit(&a->signing.store);
     versions_deinit(&a->versions);
     fleet_deinit(&a->fleet);
     plan_answers_deinit(&a->answers);

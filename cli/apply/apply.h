@@ -11,6 +11,8 @@
 #include "open_plan.h"
 #include "plan_answers.h"
 #include "progress.h"
+#include "signed_store.h"
+#include "site_lists.h"
 #include "site_serial.h"
 #include "versions.h"
 
@@ -27,7 +29,7 @@ struct apply_rights {
 struct apply_revert {
     const struct version_record *target; /* borrowed; NULL in an apply */
     struct tree unwanted_secrets;        /* added by the reverted versions */
-    size_t n_lost_secrets;               /* their earlier values are gone */
+    struct tree lost_secrets;            /* their earlier values are gone */
     int64_t revision;                    /* of the target; 0 in an apply */
     bool is_for_edits; /* the target equals the current version, as after --repair */
 };
@@ -50,6 +52,23 @@ struct apply_groups {
     json_t *marked;            /* {GROUP: true}: it has SITE_RESTORED */
     struct site_serial serial; /* the newest in the store */
     int64_t held_serial;       /* the newest on the hosts that are ahead of the store */
+    bool is_signed;            /* some group has SITE_SIGNED */
+};
+
+/* apply_trust.c fills it, but for the statement. */
+struct apply_signing {
+    bool is_on;
+    struct trust trust;
+    struct pairs usable; /* the signers whose keys the hosts know */
+    struct texts from;   /* of a revert */
+    struct signed_store store;
+    const struct site
+        *base; /* borrowed: `older`, the last site or the target; NULL: there is none */
+    struct site older;
+    struct sealed sealed; /* the secrets that may stay */
+    bool trusts_last;
+    bool renews; /* all hosts must see the new statement, even if nothing else changes */
+    struct statement statement;
 };
 
 /* apply_publish.c fills it. */
@@ -77,6 +96,7 @@ struct apply {
     struct tree derived; /* site_derived.h */
     struct strbuf marks; /* of the store and of the site */
     struct apply_revert revert;
+    struct apply_signing signing;
 
     /* in the store */
     struct cluster_name cluster;
@@ -94,6 +114,7 @@ struct apply {
     struct version_record record; /* of this apply; its time names it until it is written */
     struct tree writes;           /* values in order; is_deleted: a deletion */
     size_t n_conflicts;
+    size_t n_ignored; /* kept keys, for which signing begins */
     json_t *new_marks;
     struct apply_rights rights;
     bool retries; /* the site is unchanged, and its failed hosts try again */
@@ -122,6 +143,17 @@ static inline bool apply_changes_group(const struct apply *a, const struct site_
 static inline bool apply_store_went_back(const struct apply *a)
 {
     return json_object_size(a->reach.outdated) > 0;
+}
+
+static inline bool apply_concerns_all(const struct apply *a)
+{
+    return apply_store_went_back(a) || a->signing.renews;
+}
+
+/* Whether hosts take this secret only with a signed digest. */
+static inline bool apply_signs_secret(const struct apply *a, struct bytes key)
+{
+    return a->signing.is_on && !site_is_unsigned_key(&a->site, key);
 }
 
 /* NULL stands for an absent key. */
@@ -164,6 +196,29 @@ bool apply_touches(const struct apply *a, const char *group);
 int64_t apply_changed_at(const struct apply *a, const json_t *groups);
 /* Whether a failed host of an earlier version still waits for another try. */
 bool apply_has_failed_hosts(const struct apply *a);
+
+/* ---- apply_trust.c ---- */
+
+/* After apply_read_groups, for an apply. */
+int apply_trust_directory(struct apply *a);
+/* The same for a revert, once its target is loaded. */
+int apply_trust_target(struct apply *a);
+/* Whether a value from the store's history may be the secret of the target. */
+bool apply_trusts_restored(const struct apply *a, struct bytes key, struct bytes value);
+/* A revert keeps lost secrets, and all secrets with --keep-secrets, as the current version has
+ * signed them. */
+void apply_trust_current_secrets(struct apply *a);
+
+/* ---- apply_signing.c ---- */
+
+/* For a signed site, once its secrets and derived keys are known. */
+int apply_add_lists(struct apply *a);
+void apply_warn_of_first_signature(struct apply *a);
+/* May also return -ENOKEY. */
+int apply_sign(struct apply *a, enum statement_purpose purpose);
+/* The hosts of a signed site that had no pin at the start; the caller's. */
+json_t *apply_list_unpinned(const struct apply *a);
+void apply_name_pins(struct apply *a, const json_t *unpinned);
 
 /* ---- apply_secrets.c ---- */
 

@@ -31,21 +31,12 @@ struct version {
 
 /* ---- the txn ---- */
 
-/* A put has no field for a lease, since the fields of a request are limited. */
-static void add_write(json_t *list, const struct tree_entry *e)
-{
-    json_array_append_new(list,
-        e->is_deleted ? json_pack("{s:{s:o}}", "request_delete_range", "key", v3_from_bytes(e->key))
-                      : json_pack("{s:{s:o, s:o}}", "request_put", "key", v3_from_bytes(e->key),
-                            "value", v3_from_bytes(e->value)));
-}
-
 /* text NULL: a deletion. */
 static void add_text(json_t *list, char *key_consume, const char *text)
 {
     _cleanup_free_ char *key = key_consume;
 
-    add_write(list,
+    values_txn_add(list,
         &(struct tree_entry){.key = bytes_str(key),
             .value = bytes_str(text != NULL ? text : ""),
             .is_deleted = text == NULL});
@@ -107,7 +98,7 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     const char *name;
 
     for (size_t i = 0; i < v->writes->n; i++) {
-        add_write(list_consume, &v->writes->entries[i]);
+        values_txn_add(list_consume, &v->writes->entries[i]);
     }
     for (size_t i = 0; i < v->site->n_groups; i++) {
         add_group(list_consume, v, v->site->groups[i].name, v->site->groups[i].current);
@@ -304,6 +295,24 @@ static int write_parts(struct apply *a, json_t *ret_deletions)
     return r;
 }
 
+/* An unsigned version deletes the statement of a signed version before it. */
+static int send_version(struct apply *a, const struct version *v, json_t *further, json_t **ret)
+{
+    const struct apply_signing *s = &a->signing;
+    _cleanup_tree_ struct tree all = {0};
+
+    decree_assert(s->is_on == (s->statement.purpose == STATEMENT_FOR_APPLY));
+    signed_store_list_writes(&s->store, &s->statement, s->renews && !a->options.is_revert, &all);
+    for (size_t i = 0; i < all.n; i++) {
+        values_txn_add(further, &all.entries[i]);
+    }
+    for (size_t i = 0; i < a->writes.n && all.n > 0; i++) { /* their size chooses the call */
+        tree_add(&all, a->writes.entries[i]);
+    }
+    return values_txn_send(a->cli->rpc, all.n > 0 ? &all : &a->writes,
+        transaction(v, json_incref(further)), ret, &a->error);
+}
+
 int apply_commit(struct apply *a)
 {
     const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
@@ -330,11 +339,11 @@ int apply_commit(struct apply *a)
     r = apply_check_freeze(a);
     r = r != 0 ? r : apply_grant(a);
     r = r != 0 ? r : write_parts(a, further);
+    r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     if (r == 0 && !a->result.is_written) {
         a->n_write_tries++;
-        r = values_txn_send(
-            a->cli->rpc, &a->writes, transaction(&v, json_copy(further)), &reply, &a->error);
+        r = send_version(a, &v, further, &reply);
         a->is_write_unsure = a->is_write_unsure || r == V3_UNREACHABLE;
     }
     if (v3_bool(reply, "succeeded")) {

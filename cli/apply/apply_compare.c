@@ -133,6 +133,7 @@ int apply_compare(struct apply *a)
     }
     r = r != 0 ? r : apply_read_secrets(a);
     derive(a);
+    r = r == 0 && a->signing.is_on ? apply_add_lists(a) : r;
     site_diff_files(&a->last, &a->site, true, a->result.files, &a->result.text);
     site_name_inferred(&a->site, &a->last, &a->result.text);
     strbuf_append_bytes(&a->result.text, strbuf_bytes(&given_up));
@@ -152,11 +153,14 @@ int apply_compare(struct apply *a)
     name_parts_without_hosts(a);
     advise_on_jobs(a);
     site_pack(&a->site, &a->packed);
-    a->result.is_changed = has_changes(a, current) || apply_store_went_back(a);
+    a->result.is_changed = has_changes(a, current) || apply_concerns_all(a);
     if (apply_store_went_back(a)) {
         apply_say(
             a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
+    } else if (a->signing.renews && !has_changes(a, current)) {
+        apply_say(a, "The site is unchanged, but hosts need a new signature for it.\n");
     }
+    apply_warn_of_first_signature(a);
     list_changes(a);
     if (a->result.is_changed) {
         r = check_checkout(a);
@@ -166,6 +170,13 @@ int apply_compare(struct apply *a)
     }
     if (r != 0) {
         return r;
+    }
+    if (a->n_ignored > 0 && a->n_conflicts == 0) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "signing begins for the keys that are marked 'keep', so the hosts would ignore their "
+            "values in the "
+            "store. Nothing is written: take these values into the site, declare them unsigned "
+            "in " SITE_CONF_FILE ", or add --overwrite");
     }
     return a->n_conflicts == 0
         ? apply_check_user(a)

@@ -462,7 +462,9 @@ static bool has_files_of(const struct apply *a, const struct site *s, const stru
 {
     for (size_t i = 0; i < other->files.n; i++) {
         const struct tree_entry *e = &other->files.entries[i];
-        const bool counts = a->options.is_revert || !site_is_own_file((const char *)e->key.data);
+        const char *path = (const char *)e->key.data;
+        const bool counts =
+            a->options.is_revert ? !site_is_list_file(path) : !site_is_own_file(path);
 
         if (counts && !same_value(e, tree_find(&s->files, e->key))) {
             return false;

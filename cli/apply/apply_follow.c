@@ -185,7 +185,7 @@ struct followed apply_follow(struct apply *a)
     _cleanup_arrival_ struct arrival arrival = {
         .timeout_ms = time_left_ms(a), .is_wanted = true, .is_strict = a->options.is_strict};
     _cleanup_free_ struct site_host *hosts = NULL;
-    json_auto_t *json = json_object();
+    json_auto_t *json = json_object(), *unpinned = apply_list_unpinned(a);
     int code;
 
     if (!result->is_written) {
@@ -198,8 +198,11 @@ struct followed apply_follow(struct apply *a)
     fleet_deinit(&a->fleet); /* the wait reads the records anew */
     arrival.site_hosts = hosts;
     arrival.version = result->version;
+    arrival.signer = result->is_written ? a->record.signer : NULL;
+    result->signer = arrival.signer;
     describe_change(a, &arrival);
     code = arrival_wait(&arrival, a->cli, json);
+    apply_name_pins(a, unpinned);
     result->arrival = json_incref(json_object_get(json, "arrival"));
     if (result->is_written ? result->arrival != NULL : code == EXIT_DONE) {
         outcome_write(a->cli->rpc, result->version, outcome_of(&arrival));

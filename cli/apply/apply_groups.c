@@ -125,7 +125,8 @@ static void take_host(struct apply *a, const struct tree *stored, const struct h
 
 static void list_keys(const char *group, struct tree *keys)
 {
-    static const char *const names[] = {SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL};
+    static const char *const names[] = {
+        SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL, SITE_SIGNED};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s%s", group, names[i]);
@@ -162,6 +163,7 @@ int apply_read_groups(struct apply *a)
     v3_for_each (name, a->groups) {
         take_serial(a, find_key(&stored, json_string_value(name), SITE_SERIAL));
         take_mark(a, &stored, json_string_value(name));
+        a->reach.is_signed |= find_key(&stored, json_string_value(name), SITE_SIGNED) != NULL;
     }
     for (size_t i = 0; i < a->fleet.n; i++) {
         take_host(a, &stored, &a->fleet.hosts[i]->head);
@@ -267,7 +269,7 @@ void apply_find_touched(struct apply *a)
             touch(a, group);
         }
     }
-    v3_for_each (name, apply_store_went_back(a) ? a->groups : NULL) {
+    v3_for_each (name, apply_concerns_all(a) ? a->groups : NULL) {
         touch(a, json_string_value(name));
     }
     for (size_t i = 0; i < a->answers.n; i++) {

@@ -154,6 +154,9 @@ static bool can_be_witness(const struct host_record *record, const struct plan_h
     if (!record->is_alive || !record->head.takes_site || record->head.pause.is_set) {
         return false;
     }
+    if (record->head.pin == PIN_OTHER_HOST) { /* it watches for calls in its former groups */
+        return false;
+    }
     return asked == NULL || !asked->is_awaited;
 }
 

@@ -24,7 +24,7 @@ static bool is_proposed(const struct apply *a, const struct site_group *g)
     if (g == NULL || groups_index(a->groups, g->name) < 0) {
         return false;
     }
-    return apply_changes_group(a, g) || apply_store_went_back(a);
+    return apply_changes_group(a, g) || apply_concerns_all(a);
 }
 
 /* ---- the question ---- */
@@ -33,7 +33,14 @@ static void propose_group(
     struct apply *a, const char *name, struct bytes bundle, struct texts *names)
 {
     _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_BUNDLE, name);
+    _cleanup_free_ char *signed_key =
+        xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_SIGNED, name);
 
+    if (a->signing.is_on) {
+        tree_add(&a->bundles,
+            (struct tree_entry){
+                .key = bytes_str(signed_key), .value = a->signing.statement.stored});
+    }
     tree_add(&a->bundles, (struct tree_entry){.key = bytes_str(key), .value = bundle});
     texts_add(&a->memory, names, name);
 }
@@ -180,6 +187,7 @@ static struct plan_question question_of(struct apply *a)
         .is_revert = o->is_revert,
         .reverts_to = a->revert.revision,
         .is_unchecked = o->skips_checks,
+        .may_ignore_keys = o->overwrites || o->is_revert,
         .repairs = o->repairs,
         .running.author = a->record.author};
 }
@@ -266,10 +274,48 @@ static bool fails_anyway(
     return before->rendered_revision == 0 && !before->is_of_first_release;
 }
 
+/* Only a pin makes a host refuse as a whole, with a control. */
+static bool is_refusal_of_pin(const struct plan_line *line)
+{
+    return line->service[0] == '\0' && line->result == PLAN_REFUSED &&
+        line->control != PLAN_CONTROL_NONE;
+}
+
+static bool has_accepted_statement(const struct apply *a, const struct plan_host *h)
+{
+    if (h->answer.number == 0 || (h->answer.n_lines > 0 && is_refusal_of_pin(h->answer.lines))) {
+        return false;
+    }
+    v3_for_each (group, json_object_get(a->hosts, h->name)) {
+        if (is_proposed(a, site_find_group(&a->site, json_string_value(group)))) {
+            return true;
+        }
+    }
+    return a->bundles.n == 0;
+}
+
+/* Before the first signature, no host has a pin. */
+static bool is_signature_accepted(const struct apply *a)
+{
+    for (size_t i = 0; i < a->answers.n && a->signing.is_on; i++) {
+        const struct host_record *host = fleet_find(&a->fleet, a->answers.hosts[i].name);
+
+        if (host == NULL || !has_accepted_statement(a, &a->answers.hosts[i])) {
+            continue;
+        }
+        if (host->head.pin != PIN_UNPINNED ||
+            (!a->reach.is_signed && host_head_knows_pins(&host->head))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Each host knows only itself. Only the command can tell a broken host from a bad version. */
 static void correct_results(struct apply *a)
 {
     json_auto_t *passed = list_passed(&a->answers);
+    const bool excuses_pins = is_signature_accepted(a);
 
     for (struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         const struct host_record *record = fleet_find(&a->fleet, h->name);
@@ -281,7 +327,10 @@ static void correct_results(struct apply *a)
             const bool is_excused = a->options.is_revert || field_flag(passed, line->service);
             const bool checks_names = !a->options.is_revert && !a->options.skips_checks;
 
-            if (line->is_undecided && !field_flag(passed, line->service)) {
+            if (is_refusal_of_pin(line)) {
+                line->result = excuses_pins && line->control == PLAN_CONTROL_FAILED ? PLAN_BROKEN
+                                                                                    : PLAN_REFUSED;
+            } else if (line->is_undecided && !field_flag(passed, line->service)) {
                 line->result = PLAN_NOT_CHECKED;
                 line->reason.cause = "the check reads none of the changed files, and fails with "
                                      "the present files. It decides after they are replaced";

@@ -159,6 +159,7 @@ json_t *apply_result_json(const struct apply_result *r)
     field_set_count(json, "gate", r->gate_status);
     field_set_count(json, "version", r->version);
     field_set_count(json, "revision", r->revision);
+    field_set_text(json, "signer", r->signer);
     field_set_text(json, "error", r->error);
     return json;
 }

@@ -16,6 +16,7 @@ struct apply_result {
     int gate_status;
     int64_t expected_ms; /* with `waves` */
     char *error;
+    const char *signer; /* borrowed; of the written version, or NULL */
 
     /* Only for the output; nothing decides by them. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */

@@ -33,18 +33,21 @@ static int restore_secret(struct apply *a, struct bytes key, const struct tree_e
     json_t *request = v3_keys(key, (struct bytes){0});
     json_auto_t *reply = NULL;
     _cleanup_free_ char *memory = NULL;
+    struct bytes value;
     int r;
 
     json_object_set_new(request, "revision", v3_from_int(successor(a)->revision - 1));
     r = rpc_call(a->cli->rpc, V3_READ, "/kv/range", request, &reply, &a->error);
-    if (r == V3_REFUSED) { /* it has just read the same key, so only the revision can be at fault */
-        a->revert.n_lost_secrets++;
+    value = v3_bytes(first_pair(reply), "value", &memory);
+    /* It has just read the same key, so only the revision can cause a refusal. */
+    if (r == V3_REFUSED || (first_pair(reply) != NULL && !apply_trusts_restored(a, key, value))) {
+        tree_add(&a->revert.lost_secrets, (struct tree_entry){.key = key});
         site_diff_value((struct key_change){.key = key, .before = now}, "lost", key,
             a->result.values, &a->result.text);
         return 0;
     }
     tree_add(first_pair(reply) != NULL ? &a->secrets.supplied.values : &a->revert.unwanted_secrets,
-        (struct tree_entry){.key = key, .value = v3_bytes(first_pair(reply), "value", &memory)});
+        (struct tree_entry){.key = key, .value = value});
     return r;
 }
 
@@ -115,6 +118,7 @@ int apply_load_target(struct apply *a)
     int r = find_target(a, &a->revert.target);
 
     r = r != 0 ? r : versions_load(a->cli->rpc, a->revert.target, &a->last, &a->site, &a->error);
+    r = r != 0 ? r : apply_trust_target(a);
     if (r != 0) {
         return r;
     }
@@ -123,7 +127,9 @@ int apply_load_target(struct apply *a)
     a->revert.revision = a->revert.target->revision;
     a->record.checkout = a->revert.target->checkout;
     a->record.left = a->revert.target != a->head ? a->head->number : 0;
-    return a->options.keeps_secrets ? 0 : restore_secrets(a);
+    r = a->options.keeps_secrets ? 0 : restore_secrets(a);
+    apply_trust_current_secrets(a);
+    return r;
 }
 
 /* ---- the way back to a reverted version ---- */

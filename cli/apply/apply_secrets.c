@@ -22,6 +22,7 @@ struct secret {
     const struct tree_entry *wanted, *last; /* among the values of both sites */
     const struct tree_entry *recorded, *now;
     bool is_unread;
+    bool is_of_base; /* the base of a signed site has it among its values */
 };
 
 /* ---- the supplied secrets ---- */
@@ -39,6 +40,15 @@ static void add_marks(struct apply *a)
     }
 }
 
+/* An empty file is an error, since a decryption may have failed. But `decree del` cannot end the
+ * last secret of a signed site. */
+static bool supplies_nothing(const struct apply *a)
+{
+    const char *path = a->options.secrets_path;
+
+    return path == NULL || (a->signing.is_on && strcmp(path, "/dev/null") == 0);
+}
+
 static int read_supplied(struct apply *a)
 {
     struct shaped *supplied = &a->secrets.supplied;
@@ -49,7 +59,7 @@ static int read_supplied(struct apply *a)
     if (a->options.is_revert) {
         return 0;
     }
-    if (a->options.secrets_path != NULL) {
+    if (!supplies_nothing(a)) {
         r = site_secrets_read(supplied, a->options.secrets_path, &a->error);
     }
     r = r != 0 ? r : site_check_secrets(&a->site, supplied, strbuf_bytes(&a->marks), &a->error);
@@ -126,6 +136,26 @@ static enum fate fate_of(const struct apply *a, const struct secret *s)
     return is_given(s->wanted) ? FATE_COMPARED : FATE_FOREIGN;
 }
 
+/* The store must neither end a signed secret, nor hide a default. An apply fails later for a secret
+ * that stays without a signature. */
+static enum fate signed_fate_of(const struct apply *a, const struct secret *s)
+{
+    const bool is_sealed = tree_find(&a->signing.sealed.secrets.values, s->key) != NULL;
+    const bool is_replaced = is_given(s->wanted) && !a->options.keeps_secrets;
+    const enum fate usual = fate_of(a, s);
+
+    if (is_sealed && !is_replaced) {
+        const bool is_pruned = prunes_secrets(a) || apply_replaces_list(a, s->key);
+
+        return is_pruned || (s->is_of_base && has_list_with_secrets(a, s->key)) ? FATE_COMPARED
+                                                                                : FATE_STAYS;
+    }
+    if (usual == FATE_FOREIGN || (usual == FATE_STAYS && a->options.is_revert)) {
+        return FATE_COMPARED;
+    }
+    return usual;
+}
+
 /* ---- all keys ---- */
 
 static void list_marked(const struct apply *a, const struct tree *values, struct tree *ret)
@@ -143,6 +173,7 @@ static void list_candidates(const struct apply *a, struct tree *ret)
     const struct tree *supplied = &a->secrets.supplied.values;
 
     tree_add_all(ret, &a->last.secrets.values);
+    tree_add_all(ret, &a->signing.sealed.secrets.values);
     list_marked(a, &a->last.values, ret);
     list_marked(a, &a->site.values, ret);
     list_marked(a, &a->site.defaults.values, ret);
@@ -183,12 +214,14 @@ static int decide_fates(struct apply *a, struct tree *ret_secrets)
     r = read_candidates(a, &all, &unread);
     for (size_t i = 0; i < all.n && r == 0; i++) {
         const struct tree_entry e = {.key = all.entries[i].key};
-        const enum fate fate = fate_of(a,
+        const enum fate fate = (apply_signs_secret(a, e.key) ? signed_fate_of : fate_of)(a,
             &(struct secret){.key = e.key,
                 .wanted = tree_find(&a->site.values, e.key),
                 .last = tree_find(&a->last.values, e.key),
                 .recorded = tree_find(&a->last.secrets.values, e.key),
                 .now = tree_find(&a->now, e.key),
+                .is_of_base =
+                    a->signing.base != NULL && site_find_given(a->signing.base, e.key) != NULL,
                 .is_unread = tree_find(&unread, e.key) != NULL});
 
         if (fate != FATE_COMPARED) {
@@ -207,8 +240,10 @@ static int decide_fates(struct apply *a, struct tree *ret_secrets)
  */
 static bool restores_shapes(const struct apply *a)
 {
-    return a->options.is_revert && !a->options.keeps_secrets &&
-        a->revert.target->release[0] != '\0';
+    if (!a->options.is_revert || a->options.keeps_secrets) {
+        return false;
+    }
+    return a->signing.is_on || a->revert.target->release[0] != '\0';
 }
 
 static bool keeps_empty_list(const struct apply *a, struct bytes key)
@@ -241,7 +276,8 @@ static bool keeps_shape(const struct apply *a, const struct tree_entry *shape)
 
 static void find_shapes(struct apply *a, struct tree *ret)
 {
-    const struct tree *last = &a->last.secrets.shapes;
+    const struct tree *last =
+        a->signing.is_on ? &a->signing.sealed.secrets.shapes : &a->last.secrets.shapes;
     _cleanup_strbuf_ struct strbuf packed = {0};
 
     for (size_t i = 0; i < last->n; i++) {
@@ -255,6 +291,19 @@ static void find_shapes(struct apply *a, struct tree *ret)
     }
     a->record.secret_shapes = arena_copy(&a->memory, strbuf_bytes(&packed));
     a->secrets.needs_record = !bytes_eq(a->record.secret_shapes, a->head->secret_shapes);
+}
+
+/* An empty list has no key, so no other check would miss it. */
+static int check_unsigned_shapes(struct apply *a)
+{
+    const bool lacks_base = a->signing.is_on && a->signing.base == NULL;
+
+    if (lacks_base && a->last.secrets.shapes.n > 0 && a->options.secrets_path == NULL) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "no present signer has signed the secrets of this site; give them with --secrets. "
+            "Nothing is written");
+    }
+    return 0;
 }
 
 static void warn_of_restore(struct apply *a)
@@ -275,6 +324,7 @@ int apply_read_secrets(struct apply *a)
     int r = read_supplied(a);
 
     r = r != 0 ? r : decide_fates(a, &all.values);
+    r = r != 0 ? r : check_unsigned_shapes(a);
     if (r != 0) {
         return r;
     }

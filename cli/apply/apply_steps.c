@@ -153,13 +153,43 @@ static int write_first(struct apply *a)
     return r;
 }
 
+/* A revert after a revert may ask too; see ask_for_consent. */
+static enum statement_purpose first_purpose(const struct apply *a)
+{
+    const bool may_doubt = a->head->left != 0 && can_ask(a) && !a->options.has_consent;
+
+    return has_consent(a) && !a->options.is_dry_run && !may_doubt ? STATEMENT_FOR_APPLY
+                                                                  : STATEMENT_FOR_PLAN;
+}
+
+/* The hosts keep the proposal of an open plan, and would not install it. */
+static int sign_after_consent(struct apply *a)
+{
+    if (!a->signing.is_on || a->signing.statement.purpose == STATEMENT_FOR_APPLY) {
+        return 0;
+    }
+    open_plan_end(&a->plan);
+    return apply_sign(a, STATEMENT_FOR_APPLY) != 0 ? -EINVAL : 0;
+}
+
 static int test_and_write(struct run *run)
 {
     struct apply *a = &run->a;
     const struct apply_options *o = &a->options;
     const bool has_turns = !o->is_dry_run && !o->writes_first;
-    int r = has_turns || !o->skips_checks ? plan(run) : 0;
+    int r = a->signing.is_on ? apply_sign(a, first_purpose(a)) : 0;
 
+    if (r == -ENOKEY && o->is_dry_run) {
+        apply_result_add_untested(&a->result, json_array(), json_array(),
+            "all: without the key of a signer, a dry run only compares, and asks no host");
+        return 0;
+    }
+    if (r != 0) {
+        return -EINVAL;
+    }
+    if (has_turns || !o->skips_checks) {
+        r = plan(run);
+    }
     if (r != 0 || run->verdict != GOES_ON) {
         return r;
     }
@@ -168,8 +198,12 @@ static int test_and_write(struct run *run)
         apply_show_waves(a);
     }
     run->returns_to_reverted = apply_warn_of_return(a);
-    r = o->is_dry_run ? 0 : ask_for_consent(run);
-    if (r != 0 || o->is_dry_run) {
+    if (o->is_dry_run) {
+        return 0;
+    }
+    r = ask_for_consent(run);
+    r = r != 0 ? r : sign_after_consent(a);
+    if (r != 0) {
         return r;
     }
     apply_find_touched(a);
@@ -386,7 +420,7 @@ static int run_revert(struct run *run)
             "rollback.\n"
             "To stop applies until you have fixed it: decree site freeze -m 'rolled back'\n");
     }
-    if (code != EXIT_DONE || a->revert.n_lost_secrets == 0) {
+    if (code != EXIT_DONE || a->revert.lost_secrets.n == 0) {
         return code;
     }
     apply_result_set_error(&a->result, "some secrets cannot come back");
@@ -454,6 +488,16 @@ static int keep_services(struct apply *a)
     const int r =
         site_keep_services(&a->site, &a->last, a->result.kept_services, &warnings, &a->error);
 
+    if (a->signing.is_on && !a->signing.trusts_last &&
+        json_array_size(a->result.kept_services) > 0) {
+        _cleanup_free_ char *names = names_brief(a->result.kept_services);
+
+        return err_set(&a->error, CMD_SAID_NO,
+            "the directory lacks services of the last version, which no present signer has signed: "
+            "%s. "
+            "Put them into the directory, or remove them with --prune. Nothing is written",
+            names);
+    }
     apply_warn(a, strbuf_bytes(&warnings));
     return r != 0
         ? r
@@ -508,6 +552,7 @@ static int run_apply(struct run *run)
     r = r != 0 ? r : read_store(a);
     r = r != 0 ? r : check_reverts(a);
     r = r != 0 ? r : check_freeze(a);
+    r = r != 0 ? r : apply_trust_directory(a);
     r = r != 0 || a->options.prunes ? r : keep_services(a);
     code = run_steps(run, r);
     if (run->verdict == IS_OVERTAKEN) {

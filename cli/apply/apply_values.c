@@ -6,7 +6,8 @@
  *
  * With --overwrite the new version always counts. A key of neither version is never touched, and a
  * key with a lease is never deleted. Versions hold no value from --secrets, only its revision and
- * its digest. Derived keys belong to the command, so the new version always counts for them. */
+ * its digest. Derived keys belong to the command, so the new version always counts for them. So it
+ * does for signed keys, since no pinned host has taken a put. */
 #include <errno.h>
 
 #include "apply.h"
@@ -25,24 +26,31 @@ static void add_keys(struct tree *keys, const struct tree *t)
     }
 }
 
+static bool was_signed(const struct apply *a, struct bytes key)
+{
+    return a->signing.base != NULL && site_signs_key(a->signing.base, key);
+}
+
 /* Returns whether the key is written. */
 static bool decide(struct apply *a, struct states s, struct list_diff *rows)
 {
     struct bytes list =
         shapes_list_around(s.k.after != NULL ? &a->site.shapes : &a->last.shapes, s.k.key);
     const char *action = NULL;
+    bool may_write;
 
     if (same_value(s.k.before, s.k.after)) {
         return false;
     }
-    if ((s.is_untouched || a->options.overwrites) &&
-        (s.k.after != NULL || !s.k.before->is_leased)) {
+    may_write = s.is_untouched || a->options.overwrites || was_signed(a, s.k.key);
+    if (may_write && (s.k.after != NULL || !s.k.before->is_leased)) {
         tree_add(&a->writes,
             s.k.after != NULL ? *s.k.after
                               : (struct tree_entry){.key = s.k.key, .is_deleted = true});
     } else {
         action = s.has_new_value ? "conflict" : "keep";
         a->n_conflicts += s.has_new_value;
+        a->n_ignored += !may_write && a->signing.is_on && site_signs_key(&a->site, s.k.key);
     }
     list.len = action == NULL && !secret_is_marked(strbuf_bytes(&a->marks), s.k.key) ? list.len : 0;
     if (!bytes_starts_with(s.k.key, rows->list)) {
@@ -53,28 +61,50 @@ static bool decide(struct apply *a, struct states s, struct list_diff *rows)
     return action == NULL;
 }
 
-/* Other rows mostly explain a new shape. */
+/* The hosts of a group rest on the store's word, so a signer sees each difference from the last
+ * signed list. */
+static void show_roster(
+    struct apply *a, const struct tree_entry *now, const struct tree_entry *wanted)
+{
+    const struct site *trusted = a->signing.trusts_last ? &a->last : a->signing.base;
+    const struct layered_key k = layered_key_parse(wanted->key);
+    _cleanup_strbuf_ struct strbuf before = {0};
+
+    if (trusted != NULL) {
+        site_listed_value(trusted, wanted->key, &before);
+    } else if (now != NULL && !a->signing.is_on) {
+        strbuf_append_bytes(&before, now->value);
+    }
+    if (now != NULL && bytes_eq(strbuf_bytes(&before), wanted->value)) {
+        return;
+    }
+    strbuf_printf(&a->result.text, "change   group %.*s: the hosts of %s", (int)k.group.len,
+        (const char *)k.group.data, (const char *)k.setting.data + strlen(SITE_ROSTERS));
+    site_diff_lines(strbuf_bytes(&before), wanted->value, &a->result.text);
+    strbuf_append_char(&a->result.text, '\n');
+}
+
+/* Other rows mostly explain a new shape, or a new list. */
 static void compare_derived(struct apply *a, struct bytes key, struct strbuf *shape_rows)
 {
     const struct tree_entry *now = tree_find(&a->now, key), *wanted = tree_find(&a->derived, key);
     const struct layered_key k = layered_key_parse(key);
     const struct bytes name = k.host.len > 0 ? k.host : k.group;
+    const bool is_roster = bytes_starts_with(k.setting, BYTES_LITERAL(SITE_ROSTERS));
 
+    if (is_roster && wanted != NULL) {
+        show_roster(a, now, wanted);
+    }
     if (same_value(now, wanted)) {
         return;
     }
     tree_add(
         &a->writes, wanted != NULL ? *wanted : (struct tree_entry){.key = key, .is_deleted = true});
-    if (bytes_is(k.setting, SITE_SHAPES)) {
-        strbuf_printf(shape_rows,
-            "change   %s %.*s: the types of values, or empty lists and maps\n",
-            k.host.len > 0 ? "host" : "group", (int)name.len, (const char *)name.data);
-    } else if (wanted != NULL) {
-        strbuf_printf(&a->result.text, "change   group %.*s: the hosts of %s", (int)name.len,
-            (const char *)name.data, (const char *)k.setting.data + strlen(SITE_ROSTERS));
-        site_diff_lines(
-            now != NULL ? now->value : (struct bytes){0}, wanted->value, &a->result.text);
-        strbuf_append_char(&a->result.text, '\n');
+    if (!is_roster) {
+        strbuf_printf(shape_rows, "change   %s %.*s: %s\n", k.host.len > 0 ? "host" : "group",
+            (int)name.len, (const char *)name.data,
+            bytes_is(k.setting, SITE_SHAPES) ? "the types of values, or empty lists and maps"
+                                             : "the signed list of its values");
     }
 }
 
@@ -174,9 +204,19 @@ static int read_values(struct apply *a, const struct tree *keys)
     return values_read(a->cli->rpc, &unread, &a->now, &a->error);
 }
 
+/* At most: each group gets the statement, and perhaps the same as an entry of its history. */
+static size_t statement_bytes(const struct apply *a)
+{
+    enum { LINE_BYTES_MAX = 140, SIGNATURE_BYTES_MAX = 6 * 1024 };
+    const size_t n_lines = a->site.n_groups + a->signing.trust.signers.keys.n;
+    const size_t n_copies = a->signing.store.groups.n * (a->signing.renews ? 2 : 1);
+
+    return n_copies * (n_lines * LINE_BYTES_MAX + SIGNATURE_BYTES_MAX);
+}
+
 static int check_size(struct apply *a)
 {
-    const size_t bytes = values_txn_bytes(&a->writes);
+    const size_t bytes = values_txn_bytes(&a->writes) + statement_bytes(a);
 
     if (bytes <= VALUES_TXN_BYTES_MAX) {
         return 0;
@@ -198,6 +238,8 @@ int apply_compare_values(struct apply *a)
     int r;
 
     site_derive(&a->last, &(struct tree){0}, &keys);
+    site_name_host_lists(&a->last, &keys);
+    add_keys(&keys, &a->secrets.staying);
     add_keys(&keys, &a->derived);
     add_keys(&keys, &a->last.values);
     add_keys(&keys, &a->site.values);

@@ -24,10 +24,13 @@ static struct version_secret as_recorded(const struct tree_entry *recorded)
 static void warn_of_leaving(struct apply *a, struct bytes key, const char *source)
 {
     _cleanup_free_ char *word = shell_word((const char *)key.data);
+    _cleanup_free_ char *deletion = apply_signs_secret(a, key)
+        ? xstrdup("add --prune to --secrets, with /dev/null if no secret remains")
+        : xasprintf("decree del %s", word);
     _cleanup_free_ char *text =
         xasprintf("%s no longer has the secret %s, but it stays on the hosts. "
-                  "Give it with --secrets, or delete it: decree del %s",
-            source, word, word);
+                  "Give it with --secrets, or delete it: %s",
+            source, word, deletion);
 
     apply_warn(a, bytes_str(text));
 }

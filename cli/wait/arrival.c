@@ -280,10 +280,14 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
         (void)printf("The change concerns no host.\n");
         return;
     }
-    (void)printf("%s %" PRId64 " is live on %zu of %zu host%s.",
+    (void)printf("%s %" PRId64 " is live on %zu of %zu host%s",
         w->a->version != 0 ? "Version" : "Revision",
         w->a->version != 0 ? w->a->version : all->change->revision, all->counts[ARRIVAL_ARRIVED],
         all->n_concerned, all->n_concerned == 1 ? "" : "s");
+    if (w->a->signer != NULL) {
+        text_printf(stdout, ", signed by %s", w->a->signer);
+    }
+    (void)putchar('.');
     if (all->lost_service != NULL) {
         hint_printf(
             stdout, " The service %s works with it on none of its hosts.\n", all->lost_service);

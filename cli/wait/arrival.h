@@ -15,6 +15,7 @@ struct arrival {
     const struct site_host *site_hosts; /* borrowed; they must also have read the site */
     size_t n_site_hosts;
     int64_t version;     /* of the site; its hosts then share a line. 0: none */
+    const char *signer;  /* of that version, or NULL */
     uint64_t timeout_ms; /* 0: the hosts are judged as they are */
     bool is_wanted, is_strict;
 
