@@ -303,7 +303,27 @@ static void print_held_hosts(const struct host_rows *all)
     hint_printf(stdout,
         "The store has gone back to an older site, by a restore, a disk snapshot or force-new-cluster.\n"
         "These hosts keep their newer files: %s\n"
-        "Apply your newest site with decree apply, or let them go back: decree backup accept\n", list);
+        "Apply your newest site with decree apply%s\n", list,
+        site_state_is_signed(&all->site) ? "" : ", or let them go back: decree backup accept");
+}
+
+static void print_gaps_of_signing(const struct host_rows *all)
+{
+    _cleanup_free_ char *keys = names_brief(all->ignored_keys), *hosts = NULL;
+    json_auto_t *names = json_array();
+
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->rows[i].is_unpinned) {
+            (void)json_array_append_new(names, text_json(all->rows[i].name));
+        }
+    }
+    hosts = names_brief(names);
+    if (hosts[0] != '\0') {
+        text_printf(stdout, "Not pinned, so they take unsigned sites too: %s\n", hosts);
+    }
+    if (keys[0] != '\0') {
+        text_printf(stdout, "Ignored by hosts, since the signed site has other values: %s\n", keys);
+    }
 }
 
 /* Behind NAT, no host has reported the address from which it connects. */
@@ -343,6 +363,7 @@ static void print_site(struct cli *cli)
     host_rows_sort_worst_first(&all);
     hosts_table_print_first(&all, MIN(n_troubled, (size_t)HOSTS_MAX));
     print_held_hosts(&all);
+    print_gaps_of_signing(&all);
     print_unknown_refusals(all.ca_refusals);
     if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
         hint_printf(stdout, "For the output of failed commands, run: decree why\n");

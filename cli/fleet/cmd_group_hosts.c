@@ -80,6 +80,25 @@ static json_t *named_hosts(struct grant *g, const struct args *args)
     return hosts;
 }
 
+static bool is_pinned(const struct fleet *fleet, const char *host)
+{
+    const struct host_record *record = fleet_find(fleet, host);
+
+    return record != NULL && record->head.pin != PIN_UNPINNED;
+}
+
+static void warn_of_pins(const struct fleet *fleet, const json_t *hosts)
+{
+    v3_for_each (name, hosts) {
+        if (is_pinned(fleet, json_string_value(name))) {
+            text_printf(stderr,
+                "warning: %s is pinned. While its groups differ from its pin, it is held, and "
+                "keeps its services. Run there: sudo decree pin\n",
+                json_string_value(name));
+        }
+    }
+}
+
 /* ---- add ---- */
 
 /* Only in a cluster with its own CA is the agent of a member root. */
@@ -208,6 +227,10 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
     struct err *e = &c->calls.err;
     int r = fleet_read(c->cli, host, &fleet, e);
 
+    if (is_pinned(&fleet, host)) {
+        text_printf(stderr, "%s is pinned to its groups, so it cannot test another group.\n", host);
+        return 0;
+    }
     r = r != 0 ? r : secret_marks_read(c->cli->rpc, &marks, e);
     q.question.marks = strbuf_cstr(&marks);
     answers = plan_answers_expect(&fleet, &none, NULL);
@@ -355,6 +378,7 @@ static int run_add(struct cli *cli, const struct args *args)
     v3_for_each (name, hosts) {
         group_advise_consent(fleet_find(&fleet, json_string_value(name)));
     }
+    warn_of_pins(&fleet, hosts);
     return cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", hosts),
         "Now in the group %s: %s\n", group, names);
 }
@@ -390,6 +414,7 @@ static int run_remove(struct cli *cli, const struct args *args)
     _cleanup_(change_deinit) struct change c = change_begin(cli);
     json_auto_t *hosts = named_hosts(&c.calls, args), *left = json_array();
     _cleanup_free_ char *names = NULL;
+    _cleanup_fleet_ struct fleet fleet = {0};
 
     v3_for_each (name, hosts) {
         const char *host = json_string_value(name);
@@ -411,6 +436,8 @@ static int run_remove(struct cli *cli, const struct args *args)
     if (c.calls.outcome != 0) {
         return cmd_fail(c.calls.outcome, &c.calls.err);
     }
+    (void)fleet_read(cli, args->n_words == 2 ? args->words[1] : NULL, &fleet, NULL);
+    warn_of_pins(&fleet, left);
     names = cmd_join(left, ", ");
     if (names[0] != '\0' || cli->format == OUTPUT_JSON) {
         (void)cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", left),

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "fleet_pages.h"
+#include "groups.h"
 #include "lag.h"
 #include "lone_hosts.h"
 
@@ -23,6 +24,10 @@ static void add_notes(json_t *notes, const struct service_line *s)
 {
     if (s->state == SERVICE_OK && s->reason.cause[0] != '\0') {
         (void)json_array_append_new(notes, json_sprintf("%s: ok: %s", s->name, s->reason.cause));
+    }
+    for (size_t i = 0; i < s->ignored.n; i++) {
+        (void)json_array_append_new(
+            notes, json_sprintf("%s: " IGNORED_KEY_FORMAT, s->name, s->ignored.items[i]));
     }
     if (s->overrides[0] != '\0') {
         (void)json_array_append_new(
@@ -58,7 +63,15 @@ static void judge_pause(struct host_row *row, const struct operator_hold *pause)
     row->state = HOST_PAUSED;
 }
 
-static struct host_row judge(const struct host_record *host)
+static void note_lack_of_pin(struct host_row *row, const struct host_head *head)
+{
+    row->is_unpinned = true;
+    (void)json_array_append_new(row->notes,
+        json_sprintf("not pinned, so it takes unsigned sites too; %s",
+            host_head_knows_pins(head) ? "the next signed apply pins it" : "upgrade its agent"));
+}
+
+static struct host_row judge(const struct site_state *site, const struct host_record *host)
 {
     struct host_row row = {.name = xstrdup(host->head.name), .notes = json_array()};
     const struct service_line *worst = host_record_worst(host);
@@ -66,7 +79,13 @@ static struct host_row judge(const struct host_record *host)
     host_record_for_each (s, host) {
         add_notes(row.notes, s);
     }
-    if (worst != NULL) {
+    if (site_state_is_signed(site) && host->head.groups.n > 0 && host->head.pin == PIN_UNPINNED) {
+        note_lack_of_pin(&row, &host->head);
+    }
+    if (pin_refuses(host->head.pin) && (worst == NULL || service_line_coarse(worst) <= HOST_HELD)) {
+        row.state = HOST_HELD;
+        row.reason = xstrdup(pin_refusal_text(host->head.pin));
+    } else if (worst != NULL) {
         row.state = service_line_coarse(worst);
         row.reason = reason_of(worst);
     } else {
@@ -191,9 +210,23 @@ static void row_deinit(struct host_row *row)
     free(row->json);
 }
 
+static void add_ignored_keys(struct host_rows *all, const struct host_record *host)
+{
+    enum { KEYS_MAX = 100 };
+
+    all->ignored_keys = all->ignored_keys != NULL ? all->ignored_keys : json_array();
+    host_record_for_each (s, host) {
+        for (size_t i = 0; i < s->ignored.n && json_array_size(all->ignored_keys) < KEYS_MAX; i++) {
+            if (groups_index(all->ignored_keys, s->ignored.items[i]) < 0) {
+                (void)json_array_append_new(all->ignored_keys, text_json(s->ignored.items[i]));
+            }
+        }
+    }
+}
+
 static void add_row(struct reading *r, const struct host_record *host)
 {
-    struct host_row row = judge(host);
+    struct host_row row = judge(&r->all->site, host);
     const json_t *address = json_object_get(r->denied, row.name);
 
     if (address != NULL) {
@@ -209,6 +242,7 @@ static void add_row(struct reading *r, const struct host_record *host)
     row.version = site_state_host_version(&r->all->site, host);
     row.takes_site = host->head.takes_site && host->head.groups.n > 0;
     row.is_ahead = host->is_alive && host->head.held_serial != 0;
+    add_ignored_keys(r->all, host);
     row.release = xstrdup(host->head.version);
     row.services = services_of(host);
     row.json = r->wants_json ? json_of(&row, host) : NULL;
@@ -349,5 +383,6 @@ void host_rows_deinit(struct host_rows *all)
     }
     free(all->rows);
     json_decref(all->ca_refusals);
+    json_decref(all->ignored_keys);
     site_state_deinit(&all->site);
 }

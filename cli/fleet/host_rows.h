@@ -17,7 +17,8 @@ struct host_row {
     enum host_state state;
     struct host_version version;
     bool takes_site;
-    bool is_ahead; /* it runs, and has a newer site than the store */
+    bool is_ahead;    /* it runs, and has a newer site than the store */
+    bool is_unpinned; /* although the site is signed */
     char *release;
     char *services; /* such as "3 of 3 ok, from lb, web" */
     char *reason;
@@ -35,6 +36,7 @@ struct host_rows {
     bool has_majority;
     json_t
         *ca_refusals; /* owned; {ADDRESS: whether a silent host has it}; NULL without such hosts */
+    json_t *ignored_keys;   /* an array, for all hosts; may be NULL */
     struct site_state site; /* without entries, unless the user may read them */
 };
 

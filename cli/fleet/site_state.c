@@ -258,7 +258,8 @@ struct host_version site_state_host_version(
     const int64_t has = revision_of_host(host);
     int64_t needs = 0;
 
-    if (host->head.held_serial != 0) { /* the store has lost its version */
+    if (host->head.held_serial != 0 ||
+        pin_refuses(host->head.pin)) { /* the store may lack its version */
         return ret;
     }
     for (size_t i = 0; i < host->head.groups.n; i++) {

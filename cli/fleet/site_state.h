@@ -39,6 +39,11 @@ int site_state_read_groups(struct rpc *rpc, struct site_state *s, struct err *re
 void site_state_deinit(struct site_state *s);
 #define _cleanup_site_state_ _cleanup_(site_state_deinit)
 
+static inline bool site_state_is_signed(const struct site_state *s)
+{
+    return s->live != NULL && s->live->record.signer[0] != '\0';
+}
+
 /* The number that the entry has, or would have had. 0 for a restart. */
 int64_t site_entry_number(const struct site_entry *e);
 /* The written version with this number, or NULL. */

@@ -39,6 +39,9 @@ char *site_entry_sentence(const struct site_entry *e)
     if (v->user[0] != '\0') {
         strbuf_printf(&text, " (%s)", v->author);
     }
+    if (v->signer[0] != '\0') {
+        strbuf_printf(&text, ", signed by %s", v->signer);
+    }
     strbuf_printf(&text, ", %s ago", text_age((int64_t)clock_wall_ms() - v->time_ms).text);
     if (v->checkout.commit[0] != '\0') {
         strbuf_printf(&text, ", from commit %.8s", v->checkout.commit);

@@ -12,7 +12,7 @@ function entryOf(kv) {
   return {id: String(integerOf(r.time_ms) || written), isWritten: written > 0, restarted,
     number: restarted ? 0 : written || integerOf(r.after) + 1, revision: Number(kv.create_revision),
     timeMs: integerOf(r.time_ms), user: clip(textOf(r.user)), author: clip(textOf(r.author)),
-    commit: clip(textOf(r.commit)), isUncommitted: r.uncommitted === true,
+    signer: clip(textOf(r.signer)), commit: clip(textOf(r.commit)), isUncommitted: r.uncommitted === true,
     message: clip(textOf(r.message)), changes: textsOf(r.changes),
     outcome: clip(textOf(r.outcome)) || "unknown", isResolved: r.resolved === true, report: {rows: []}};
 }

@@ -24,7 +24,7 @@ function parseServices(record, hasDetails) {
       rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
       counts: s.key_counts && new Map(Object.entries(s.key_counts).map(([key, n]) => [textOf(key), integerOf(n)])),
       scopes: textsOf(s.keys), unshared: [...textsOf(s.own), ...textsOf(s.live)], from: textOf(s.from),
-      ...hasDetails && detailsOf(s)}));
+      ignored: textsOf(s.ignored), ...hasDetails && detailsOf(s)}));
   } catch {
     return [{name: "report", condition: "unreadable", error: "This is not the record of a host.", scopes: [], dests: []}];
   }
@@ -81,9 +81,20 @@ function hasNewestFiles(s) {
 function hostOf({key, value}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
   return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
-    revision: integerOf(head.site_revision),
+    revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)),
     pause: holdText("Paused", head.pause),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
+}
+
+// See fleet/pin.h.
+const pinRefuses = host => host.pin !== "" && host.pin !== "ok";
+
+function signingNotes(host, site) {
+  const ignored = [...new Set(host.services.flatMap(s => s.ignored ?? []))];
+  return [pinRefuses(host) && `Its pin refuses the site in the store (${host.pin}); decree hosts names the remedy.`,
+    site.live?.signer && host.groups.length && !host.pin && "Not pinned, so it takes unsigned sites too.",
+    ignored.length && `Ignored, since the signed site has other values: ${clip(ignored.join(", "))}`]
+    .filter(Boolean).map(text => h("p.note.warn", text));
 }
 
 // Maps the names of a page of records to their signs of life.
@@ -101,8 +112,8 @@ async function judgeHosts(records, alive, hasDetails = false) {
     for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
     host.revision = host.services.filter(s => s.from && !hasNewestFiles(s))
       .reduce((least, s) => Math.min(least, s.rendered), host.revision);
-    const worst = STATES.find(state =>
-      host.services.some(s => s.state === state) || (state === "paused" && host.pause)) ?? "ok";
+    const own = {paused: host.pause, held: pinRefuses(host)};
+    const worst = STATES.find(state => own[state] || host.services.some(s => s.state === state)) ?? "ok";
     host.state = alive.has(host.name) ? worst : "silent";
   }
   return hosts;
@@ -133,6 +144,7 @@ function hostRow(host, site) {
   return h("div.host", h("div", h("b", hostLink(name)), version && [" ", h("small", version)]), h(`span.state.${TONES[state]}`, state), h("div.stack",
     state === "silent" && h("p", "No agent reports from this host. Its last report:"),
     pause && h("p", pause),
+    signingNotes(host, site),
     wrong.slice(0, ROWS).map(reason),
     wrong.length > ROWS && h("p", `and ${number(wrong.length - ROWS)} more`),
     fine.length && h("p.quiet", fine.length > 5 ? count(fine.length, "service") : fine.map(s => s.name).join(", "),

@@ -13,8 +13,8 @@ const stateOf = word => h(`span.state.${toneOf(word)}`, word);
 const titleOf = entry => entry.restarted ? `Restart of ${entry.restarted}` : `Version ${entry.number}`;
 const entryLink = entry => link(titleOf(entry), address("version", {id: entry.id}));
 
-const originOf = ({user, author, timeMs, commit, isUncommitted}) => h("small",
-  [user ? `${user} (${author})` : author, timeMs && time(timeMs),
+const originOf = ({user, author, signer, timeMs, commit, isUncommitted}) => h("small",
+  [user ? `${user} (${author})` : author, signer && `signed by ${signer}`, timeMs && time(timeMs),
     commit && `commit ${commit.slice(0, 8)}${isUncommitted ? " with changes" : ""}`]
     .filter(Boolean).join(" · "));
 
