@@ -1,0 +1,2 @@
+decree_integration_test(hostile_store)
+decree_integration_test(signed_sites)
