@@ -1,5 +1,6 @@
 add_subdirectory(sim)
 add_subdirectory(fleet)
+add_subdirectory(signing)
 add_subdirectory(bench)
 
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)

@@ -15,13 +15,17 @@ else()
 endif()
 decree_test(fleet/seeds QUICK NEEDS fleet_sim COMMAND fleet_sim ${seeds})
 
-# A copy of a source file with a bug: `edit` is a script of sed. The simulator must find it.
-# A further argument is the first seed.
-function(planted_bug name promise file edit)
+# A copy of a source file with a bug: `edit` is a script of sed.
+function(planted_source name file edit)
     set(source ${CMAKE_SOURCE_DIR}/${file})
     add_custom_command(OUTPUT ${name}.c COMMAND sed -e "${edit}" ${source} > ${name}.c
         COMMAND sh -c "! cmp -s ${source} ${name}.c || { echo the edit of ${name} matches nothing; rm ${name}.c; exit 1; }"
         DEPENDS ${source} VERBATIM)
+endfunction()
+
+# The simulator must find such a bug. A further argument is the first seed.
+function(planted_bug name promise file edit)
+    planted_source(${name} ${file} "${edit}")
     add_executable(fleet_${name} EXCLUDE_FROM_ALL ${name}.c $<TARGET_OBJECTS:decree_fleet_model>)
     target_link_libraries(fleet_${name} decree_agent m)
     decree_test(fleet/${name} LONG NEEDS fleet_${name} COMMAND fleet_${name} 5000 ${ARGN})
