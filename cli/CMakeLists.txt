@@ -52,6 +52,7 @@ decree_fuzzer(cli_txn LIBS decree_cli)
 decree_fuzzer(consul_export LIBS decree_cli)
 decree_fuzzer(etcd_snapshot LIBS decree_cli)
 decree_fuzzer(plan_answer LIBS decree_cli)
+decree_fuzzer(signers LIBS decree_cli)
 decree_fuzzer(site LIBS decree_cli decree_agent)
 decree_fuzzer(tree_text LIBS decree_cli)
 decree_test(cli_circles NEEDS decree_cli COMMAND ${CMAKE_SOURCE_DIR}/tests/circles
