@@ -116,7 +116,7 @@ static void mark_held(const struct service_entry *e, struct service_line *line)
         line->state = SERVICE_QUEUED;
         line->reason = (struct reason){
             .cause =
-                "this host holds the version of a running apply, and takes the change after it"};
+                "this host is testing the version of a running apply, and takes the change after it"};
     }
     if (e->feed->has_news && runner_has_live_keys(e->runner)) {
         line->has_live = true;

@@ -92,7 +92,7 @@ const struct command cmd_pause = {
     .summary = "keep Decree from changing a host, as during an incident",
     .details = "Without a name it pauses this host, and needs no store. A paused host changes no\n"
                "file and reloads nothing, also after a reboot. It keeps verifying and announcing\n"
-               "its services. If it holds the version of a running apply, it rolls back first.\n"
+               "its services. If it tests the version of a running apply, it rolls back first.\n"
                "When the command has ended with 0, you can edit the files by hand.\n",
     .flags = {FLAG(REASON), FLAG(HOLD_FOR), FLAG(ONLY_GROUP), FLAG(WAIT_TIMEOUT), FLAG(STATE_DIR)},
     .flag_texts = flag_texts,
