@@ -1,2 +1,3 @@
 decree_integration_test(hostile_store)
 decree_integration_test(signed_sites)
+decree_integration_test(signed_previous LONG TIMEOUT 1800) # builds a release

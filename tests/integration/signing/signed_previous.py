@@ -1,0 +1,70 @@
+"""The agent and the command of 0.4.0, which know no signatures, beside the current programs."""
+
+import collections
+import re
+import unittest
+
+from releases import PREVIOUS, release
+from signed_lab import SignedLab
+from site_lab import LIMIT_S, REFUSED
+
+
+class PreviousRelease(unittest.TestCase):
+    def setUp(self):
+        self.lab = self.enterContext(SignedLab())
+
+    def test_an_old_agent_works_and_pins_itself_after_its_upgrade(self):
+        lab = self.lab
+        with release(PREVIOUS):
+            old, = lab.join("h1")
+        lab.join("h2")
+        lab.set_signers("ann")
+        self.assertIn("Too old to check: h1", lab.apply("--strict"))
+        lab.set_value("two")
+        self.assertIn("live on 2 of 2 hosts", lab.apply("--strict"))
+        lab.expect("two")
+        lab.await_pins(None, "ok")
+        lab.await_ok()
+        reloads = lab.files("app.seen")
+        old.stop()
+        old.start("--services-from-store")
+        lab.await_pins("ok", "ok")
+        lab.await_ok()
+        self.assertIn("Version 2 is unchanged", lab.apply("--strict"))
+        self.assertEqual(lab.files("app.seen"), reloads)
+        lab.root("put", "/web/a", "unsigned")
+        lab.expect("two")
+
+    def test_an_old_agent_cannot_join_by_ignoring_a_pin(self):
+        lab = self.lab.begin()
+        token = lab.store.token("--agent", "--group", "web", "--site", lab.site)
+        with release(PREVIOUS):
+            lab.join_with("h3", token)
+        self.assertNotEqual(lab.agents[2].process.wait(LIMIT_S), 0)
+        self.assertIn("the token is incomplete or mistyped", lab.agents[2].log())
+        self.assertNotIn("h3", lab.hosts())
+        lab.agents[2].start("--services-from-store", "--join", token)
+        lab.await_pins("ok", "ok", "ok")
+
+    def test_hosts_tell_the_old_command_to_upgrade(self):
+        lab = self.lab.begin()
+        lab.set_value("two")
+        with release(PREVIOUS):
+            told = lab.apply(code=REFUSED)
+        self.assertRegex(told, r"(?i)older than 0\.5\.0.*upgrade|upgrade.*older than 0\.5\.0")
+        self.assertEqual(lab.versions(), [1])
+        lab.expect("one")
+
+    def count_requests(self, value):
+        self.lab.set_value(value)
+        paths = re.findall(r"> POST \S+/v3(\S+)", self.lab.apply("--debug"))
+        return collections.Counter(path for path in paths if path != "/lease/keepalive")
+
+    def test_an_unsigned_apply_needs_no_further_request(self):
+        """Without hosts the command waits for nothing, so the count does not depend on timing."""
+        self.lab.apply()
+        with release(PREVIOUS):
+            before = self.count_requests("two")
+        now = self.count_requests("three")
+        self.assertIn("/kv/txn", now)
+        self.assertLessEqual(now.total(), before.total(), (now, before))
