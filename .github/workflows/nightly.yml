@@ -27,6 +27,12 @@ jobs:
               packaging/compile build/test -DCMAKE_BUILD_TYPE=Test decreed decreed-agent decree
               first=$((GITHUB_RUN_NUMBER * 300))
               DECREE_BIN=$PWD/build/test/bin tests/integration/histories/random_histories.py "$first-$((first + 299))" -j "$(nproc)"
+          - name: signed histories
+            command: |
+              packaging/install-dependencies build test
+              packaging/compile build/test -DCMAKE_BUILD_TYPE=Test decreed decreed-agent decree
+              first=$((GITHUB_RUN_NUMBER * 200))
+              DECREE_BIN=$PWD/build/test/bin tests/integration/histories/random_histories.py --signed "$first-$((first + 199))" -j "$(nproc)"
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

@@ -2,6 +2,7 @@
 """Drives three members, four agents and four nginx through random histories of a site. DECREE_BIN names the programs.
 
     random_histories.py 1-300 -j 4     runs these seeds
+    random_histories.py 1-9 --signed   runs seeds with a signed site
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
 
@@ -21,25 +22,28 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 import machine
 from history_run import Run
-from history_steps import history_of, shrink
+from history_signed import SignedRun
+from history_steps import history_of, shrink, signed_history_of
+from signed_lab import SignedLab
 from site_lab import SiteLab
 
 
 def failure_of(history, shows_logs=False):
     """The steps up to the fault, and the fault; or None."""
     run = None
+    make_lab, make_run = (SignedLab, SignedRun) if "signed" in history else (SiteLab, Run)
     try:
-        with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), SiteLab() as lab:
-            run = Run(lab)
+        with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
+            run = make_run(lab)
             run.play(history)
     except AssertionError as fault:
         return run.done if run else [], str(fault)
     return None
 
 
-def judge(name, shrinks=False, shows_logs=False):
+def judge(name, shrinks=False, shows_logs=False, generate=history_of):
     """Returns the report of a failure, or an empty text."""
-    history = history_of(name) if isinstance(name, int) else pathlib.Path(name).read_text().strip().splitlines()
+    history = generate(name) if isinstance(name, int) else pathlib.Path(name).read_text().strip().splitlines()
     failure = failure_of([step.strip() for step in history if not step.startswith("#")], shows_logs)
     if failure and shrinks:
         failure = failure_of(shrink([step for step in failure[0] if step != "finish"], failure_of)) or failure
@@ -52,15 +56,18 @@ def expand(word):
 
 
 class Histories(unittest.TestCase):
-    def hold(self, names):
+    def hold(self, names, generate=history_of):
         machine.require("trials")
         for name in names:
             with self.subTest(name):
-                if report := judge(name, shows_logs=True):
+                if report := judge(name, shows_logs=True, generate=generate):
                     self.fail(report)
 
     def test_random_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-4")))
+
+    def test_signed_histories_hold(self):
+        self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), signed_history_of)
 
     def test_the_histories_of_fixed_bugs_hold(self):
         self.hold(sorted(pathlib.Path(__file__).with_name("scripts").iterdir()))
@@ -72,9 +79,10 @@ def main():
     parser.add_argument("-j", type=int, default=1)
     parser.add_argument("--shrink", action="store_true")
     parser.add_argument("--logs", action="store_true")
+    parser.add_argument("--signed", dest="generate", action="store_const", const=signed_history_of, default=history_of)
     args = parser.parse_args()
     with concurrent.futures.ProcessPoolExecutor(args.j) as pool:
-        runs = [pool.submit(judge, name, args.shrink, args.logs) for word in args.histories for name in expand(word)]
+        runs = [pool.submit(judge, name, args.shrink, args.logs, args.generate) for word in args.histories for name in expand(word)]
         for run in concurrent.futures.as_completed(runs):
             print(run.result(), end="", flush=True)
     n_failed = sum(bool(run.result()) for run in runs)

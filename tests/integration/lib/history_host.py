@@ -44,8 +44,13 @@ def served_at(top):
     return None
 
 
+def make_token(lab, groups, *flags):
+    printed = lab.root("token", "create", "--agent", "--group", ",".join(groups), *flags).split()
+    return printed[printed.index("--join") + 1]
+
+
 class Host:
-    def __init__(self, lab, name, groups):
+    def __init__(self, lab, name, groups, token=None):
         self.name, self.oracle, self.absence = name, Oracle(groups), None
         self.agent, self.is_held = Agent(lab, name), False
         self.top = pathlib.Path(self.agent.dir)
@@ -56,8 +61,7 @@ class Host:
         self.nginx = subprocess.Popen(["nginx", "-p", self.top, "-c", "nginx.conf", "-e", "error.log"])
         lab.cleanups.callback(end_process, self.nginx)
         until(LIMIT_S, "nginx runs", self.served)
-        printed = lab.root("token", "create", "--agent", "--group", ",".join(groups)).split()
-        self.start("--join", printed[printed.index("--join") + 1])
+        self.start("--join", token or make_token(lab, groups))
 
     def start(self, *words):
         n_starts = self.agent.log().count("following the store")

@@ -31,6 +31,10 @@ def expect(faults):
         pause_s = min(pause_s * 1.5, 0.5)
 
 
+def says_held(report):
+    return "held_serial" in report or report.get("pin", "ok") != "ok"
+
+
 class Run:
     def __init__(self, lab):
         self.lab, self.site, self.rules, self.done = lab, Site(False), KEEPS_FILES, []
@@ -61,8 +65,7 @@ class Run:
     def reports(self):
         return {row["host"]: row for row in json.loads(self.lab.store.attempt("hosts", "-o", "json").stdout or "{}").get("hosts", [])}
 
-    def untrue_reports(self):
-        reports = self.reports()
+    def untrue_reports(self, reports):
         for host in self.hosts.values():
             row, files = reports.get(host.name, {}), host.files()
             is_edited = any(files.get(path) in host.oracle.edits[path] for path in host.oracle.wanted)
@@ -71,7 +74,7 @@ class Run:
                 if host.oracle.wanted and row.get("state") not in ("held", "edited"):
                     yield f"{host.name} is held, and reports {row.get('state')}: {row.get('reason')}"
                 continue
-            if not host.absence and "held_serial" in row:
+            if not host.absence and says_held(row):
                 yield f"{host.name} is still held"
             if state != "stopped" and row.get("state") != state:
                 yield f"{host.name} is {state}, and reports {row.get('state')}: {row.get('reason')}"
@@ -79,7 +82,7 @@ class Run:
                 yield f"{host.name} has version {self.versions[-1][0]}, and reports {row.get('site_version')}"
 
     def faults(self):
-        reports = list(self.untrue_reports())
+        reports = list(self.untrue_reports(self.reports()))
         return [f"{host.name}: {fault}" for host in self.hosts.values() for fault in host.faults()] + reports
 
     def check(self, version=None):
@@ -231,7 +234,7 @@ class Run:
         readers = {older.groups[s.service] for s in older.sections.values() if s.kind == "live"}
         for host in self.hosts.values():
             held_keys = {**newer_keys, **live} if readers & {*host.oracle.groups} else newer_keys
-            host.is_held = not host.absence and "held_serial" in reports[host.name]
+            host.is_held = not host.absence and says_held(reports[host.name])
             host.oracle.lose_versions(number, held_keys if host.is_held else self.keys)
         self.check()
         for host in self.hosts.values():
@@ -307,10 +310,13 @@ class Run:
         host.oracle.edit(path, text)
         self.check()
 
+    def change_group(self, verb, group, name):
+        self.lab.run("group", verb, group, name)
+
     def regroup(self, name, group):
         oracle = self.host(name, None).oracle
         need(oracle.groups != [group] and self.versions and not self.saved)
-        self.lab.run("group", "remove" if group in oracle.groups else "add", group, name)
+        self.change_group("remove" if group in oracle.groups else "add", group, name)
         oracle.groups = sorted({*oracle.groups} ^ {group})
         oracle.versions.clear()
         oracle.follow(self.site, self.keys, KEEPS_FILES)

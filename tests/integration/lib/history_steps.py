@@ -13,6 +13,7 @@ from history_store import WAYS
 
 HOSTS = {"h1": ["web", "db"], "h2": ["web"], "h3": ["web", "db"], "h4": ["db"]}
 FICKLE_HOSTS = "h2", "h3", "h4"  # h1 always runs, so each version has a tester
+PEOPLE = "ann", "bob", "ci", "dan"
 
 
 class Generator:
@@ -110,17 +111,64 @@ class Generator:
                                    time=25 if self.n_saved else 12)]().strip()
 
 
+class SignedGenerator(Generator):
+    """Adds the steps of history_signed.SignedRun."""
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        self.signers, self.tokens = [], []
+
+    def sign(self):
+        """A current signer stays and signs. Any other key may come or go."""
+        signer = self.pick(self.signers or PEOPLE)
+        self.signers = [signer, *(name for name in PEOPLE if name != signer and self.chance.random() < 0.5)]
+        if len(self.sites) == 1 or self.pick([True, False]):
+            return f"sign_edits {' '.join(self.signers)}: {self.edits()}"
+        self.sites.append(self.sites[-1])
+        return f"sign {' '.join(self.signers)}"
+
+    def token(self):
+        self.tokens.append(f"n{next(self.numbers)}")
+        return f"token {self.tokens[-1]} {self.pick(['web', 'db', 'web,db', 'db,web'])} {self.pick(['pinned', 'pinned', 'plain'])}"
+
+    def step(self):
+        if not self.signers:
+            return super().step()
+        steps = {
+            "usual": super().step, "sign": self.sign, "token": self.token,
+            "join": lambda: f"join {self.tokens.pop(0)}",
+            "key": lambda: f"use_key {self.pick(self.signers)}",
+            "stray": lambda: f"stray_put {next(self.numbers)}",
+            "group": lambda: f"regroup {self.pick(FICKLE_HOSTS)} {self.pick(GROUPS)}"}
+        return steps[self.weighted(usual=62, sign=12, key=7, stray=6, group=3, token=0 if self.n_saved else 10,
+                                   join=8 if self.tokens and not self.n_saved else 0)]()
+
+
+def signed_history_of(seed, length=21):
+    """About half of the histories are signed from their first version."""
+    generator = SignedGenerator(seed)
+    n_unsigned = generator.pick([0, generator.chance.randrange(1, length // 2)])
+    steps = [generator.step() if i else f"apply: {generator.edits()}" for i in range(n_unsigned)]
+    steps += [generator.sign()] + [generator.step() for _ in range(length - n_unsigned - 1)]
+    return ["signed", *complete(seed, generator, ["grow", *steps]), *(f"join {name}" for name in generator.tokens)]
+
+
 def history_of(seed, length=21):
-    """Each second history has remove_files = yes, and each third has URLs in verify."""
     generator = Generator(seed)
     steps = ["grow", f"apply: {generator.edits()}"] + [generator.step() for _ in range(length - 1)]
+    return complete(seed, generator, steps)
+
+
+def complete(seed, generator, steps):
+    """Each second history has remove_files = yes, and each third has URLs in verify."""
     return ["remove_files"] * (seed % 2) + ["urls"] * (seed % 3 == 0) + steps + ([generator.go_back()] if generator.n_saved else [])
 
 
 def shorter(history):
     """The histories with one step, or one edit of a step, less."""
     for i in reversed(range(len(history))):
-        yield history[:i] + history[i + 1:]
+        if history[i] != "signed":
+            yield history[:i] + history[i + 1:]
     for i, step in enumerate(history):
         head, _, tail = step.partition(": ")
         edits = tail.split(", ")

@@ -1,0 +1,167 @@
+"""Runs a history of an honest team with a signed site. The hosts must satisfy the same oracles as with an unsigned site.
+
+Such a history begins with the step `signed`. The first `sign` or `sign_edits` switches signing on."""
+
+import json
+
+from history_host import Host, make_token
+from history_oracle import Rules
+from history_run import Run, expect
+from history_site import ENTRIES, need
+from site_lab import REFUSED
+
+
+class SignedRun(Run):
+    def __init__(self, lab):
+        self.signers, self.saved_signers, self.former_signers = [], [], set()
+        self.sources = {}  # by version: its key, and for a revert also the sources of its target
+        self.tokens = {}  # by the name of the future host: its groups and its token
+        super().__init__(lab)
+
+    def signed(self):
+        """Adds the colleague who reverts."""
+        self.lab.root("user", "add", "colleague", "--no-password")
+        self.lab.root("user", "grant-role", "colleague", "root")
+
+    def untrue_reports(self, reports):
+        yield from super().untrue_reports(reports)
+        for host in self.running():
+            if self.signers and host.oracle.wanted and "pin" not in reports.get(host.name, {}):
+                yield f"{host.name} is not pinned"
+
+    def move_backend(self):
+        self.put("/live/backend", self.keys["/live/backend"] + "m")
+
+    # ---- versions ----
+
+    def write(self, site, poison=None):
+        super().write(site, poison)
+        settings = (self.lab.site / "site.conf").read_text() + f"clusters = {self.lab.cluster}\n"
+        self.lab.write({"site.conf": settings + "unsigned = /put/\n" * bool(self.signers)})
+        if self.signers:
+            self.lab.set_signers(*self.signers)
+
+    def take_version(self, site, rules, report):
+        if report["written"]:
+            self.sources[int(report["version"])] = {self.lab.signer if self.signers else None, *self.sources.get(rules.target, ())}
+        super().take_version(site, rules, report)
+
+    def apply_site(self, site, *flags):
+        self.write(site)
+        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags))
+        assert not self.lab.report("--prune")["written"], "the same apply again has written a version"
+
+    def use_key(self, name):
+        need(name in self.signers)
+        self.lab.signer = name
+
+    def sign_edits(self, edits, *signers):
+        """Replaces the signers. The first of them signs."""
+        need(not self.signers or signers[0] in self.signers)
+        site = self.site.edited(edits)
+        has_returning_key = bool(self.former_signers & {*signers})
+        self.former_signers = {*self.former_signers, *self.signers} - {*signers}
+        self.signers, self.lab.signer = sorted(signers), signers[0]
+        self.apply_site(site, *["--overwrite"] * has_returning_key)
+
+    def sign(self, *signers):
+        self.sign_edits([], *signers)
+
+    def run_as_colleague(self, *words, **more):
+        """Uses a login, and no checkout."""
+        lab = self.lab
+        variables = lab.environment(lab.signer, HOME=f"{lab.folder}/colleague")
+        del variables["DECREE_ENDPOINTS"]
+        lab.run("login", lab.store.token("--for", "colleague"), env=variables)
+        return lab.run(*words, env=variables, **more)
+
+    def revert_to(self, number, site, *flags):
+        self.use_key(self.signers[self.signers.index(self.lab.signer) - 1])
+        report = json.loads(self.run_as_colleague("rollback", str(number), "--wait-timeout=40s", "-o", "json", *flags))
+        self.take_version(site, Rules(not flags, not flags, number), report)
+
+    def revert(self, distance, *flags):
+        """An unsigned version, or a version of a removed signer, comes back only from git."""
+        need(0 < int(distance) < len(self.versions))
+        number, site = self.versions[-1 - int(distance)]
+        if not self.signers:
+            super().revert(distance, *flags)
+        elif self.sources[number] <= {*self.signers}:
+            self.revert_to(number, site, *flags)
+        else:
+            told = self.run_as_colleague("rollback", str(number), code=1)
+            assert "no present signer has signed" in told, told
+            self.check()
+            self.apply_site(site)
+
+    def stray_put(self, number):
+        """Changes a signed key, or adds an entry to a set. The put stays in the store."""
+        sections = self.hosts["h1"].oracle.wanted.values()
+        puts = {(s.when, "") for s in sections if s.when in self.site.flags}
+        puts |= {(f"/{s.dest}/{entry}", f"stray{number}") for s in sections if s.kind == "set" for entry in ENTRIES}
+        need(self.signers and puts)
+        key, value = sorted(puts)[int(number) % len(puts)]
+        told = self.lab.run("put", key, value, "--wait", "--wait-timeout=40s", code=REFUSED)
+        assert f"{key} is ignored" in told, told
+        self.move_backend()
+
+    # ---- the store ----
+
+    def use_tokens(self):
+        """A backup has no tokens, and the removal of a member revokes them."""
+        for name in list(self.tokens):
+            self.join(name)
+
+    def replace_member(self, index):
+        self.use_tokens()
+        super().replace_member(index)
+
+    def save(self, way):
+        if way != "disk":
+            self.use_tokens()
+        super().save(way)
+        self.saved_signers = self.signers
+
+    def go_back_and_accept(self):
+        """Only a signer can take the hosts back: with a revert, or from git if the backup has other signers."""
+        if not self.signers:
+            super().go_back_and_accept()
+            return
+        self.lose_versions()
+        number, site = self.versions[-1]
+        self.lab.store.attempt("backup", "accept")
+        assert int(self.lab.versions()[0]) == number, "backup accept has written an unsigned version"
+        if self.saved_signers == self.signers:
+            self.revert_to(number, site)
+            return
+        for host in self.hosts.values():
+            host.oracle.doubt_removals()
+        self.apply_site(site)
+
+    # ---- hosts ----
+
+    def token(self, name, groups, kind):
+        need(self.signers and not self.saved)
+        groups = groups.split(",")
+        self.write(self.site)
+        self.tokens[name] = groups, make_token(self.lab, groups, *["--site", self.lab.site] * (kind == "pinned"))
+
+    def join(self, name):
+        need(name in self.tokens and not self.saved)
+        self.hosts[name] = Host(self.lab, name, *self.tokens.pop(name))
+        self.hosts[name].oracle.follow(self.site, self.keys, self.rules)
+        self.check()
+
+    def change_group(self, verb, group, name):
+        """A pinned host keeps its files until `decree pin`. It gets backends meanwhile, unless it has lost the permission."""
+        host, is_pinned = self.hosts[name], "pin" in self.reports()[name]
+        super().change_group(verb, group, name)
+        if not is_pinned:
+            return
+        expect(lambda: [f"{name} accepts other groups"] * (self.reports()[name].get("pin") != "other-host"))
+        host.is_held = True
+        if verb == "add":
+            self.move_backend()
+        self.check()
+        self.lab.pin(host.agent, "--yes")
+        host.is_held = False
