@@ -249,10 +249,16 @@ class Run:
     def go_back_and_apply(self, edits=()):
         site = self.site.edited(edits)
         self.lose_versions()
-        self.write(site)
+        self.apply_after_restore(site)
+
+    def apply_after_restore(self, site):
         for host in self.hosts.values():
             host.oracle.doubt_removals()
-        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune"))
+        self.apply_site(site)
+
+    def apply_site(self, site, *flags):
+        self.write(site)
+        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags))
         assert not self.lab.report("--prune")["written"], "a second apply has written a version"
 
     # ---- hosts ----

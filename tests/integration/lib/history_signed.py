@@ -13,7 +13,10 @@ from site_lab import REFUSED
 
 class SignedRun(Run):
     def __init__(self, lab):
-        self.signers, self.saved_signers, self.former_signers = [], [], set()
+        self.signers = []
+        self.teams, self.n_saved_teams = [[]], 0  # each list of signers that the store knows
+        self.known = {}  # by stopped host or pinned token: the signers that it can verify after a restore
+        self.stranded = set()  # these hosts may need a change of signers that a restore has lost
         self.sources = {}  # by version: its key, and for a revert also the sources of its target
         self.tokens = {}  # by the name of the future host: its groups and its token
         super().__init__(lab)
@@ -47,9 +50,13 @@ class SignedRun(Run):
         super().take_version(site, rules, report)
 
     def apply_site(self, site, *flags):
-        self.write(site)
-        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags))
-        assert not self.lab.report("--prune")["written"], "the same apply again has written a version"
+        """A removed key comes back only with --overwrite."""
+        removed = {name for team in self.teams for name in team} - {*self.teams[-1]}
+        if removed & {*self.signers}:
+            flags += ("--overwrite",)
+        if self.signers != self.teams[-1]:
+            self.teams.append(self.signers)
+        super().apply_site(site, *flags)
 
     def use_key(self, name):
         need(name in self.signers)
@@ -59,10 +66,8 @@ class SignedRun(Run):
         """Replaces the signers. The first of them signs."""
         need(not self.signers or signers[0] in self.signers)
         site = self.site.edited(edits)
-        has_returning_key = bool(self.former_signers & {*signers})
-        self.former_signers = {*self.former_signers, *self.signers} - {*signers}
         self.signers, self.lab.signer = sorted(signers), signers[0]
-        self.apply_site(site, *["--overwrite"] * has_returning_key)
+        self.apply_site(site)
 
     def sign(self, *signers):
         self.sign_edits([], *signers)
@@ -120,37 +125,79 @@ class SignedRun(Run):
         if way != "disk":
             self.use_tokens()
         super().save(way)
-        self.saved_signers = self.signers
+        self.n_saved_teams = len(self.teams)
+        self.known = dict.fromkeys(self.known, self.signers)
+
+    def lose_versions(self):
+        super().lose_versions()
+        if self.teams[self.n_saved_teams:]:
+            self.stranded |= {name for name, signers in self.known.items() if self.lab.signer not in signers}
+        del self.teams[self.n_saved_teams:]
 
     def go_back_and_accept(self):
         """Only a signer can take the hosts back: with a revert, or from git if the backup has other signers."""
         if not self.signers:
             super().go_back_and_accept()
             return
+        has_same_signers = len(self.teams) == self.n_saved_teams
         self.lose_versions()
         number, site = self.versions[-1]
         self.lab.store.attempt("backup", "accept")
         assert int(self.lab.versions()[0]) == number, "backup accept has written an unsigned version"
-        if self.saved_signers == self.signers:
+        if has_same_signers:
             self.revert_to(number, site)
-            return
-        for host in self.hosts.values():
-            host.oracle.doubt_removals()
-        self.apply_site(site)
+        else:
+            self.apply_after_restore(site)
 
     # ---- hosts ----
+
+    def note_signers(self, name):
+        if self.signers:
+            self.known[name] = self.signers
+
+    def stop(self, name):
+        super().stop(name)
+        self.note_signers(name)
+
+    def kill(self, name):
+        super().kill(name)
+        self.note_signers(name)
+
+    def welcome(self, host):
+        """No signature leads a stranded host to the current signers. It must say so, and `decree pin` must release it."""
+        self.known.pop(host.name, None)
+        if host.name in self.stranded:
+            self.stranded.remove(host.name)
+            self.await_hosts()
+            if self.reports()[host.name].get("pin") == "other-signer":
+                assert "decree pin" in self.lab.store.attempt("hosts", "show", host.name).stdout, "the remedy is missing"
+            self.lab.pin(host.agent, "--yes")
+        self.check()
+
+    def start(self, name):
+        self.host(name, "stopped").start()
+        self.welcome(self.hosts[name])
+
+    def fail_late(self, name):
+        if name in self.stranded:
+            self.start(name)
+        else:
+            super().fail_late(name)
+            self.known.pop(name, None)
 
     def token(self, name, groups, kind):
         need(self.signers and not self.saved)
         groups = groups.split(",")
         self.write(self.site)
         self.tokens[name] = groups, make_token(self.lab, groups, *["--site", self.lab.site] * (kind == "pinned"))
+        if kind == "pinned":
+            self.note_signers(name)
 
     def join(self, name):
         need(name in self.tokens and not self.saved)
         self.hosts[name] = Host(self.lab, name, *self.tokens.pop(name))
         self.hosts[name].oracle.follow(self.site, self.keys, self.rules)
-        self.check()
+        self.welcome(self.hosts[name])
 
     def change_group(self, verb, group, name):
         """A pinned host keeps its files until `decree pin`. It gets backends meanwhile, unless it has lost the permission."""
