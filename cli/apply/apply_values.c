@@ -26,8 +26,13 @@ static void add_keys(struct tree *keys, const struct tree *t)
     }
 }
 
+/* The last version counts even if its signer leaves now. If the store has forged that version, the
+ * directory only wins more often. */
 static bool was_signed(const struct apply *a, struct bytes key)
 {
+    if (a->signing.is_on && a->reach.is_signed && site_signs_key(&a->last, key)) {
+        return true;
+    }
     return a->signing.base != NULL && site_signs_key(a->signing.base, key);
 }
 
