@@ -99,6 +99,18 @@ void apply_warn_of_first_signature(struct apply *a)
 
 /* ---- the statement ---- */
 
+static void warn_of_lost_signers(struct apply *a, const char *key)
+{
+    const struct pairs stored = signed_store_claimed_signers(&a->signing.store, a->signing.trust);
+
+    if (apply_store_went_back(a) && stored.keys.n > 0 && pairs_get(stored, key) == NULL) {
+        apply_warn(a,
+            BYTES_LITERAL("the restored store has lost the version that added your key. A host "
+                          "that has missed that version will be held; run there: decree pin. "
+                          "Also replace older tokens from token create --site"));
+    }
+}
+
 int apply_sign(struct apply *a, enum statement_purpose purpose)
 {
     struct apply_signing *s = &a->signing;
@@ -117,6 +129,9 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
     r = signing_key_sign(&a->memory, s->usable, &statement, &a->error);
     if (r != 0) {
         return r;
+    }
+    if (s->statement.serial == 0) {
+        warn_of_lost_signers(a, statement.key);
     }
     s->statement = statement;
     a->record.statement = (const char *)statement.stored.data;

@@ -122,6 +122,7 @@ static int choose_keys(struct apply *a, const struct pin *now)
     const bool replaces_keys = o->overwrites || (o->writes_first && o->skips_checks);
     const bool allows_any = now->state != PIN_SET || replaces_keys || apply_store_went_back(a);
     struct apply_signing *s = &a->signing;
+    const struct pairs claimed = signed_store_claimed_signers(&s->store, s->trust);
 
     for (size_t i = 0; i < s->trust.signers.keys.n; i++) {
         const char *key = s->trust.signers.keys.items[i], *name = s->trust.signers.values.items[i];
@@ -134,7 +135,7 @@ static int choose_keys(struct apply *a, const struct pin *now)
                 "first, or add --overwrite. Nothing is written",
                 name);
         }
-        if (is_known || allows_any) {
+        if (is_known || allows_any || pairs_get(claimed, key) != NULL) {
             pairs_add(&a->memory, &s->usable, key, name);
         }
     }
@@ -164,6 +165,12 @@ static int begin_unsigned(struct apply *a)
         a->options.directory);
 }
 
+static bool changes_signers(const struct apply_signing *s, const struct pin *now)
+{
+    return !pairs_have_same_keys(now->signers, s->trust.signers) ||
+        !pairs_have_same_keys(signed_store_claimed_signers(&s->store, s->trust), s->trust.signers);
+}
+
 int apply_trust_directory(struct apply *a)
 {
     struct apply_signing *s = &a->signing;
@@ -182,7 +189,7 @@ int apply_trust_directory(struct apply *a)
     s->trust.cluster = text_keep(&a->memory, s->trust.cluster);
     find_base(a);
     now = signed_store_signers(&s->store, s->trust);
-    s->renews = !pairs_have_same_keys(now.signers, s->trust.signers) || needs_renewal(a);
+    s->renews = changes_signers(s, &now) || needs_renewal(a);
     return choose_keys(a, &now);
 }
 
@@ -248,6 +255,17 @@ static int check_target(struct apply *a, const struct statement *target)
                                                                                  : refuse_target(a);
 }
 
+/* The hosts judge the key of a revert, so the store's word is enough to try a key. */
+static void allow_keys(struct apply *a, struct pairs signers)
+{
+    for (size_t i = 0; i < signers.keys.n; i++) {
+        if (pairs_get(a->signing.usable, signers.keys.items[i]) == NULL) {
+            pairs_add(
+                &a->memory, &a->signing.usable, signers.keys.items[i], signers.values.items[i]);
+        }
+    }
+}
+
 static void take_target(struct apply *a, const struct statement *target)
 {
     const struct statement head = statement_read(&a->memory, bytes_str(a->head->statement));
@@ -280,7 +298,9 @@ int apply_trust_target(struct apply *a)
         now = pin_offered(statements_newest(&s->store.written), &s->store.history);
     }
     s->is_on = a->reach.is_signed || now.state == PIN_SET;
-    s->usable = s->trust.signers = now.signers;
+    s->trust.signers = now.signers;
+    allow_keys(a, now.signers);
+    allow_keys(a, signed_store_claimed_signers(&s->store, s->trust));
     r = r == 0 && s->is_on ? check_target(a, &target) : r;
     if (r == 0 && s->is_on) {
         take_target(a, &target);

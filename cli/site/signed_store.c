@@ -171,17 +171,33 @@ struct pin signed_store_signers(const struct signed_store *s, struct trust t)
     return p.state == PIN_SET ? p : pin_of_statement(newest);
 }
 
-/* Its signer may have left since, so any key counts. But an entry from the future must not hide all
- * later versions. */
+/* The signer of an entry may have left since, so any key counts. But an entry from the future must
+ * not hide all later versions. */
+static bool entry_counts(struct trust t, const struct statement *entry)
+{
+    return entry->serial <= (int64_t)clock_wall_ms() || trust_accepts(t, entry);
+}
+
+struct pairs signed_store_claimed_signers(const struct signed_store *s, struct trust t)
+{
+    struct pairs signers = {0};
+
+    for (size_t i = 0; i < s->history.n; i++) {
+        if (entry_counts(t, &s->history.items[i])) {
+            signers = s->history.items[i].signers;
+        }
+    }
+    return signers;
+}
+
 static int64_t last_off(const struct signed_store *s, struct trust t)
 {
     int64_t serial = 0;
 
     for (size_t i = 0; i < s->history.n; i++) {
         const struct statement *entry = &s->history.items[i];
-        const bool counts = entry->serial <= (int64_t)clock_wall_ms() || trust_accepts(t, entry);
 
-        if (entry->purpose == STATEMENT_FOR_OFF && counts) {
+        if (entry->purpose == STATEMENT_FOR_OFF && entry_counts(t, entry)) {
             serial = entry->serial;
         }
     }

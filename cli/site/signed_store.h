@@ -40,6 +40,9 @@ bool trust_accepts(struct trust t, const struct statement *s);
 /* The signers that the hosts should have now: by the newest trusted entry and its successors, or
  * else by the newest entry. PIN_NONE if signing is off. */
 struct pin signed_store_signers(const struct signed_store *s, struct trust t);
+/* The signers of the newest entry of the history. After a restore or lost keys, no chain of
+ * signatures may lead to them. They rest on the store's word, so never verify with them. */
+struct pairs signed_store_claimed_signers(const struct signed_store *s, struct trust t);
 /* The newest trusted version since signing was last switched off, or NULL. */
 const struct version_record *signed_store_base(
     struct signed_store *s, struct trust t, const struct versions *all, struct statement *ret);

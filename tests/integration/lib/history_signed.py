@@ -3,12 +3,18 @@
 Such a history begins with the step `signed`. The first `sign` or `sign_edits` switches signing on."""
 
 import json
+import re
 
 from history_host import Host, make_token
 from history_oracle import Rules
 from history_run import Run, expect
 from history_site import ENTRIES, need
+from secure_lab import read
 from site_lab import REFUSED
+
+
+def pinned_signers(host):
+    return sorted(re.findall(r"(?m)^signer \S+ (.*)", read(host.top, "state/pin")))
 
 
 class SignedRun(Run):
@@ -31,6 +37,8 @@ class SignedRun(Run):
         for host in self.running():
             if self.signers and host.oracle.wanted and "pin" not in reports.get(host.name, {}):
                 yield f"{host.name} is not pinned"
+            elif "pin" in reports.get(host.name, {}) and (pinned := pinned_signers(host)) != self.signers:
+                yield f"{host.name} trusts {pinned}, but the signers are {self.signers}"
 
     def move_backend(self):
         self.put("/live/backend", self.keys["/live/backend"] + "m")
@@ -72,17 +80,17 @@ class SignedRun(Run):
     def sign(self, *signers):
         self.sign_edits([], *signers)
 
-    def run_as_colleague(self, *words, **more):
-        """Uses a login, and no checkout."""
+    def log_in(self):
+        """Returns the environment of the colleague, who has a key and no checkout."""
         lab = self.lab
         variables = lab.environment(lab.signer, HOME=f"{lab.folder}/colleague")
         del variables["DECREE_ENDPOINTS"]
         lab.run("login", lab.store.token("--for", "colleague"), env=variables)
-        return lab.run(*words, env=variables, **more)
+        return variables
 
     def revert_to(self, number, site, *flags):
         self.use_key(self.signers[self.signers.index(self.lab.signer) - 1])
-        report = json.loads(self.run_as_colleague("rollback", str(number), "--wait-timeout=40s", "-o", "json", *flags))
+        report = json.loads(self.lab.run("rollback", str(number), "--wait-timeout=40s", "-o", "json", *flags, env=self.log_in()))
         self.take_version(site, Rules(not flags, not flags, number), report)
 
     def revert(self, distance, *flags):
@@ -94,8 +102,9 @@ class SignedRun(Run):
         elif self.sources[number] <= {*self.signers}:
             self.revert_to(number, site, *flags)
         else:
-            told = self.run_as_colleague("rollback", str(number), code=1)
-            assert "no present signer has signed" in told, told
+            done = self.lab.store.attempt("rollback", str(number), env=self.log_in())
+            told = done.stdout + done.stderr
+            assert done.returncode != 0 and re.search("no present signer has signed|is no signer on this host", told), told
             self.check()
             self.apply_site(site)
 
