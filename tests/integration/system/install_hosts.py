@@ -67,6 +67,55 @@ class InstallHosts(SshCase):
         self.type("decree group add web web3 && decree init && decree apply --yes --strict")
         self.expect_site("hello", "web1 web2 web3")
 
+    def write_signed_site(self):
+        self.type("new/bin/decree init; echo 'clusters = production' >>site/site.conf; cp .ssh/id_ed25519.pub site/signers")
+
+    def pinned_hosts(self):
+        fingerprint = self.type("ssh-keygen -l -f site/signers").split()[1]
+        return [host.name for host in self.hosts if fingerprint in host.run("cat /var/lib/decree-agent/pin", check=False).stdout]
+
+    def test_hosts_join_with_the_pin_of_a_site(self):
+        web1, web2, _, web4 = self.begin(4)
+        self.write_signed_site()
+        for words, code, cause in (("--site site", 2, "needs --name"), ("--site new", 2, "the file signers"),
+                                   ("--site site --name staging", 1, "only for production")):
+            self.assertIn(cause, self.install(f"--yes {words} web1", code))
+        web1.run("test ! -e /etc/decree")
+        words = f"--yes --name production --site site {self.names}"
+        self.assertRegex(self.install(words), r"signers of site: web2 web3 web4\n  leave unpinned .*: web1\n")
+        self.assertEqual(self.pinned_hosts(), ["web2", "web3", "web4"])  # the store has never seen this key
+        self.assertIn("Nothing to do", self.install(words))
+        self.assertIn("Pinned from now on: web1.", self.type("decree apply --yes --strict"))
+        self.expect_site("hello", "web1 web2 web3")
+
+        self.type("cp -R site unsigned; rm unsigned/signers; sed -i s/hello/forged/ unsigned/values.yaml")
+        self.assertIn("no signature covers", self.type("decree apply unsigned --yes --overwrite --write-first --no-plan", 6))
+        wait(web1, "/usr/local/bin/decree hosts | grep '4 held'")
+        self.expect_site("hello", "web1 web2 web3")
+
+        self.type("mkdir site/edge; echo 'edge/on: yes' >site/edge/values.yaml; decree apply --yes")
+        for host in web2, web4:
+            self.assertIn("sudo decree pin", self.type(f"decree group add edge {host.name}"))
+            wait(web1, f"/usr/local/bin/decree hosts | grep '^{host.name} *held'")
+            self.assertIn("web, edge   (until now: web)", self.type(f"ssh {host.name} sudo decree pin --yes"))
+        wait(web1, "/usr/local/bin/decree hosts | grep '4 ok'")
+        self.type("sed -i s/hello/again/ site/values.yaml; decree apply --yes --strict")
+        self.expect_site("again", "web1 web2 web3")
+
+    def test_a_signed_cluster_grows(self):
+        web1, *_ = self.begin(3)
+        self.write_signed_site()
+        self.install("--yes --name production --site=site web1 web2")
+        self.type("decree apply --yes --strict")
+        self.assertIn("since --site is missing: web3", self.install(self.names, 1))
+        self.type("cp -R site stale; ssh-keygen -q -t ed25519 -N '' -f former; cat former.pub >>stale/signers")
+        self.assertIn("git pull", self.install(f"--yes --name production --site stale {self.names}", 1))
+        self.install(f"--yes --name production --site site {self.names}")
+        self.assertEqual(self.pinned_hosts(), ["web1", "web2", "web3"])
+        wait(web1, "/usr/local/bin/decree hosts | grep '3 ok'")
+        self.type("sed -i s/hello/again/ site/values.yaml; decree apply --yes --strict")
+        self.expect_site("again", "web1 web2 web3")
+
     def test_a_killed_run_is_finished_by_the_next(self):
         """Each run is killed one step later than the last, and begins again with the first step after any progress."""
         self.begin(4)
