@@ -69,9 +69,9 @@ struct pairs lines_take_pairs(struct arena *a, struct bytes *rest, const char *n
     return all;
 }
 
-int64_t lines_take_serial(struct arena *a, struct bytes *rest)
+int64_t lines_take_serial(struct arena *a, struct bytes *rest, const char *name)
 {
-    const int64_t serial = strtoll(lines_take(a, rest, "serial"), NULL, 10);
+    const int64_t serial = strtoll(lines_take(a, rest, name), NULL, 10);
 
     return serial > 0 && serial < INT64_MAX / 2 ? serial : 0;
 }

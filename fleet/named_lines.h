@@ -21,7 +21,7 @@ const char *lines_take(struct arena *a, struct bytes *rest, const char *name);
 struct texts lines_take_all(struct arena *a, struct bytes *rest, const char *name);
 struct pairs lines_take_pairs(struct arena *a, struct bytes *rest, const char *name);
 /* 0 unless the line has a number to which a caller may add. */
-int64_t lines_take_serial(struct arena *a, struct bytes *rest);
+int64_t lines_take_serial(struct arena *a, struct bytes *rest, const char *name);
 /* Leaves out an empty value. */
 void lines_append(struct strbuf *out, const char *name, const char *value);
 void lines_append_all(struct strbuf *out, const char *name, struct texts values);

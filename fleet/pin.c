@@ -47,6 +47,9 @@ void pin_format(const struct pin *p, struct strbuf *out)
     lines_append(out, "host", p->host);
     lines_append_all(out, "group", p->groups);
     lines_append_pairs(out, "signer", p->signers);
+    if (p->token_serial != 0) {
+        strbuf_printf(out, "token %" PRId64 "\n", p->token_serial);
+    }
     lines_append(out, "statement", p->statement);
     strbuf_printf(out, "serial %" PRId64 "\n", p->serial); /* last, so no cut file is valid */
 }
@@ -62,8 +65,9 @@ struct pin pin_parse(struct arena *a, struct bytes text)
     p.host = lines_take(a, &rest, "host");
     p.groups = lines_take_all(a, &rest, "group");
     p.signers = lines_take_pairs(a, &rest, "signer");
+    p.token_serial = lines_take_serial(a, &rest, "token");
     p.statement = lines_take(a, &rest, "statement");
-    p.serial = lines_take_serial(a, &rest);
+    p.serial = lines_take_serial(a, &rest, "serial");
     pin_format(&p, &again);
     if (!bytes_eq(strbuf_bytes(&again), text) || p.signers.keys.n == 0) {
         return (struct pin){.state = PIN_CORRUPT};
@@ -83,7 +87,7 @@ static struct pin advance(struct pin p, const struct statement *s)
     decree_assert(s->purpose == STATEMENT_FOR_APPLY && s->serial >= p.serial);
     p.serial = s->serial;
     p.statement = s->digest;
-    if (sets_signers(s)) {
+    if (sets_signers(s) && s->serial > p.token_serial) {
         p.signers = s->signers;
     }
     return p;
@@ -111,7 +115,7 @@ struct pin pin_follow(struct pin p, const struct statements *history)
         if (!is_next(&p, entry)) {
             continue;
         }
-        if (entry->purpose == STATEMENT_FOR_OFF) {
+        if (entry->purpose == STATEMENT_FOR_OFF && entry->serial > p.token_serial) {
             return (struct pin){0};
         }
         if (sets_signers(entry)) {

@@ -13,6 +13,7 @@ struct pin {
     const char *host; /* "" in a token */
     struct texts groups;
     struct pairs signers;
+    int64_t token_serial;  /* the time of its token, or 0; earlier statements change no signer */
     int64_t serial;        /* of the newest statement that the host has taken ... */
     const char *statement; /* ... and its digest; may be "" */
 };

@@ -60,7 +60,7 @@ bool statement_parse(struct arena *a, struct bytes text, struct statement *ret)
     *ret = no_statement;
     (void)lines_take(a, &rest, "decree-site");
     ret->cluster = lines_take(a, &rest, "cluster");
-    ret->serial = lines_take_serial(a, &rest);
+    ret->serial = lines_take_serial(a, &rest, "serial");
     purpose = names_find(purpose_names, ARRAY_SIZE(purpose_names), lines_take(a, &rest, "for"));
     ret->purpose = purpose >= 0 ? (enum statement_purpose)purpose : STATEMENT_FOR_PLAN;
     ret->site = lines_take(a, &rest, "site");

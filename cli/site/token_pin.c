@@ -33,7 +33,8 @@ static int load_site(
 static struct pin pin_base(
     struct signed_store *store, struct trust t, const struct versions *versions)
 {
-    struct statement base = {.serial = signed_store_serial(store, t) - 1, .digest = ""};
+    const int64_t now = signed_store_serial(store, t) - 1;
+    struct statement base = {.serial = now, .digest = ""};
     const struct version_record *record = signed_store_base(store, t, versions, &base);
 
     if (record == NULL) {
@@ -46,8 +47,8 @@ static struct pin pin_base(
             " on, which %s signed at %s.\n",
             record->number, pairs_get(t.signers, base.key), text_time((uint64_t)base.serial).text);
     }
-    return (struct pin){PIN_SET, t.cluster, "", .signers = t.signers, .serial = base.serial,
-        .statement = base.digest};
+    return (struct pin){PIN_SET, t.cluster, "", .signers = t.signers, .token_serial = now,
+        .serial = base.serial, .statement = base.digest};
 }
 
 int token_pin_make(const struct cli *cli, const struct args *args, char **ret, struct err *reterr)

@@ -60,6 +60,19 @@ TEST(pin, a_new_host_takes_the_signers_of_a_revert_from_the_history)
     assert_true(pairs_have_same_keys(v.pin.signers, history[0].signers));
 }
 
+TEST(pin, only_statements_after_its_token_change_the_signers)
+{
+    struct pin p = pinned_at(apply_by("ann", 1, SIGNERS("ann")));
+    struct statement with_bob = apply_by("ann", 5, SIGNERS("ann", "bob"));
+    const struct pin_offer offer = {.history = ONLY(with_bob), .written = ONLY(with_bob)};
+
+    p.token_serial = 5;
+    assert_int_equal(judge(p, offer).result, PIN_PASSED);
+    assert_int_equal(judge(p, offer).pin.signers.keys.n, 1);
+    p.token_serial = 4;
+    assert_int_equal(judge(p, offer).pin.signers.keys.n, 2);
+}
+
 TEST(pin, a_serial_belongs_to_a_single_statement)
 {
     const struct pin p = pinned_at(apply_by("ann", 5, SIGNERS("ann", "bob")));
@@ -89,5 +102,6 @@ TEST(pin, a_fast_clock_fails_a_plan_unless_the_pin_is_ahead_too)
 
 TEST_MAIN(UNIT(pin, a_proposal_pins_nobody),
     UNIT(pin, a_new_host_takes_the_signers_of_a_revert_from_the_history),
+    UNIT(pin, only_statements_after_its_token_change_the_signers),
     UNIT(pin, a_serial_belongs_to_a_single_statement),
     UNIT(pin, a_fast_clock_fails_a_plan_unless_the_pin_is_ahead_too))
