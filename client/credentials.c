@@ -146,6 +146,23 @@ static uint64_t fresh_s(const struct credentials *c, struct cert_facts *ret)
     return cert_read(cert, ret) && ret->renew_s > now ? ret->renew_s - now : 0;
 }
 
+/* A host's name selects its values, and gets into its files, so the store must not choose it. */
+static bool renames_host(const struct credentials_renewer *r, const struct cert_facts *offered)
+{
+    _cleanup_free_ char *name = NULL, *wanted = NULL;
+
+    if (r->request == NULL) {
+        name = agent_identity_name(r->c->dir);
+    } else if (r->request->token->kind == JOIN_AGENT) {
+        name = xstrdup(r->request->name);
+    }
+    if (name == NULL) {
+        return false;
+    }
+    wanted = xasprintf(JOIN_HOST_PREFIX "%s", name);
+    return strcmp(offered->name, wanted) != 0;
+}
+
 static int save(struct credentials_renewer *r, const json_t *body)
 {
     _cleanup_free_ char *ca = cert_first(v3_text(body, "cas"), 1);
@@ -167,6 +184,10 @@ static int save(struct credentials_renewer *r, const json_t *body)
     if (!cert_read(ca, &facts) ||
         ((cert[0] != '\0' || r->request != NULL) && !cert_read(cert, &facts))) {
         return err_set(&r->error, V3_REFUSED, "the member's answer contains no certificate");
+    }
+    if (cert[0] != '\0' && renames_host(r, &facts)) {
+        return err_set(&r->error, V3_REFUSED,
+            "the member has sent a certificate for another name; somebody may have broken into it");
     }
     for (size_t i = 0; rc == 0 && i < ARRAY_SIZE(files); i++) {
         if (files[i][1][0] != '\0') {
