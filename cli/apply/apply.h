@@ -65,7 +65,8 @@ struct apply_signing {
     const struct site
         *base; /* borrowed: `older`, the last site or the target; NULL: there is none */
     struct site older;
-    struct sealed sealed; /* the secrets that may stay */
+    struct sealed sealed;   /* the secrets that may stay */
+    bool has_stale_secrets; /* a key that is no signer has changed them since the base */
     bool trusts_last;
     bool renews; /* all hosts must see the new statement, even if nothing else changes */
     struct statement statement;

@@ -293,14 +293,18 @@ static void find_shapes(struct apply *a, struct tree *ret)
     a->secrets.needs_record = !bytes_eq(a->record.secret_shapes, a->head->secret_shapes);
 }
 
-/* An empty list has no key, so no other check would miss it. */
-static int check_unsigned_shapes(struct apply *a)
+/* Without a base, only the store says whether the site has secrets. It could deny them, and hosts
+ * would get their defaults. */
+static int check_signed_secrets(struct apply *a)
 {
     const bool lacks_base = a->signing.is_on && a->signing.base == NULL;
+    const bool may_have_secrets = a->site.n_marks > 0 || a->last.secrets.shapes.n > 0;
+    const bool are_unknown = a->signing.has_stale_secrets || (lacks_base && may_have_secrets);
 
-    if (lacks_base && a->last.secrets.shapes.n > 0 && a->options.secrets_path == NULL) {
+    if (are_unknown && a->options.secrets_path == NULL) {
         return err_set(&a->error, CMD_SAID_NO,
-            "no present signer has signed the secrets of this site; give them with --secrets. "
+            "no present signer has signed the current secrets of this site. Give them with "
+            "--secrets FILE, or with --secrets /dev/null if the directory has all values. "
             "Nothing is written");
     }
     return 0;
@@ -324,7 +328,7 @@ int apply_read_secrets(struct apply *a)
     int r = read_supplied(a);
 
     r = r != 0 ? r : decide_fates(a, &all.values);
-    r = r != 0 ? r : check_unsigned_shapes(a);
+    r = r != 0 ? r : check_signed_secrets(a);
     if (r != 0) {
         return r;
     }

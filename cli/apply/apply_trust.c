@@ -78,6 +78,21 @@ static struct sealed secrets_of(const struct apply *a, const struct site *versio
 
 /* ---- an apply ---- */
 
+static bool has_sealed_secrets(const struct apply *a, const struct site *version)
+{
+    const struct tree *wanted = &a->signing.sealed.secrets.values;
+    _cleanup_sealed_ struct sealed found = secrets_of(a, version);
+
+    for (size_t i = 0; i < wanted->n; i++) {
+        const struct tree_entry *e = &wanted->entries[i];
+
+        if (!same_value(e, tree_find(&found.secrets.values, e->key))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void find_base(struct apply *a)
 {
     struct apply_signing *s = &a->signing;
@@ -102,6 +117,8 @@ static void find_base(struct apply *a)
             a->head->number);
     }
     s->sealed = secrets_of(a, s->base != NULL ? s->base : &(struct site){0});
+    s->has_stale_secrets =
+        !s->trusts_last && a->head->statement[0] != '\0' && !has_sealed_secrets(a, &a->last);
 }
 
 static bool was_signer(const struct signed_store *store, const struct pin *now, const char *key)
@@ -210,11 +227,26 @@ static void add_source(
     name_signer(a, v, source);
 }
 
-/* A revert changes no signer, so neither its diff nor a later export may show the earlier keys. */
+static void add_last_as_source(struct apply *a)
+{
+    const struct statement head = statement_read(&a->memory, bytes_str(a->head->statement));
+
+    add_source(a, a->head, &head);
+}
+
+/* A revert changes no signer, so neither its diff nor a later export may show the earlier keys.
+ * But the file of a forged version must not get a signature. */
 static void keep_signers_file(struct apply *a)
 {
     const struct tree_entry *present = tree_find(&a->last.files, BYTES_LITERAL(SITE_SIGNERS_FILE));
+    const struct tree_entry *earlier = tree_find(&a->site.files, BYTES_LITERAL(SITE_SIGNERS_FILE));
 
+    if (same_value(present, earlier) || (a->signing.is_on && !a->signing.trusts_last)) {
+        return;
+    }
+    if (a->signing.is_on) {
+        add_last_as_source(a);
+    }
     tree_add(&a->site.files,
         present != NULL
             ? *present
@@ -322,7 +354,6 @@ bool apply_trusts_restored(const struct apply *a, struct bytes key, struct bytes
 
 void apply_trust_current_secrets(struct apply *a)
 {
-    const struct statement head = statement_read(&a->memory, bytes_str(a->head->statement));
     const struct tree *lost = &a->revert.lost_secrets;
     struct apply_signing *s = &a->signing;
     _cleanup_sealed_ struct sealed current = {0};
@@ -330,7 +361,7 @@ void apply_trust_current_secrets(struct apply *a)
     if (!s->trusts_last || (lost->n == 0 && !a->options.keeps_secrets)) {
         return;
     }
-    add_source(a, a->head, &head);
+    add_last_as_source(a);
     current = secrets_of(a, &a->last);
     if (a->options.keeps_secrets) {
         shaped_deinit(&s->sealed.secrets);

@@ -252,6 +252,7 @@ int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr)
     return grant_outcome(&g, reterr);
 }
 
+/* The names come from the store, and become paths in a site. */
 static void insert_sorted(json_t *names, const char *name)
 {
     size_t i = json_array_size(names);
@@ -259,7 +260,7 @@ static void insert_sorted(json_t *names, const char *name)
     while (i > 0 && strcmp(json_string_value(json_array_get(names, i - 1)), name) > 0) {
         i--;
     }
-    if (name[0] != '\0' && groups_index(names, name) < 0) {
+    if (groups_check_name(name, NULL) == 0 && groups_index(names, name) < 0) {
         (void)json_array_insert_new(names, i, json_string(name));
     }
 }

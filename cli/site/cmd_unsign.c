@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "clock.h"
+#include "cluster_name.h"
 #include "commands.h"
 #include "groups.h"
 #include "signed_store.h"
@@ -15,7 +16,7 @@ static int sign_off(
 {
     const struct pin p = pin_offered(statements_newest(&store->written), &store->history);
 
-    if (p.state != PIN_SET) {
+    if (p.state != PIN_SET || cluster_name_check(p.cluster, NULL) < 0) {
         return err_set(reterr, CMD_SAID_NO,
             "the store has no signed site. If hosts are still pinned, apply the signed site first");
     }

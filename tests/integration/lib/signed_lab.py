@@ -1,12 +1,15 @@
 """A signed site on two hosts, its signers, and a store that root abuses."""
 
 import base64
+import http.server
 import json
 import os
 import pathlib
 import pty
 import shutil
+import ssl
 import subprocess
+import threading
 
 from cluster import environment, until
 from secure_lab import Agent
@@ -136,6 +139,22 @@ class SignedLab(SiteLab):
                       {"request_put": {"key": encode(key), "value": encode(value), **more}}
                       for key, value in {**keys, b"/_group/web/.notice": b"forged"}.items()]
         return int(self.store.call("/v3/kv/txn", {"success": operations})["header"]["revision"])
+
+    def pose_as_member(self, reply):
+        """With the member's key, gives this reply to each request. Returns the port."""
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                body = json.dumps(reply).encode()
+                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(f"{self.store.data_dir}/credentials/own.crt", f"{self.store.data_dir}/credentials/own.key")
+        server = self.cleanups.enter_context(http.server.HTTPServer(("127.0.0.1", 0), Handler))
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever).start()
+        self.cleanups.callback(server.shutdown)
+        return server.server_port
 
     def version_keys(self):
         """All keys of the current version, but for the unsigned serial, which would give a replay away."""

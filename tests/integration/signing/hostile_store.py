@@ -204,6 +204,41 @@ class HostileStore(unittest.TestCase):
         lab.expect("one")
         self.assert_no_harm()
 
+    def test_no_earlier_statement_undoes_a_token(self):
+        lab = self.lab
+        first = lab.dump(SITE_KEYS + b"groups/") | lab.dump(SITE_KEYS + b"versions/")
+        lab.run("site", "unsign", "--to", "production")
+        off = lab.dump(GROUP + b"signers/")
+        lab.forge_keys({**dict.fromkeys(off), **first})
+        token = lab.store.token("--agent", "--group", "web", "--site", lab.site)
+        lab.forge_keys({**off, GROUP + b"signed": None})
+        lab.join_with("h3", token)
+        until(LIMIT_S, "h3 keeps its pin", lambda: lab.hosts().get("h3", {}).get("pin") == "unsigned")
+
+    def test_a_rollback_signs_no_forged_signers(self):
+        lab = self.lab
+        lab.set_signers("ann", "eve")
+        lab.force(by="eve")
+        lab.run("rollback", "1")
+        lab.run("site", "export", f"{lab.folder}/export")
+        self.assertEqual(pathlib.Path(lab.folder, "export/signers").read_text(), lab.public_key("ann") + lab.public_key("bob"))
+
+    def test_the_name_of_a_group_is_no_path(self):
+        self.lab.root("role", "add", "_group:web/files/etc")
+        self.lab.set_value("two")
+        self.lab.apply()
+        self.assertEqual(self.lab.dump(GROUP + b"files/"), {})
+
+    def test_a_certificate_for_another_name(self):
+        lab = self.lab
+        stolen = pathlib.Path(lab.agents[0].dir, "state/credentials")
+        port = lab.pose_as_member({"cas": (stolen / "ca.crt").read_text(), "certificate": (stolen / "own.crt").read_text()})
+        token = lab.store.token("--agent").split("@")[0] + f"@127.0.0.1:{port}"
+        done = subprocess.run([program("decreed-agent"), "--once", "--name", "h3", "--join", token, "--services-from-store",
+                               "--conf-dir", lab.home, "--state-dir", lab.home], env=environment(), capture_output=True, check=False)
+        self.assertIn(b"a certificate for another name", done.stderr)
+        self.assertFalse((lab.home / "credentials/own.crt").exists())
+
     def test_a_service_from_before_the_pin_keeps_its_values(self):
         lab, agent = self.lab, self.lab.agents[1]
         pin = pathlib.Path(agent.dir, "state/pin")

@@ -217,7 +217,8 @@ class Hosts(SignedCase):
         lab.apply()
         before = lab.files("app.seen")
         lab.set_signers("ann")
-        lab.apply("--strict")
+        self.assertIn("--secrets /dev/null", lab.apply(code=1))
+        lab.apply("--strict", "--secrets", "/dev/null")
         self.assertEqual(lab.files("app.seen"), before)
         self.assertIn("Version 2 is unchanged", lab.apply())
         self.assertNotIn("ignored", lab.run("hosts"))
@@ -238,7 +239,8 @@ class Secrets(SignedCase):
         self.lab.join("h1", "h2")
         self.lab.apply(*self.secrets("first"))
         self.lab.set_signers("ann", "bob")
-        self.assertIn("Give it with --secrets", self.lab.apply(code=1))
+        self.assertIn("Give them with --secrets", self.lab.apply(code=1))
+        self.assertIn("Give it with --secrets", self.lab.apply("--secrets", "/dev/null", code=1))
         self.lab.apply(*self.secrets("first"))
 
     def secrets(self, text):
@@ -256,6 +258,14 @@ class Secrets(SignedCase):
         lab.run("rollback", "2", by="bob")
         lab.expect("first")
         self.assertIn("is unchanged", lab.apply())
+
+    def test_the_secrets_of_a_removed_signer_must_be_given_again(self):
+        lab = self.lab
+        lab.apply(*self.secrets("second"), by="bob")
+        lab.set_signers("ann")
+        self.assertIn("Give them with --secrets", lab.apply("--write-first", "--no-plan", code=1))
+        lab.apply(*self.secrets("third"))
+        lab.expect("third")
 
     def test_prune_deletes_the_last_secret(self):
         self.lab.write({"defaults.d/a.yaml": "web:\n  a: default\n"})
