@@ -114,9 +114,8 @@ static void mark_held(const struct service_entry *e, struct service_line *line)
 {
     if (runner_has_waiting_put(e->runner)) {
         line->state = SERVICE_QUEUED;
-        line->reason = (struct reason){
-            .cause =
-                "this host is testing the version of a running apply, and takes the change after it"};
+        line->reason = (struct reason){.cause = "this host is testing the version of a running "
+                                                "apply, and takes the change after it"};
     }
     if (e->feed->has_news && runner_has_live_keys(e->runner)) {
         line->has_live = true;

@@ -62,14 +62,20 @@ struct apply_signing {
     struct pairs usable; /* the signers whose keys the hosts know */
     struct texts from;   /* of a revert */
     struct signed_store store;
-    const struct site
-        *base; /* borrowed: `older`, the last site or the target; NULL: there is none */
+    const struct site *base; /* borrowed: `older`, the last site or the target; or NULL */
     struct site older;
     struct sealed sealed;   /* the secrets that may stay */
     bool has_stale_secrets; /* a key that is no signer has changed them since the base */
+    size_t n_ignored;       /* kept keys, for which signing begins */
     bool trusts_last;
     bool renews; /* all hosts must see the new statement, even if nothing else changes */
     struct statement statement;
+};
+
+/* The write of the version. apply_commit.c fills it. */
+struct apply_commit {
+    unsigned n_tries;
+    bool is_unsure; /* its reply is lost */
 };
 
 /* apply_publish.c fills it. */
@@ -115,7 +121,6 @@ struct apply {
     struct version_record record; /* of this apply; its time names it until it is written */
     struct tree writes;           /* values in order; is_deleted: a deletion */
     size_t n_conflicts;
-    size_t n_ignored; /* kept keys, for which signing begins */
     json_t *new_marks;
     struct apply_rights rights;
     bool retries; /* the site is unchanged, and its failed hosts try again */
@@ -127,9 +132,8 @@ struct apply {
     struct coordinator turns;
     json_t *positions; /* in turns.all, by the names of the hosts */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
-    unsigned n_write_tries;
-    bool is_write_unsure; /* its reply is lost */
-    bool is_noted;        /* among the unwritten applies */
+    struct apply_commit commit;
+    bool is_noted; /* among the unwritten applies */
 };
 
 #define apply_say(a, ...) apply_result_say(&(a)->result, __VA_ARGS__)

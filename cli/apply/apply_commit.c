@@ -153,7 +153,7 @@ int apply_is_overtaken(struct apply *a, bool *ret)
     const bool is_own = next != NULL && next->time_ms == a->record.time_ms &&
         strcmp(next->author, a->record.author) == 0;
 
-    if (is_own && a->is_write_unsure) {
+    if (is_own && a->commit.is_unsure) {
         set_written(a, next->revision);
     }
     *ret = r == 0 && (now.n > 0 ? now.all[0].revision : 0) != a->head->revision;
@@ -201,7 +201,7 @@ static int check_unchanged(struct apply *a, int64_t *ret_revision)
     }
     r = check_revisions(a, &now);
     *ret_revision = now.revision;
-    return r == 0 && a->plan.number != 0 && a->n_write_tries > 0 ? check_plan(a) : r;
+    return r == 0 && a->plan.number != 0 && a->commit.n_tries > 0 ? check_plan(a) : r;
 }
 
 int apply_check_unchanged(struct apply *a)
@@ -274,7 +274,7 @@ static json_t *plan_guards(const struct apply *a)
     if (a->plan.number != 0) {
         json_array_append_new(guards, open_plan_guard(&a->plan));
     }
-    if (a->turns.choice.n > 0 && a->n_write_tries < ANSWER_TRIES_MAX) {
+    if (a->turns.choice.n > 0 && a->commit.n_tries < ANSWER_TRIES_MAX) {
         json_array_append_new(guards, open_plan_guard_answers(&a->plan));
     }
     return guards;
@@ -321,7 +321,7 @@ int apply_commit(struct apply *a)
     struct version v = {&a->site, &a->writes, &record, a->current, a->head->revision, 0, guards};
     int r;
 
-    if (a->n_write_tries == TRIES_MAX) {
+    if (a->commit.n_tries == TRIES_MAX) {
         return err_set(&a->error, CMD_SAID_NO,
             "keys beside the values of the site change all the time, so this version is not "
             "written; change at most %d values at once",
@@ -332,7 +332,7 @@ int apply_commit(struct apply *a)
     record.has_pieces = a->site.has_large_files;
     add_findings(a, further);
     add_notices(a, further);
-    r = a->is_write_unsure ? apply_check_unchanged(a) : 0;
+    r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
     if (r != 0 || a->result.is_written) {
         return r;
     }
@@ -342,9 +342,9 @@ int apply_commit(struct apply *a)
     r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     if (r == 0 && !a->result.is_written) {
-        a->n_write_tries++;
+        a->commit.n_tries++;
         r = send_version(a, &v, further, &reply);
-        a->is_write_unsure = a->is_write_unsure || r == V3_UNREACHABLE;
+        a->commit.is_unsure = a->commit.is_unsure || r == V3_UNREACHABLE;
     }
     if (v3_bool(reply, "succeeded")) {
         set_written(a, v3_revision(reply));

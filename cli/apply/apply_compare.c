@@ -171,7 +171,7 @@ int apply_compare(struct apply *a)
     if (r != 0) {
         return r;
     }
-    if (a->n_ignored > 0 && a->n_conflicts == 0) {
+    if (a->signing.n_ignored > 0 && a->n_conflicts == 0) {
         return err_set(&a->error, CMD_SAID_NO,
             "signing begins for the keys that are marked 'keep', so the hosts would ignore their "
             "values in the "

@@ -250,7 +250,7 @@ static void revoke_rights(struct apply *a, bool is_current)
 
 static int fail(struct apply *a, int r)
 {
-    if (a->is_write_unsure && (r == RPC_INTERRUPTED || r == V3_UNREACHABLE)) {
+    if (a->commit.is_unsure && (r == RPC_INTERRUPTED || r == V3_UNREACHABLE)) {
         r = err_set(&a->error, V3_UNREACHABLE,
             "the store has not answered the write, so version %" PRId64
             " may be written or not; see "

@@ -389,7 +389,7 @@ static int look_for_incident(struct shell *s)
     uint64_t pause_ms;
     int r;
 
-    if (a->turns.stop != APPLY_GOES_ON || a->is_write_unsure) {
+    if (a->turns.stop != APPLY_GOES_ON || a->commit.is_unsure) {
         return 0;
     }
     r = apply_check_freeze(a);

@@ -55,7 +55,7 @@ static bool decide(struct apply *a, struct states s, struct list_diff *rows)
     } else {
         action = s.has_new_value ? "conflict" : "keep";
         a->n_conflicts += s.has_new_value;
-        a->n_ignored += !may_write && a->signing.is_on && site_signs_key(&a->site, s.k.key);
+        a->signing.n_ignored += !may_write && a->signing.is_on && site_signs_key(&a->site, s.k.key);
     }
     list.len = action == NULL && !secret_is_marked(strbuf_bytes(&a->marks), s.k.key) ? list.len : 0;
     if (!bytes_starts_with(s.k.key, rows->list)) {
