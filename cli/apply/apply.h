@@ -208,6 +208,8 @@ bool apply_has_failed_hosts(const struct apply *a);
 int apply_trust_directory(struct apply *a);
 /* The same for a revert, once its target is loaded. */
 int apply_trust_target(struct apply *a);
+/* Whether pinned hosts would take a revert to this version. True for an unsigned site. */
+bool apply_trusts_version(struct apply *a, const struct version_record *v);
 /* Whether a value from the store's history may be the secret of the target. */
 bool apply_trusts_restored(const struct apply *a, struct bytes key, struct bytes value);
 /* A revert keeps lost secrets, and all secrets with --keep-secrets, as the current version has

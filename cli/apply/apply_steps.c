@@ -515,6 +515,12 @@ static void go_back(struct apply *a)
     if (good == NULL) {
         return;
     }
+    if (!apply_trusts_version(a, good)) {
+        apply_say(a,
+            "No rollback is possible, since no present signer has signed version %" PRId64 ".\n",
+            good->number);
+        return;
+    }
     if (a->reach.held_serial != 0) {
         apply_say(a,
             "Nothing is rolled back, since the hosts had a newer site than version %" PRId64 ".\n"

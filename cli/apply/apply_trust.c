@@ -342,6 +342,13 @@ int apply_trust_target(struct apply *a)
     return r;
 }
 
+bool apply_trusts_version(struct apply *a, const struct version_record *v)
+{
+    const struct statement s = statement_read(&a->memory, bytes_str(v->statement));
+
+    return !a->signing.is_on || (s.serial != 0 && trust_accepts(a->signing.trust, &s));
+}
+
 bool apply_trusts_restored(const struct apply *a, struct bytes key, struct bytes value)
 {
     const struct tree_entry *sealed = tree_find(&a->signing.sealed.secrets.values, key);

@@ -154,7 +154,7 @@ class Keys(SignedCase):
         lab.set_value("two")
         lab.signer = "new"
         self.assertIn("--write-first --no-plan", lab.apply(code=1))
-        self.assertIn("decree pin", lab.apply("--write-first", "--no-plan", code=REFUSED))
+        self.assertRegex(lab.apply("--write-first", "--no-plan", code=REFUSED), "(?s)decree pin.*No rollback is possible")
         self.assertRegex(lab.pin(lab.agents[0], code=MISTAKE), r"NEW KEY +SHA256:\S+ new\n +removed .* ann")
         lab.expect("one")
         for agent in lab.agents:
