@@ -180,7 +180,8 @@ class SignedRun(Run):
             self.await_hosts()
             if self.reports()[host.name].get("pin") == "other-signer":
                 assert "decree pin" in self.lab.store.attempt("hosts", "show", host.name).stdout, "the remedy is missing"
-            self.lab.pin(host.agent, "--yes")
+            if pinned_signers(host) != self.signers:
+                self.lab.pin(host.agent, "--yes")
         self.check()
 
     def start(self, name):
