@@ -1,5 +1,5 @@
 /* What a runner shows of its service. A wrong configuration comes first, then a lack of values, and
- * then the outcome of the cycle. A paused host needs no values. */
+ * then the outcome of the cycle. A paused host and a removed service need no values. */
 #include "clock.h"
 #include "kept_values.h"
 #include "runner_impl.h"
@@ -8,7 +8,9 @@
 
 static const struct finding *shown_finding(const struct runner *r)
 {
-    const struct finding *trouble = r->env->feeds->is_paused ? NULL : feed_trouble(&r->feed);
+    const bool is_removed = r->will_retire || runner_is_retired(r);
+    const bool needs_values = !r->env->feeds->is_paused && !is_removed;
+    const struct finding *trouble = needs_values ? feed_trouble(&r->feed) : NULL;
 
     if (finding_is_set(&r->config_error)) {
         return &r->config_error;
