@@ -284,22 +284,32 @@ static struct plan_canary canary_of(const struct plan_service *t, const struct r
         .is_exempt = !t->env.is_restart && s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};
 }
 
+static bool had_in_scope(const struct plan_service *t, struct bytes key)
+{
+    return t->present != NULL && scopes_cover(t->present->scopes, t->present->n_scopes, key);
+}
+
 /* Fails for a proposed key that the service would ignore, and for a stored key that would vanish
- * from its files because signing begins. */
+ * from its files because signing begins. After a rename or a move, another service had the key. */
 static int check_ignored_keys(struct plan_service *t, const struct readset *reads)
 {
-    _cleanup_tree_ struct tree keys = signed_render_ignored(t->s, t->env.values, reads), before = {0};
+    _cleanup_tree_ struct tree keys = signed_render_ignored(t->s, t->env.values, reads);
+    _cleanup_tree_ struct tree before = {0}, anywhere = {0};
 
+    if (keys.n > 0) {
+        anywhere = t->env.list_ignored(t->env.data, reads);
+    }
     if (keys.n > 0 && t->present != NULL) {
         before = signed_render_ignored(t->present, t->env.values, reads);
     }
     for (size_t i = 0; i < keys.n; i++) {
         const char *key = (const char *)keys.entries[i].key.data;
+        const struct tree *ignored = had_in_scope(t, keys.entries[i].key) ? &before : &anywhere;
 
         if (tree_find(t->env.changed, keys.entries[i].key) != NULL) {
             return err_set(&t->error, -EINVAL, IGNORED_KEY_FORMAT, key);
         }
-        if (!t->question.may_ignore_keys && tree_find(&before, keys.entries[i].key) == NULL) {
+        if (!t->question.may_ignore_keys && tree_find(ignored, keys.entries[i].key) == NULL) {
             return err_set(&t->error, -EINVAL, IGNORED_KEY_FORMAT ". To do without it, add --overwrite", key);
         }
     }

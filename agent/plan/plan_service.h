@@ -12,6 +12,7 @@
 #include "tree.h"
 
 struct plan_service;
+struct readset;
 
 struct plan_service_env {
     struct service_command command; /* with its given fields */
@@ -35,6 +36,8 @@ struct plan_service_env {
     bool has_new_commands;
     bool has_new_list;          /* of given-up files, which may give it work */
     struct wanted_paths *paths; /* borrowed, as the values are */
+    /* The keys with these reads that any current service ignores; sorted, and the caller's. */
+    struct tree (*list_ignored)(void *data, const struct readset *reads);
     /* Called once, later. The line is borrowed; NULL if no file would change. */
     void (*done)(void *data, const struct plan_line *line, struct bytes diff);
     void *data;

@@ -16,6 +16,7 @@
 #include "plan_service.h"
 #include "scope.h"
 #include "seal.h"
+#include "signed_render.h"
 
 enum {
     RETRY_MS = 1000,
@@ -241,6 +242,19 @@ static bool may_change(const struct plan_service_env *env)
     return env->sees_changes || env->has_new_list;
 }
 
+static struct tree list_ignored(void *data, const struct readset *reads)
+{
+    const struct planner *p = data;
+    struct tree all = {0};
+
+    service_set_for_each (e, p->env.set) {
+        _cleanup_tree_ struct tree keys = signed_render_ignored(e->feed->s, p->round.proposal->values, reads);
+
+        tree_add_all(&all, &keys);
+    }
+    return all;
+}
+
 /* Returns false if no service is left. */
 static bool try_next(struct planner *p, const char *host)
 {
@@ -256,6 +270,7 @@ static bool try_next(struct planner *p, const char *host)
         .repairs_drift = p->env.set->runners.repairs_drift,
         .wants_diff = strcmp(q->diff_host, host) == 0 && r->diffs.n < DIFFS_MAX,
         .sight = sight_of(r->proposal),
+        .list_ignored = list_ignored,
         .done = on_tried,
         .data = p};
 

@@ -17,6 +17,10 @@ def pinned_signers(host):
     return sorted(re.findall(r"(?m)^signer \S+ (.*)", read(host.top, "state/pin")))
 
 
+def sets_of(site):
+    return {(site.groups[s.service], s.dest) for s in site.sections.values() if s.kind == "set"}
+
+
 class SignedRun(Run):
     def __init__(self, lab):
         self.signers = []
@@ -24,6 +28,8 @@ class SignedRun(Run):
         self.known = {}  # by stopped host or pinned token: the signers that it can verify after a restore
         self.stranded = set()  # these hosts may need a change of signers that a restore has lost
         self.sources = {}  # by version: its key, and for a revert also the sources of its target
+        self.signers_of = {}  # by version
+        self.strays = set()  # the keys of stray_put
         self.tokens = {}  # by the name of the future host: its groups and its token
         super().__init__(lab)
 
@@ -45,7 +51,16 @@ class SignedRun(Run):
 
     # ---- versions ----
 
+    def delete_strays(self, site):
+        """Signing begins for a key when a group first reads it. A put of such a key stops an apply."""
+        listed = {f"/{path}" for s in self.site.sections.values() if s.kind == "set" for path in s.paths()}
+        for _, name in sets_of(site) - sets_of(self.site):
+            for key in self.strays - listed:
+                if key.startswith(f"/{name}/"):
+                    self.lab.root("del", key)
+
     def write(self, site, poison=None):
+        self.delete_strays(site)
         super().write(site, poison)
         settings = (self.lab.site / "site.conf").read_text() + f"clusters = {self.lab.cluster}\n"
         self.lab.write({"site.conf": settings + "unsigned = /put/\n" * bool(self.signers)})
@@ -54,7 +69,11 @@ class SignedRun(Run):
 
     def take_version(self, site, rules, report):
         if report["written"]:
-            self.sources[int(report["version"])] = {self.lab.signer if self.signers else None, *self.sources.get(rules.target, ())}
+            number = int(report["version"])
+            self.signers_of[number] = self.signers
+            self.sources[number] = {self.lab.signer if self.signers else None, *self.sources.get(rules.target, ())}
+            if rules.target and self.signers_of[rules.target] != self.signers:  # the last version supplies the file signers
+                self.sources[number] |= self.sources[number - 1]
         super().take_version(site, rules, report)
 
     def apply_site(self, site, *flags):
@@ -115,6 +134,7 @@ class SignedRun(Run):
         puts |= {(f"/{s.dest}/{entry}", f"stray{number}") for s in sections if s.kind == "set" for entry in ENTRIES}
         need(self.signers and puts)
         key, value = sorted(puts)[int(number) % len(puts)]
+        self.strays.add(key)
         told = self.lab.run("put", key, value, "--wait", "--wait-timeout=40s", code=REFUSED)
         assert f"{key} is ignored" in told, told
         self.move_backend()
