@@ -162,8 +162,11 @@ void site_list_sources(const struct tree_entry *conf, json_t *ret)
     const char *path = (const char *)conf->key.data;
     _cleanup_free_ char *group = xstrndup(path, strcspn(path, "/"));
     _cleanup_free_ char *templates = xasprintf("%s/templates", group);
-    const struct service_origin origin = {
-        templates, group, &(struct host_facts){.name = SITE_ANY_HOST}, true, false};
+    const struct service_origin origin = {.template_dir = templates,
+        .group = group,
+        .host = &(struct host_facts){.name = SITE_ANY_HOST},
+        .is_elsewhere = true,
+        .may_lack_keys = true};
     struct service *s = NULL;
 
     (void)service_parse_ini("", path, conf->value, &origin, &s, NULL);
