@@ -11,6 +11,7 @@ enum { STAMP_KEY_DIGITS = 32 };
 #define STATE_PAUSE "pause"           /* the last order that the agent has seen */
 #define STATE_PAUSE_ORDER "pause.new" /* the agent removes it when the order is in effect */
 #define STATE_LOCK "LOCK"
+#define STATE_SERIALS "serials" /* of its site's groups; `decree init` reads it too */
 
 /* Directories with a file for each service (state_queue.h). */
 #define STATE_COHORTS "groups"      /* its last cohort */

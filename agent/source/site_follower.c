@@ -20,7 +20,7 @@
 #include "state_queue.h"
 #include "sync.h"
 
-static const char file_name[] = "site", serials_name[] = "serials";
+static const char file_name[] = "site", serials_name[] = STATE_SERIALS;
 
 struct site_follower {
     struct site_follower_env env;

@@ -318,6 +318,7 @@ static void add_commands(struct drafting *d, struct strbuf *out)
 {
     _cleanup_(installed_proxy_deinit) struct installed_proxy proxy =
         installed_proxy_find(d->o->top);
+    _cleanup_free_ char *program = adoption_name(d->o);
 
     strbuf_append_str(out, "[service]\n");
     if (d->has_units) {
@@ -333,11 +334,11 @@ static void add_commands(struct drafting *d, struct strbuf *out)
     strbuf_printf(out,
         "# check  = COMMAND that fails if the files are wrong\n"
         "# reload = systemd:reload-or-restart %s\n",
-        d->a->service);
+        program);
 }
 
 /* A file loses its extension. */
-static char *service_name(const struct originals *o)
+char *adoption_name(const struct originals *o)
 {
     const char *name = place_name(o->top), *dot = strrchr(name, '.');
     const bool has_extension = o->top_dir == NULL && dot != NULL && dot != name;
@@ -355,7 +356,6 @@ int adoption_make(struct adoption *a, struct originals *o, const char *group, st
         return err_set(
             reterr, -EINVAL, "a service file cannot spell the path %s; rename it", o->top);
     }
-    a->service = service_name(o);
     a->conf_path = xasprintf("%s/conf.d/%s.conf", group, a->service);
     a->source_path = xasprintf("%s/" SITE_FILES_DIRECTORY "/%s", group, a->service);
     a->mark = xasprintf("/private/%s/%s/", group, a->service);
@@ -363,8 +363,8 @@ int adoption_make(struct adoption *a, struct originals *o, const char *group, st
         add_original(&d, &o->files[i], &sections);
     }
     if (a->n_files == 0) {
-        return err_set(
-            reterr, -EINVAL, "%s has no file that a site can hold; name another path", o->top);
+        return err_set(reterr, -EINVAL,
+            "%s has no further file that a site can hold; name another path", o->top);
     }
     add_commands(&d, &conf);
     if (d.has_tree) {

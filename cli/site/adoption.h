@@ -18,7 +18,9 @@ struct adoption {
     bool has_commands, is_proxy;
 };
 
-/* Adds to o->left_out. Returns 0, or -EINVAL with a text. */
+/* The usual name of the service; the caller's. */
+char *adoption_name(const struct originals *o);
+/* Needs a->service. Adds to o->left_out. Returns 0, or -EINVAL with a text. */
 int adoption_make(struct adoption *a, struct originals *o, const char *group, struct err *reterr);
 void adoption_deinit(struct adoption *a);
 

@@ -17,7 +17,10 @@
 #include "site.h"
 #include "site_check.h"
 #include "site_place.h"
+#include "site_serial.h"
+#include "state_dir.h"
 #include "table.h"
+#include "this_host.h"
 
 #define SECRETS_ENDING "-secrets"
 
@@ -27,6 +30,8 @@ enum { FILE_MODE = 0644 };
 struct init {
     struct init_request request;
     char *source, *site, *secrets;
+    struct site whole; /* the existing site, and later also the new service */
+    bool is_new_site;
     struct originals originals;
     struct adoption adoption;
     struct strbuf conf_lines; /* for the end of site.conf */
@@ -39,6 +44,7 @@ static void init_deinit(struct init *x)
     free(x->source);
     free(x->site);
     free(x->secrets);
+    site_deinit(&x->whole);
     originals_deinit(&x->originals);
     adoption_deinit(&x->adoption);
     strbuf_deinit(&x->conf_lines);
@@ -90,6 +96,43 @@ static int find_places(struct init *x)
     return 0;
 }
 
+static int read_site(struct init *x)
+{
+    struct site *s = &x->whole;
+    const struct site_group *g;
+
+    if (site_read_directory(s, x->site, &x->error) < 0 && s->files.n > 0) {
+        return -EINVAL;
+    }
+    for (struct tree_entry *e = s->files.entries; e < s->files.entries + s->files.n; e++) {
+        /* The clusters give different values to the same keys. */
+        e->is_deleted = site_is_cluster_file((const char *)e->key.data);
+    }
+    if (site_parse(s, &x->error) < 0) {
+        return -EINVAL;
+    }
+    x->is_new_site = s->files.n == 0;
+    g = site_find_group(s, x->request.group);
+    x->originals.managed = g != NULL ? json_incref(g->dests) : NULL;
+    return 0;
+}
+
+/* A service with templates, such as the example of `decree init`, may have the usual name. */
+static int choose_name(struct init *x)
+{
+    _cleanup_free_ char *group = xasprintf("%s/%s", x->site, x->request.group);
+    _cleanup_free_ char *usual = adoption_name(&x->originals);
+    _cleanup_free_ char *conf = xasprintf("conf.d/%s.conf", usual);
+    _cleanup_free_ char *copy = xasprintf(SITE_FILES_DIRECTORY "/%s", usual);
+
+    if (file_exists(group, conf) && file_exists(group, copy)) {
+        return err_set(
+            &x->error, -EINVAL, "%s/%s exists; rename it, or name another --group", group, conf);
+    }
+    x->adoption.service = xasprintf("%s%s", usual, file_exists(group, conf) ? "-files" : "");
+    return 0;
+}
+
 static int check_is_new(struct init *x, const char *in_site)
 {
     _cleanup_free_ char *path = xasprintf("%s/%s", x->site, in_site);
@@ -110,7 +153,7 @@ static int extend_conf(struct init *x, struct site *s)
     const char *mark = x->adoption.mark;
     _cleanup_strbuf_ struct strbuf whole = {0};
 
-    if (s->files.n == 0) {
+    if (x->is_new_site) {
         strbuf_printf(
             &x->conf_lines, "%slarge_files = yes\nremove_files = yes\n", x->request.conf_line);
     }
@@ -135,25 +178,18 @@ static int extend_conf(struct init *x, struct site *s)
 /* Finds a dest of another service, and too large a site. */
 static int check_whole_site(struct init *x)
 {
-    _cleanup_site_ struct site s = {0};
+    struct site *s = &x->whole;
 
-    if (site_read_directory(&s, x->site, &x->error) < 0 && s.files.n > 0) {
+    if (extend_conf(x, s) < 0) {
         return -EINVAL;
     }
-    for (struct tree_entry *e = s.files.entries; e < s.files.entries + s.files.n; e++) {
-        /* The clusters give different values to the same keys. */
-        e->is_deleted = site_is_cluster_file((const char *)e->key.data);
-    }
-    if (site_parse(&s, &x->error) < 0 || extend_conf(x, &s) < 0) {
+    tree_add_all(&s->files, &x->adoption.files);
+    if (site_infer_keys(s, BYTES_LITERAL(""), &x->error) < 0 ||
+        site_check_sizes(s, &x->error) < 0) {
         return -EINVAL;
     }
-    tree_add_all(&s.files, &x->adoption.files);
-    if (site_infer_keys(&s, BYTES_LITERAL(""), &x->error) < 0 ||
-        site_check_sizes(&s, &x->error) < 0) {
-        return -EINVAL;
-    }
-    if (s.faults.len > 0) {
-        return err_set(&x->error, -EINVAL, "%.*s", (int)s.faults.len - 1, strbuf_cstr(&s.faults));
+    if (s->faults.len > 0) {
+        return err_set(&x->error, -EINVAL, "%.*s", (int)s->faults.len - 1, strbuf_cstr(&s->faults));
     }
     return 0;
 }
@@ -321,6 +357,37 @@ static void name_private_parent(const struct init *x, json_t *json, struct strbu
     }
 }
 
+static bool host_runs_a_site(const struct cli *cli)
+{
+    _cleanup_free_ char *text =
+        file_load(this_host_setting(cli->host, HOST_STATE_DIR), STATE_SERIALS);
+    json_auto_t *saved = json_of_text(bytes_str(text != NULL ? text : ""));
+    const json_t *serial;
+    const char *group;
+
+    json_object_foreach(json_object_get(saved, "groups"), group, serial)
+    {
+        if (site_serial_read(serial).number != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void warn_of_second_site(const struct cli *cli, const struct init *x, struct strbuf *text)
+{
+    _cleanup_free_ char *site = shell_word(x->request.directory);
+
+    if (x->is_new_site && host_runs_a_site(cli)) {
+        strbuf_printf(text,
+            "warning: this host runs a site already. The new site would replace it, and may have\n"
+            "copies of its rendered files. To add to the running site, remove the new "
+            "directories,\n"
+            "run decree site export %s, and repeat this command.\n",
+            site);
+    }
+}
+
 static int report(struct cli *cli, struct init *x)
 {
     const struct adoption *a = &x->adoption;
@@ -349,6 +416,7 @@ static int report(struct cli *cli, struct init *x)
     if (a->secrets.n < a->n_files) {
         name_private_parent(x, json, &text);
     }
+    warn_of_second_site(cli, x, &text);
     strbuf_printf(&text, "Next, see how the hosts of the group %s differ:\n\n  decree plan%s",
         x->request.group, site);
     if (clusters.n > 1) {
@@ -366,7 +434,9 @@ int init_from_run(struct cli *cli, struct init_request request)
     int rc = groups_check_name(request.group, &x.error);
 
     rc = rc != 0 ? rc : find_places(&x);
+    rc = rc != 0 ? rc : read_site(&x);
     rc = rc != 0 ? rc : originals_read(&x.originals, x.source, &x.error);
+    rc = rc != 0 ? rc : choose_name(&x);
     rc = rc != 0 ? rc : adoption_make(&x.adoption, &x.originals, request.group, &x.error);
     rc = rc != 0 ? rc : check_is_new(&x, x.adoption.conf_path);
     rc = rc != 0 ? rc : check_is_new(&x, x.adoption.source_path);

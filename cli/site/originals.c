@@ -26,6 +26,7 @@ void originals_leave_out(struct originals *o, const char *path, const char *why)
 void originals_deinit(struct originals *o)
 {
     free(o->files);
+    json_decref(o->managed);
     tree_deinit(&o->left_out);
     arena_deinit(&o->memory);
 }
@@ -38,12 +39,15 @@ static int cannot_read(const char *path, int error, struct err *reterr)
 
 /* ---- the walk ---- */
 
-static const char *why_left_out(const FTSENT *e)
+static const char *why_left_out(const struct originals *o, const FTSENT *e)
 {
     json_auto_t *as_utf8 = json_string(e->fts_name);
 
     if (e->fts_level > 0 && leftover_on_disk(e->fts_path)) {
         return "a leftover of an editor or a tool";
+    }
+    if (e->fts_level > 0 && json_object_get(o->managed, e->fts_path) != NULL) {
+        return "another service of the site writes it";
     }
     if (strpbrk(e->fts_name, "\n\r") != NULL || strstr(e->fts_name, "{{") != NULL) {
         return "its name has a line break or braces";
@@ -122,7 +126,7 @@ static int visit(struct originals *o, FTS *walk, FTSENT *e, struct err *reterr)
     if (parent != NULL) {
         parent->has_entries = true;
     }
-    why = why_left_out(e);
+    why = why_left_out(o, e);
     if (why != NULL) {
         originals_leave_out(o, e->fts_path, why);
         (void)fts_set(walk, e, FTS_SKIP);

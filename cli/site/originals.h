@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_ORIGINALS_H
 #define DECREE_CLI_ORIGINALS_H
 
+#include <jansson.h>
 #include <sys/stat.h>
 
 #include "file.h"
@@ -29,6 +30,7 @@ struct original {
 /* Begin with {0}. All paths are absolute. */
 struct originals {
     const char *top;
+    json_t *managed; /* owned, or NULL; the caller sets it: {PATH: any} for the site's files */
     const struct original_dir *top_dir; /* NULL: the top is a single file */
     struct original *files;             /* owned */
     size_t n;

@@ -70,6 +70,17 @@ class AdoptionGuide(unittest.TestCase):
             told += shown
         return told
 
+    def test_it_adds_to_the_site_of_the_tutorial(self):
+        web1 = self.hosts["web1"]
+        web1.run("cd; decree init && decree apply --yes && rm -r site")
+        self.assertIn("run decree site export site", web1.run("cd; decree init --from /etc/nginx").stdout)
+        told = web1.run("cd; rm -r site site-secrets; decree site export site && decree init --from /etc/nginx").stdout
+        self.assertIn("left out /etc/nginx/conf.d/hello.conf: another service", told)
+        self.assertNotIn("warning", told)
+        web1.run("cd; decree apply --yes --secrets site-secrets")
+        for name, host in self.hosts.items():
+            self.assertEqual(host.run("curl -sk localhost:8080 https://localhost:8443").stdout, f"hello from {name}\nshop")
+
     def test_three_commands_adopt_a_program(self):
         web1, web2, web3 = self.hosts.values()
         untouched = [(host, program) for host in (web1, web3) for program in ("nginx", "haproxy")]
