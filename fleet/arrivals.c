@@ -300,8 +300,9 @@ static void hold_unsigned_version(struct arrivals *a)
 {
     for (size_t i = 0; i < a->n_hosts; i++) {
         const struct arrival_host *h = a->hosts[i];
+        const bool has_version = has_arrived(h) || h->verdict.state == ARRIVAL_HELD;
 
-        if (has_arrived(h) && h->record != NULL && h->record->head.pin == PIN_PASSED) {
+        if (has_version && h->record != NULL && h->record->head.pin == PIN_PASSED) {
             return;
         }
     }
@@ -327,10 +328,11 @@ static void judge_news(struct arrivals *a, uint64_t now_ms)
         judge(a, a->news[i], now_ms);
         host_record_drop_lines(a->news[i]->record);
     }
-    if (a->n_news > 0 && a->is_read && n[ARRIVAL_WAITING] + n[ARRIVAL_HELD] == 0 &&
-        n[ARRIVAL_BROKEN] > 0) {
+    if (a->n_news > 0 && a->is_read && n[ARRIVAL_WAITING] == 0 && n[ARRIVAL_BROKEN] > 0) {
         hold_unsigned_version(a);
-        refuse_lost_services(a);
+        if (n[ARRIVAL_HELD] == 0) {
+            refuse_lost_services(a);
+        }
     }
     a->n_news = 0;
 }

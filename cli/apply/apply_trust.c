@@ -112,8 +112,7 @@ static void find_base(struct apply *a)
     s->trusts_last = s->base == &a->last;
     if (!s->trusts_last && a->head->number != 0 && s->store.history.n > 0) {
         apply_say(a,
-            "No present signer has signed version %" PRId64
-            ", and the differences below are from it.\n",
+            "No present signer has signed version %" PRId64 ", which is the current version.\n",
             a->head->number);
     }
     s->sealed = secrets_of(a, s->base != NULL ? s->base : &(struct site){0});

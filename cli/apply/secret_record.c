@@ -119,6 +119,7 @@ void secret_record_add(struct apply *a, struct states s, bool is_written)
 void secret_record_warn_of_older(struct apply *a, struct states s)
 {
     _cleanup_free_ char *name = text_escaped(s.k.key), *text = NULL;
+    const bool is_renewed = !s.is_untouched && !s.has_new_value;
 
     if (a->options.is_revert) {
         text = xasprintf("this revert restores an older value of the secret %s, which may have "
@@ -127,7 +128,12 @@ void secret_record_warn_of_older(struct apply *a, struct states s)
     } else if (site_is_default(s.k.after)) {
         text = xasprintf("--prune deletes the secret %s, so the hosts get its default from %s:%u",
             name, s.k.after->source, s.k.after->line);
-    } else if (!s.is_untouched && !s.has_new_value) {
+    } else if (is_renewed && apply_signs_secret(a, s.k.key)) {
+        text = xasprintf(
+            "the secret %s gets its signed value back. If a program renews it, declare it "
+            "unsigned in " SITE_CONF_FILE,
+            name);
+    } else if (is_renewed) {
         text = xasprintf("--overwrite replaces the renewed secret %s with its older value", name);
     } else {
         return;

@@ -71,6 +71,12 @@ static struct pin offer_of(const struct signed_store *store, const struct pin *p
     return offered.state == PIN_SET ? offered : *present;
 }
 
+static bool is_switched_off(const struct signed_store *store)
+{
+    return store->written.n == 0 &&
+        statements_newest(&store->history)->purpose == STATEMENT_FOR_OFF;
+}
+
 /* ---- the question ---- */
 
 static void show_line(const char *label, const char *offered, const char *present)
@@ -128,7 +134,8 @@ static int confirm(const struct args *args, struct err *reterr)
         return 0;
     }
     if (isatty(STDIN_FILENO) != 1) {
-        return err_set(reterr, -EINVAL, "nobody can be asked, so the pin stays: add --yes");
+        return err_set(reterr, -EINVAL,
+            "nobody can be asked, so the pin stays. Use ssh -t, or add --yes to trust the store");
     }
     (void)fputs("Let these keys run any command as root on this host? [y/N] ", stderr);
     return cmd_read_yes() ? 0 : err_set(reterr, CMD_SAID_NO, "the pin stays as it is");
@@ -151,6 +158,13 @@ static int run_pin(struct cli *cli, const struct args *args)
     offered = offer_of(&store, &present);
     offered.host = host;
     offered.groups = groups;
+    if (r == 0 && present.state != PIN_NONE && is_switched_off(&store)) {
+        r = err_set(&e, CMD_SAID_NO,
+            "the store says that signing is off, but this host cannot verify that. If your team "
+            "has "
+            "switched it off, delete %s/" STATE_PIN,
+            state_dir);
+    }
     if (r == 0 && offered.state != PIN_SET) {
         r = err_set(&e, CMD_SAID_NO,
             "the groups of this host have no signed site; apply a site with the file signers "

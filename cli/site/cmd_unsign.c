@@ -6,9 +6,12 @@
 #include "clock.h"
 #include "cluster_name.h"
 #include "commands.h"
+#include "fleet_pages.h"
 #include "groups.h"
+#include "progress.h"
 #include "signed_store.h"
 #include "signing_key.h"
+#include "table.h"
 #include "values_txn.h"
 
 static int sign_off(
@@ -56,6 +59,31 @@ static int write_off(struct rpc *rpc, const struct signed_store *store, const st
         rpc, &writes, json_pack("{s:o}", "success", txn_nest(txn_nest(operations))), NULL, reterr);
 }
 
+/* These hosts do not know the present key or the cluster's name, so they ignore the statement. */
+static void name_lasting_pins(struct cli *cli)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+    _cleanup_err_ struct err e = {0};
+    _cleanup_free_ char *text = NULL;
+    json_auto_t *names = json_array();
+
+    (void)fleet_read(cli, NULL, &fleet, &e);
+    for (size_t i = 0; i < fleet.n; i++) {
+        const enum pin_result pin = fleet.hosts[i]->head.pin;
+
+        if (pin == PIN_OTHER_SIGNER || pin == PIN_OTHER_CLUSTER || pin == PIN_UNREADABLE) {
+            (void)json_array_append_new(names, text_json(fleet.hosts[i]->head.name));
+        }
+    }
+    if (json_array_size(names) > 0) {
+        text = names_brief(names);
+        text_printf(stderr,
+            "warning: hosts that refuse the current signature may keep their pins: %s. "
+            "Run there: sudo decree pin\n",
+            text);
+    }
+}
+
 static int run_unsign(struct cli *cli, const struct args *args _unused_)
 {
     _cleanup_signed_store_ struct signed_store store = {0};
@@ -70,6 +98,9 @@ static int run_unsign(struct cli *cli, const struct args *args _unused_)
     }
     r = r != 0 ? r : sign_off(cli, &store, &off, &e);
     r = r != 0 ? r : signed_store_copy_history(&store, cli->rpc, &e);
+    if (r == 0) {
+        name_lasting_pins(cli);
+    }
     r = r != 0 ? r : write_off(cli->rpc, &store, &off, &e);
     if (r != 0) {
         return cmd_fail(r, &e);

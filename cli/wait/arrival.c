@@ -260,6 +260,19 @@ static void print_hidden(json_t *hidden)
     }
 }
 
+static bool is_held_by_pin(const struct arrivals *all)
+{
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        const struct arrival_host *h = all->hosts[i];
+
+        if (h->verdict.state == ARRIVAL_HELD && h->record != NULL &&
+            pin_refuses(h->record->head.pin)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void print_outcome(const struct waiting *w, enum outcome outcome)
 {
     static const char *const endings[] = {[OUTCOME_ARRIVED] = "",
@@ -291,6 +304,8 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
     if (all->lost_service != NULL) {
         hint_printf(
             stdout, " The service %s works with it on none of its hosts.\n", all->lost_service);
+    } else if (outcome == OUTCOME_HELD && is_held_by_pin(all)) {
+        (void)puts(" It is held; the lines above name the remedy.");
     } else {
         (void)printf("%s\n", endings[outcome]);
     }

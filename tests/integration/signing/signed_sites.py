@@ -164,6 +164,17 @@ class Keys(SignedCase):
 
 
 class Hosts(SignedCase):
+    def test_unsign_names_a_host_that_keeps_its_pin(self):
+        lab = self.lab.begin()
+        lab.set_signers("new")
+        self.assertNotRegex(lab.force(by="new"), "broken|decree rollout")
+        lab.pin(lab.agents[0], "--yes")
+        lab.await_pins("ok", "other-signer")
+        self.assertIn("may keep their pins: h2.", lab.run("site", "unsign", "--to", "production", by="new"))
+        lab.await_pins(None, "unsigned")
+        pathlib.Path(lab.pin(lab.agents[1], code=1).split()[-1]).unlink()
+        lab.await_pins(None, None)
+
     def test_new_groups_wait_for_decree_pin(self):
         lab = self.lab
         lab.write({"edge/values.yaml": "web:\n  own: edge\n"})
