@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <libgen.h>
 
 #include "adoption.h"
@@ -12,7 +13,9 @@
 #include "groups.h"
 #include "link_mark.h"
 #include "place.h"
+#include "replace.h"
 #include "scope.h"
+#include "set_names.h"
 #include "shell_word.h"
 #include "site.h"
 #include "site_check.h"
@@ -108,7 +111,7 @@ static int read_site(struct init *x)
         /* The clusters give different values to the same keys. */
         e->is_deleted = site_is_cluster_file((const char *)e->key.data);
     }
-    if (site_parse(s, &x->error) < 0) {
+    if (site_infer_keys(s, BYTES_LITERAL(""), &x->error) < 0) {
         return -EINVAL;
     }
     x->is_new_site = s->files.n == 0;
@@ -131,6 +134,31 @@ static int choose_name(struct init *x)
     }
     x->adoption.service = xasprintf("%s%s", usual, file_exists(group, conf) ? "-files" : "");
     return 0;
+}
+
+/* Files that nobody manages may match such a dest too, so the operator must decide. */
+static void note_files_of_patterns(struct init *x)
+{
+    const struct originals *o = &x->originals;
+    const json_t *unused;
+    const char *dest;
+
+    json_object_foreach(o->managed, dest, unused)
+    {
+        _cleanup_free_ char *for_any_host = text_replace(dest, SITE_HOST_WORD, "*");
+        _cleanup_free_ char *pattern = text_replace(for_any_host, SERVICE_SET_NAME, "*");
+
+        if (strcmp(pattern, dest) == 0) {
+            continue;
+        }
+        for (const struct original *f = o->files; f < o->files + o->n; f++) {
+            if (fnmatch(pattern, f->path, FNM_PATHNAME) == 0) {
+                tree_add(&x->adoption.of_others,
+                    (struct tree_entry){.key = bytes_str(f->path),
+                        .value = bytes_str("another service of the site may have written it")});
+            }
+        }
+    }
 }
 
 static int check_is_new(struct init *x, const char *in_site)
@@ -447,5 +475,6 @@ int init_from_run(struct cli *cli, struct init_request request)
         err_prefix(&x.error, "nothing is written");
         return cmd_fail(rc, &x.error);
     }
+    note_files_of_patterns(&x);
     return report(cli, &x);
 }

@@ -131,6 +131,15 @@ class Guards(unittest.TestCase):
         self.site.write({"site.conf": conf}).run("init", "--from", self.source, "--group", "lb")
         self.assertEqual((self.site.site / "site.conf").read_bytes(), conf + b"\r\nsecret = /private/lb/shop/\r\n")
 
+    def test_it_knows_the_files_of_other_services(self):
+        write_files(self.source, {"web1.id": "1"})
+        self.site.write({"values.yaml": "web: {a: 1}\n", "web/templates/t": '{{getv "/web/a"}}', "web/conf.d/shop.conf": "".join(
+            f"[file f{i}]\nsrc = t\ndest = {self.source}/{name}\n" for i, name in enumerate(("public", "{{.host}}.id")))})
+        report = json.loads(self.site.run("init", "--from", self.source, "-o", "json"))
+        self.assertEqual(report["service"], "shop-files")
+        self.assertEqual([row["path"] for row in report["left_out"]], [f"{self.source}/public"])
+        self.assertEqual([row["path"] for row in report["other_owners"]], [f"{self.source}/web1.id"])
+
     def test_it_overwrites_nothing(self):
         self.rejects("No such file", self.source / "missing")
         self.rejects("overlaps", self.site.folder)
