@@ -125,7 +125,10 @@ class Kubernetes(unittest.TestCase):
 
 def main():
     if sys.argv[1:2] == ["inside"]:
-        unittest.main(argv=sys.argv[1:], verbosity=2)
+        result = unittest.main(argv=sys.argv[1:], verbosity=2, exit=False).result
+        for _, reason in result.skipped:
+            print(f"skipped: {reason}")
+        return 0 if result.wasSuccessful() else 1
     if not shutil.which("kube-apiserver"):
         print("SKIPPED: kube-apiserver is not on PATH; conda-forge has it in kubernetes-server")
         return 77
