@@ -115,7 +115,8 @@ static void note_previous_file(const struct change *c, const struct change_file 
         d->r.was_kept = false;
         /* Without wanted paths, the files are of an earlier version. */
         if (c->paths.wanted != NULL && c->version.planned_at != 0) {
-            d->r.written_at = c->version.planned_at;
+            /* A held host writes live keys while the store has an older version. */
+            d->r.written_at = MAX(d->r.written_at, c->version.planned_at);
         }
     }
 }

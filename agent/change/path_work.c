@@ -290,11 +290,22 @@ static struct path_work follow_line(
     return give_up(r, line->is_gone);
 }
 
+/* A lost version has managed the file again, and would have dropped the older line `kept`. */
+static bool ends_keeping(
+    const struct given_up_line *loss, const struct given_up_line *line, const struct path_record *r)
+{
+    if (loss == NULL || line->kind != GIVEN_UP_KEPT || loss->reverts_to == 0) {
+        return false;
+    }
+    return line->revision < loss->revision && r->written_at >= loss->revision;
+}
+
 static struct path_work follow_list(const struct wanted_paths *w, const struct path_record *r)
 {
     const struct given_up_line *line = find_line(&w->given_up, r);
+    const struct given_up_line *loss = find_loss(&w->given_up, r);
 
-    return follow_line(w, r, line != NULL ? line : find_loss(&w->given_up, r));
+    return follow_line(w, r, line == NULL || ends_keeping(loss, line, r) ? loss : line);
 }
 
 /* A file of a tree has a line of its own if its section has gone. A tree that stays has a line only
