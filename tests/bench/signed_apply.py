@@ -5,7 +5,7 @@ Two clusters run side by side, and each round changes both, in alternating order
 services and a value of its own. Prints the median ratio, and in brackets the lowest and the highest.
 
 Five hosts are real agents, and `decree-bench hosts` simulates all others. Simulated hosts send the
-requests of an unsigned site. They fetch no statement, verify no signature, write no pin and render no
+requests of an unsigned site. They verify no signature, write no pin and render no
 file. So a large fleet shows the costs of the command and of its larger writes, but only five hosts
 pay for their checks.
 

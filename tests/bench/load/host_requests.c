@@ -45,12 +45,14 @@ static const struct keys regions[] = {{.start = "/_group/web/"}, {.start = "/_ho
     SERVICE("/s0"), SERVICE("/s1"), SERVICE("/s2"), SERVICE("/s3"), SERVICE("/s4")};
 enum { CHANGED_REGIONS = 4 };
 
-static const struct keys site[] = {{.start = "_decree/site/hosts/$H"}, {.start = GROUP "current"},
-    {.start = GROUP "proof"}, {.start = GROUP "restored"}, {.start = GROUP "serial"},
-    {.start = GROUP "pause/$H"}};
+static const struct keys membership[] = {{.start = "_decree/site/hosts/$H"}};
+static const struct keys group[] = {{.start = GROUP "current"}, {.start = GROUP "proof"},
+    {.start = GROUP "restored"}, {.start = GROUP "serial"}, {.start = GROUP "signed"},
+    {.start = GROUP "pause/$H"}, {GROUP "signers/0000000000000000001", .end = GROUP "signers0"}};
 static const struct keys proposal[] = {
     {GROUP "proposed/bundle/$L", .end = GROUP "proposed/bundle/$L/"},
-    {GROUP "proposed/reader/$L", .end = GROUP "proposed/reader/$L/"}};
+    {GROUP "proposed/reader/$L", .end = GROUP "proposed/reader/$L/"},
+    {GROUP "proposed/signed/$L", .end = GROUP "proposed/signed/$L/"}};
 static const struct keys call[] = {{.start = OPEN_PLAN}, {.start = CALL}};
 static const struct keys cohort[] = {{.start = COHORT}, {.start = TURNS "hosts/~ $H"},
     {.start = TURNS "queue/~ $H"}, {.start = TURNS "slots/$H"}, {.start = TURNS "slots/"},
@@ -160,6 +162,17 @@ static void add_guard(struct writer *w, const char *key, unsigned target, int64_
 
 /* ---- txns ---- */
 
+static void add_site(struct writer *w, bool is_plan)
+{
+    ADD_READS(w, membership, 0);
+    open_operation(w, TXN_SUCCESS, OP_TXN);
+    ADD_READS(w, group, 0);
+    if (is_plan) {
+        ADD_READS(w, proposal, 0);
+    }
+    close_operation(w);
+}
+
 static void add_report(struct writer *w, bool is_first)
 {
     const struct host_knowledge *h = w->host;
@@ -232,8 +245,8 @@ static void add_txn(struct writer *w, enum host_request r)
         ADD_READS(w, regions, 0);
         break;
     case ASK_PROPOSAL:
-        ADD_READS(w, site, 0);
-        ADD_READS(w, proposal, 0);
+    case ASK_SITE:
+        add_site(w, r == ASK_PROPOSAL);
         break;
     case ASK_VALUES:
         add_reads(w, regions, CHANGED_REGIONS, (struct reading){PAGE_KEYS, .is_newer = true});
@@ -258,9 +271,6 @@ static void add_txn(struct writer *w, enum host_request r)
         break;
     case ASK_PROBE:
         ADD_READS(w, regions, .limit = 1, .keys_only = true, .is_newer = true);
-        break;
-    case ASK_SITE:
-        ADD_READS(w, site, 0);
         break;
     case ASK_FIRST_REPORT:
     case ASK_REPORT:
