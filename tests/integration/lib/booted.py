@@ -155,7 +155,8 @@ class Host:
 
         if self.process is not None:
             if self.process.poll() is None:
-                os.kill(self.pid or self.process.pid, signal.SIGKILL)
+                with contextlib.suppress(ProcessLookupError):  # the host may just have shut down
+                    os.kill(self.pid or self.process.pid, signal.SIGKILL)
             self.process.communicate()
         until(60, f"all processes of {self.name} have ended", remove_cgroups)
 
