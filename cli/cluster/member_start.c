@@ -7,14 +7,46 @@
 #include "fleet_pages.h"
 #include "groups.h"
 #include "member.h"
+#include "shell_word.h"
 #include "site_keys.h"
 #include "table.h"
 
-static void add_pairs(struct strbuf *out, const char *name, const json_t *urls)
+/* The value of --initial-cluster. */
+struct initial_cluster {
+    struct strbuf plain, for_shell;
+};
+
+static void initial_cluster_deinit(struct initial_cluster *p)
 {
+    strbuf_deinit(&p->plain);
+    strbuf_deinit(&p->for_shell);
+}
+
+static void add_pairs(struct initial_cluster *out, const char *name, const json_t *urls)
+{
+    _cleanup_free_ char *name_word = shell_word(name);
+
     v3_for_each (url, urls) {
-        strbuf_printf(out, "%s%s=%s", out->len != 0 ? "," : "", name, json_string_value(url));
+        const char *comma = out->plain.len != 0 ? "," : "";
+        _cleanup_free_ char *url_word = shell_word(json_string_value(url));
+
+        strbuf_printf(&out->plain, "%s%s=%s", comma, name, json_string_value(url));
+        strbuf_printf(&out->for_shell, "%s%s=%s", comma, name_word, url_word);
     }
+}
+
+/* A shell and systemd's EnvironmentFile= read the line alike. */
+static void print_variable(FILE *out, const char *name, const char *value)
+{
+    _cleanup_strbuf_ struct strbuf escaped = {0};
+
+    for (; *value != '\0'; value++) {
+        if (strchr("\"$`\\", *value) != NULL) {
+            strbuf_append_char(&escaped, '\\');
+        }
+        strbuf_append_char(&escaped, *value);
+    }
+    text_printf(out, "%s=\"%s\"\n", name, strbuf_cstr(&escaped));
 }
 
 /* Has the host agreed to services from the store? Its record outlives it. */
@@ -50,6 +82,7 @@ static bool print_join(struct cli *cli, enum join_kind kind, const struct member
     const char *flags, FILE *out)
 {
     _cleanup_free_ char *urls = cmd_join(s->urls, ",");
+    _cleanup_free_ char *name_word = shell_word(s->name), *urls_word = shell_word(urls);
     bool is_renamed = strcmp(s->name, s->predecessor) != 0;
     json_t *request = json_pack("{s:i, s:o}", "ttl", JOIN_TOKEN_TTL_S, "read",
         is_renamed ? group_roles(cli->rpc, s->predecessor) : json_array());
@@ -63,21 +96,41 @@ static bool print_join(struct cli *cli, enum join_kind kind, const struct member
     text_printf(out,
         "Start it on its host within an hour, with an empty data directory:\n\n"
         "    %s \\\n        --name %s --listen-peer-urls %s\n",
-        command, s->name, urls);
+        command, name_word, urls_word);
     return true;
+}
+
+static void print_plain_start(struct cli *cli, const struct member_start *s,
+    struct initial_cluster *cluster, const char *flags, FILE *out)
+{
+    const char *first = json_string_value(json_array_get(s->urls, 0));
+    int host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
+    _cleanup_free_ char *client = xasprintf("%.*s:2379", host_len, first);
+    _cleanup_free_ char *urls = cmd_join(s->urls, ",");
+    _cleanup_free_ char *name_word = shell_word(s->name), *urls_word = shell_word(urls);
+    _cleanup_free_ char *client_word = shell_word(client);
+
+    print_variable(out, "DECREE_NAME", s->name);
+    print_variable(out, "DECREE_INITIAL_CLUSTER", strbuf_cstr(&cluster->plain));
+    print_variable(out, "DECREE_INITIAL_ADVERTISE_PEER_URLS", urls);
+    print_variable(out, "DECREE_INITIAL_CLUSTER_STATE", "existing");
+    text_printf(out,
+        "\nStart it on its host with an empty data directory:\n\n"
+        "    decreed --name %s --data-dir /var/lib/decree --initial-cluster-state existing \\\n"
+        "        --listen-client-urls %s --listen-peer-urls %s \\\n"
+        "        %s--initial-cluster %s%s\n",
+        name_word, client_word, urls_word, flags, strbuf_cstr(&cluster->for_shell),
+        took_site(cli, s->predecessor) ? " --services-from-store" : "");
 }
 
 void member_print_start(struct cli *cli, struct member_start s, FILE *out)
 {
     const json_t *urls = s.urls, *members = s.members;
-    const char *name = s.name;
-    _cleanup_strbuf_ struct strbuf cluster = {0};
-    _cleanup_free_ char *own = cmd_join(urls, ","), *flags = NULL;
-    const char *first = json_string_value(json_array_get(urls, 0));
+    _cleanup_(initial_cluster_deinit) struct initial_cluster cluster = {0};
+    _cleanup_free_ char *flags = NULL;
     enum join_kind kind = JOIN_MEMBER;
-    int host_len;
 
-    add_pairs(&cluster, name, urls);
+    add_pairs(&cluster, s.name, urls);
     v3_for_each (member, members) {
         const json_t *theirs = json_object_get(member, "peerURLs");
 
@@ -91,17 +144,7 @@ void member_print_start(struct cli *cli, struct member_start s, FILE *out)
         }
     }
     flags = kind == JOIN_MEMBER ? cluster_options_flags(cli, s.old) : xstrdup("");
-    if (print_join(cli, kind, &s, flags, out)) {
-        return;
+    if (!print_join(cli, kind, &s, flags, out)) {
+        print_plain_start(cli, &s, &cluster, flags, out);
     }
-    host_len = (int)(strrchr(first, ':') - first); /* "http://HOST" */
-    text_printf(out,
-        "DECREE_NAME=\"%s\"\nDECREE_INITIAL_CLUSTER=\"%s\"\n"
-        "DECREE_INITIAL_ADVERTISE_PEER_URLS=\"%s\"\nDECREE_INITIAL_CLUSTER_STATE=\"existing\"\n\n"
-        "Start it on its host with an empty data directory:\n\n"
-        "    decreed --name %s --data-dir /var/lib/decree --initial-cluster-state existing \\\n"
-        "        --listen-client-urls %.*s:2379 --listen-peer-urls %s \\\n"
-        "        %s--initial-cluster %s%s\n",
-        name, strbuf_cstr(&cluster), own, name, host_len, first, own, flags, strbuf_cstr(&cluster),
-        took_site(cli, s.predecessor) ? " --services-from-store" : "");
 }

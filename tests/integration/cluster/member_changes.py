@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import unittest
 
 from cluster import Cluster, EtcdMember, Refused, b64, etcdctl, free_ports, until
@@ -56,6 +57,18 @@ class MemberChanges(MemberCommands, unittest.TestCase):
                 m.start()
             for m in gone:
                 self.has(m, "/a", "4")
+
+    def test_a_shell_takes_printed_names_and_urls_as_text(self):
+        name, url = "m2 $(echo x) `echo y` \"it's\";", f"http://[::1]:{free_ports(1)[0]}"
+        with Growing(1) as c:
+            c.start()
+            text = self.ok(c, "member", "add", name, "--peer-urls", url, "--learner")
+            pairs = f"{name}={url},m1={c.members[0].peer_url}"
+        script = ['decreed() { printf "%s\\n" "$DECREE_NAME" "$DECREE_INITIAL_CLUSTER" "$@"; }',
+                  *re.findall(r"^(?:DECREE_|    ).*", text, re.M)]
+        words = subprocess.check_output(["bash", "-O", "failglob", "-ec", "\n".join(script)], text=True).splitlines()
+        self.assertEqual(words[:4], [name, pairs, "--name", name])
+        self.assertEqual(words[-2:], ["--initial-cluster", pairs])
 
     def test_a_dead_member_is_replaced_under_load(self):
         with Growing(3) as c:
