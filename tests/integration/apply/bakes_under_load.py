@@ -93,7 +93,7 @@ class UnderLoad(unittest.TestCase):
         gate = self.start_prometheus()
         names = pathlib.Path(lab.folder, "names")
         names.write_text("11\n")
-        trial = f"DECREE_CHANGED_HOSTS={names} DECREE_UNCHANGED_HOSTS=/dev/null {gate}"
+        trial = f"CEILING=0 DECREE_CHANGED_HOSTS={names} DECREE_UNCHANGED_HOSTS=/dev/null {gate}"
 
         def passes():
             return subprocess.run(trial, shell=True, capture_output=True, check=False).returncode == 0

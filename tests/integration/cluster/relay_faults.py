@@ -37,6 +37,7 @@ class RelayFaults(unittest.TestCase):
             all_follow("first relay")
             agents[0].stop()
             agents[0].start()  # without the token
+            until(LIMIT_S, "web0 is back", lambda: agents[0].log().count("following the store") > 1, 0.1)
             wait_all_at(r1)
             r2.up()
             r1.kill9()
