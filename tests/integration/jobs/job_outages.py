@@ -91,6 +91,8 @@ class PreviousRelease(JobCase):
         for host in self.hosts[:2]:  # a site can have retries only without old hosts
             line = host.run("grep ^ExecStart /etc/systemd/system/tick.service").stdout.replace(" -- ", " --retries 1 -- ")
             host.write("/etc/systemd/system/tick.service.d/a.conf", f"[Service]\nExecStart=\n{line}")
+        for host in self.hosts:  # without a head start, the host with the fastest programs gets every run
+            host.write("/etc/systemd/system/tick.service.d/b.conf", "[Service]\nExecStartPre=sh -c 'test -e /srv/hold || sleep 1'\n")
             host.run("systemctl daemon-reload")
         faults = list(itertools.product(["kill", "kill decree", "partition"], self.hosts[1:]))
         random.Random(SEED).shuffle(faults)
