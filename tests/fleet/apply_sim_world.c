@@ -261,6 +261,9 @@ static bool is_at_rest(struct sim *sim)
         if (h->agent.leftovers.call.plan != 0 || sim_host_is_late(sim, h)) {
             return false;
         }
+        if (h->services[0].runner.done_ms != 0 || h->services[1].runner.done_ms != 0) {
+            return false;
+        }
     }
     return sim->now_ms >= sim->plan_ends_ms;
 }
