@@ -80,4 +80,4 @@ class Tutorial(SshCase):
                    if command.startswith("decree apply")}
         shown = [output.strip() for _, _, output in transcript("README.md", r"\$")]
         self.assertEqual(len(shown), 1)
-        self.assertTrue(any(matches(shown[0], output) for output in applies), shown[0])
+        self.assertLessEqual(set(shown), applies)
