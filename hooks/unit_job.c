@@ -13,6 +13,7 @@
 #include "unit_bus.h"
 
 #define PREFIX "systemd:"
+#define UNIT_OPTION "--unit="
 
 enum {
     JOURNAL_DELAY_MS = 100, /* journald stores the last lines of a program a moment later */
@@ -108,25 +109,65 @@ bool unit_job_only_asks(char *const *words)
 
 /* ---- the helper ---- */
 
+/* The entries of --unit, but with UNIT= from all processes of root. A child of systemd logs why it
+ * cannot execute a command, and may be gone before journald has looked up its unit. */
+static void add_matches(struct str_list *argv, const char *unit)
+{
+    static const char *const fields_of_root[] = {"UNIT", "OBJECT_SYSTEMD_UNIT", "COREDUMP_UNIT"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(fields_of_root); i++) {
+        LIST_ADD(argv->items, argv->n) = xasprintf("%s=%s", fields_of_root[i], unit);
+        LIST_ADD(argv->items, argv->n) = xstrdup("_UID=0");
+        LIST_ADD(argv->items, argv->n) = xstrdup("+");
+    }
+    LIST_ADD(argv->items, argv->n) = xasprintf("_SYSTEMD_SLICE=%s", unit);
+    LIST_ADD(argv->items, argv->n) = xstrdup("+");
+    LIST_ADD(argv->items, argv->n) = xasprintf("_SYSTEMD_UNIT=%s", unit);
+}
+
+/* Only --unit takes a pattern, and journalctl cannot join it to a match by "or". */
+static void select_units(struct str_list *argv, const struct str_list *units)
+{
+    bool has_pattern = false;
+
+    for (size_t i = 0; i < units->n; i++) {
+        has_pattern = has_pattern || strchr(units->items[i], '*') != NULL;
+    }
+    for (size_t i = 0; i < units->n; i++) {
+        if (has_pattern) {
+            LIST_ADD(argv->items, argv->n) = xasprintf(UNIT_OPTION "%s", units->items[i]);
+            continue;
+        }
+        if (i > 0) {
+            LIST_ADD(argv->items, argv->n) = xstrdup("+");
+        }
+        add_matches(argv, units->items[i]);
+    }
+}
+
 static _noreturn_ void report(struct unit u, char *const *options)
 {
-    char **argv = NULL;
-    size_t n = 0;
+    struct str_list argv = {0}, units = {0};
 
-    LIST_ADD(argv, n) = xstrdup("journalctl");
+    LIST_ADD(argv.items, argv.n) = xstrdup("journalctl");
     if (strcmp(u.name, UNIT_JOB_ANY) == 0) {
         (void)fputs("The journal of its units:\n", stderr);
     } else {
         (void)fprintf(stderr, "%s is now %s. %s:\n", u.name, unit_describe_state(u),
             unit_is_active(u) ? "It may have its own log besides this journal" : "Its journal");
-        LIST_ADD(argv, n) = xasprintf("--unit=%s", u.name);
+        LIST_ADD(units.items, units.n) = xstrdup(u.name);
     }
     for (; *options != NULL; options++) {
-        LIST_ADD(argv, n) = *options;
+        if (strncmp(*options, UNIT_OPTION, strlen(UNIT_OPTION)) == 0) {
+            LIST_ADD(units.items, units.n) = *options + strlen(UNIT_OPTION);
+        } else {
+            LIST_ADD(argv.items, argv.n) = *options;
+        }
     }
-    LIST_ADD(argv, n) = NULL;
+    select_units(&argv, &units);
+    LIST_ADD(argv.items, argv.n) = NULL;
     uv_sleep(JOURNAL_DELAY_MS);
-    (void)execvp(argv[0], argv);
+    (void)execvp(argv.items[0], (char *const *)argv.items);
     (void)fprintf(stderr, "cannot run journalctl: %s\n", strerror(errno));
     _exit(1);
 }

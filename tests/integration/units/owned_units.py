@@ -36,6 +36,15 @@ class Units(FleetCase):
         self.assertEqual(self.state(), ["enabled", "901"])
         self.assertRegex(self.apply(owned({"app.service": sleeps(901), "idle.service": sleeps(9, "")})), r"untested.*idle.service.*\[Install\]")
 
+    def test_a_slow_journald_does_not_hide_why_a_start_has_failed(self):
+        journald = self.first.show("systemd-journald", "MainPID")
+        stalls = f"ExecStartPre=/bin/sh -c 'kill -STOP {journald}'\nExecStopPost=/bin/sh -c 'kill -CONT {journald}'\n"
+        units = {"app.service": sleeps(901, f"{stalls}ExecStartPre=/bin/absent\n{INSTALL}"), "b.service": sleeps(902)}
+        journal = self.apply(owned(units), code=6).partition("The journal of its units")[2]
+        self.assertIn("/bin/absent", journal)
+        self.assertIn("Started b.service", journal)
+        self.assertNotIn("decreed-agent", journal)
+
     def test_an_instance_that_crashes_later_fails_the_bake(self):
         unit = "[Service]\nExecStart=/bin/sh -c 'sleep %i; false'\nRestart=always\n" + INSTALL
         said = self.apply({**owned({"app@.service": unit}, "instances = /app\n"), "values.yaml": "app: [3, 900]\n"}, "--bake 60s", 6)
