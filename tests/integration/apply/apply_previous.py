@@ -8,11 +8,11 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import FIFTH, FOURTH, PREVIOUS, THIRD, programs_of
+from releases import FIFTH, FOURTH, SIXTH, THIRD, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
-def released(module, release=PREVIOUS):
+def released(module, release=SIXTH):
     """Within this context, the module runs the released programs."""
     programs = programs_of(release)
     return mock.patch(f"{module}.program", lambda name: os.path.join(programs, name))

@@ -1,4 +1,4 @@
-"""Agents, members and commands of 0.4.0 share cohorts and records with the present programs."""
+"""Agents, members and commands of 0.5.0 share cohorts and records with the present programs."""
 
 import contextlib
 import os
@@ -37,7 +37,7 @@ class MixedFleet(unittest.TestCase):
             agent.process.kill()  # its sign of life stays, with the summary
             agent.stop()
             agent.start("--services-from-store")
-        until(LIMIT_S, "it reports", lambda: lab.store.attempt("hosts").stdout.count("0.4.0") == 3, 0.1)
+        until(LIMIT_S, "it reports", lambda: lab.store.attempt("hosts").stdout.count("0.5.0") == 3, 0.1)
         self.assertNotIn("is in use", agent.log())
         self.change_and_refuse(lab, "downgraded")
 

@@ -6,7 +6,7 @@ import unittest
 
 from backups_lab import await_states, restore, save
 from cluster import Cluster, decree, until
-from releases import FIFTH, FIRST, FOURTH, PREVIOUS, SECOND, THIRD, release
+from releases import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD, release
 from site_lab import LIMIT_S, SiteLab
 
 
@@ -40,7 +40,7 @@ class OlderBackups(unittest.TestCase):
                 process.stop()
             lab.store.up()
             new.start("--services-from-store")
-            with release(PREVIOUS):
+            with release(SIXTH):
                 old.start("--services-from-store")
             await_states(lab.store, old="ok", new="ok")
             self.lose_a_version(lab, file)
@@ -58,19 +58,19 @@ class OlderBackups(unittest.TestCase):
         until(LIMIT_S, text, lambda: lab.files() == [text] * 2, 0.1)
 
     def test_an_apply_ends_the_hold_after_the_backup_of_each_release(self):
-        for name in FOURTH, FIFTH, PREVIOUS:
+        for name in FOURTH, FIFTH, SIXTH:
             with self.subTest(name), self.held_hosts(name) as lab:
                 lab.write({"values.yaml": "web: {a: three}"})
                 lab.apply()
                 self.await_release(lab, "v2 three")
 
     def test_the_commands_of_both_releases_end_a_hold(self):
-        with self.held_hosts(PREVIOUS) as lab:
+        with self.held_hosts(SIXTH) as lab:
             lab.run("backup", "accept")
             self.await_release(lab, "v1 one")
             for words, text in (("backup", "accept"), "v1 one"), (("apply", str(lab.site), "--yes"), "v2 two"):
                 self.lose_a_version(lab, save(lab.store))
-                with release(PREVIOUS):
+                with release(SIXTH):
                     lab.run(*words)
                 self.await_release(lab, text)
 
@@ -82,7 +82,7 @@ class OlderBackups(unittest.TestCase):
             first.up("--force-new-cluster")
             shutil.rmtree(second.data_dir)
             token = first.token()
-            with release(PREVIOUS):
+            with release(SIXTH):
                 second.up("--join", token)
             self.assertRegex(second.root("put", "/a", "1", "-o", "json"), r'"revision":"?1000000\d\d\d')
             self.assertIn("does not tell its options", second.attempt("token", "create").stderr)

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from cluster import environment, program, until
-from releases import FIFTH, FOURTH, PREVIOUS, THIRD, release
+from releases import FIFTH, FOURTH, SIXTH, THIRD, release
 from site_lab import LIMIT_S, SiteLab
 
 ORIGINALS = {"a": "package a", "b": "package b", "kept": "package kept"}
@@ -74,7 +74,7 @@ class StateUpgrade(unittest.TestCase):
         self.assertEqual(self.files(), ORIGINALS)
 
     def test_the_originals_of_each_release_come_back(self):
-        for name in FOURTH, FIFTH, PREVIOUS:
+        for name in FOURTH, FIFTH, SIXTH:
             with self.subTest(name):
                 self.begin(name)
                 self.restart_store()
@@ -98,7 +98,7 @@ class StateUpgrade(unittest.TestCase):
 
         if not shutil.which("strace"):
             self.skipTest("needs strace")
-        self.begin(PREVIOUS)
+        self.begin(SIXTH)
         self.overwrite_an_edit()
         self.agent.stop()
         saved = shutil.copytree(self.state, f"{self.state}.saved", symlinks=True)
@@ -118,7 +118,7 @@ class StateUpgrade(unittest.TestCase):
         self.expect_originals()
 
     def test_an_upgrade_in_an_apply_commits_the_checkpoint_of_the_old_agent(self):
-        self.begin(PREVIOUS)
+        self.begin(SIXTH)
         pathlib.Path(self.lab.folder, "h0/etc").mkdir(parents=True)
         self.lab.join("h0", groups="early,web")
         (self.top / "d").write_text("package d")
@@ -148,7 +148,7 @@ class StateUpgrade(unittest.TestCase):
         self.assertNotEqual(self.downgrade(), 0, "it must not run beside an agent")
         self.agent.stop()
         self.assertEqual(self.downgrade(), 0)
-        with release(PREVIOUS):
+        with release(SIXTH):
             self.restart_store()
             self.restart("edited")
             self.lab.run("site", "revert", "3")
@@ -157,7 +157,7 @@ class StateUpgrade(unittest.TestCase):
 
     def test_a_downgrade_without_its_steps_costs_no_original(self):
         self.begin(os.environ["DECREE_BIN"])
-        with release(PREVIOUS):
+        with release(SIXTH):
             self.restart()
             self.overwrite_an_edit()
         self.restart()

@@ -9,7 +9,7 @@ import unittest
 
 from cluster import until
 from job_fleet import JobCase, clock, job
-from releases import PREVIOUS, programs_of
+from releases import SIXTH, programs_of
 from shipped_units import copy_programs, wait
 
 SEED = int(os.environ.get("DECREE_SEED", "1"))
@@ -46,7 +46,7 @@ class Outages(JobCase):
 
 class PreviousRelease(JobCase):
     def setUp(self):
-        programs = pathlib.Path(programs_of(PREVIOUS))
+        programs = pathlib.Path(programs_of(SIXTH))
         self.start_fleet(3, programs=programs, source=programs.parents[2])
 
     def upgrade(self, *hosts):

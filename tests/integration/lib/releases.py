@@ -8,7 +8,7 @@ from unittest import mock
 
 from cluster import TOP
 
-FIRST, SECOND, THIRD, FOURTH, FIFTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0", "461bdd25"
+FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0", "461bdd25", "3775ea3d"
 
 
 def release(name):

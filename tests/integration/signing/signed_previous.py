@@ -4,7 +4,7 @@ import collections
 import re
 import unittest
 
-from releases import PREVIOUS, release
+from releases import SIXTH, release
 from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED
 
@@ -15,7 +15,7 @@ class PreviousRelease(unittest.TestCase):
 
     def test_an_old_agent_works_and_pins_itself_after_its_upgrade(self):
         lab = self.lab
-        with release(PREVIOUS):
+        with release(SIXTH):
             old, = lab.join("h1")
         lab.join("h2")
         lab.set_signers("ann")
@@ -38,7 +38,7 @@ class PreviousRelease(unittest.TestCase):
     def test_an_old_agent_cannot_join_by_ignoring_a_pin(self):
         lab = self.lab.begin()
         token = lab.store.token("--agent", "--group", "web", "--site", lab.site)
-        with release(PREVIOUS):
+        with release(SIXTH):
             lab.join_with("h3", token)
         self.assertNotEqual(lab.agents[2].process.wait(LIMIT_S), 0)
         self.assertIn("the token is incomplete or mistyped", lab.agents[2].log())
@@ -49,7 +49,7 @@ class PreviousRelease(unittest.TestCase):
     def test_hosts_tell_the_old_command_to_upgrade(self):
         lab = self.lab.begin()
         lab.set_value("two")
-        with release(PREVIOUS):
+        with release(SIXTH):
             told = lab.apply(code=REFUSED)
         self.assertRegex(told, r"(?i)older than 0\.5\.0.*upgrade|upgrade.*older than 0\.5\.0")
         self.assertEqual(lab.versions(), [1])
@@ -63,7 +63,7 @@ class PreviousRelease(unittest.TestCase):
     def test_an_unsigned_apply_needs_no_further_request(self):
         """Without hosts the command waits for nothing, so the count does not depend on timing."""
         self.lab.apply()
-        with release(PREVIOUS):
+        with release(SIXTH):
             before = self.count_requests("two")
         now = self.count_requests("three")
         self.assertIn("/kv/txn", now)

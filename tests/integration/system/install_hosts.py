@@ -179,11 +179,11 @@ class InstallHosts(SshCase):
         workers = [run(host, "pgrep -x nginx") for host in self.hosts]
         run(web3, "systemctl stop decreed.socket decreed")
         self.assertIn("not healthy", self.install("--yes web1 web2", 1))
-        self.assertIn("0.4.0", run(web1, "decree version"))
+        self.assertIn("0.5.0", run(web1, "decree version"))
         run(web3, "systemctl start decreed")
         wait(web1, "/usr/local/bin/decree status")
         self.assertIn("one at a time: web1 web2 web3", self.install(f"--yes {self.names}"))
-        wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.4.0 /tmp/hosts")
+        wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.5.0 /tmp/hosts")
         self.assertEqual([run(host, "pgrep -x nginx") for host in self.hosts], workers)
         self.expect_site("hello", "web1 web2 web3")
 
