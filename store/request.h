@@ -193,8 +193,8 @@ struct requester {
     const char *user;       /* NULL or "": nobody has logged in */
     uint64_t auth_revision; /* of the users and rights when the user was recognized */
     bool is_member;         /* the member asks for itself, and may do everything */
-    /* The v2 API has checked the rights, under auth_revision. The store only compares the revision.
-     */
+    /* An API or deployer_grants.h has checked the rights, under auth_revision. The store only
+     * compares the revision. */
     bool is_checked;
 };
 

@@ -1,5 +1,5 @@
 decree_library(auth
-    SOURCES auth.c auth_check.c auth_codec.c catalog_rights.c host_role.c rights.c site_rights.c
+    SOURCES auth.c auth_check.c auth_codec.c catalog_rights.c deployer_grants.c host_role.c rights.c site_rights.c
         spans.c trust.c
     LIBS decree_base decree_request)
 

@@ -12,6 +12,7 @@
 #include "alarm_rules.h"
 #include "calls.h"
 #include "catalog_rights.h"
+#include "deployer_grants.h"
 #include "client_hash.h"
 #include "forwarded_calls.h"
 #include "hand_over.h"
@@ -106,6 +107,7 @@ static void entry_of_call(struct store *s, const struct store_call *c, struct en
     case STORE_AUTH:
         ret->type = ENTRY_AUTH;
         ret->auth = c->auth;
+        ret->by.is_checked = ret->by.is_checked || deployer_may_change(s->auth, ret->by.user, &c->auth);
         break;
     case STORE_LEASE_GRANT:
         ret->type = ENTRY_LEASE_GRANT;
@@ -208,7 +210,7 @@ static int admit_write(struct store *s, struct store_call *c)
     } else if (s->commit > s->applied + APPLY_GAP_MAX || calls_are_full(s) ||
         calls_payload_bytes(s) + payload->len > PROPOSALS_BYTES_MAX) {
         err = DECREE_ETOO_MANY_REQUESTS;
-    } else if (e.is_format_2 && e.type == ENTRY_AUTH && e.by.user != NULL &&
+    } else if (e.is_format_2 && e.type == ENTRY_AUTH && e.by.user != NULL && !e.by.is_checked &&
         !auth_is_root(s->auth, e.by.user)) {
         err = DECREE_EPERMISSION_DENIED; /* even a refused entry would end the way back */
     } else if (e.is_format_2 && s->env->use_format_2 != NULL &&
