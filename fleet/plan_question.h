@@ -51,7 +51,7 @@ struct plan_question {
     /* Their work. */
     const char *diff_host; /* this host sends diffs; may be NULL or "" */
     const char *marks;     /* of secret keys */
-    bool wants_control;    /* a failed check runs again with the current files */
+    bool wants_control;    /* in an apply: a failed check runs again with the current files */
     bool wants_progress;   /* a host with slow checks reports its progress */
     bool is_patient;       /* ... and may do so less often */
     bool has_calls;        /* calls follow, so a host tests its health and keeps the proposal */

@@ -198,9 +198,10 @@ static bool sees_changes(const struct proposal *r, const struct service *s)
     return false;
 }
 
+/* A late host takes the next version as a whole, with the services of the version that it lacks. */
 static bool is_retried(const struct planner *p, const struct service *s)
 {
-    const struct service_entry *e = p->round.question.retries ? service_set_find(p->env.set, s->name) : NULL;
+    const struct service_entry *e = p->round.question.wants_control ? service_set_find(p->env.set, s->name) : NULL;
 
     return e != NULL && service_set_awaits_version(e) != NULL;
 }
