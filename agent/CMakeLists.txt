@@ -36,7 +36,7 @@ decree_library(agent
         rollout/consent.c rollout/rollout.c
         rollout/rollout_host.c rollout/rollout_news.c rollout/rollout_past.c rollout/rollout_rules.c
         rollout/rollout_txn.c rollout/rollout_verdicts.c rollout/rollout_wait.c rollout/txn_pool.c
-        health/finding.c health/judge.c health/monitor.c health/sign.c
+        health/finding.c health/judge.c health/monitor.c health/rollback_rules.c health/sign.c
         cycle/attempt_baseline.c cycle/attempt_check.c cycle/attempt_events.c cycle/attempt_moves.c
         cycle/attempt_reload.c cycle/attempt_verdict.c cycle/attempt_verify.c
         cycle/round_attempt.c cycle/round_begin.c cycle/round_end.c cycle/round_render.c cycle/round_turn.c

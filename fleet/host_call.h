@@ -23,7 +23,8 @@ struct host_call {
     int64_t plan; /* its number */
     const char *host;
     bool has_site;         /* there are proposed bundles */
-    bool is_revert;        /* no long `settle` */
+    bool is_revert;        /* no long `settle`, and fewer tests count */
+    bool is_forced;        /* as in struct version_proof; only a late host has such a call */
     int64_t reverts_to;    /* as in struct version_place */
     bool overwrites_edits; /* likewise */
     bool repairs;          /* edited files are written again */

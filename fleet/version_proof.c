@@ -2,6 +2,8 @@
  * the deleted keys by their checksums. */
 #include "version_proof.h"
 
+#include <inttypes.h>
+
 #include "crc32c.h"
 
 int64_t version_proof_id(struct bytes key)
@@ -13,13 +15,16 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
 {
     json_auto_t *json = json_of_text(text);
     const json_t *ids = json_object_get(json, "deleted");
+    const bool is_forced = field_flag(json, "forced");
     int64_t *deleted = arena_calloc(a, json_array_size(ids) + 1, sizeof(*deleted));
 
     for (size_t i = 0; i < json_array_size(ids); i++) {
         deleted[i] = json_integer_value(json_array_get(ids, i));
     }
     return (struct version_proof){.revision = mod_revision,
-        .plan = field_count(json, "plan"),
+        .plan = is_forced ? mod_revision - 1 : field_count(json, "plan"),
+        .is_forced = is_forced,
+        .versions = field_texts(a, json, "versions"),
         .is_revert = field_flag(json, "revert"),
         .reverts_to = field_count(json, "reverts_to"),
         .repairs = field_flag(json, "repair"),
@@ -44,6 +49,8 @@ char *version_proof_format(const struct version_proof *p)
     for (size_t i = 0; i < p->n_deleted; i++) {
         (void)json_array_append_new(ids, json_integer(p->deleted[i]));
     }
+    field_set_flag(json, "forced", p->is_forced);
+    field_set_texts(json, "versions", p->versions);
     field_set_texts(json, "unfit", p->unfit);
     field_set_texts(json, "settled", p->settled);
     field_set_count(json, "hosts", p->n_hosts);
@@ -62,13 +69,19 @@ bool version_proof_vouches(const struct version_proof *p, const char *service, c
     if (p->is_newcomer || texts_have(p->unfit, host)) {
         return false;
     }
-    return texts_have(p->services, service) || texts_have(p->settled, service);
+    return p->is_forced || texts_have(p->services, service) || texts_have(p->settled, service);
 }
 
 bool version_proof_covers(const struct version_proof *p, struct bytes key, int64_t mod_revision)
 {
     int64_t id;
 
+    /* A put that its canary has refused must not reach all hosts along with the version. */
+    if (mod_revision != 0 && p->is_forced) {
+        _cleanup_free_ char *revision = xasprintf("%" PRId64, mod_revision);
+
+        return mod_revision == p->revision || texts_have(p->versions, revision);
+    }
     if (mod_revision != 0) {
         return mod_revision <= p->plan || mod_revision == p->revision;
     }

@@ -10,6 +10,8 @@ struct version_proof {
     int64_t revision; /* of the version; found by the reader */
     int64_t plan;     /* its canaries have seen all keys up to this revision; 0: there were none */
     bool is_revert;
+    bool is_forced; /* a revert with --write-first: all hosts take it untested, as late hosts */
+    struct texts versions; /* if forced: the revisions of the earlier versions */
     int64_t reverts_to;    /* as in struct version_place */
     bool repairs;          /* hosts write the files again that were edited before this version */
     struct texts services; /* they need no further canary ... */

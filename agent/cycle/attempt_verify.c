@@ -14,7 +14,7 @@ static unsigned crashes_max(const struct attempt_step *s)
     const struct attempt *a = s->a;
     const struct attempt_policy *policy = &s->facts->policy;
 
-    if (a->is_live_only || s->facts->is_retired) {
+    if (a->is_live_only || s->facts->is_retired || s->facts->excuses.crashes) {
         return 0;
     }
     if (a->was_crashing && !policy->knows_health) {
@@ -136,6 +136,30 @@ static void retry_verify(const struct attempt_step *s)
         s, ATTEMPT_PAUSING, attempt_backoff_ms(s->memory, &verify_pauses, ++a->verify.n_failed));
 }
 
+static bool is_excused(const struct attempt_step *s, enum sign_id id)
+{
+    if (s->a->files == FILES_BACK) {
+        return false;
+    }
+    return id == SIGN_VERIFY ? s->facts->excuses.verify : s->facts->excuses.instance;
+}
+
+/* Even an excused sign gets its time: the next host must not restart before this host serves. */
+static bool has_had_its_time(const struct attempt_step *s, enum sign_id id)
+{
+    return s->event->command.is_final ||
+        sign_has_lasted(&s->monitor->judge.signs[id], attempt_verify_timeout_ms(s));
+}
+
+static void excuse_failure(const struct attempt_step *s, enum sign_id id)
+{
+    finding_setf(&s->a->failure, SERVICE_VERIFY_FAILED, NULL, "%s fails: %s",
+        id == SIGN_VERIFY ? "verify" : "the announced check",
+        s->facts->hides_causes ? "see decree why" : s->event->reason.cause);
+    s->a->verify.is_second = true;
+    s->action->notices |= NOTICE_EXCUSED;
+}
+
 void attempt_after_verify(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
@@ -151,10 +175,12 @@ void attempt_after_verify(const struct attempt_step *s)
     monitor_take_run_of_change(s->monitor, id,
         (struct sign_run){ok, e->command.timed_out, a->verify.run_began_ms, s->facts->now_ms},
         &e->reason);
-    if (attempt_fails_judge(s, id)) {
+    if (attempt_fails_judge(s, is_excused(s, id) ? SIGNS : id)) {
         return;
     }
-    if (!ok) {
+    if (!ok && is_excused(s, id) && has_had_its_time(s, id)) {
+        excuse_failure(s, id);
+    } else if (!ok) {
         retry_verify(s);
         return;
     }

@@ -3,6 +3,7 @@
 #define DECREE_AGENT_CYCLE_IO_H
 
 #include "monitor.h"
+#include "rollback_rules.h"
 #include "rollout_rules.h"
 #include "version_proof.h"
 
@@ -49,6 +50,7 @@ struct cycle_facts {
     bool is_retired;                   /* it only removes its files, whatever its reload says */
 
     struct attempt_policy policy;
+    struct excuses excuses;
     struct sign_facts signs;
     bool is_paused; /* the host gets no values, and only verifies */
 
@@ -192,6 +194,7 @@ enum cycle_notice {
     NOTICE_RECHECK = 1 << 14,  /* run the monitor's sign, beside any work */
     NOTICE_REVIEW = 1 << 15,  /* would the newest values give other files than the checked files? */
     NOTICE_UNDRAIN = 1 << 16, /* the instance may return to the catalog; also at NOTICE_RELEASE */
+    NOTICE_EXCUSED = 1 << 17, /* report attempt.failure; the files stay */
 };
 
 /* Each work but the last ends with EVENT_DONE, at once or later. */

@@ -125,6 +125,9 @@ void host_tests_judge(struct host_tests *t)
 {
     const struct monitor_facts connection = connection_facts(t);
 
+    if (t->env.call->is_forced) {
+        return;
+    }
     monitor_judge(&t->connection, &connection, JUDGE_CRASHES);
     service_set_for_each (e, t->env.set) {
         const struct monitor_facts f = runner_monitor_facts(e->runner);

@@ -83,6 +83,9 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     if ((notices & NOTICE_UNDRAIN) != 0) {
         r->drain = drain_end(r->drain);
     }
+    if ((notices & NOTICE_EXCUSED) != 0) {
+        runner_note_excused(r, r->cycle.attempt.failure.reason.cause);
+    }
     if ((notices & NOTICE_RECHECK) != 0) {
         runner_start_sign(r);
     }

@@ -1,6 +1,7 @@
 /* Speaks to the program of a service: drains, and the signs of its health. The monitor's
  * signs run beside the cycle, and give way to a change. */
 #include "drain.h"
+#include "log.h"
 #include "runner_impl.h"
 #include "unit_helper.h"
 
@@ -24,6 +25,35 @@ static void start_verify(struct runner *r, struct service_command *c, const stru
     } else {
         service_command_start(c, s, &command, NULL, NULL, NULL, done);
     }
+}
+
+/* ---- in a rollback ---- */
+
+void runner_note_excused(struct runner *r, const char *failure)
+{
+    _cleanup_free_ char *line = xasprintf("%s; this does not stop a rollback", failure);
+
+    if (!str_list_has(&r->evidence.gaps, line)) {
+        log_warn("%s service=%s", line, r->s->name);
+        str_list_put(&r->evidence.gaps, line);
+    }
+}
+
+/* After a run of verify. Returns whether the verify of the current version now runs instead. */
+static bool tries_other_verify(
+    struct runner *r, struct service_command *c, void (*done)(struct service_command *c))
+{
+    if (!runner_excuses(r).either_verify) {
+        return false;
+    }
+    if (c->s != r->installed && !c->ok) {
+        start_verify(r, c, r->installed, r->installed->verify.timeout_ms, done);
+        return true;
+    }
+    if (c->s == r->installed && c->ok) {
+        runner_note_excused(r, "verify has failed, but the verify of the version before passes");
+    }
+    return false;
 }
 
 /* ---- the drain ---- */
@@ -53,8 +83,13 @@ bool runner_start_drain(struct runner *r)
 static void on_verify(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, command);
+    const struct attempt *a = &r->cycle.attempt;
+    const bool is_awaited = a->files == FILES_NEW && a->stop == STOP_NONE && !a->is_interrupted;
     struct cycle_event e = runner_command_event(c);
 
+    if (is_awaited && tries_other_verify(r, c, on_verify)) {
+        return;
+    }
     e.command.is_final = service_command_is_final(c, r->s);
     runner_take(r, e);
 }
@@ -83,7 +118,7 @@ void runner_start_alone(struct runner *r, const struct cycle_action *a)
 
 /* ---- the signs of the monitor ---- */
 
-static void on_monitored_verify(struct service_command *c)
+static void end_monitored_run(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, signs.verify);
     const struct cycle_action deferred = r->signs.deferred;
@@ -95,6 +130,20 @@ static void on_monitored_verify(struct service_command *c)
     }
     e.kind = EVENT_RECHECKED;
     runner_take(r, e);
+}
+
+static bool is_run_wanted(const struct runner *r)
+{
+    return !r->cycle.monitor.run.is_void && r->cycle.state != CYCLE_STOPPED;
+}
+
+static void on_monitored_verify(struct service_command *c)
+{
+    struct runner *r = container_of(c, struct runner, signs.verify);
+
+    if (!is_run_wanted(r) || !tries_other_verify(r, c, on_monitored_verify)) {
+        end_monitored_run(c);
+    }
 }
 
 static void on_monitored_instance(struct instance_check *c, struct cycle_event result)
@@ -114,14 +163,13 @@ static void on_monitored_units(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, signs.verify);
     const struct service *s = runner_judged(r);
-    const bool is_wanted = !r->cycle.monitor.run.is_void && r->cycle.state != CYCLE_STOPPED;
     const bool has_verify = s != NULL && s->verify.argv != NULL;
 
     runner_close_gaps(r, c->remarks);
-    if (c->ok && is_wanted && has_verify) {
+    if (c->ok && is_run_wanted(r) && has_verify) {
         start_verify(r, c, s, s->verify.timeout_ms, on_monitored_verify);
     } else {
-        on_monitored_verify(c);
+        end_monitored_run(c);
     }
 }
 

@@ -20,6 +20,8 @@ struct runner_terms {
     bool is_resumed;     /* the last agent has begun to install it */
     bool is_proposed, has_new_commands, repairs; /* as in struct change */
     struct version_place version;
+    enum rollback_kind rollback;
+    bool had_instance; /* its announced check has passed before the version */
 };
 
 /* It ends its round, and halts. Until the release it takes no new definition, and must not stop. */
@@ -30,6 +32,9 @@ struct cycle *runner_held_cycle(struct runner *r);
 void runner_release(struct runner *r);
 /* Under terms: the live keys have moved. */
 void runner_set_values(struct runner *r, struct inputs *values);
+
+/* For the change that it takes now. */
+struct excuses runner_excuses(const struct runner *r);
 
 /* ---- while it is halted ---- */
 

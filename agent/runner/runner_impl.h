@@ -181,6 +181,8 @@ bool runner_start_drain(struct runner *r);
 /* WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);
+/* For the log, and for the output of the rollback. */
+void runner_note_excused(struct runner *r, const char *failure);
 
 /* ---- runner_pages.c ---- */
 

@@ -73,6 +73,9 @@ static bool is_excused(const struct runner *r, const struct page *page)
     if (!is_of_change(r)) {
         return !page_works(page) && was_listed(r, page);
     }
+    if (runner_excuses(r).unshared_pages) {
+        return !page_works(page) || !was_listed(r, page);
+    }
     /* A new host may come up during an outage, and its earlier answers say nothing. */
     if (a->staged.revision == 0) {
         return !runner_has_terms(r);
@@ -146,6 +149,11 @@ static void name_excused(struct runner *r, char *const *urls)
         if (before == NULL || !before->is_excused || (now != NULL && page_works(now))) {
             continue;
         }
+        if (now != NULL && runner_excuses(r).unshared_pages) {
+            answer = page_describe(now);
+            runner_note_excused(r, answer);
+            continue;
+        }
         answer = page_describe(page_works(before) && now != NULL ? now : before);
         line = xasprintf("%s%s, so verify leaves it out", answer,
             page_works(before) ? "" : " even before the change");
@@ -193,6 +201,16 @@ static void excuse_all_failures(struct pages *baseline)
     }
 }
 
+/* They decide nothing, but the operator learns whether they work again. */
+static void add_returning_pages(struct runner *r, char *const *urls)
+{
+    for (; *urls != NULL; urls++) {
+        if (!was_listed(r, &(struct page){.url = *urls})) {
+            (void)pages_put(&r->pages.answers, *urls);
+        }
+    }
+}
+
 void runner_ask_pages(struct runner *r, struct service_command *c, const struct service *s,
     uint64_t timeout_ms, void (*done)(struct service_command *c))
 {
@@ -211,6 +229,9 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
         add_to_survey(&p->answers, previous_urls(r)); /* for a rollback */
     } else {
         p->answers = pages_choose(s->verify.argv, baseline_of_run(r));
+    }
+    if (is_of_change(r) && runner_excuses(r).unshared_pages) {
+        add_returning_pages(r, s->verify.argv);
     }
     service_command_start_probe(c, s,
         &(struct page_probe_spec){

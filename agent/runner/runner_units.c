@@ -164,8 +164,11 @@ void runner_add_unit_steps(struct runner *r)
     if (u->named.n > 0 && unit_plan_is_possible()) {
         prepend(all, (struct reload){&u->note, .may_fail = true});
     }
-    if (r->terms.is_new_version && !all->is_back) {
+    if (r->terms.is_new_version && !all->is_back && !runner_excuses(r).jobs) {
         add_words_of_version(r, &u->named);
+    }
+    if (runner_excuses(r).dependents) {
+        str_list_put(&u->named, UNITS_EXCUSE_DEPENDENTS);
     }
     if (u->has_tasks || all->restarts_units) {
         prepend(all, (struct reload){.command = &u->apply});

@@ -355,6 +355,7 @@ static void take_proof(struct site_read *r, size_t i, int64_t bundle_revision)
     p->is_newcomer = r->membership_revision > p->plan;
     if (bundle_revision > p->revision) {
         p->services.n = p->settled.n = 0;
+        p->is_forced = false;
     }
     s->written_revision = MAX(s->written_revision, MAX(bundle_revision, p->revision));
 }

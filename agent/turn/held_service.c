@@ -102,7 +102,9 @@ static struct runner_terms terms_of_version(struct held_service *x)
         .policy = hold_policy(&x->machine),
         .checkpoint = &x->checkpoint,
         .is_retired = x->version.is_retired,
-        .paths = x->version.paths};
+        .paths = x->version.paths,
+        .rollback = x->version.rollback,
+        .had_instance = x->machine.instance == BASELINE_PASSES};
 }
 
 /* A new service gets only a reload without its files, which may well fail. */
@@ -221,6 +223,7 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
             .slowest = orders->slowest,
             .n_delayed = orders->n_delayed,
             .signs = runner_monitor_facts(x->entry->runner),
+            .excuses = runner_excuses(x->entry->runner),
             .has_previous = previous_of(x) != NULL,
             .must_stop_units = x->job.must_stop_units,
             .has_undone = has_undone(x),
@@ -268,6 +271,7 @@ void held_service_set_version(struct held_service *x, const struct service_versi
     service_replace(&x->version.s, version->s);
     inputs_replace(&x->version.values, inputs_ref(version->values));
     x->version.is_retired = version->is_retired;
+    x->version.rollback = version->rollback;
     wanted_paths_replace(&x->version.paths, version->paths);
 }
 

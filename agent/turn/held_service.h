@@ -11,6 +11,7 @@ struct service_version {
     struct inputs *values;      /* NULL if nothing is rendered */
     bool is_retired;            /* the version lacks the service, and gives files up */
     struct wanted_paths *paths; /* or NULL */
+    enum rollback_kind rollback;
 };
 
 /* The same for all services of a turn. */

@@ -93,6 +93,11 @@ static enum hold_work fail(struct hold *h, const struct hold_facts *f)
     return HOLD_GO_ON;
 }
 
+static enum baseline baseline_unless(bool is_excused)
+{
+    return is_excused ? BASELINE_FAILS : BASELINE_PASSES;
+}
+
 /* A stopped unit has not read the files, and stays stopped. */
 static void watch(struct hold *h, const struct hold_facts *f)
 {
@@ -104,8 +109,9 @@ static void watch(struct hold *h, const struct hold_facts *f)
     h->must_settle = true;
     /* Without a reload, the judge still knows earlier crashes. */
     h->is_canary = h->is_canary && h->cycle->memory.last_reload != LAST_RELOAD_NONE;
-    monitor_watch(
-        m, f->signs.now_ms, BASELINE_PASSES, needs_instance(h) ? BASELINE_PASSES : BASELINE_FAILS);
+    monitor_watch(m, f->signs.now_ms, baseline_unless(f->excuses.verify),
+        baseline_unless(f->excuses.instance || !needs_instance(h)));
+    m->watch.crashes = baseline_unless(f->excuses.crashes);
     monitor_judge(m, &f->signs, h->is_canary ? JUDGE_CRASHES_OF_CANARY : JUDGE_CRASHES);
 }
 

@@ -83,6 +83,7 @@ struct hold_facts {
     enum hold_state slowest;      /* the least hold_progress of all held services */
     size_t n_delayed;             /* of them, by hold_is_delayed */
     struct monitor_facts signs;
+    struct excuses excuses;
     bool has_previous;    /* it runs with files of a known definition */
     bool must_stop_units; /* by HOLD_NOTE_UNITS */
     bool

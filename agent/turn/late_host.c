@@ -141,6 +141,14 @@ static struct amount pace_of(const struct service_entry *e)
     return reloads_pace(any.s, restarts);
 }
 
+/* The version that a rollback leaves may have brought the order that its undoing needs too. */
+static const char *order_of(const struct service_entry *e)
+{
+    const struct service *current = runner_installed(e->runner);
+
+    return current != NULL && current->order != NULL ? current->order : e->feed->s->order;
+}
+
 bool late_host_is_outdated(const struct late_host *l)
 {
     return l->version_revision != site_of(l)->written_revision;
@@ -169,6 +177,7 @@ bool late_host_step(struct late_host *l)
     if (l->slot.n_groups == 0) {
         late_for_each (e, l) {
             late_slot_want(&l->slot, e->feed->s->group, proof_of(l, e), pace_of(e));
+            late_slot_heed_order(&l->slot, order_of(e));
         }
     }
     return late_slot_step(&l->slot, l->standing);
@@ -200,7 +209,10 @@ void late_host_begin(struct late_host *l, struct holds *holds)
         l->seen_revision = MAX(l->seen_revision, feed_revision(e->feed));
         x = holds_add(holds, e->feed->s, HOLD_CHANGES);
         held_service_set_version(x,
-            &(struct service_version){.s = x->version.s, .values = values, .paths = e->set->paths});
+            &(struct service_version){.s = x->version.s,
+                .values = values,
+                .paths = e->set->paths,
+                .rollback = rollback_kind_of(l->call.is_revert, l->call.is_forced)});
     }
     hold_removed_services(l, holds);
     l->revision = l->takes_puts ? l->seen_revision : l->version_revision;

@@ -7,6 +7,7 @@ struct host_call late_call(const struct version_proof *proof, const char *host)
     return (struct host_call){.plan = proof->plan,
         .host = host,
         .is_revert = proof->is_revert,
+        .is_forced = proof->is_forced,
         .reverts_to = proof->reverts_to,
         .repairs = proof->repairs,
         .role = CALL_FOLLOWER,

@@ -15,6 +15,11 @@ static char *own_key(const struct late_slot *s, const struct late_group *g)
     return xasprintf("%s" FLEET_LATE_HOSTS "%s", g->prefix, s->host);
 }
 
+static struct bytes own_order(const struct late_slot *s)
+{
+    return bytes_str(s->order != NULL ? s->order : FLEET_LAST_ORDER);
+}
+
 /* ---- requests ---- */
 
 static void send_leave(struct late_slot *s);
@@ -91,7 +96,7 @@ static void queue(struct late_slot *s, struct standing standing)
         _cleanup_free_ char *key = own_key(s, &s->groups[i]);
 
         (void)json_array_append_new(
-            puts, v3_put_operation(bytes_str(key), bytes_str(s->host), standing.lease));
+            puts, v3_put_operation(bytes_str(key), own_order(s), standing.lease));
     }
     post(s, puts, on_queued);
 }
@@ -102,13 +107,19 @@ struct line {
     int64_t own_revision;
     size_t n_before;
     bool has_own;
+    const struct mirror_entry *released; /* FLEET_LATE_ORDER; or NULL */
 };
+
+static bool is_released(const struct line *line, struct bytes order)
+{
+    return line->released == NULL || bytes_cmp(order, mirror_value(line->released)) <= 0;
+}
 
 static bool count_host(void *data, const struct mirror_entry *e)
 {
     struct line *line = data;
 
-    line->n_before += e->mod_revision < line->own_revision;
+    line->n_before += e->mod_revision < line->own_revision && is_released(line, mirror_value(e));
     line->has_own = line->has_own || e->mod_revision == line->own_revision;
     return true;
 }
@@ -116,7 +127,9 @@ static bool count_host(void *data, const struct mirror_entry *e)
 static struct line line_of(const struct late_slot *s, const struct late_group *g)
 {
     _cleanup_free_ char *prefix = xasprintf("%s" FLEET_LATE_HOSTS, g->prefix);
-    struct line line = {.own_revision = s->put_revision};
+    _cleanup_free_ char *order = xasprintf("%s" FLEET_LATE_ORDER, g->prefix);
+    struct line line = {.own_revision = s->put_revision,
+        .released = mirror_get_exact(s->view.mirror, bytes_str(order))};
 
     mirror_walk_exact(s->view.mirror, bytes_str(prefix), count_host, &line);
     return line;
@@ -127,9 +140,26 @@ static size_t width_of(const struct late_slot *s, const struct late_group *g)
     _cleanup_free_ char *key = xasprintf("%s" FLEET_LATE_PASSED, g->prefix);
     _cleanup_free_ char *revision = xasprintf("%" PRId64, g->revision);
     const struct mirror_entry *passed = mirror_get_exact(s->view.mirror, bytes_str(key));
+    const bool has_one_passed = passed != NULL && bytes_is(mirror_value(passed), revision);
 
-    return late_width(
-        g->pace, g->n_hosts, passed != NULL && bytes_is(mirror_value(passed), revision));
+    return late_width(g->pace, g->n_hosts, has_one_passed || g->is_forced);
+}
+
+/* While a command keeps the order, it must see each host in the line. */
+static bool has_turn(const struct late_slot *s, const struct line *line, size_t width)
+{
+    if (width == SIZE_MAX && line->released == NULL) {
+        return true;
+    }
+    return line->has_own && line->n_before < width && is_released(line, own_order(s));
+}
+
+void late_slot_heed_order(struct late_slot *s, const char *order)
+{
+    if (order != NULL && bytes_cmp(bytes_str(order), own_order(s)) < 0) {
+        free(s->order);
+        s->order = xstrdup(order);
+    }
 }
 
 void late_slot_want(
@@ -142,7 +172,8 @@ void late_slot_want(
         g++;
     }
     if (g == s->groups + s->n_groups) {
-        *g = (struct late_group){TAKE_PTR(prefix), proof->revision, (size_t)proof->n_hosts, pace};
+        *g = (struct late_group){
+            TAKE_PTR(prefix), proof->revision, (size_t)proof->n_hosts, pace, proof->is_forced};
         s->n_groups++;
         (void)key_view_add(&s->view, 1, &g->prefix);
     } else if (late_width(pace, g->n_hosts, true) < late_width(g->pace, g->n_hosts, true)) {
@@ -168,7 +199,7 @@ bool late_slot_step(struct late_slot *s, struct standing standing)
         const size_t width = width_of(s, &s->groups[i]);
         const struct line line = line_of(s, &s->groups[i]);
 
-        if (width == SIZE_MAX || (line.has_own && line.n_before < width)) {
+        if (has_turn(s, &line, width)) {
             continue;
         }
         if (!line.has_own && key_view_revision(&s->view, i) >= s->put_revision) {
@@ -205,6 +236,7 @@ void late_slot_leave(struct late_slot *s, int64_t lease)
     }
     s->n_groups = 0;
     s->put_revision = 0;
+    free(TAKE_PTR(s->order));
     if (s->host != NULL) {
         free(TAKE_PTR(s->host));
         send_leave(s);

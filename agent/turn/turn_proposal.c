@@ -18,8 +18,8 @@ static int64_t put_revision_of(const struct held_service *x, int64_t revision)
     return newest;
 }
 
-static int64_t hold_service(
-    struct holds *h, const struct proposal *p, const struct proposed_service *y)
+static int64_t hold_service(struct holds *h, const struct proposal *p,
+    const struct proposed_service *y, enum rollback_kind rollback)
 {
     struct held_service *x = holds_add(h, y->s, HOLD_CHANGES);
     _cleanup_inputs_ struct inputs *values =
@@ -30,7 +30,8 @@ static int64_t hold_service(
 
         inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));
     }
-    held_service_set_version(x, &(struct service_version){y->s, values, y->is_retired, p->paths});
+    held_service_set_version(
+        x, &(struct service_version){y->s, values, y->is_retired, p->paths, rollback});
     return values != NULL && x->left == NULL ? put_revision_of(x, p->revision) : 0;
 }
 
@@ -42,7 +43,8 @@ int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct hos
         const struct proposed_service *y = &p->services[i];
 
         if (y->s->group != NULL && texts_have(call->services, y->s->name)) {
-            const int64_t put_revision = hold_service(h, p, y);
+            const int64_t put_revision =
+                hold_service(h, p, y, rollback_kind_of(call->is_revert, call->is_forced));
 
             newest = MAX(newest, put_revision);
         }

@@ -19,7 +19,7 @@
 
 struct helper {
     struct unit_host host;
-    bool is_live, is_back;
+    bool is_live, is_back, excuses_dependents;
     struct str_list paths;
     struct unit_command named;
     struct unit_tasks tasks;
@@ -158,14 +158,14 @@ static void end_tasks(const struct helper *h)
 
     unit_tasks_remove(h->host.state_fd, h->host.service);
     for (size_t i = 0; i < failed.n; i++) {
-        if (!h->is_back) {
+        if (!h->excuses_dependents) {
             unit_fail((struct unit){h->host.bus, failed.items[i]},
                 "depends on a changed unit, and does not start again");
         }
         (void)fprintf(
             stderr, "%s does not start with the previous files either\n", failed.items[i]);
     }
-    if (!h->is_back) {
+    if (!h->excuses_dependents) {
         unit_judge_interrupted(&h->host);
     }
 }
@@ -222,6 +222,8 @@ static void read_word(struct helper *h, char *word)
         h->version.began_ms = strtoll(word + strlen(UNITS_BEGAN), NULL, 10);
     } else if (strcmp(word, UNITS_OTHER_FILES) == 0) {
         h->version.has_other_files = true;
+    } else if (strcmp(word, UNITS_EXCUSE_DEPENDENTS) == 0) {
+        h->excuses_dependents = true;
     } else {
         char *unit = strsep(&word, "=");
         const long verb = word != NULL ? strtol(word, NULL, 10) : UNIT_RESTARTS;
@@ -236,6 +238,7 @@ void unit_helper_main(char *const *words)
         .is_live = strcmp(words[3], UNITS_LIVE) == 0,
         .is_back = strcmp(words[3], UNITS_BACK) == 0};
 
+    h.excuses_dependents = h.is_back;
     for (char *const *word = words + UNIT_HELPER_WORDS_MIN; *word != NULL; word++) {
         read_word(&h, *word);
     }

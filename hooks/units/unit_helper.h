@@ -30,6 +30,7 @@
 /* Further words while a version is installed, for struct job_change. */
 #define UNITS_BEGAN "+began="
 #define UNITS_OTHER_FILES "+other-files"
+#define UNITS_EXCUSE_DEPENDENTS "+excuse-dependents" /* implied by UNITS_BACK */
 
 enum { UNIT_HELPER_WORDS_MIN = 4 };
 

@@ -81,6 +81,11 @@ static void take_fact(struct cycle_facts *f, const char *word)
         {"instance", &f->has_instance}, {"healthy", &f->policy.is_up},
         {"canary", &f->policy.is_canary}, {"monitor", &f->signs.has_verify}, {NULL}};
 
+    if (strcmp(word, "rollback") == 0) {
+        f->excuses =
+            rollback_excuses(&(struct rollback_facts){ROLLBACK_TESTED, .was_up = f->policy.is_up});
+        return;
+    }
     if (strcmp(word, "apply") != 0) {
         set_flag(flags, word);
         return;
@@ -150,7 +155,7 @@ static void print_action(struct scenario *s, const struct cycle_action *a)
         const char *text;
     } notices[] = {{NOTICE_CANCEL, "cancel the command"}, {NOTICE_ASK, "ask for a turn"},
         {NOTICE_VERDICT, "tell the other hosts"}, {NOTICE_RECHECK, "recheck"},
-        {NOTICE_REVIEW, "compare with the newest values"}};
+        {NOTICE_EXCUSED, "report the failure"}, {NOTICE_REVIEW, "compare with the newest values"}};
     const uint64_t deadline_ms = cycle_deadline_ms(&s->cycle, &s->facts);
 
     for (size_t i = 0; i < ARRAY_SIZE(notices); i++) {
