@@ -319,6 +319,31 @@ static void hold_unsigned_version(struct arrivals *a)
 
 /* ---- the outcome ---- */
 
+static bool needs_rollback(const struct arrivals *a, const struct arrival_host *h)
+{
+    if (h->site_revision != a->change->revision || !h->is_alive) {
+        return false;
+    }
+    return h->record != NULL && h->record->head.takes_site && !h->record->head.pause.is_set;
+}
+
+/* An apply passes broken and stalled hosts over. A rollback must reach at least one host. */
+static bool misses_all_hosts(const struct arrivals *a)
+{
+    bool is_needed = false;
+
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        if (!needs_rollback(a, a->hosts[i])) {
+            continue;
+        }
+        if (has_arrived(a->hosts[i])) {
+            return false;
+        }
+        is_needed = true;
+    }
+    return is_needed;
+}
+
 static void judge_news(struct arrivals *a, uint64_t now_ms)
 {
     const size_t *n = a->counts;
@@ -346,6 +371,9 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
         judge_news(a, now_ms);
     }
     is_complete = a->is_read && n[ARRIVAL_WAITING] == 0;
+    if (a->change->is_rollback && !is_complete && !is_over) { /* a refusal stops no other host */
+        return OUTCOME_OPEN;
+    }
     if (n[ARRIVAL_REFUSED] > a->n_failed || a->lost_service != NULL) {
         return OUTCOME_REFUSED;
     }
@@ -356,6 +384,9 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
         uint64_t confirm_ms = n[ARRIVAL_ARRIVED] > 0 ? HOLD_CONFIRM_MIXED_MS : HOLD_CONFIRM_MS;
 
         return is_over || now_ms - a->moved_ms >= confirm_ms ? OUTCOME_HELD : OUTCOME_OPEN;
+    }
+    if (is_complete && a->change->is_rollback && misses_all_hosts(a)) {
+        return OUTCOME_REFUSED;
     }
     if (is_complete && (!a->is_strict || n[ARRIVAL_ARRIVED] == a->n_concerned)) {
         return OUTCOME_ARRIVED;

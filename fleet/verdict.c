@@ -313,6 +313,11 @@ static bool keeps_only_edits(const struct service_line *s, struct goal g)
     return s->reason.is_kept_edit || (g.is_of_site && g.is_changed);
 }
 
+static bool fails_with_files(const struct service_line *s, struct goal g)
+{
+    return s->state == SERVICE_UNHEALTHY && !s->is_redefined && s->rendered_revision >= g.revision;
+}
+
 static enum arrival_state judge(const struct written_change *c, const struct verdict_host *host,
     const struct service_line *s, struct goal g)
 {
@@ -323,6 +328,9 @@ static enum arrival_state judge(const struct written_change *c, const struct ver
     }
     if (has_arrived(s, g)) {
         return ARRIVAL_ARRIVED;
+    }
+    if (c->is_rollback && s->state == SERVICE_UNHEALTHY) {
+        return fails_with_files(s, g) ? ARRIVAL_ARRIVED : ARRIVAL_WAITING;
     }
     if (g.is_of_site && (s->state == SERVICE_CONFIG_ERROR || s->state == SERVICE_NO_KEYS)) {
         return ARRIVAL_REFUSED;
@@ -466,6 +474,8 @@ struct verdict verdict_on_host(struct written_change *c, const struct verdict_ho
     host_record_for_each (line, current) {
         struct service_verdict s = verdict_on_service(c, host, line);
         const char *ignored = host->site_revision == 0 ? find_ignored(c, line) : NULL;
+        bool is_excused =
+            c->is_rollback && s.concern > CONCERN_BYSTANDER && line->state == SERVICE_UNHEALTHY;
         bool is_noted = s.concern == CONCERN_BYSTANDER && v.state == ARRIVAL_ARRIVED &&
             v.service == NULL && service_state_coarse(line->state) > HOST_BEHIND;
 
@@ -477,6 +487,10 @@ struct verdict verdict_on_host(struct written_change *c, const struct verdict_ho
         } else if (s.state > v.state || is_noted) {
             verdict_deinit(&v);
             v = verdict_by_service(s.state, line);
+        } else if (is_excused && v.state == ARRIVAL_ARRIVED) {
+            verdict_deinit(&v);
+            v = verdict_by_service(ARRIVAL_BROKEN, line);
+            v.state = ARRIVAL_ARRIVED;
         }
     }
     if (v.is_concerned && r != NULL && !host->is_alive) {

@@ -19,6 +19,8 @@ struct written_change {
     struct tree redefined;
     /* Of a site: all services decide, not only the changed services. */
     bool needs_all_services;
+    /* A rollback has arrived with its files, even if a service still fails its tests. */
+    bool is_rollback;
     json_t *goals; /* owned; a cache */
 };
 

@@ -304,6 +304,8 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
     if (all->lost_service != NULL) {
         hint_printf(
             stdout, " The service %s works with it on none of its hosts.\n", all->lost_service);
+    } else if (outcome == OUTCOME_REFUSED && all->counts[ARRIVAL_REFUSED] == 0) {
+        (void)puts(" No running host has got its files; the lines above say why.");
     } else if (outcome == OUTCOME_HELD && is_held_by_pin(all)) {
         (void)puts(" It is held; the lines above name the remedy.");
     } else {
