@@ -1,6 +1,9 @@
 /* The life of the state, and the reads before the comparison. */
 #include "apply.h"
 
+#include <errno.h>
+#include <poll.h>
+
 #include "arrival.h"
 #include "clock.h"
 #include "cluster_keys.h"
@@ -59,7 +62,12 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
             .marked = json_object()},
         .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
         .new_marks = json_array(),
-        .rights = {.grants = json_object(), .revocations = json_object()},
+        .rights = {.grants = json_object(),
+            .revocations = json_object(),
+            .leaks = json_object(),
+            .granted = json_object(),
+            .revoked = json_object(),
+            .foreign = json_object()},
         .plan = {.rpc = cli->rpc, .queue.manner = manner_of(options)},
         .positions = json_object(),
         .unproven = json_object()};
@@ -71,7 +79,8 @@ void apply_deinit(struct apply *a)
 {
     json_t *all[] = {a->groups, a->hosts, a->current, a->used_groups, a->reach.changed_at,
         a->reach.touched, a->reach.outdated, a->reach.marked, a->rights.grants,
-        a->rights.revocations, a->new_marks, a->positions, a->unproven, a->stored_parts,
+        a->rights.revocations, a->rights.leaks, a->rights.granted, a->rights.revoked,
+        a->rights.foreign, a->new_marks, a->positions, a->unproven, a->stored_parts,
         a->rights.roles};
     struct tree *trees[] = {&a->derived, &a->revert.unwanted_secrets, &a->revert.lost_secrets,
         &a->now, &a->writes, &a->bundles};
@@ -234,4 +243,28 @@ int apply_read_store(struct apply *a)
     r = r != 0 ? r : groups_read_current(rpc, &a->current, &a->error);
     r = r != 0 ? r : secret_marks_read(rpc, &a->marks, &a->error);
     return r != 0 ? r : read_fleet(a);
+}
+
+bool apply_can_ask(const struct apply *a)
+{
+    return isatty(STDIN_FILENO) == 1 && !a->result.is_json;
+}
+
+int apply_confirm(struct apply *a, const char *question)
+{
+    enum { PROMPT_LOOK_MS = 100 };
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+
+    if (!apply_can_ask(a)) {
+        return err_set(&a->error, -EINVAL,
+            "nobody can be asked, so nothing is written: add --yes or --dry-run");
+    }
+    plan_queue_leave(&a->plan.queue);
+    (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->cluster.text[0] != '\0' ? " in " : "",
+        a->cluster.text);
+    while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
+    if (input.revents != 0 && cmd_read_yes()) {
+        return 0;
+    }
+    return err_set(&a->error, CMD_SAID_NO, "nothing is written");
 }

@@ -16,13 +16,16 @@
 #include "site_serial.h"
 #include "versions.h"
 
-/* The changes to the roles of groups. apply_rights.c finds them and makes them. */
+/* The changes to the roles of groups. apply_rights.c finds them, and apply_grants.c makes them. */
 struct apply_rights {
     json_t *grants, *revocations; /* {GROUP: {KEY: true}}; a prefix ends with a slash */
+    json_t *leaks;                /* the revocations that must precede a secret */
+    json_t *granted, *revoked;    /* by this command, before the write */
+    json_t *foreign;              /* {KEY: true}: this user may not read it, and so not grant it */
     json_t *roles;                /* {GROUP: its permissions}, as the store had them ... */
     uint64_t auth_revision;       /* ... at this revision; 0: unknown */
     bool needs_root;
-    bool has_granted; /* before the version is written */
+    bool is_prepared; /* for the plan */
 };
 
 /* apply_revert.c fills it. */
@@ -32,6 +35,13 @@ struct apply_revert {
     struct tree lost_secrets;            /* their earlier values are gone */
     int64_t revision;                    /* of the target; 0 in an apply */
     bool is_for_edits; /* the target equals the current version, as after --repair */
+    bool is_confirmed; /* a person has agreed to this very target */
+};
+
+/* Of apply_order.c. */
+struct apply_order {
+    struct plan_lease *lease; /* or NULL */
+    const char *released;
 };
 
 /* apply_secrets.c fills it. A key of neither `staying` nor `skipped` is compared as any value. */
@@ -133,6 +143,7 @@ struct apply {
     json_t *positions; /* in turns.all, by the names of the hosts */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     struct apply_commit commit;
+    struct apply_order order;
     bool is_noted; /* among the unwritten applies */
 };
 
@@ -170,6 +181,11 @@ static inline bool same_value(const struct tree_entry *a, const struct tree_entr
     return bytes_eq(a->value, b->value);
 }
 
+static inline bool apply_is_forced(const struct apply *a)
+{
+    return a->options.is_revert && a->options.writes_first;
+}
+
 static inline int64_t apply_number(const struct apply *a)
 {
     return a->head->number + 1;
@@ -187,6 +203,28 @@ json_t *apply_redefined(const struct apply *a, const struct site_group *g);
 int apply_check_freeze(struct apply *a);
 /* Fills the part "in the store", but for `now` and `reach`. */
 int apply_read_store(struct apply *a);
+bool apply_can_ask(const struct apply *a);
+/* Leaves the queue of applies, and waits for a yes. */
+int apply_confirm(struct apply *a, const char *question);
+
+/* ---- apply_rollback.c ---- */
+
+enum { ROLLBACK_STAYS = CMD_SAID_NO + 1 }; /* there is nothing to roll back, and the user knows */
+
+/* A mistyped number must end no running apply, and the script of a failed apply no rollback. */
+int rollback_check_start(struct apply *a);
+/* After apply_read_groups. */
+int rollback_heed_failures(struct apply *a);
+/* The command for this version, with the user's flags; the caller's. further_flag may be NULL. */
+char *rollback_command(const struct apply *a, int64_t version, const char *further_flag);
+/* After hosts have refused the rollback. */
+void rollback_advise_force(struct apply *a);
+
+/* ---- apply_order.c ---- */
+
+/* Before and after a write without turns. Both act only in a rollback of a site with `order`. */
+int apply_order_begin(struct apply *a);
+void apply_order_finish(struct apply *a);
 
 /* ---- apply_groups.c ---- */
 
@@ -245,19 +283,29 @@ int apply_give_up_files(struct apply *a, struct strbuf *text);
 
 /* ---- apply_rights.c ---- */
 
+bool right_is_prefix(const char *key);
+/* The keys of a request, the caller's. */
+json_t *right_range(const char *key);
+/* all: {GROUP: {KEY: true}} */
+void rights_add(json_t *all, const char *group, const char *key);
 int apply_compare_rights(struct apply *a);
+/* Finds the permissions that are missing by now, and renews rights.leaks. */
+int apply_renew_rights(struct apply *a, json_t *ret_grants);
 /* Refuses a user who could not grant the new rights. */
 int apply_check_user(struct apply *a);
-/* apply_denied.c: adds the commands that grant all missing permissions to the error. */
-void apply_explain_denial(struct apply *a);
-/* Whether this group has hosts, and lacks a needed right. */
+
+/* ---- apply_grants.c ---- */
+
+/* Whether a plan would show a secret to a group whose services do not name it. */
+bool apply_would_leak(const struct apply *a);
+/* Whether this group has hosts, which cannot test the version before apply_grant_early. */
 bool apply_awaits_grant(const struct apply *a, const char *group);
 /* For the plan: the rights of the existing groups. */
 int apply_grant_early(struct apply *a);
 int apply_mark_secrets(struct apply *a);
 /* Makes groups, rights and marks. */
 int apply_grant(struct apply *a);
-/* The unused rights; or the rights of apply_grant_early, if nothing is written. */
+/* Revokes the unused rights; or restores the roles, if nothing is written. */
 int apply_revoke(struct apply *a, bool is_written);
 
 /* ---- apply_large.c ---- */
@@ -294,10 +342,19 @@ int apply_compare(struct apply *a);
 
 /* ---- apply_revert.c ---- */
 
+/* The secrets that differ in the target. The other secrets need no permission. */
+void apply_list_changed_secrets(const struct apply *a, struct tree *ret);
 /* Chooses the target, and loads its site and its secrets. */
 int apply_load_target(struct apply *a);
 /* Warns if this version brings the reverted version back. Returns whether it has. */
 bool apply_warn_of_return(struct apply *a);
+
+/* ---- apply_denied.c ---- */
+
+/* Adds the commands that grant all missing permissions to the error. */
+void apply_explain_denial(struct apply *a);
+/* After a failure of apply_revoke: prints the commands that finish its work. */
+void apply_explain_leftovers(struct apply *a, bool is_written);
 
 /* ---- apply_waves.c ---- */
 

@@ -36,6 +36,7 @@ static struct plan_question running_question(const struct apply *a)
 {
     return (struct plan_question){.number = a->plan.number,
         .running = {.version = apply_number(a), .author = a->record.author},
+        .is_revert = a->options.is_revert,
         .takes_why = !has_old_agents(a)};
 }
 

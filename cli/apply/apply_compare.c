@@ -178,6 +178,15 @@ int apply_compare(struct apply *a)
             "store. Nothing is written: take these values into the site, declare them unsigned "
             "in " SITE_CONF_FILE ", or add --overwrite");
     }
+    if (a->n_conflicts > 0 && a->options.is_revert) {
+        _cleanup_free_ char *command = rollback_command(a, a->revert.target->number, "--overwrite");
+
+        return err_set(&a->error, CMD_SAID_NO,
+            "somebody has changed the keys in conflict since the last version. Nothing is "
+            "written.\n"
+            "To roll them back too: %s",
+            command);
+    }
     return a->n_conflicts == 0
         ? apply_check_user(a)
         : err_set(&a->error, CMD_SAID_NO,

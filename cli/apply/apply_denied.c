@@ -1,9 +1,12 @@
 /* The store denies a request as a whole, and does not say for which key. So after a denial, each
  * first part of the site's keys is tested by itself, with a write in a dead branch. The user gets
- * all missing permissions at once, as commands for root. */
+ * all missing permissions at once, as commands for root. They cover no secret that this apply does
+ * not need. */
 #include "apply.h"
 #include "cert.h"
 #include "file.h"
+#include "hint.h"
+#include "secret_marks.h"
 #include "shell_word.h"
 
 enum { TESTED_KEYS_MAX = 60, CERTIFICATE_BYTES_MAX = 1024 * 1024 };
@@ -39,52 +42,146 @@ static bool is_denied(struct apply *a, json_t *keys)
     return e.cause == DECREE_EPERMISSION_DENIED;
 }
 
-/* parts: {"/web/" or "/env": {KEY: true}}. The role for deployers covers the layers. */
-static void add_key(json_t *parts, struct bytes key)
+/* The keys of the apply, by the permission that would cover them. */
+struct parts {
+    json_t *all;        /* {"/web/" or "/env": {KEY: true}} */
+    struct tree hidden; /* the marks and secrets that the apply does not need */
+};
+
+static bool covers_any(struct bytes prefix, const struct tree *keys)
 {
-    _cleanup_free_ char *whole = xstrndup((const char *)key.data, key.len), *part = NULL;
-
-    if (whole[0] != '/' || layered_key_parse(key).setting.len < key.len) {
-        return;
-    }
-    part = xstrndup(whole, MIN(strcspn(whole + 1, "/") + 2, key.len));
-    if (json_object_get(parts, part) == NULL) {
-        (void)json_object_set_new(parts, part, json_object());
-    }
-    if (json_object_size(json_object_get(parts, part)) < TESTED_KEYS_MAX) {
-        (void)json_object_set_new(json_object_get(parts, part), whole, json_true());
-    }
-}
-
-/* A value at the top has its shape in a key below it. The caller's. */
-static json_t *list_parts(const struct apply *a)
-{
-    const struct tree *const trees[] = {&a->site.values, &a->site.shapes, &a->last.values};
-    json_t *parts = json_object();
-
-    for (struct bytes rest = strbuf_bytes(&a->site.marks); rest.len > 0;) {
-        add_key(parts, bytes_cut(&rest, '\n'));
-    }
-    for (size_t t = 0; t < ARRAY_SIZE(trees); t++) {
-        for (size_t i = 0; i < trees[t]->n; i++) {
-            const struct bytes key = trees[t]->entries[i].key;
-            _cleanup_free_ char *below = xasprintf("%s/", (const char *)key.data);
-
-            add_key(parts, bytes_str(below));
-            if (trees[t] != &a->site.shapes) {
-                add_key(parts, key);
-            }
+    for (size_t i = 0; i < keys->n; i++) {
+        if (bytes_starts_with(keys->entries[i].key, prefix)) {
+            return true;
         }
     }
-    return parts;
+    return false;
 }
 
-static void add_grant(struct strbuf *out, const char *role, const char *right, const char *key)
+/* The widest prefix of the key without a hidden secret, or else the key itself. The caller's; NULL
+ * if the key is a prefix of such a secret. */
+static char *part_of(const struct parts *parts, const char *key)
+{
+    for (const char *slash = strchr(key + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        const size_t len = (size_t)(slash + 1 - key);
+
+        if (!covers_any(bytes_make(key, len), &parts->hidden)) {
+            return xstrndup(key, len);
+        }
+    }
+    return right_is_prefix(key) ? NULL : xstrdup(key);
+}
+
+/* The role for deployers covers the layers. */
+static void add_key(struct parts *parts, const char *key)
+{
+    const bool is_shared =
+        key[0] == '/' && layered_key_parse(bytes_str(key)).setting.len == strlen(key);
+    _cleanup_free_ char *part = is_shared ? part_of(parts, key) : NULL;
+
+    if (part != NULL && json_object_size(json_object_get(parts->all, part)) < TESTED_KEYS_MAX) {
+        rights_add(parts->all, part, key);
+    }
+}
+
+/* The denial may have come before the apply has read its secrets. */
+static void list_needed_secrets(struct apply *a, struct tree *ret)
+{
+    if (a->options.secrets_path != NULL && a->secrets.supplied.values.n == 0) {
+        (void)site_secrets_read(&a->secrets.supplied, a->options.secrets_path, NULL);
+    }
+    if (a->options.is_revert && !a->options.keeps_secrets) {
+        apply_list_changed_secrets(a, ret);
+    } else if (a->options.secrets_path != NULL && a->options.prunes) {
+        tree_add_all(ret, &a->last.secrets.values);
+    }
+    tree_add_all(ret, &a->secrets.supplied.values);
+}
+
+/* An unchanged secret in the directory needs no permission. */
+static void list_needed_values(
+    const struct tree *values, const struct tree *others, struct bytes marks, struct tree *ret)
+{
+    for (const struct tree_entry *e = values->entries; e < values->entries + values->n; e++) {
+        if (!secret_is_marked(marks, e->key) || !same_value(e, tree_find(others, e->key))) {
+            tree_add(ret, *e);
+        }
+    }
+}
+
+static void hide_unless_needed(struct parts *parts, struct bytes secret, const struct tree *needed)
+{
+    for (size_t i = 0; i < needed->n; i++) {
+        if (secret_is_marked(secret, needed->entries[i].key)) {
+            return;
+        }
+    }
+    tree_add(&parts->hidden, (struct tree_entry){.key = secret});
+}
+
+/* The caller's. */
+static json_t *list_parts(struct apply *a)
+{
+    struct parts parts = {.all = json_object()};
+    _cleanup_tree_ struct tree needed = {0};
+    _cleanup_strbuf_ struct strbuf marks = {0};
+
+    (void)secret_marks_read(a->cli->rpc, &marks, NULL);
+    strbuf_printf(&marks, "\n%s", strbuf_cstr(&a->site.marks));
+    list_needed_secrets(a, &needed);
+    list_needed_values(&a->site.values, &a->last.values, strbuf_bytes(&marks), &needed);
+    list_needed_values(&a->last.values, &a->site.values, strbuf_bytes(&marks), &needed);
+    for (struct bytes rest = strbuf_bytes(&marks); rest.len > 0;) {
+        hide_unless_needed(&parts, bytes_cut(&rest, '\n'), &needed);
+    }
+    for (size_t i = 0; i < a->last.secrets.values.n; i++) {
+        hide_unless_needed(&parts, a->last.secrets.values.entries[i].key, &needed);
+    }
+    for (size_t i = 0; i < needed.n; i++) {
+        add_key(&parts, (const char *)needed.entries[i].key.data);
+    }
+    /* A group reads the keys below a value too, and a value at the top has its shape there. */
+    tree_add_all(&needed, &a->site.shapes);
+    for (size_t i = 0; i < needed.n; i++) {
+        _cleanup_free_ char *below = xasprintf("%s/", (const char *)needed.entries[i].key.data);
+
+        add_key(&parts, below);
+    }
+    for (size_t i = 0; i < a->derived.n; i++) {
+        add_key(&parts, (const char *)a->derived.entries[i].key.data);
+    }
+    tree_deinit(&parts.hidden);
+    return parts.all;
+}
+
+/* right NULL: revokes. */
+static void add_command(struct strbuf *out, const char *role, const char *right, const char *key)
 {
     _cleanup_free_ char *word = shell_word(key);
 
-    strbuf_printf(out, "\n  decree role grant-permission %s %s %s%s", role, right,
-        key[strlen(key) - 1] == '/' ? "--prefix " : "", word);
+    if (right != NULL) {
+        strbuf_printf(out, "\n  decree role grant-permission %s %s", role, right);
+    } else {
+        strbuf_printf(out, "\n  decree role revoke-permission %s", role);
+    }
+    strbuf_printf(out, " %s%s", right_is_prefix(key) ? "--prefix " : "", word);
+}
+
+/* all: {GROUP: {KEY: true}} */
+static void add_group_commands(struct strbuf *out, json_t *all, const char *right)
+{
+    const char *group, *key;
+    json_t *keys, *unused;
+
+    json_object_foreach(all, group, keys)
+    {
+        _cleanup_free_ char *role = xasprintf(SITE_GROUP_ROLE "%s", group);
+
+        json_object_foreach(keys, key, unused)
+        {
+            add_command(out, role, right, key);
+        }
+    }
 }
 
 static void add_user_grants(struct apply *a, const char *user, struct strbuf *out)
@@ -98,7 +195,7 @@ static void add_user_grants(struct apply *a, const char *user, struct strbuf *ou
     json_object_foreach(parts, part, keys)
     {
         if (is_denied(a, keys)) {
-            add_grant(&grants, role, "readwrite", part);
+            add_command(&grants, role, "readwrite", part);
         }
     }
     /* Users may look at their own roles. */
@@ -118,18 +215,24 @@ static void add_group_grants(struct apply *a, struct strbuf *out)
         return;
     }
     for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        _cleanup_free_ char *role = xasprintf(SITE_GROUP_ROLE "%s", g->name);
-        const json_t *unused;
-        const char *key;
-
         if (json_object_get(a->rights.roles, g->name) == NULL) {
             strbuf_printf(out, "\n  decree token create --agent --group %s", g->name);
         }
-        json_object_foreach(json_object_get(a->rights.grants, g->name), key, unused)
-        {
-            add_grant(out, role, "read", key);
-        }
     }
+    add_group_commands(out, a->rights.grants, "read");
+    add_group_commands(out, a->rights.leaks, NULL);
+}
+
+void apply_explain_leftovers(struct apply *a, bool is_written)
+{
+    _cleanup_strbuf_ struct strbuf commands = {0};
+
+    add_group_commands(&commands, is_written ? NULL : a->rights.revoked, "read");
+    add_group_commands(&commands, is_written ? a->rights.revocations : a->rights.granted, NULL);
+    hint_printf(stderr,
+        "decree: the unused permissions stay until root applies the site, or runs these commands "
+        "(%s):\n%s\n",
+        a->error.text, strbuf_cstr(&commands));
 }
 
 void apply_explain_denial(struct apply *a)

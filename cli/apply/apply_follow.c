@@ -138,6 +138,7 @@ static void describe_change(const struct apply *a, struct arrival *arrival)
 
     arrival->change.revision = a->result.revision;
     arrival->change.needs_all_services = !is_written;
+    arrival->change.is_rollback = a->options.is_revert && !a->options.is_strict;
     list_redefined(a, &arrival->change.redefined);
     for (size_t i = 0; i < a->writes.n; i++) {
         arrival_add_changed(arrival, a->writes.entries[i].key, a->result.revision);

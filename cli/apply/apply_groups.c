@@ -254,7 +254,9 @@ void apply_find_touched(struct apply *a)
 {
     const bool has_new_marks = json_array_size(a->new_marks) > 0;
     const bool moves_edits = a->options.repairs || a->revert.is_for_edits;
-    const bool touches_all = moves_edits || has_new_marks || has_old_programs(a);
+    const bool retries_blindly = a->retries && apply_is_forced(a);
+    const bool asks_all = moves_edits || retries_blindly;
+    const bool touches_all = asks_all || has_new_marks || has_old_programs(a);
     const json_t *unused;
     const char *group;
 

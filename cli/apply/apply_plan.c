@@ -75,6 +75,10 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
     json_auto_t *services = apply_redefined(a, g);
     _cleanup_free_ char *names = names_brief(services);
 
+    if (apply_would_leak(a)) {
+        return xstrdup("cannot test the version, since some group could read its new secrets. With "
+                       "--yes the permissions change for the time of the plan");
+    }
     return xasprintf(
         "cannot test %s, since the group %s needs new permissions. With --yes they are "
         "granted for the time of the plan",
@@ -231,7 +235,7 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
         request.reader_group =
             json_string_value(json_array_get(json_object_get(a->hosts, o->diff_host), 0));
     }
-    if (a->answers.n_awaited == 0) {
+    if (a->answers.n_awaited == 0 || apply_would_leak(a)) {
         return 0;
     }
     request.question = question_of(a);

@@ -3,6 +3,8 @@
  * A host that lacks a tested version takes it as a late host (agent/turn). A host whose plan was
  * incomplete keeps the rules for puts (agent/rollout). Agents of 0.3.0 also keep these rules if
  * they have not answered, or if no canary stands for them. */
+#include <inttypes.h>
+
 #include "apply.h"
 #include "groups.h"
 #include "site_derived.h"
@@ -285,6 +287,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
     _cleanup_free_ int64_t *deleted = NULL;
     struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.last_number,
         .is_revert = a->options.is_revert,
+        .is_forced = apply_is_forced(a),
         .reverts_to = a->revert.revision,
         .repairs = a->options.repairs,
         .n_hosts = count_hosts(a, g->name)};
@@ -292,6 +295,11 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
     const char *service;
 
     list_hosts(a, g->name, &memory, &p);
+    for (size_t i = 0; i < a->versions.n && p.is_forced; i++) {
+        _cleanup_free_ char *revision = xasprintf("%" PRId64, a->versions.all[i].revision);
+
+        texts_add(&memory, &p.versions, revision);
+    }
     json_object_foreach(g->keys, service, unused)
     {
         if (p.plan == 0 || p.except.n > UNPROVEN_MAX) {
@@ -303,7 +311,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
             texts_add(&memory, &p.settled, service);
         }
     }
-    for (size_t i = 0; i < a->writes.n && p.services.n + p.settled.n > 0; i++) {
+    for (size_t i = 0; i < a->writes.n && (p.is_forced || p.services.n + p.settled.n > 0); i++) {
         const struct bytes key = a->writes.entries[i].key;
         const bool is_deleted = a->writes.entries[i].is_deleted;
 

@@ -51,8 +51,7 @@ static int restore_secret(struct apply *a, struct bytes key, const struct tree_e
     return r;
 }
 
-/* The other secrets need no permission. */
-static void list_changed_secrets(const struct apply *a, struct tree *ret)
+void apply_list_changed_secrets(const struct apply *a, struct tree *ret)
 {
     const struct tree *head = &a->last.secrets.values, *target = &a->site.secrets.values;
 
@@ -74,7 +73,7 @@ static int restore_secrets(struct apply *a)
     _cleanup_tree_ struct tree all = {0}, now = {0};
     int r;
 
-    list_changed_secrets(a, &all);
+    apply_list_changed_secrets(a, &all);
     r = values_read(a->cli->rpc, &all, &now, &a->error);
     for (size_t i = 0; i < all.n && r == 0; i++) {
         const struct bytes key = all.entries[i].key;
@@ -119,6 +118,7 @@ int apply_load_target(struct apply *a)
 
     r = r != 0 ? r : versions_load(a->cli->rpc, a->revert.target, &a->last, &a->site, &a->error);
     r = r != 0 ? r : apply_trust_target(a);
+    r = r != 0 ? r : site_narrow_keys(&a->site, strbuf_bytes(&a->marks), &a->error);
     if (r != 0) {
         return r;
     }

@@ -1,26 +1,34 @@
-/* The role of a group may read each key that its services name, and the keys below it. Rights are
- * no keys, so they cannot change in the txn of a version: they are granted before its plan, and
- * revoked after its rollout. Each apply compares them anew, and so mends an interrupted apply. */
+/* Compares the roles of groups with the site. A group may read each key that its services name, and
+ * the keys below it. A deployer may change only permissions for keys that the deployer may read. */
 #include "apply.h"
 #include "catalog_keys.h"
 #include "groups.h"
 #include "scope.h"
 #include "secret_marks.h"
+#include "selection.h"
 #include "table.h"
 
-static bool is_prefix(const char *key)
+bool right_is_prefix(const char *key)
 {
     return key[0] != '\0' && key[strlen(key) - 1] == '/';
 }
 
-static json_t *range_of(const char *key)
+json_t *right_range(const char *key)
 {
     _cleanup_strbuf_ struct strbuf end = {0};
 
-    if (is_prefix(key)) {
+    if (right_is_prefix(key)) {
         scope_end(bytes_str(key), &end);
     }
     return v3_keys(bytes_str(key), strbuf_bytes(&end));
+}
+
+void rights_add(json_t *all, const char *group, const char *key)
+{
+    if (json_object_get(all, group) == NULL) {
+        json_object_set_new(all, group, json_object());
+    }
+    json_object_set_new(json_object_get(all, group), key, json_true());
 }
 
 /* ---- comparing ---- */
@@ -48,7 +56,7 @@ static void take_permission(
 {
     _cleanup_free_ char *key = NULL;
     struct bytes start = v3_bytes(permission, "key", &key);
-    json_auto_t *range = range_of(key);
+    json_auto_t *range = right_range(key);
     const char *type = v3_text(permission, "permType");
 
     if (strcmp(v3_text(range, "range_end"), v3_text(permission, "range_end")) == 0 &&
@@ -76,7 +84,7 @@ static void add_rights(
             : xstrdup(key);
 
         json_object_set(all, group, keys);
-        if (is_prefix(key) || json_object_get(keys, below) == NULL) { /* one row for both */
+        if (right_is_prefix(key) || json_object_get(keys, below) == NULL) { /* one row for both */
             json_array_append_new(a->result.rights,
                 json_pack("{s:s, s:s, s:s}", "action", action, "group", group, right, name));
             strbuf_printf(&a->result.text, "%-8s group %s: %s %s\n", action, group, right, name);
@@ -116,23 +124,132 @@ static int read_roles(struct apply *a)
     return r == 0 ? 0 : read_each_role(a, a->groups);
 }
 
-/* Takes the rights of the role off `missing`. */
-static void compare_role(struct apply *a, const char *group, json_t *missing, json_t *surplus)
+/* ---- secrets ---- */
+
+/* For any name of a host. */
+static bool may_show(const char *right, struct bytes key)
 {
+    const struct bytes all = bytes_str(right);
+    const size_t len = bytes_find(all, BYTES_LITERAL(SITE_HOST_WORD), 0);
+
+    if (len == all.len && !right_is_prefix(right)) {
+        return bytes_eq(key, all);
+    }
+    return bytes_starts_with(key, bytes_make(right, len));
+}
+
+static bool shows_new_secret(const struct apply *a, const struct site_group *g, const char *right)
+{
+    for (size_t i = 0; i < a->writes.n; i++) {
+        const struct tree_entry *e = &a->writes.entries[i];
+
+        if (e->is_deleted || !may_show(right, e->key)) {
+            continue;
+        }
+        if (secret_is_marked(strbuf_bytes(&a->marks), e->key) &&
+            (g == NULL || site_group_reader(g, e->key) == NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- the permissions of the user ---- */
+
+/* The store checks the permissions for both branches of a txn, and runs only the first. */
+static bool may_read(struct apply *a, const char *key)
+{
+    const char *word = strstr(key, SITE_HOST_WORD);
+    _cleanup_free_ char *start = xstrndup(key, word != NULL ? (size_t)(word - key) : strlen(key));
+    json_t *range = selection_keys((struct selection){start, word != NULL || right_is_prefix(key)});
+
+    return rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+               json_pack("{s:[{s:o}]}", "failure", "request_range", range), NULL,
+               NULL) != V3_REFUSED;
+}
+
+static bool is_foreign(struct apply *a, const char *key)
+{
+    json_t *known = a->rights.foreign;
+
+    if (json_object_get(known, "/") == NULL) {
+        json_object_set_new(known, "/", json_boolean(!may_read(a, "/")));
+    }
+    if (key[0] != '/' || !field_flag(known, "/")) {
+        return false;
+    }
+    if (json_object_get(known, key) == NULL) {
+        json_object_set_new(known, key, json_boolean(!may_read(a, key)));
+    }
+    return field_flag(known, key);
+}
+
+/* Most deployers may read "/web/", but not the key "/web". The site has no value there, or they
+ * could not apply it. So that permission can wait for root. */
+static void drop_unused_keys(struct apply *a, json_t *keys)
+{
+    const json_t *unused;
+    const char *key;
+    void *next;
+
+    json_object_foreach_safe(keys, next, key, unused)
+    {
+        _cleanup_free_ char *below = scope_below(key);
+
+        if (is_foreign(a, key) && !is_foreign(a, below)) {
+            json_object_del(keys, key);
+        }
+    }
+}
+
+static bool has_foreign_key(struct apply *a, json_t *keys)
+{
+    const json_t *unused;
+    const char *key;
+
+    json_object_foreach(keys, key, unused)
+    {
+        if (is_foreign(a, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- roles ---- */
+
+/* Returns the missing permissions, the caller's. */
+static json_t *compare_role(struct apply *a, const char *group, json_t *ret_surplus)
+{
+    const struct site_group *g = site_find_group(&a->site, group);
+    const json_t *role = json_object_get(a->rights.roles, group), *unused;
     json_auto_t *needed_last = needed_by(site_find_group(&a->last, group));
-    const json_t *role = json_object_get(a->rights.roles, group);
+    json_t *missing = needed_by(g);
+    const char *key;
 
     v3_for_each (permission, json_object_get(role, "perm")) {
-        take_permission(permission, needed_last, missing, surplus);
+        take_permission(permission, needed_last, missing, ret_surplus);
     }
-    a->rights.needs_root = a->rights.needs_root || role == NULL || json_object_size(missing) > 0;
+    drop_unused_keys(a, missing);
+    drop_unused_keys(a, ret_surplus);
+    json_object_del(a->rights.leaks, group);
+    json_object_foreach(ret_surplus, key, unused)
+    {
+        if (shows_new_secret(a, g, key)) {
+            rights_add(a->rights.leaks, group, key);
+        }
+    }
+    if (role == NULL || has_foreign_key(a, missing) ||
+        has_foreign_key(a, json_object_get(a->rights.leaks, group))) {
+        a->rights.needs_root = true;
+    }
+    return missing;
 }
 
 static void compare_group(struct apply *a, const char *group)
 {
-    json_auto_t *missing = needed_by(site_find_group(&a->site, group)), *surplus = json_object();
+    json_auto_t *surplus = json_object(), *missing = compare_role(a, group, surplus);
 
-    compare_role(a, group, missing, surplus);
     add_rights(a, a->rights.grants, "grant", group, missing);
     add_rights(a, a->rights.revocations, "revoke", group, surplus);
 }
@@ -155,154 +272,38 @@ int apply_compare_rights(struct apply *a)
     return 0;
 }
 
+/* Another apply may have lent a right for its plan, and taken it back since. */
+int apply_renew_rights(struct apply *a, json_t *ret_grants)
+{
+    json_auto_t *status = NULL;
+    int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &status, &a->error);
+
+    if (r == 0 && v3_uint(status, "authRevision") != a->rights.auth_revision) {
+        r = read_roles(a);
+    }
+    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
+        const char *group = a->site.groups[i].name;
+        json_auto_t *surplus = json_object();
+
+        json_object_set_new(ret_grants, group, compare_role(a, group, surplus));
+    }
+    return r;
+}
+
 /* Only root may look at another user. */
 int apply_check_user(struct apply *a)
 {
-    int r = a->rights.needs_root ? rpc_call(a->cli->rpc, V3_READ, "/auth/user/get",
-                                       json_pack("{s:s}", "name", "root"), NULL, &a->error)
-                                 : 0;
-
-    return r != V3_REFUSED
-        ? r
-        : err_set(&a->error, r,
-              "this version has new groups or permissions, and only root may grant "
-              "them. Nothing is written: let root apply it");
-}
-
-/* ---- changing ---- */
-
-static int change_right(struct apply *a, const char *group, const char *key, bool grants)
-{
-    json_t *range = range_of(key);
-
-    if (grants) {
-        return rpc_call(a->cli->rpc, V3_READ, "/auth/role/grant",
-            json_pack("{s:s+, s:o}", "name", SITE_GROUP_ROLE, group, "perm", range), NULL,
-            &a->error);
-    }
-    json_object_set_new(range, "role", json_sprintf(SITE_GROUP_ROLE "%s", group));
-    return rpc_call(a->cli->rpc, V3_WRITE, "/auth/role/revoke", range, NULL, &a->error);
-}
-
-static int change_rights_of_kind(
-    struct apply *a, const char *group, json_t *keys, bool grants, bool are_prefixes)
-{
-    const json_t *unused;
-    const char *key;
-    int r = 0;
-
-    json_object_foreach(keys, key, unused)
-    {
-        if (r == 0 && is_prefix(key) == are_prefixes) {
-            r = change_right(a, group, key, grants);
-        }
-    }
-    return r;
-}
-
-/* A host that may read "/a/" alone takes the key "/a" for missing. So the permission for the key
- * comes first, and goes last. has_hosts: only for groups with hosts. */
-static int change_rights(struct apply *a, json_t *all, bool grants, bool has_hosts)
-{
-    const char *group;
-    json_t *keys;
-    int r = 0;
-
-    json_object_foreach(all, group, keys)
-    {
-        if (r == 0 && (!has_hosts || apply_group_has_hosts(a, group))) {
-            r = change_rights_of_kind(a, group, keys, grants, !grants);
-            r = r != 0 ? r : change_rights_of_kind(a, group, keys, grants, grants);
-        }
-    }
-    return r;
-}
-
-bool apply_awaits_grant(const struct apply *a, const char *group)
-{
-    return !a->rights.has_granted && json_object_get(a->rights.grants, group) != NULL &&
-        apply_group_has_hosts(a, group);
-}
-
-int apply_grant_early(struct apply *a)
-{
-    a->rights.has_granted = true;
-    return change_rights(a, a->rights.grants, true, true);
-}
-
-int apply_mark_secrets(struct apply *a)
-{
-    int r = 0;
-
-    v3_for_each (mark, a->new_marks) {
-        r = r != 0 ? r : secret_marks_add(a->cli->rpc, json_string_value(mark), &a->error);
-    }
-    return r != 0 ? r : json_array_clear(a->new_marks);
-}
-
-/* A group with missing rights may also be the half-made group of an interrupted apply. */
-static int ensure_groups(struct apply *a)
-{
-    int r = 0;
-
-    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
-        const char *group = a->site.groups[i].name;
-        const bool is_new = json_object_get(a->rights.roles, group) == NULL;
-
-        if (is_new || json_object_get(a->rights.grants, group) != NULL) {
-            r = groups_ensure(a->cli->rpc, group, &a->error);
-        }
-    }
-    return r;
-}
-
-/* Another apply may have lent a right for its plan, and taken it back since. */
-static int renew_roles(struct apply *a)
-{
-    json_auto_t *status = NULL;
-    const int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &status, &a->error);
-
-    return r != 0 || v3_uint(status, "authRevision") == a->rights.auth_revision ? r : read_roles(a);
-}
-
-int apply_grant(struct apply *a)
-{
-    json_auto_t *grants = json_object();
-    int r = renew_roles(a);
-
-    r = r != 0 ? r : ensure_groups(a);
-    if (r != 0) {
-        return r;
-    }
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        json_auto_t *surplus = json_object();
-        json_t *missing = needed_by(&a->site.groups[i]);
-
-        json_object_set_new(grants, a->site.groups[i].name, missing);
-        compare_role(a, a->site.groups[i].name, missing, surplus);
-    }
-    r = apply_mark_secrets(a);
-    return r != 0 ? r : change_rights(a, grants, true, false);
-}
-
-int apply_revoke(struct apply *a, bool is_written)
-{
-    json_t *rights = is_written ? a->rights.revocations
-        : a->rights.has_granted ? a->rights.grants
-                                : NULL;
-    json_auto_t *request = NULL, *reply = NULL;
     int r;
 
-    if (json_object_size(rights) == 0) {
+    if (!a->rights.needs_root) {
         return 0;
     }
-    /* As a write, so that it also happens after Ctrl-C. */
-    request = v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0});
-    r = rpc_call(a->cli->rpc, V3_WRITE, "/kv/range", json_incref(request), &reply, &a->error);
-    /* A later version may need the rights. */
-    return r != 0 ||
-            v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") !=
-                (is_written ? a->result.revision : a->head->revision)
-        ? r
-        : change_rights(a, rights, false, !is_written);
+    r = rpc_call(a->cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:s}", "name", "root"), NULL,
+        &a->error);
+    if (r != V3_REFUSED) {
+        return r;
+    }
+    return err_set(&a->error, r,
+        "this version has new groups, or permissions for keys that you may not read, and only root "
+        "may grant them. Nothing is written");
 }

@@ -6,13 +6,10 @@
  * while they refuse the version. */
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 
 #include "apply.h"
 #include "checkout.h"
 #include "outcomes.h"
-
-enum { PROMPT_LOOK_MS = 100 };
 
 /* How a run has ended before the write, apart from errors. */
 enum verdict_before_write { GOES_ON, IS_REFUSED, IS_OVERTAKEN };
@@ -26,45 +23,24 @@ struct run {
 
 /* ---- questions ---- */
 
-static bool can_ask(const struct apply *a)
-{
-    return isatty(STDIN_FILENO) == 1 && !a->result.is_json;
-}
-
 static bool has_consent(const struct apply *a)
 {
     return a->options.is_revert || a->options.has_consent;
-}
-
-static int confirm(struct apply *a, const char *question)
-{
-    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-
-    if (!can_ask(a)) {
-        return err_set(&a->error, -EINVAL,
-            "nobody can be asked, so nothing is written: add --yes or --dry-run");
-    }
-    plan_queue_leave(&a->plan.queue);
-    (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->cluster.text[0] != '\0' ? " in " : "",
-        a->cluster.text);
-    while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
-    if (input.revents != 0 && cmd_read_yes()) {
-        return 0;
-    }
-    return err_set(&a->error, CMD_SAID_NO, "nothing is written");
 }
 
 /* A person may take long, so no plan is open meanwhile. */
 static int ask_for_consent(struct run *run)
 {
     struct apply *a = &run->a;
-    const bool doubts_revert = run->returns_to_reverted && can_ask(a) && !a->options.has_consent;
+    const bool doubts_revert =
+        run->returns_to_reverted && apply_can_ask(a) && !a->options.has_consent;
 
     if (has_consent(a) && !doubts_revert) {
         return 0;
     }
     open_plan_end(&a->plan);
-    return confirm(a, a->options.is_revert ? "Go back to that version" : "Apply this version");
+    return apply_confirm(
+        a, a->options.is_revert ? "Go back to that version" : "Apply this version");
 }
 
 static int confirm_grants(struct apply *a)
@@ -77,15 +53,18 @@ static int confirm_grants(struct apply *a)
                 key[0] != '\0' ? "read the values in" : "announce", key, v3_text(row, "announce"));
         }
     }
-    return confirm(a, "Allow this, so that they can test the version");
+    if (apply_would_leak(a)) {
+        apply_say(a, "Groups that could read a new secret lose that permission first.\n");
+    }
+    return apply_confirm(a, "Allow this, so that they can test the version");
 }
 
 /* The hosts read the keys of the plan themselves. Without consent they go untested. */
 static int grant_for_plan(struct apply *a)
 {
     const bool may_grant =
-        a->options.is_dry_run ? a->options.has_consent : has_consent(a) || can_ask(a);
-    bool is_needed = false;
+        a->options.is_dry_run ? a->options.has_consent : has_consent(a) || apply_can_ask(a);
+    bool is_needed = apply_would_leak(a);
     int r = 0;
 
     for (size_t i = 0; i < a->site.n_groups; i++) {
@@ -114,6 +93,12 @@ static void note_unwritten(struct apply *a, enum version_outcome outcome)
     a->is_noted = true;
 }
 
+/* A person's yes holds only for the version that was current then. */
+static bool may_begin_again(const struct apply *a)
+{
+    return has_consent(a) && !a->options.is_dry_run && !a->revert.is_confirmed;
+}
+
 static int plan(struct run *run)
 {
     struct apply *a = &run->a;
@@ -123,7 +108,7 @@ static int plan(struct run *run)
     int r = grant_for_plan(a);
 
     r = r != 0 ? r : apply_plan(a, &diffs);
-    if (r == 0 && has_consent(a) && !a->options.is_dry_run) {
+    if (r == 0 && may_begin_again(a)) {
         r = apply_is_overtaken(a, &is_overtaken);
     }
     if (r != 0 || is_overtaken) {
@@ -141,7 +126,7 @@ static int plan(struct run *run)
 
 static int write_first(struct apply *a)
 {
-    int r = 0;
+    int r = apply_order_begin(a);
 
     open_plan_end(&a->plan);
     apply_publish_diff(a);
@@ -150,13 +135,14 @@ static int write_first(struct apply *a)
     while (r == 0 && !a->result.is_written) {
         r = apply_commit(a);
     }
+    apply_order_finish(a);
     return r;
 }
 
 /* A revert after a revert may ask too; see ask_for_consent. */
 static enum statement_purpose first_purpose(const struct apply *a)
 {
-    const bool may_doubt = a->head->left != 0 && can_ask(a) && !a->options.has_consent;
+    const bool may_doubt = a->head->left != 0 && apply_can_ask(a) && !a->options.has_consent;
 
     return has_consent(a) && !a->options.is_dry_run && !may_doubt ? STATEMENT_FOR_APPLY
                                                                   : STATEMENT_FOR_PLAN;
@@ -231,7 +217,7 @@ static void find_work_on_hosts(struct apply *a)
     if (o->repairs || a->revert.is_for_edits || (o->is_dry_run && !o->skips_checks)) {
         a->result.is_changed = apply_find_edits(a) > 0;
     }
-    a->retries = !o->writes_first && apply_has_failed_hosts(a);
+    a->retries = (!o->writes_first || o->is_revert) && apply_has_failed_hosts(a);
     if (a->retries) {
         a->result.is_changed = true;
         apply_say(a, "The site is unchanged. The hosts that have failed it try again.\n");
@@ -243,8 +229,12 @@ static void find_work_on_hosts(struct apply *a)
 static void revoke_rights(struct apply *a, bool is_current)
 {
     if (apply_revoke(a, is_current) != 0) {
-        text_printf(stderr, "decree: the unused permissions stay until root applies the site: %s\n",
-            a->error.text);
+        apply_explain_leftovers(a, is_current);
+    } else if (!is_current && json_object_size(a->rights.revoked) > 0) {
+        apply_warn(a,
+            BYTES_LITERAL(
+                "the groups have their wider permissions again, and the history of the store "
+                "has the secrets of this plan. A successful apply hides them"));
     }
 }
 
@@ -360,40 +350,12 @@ static int read_store(struct apply *a)
 
 /* ---- site revert ---- */
 
-/* For `apply || site revert`: the failed apply has written nothing, so nothing is to be undone. */
-static int stay(struct apply *a)
-{
-    const struct version_record *good = versions_revert_target(&a->versions);
-
-    a->result.version = a->head->number;
-    if (a->plan.queue.has_ended_apply) {
-        apply_say(a, "Its hosts now return to version %" PRId64 "; decree hosts shows them.\n",
-            a->head->number);
-        return EXIT_DONE;
-    }
-    apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
-    if (good != NULL) {
-        apply_say(a, "To roll back from version %" PRId64 ": decree rollback %" PRId64 "\n",
-            a->head->number, good->number);
-    }
-    return EXIT_DONE;
-}
-
-/* A mistyped number must not end a running apply. */
-static int check_target(struct apply *a)
-{
-    _cleanup_versions_ struct versions all = {0};
-    const struct version_record *unused;
-    const int r = versions_read(a->cli->rpc, &all, &a->error);
-
-    return r != 0 ? r : versions_find(&all, a->options.target, 1, &unused, &a->error);
-}
-
 static int run_revert(struct run *run)
 {
     struct apply *a = &run->a;
     const struct apply_options *o = &a->options;
-    int code, r = o->target != NULL ? check_target(a) : 0;
+    const bool is_typed = o->own_version == 0 && !o->accepts_store;
+    int code, r = is_typed ? rollback_check_start(a) : 0;
 
     r = r != 0 ? r : read_store(a);
     if (r == 0 && o->own_version != 0 && o->own_version != a->head->number) {
@@ -402,12 +364,11 @@ static int run_revert(struct run *run)
             "site log",
             a->head->author, a->head->number);
     }
-    if (r == 0 && o->own_version == 0 && !o->accepts_store) {
-        const bool follows_failure = unwritten_take(a->cli->rpc, a->head->number, !o->is_dry_run);
-
-        if ((follows_failure || a->plan.queue.has_ended_checks) && o->target == NULL) {
-            return stay(a);
-        }
+    if (r == 0 && is_typed) {
+        r = rollback_heed_failures(a);
+    }
+    if (r == ROLLBACK_STAYS) {
+        return EXIT_DONE;
     }
     r = r != 0 ? r : apply_load_target(a);
     if (r == 0) {
@@ -419,6 +380,9 @@ static int run_revert(struct run *run)
             "Your directory is unchanged, so its next apply, as after a merge, would undo this "
             "rollback.\n"
             "To stop applies until you have fixed it: decree site freeze -m 'rolled back'\n");
+    }
+    if (code == EXIT_HOST_REFUSED && run->verdict != IS_OVERTAKEN) {
+        rollback_advise_force(a);
     }
     if (code != EXIT_DONE || a->revert.lost_secrets.n == 0) {
         return code;
@@ -485,8 +449,7 @@ static int check_reverts(struct apply *a)
 static int keep_services(struct apply *a)
 {
     _cleanup_strbuf_ struct strbuf warnings = {0};
-    const int r =
-        site_keep_services(&a->site, &a->last, a->result.kept_services, &warnings, &a->error);
+    int r = site_keep_services(&a->site, &a->last, a->result.kept_services, &warnings, &a->error);
 
     if (a->signing.is_on && !a->signing.trusts_last &&
         json_array_size(a->result.kept_services) > 0) {
@@ -497,6 +460,9 @@ static int keep_services(struct apply *a)
             "%s. "
             "Put them into the directory, or remove them with --prune. Nothing is written",
             names);
+    }
+    if (r == 0 && json_array_size(a->result.kept_services) > 0) {
+        r = site_narrow_keys(&a->site, strbuf_bytes(&a->marks), &a->error);
     }
     apply_warn(a, strbuf_bytes(&warnings));
     return r != 0
@@ -547,7 +513,7 @@ static bool has_unnoted_failure(const struct apply *a, int code)
     if (a->options.is_dry_run || a->result.version != 0) {
         return false;
     }
-    return has_consent(a) || !can_ask(a);
+    return has_consent(a) || !apply_can_ask(a);
 }
 
 static int run_apply(struct run *run)

@@ -58,8 +58,9 @@ static void explain_canary(struct apply *a)
 
     apply_say(a, "A canary has failed. Nothing is written.\n");
     if (a->options.is_revert) {
-        apply_say(a, "To roll back without any test, add --write-first.\n");
-    } else if (!a->retries && may_need_files_first(a, h, failure)) {
+        return;
+    }
+    if (!a->retries && may_need_files_first(a, h, failure)) {
         apply_say(a, "If the service needs these files to start, add --write-first.\n");
     } else if (failure->state == SERVICE_VERIFY_FAILED && has_waiting_neighbours(a, h)) {
         apply_say(a,

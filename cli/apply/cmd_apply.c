@@ -60,7 +60,8 @@ static const struct flag_text apply_flag_texts[] = {
 static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
     TIMEOUT_OF_WAVES,
     {FLAG_GATE, "run this shell command here after each canary; if it fails, write nothing"},
-    {FLAG_WRITE_FIRST, "for an emergency: write the old version at once, without plan or canaries"},
+    {FLAG_WRITE_FIRST,
+        "for an emergency: write at once; only a host's own check or reload can refuse it"},
     {.help = NULL}};
 
 const struct command cmd_apply = {
@@ -99,11 +100,12 @@ const struct command cmd_site_revert = {
     .alias = "site revert",
     .usage = "[VERSION]",
     .summary = "roll back to the last version that worked, or to VERSION",
-    .details = "Applies the old version as a new version, with plan and canaries.\n"
-               "Deletes the services, values and files that later versions have added, and\n"
-               "restores replaced files and secrets. Right after a failed apply that has written\n"
-               "nothing, it changes nothing unless you name a VERSION.\n"
-               "It asks first only if you have several logins, and name no cluster with --to.\n",
+    .details =
+        "Applies the old version as a new version, with plan and canaries.\n"
+        "Deletes the services, values and files that later versions have added, and\n"
+        "restores replaced files and secrets. Right after a failed apply that has written\n"
+        "nothing, it asks at a terminal, and else changes nothing unless you name a VERSION.\n"
+        "It also asks if you have several logins, and name no cluster with --to.\n",
     .flags = {APPLY_FLAGS, FLAG(KEEP_SECRETS), FLAG(REPAIR)},
     .flag_texts = revert_flag_texts,
     .run = run_revert,

@@ -25,7 +25,7 @@ struct others {
     struct plan_question question;
     int64_t lease; /* of the open plan; 0: none is open */
     size_t n_ahead;
-    bool has_own_ticket;
+    bool has_own_ticket, has_revert;
     int64_t revision;
     struct arena memory;
 };
@@ -81,6 +81,7 @@ static void see_ticket(struct plan_queue *q, const json_t *kv, struct others *ot
         others->has_own_ticket = true;
     } else if (lease != 0) { /* a key put by hand would stay for ever */
         others->n_ahead += is_earlier || is_revert;
+        others->has_revert = others->has_revert || is_revert;
     }
 }
 
@@ -255,4 +256,12 @@ int plan_queue_wait(struct plan_queue *q, struct rpc *rpc, uint64_t deadline_ms,
         await_change(q, rpc, others.revision, is_patient ? look_ms : MIN(look_ms, deadline_ms));
     }
     return r;
+}
+
+bool plan_queue_has_revert(struct rpc *rpc)
+{
+    _cleanup_(others_deinit) struct others others = {0};
+
+    (void)look(&(struct plan_queue){.manner = PLAN_ENDS_APPLY}, rpc, &others, NULL);
+    return others.has_revert || (runs_apply(&others) && others.question.is_revert);
 }

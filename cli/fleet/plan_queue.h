@@ -27,6 +27,8 @@ struct plan_queue {
  * plan that is no apply; 0: such a plan is ignored. Outcomes as rpc_call, or CMD_SAID_NO. */
 int plan_queue_wait(
     struct plan_queue *q, struct rpc *rpc, uint64_t deadline_ms, struct err *reterr);
+/* Whether a revert runs or waits. */
+bool plan_queue_has_revert(struct rpc *rpc);
 /* Lets the next command go. */
 void plan_queue_leave(struct plan_queue *q);
 

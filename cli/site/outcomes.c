@@ -47,6 +47,17 @@ json_t *report_deletion(int64_t time_ms)
         "{s:o}", "request_delete_range", selection_keys((struct selection){prefix, true}));
 }
 
+char *report_find_own_user(struct rpc *rpc, int64_t time_ms)
+{
+    char *user;
+
+    (void)report_write(rpc, time_ms, VERSIONS_REPORT_DIFF, "");
+    user = report_read_writer(rpc, time_ms);
+    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+        json_pack("{s:[o]}", "success", report_deletion(time_ms)), NULL, NULL);
+    return user;
+}
+
 /* ---- written versions ---- */
 
 char *outcome_key(int64_t version)
@@ -216,18 +227,21 @@ static void newest_write(struct rpc *rpc, const struct newest *n)
     (void)put(rpc, n->key, text);
 }
 
-bool unwritten_take(struct rpc *rpc, int64_t version, bool spends)
+void unwritten_spend(struct rpc *rpc, const struct version_record *failure)
 {
-    _cleanup_(newest_deinit) struct newest n = {0};
+    json_auto_t *pairs = NULL;
 
-    if (!newest_read(rpc, version, &n) || n.record.is_spent) {
-        return false;
+    (void)read_pairs(rpc, VERSIONS_UNWRITTEN, &pairs, NULL);
+    v3_for_each (kv, pairs) {
+        _cleanup_(newest_deinit) struct newest n = {0};
+
+        n.record = record_of(&n.memory, kv);
+        (void)v3_bytes(kv, "key", &n.key);
+        if (n.record.time_ms == failure->time_ms) {
+            n.record.is_spent = true;
+            newest_write(rpc, &n);
+        }
     }
-    if (spends) {
-        n.record.is_spent = true;
-        newest_write(rpc, &n);
-    }
-    return true;
 }
 
 void unwritten_resolve(struct rpc *rpc, int64_t version)

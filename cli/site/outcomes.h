@@ -19,9 +19,8 @@ int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
 void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record);
 /* The same for a restart. */
 void restarts_write(struct rpc *rpc, struct version_record record);
-/* Whether an apply has failed since this version, and no revert has heeded the failure. spends: the
- * caller heeds it now. */
-bool unwritten_take(struct rpc *rpc, int64_t version, bool spends);
+/* A rollback has heeded this failure, so the next rollback goes on. */
+void unwritten_spend(struct rpc *rpc, const struct version_record *failure);
 /* This version has been applied again with success, so the last failure is history. */
 void unwritten_resolve(struct rpc *rpc, int64_t version);
 
@@ -29,6 +28,8 @@ void unwritten_resolve(struct rpc *rpc, int64_t version);
 int report_write(struct rpc *rpc, int64_t time_ms, const char *part, const char *text);
 /* The user who has written the diff, by the journal; or "". The caller's. */
 char *report_read_writer(struct rpc *rpc, int64_t time_ms);
+/* The same for a command that has written no diff yet. */
+char *report_find_own_user(struct rpc *rpc, int64_t time_ms);
 /* The operation of a txn that deletes both parts, the caller's. */
 json_t *report_deletion(int64_t time_ms);
 

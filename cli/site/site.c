@@ -460,3 +460,19 @@ int site_check_sizes(const struct site *s, struct err *reterr)
     }
     return 0;
 }
+
+const char *site_first_order(const struct site *s)
+{
+    const char *first = NULL;
+
+    for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
+        for (size_t i = 0; i < g->config->n; i++) {
+            const char *order = g->config->services[i]->order;
+
+            if (order != NULL && (first == NULL || strcmp(order, first) < 0)) {
+                first = order;
+            }
+        }
+    }
+    return first;
+}

@@ -134,6 +134,8 @@ void site_drop_own_files(struct site *s);
 const struct site_group *site_find_group(const struct site *s, const char *name);
 /* Whether any service of the group has a verify command, or announces a check. */
 bool site_group_verifies(const struct site_group *g);
+/* The earliest `order` of all services; or NULL. */
+const char *site_first_order(const struct site *s);
 /* Whether the group has this service, with a restart command. */
 bool site_group_can_restart(const struct site_group *g, const char *service);
 /* Returns {GROUP: its `current`}, the caller's. */
@@ -157,6 +159,8 @@ struct str_list site_conf_clusters(const char *directory);
 /* As site_parse, but first adds `keys` to the sections that lack them. further_marks: of secrets,
  * beside the marks of the site. A second call begins with the original files. */
 int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr);
+/* For a stored version: infers its keys again where a secret has been marked since. */
+int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *reterr);
 /* Appends a line for each inferred `keys` that is new since the last version. */
 void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out);
 

@@ -208,6 +208,81 @@ int site_infer_keys(struct site *s, struct bytes further_marks, struct err *rete
     return rewritten.n > 0 ? site_parse(s, reterr) : r;
 }
 
+/* ---- stored versions ---- */
+
+static bool has_key_near_secret(struct bytes line, struct bytes marks)
+{
+    _cleanup_free_ char *text = xstrndup((const char *)line.data, line.len);
+    _cleanup_str_list_ struct str_list words = str_list_split(text);
+
+    for (size_t i = 0; i < words.n; i++) {
+        if (strrchr(words.items[i], '/') == words.items[i] &&
+            is_near_secret(marks, words.items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether it has blanked a line. */
+static bool blank_wide_keys(struct bytes text, struct bytes marks, struct strbuf *out)
+{
+    bool has_any = false;
+
+    while (text.len > 0) {
+        const struct bytes line = bytes_cut(&text, '\n');
+        const bool is_inferred = bytes_find(line, BYTES_LITERAL(COMMENT), 0) < line.len;
+
+        if (is_inferred && has_key_near_secret(line, marks)) {
+            has_any = true;
+        } else {
+            strbuf_append_bytes(out, line);
+        }
+        strbuf_append_char(out, '\n');
+    }
+    return has_any;
+}
+
+static bool is_service_file(const char *path)
+{
+    const char *below_group = strchr(path, '/');
+
+    return below_group != NULL && below_group == strstr(path, "/conf.d/");
+}
+
+int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *reterr)
+{
+    _cleanup_tree_ struct tree originals = {0};
+    _cleanup_strbuf_ struct strbuf all = {0};
+    struct bytes marks;
+    int r;
+
+    strbuf_append_bytes(&all, strbuf_bytes(&s->marks));
+    strbuf_append_bytes(&all, further_marks);
+    marks = strbuf_bytes(&all);
+    for (size_t i = 0; i < s->files.n && s->faults.len == 0; i++) {
+        const struct tree_entry *file = &s->files.entries[i];
+        _cleanup_strbuf_ struct strbuf text = {0};
+
+        if (is_service_file((const char *)file->key.data) &&
+            blank_wide_keys(file->value, marks, &text)) {
+            tree_add(&originals, *file);
+            tree_add(&s->without_keys,
+                (struct tree_entry){.key = file->key, .value = strbuf_bytes(&text)});
+        }
+    }
+    if (originals.n == 0) {
+        return 0;
+    }
+    r = site_infer_keys(s, marks, reterr);
+    if (r != 0 || s->faults.len == 0) {
+        return r;
+    }
+    /* Somebody has edited an exported service, which now needs its keys as they stand. */
+    tree_add_all(&s->without_keys, &originals);
+    return site_infer_keys(s, marks, reterr);
+}
+
 void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out)
 {
     for (size_t i = 0; i < s->without_keys.n; i++) {

@@ -107,7 +107,7 @@ class Reverts(unittest.TestCase):
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "arrived"]))
         lab.run("hosts")
 
-    def test_going_back_has_a_canary_in_either_order(self):
+    def test_going_back_has_a_canary_unless_it_writes_first(self):
         lab = self.lab
         service = lab.service("app").replace("! grep deadly", f"! grep -sf {lab.folder}/outdated")
         pathlib.Path(lab.folder, "outdated").touch()
@@ -115,10 +115,10 @@ class Reverts(unittest.TestCase):
             lab.write({"web/conf.d/app.conf": service, "web/templates/app": text})
             lab.apply()
         pathlib.Path(lab.folder, "outdated").write_text("old\n")
-        for flags in [], ["--write-first"]:
+        for flags, n_tries in ([], 1), (["--write-first"], 2):
             tries = [seen.count("old") for seen in lab.files("app.seen")]
             lab.run("site", "revert", "2", *flags, code=REFUSED)
-            self.assertEqual(sum(seen.count("old") > n for seen, n in zip(lab.files("app.seen"), tries)), 1)
+            self.assertEqual(sum(seen.count("old") > n for seen, n in zip(lab.files("app.seen"), tries)), n_tries)
             self.assertEqual(lab.files(), ["new"] * 2)
 
     def test_it_passes_the_guard_against_shrinking(self):

@@ -38,3 +38,6 @@ decree_integration_test(released_sites LONG TIMEOUT 1800) # builds a release
 decree_integration_test(mixed_fleet LONG TIMEOUT 1800) # builds a release
 decree_integration_test(summaries_page LONG)
 decree_integration_test(daily_use)
+decree_integration_test(rollback_rules)
+decree_python_test(integration/deployer_grants deployer_grants.Grants)
+decree_python_test(integration/deployer_grants_previous deployer_grants.OlderMembers LONG TIMEOUT 3600) # builds the release

@@ -1,0 +1,132 @@
+/* Keeps `order` in a rollback with --write-first, whose hosts take the version after its write.
+ *
+ * The hosts stand in the lines of late hosts, each with its label (FLEET_LATE). A host cannot see
+ * the lines of other groups, so the command tells each group up to which label hosts may go. That
+ * key has a lease: without the command, all hosts go. */
+#include "apply.h"
+#include "clock.h"
+#include "fleet_keys.h"
+#include "plan_lease.h"
+#include "selection.h"
+
+enum {
+    LEASE_S = 10,
+    GATHER_MS = 2000,     /* hosts read and render the version before they stand in line */
+    STALL_MS = 30 * 1000, /* a hanging host must not hold the later labels */
+    LOOK_MS = 100,
+};
+
+/* The hosts in all lines. */
+struct lines {
+    size_t n_released;
+    const char *next; /* the first label that still waits; or NULL */
+};
+
+static const char *earlier_label(const char *a, const char *b)
+{
+    if (a == NULL) {
+        return b;
+    }
+    return b != NULL && strcmp(b, a) < 0 ? b : a;
+}
+
+static char *late_key(const struct site_group *g, const char *name)
+{
+    return xasprintf(FLEET_TURNS SITE_GROUP_VALUES "%s" FLEET_LATE "%s", g->name, name);
+}
+
+static int release(struct apply *a, const char *label)
+{
+    json_t *puts = json_array();
+
+    a->order.released = label;
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        _cleanup_free_ char *key = late_key(&a->site.groups[i], FLEET_LATE_ORDER);
+
+        json_array_append_new(
+            puts, v3_put_operation(bytes_str(key), bytes_str(label), a->order.lease->id));
+    }
+    return rpc_call(
+        a->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts), NULL, &a->error);
+}
+
+static void count_host(struct apply *a, const json_t *kv, struct lines *lines)
+{
+    _cleanup_free_ char *label = NULL;
+
+    (void)v3_bytes(kv, "value", &label);
+    if (strcmp(label, a->order.released) <= 0) {
+        lines->n_released++;
+    } else if (earlier_label(lines->next, label) == label) {
+        lines->next = text_keep(&a->memory, label);
+    }
+}
+
+static int read_lines(struct apply *a, struct lines *ret)
+{
+    json_auto_t *reply = NULL;
+    json_t *reads = json_array();
+    int r;
+
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        _cleanup_free_ char *prefix = late_key(&a->site.groups[i], FLEET_LATE_HOSTS);
+
+        json_array_append_new(reads,
+            json_pack("{s:o}", "request_range", selection_keys((struct selection){prefix, true})));
+    }
+    r = rpc_call(
+        a->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", reads), &reply, NULL);
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
+            count_host(a, kv, ret);
+        }
+    }
+    return r;
+}
+
+int apply_order_begin(struct apply *a)
+{
+    const char *first = earlier_label(site_first_order(&a->last), site_first_order(&a->site));
+    int r;
+
+    if (first == NULL || !apply_is_forced(a)) {
+        return 0;
+    }
+    r = plan_lease_grant(a->cli->rpc, LEASE_S, &a->order.lease, &a->error);
+    return r != 0 ? r : release(a, first);
+}
+
+/* Returns the next label, once the released hosts are through; NULL if no host waits. */
+static const char *await_released(struct apply *a)
+{
+    uint64_t moved_ms = clock_boot_ms();
+    size_t n_before = 0;
+
+    while (rpc_idle(a->cli->rpc, LOOK_MS) == 0) {
+        struct lines lines = {0};
+
+        if (read_lines(a, &lines) != 0 || lines.next == NULL) {
+            return NULL;
+        }
+        if (lines.n_released != n_before) {
+            n_before = lines.n_released;
+            moved_ms = clock_boot_ms();
+        }
+        if (lines.n_released == 0 || clock_boot_ms() - moved_ms >= STALL_MS) {
+            return lines.next;
+        }
+    }
+    return NULL;
+}
+
+void apply_order_finish(struct apply *a)
+{
+    if (a->order.lease != NULL && a->result.is_written) {
+        const char *next;
+
+        apply_say(a, "The hosts take the version in the order of their services.\n");
+        (void)rpc_idle(a->cli->rpc, GATHER_MS);
+        while ((next = await_released(a)) != NULL && release(a, next) == 0) {}
+    }
+    a->order.lease = plan_lease_revoke(a->order.lease);
+}
