@@ -33,6 +33,12 @@ jobs:
               packaging/compile build/test -DCMAKE_BUILD_TYPE=Test decreed decreed-agent decree
               first=$((GITHUB_RUN_NUMBER * 200))
               DECREE_BIN=$PWD/build/test/bin tests/integration/histories/random_histories.py --signed "$first-$((first + 199))" -j "$(nproc)"
+          - name: team histories
+            command: |
+              packaging/install-dependencies build test
+              packaging/compile build/test -DCMAKE_BUILD_TYPE=Test decreed decreed-agent decree
+              first=$((GITHUB_RUN_NUMBER * 200))
+              DECREE_BIN=$PWD/build/test/bin tests/integration/histories/random_histories.py --team "$first-$((first + 199))" -j "$(nproc)"
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

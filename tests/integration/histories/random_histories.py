@@ -3,6 +3,7 @@
 
     random_histories.py 1-300 -j 4     runs these seeds
     random_histories.py 1-9 --signed   runs seeds with a signed site
+    random_histories.py 1-9 --team     runs seeds in which three users apply and roll back
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
 
@@ -24,6 +25,8 @@ import machine
 from history_run import Run
 from history_signed import SignedRun
 from history_steps import history_of, shrink, signed_history_of
+from history_team import TeamRun
+from history_team_site import team_history_of
 from signed_lab import SignedLab
 from site_lab import SiteLab
 
@@ -31,7 +34,7 @@ from site_lab import SiteLab
 def failure_of(history, shows_logs=False):
     """The steps up to the fault, and the fault; or None."""
     run = None
-    make_lab, make_run = (SignedLab, SignedRun) if "signed" in history else (SiteLab, Run)
+    make_lab, make_run = (SignedLab, SignedRun) if "signed" in history else (SiteLab, TeamRun if "team" in history else Run)
     try:
         with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
             run = make_run(lab)
@@ -69,6 +72,9 @@ class Histories(unittest.TestCase):
     def test_signed_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), signed_history_of)
 
+    def test_team_histories_hold(self):
+        self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), team_history_of)
+
     def test_the_histories_of_fixed_bugs_hold(self):
         self.hold(sorted(pathlib.Path(__file__).with_name("scripts").iterdir()))
 
@@ -80,6 +86,7 @@ def main():
     parser.add_argument("--shrink", action="store_true")
     parser.add_argument("--logs", action="store_true")
     parser.add_argument("--signed", dest="generate", action="store_const", const=signed_history_of, default=history_of)
+    parser.add_argument("--team", dest="generate", action="store_const", const=team_history_of)
     args = parser.parse_args()
     with concurrent.futures.ProcessPoolExecutor(args.j) as pool:
         runs = [pool.submit(judge, name, args.shrink, args.logs, args.generate) for word in args.histories for name in expand(word)]

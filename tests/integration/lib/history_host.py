@@ -50,17 +50,19 @@ def make_token(lab, groups, *flags):
 
 
 class Host:
+    nginx_conf = NGINX
+
     def __init__(self, lab, name, groups, token=None):
         self.name, self.oracle, self.absence = name, Oracle(groups), None
         self.agent, self.is_held = Agent(lab, name), False
         self.top = pathlib.Path(self.agent.dir)
-        write_files(self.top, {"conf.d/a.conf": None, "nginx.conf": NGINX.replace("TOP", str(self.top)), "linked": line_of("linked"),
+        write_files(self.top, {"conf.d/a.conf": None, "nginx.conf": self.nginx_conf.replace("TOP", str(self.top)), "linked": line_of("linked"),
                                **{f"etc/{path}": line_of(text) for path, text in ORIGINALS.items()}})
         for directory in sum(DIRECTORIES.values(), ()):
             (self.top / "etc" / directory).mkdir(exist_ok=True)
         self.nginx = subprocess.Popen(["nginx", "-p", self.top, "-c", "nginx.conf", "-e", "error.log"])
         lab.cleanups.callback(end_process, self.nginx)
-        until(LIMIT_S, "nginx runs", self.served)
+        until(LIMIT_S, "nginx runs", lambda: self.served() is not None)
         self.start("--join", token or make_token(lab, groups))
 
     def start(self, *words):

@@ -167,7 +167,7 @@ def complete(seed, generator, steps):
 def shorter(history):
     """The histories with one step, or one edit of a step, less."""
     for i in reversed(range(len(history))):
-        if history[i] != "signed":
+        if history[i] not in ("signed", "team"):
             yield history[:i] + history[i + 1:]
     for i, step in enumerate(history):
         head, _, tail = step.partition(": ")
