@@ -1,9 +1,10 @@
-set(layers common wait keys trees locks catalog fleet site apply cluster .)
+set(layers ssh common wait keys trees locks catalog fleet site apply cluster .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
 decree_library(cli
     SOURCES
+        ssh/remote.c ssh/ssh_process.c ssh/tunnel.c ssh/tunnel_keeper.c
         common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
         common/child.c common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c

@@ -16,8 +16,10 @@
 #include "log.h"
 #include "login.h"
 #include "login_reach.h"
+#include "named_login.h"
 #include "site_place.h"
 #include "this_host.h"
+#include "tunnel.h"
 
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
 {
@@ -39,6 +41,32 @@ static const char *read_setting(const struct args *args, enum flag_id id, const 
     return args_has(args, id) ? args->values[id] : getenv(variable);
 }
 
+static bool is_dotted_member(const char *name)
+{
+    return strchr(name, '.') != NULL && join_name_is_valid(name);
+}
+
+/* Commands get the name of the cluster, also if --to has named a member. */
+static void set_cluster(struct cli *cli, char *name_consume)
+{
+    if (name_consume != NULL) {
+        cli->name = name_consume;
+        cli->cluster = cli->name[0] != '\0' ? cli->name : NULL;
+    }
+}
+
+static int open_given_tunnel(const struct cli *cli, const struct args *args, struct err *reterr)
+{
+    if (args_has(args, FLAG_SSH)) { /* also for a gate, or the command of a lock */
+        if (tunnel_check_hosts(args->values[FLAG_SSH], reterr) < 0) {
+            err_prefix(reterr, "--ssh");
+            return -EINVAL;
+        }
+        (void)setenv(TUNNEL_VARIABLE, args->values[FLAG_SSH], 1);
+    }
+    return cli->is_offline ? 0 : tunnel_use(NULL, reterr);
+}
+
 /* An empty flag is an error: a script has probably forgotten to set a variable. */
 static int read_cluster(struct cli *cli, const struct args *args, struct err *reterr)
 {
@@ -51,7 +79,7 @@ static int read_cluster(struct cli *cli, const struct args *args, struct err *re
     if (name == NULL || (name[0] == '\0' && !args_has(args, FLAG_TO))) {
         return 0;
     }
-    if (cluster_name_check(name, reterr) < 0) {
+    if (!is_dotted_member(name) && cluster_name_check(name, reterr) < 0) {
         err_prefix(reterr, "%s", args_has(args, FLAG_TO) ? "--to" : CLUSTER_VARIABLE);
         return -EINVAL;
     }
@@ -70,7 +98,7 @@ static bool needs_store(const struct command *command, const struct args *args)
             return false;
         }
     }
-    if (command == &cmd_login && login_is_token(args->words[0])) {
+    if (command == &cmd_login && args->n_words > 0 && login_is_token(args->words[0])) {
         return false;
     }
     if (command == &cmd_pause || command == &cmd_unpause) {
@@ -126,11 +154,13 @@ static int cli_prepare(
     cli->endpoints = cli->endpoints_given ? endpoints : "http://127.0.0.1:2379";
     cli->tls = tls_files_of(read_setting(args, FLAG_CACERT, "DECREE_CACERT"),
         read_setting(args, FLAG_CERT, "DECREE_CERT"), read_setting(args, FLAG_KEY, "DECREE_KEY"));
+    cli->is_offline = !needs_store(command, args);
     r = read_cluster(cli, args, reterr);
-    r = r < 0 ? r : login_find_credentials(cli, args, expected_cluster(cli, command, args), reterr);
     r = r < 0 ? r : read_format(args, &cli->format, reterr);
     r = r < 0 ? r : args_duration(args, FLAG_TIMEOUT, &cli->timeout_ms, reterr);
-    if (r < 0) {
+    r = r < 0 ? r : open_given_tunnel(cli, args, reterr);
+    r = r != 0 ? r : login_find_credentials(cli, args, expected_cluster(cli, command, args), reterr);
+    if (r != 0) {
         return r;
     }
     all = all_endpoints(cli, command);
@@ -155,6 +185,7 @@ int main(int argc, char **argv)
     struct args args;
     struct cli cli;
     _cleanup_err_ struct err e = {0};
+    char *name = NULL;
     int exit_code;
 
     log_open();
@@ -184,21 +215,31 @@ int main(int argc, char **argv)
     if ((command->traits & COMMAND_NEEDS_SITE) != 0 && site_place_check(&args, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    exit_code = cli_prepare(&cli, command, &args, &e) < 0 ? -EINVAL : login_begin(&cli, &args, &e);
+    exit_code = cli_prepare(&cli, command, &args, &e);
+    exit_code = exit_code < 0 ? -EINVAL : exit_code;
+    exit_code = exit_code != 0 ? exit_code : login_begin(&cli, &args, &e);
     /* A login can read the name only when it has succeeded. */
     if (exit_code == 0 && command != &cmd_login && expected_cluster(&cli, command, &args) != NULL) {
-        exit_code = cluster_name_expect(cli.rpc, cli.cluster, &e);
+        struct cluster_name found = {0};
+
+        exit_code = cluster_name_expect(cli.rpc, cli.cluster, &found, &e);
+        name = xstrdup(found.text);
+    } else if (cli.is_offline && cli.cluster != NULL) {
+        name = named_login_cluster_of(cli.cluster);
     }
     if (exit_code == 0 && needs_store(command, &args) && !must_be_quiet(command, argv[1])) {
         chosen_cluster_announce(&cli);
     }
+    set_cluster(&cli, name);
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
     command_advise(command, exit_code);
     login_advise(&cli, exit_code);
+    login_end(&cli);
     rpc_free(cli.rpc);
     this_host_free(cli.host);
     free(cli.token);
     free(cli.guess);
+    free(cli.name);
     credentials_deinit(&cli.credentials);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         (void)fprintf(stderr, "decree: standard output: %s\n", strerror(errno));

@@ -678,6 +678,21 @@ void v3_client_prefer_grpc(struct v3_client *c, bool prefers)
     c->options.prefers_grpc = prefers;
 }
 
+static const char *proxy_socket;
+
+void v3_use_proxy(const char *socket)
+{
+    proxy_socket = socket;
+}
+
+static const char *proxy_for(const struct v3_request *r)
+{
+    if (r->client->options.is_direct || r->endpoint->unix_socket != NULL) {
+        return NULL;
+    }
+    return proxy_socket != NULL ? proxy_socket : getenv(V3_PROXY_VARIABLE);
+}
+
 /* Writes one message, or each message of an array on a line of its own. */
 static char *write_body(const json_t *body)
 {
@@ -713,6 +728,7 @@ static void ask(struct v3_request *r)
     struct v3_http_spec spec = {
         .url = e->url,
         .unix_socket = e->unix_socket,
+        .proxy = proxy_for(r),
         .is_name = e->is_name,
         .tls = &c->options.tls,
         .token = logs_in ? NULL : c->options.token,

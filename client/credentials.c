@@ -294,6 +294,9 @@ static const char *remedy_of(const struct credentials_request *q, const struct v
         return ". Behind NAT or a proxy, add this address to host-whitelist in the decree.conf of "
                "each member, and restart the members";
     }
+    if (q->token->kind == JOIN_USER && !reply->answered) {
+        return ". Behind NAT or a proxy, name an address that this host reaches with --endpoints";
+    }
     return reply->answered ? ""
                            : ". Behind NAT or a proxy, replace the addresses after the @ of the "
                              "token by an address that this host reaches";
@@ -314,7 +317,7 @@ static void fail(struct credentials_renewer *r, const struct v3_reply *reply)
         remedy_of(r->request, reply));
     if (is_busy && r->request != NULL) {
         r->give_up_ms = now + PATIENCE_MS; /* many hosts join at once */
-    } else if (r->request != NULL && reply->outcome == V3_UNREACHABLE &&
+    } else if (r->request != NULL && r->request->token->kind != JOIN_USER && reply->outcome == V3_UNREACHABLE &&
         now - r->asked_ms >= TIMED_OUT_MS && now - r->began_ms < BUSY_PATIENCE_MS) {
         log_warn("the join has timed out, and tries again: %s", reply->error);
         r->give_up_ms = now + PATIENCE_MS;

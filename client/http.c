@@ -222,6 +222,9 @@ static const char *error_of(const struct v3_http_request *r, bool sent)
     long os_errno = 0;
 
     (void)curl_easy_getinfo(r->easy, CURLINFO_OS_ERRNO, &os_errno);
+    if (r->spec.proxy != NULL && (r->code == CURLE_PROXY || r->code == CURLE_COULDNT_CONNECT)) {
+        return r->code == CURLE_PROXY ? "the SSH host cannot connect there" : "ssh is not connected";
+    }
     if (r->code == CURLE_COULDNT_CONNECT) {
         /* libcurl's own text names "localhost port 80" also for a unix socket. */
         return os_errno != 0 ? strerror((int)os_errno) : "cannot connect";
@@ -517,6 +520,12 @@ static void set_options(struct v3_http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     /* http_proxy in the environment must not redirect the store. */
     (void)curl_easy_setopt(e, CURLOPT_PROXY, "");
+    if (spec->proxy != NULL) {
+        _cleanup_free_ char *proxy = xasprintf("socks5h://localhost%s", spec->proxy);
+
+        (void)curl_easy_setopt(e, CURLOPT_PROXY, proxy);
+        (void)curl_easy_setopt(e, CURLOPT_NOPROXY, ""); /* NO_PROXY must not bypass it */
+    }
     set_tls(e, spec->tls);
     if (spec->ca_dir == NULL && spec->tls->ca == NULL && spec->tls->ca_text == NULL) {
         /* A bare connection has its own multi handle, which has no bundle in its cache. */
@@ -672,7 +681,7 @@ struct v3_http_request *v3_http_start(struct v3_http *h, const struct v3_http_sp
     r->patience = xcalloc(1, sizeof(*r->patience));
     (void)uv_timer_init(h->loop, r->patience);
     r->patience->data = r;
-    begin_pass(r, spec->is_name ? LOOKUP_RUNNING : LOOKUP_NONE);
+    begin_pass(r, spec->is_name && spec->proxy == NULL ? LOOKUP_RUNNING : LOOKUP_NONE);
     return r;
 }
 

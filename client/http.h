@@ -46,6 +46,7 @@ const char *v3_http_header(const struct v3_http_result *result, const char *name
 struct v3_http_spec {
     const char *url;         /* http://host:port/path */
     const char *unix_socket; /* connect to this socket instead of the url's host; NULL = do not */
+    const char *proxy;       /* the socket of a SOCKS proxy, which also looks names up; or NULL */
     const struct tls_files *tls; /* for https:// */
     const char *token;           /* for the header Authorization, copied; NULL = none */
     const char *ca_dir;          /* further CAs, as `openssl rehash` names them; or NULL */

@@ -55,6 +55,12 @@ enum {
 
 struct v3_client;
 
+/* All later connections of this process's clients go through the SOCKS proxy at this socket, which
+ * is borrowed. With NULL, they use the socket in the variable, by which a command passes its tunnel
+ * on to a helper; or else no proxy. */
+#define V3_PROXY_VARIABLE "_DECREE_TUNNEL"
+void v3_use_proxy(const char *socket);
+
 /* Fields with the value 0 or NULL have their defaults. */
 struct v3_options {
     const char *endpoints;  /* separated by commas; forms as in address.h; no default */
@@ -71,6 +77,7 @@ struct v3_options {
     /* Only the cluster's own CA is trusted. So a member of a cluster with another id is a member of
      * the restored cluster. */
     bool has_own_ca;
+    bool is_direct; /* ignores v3_use_proxy */
     bool closes; /* keeps no connection for the next request: each costs the member memory */
     /* Instead of a token: the client logs in before its first request, before each stream, and when
      * its login has ended. The client keeps the pointers. */

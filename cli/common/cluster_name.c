@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "cluster_keys.h"
+#include "str_list.h"
 
 static bool is_name_byte(uint8_t c)
 {
@@ -49,7 +50,28 @@ int cluster_name_read(struct rpc *rpc, struct cluster_name *ret, struct err *ret
     return r;
 }
 
-int cluster_name_expect(struct rpc *rpc, const char *name, struct err *reterr)
+char *cluster_member_names(struct rpc *rpc)
+{
+    json_auto_t *reply = NULL;
+    struct strbuf names = {0};
+
+    (void)rpc_call(rpc, V3_READ, "/cluster/member/list", json_object(), &reply, NULL);
+    v3_for_each (member, json_object_get(reply, "members")) {
+        strbuf_printf(&names, "%s%s", names.len > 0 ? "," : "", v3_text(member, "name"));
+    }
+    return strbuf_take_cstr(&names);
+}
+
+static bool has_member(struct rpc *rpc, const char *name)
+{
+    _cleanup_free_ char *names = cluster_member_names(rpc);
+    _cleanup_str_list_ struct str_list all = str_list_split(names);
+
+    return str_list_has(&all, name);
+}
+
+int cluster_name_expect(
+    struct rpc *rpc, const char *name, struct cluster_name *ret, struct err *reterr)
 {
     struct cluster_name found;
     const int r = cluster_name_read(rpc, &found, reterr);
@@ -58,17 +80,18 @@ int cluster_name_expect(struct rpc *rpc, const char *name, struct err *reterr)
         err_prefix(reterr, "cannot tell whether this is the cluster %s", name);
         return r;
     }
+    *ret = found;
+    if (strcmp(found.text, name) == 0 || has_member(rpc, name)) {
+        return 0;
+    }
     if (found.text[0] == '\0') {
         return err_set(reterr, -EINVAL,
             "the cluster at %s has no name, so nothing is done. If it is %s, let root run, "
             "without --to and " CLUSTER_VARIABLE ": decree site cluster %s",
             rpc_endpoint(rpc), name, name);
     }
-    if (strcmp(found.text, name) != 0) {
-        return err_set(reterr, -EINVAL,
-            "the cluster at %s is %s, not %s, so nothing is done. Use a login of %s, or correct "
-            "--to or " CLUSTER_VARIABLE,
-            rpc_endpoint(rpc), found.text, name, name);
-    }
-    return 0;
+    return err_set(reterr, -EINVAL,
+        "the cluster at %s is %s, not %s, so nothing is done. Use a login of %s, or correct "
+        "--to or " CLUSTER_VARIABLE,
+        rpc_endpoint(rpc), found.text, name, name);
 }

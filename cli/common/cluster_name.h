@@ -16,7 +16,10 @@ struct cluster_name {
 int cluster_name_check(const char *name, struct err *reterr);
 /* Works without a leader. Outcomes as rpc_call. */
 int cluster_name_read(struct rpc *rpc, struct cluster_name *ret, struct err *reterr);
-/* The same outcomes, or -EINVAL unless the cluster has this name. */
-int cluster_name_expect(struct rpc *rpc, const char *name, struct err *reterr);
+/* With commas, the caller's; "" after a failure. */
+char *cluster_member_names(struct rpc *rpc);
+/* As cluster_name_read, or -EINVAL unless the cluster or one of its members has this name. */
+int cluster_name_expect(
+    struct rpc *rpc, const char *name, struct cluster_name *ret, struct err *reterr);
 
 #endif

@@ -19,7 +19,7 @@ const struct flag_def flag_defs[FLAG_END_] = {
 };
 
 const flag_set global_flags = {FLAG(ENDPOINTS), FLAG(USER), FLAG(CACERT), FLAG(CERT), FLAG(KEY),
-    FLAG(OUTPUT), FLAG(TIMEOUT), FLAG(DEBUG), FLAG(HELP), FLAG(TO)};
+    FLAG(OUTPUT), FLAG(TIMEOUT), FLAG(DEBUG), FLAG(HELP), FLAG(TO), FLAG(SSH)};
 
 bool args_has_any(const struct args *a, flag_set flags)
 {

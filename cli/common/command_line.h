@@ -28,7 +28,8 @@ enum exit_code {
 #define FLAGS(X)                                                                                   \
     X(ENDPOINTS, "endpoints", 0, "URLS",                                                           \
         "https://HOST:PORT, http://… or unix:///PATH, with commas between (DECREE_ENDPOINTS)")     \
-    X(TO, "to", 0, "CLUSTER", "use the login of this cluster, and fail at any other (DECREE_TO)")  \
+    X(TO, "to", 0, "CLUSTER", "use the login of this cluster or member, and no other (DECREE_TO)") \
+    X(SSH, "ssh", 0, "HOSTS", "reach the store through these SSH hosts, or none (DECREE_SSH)")     \
     X(CACERT, "cacert", 0, "FILE",                                                                 \
         "CAs of https:// endpoints [the CAs of this host] (DECREE_CACERT)")                        \
     X(CERT, "cert", 0, "FILE", "your certificate, if the store asks for it (DECREE_CERT)")         \
@@ -247,6 +248,8 @@ struct cli {
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;
     const char *cluster; /* of --to or its variable; or NULL */
+    char *name;          /* owned; of the cluster, if --to has named a member */
+    bool is_offline;     /* the command needs no store, and so no ssh */
     char *guess;         /* owned; the cluster, if it is one of several and nobody has named it */
     struct tls_files tls;
     struct this_host *host; /* owned; `endpoints` and `tls` may point here */

@@ -4,6 +4,7 @@
  *     HOME/credentials/, HOME/login     the newest certificate, and the newest token of a password
  *     HOME/logins/NUMBER/…              the same for earlier logins; a higher number is newer
  *     PLACE/KIND.cluster                the last known name of the cluster
+ *     PLACE/credentials/ssh, …/names    its SSH hosts, and the last known names of its members
  *
  * HOME is $XDG_CONFIG_HOME/decree or ~/.config/decree. New logins go to the first, and both are
  * searched. */
@@ -16,6 +17,7 @@
 #include "cert.h"
 #include "file.h"
 #include "login_reach.h"
+#include "tunnel.h"
 
 #define EARLIER "/logins"
 #define NAME_SUFFIX ".cluster"
@@ -146,6 +148,20 @@ static int move_login(const char *from, const char *to, const char *kind, struct
     return 0;
 }
 
+char *kept_login_load(const struct credentials *c, const char *note)
+{
+    char *text = c->dir != NULL ? file_load(c->dir, note) : NULL;
+
+    return text != NULL ? text : xstrdup("");
+}
+
+int kept_login_save_tunnel(const struct credentials *c, struct err *reterr)
+{
+    _cleanup_free_ char *hosts = tunnel_hosts();
+
+    return file_save(c->dir, LOGIN_SSH_HOSTS, bytes_str(hosts), reterr);
+}
+
 /* ---- new logins ---- */
 
 static int make_way(const char *home, const char *kind, struct err *reterr)
@@ -171,6 +187,19 @@ int kept_logins_add_password(const json_t *login, struct err *reterr)
     }
     r = make_way(homes.items[0], LOGIN_PASSWORD, reterr);
     return r != 0 ? r : file_save(homes.items[0], LOGIN_PASSWORD, bytes_str(text), reterr);
+}
+
+int kept_logins_prefer(const struct credentials *c, struct err *reterr)
+{
+    _cleanup_str_list_ struct str_list homes = list_homes();
+    _cleanup_free_ char *place = xstrndup(c->dir, strlen(c->dir) - strlen("/" CREDENTIALS_DIR));
+    int r;
+
+    if (homes.n == 0 || strcmp(place, homes.items[0]) == 0) {
+        return 0;
+    }
+    r = make_way(homes.items[0], LOGIN_CERTIFICATE, reterr);
+    return r != 0 ? r : move_login(place, homes.items[0], LOGIN_CERTIFICATE, reterr);
 }
 
 static bool share_an_endpoint(const char *first, const char *second)
@@ -204,9 +233,11 @@ static bool is_of_cluster(const char *place, const struct join_token *token)
 static int join_in(const char *place, const struct join_token *token, struct err *reterr)
 {
     _cleanup_credentials_ struct credentials c = {0};
+    int r;
 
     (void)credentials_init(&c, place);
-    return credentials_join(&c, &(struct credentials_request){.token = token, .name = ""}, reterr);
+    r = credentials_join(&c, &(struct credentials_request){.token = token, .name = ""}, reterr);
+    return r != 0 ? r : kept_login_save_tunnel(&c, reterr);
 }
 
 /* After each step, both logins lie in some place. */

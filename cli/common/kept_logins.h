@@ -19,6 +19,16 @@ void kept_login_remove(const char *place, const char *kind);
 char *kept_login_name(const char *place, const char *kind);
 void kept_login_note_name(const char *place, const char *kind, const char *name);
 
+/* Notes beside a certificate; lists with commas. */
+#define LOGIN_SSH_HOSTS "ssh"
+#define LOGIN_MEMBERS "names"
+/* The caller's; "" if there is none. */
+char *kept_login_load(const struct credentials *c, const char *note);
+/* The login keeps the current way to the store (tunnel.h). */
+int kept_login_save_tunnel(const struct credentials *c, struct err *reterr);
+
+/* Makes this kept certificate the newest login. Its paths are outdated then. */
+int kept_logins_prefer(const struct credentials *c, struct err *reterr);
 /* Makes this the newest login with a password. Returns 0 or -errno. */
 int kept_logins_add_password(const json_t *login, struct err *reterr);
 /* Gets a certificate, as the newest login. It replaces the logins of its cluster. A rejected token

@@ -15,12 +15,14 @@
 #include "alloc.h"
 #include "cert.h"
 #include "commands.h"
+#include "escape.h"
 #include "file.h"
 #include "kept_logins.h"
 #include "login_reach.h"
 #include "login_variable.h"
 #include "named_login.h"
 #include "this_host.h"
+#include "tunnel.h"
 
 enum { PASSWORD_LINE_MAX = 1024 };
 
@@ -111,7 +113,7 @@ int login_authenticate(struct cli *cli, const char *user, struct err *reterr)
 
 /* ---- the kept login ---- */
 
-static char *kept_token(const struct cli *cli)
+static int take_kept_token(struct cli *cli, struct err *reterr)
 {
     _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_PASSWORD);
 
@@ -119,16 +121,22 @@ static char *kept_token(const struct cli *cli)
         json_auto_t *kept = kept_login_read(places.items[i]);
 
         if (login_reach_covers(cli, kept)) {
-            return xstrdup(v3_text(kept, "token"));
+            const char *ssh_hosts = v3_text(kept, LOGIN_SSH_HOSTS);
+
+            cli->token = xstrdup(v3_text(kept, "token"));
+            rpc_set_token(cli->rpc, cli->token);
+            return ssh_hosts[0] != '\0' && !cli->is_offline ? tunnel_use(ssh_hosts, reterr) : 0;
         }
     }
-    return NULL;
+    return 0;
 }
 
 static int keep(const struct cli *cli, struct err *reterr)
 {
     _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_PASSWORD);
-    json_auto_t *kept = json_pack("{s:s, s:s}", "endpoints", cli->endpoints, "token", cli->token);
+    _cleanup_free_ char *ssh_hosts = tunnel_hosts();
+    json_auto_t *kept = json_pack("{s:s, s:s, s:s}", "endpoints", cli->endpoints, "token", cli->token,
+        LOGIN_SSH_HOSTS, ssh_hosts);
 
     login_reach_note(cli, kept);
     for (size_t i = 0; i < places.n; i++) {
@@ -239,19 +247,36 @@ static bool find_kept(struct cli *cli, const char *member_ca)
     return false;
 }
 
-static void find_on_host(struct cli *cli, const struct args *args, bool takes_kept)
+/* An endpoint that the login does not know has just answered without its tunnel. */
+static int open_kept(struct cli *cli, struct err *reterr)
+{
+    _cleanup_free_ char *ssh_hosts = kept_login_load(&cli->credentials, LOGIN_SSH_HOSTS);
+    int r;
+
+    if (cli->is_offline) {
+        return 0;
+    }
+    r = tunnel_use(is_kept_cluster(cli) ? ssh_hosts : NULL, reterr);
+    if (r == 0) {
+        (void)credentials_refresh(&cli->credentials, NULL); /* the command reports failures */
+    }
+    return r;
+}
+
+static int find_on_host(struct cli *cli, const struct args *args, bool takes_kept, struct err *reterr)
 {
     struct credentials *c = &cli->credentials;
     struct tls_files tls, member = {0};
     const char *endpoints = this_host_endpoints(cli->host, &tls);
     bool is_member = this_host_member_files(cli->host, cli->endpoints, &member);
+    int r = 0;
 
     if (takes_kept && find_kept(cli, member.ca)) {
         if (cli->endpoints_given && login_reach_is_all_tls(cli->endpoints)) {
             prefer_endpoints(c, cli->endpoints);
         }
         cli->standing = cli->endpoints_given ? CLI_OTHER : CLI_OF_LOGIN;
-        (void)credentials_refresh(c, NULL); /* the command reports failures */
+        r = open_kept(cli, reterr);
         use(cli, args, c->endpoints, credentials_files(c));
     } else if (is_member) {
         /* `status` calls all members, so a user of the socket needs the certificate too. */
@@ -264,6 +289,7 @@ static void find_on_host(struct cli *cli, const struct args *args, bool takes_ke
         cli->standing = this_host_is_closed(cli->host) ? CLI_SHUT_OUT : CLI_OTHER;
         use(cli, args, endpoints, tls);
     }
+    return r;
 }
 
 /* Without a kept login for this cluster, the member or the agent of this host may belong to it. */
@@ -273,16 +299,22 @@ static int find_named(
     _cleanup_strbuf_ struct strbuf others = {0};
     struct credentials *c = &cli->credentials;
     const char *fallback = cli->endpoints;
+    const size_t n_found = named_login_find(cluster, c, &others);
 
-    if (named_login_find(cluster, c, &others)) {
+    if (n_found == 1) {
+        const int r = c->cert != NULL ? open_kept(cli, reterr) : 0;
+
         cli->standing = CLI_OF_LOGIN;
-        if (c->cert != NULL) {
-            (void)credentials_refresh(c, NULL);
-        }
         use(cli, args, c->endpoints, credentials_files(c));
-        return 0;
+        return r;
     }
-    find_on_host(cli, args, false);
+    if (n_found > 1) {
+        return err_set(reterr, -EINVAL,
+            "several of your clusters have a member %s: %s. Name the cluster, or another member", cluster,
+            strbuf_cstr(&others));
+    }
+    (void)tunnel_use(NULL, NULL);
+    (void)find_on_host(cli, args, false, NULL);
     if (others.len == 0 || cli->endpoints != fallback) {
         return 0;
     }
@@ -307,8 +339,7 @@ int login_find_credentials(
         return 0;
     }
     if (!has_variable) {
-        find_on_host(cli, args, true);
-        return 0;
+        return find_on_host(cli, args, true, reterr);
     }
     if (login_variable_read(word, &cli->credentials, reterr) < 0) {
         return -EINVAL;
@@ -318,8 +349,35 @@ int login_find_credentials(
     return 0;
 }
 
+/* The next command need not wait for a dead SSH host. */
+void login_end(const struct cli *cli)
+{
+    _cleanup_free_ char *kept = kept_login_load(&cli->credentials, LOGIN_SSH_HOSTS);
+
+    if (kept[0] != '\0' && !cli->is_offline && tunnel_is_used() && getenv(TUNNEL_VARIABLE) == NULL) {
+        (void)kept_login_save_tunnel(&cli->credentials, NULL);
+    }
+}
+
+static void advise_on_way(const struct cli *cli)
+{
+    const bool is_from_afar = cli->standing == CLI_OF_LOGIN || cli->standing == CLI_OF_VARIABLE ||
+        (cli->standing == CLI_OTHER && strstr(cli->endpoints, "unix:") == NULL);
+
+    if (tunnel_is_used()) {
+        _cleanup_free_ char *why = tunnel_explain();
+
+        text_printf(stderr, "decree: %s\n", why);
+    } else if (is_from_afar && (cli->rpc == NULL || !rpc_has_answer(cli->rpc))) {
+        (void)fputs("decree: if only SSH reaches your servers, add --ssh HOST\n", stderr);
+    }
+}
+
 void login_advise(const struct cli *cli, int exit_code)
 {
+    if (exit_code == EXIT_UNREACHABLE) {
+        advise_on_way(cli);
+    }
     if (cli->standing == CLI_SHUT_OUT && exit_code == EXIT_UNREACHABLE) {
         (void)fputs("decree: only root can use the login of this host. Run the command with sudo, "
                     "or ask for a login of your own: decree token create --for USER\n",
@@ -396,9 +454,7 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
     int r;
 
     if (!args_has(args, FLAG_USER)) {
-        cli->token = cli->standing != CLI_OF_VARIABLE ? kept_token(cli) : NULL;
-        rpc_set_token(cli->rpc, cli->token);
-        return 0;
+        return cli->standing != CLI_OF_VARIABLE ? take_kept_token(cli, reterr) : 0;
     }
     r = login_authenticate(cli, args->values[FLAG_USER], reterr);
     if (r == V3_REFUSED && reterr->cause == DECREE_EAUTH_NOT_ENABLED) {
@@ -415,7 +471,7 @@ static int login_with_password(struct cli *cli, const struct args *args)
     int r = login_authenticate(cli, user, &e);
 
     if (r == 0 && cli->cluster != NULL) {
-        r = cluster_name_expect(cli->rpc, cli->cluster, &e);
+        r = cluster_name_expect(cli->rpc, cli->cluster, &(struct cluster_name){0}, &e);
     }
     r = r != 0 ? r : keep(cli, &e);
     if (r != 0) {
@@ -436,13 +492,53 @@ bool login_is_token(const char *word)
     return strncmp(word, "decree-", 7) == 0 && strcspn(word, ":") > NAME_BYTES_MAX;
 }
 
-static int run_login(struct cli *cli, const struct args *args)
+static int prefer_login(struct cli *cli)
+{
+    _cleanup_err_ struct err e = {0};
+    struct cluster_name name;
+    int r;
+
+    if (cli->standing != CLI_OF_LOGIN || cli->credentials.dir == NULL) {
+        return cmd_fail(err_set(&e, -EINVAL, "you have no login with a certificate: give a NAME or a TOKEN"), &e);
+    }
+    r = cluster_name_read(cli->rpc, &name, &e);
+    r = r != 0 ? r : kept_login_save_tunnel(&cli->credentials, &e);
+    r = r != 0 ? r : kept_logins_prefer(&cli->credentials, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    text_printf(stdout, "Commands without --to now go to %s%s\n", name.text[0] != '\0' ? name.text : cli->endpoints,
+        tunnel_is_used() ? ", through SSH" : "");
+    return EXIT_DONE;
+}
+
+/* --endpoints takes the place of the token's addresses. */
+static int redeem(const struct cli *cli, const struct args *args, const char *word)
+{
+    _cleanup_join_token_ struct join_token token = {0};
+    _cleanup_password_ char *text = NULL;
+    _cleanup_err_ struct err e = {0};
+    int r = parse_user_token(word, &token, &e);
+
+    r = r != 0 ? r : tunnel_use(NULL, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (args_has(args, FLAG_ENDPOINTS) && login_reach_is_all_tls(args->values[FLAG_ENDPOINTS])) {
+        free(token.endpoints);
+        token.endpoints = xstrdup(args->values[FLAG_ENDPOINTS]);
+    }
+    text = join_token_format(&token);
+    return args_has(args, FLAG_PRINT_LOGIN) ? login_print(cli, text) : login_with_token(text);
+}
+
+static int log_in(struct cli *cli, const struct args *args)
 {
     _cleanup_password_ char *line = strcmp(args->words[0], "-") == 0 ? read_line("Token") : NULL;
     const char *word = line != NULL ? line : args->words[0];
 
     if (login_is_token(args->words[0])) {
-        return args_has(args, FLAG_PRINT_LOGIN) ? login_print(cli, word) : login_with_token(word);
+        return redeem(cli, args, word);
     }
     if (args_has(args, FLAG_PRINT_LOGIN)) {
         _cleanup_err_ struct err e = {0};
@@ -453,9 +549,22 @@ static int run_login(struct cli *cli, const struct args *args)
     return login_with_password(cli, args);
 }
 
+static int run_login(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+
+    if (args->n_words > 0) {
+        return log_in(cli, args);
+    }
+    if (args_has(args, FLAG_TO) || args_has(args, FLAG_SSH)) {
+        return prefer_login(cli);
+    }
+    return cmd_fail(err_set(&e, -EINVAL, "not enough arguments: decree login NAME|TOKEN"), &e);
+}
+
 const struct command cmd_login = {
     .name = "login",
-    .usage = "NAME|TOKEN",
+    .usage = "[NAME|TOKEN]",
     .summary = "log in, for later commands at any member of the cluster",
     .details = "Asks for the password. Keeps a token in ~/.config/decree/login, but not the\n"
                "password. The token ends by itself after a day without use, and when the\n"
@@ -468,6 +577,9 @@ const struct command cmd_login = {
                "\n"
                "Logins at other clusters stay. --to or --endpoints chooses among them, and\n"
                "otherwise the newest certificate serves. XDG_CONFIG_HOME replaces ~/.config.\n"
+               "\n"
+               "A login keeps the hosts of --ssh. Without an argument, --to makes a login the\n"
+               "default, and --ssh changes its SSH hosts.\n"
                "\n"
                "For CI, --print gives the same login as a single value. Any command uses it if\n"
                "it is in the variable DECREE_LOGIN.\n",

@@ -7,9 +7,12 @@
 
 /* Completes cli->endpoints and cli->tls: from DECREE_LOGIN, from the certificate of `decree login
  * TOKEN`, or from this host's member or agent. Flags and their variables win. Returns 0, or -EINVAL
- * for a broken DECREE_LOGIN, or if no login leads to `cluster`, which may be NULL. */
+ * for a broken DECREE_LOGIN, or if no login leads to `cluster`, which may be NULL; or the outcome of
+ * tunnel_use. */
 int login_find_credentials(
     struct cli *cli, const struct args *args, const char *cluster, struct err *reterr);
+/* After a command: notes which SSH host has worked. */
+void login_end(const struct cli *cli);
 /* After a command: explains a failure that may come from this host's member, agent or login. */
 void login_advise(const struct cli *cli, int exit_code);
 

@@ -5,6 +5,7 @@
 
 #include "file.h"
 #include "kept_logins.h"
+#include "tunnel.h"
 
 enum { ASK_TIMEOUT_MS = 2000 }; /* the cluster of an old login may be gone */
 
@@ -14,10 +15,15 @@ static char *open_login(const char *place, const char *kind, struct credentials 
     json_auto_t *login = NULL;
 
     if (strcmp(kind, LOGIN_CERTIFICATE) == 0) {
+        _cleanup_free_ char *ssh_hosts = NULL;
+
         (void)credentials_init(ret, place);
+        ssh_hosts = kept_login_load(ret, LOGIN_SSH_HOSTS);
+        (void)tunnel_use(ssh_hosts, NULL);
         return NULL;
     }
     login = kept_login_read(place);
+    (void)tunnel_use(v3_text(login, LOGIN_SSH_HOSTS), NULL);
     ret->endpoints = xstrdup(v3_text(login, "endpoints"));
     if (v3_text(login, "cacert")[0] != '\0') { /* the file stays open until the exit */
         ret->ca =
@@ -26,8 +32,18 @@ static char *open_login(const char *place, const char *kind, struct credentials 
     return xstrdup(v3_text(login, "token"));
 }
 
-/* Also fills the empty `ret`. */
-static struct cluster_name ask(const char *place, const char *kind, struct credentials *ret)
+static void note_members(struct rpc *rpc, const struct credentials *c)
+{
+    _cleanup_free_ char *names = cluster_member_names(rpc);
+
+    if (names[0] != '\0') {
+        (void)file_save(c->dir, LOGIN_MEMBERS, bytes_str(names), NULL);
+    }
+}
+
+/* Also fills the empty `ret`. is_thorough: also notes the members. */
+static struct cluster_name ask(
+    const char *place, const char *kind, bool is_thorough, struct credentials *ret)
 {
     _cleanup_free_ char *token = open_login(place, kind, ret);
     _cleanup_free_ char *noted = kept_login_name(place, kind);
@@ -41,6 +57,9 @@ static struct cluster_name ask(const char *place, const char *kind, struct crede
 
     if (rpc_new(&options, &rpc, &e) == 0 && cluster_name_read(rpc, &name, &e) == 0) {
         kept_login_note_name(place, kind, name.text);
+        if (is_thorough && ret->dir != NULL) {
+            note_members(rpc, ret);
+        }
     } else {
         (void)snprintf(name.text, sizeof(name.text), "%s", noted);
     }
@@ -53,7 +72,7 @@ struct cluster_name named_login_learn(const char *kind)
     _cleanup_str_list_ struct str_list places = kept_logins_list(kind);
     _cleanup_credentials_ struct credentials c = {0};
 
-    return places.n > 0 ? ask(places.items[0], kind, &c) : (struct cluster_name){0};
+    return places.n > 0 ? ask(places.items[0], kind, true, &c) : (struct cluster_name){0};
 }
 
 /* With `others`, it asks all logins of this kind, and lists them. */
@@ -70,25 +89,100 @@ static bool search(
         if (!is_likely && others == NULL) {
             continue;
         }
-        name = ask(places.items[i], kind, ret);
+        name = ask(places.items[i], kind, others != NULL, ret);
         if (strcmp(name.text, cluster) == 0) {
             return true;
         }
         if (others != NULL && ret->endpoints != NULL) {
+            _cleanup_free_ char *members = kept_login_load(ret, LOGIN_MEMBERS);
+            const char *unnamed = members[0] != '\0' ? members : ret->endpoints;
+
             strbuf_append_str(others, others->len > 0 ? ", " : "");
-            strbuf_append_str(others, name.text[0] != '\0' ? name.text : ret->endpoints);
+            strbuf_append_str(others, name.text[0] != '\0' ? name.text : unnamed);
         }
         credentials_deinit(ret);
     }
     return false;
 }
 
-bool named_login_find(const char *cluster, struct credentials *ret, struct strbuf *ret_others)
+/* ---- by a member ---- */
+
+static bool is_noted_cluster(const char *word, const char *kind)
 {
+    _cleanup_str_list_ struct str_list places = kept_logins_list(kind);
+    bool is_noted = false;
+
+    for (size_t i = 0; i < places.n; i++) {
+        _cleanup_free_ char *noted = kept_login_name(places.items[i], kind);
+
+        is_noted = is_noted || strcmp(noted, word) == 0;
+    }
+    return is_noted;
+}
+
+/* The places of the certificates with this noted member. The name of a cluster wins. */
+static struct str_list list_by_member(const char *word)
+{
+    _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
+    struct str_list found = {0};
+
+    if (is_noted_cluster(word, LOGIN_CERTIFICATE) || is_noted_cluster(word, LOGIN_PASSWORD)) {
+        return found;
+    }
+    for (size_t i = 0; i < places.n; i++) {
+        _cleanup_free_ char *names = file_load(places.items[i], CREDENTIALS_DIR "/" LOGIN_MEMBERS);
+        _cleanup_str_list_ struct str_list members = str_list_split(names != NULL ? names : "");
+
+        if (str_list_has(&members, word)) {
+            str_list_put(&found, places.items[i]);
+        }
+    }
+    return found;
+}
+
+char *named_login_cluster_of(const char *member)
+{
+    _cleanup_str_list_ struct str_list places = list_by_member(member);
+
+    return places.n == 1 ? kept_login_name(places.items[0], LOGIN_CERTIFICATE) : NULL;
+}
+
+/* A login of an earlier release has no note, and might have a member of the same name. */
+static bool are_all_members_noted(void)
+{
+    _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
+
+    for (size_t i = 0; i < places.n; i++) {
+        if (!file_exists(places.items[i], CREDENTIALS_DIR "/" LOGIN_MEMBERS)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns the number of fitting logins. Fills `ret` if there is a single one. */
+static size_t search_member(const char *member, struct credentials *ret)
+{
+    _cleanup_str_list_ struct str_list places = list_by_member(member);
+
+    if (places.n == 1) {
+        (void)credentials_init(ret, places.items[0]);
+    }
+    return places.n;
+}
+
+size_t named_login_find(const char *cluster, struct credentials *ret, struct strbuf *ret_others)
+{
+    if (are_all_members_noted() && search_member(cluster, ret) == 1) {
+        return 1;
+    }
     if (search(cluster, LOGIN_CERTIFICATE, ret, NULL) ||
         search(cluster, LOGIN_PASSWORD, ret, NULL)) {
-        return true;
+        return 1;
     }
-    return search(cluster, LOGIN_CERTIFICATE, ret, ret_others) ||
-        search(cluster, LOGIN_PASSWORD, ret, ret_others);
+    if (search(cluster, LOGIN_CERTIFICATE, ret, ret_others) ||
+        search(cluster, LOGIN_PASSWORD, ret, ret_others)) {
+        return 1;
+    }
+    return search_member(cluster, ret);
 }

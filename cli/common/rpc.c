@@ -10,6 +10,7 @@
 
 #include "clock.h"
 #include "request_limits.h"
+#include "tunnel.h"
 
 /* A longer reply is not for printing. */
 #define REPLY_BYTES_MAX ((size_t)1 << 30)
@@ -22,7 +23,7 @@ struct rpc {
     bool defers_interrupts;
     struct v3_client *client;
     bool is_foreign;
-    bool has_called;
+    bool has_called, has_answer;
     struct read_ahead ahead;
 };
 
@@ -35,7 +36,7 @@ struct rpc_answer {
     struct err error;  /* its code is the outcome */
     enum v3_kind kind; /* of the request */
     bool is_foreign;   /* see rpc_set_foreign */
-    bool done;
+    bool done, is_answered;
 };
 
 struct rpc_stream {
@@ -72,6 +73,7 @@ int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *rete
         .separator = "\n  ",
         .timeout_ms = options->timeout_ms,
         .debug = options->debug,
+        .is_direct = options->is_direct,
         .token = options->token,
         .tls = options->tls};
     c->endpoints = xstrdup(options->endpoints);
@@ -108,6 +110,11 @@ void rpc_set_token(struct rpc *c, const char *token)
 void rpc_set_foreign(struct rpc *c)
 {
     c->is_foreign = true;
+}
+
+bool rpc_has_answer(const struct rpc *c)
+{
+    return c->has_answer;
 }
 
 uv_loop_t *rpc_loop(struct rpc *c)
@@ -222,7 +229,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
         after = "; decree status shows whether there is a leader";
     } else if (!reply->answered) {
         before = "no decreed answers at ";
-        after = "; is it running? Start decreed, name it with --endpoints, or run decree login";
+        after = tunnel_is_used() ? "" : "; is it running? Start decreed, name it with --endpoints, or run decree login";
     }
     err_set(&a->error, (int)reply->outcome, "%s%s%s", before, reply->error, after);
     a->error.cause = reply->code;
@@ -233,6 +240,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     struct rpc_answer *a = data;
 
     a->done = true;
+    a->is_answered = reply->answered;
     a->reply = json_incref(reply->body);
     if (reply->outcome != V3_OK) {
         explain(reply, a);
@@ -270,6 +278,7 @@ static int call_once(struct rpc *c, enum v3_kind kind, const char *path, json_t 
             return err_set(reterr, RPC_INTERRUPTED, "interrupted");
         }
     }
+    c->has_answer = c->has_answer || a.is_answered;
     if (ret != NULL) {
         *ret = TAKE_PTR(a.reply);
     }

@@ -61,6 +61,8 @@ void rpc_drop_ahead(struct rpc *c);
  * much cheaper so, but errors lack the member's advice. */
 void rpc_prefer_grpc(struct rpc *c, bool is_on);
 
+/* Whether any endpoint has ever answered a call. */
+bool rpc_has_answer(const struct rpc *c);
 /* The endpoint that has answered the last call. */
 const char *rpc_endpoint(const struct rpc *c);
 /* All of them, with commas. */

@@ -12,6 +12,7 @@
 #include "login_variable.h"
 #include "table.h"
 #include "this_host.h"
+#include "tunnel.h"
 
 /* Longer reasons are printed below the table. */
 enum { REASON_WIDTH_MAX = 60 };
@@ -156,6 +157,7 @@ static int run_render(struct cli *cli, const struct args *args)
     }
     this_host_keep_over_exec(cli->host);
     login_variable_keep_over_exec();
+    tunnel_share();
     pass_on("DECREE_CACERT", cli->tls.ca);
     pass_on("DECREE_CERT", cli->tls.cert);
     pass_on("DECREE_KEY", cli->tls.key);

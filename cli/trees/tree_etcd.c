@@ -175,6 +175,7 @@ static int read_cluster(
     struct tree *ret, const struct args *args, struct selection s, struct err *reterr)
 {
     struct v3_options options = {.endpoints = args->values[FLAG_FROM_ETCD],
+        .is_direct = true,
         .debug = args_has(args, FLAG_DEBUG),
         .tls = tls_files_of(args->values[FLAG_ETCD_CACERT], args->values[FLAG_ETCD_CERT],
             args->values[FLAG_ETCD_KEY])};
