@@ -55,6 +55,7 @@ void arrivals_expect(struct arrivals *a, const struct site_host *host)
     a->has_site_hosts = true;
     h->site_revision = MAX(host->revision, INT64_C(1));
     h->is_excused = host->is_excused;
+    h->is_unchanged = host->is_unchanged;
     h->broken = host->broken;
     h->has_failed = host->failure != NULL;
     if (h->has_failed) {
@@ -321,7 +322,7 @@ static void hold_unsigned_version(struct arrivals *a)
 
 static bool needs_rollback(const struct arrivals *a, const struct arrival_host *h)
 {
-    if (h->site_revision != a->change->revision || !h->is_alive) {
+    if (h->site_revision != a->change->revision || h->is_unchanged || !h->is_alive) {
         return false;
     }
     return h->record != NULL && h->record->head.takes_site && !h->record->head.pause.is_set;

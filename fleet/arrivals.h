@@ -11,8 +11,9 @@ enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, 
 /* A host in a group of the site. */
 struct site_host {
     const char *name;
-    int64_t revision; /* of the last version for any of its groups */
-    bool is_excused;  /* nobody waits for it: it was mute, or the version leaves it alone */
+    int64_t revision;  /* of the last version for any of its groups */
+    bool is_excused;   /* nobody waits for it: it was mute, or the version leaves it alone */
+    bool is_unchanged; /* the plan has found nothing to do there */
     /* Not NULL: it has failed before the write, in this service, and keeps its previous files. */
     const char *failure, *service;
     struct texts broken; /* borrowed; these services have failed without the version too */
@@ -25,7 +26,7 @@ struct arrival_host {
     struct host_record *before; /* owned; NULL until it is needed */
     int64_t site_revision;      /* as in struct verdict_host */
     struct texts broken;
-    bool is_alive, is_excused, has_failed, has_news;
+    bool is_alive, is_excused, is_unchanged, has_failed, has_news;
     bool has_old_record, has_old_sign; /* the present read has not brought them yet */
     struct verdict verdict;
 };

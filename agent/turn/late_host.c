@@ -64,7 +64,8 @@ static struct inputs *version_values(const struct late_host *l, const struct ser
     } else if (!l->written.has_failed) {
         return NULL;
     }
-    return late_values(proof_of(l, e), values_of(e)->kept, written, newest);
+    return late_values(
+        proof_of(l, e), runner_installed(e->runner), values_of(e)->kept, written, newest);
 }
 
 static void read_written(struct late_host *l)

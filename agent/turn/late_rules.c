@@ -2,6 +2,9 @@
  * goes alone, since a returning zone may differ from the version's testers. */
 #include "late_rules.h"
 
+#include "scope.h"
+#include "service.h"
+
 struct host_call late_call(const struct version_proof *proof, const char *host)
 {
     return (struct host_call){.plan = proof->plan,
@@ -29,27 +32,39 @@ size_t late_width(struct amount pace, size_t n_hosts, bool has_one_passed)
 
 /* A put since the plan was not tested with the version, so the files keep their value for now. Only
  * the history tells the deletions of earlier versions from later deletions. */
-static const struct input *tested_input(
-    const struct version_proof *proof, const struct input_pair *p, bool has_history)
+static const struct input *tested_input(const struct version_proof *proof,
+    const struct input_pair *p, bool has_history, bool is_doubted)
 {
-    if (p->before == NULL || (p->after == NULL && has_history)) {
+    const bool has_come_or_gone = p->before == NULL || (p->after == NULL && has_history);
+
+    if (has_come_or_gone && !is_doubted) {
         return p->after;
     }
     if (version_proof_covers(
-            proof, p->before->key, p->after != NULL ? p->after->mod_revision : 0)) {
+            proof, input_of(p)->key, p->after != NULL ? p->after->mod_revision : 0)) {
         return p->after;
     }
     return p->before;
 }
 
-struct inputs *late_values(const struct version_proof *proof, const struct inputs *kept,
-    const struct inputs *written, const struct inputs *newest)
+/* Nothing tests a forced version, so it must not bring a new key, or a deletion, that a canary has
+ * refused. A key that the current definition could not see is needed. */
+static bool may_be_refused(
+    const struct version_proof *proof, const struct service *current, struct bytes key)
+{
+    return proof->is_forced && current != NULL &&
+        scopes_cover(current->scopes, current->n_scopes, key);
+}
+
+struct inputs *late_values(const struct version_proof *proof, const struct service *current,
+    const struct inputs *kept, const struct inputs *written, const struct inputs *newest)
 {
     const struct inputs *known = written != NULL ? written : newest;
     _cleanup_inputs_ struct inputs *tested = inputs_new(known);
 
     for (struct input_pair p = {0}; inputs_next(kept, known, &p);) {
-        const struct input *input = tested_input(proof, &p, written != NULL);
+        const bool is_doubted = kept != NULL && may_be_refused(proof, current, input_of(&p)->key);
+        const struct input *input = tested_input(proof, &p, written != NULL, is_doubted);
 
         if (input != NULL) {
             inputs_add(tested, *input);

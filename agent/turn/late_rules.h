@@ -15,9 +15,11 @@ enum apply_fate late_fate(const struct participant *p);
 /* So many late hosts of a group take the version at a time; SIZE_MAX: all. */
 size_t late_width(struct amount pace, size_t n_hosts, bool has_one_passed);
 
+struct service;
+
 /* The version's values, the caller's. written: the values at its revision. It is NULL if the store
- * has compacted them. kept may be NULL too. */
-struct inputs *late_values(const struct version_proof *proof, const struct inputs *kept,
-    const struct inputs *written, const struct inputs *newest);
+ * has compacted them. current and kept describe the files, and may be NULL too. */
+struct inputs *late_values(const struct version_proof *proof, const struct service *current,
+    const struct inputs *kept, const struct inputs *written, const struct inputs *newest);
 
 #endif

@@ -109,14 +109,12 @@ static void list_needed_values(
     }
 }
 
+/* Below a marked prefix there may be secrets that no version names. */
 static void hide_unless_needed(struct parts *parts, struct bytes secret, const struct tree *needed)
 {
-    for (size_t i = 0; i < needed->n; i++) {
-        if (secret_is_marked(secret, needed->entries[i].key)) {
-            return;
-        }
+    if (tree_find(needed, secret) == NULL) {
+        tree_add(&parts->hidden, (struct tree_entry){.key = secret});
     }
-    tree_add(&parts->hidden, (struct tree_entry){.key = secret});
 }
 
 /* The caller's. */
@@ -131,6 +129,7 @@ static json_t *list_parts(struct apply *a)
     list_needed_secrets(a, &needed);
     list_needed_values(&a->site.values, &a->last.values, strbuf_bytes(&marks), &needed);
     list_needed_values(&a->last.values, &a->site.values, strbuf_bytes(&marks), &needed);
+    (void)tree_sort(&needed);
     for (struct bytes rest = strbuf_bytes(&marks); rest.len > 0;) {
         hide_unless_needed(&parts, bytes_cut(&rest, '\n'), &needed);
     }
@@ -235,6 +234,21 @@ void apply_explain_leftovers(struct apply *a, bool is_written)
         a->error.text, strbuf_cstr(&commands));
 }
 
+static void add_way_around_secrets(const struct apply *a, struct strbuf *out)
+{
+    _cleanup_tree_ struct tree secrets = {0};
+
+    if (a->revert.target != NULL && !a->options.keeps_secrets) {
+        apply_list_changed_secrets(a, &secrets);
+    }
+    if (secrets.n > 0 && out->len > 0) {
+        _cleanup_free_ char *command =
+            rollback_command(a, a->revert.target->number, "--keep-secrets");
+
+        strbuf_printf(out, "\n\nTo roll back all but the secrets: %s", command);
+    }
+}
+
 void apply_explain_denial(struct apply *a)
 {
     _cleanup_free_ char *user = user_of(a->cli), *cause = xstrdup(a->error.text);
@@ -246,6 +260,7 @@ void apply_explain_denial(struct apply *a)
     }
     add_user_grants(a, user, &commands);
     add_group_grants(a, &commands);
+    add_way_around_secrets(a, &commands);
     (void)err_set(&a->error, V3_REFUSED, "%s%s%s", cause,
         commands.len > 0 ? "\nRoot can grant what is missing:\n" : "", strbuf_cstr(&commands));
 }

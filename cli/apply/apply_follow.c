@@ -70,7 +70,9 @@ static struct site_host site_host_of(struct apply *a, const char *name, const js
     const struct turn_row *failure = has_failed ? turn_rows_failure(&a->result.turns, name) : NULL;
     const bool is_concerned = is_touched(a, groups);
     const bool is_left_alone = a->result.is_written && !is_concerned;
+    const struct plan_host *asked = plan_answers_find(&a->answers, name);
     struct site_host host = {.name = name,
+        .is_unchanged = a->answers.n > 0 && (asked == NULL || asked->answer.n_lines == 0),
         .revision = is_concerned ? a->result.revision : apply_changed_at(a, groups),
         .is_excused = !a->options.is_strict && (is_left_alone || is_mute(a, name, called))};
 

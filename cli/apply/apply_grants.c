@@ -118,7 +118,7 @@ bool apply_awaits_grant(const struct apply *a, const char *group)
     if (a->rights.is_prepared || !apply_group_has_hosts(a, group)) {
         return false;
     }
-    return json_object_get(a->rights.grants, group) != NULL || apply_would_leak(a);
+    return json_object_get(a->rights.grants, group) != NULL;
 }
 
 int apply_grant_early(struct apply *a)

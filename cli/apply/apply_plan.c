@@ -75,10 +75,6 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
     json_auto_t *services = apply_redefined(a, g);
     _cleanup_free_ char *names = names_brief(services);
 
-    if (apply_would_leak(a)) {
-        return xstrdup("cannot test the version, since some group could read its new secrets. With "
-                       "--yes the permissions change for the time of the plan");
-    }
     return xasprintf(
         "cannot test %s, since the group %s needs new permissions. With --yes they are "
         "granted for the time of the plan",

@@ -12,6 +12,9 @@
 
 #include "apply.h"
 #include "outcomes.h"
+#include "shell_word.h"
+
+#define FORCE_FLAG "--write-first"
 
 /* Of the failed applies, only the last of each user counts. Both records may be NULL. */
 struct failures {
@@ -29,12 +32,13 @@ static void failures_deinit(struct failures *f)
 char *rollback_command(const struct apply *a, int64_t version, const char *further_flag)
 {
     const struct apply_options *o = &a->options;
+    const bool forces = further_flag != NULL && strcmp(further_flag, FORCE_FLAG) == 0;
     const struct {
         bool is_given;
         const char *flag;
-    } flags[] = {{o->is_dry_run, "--dry-run"}, {o->keeps_files, "--keep-files"},
-        {o->keeps_secrets, "--keep-secrets"}, {o->repairs, "--repair"},
-        {o->overwrites, "--overwrite"}, {o->writes_first, "--write-first"},
+    } flags[] = {{o->is_dry_run, "--dry-run"}, {o->is_strict && !forces, "--strict"},
+        {o->keeps_files, "--keep-files"}, {o->keeps_secrets, "--keep-secrets"},
+        {o->repairs, "--repair"}, {o->overwrites, "--overwrite"}, {o->writes_first, FORCE_FLAG},
         {further_flag != NULL, further_flag}};
     struct strbuf text = {0};
 
@@ -44,14 +48,24 @@ char *rollback_command(const struct apply *a, int64_t version, const char *furth
             strbuf_printf(&text, " %s", flags[i].flag);
         }
     }
+    if (o->gate != NULL && !forces) {
+        _cleanup_free_ char *gate = shell_word(o->gate);
+
+        strbuf_printf(&text, " --gate %s", gate);
+    }
     return strbuf_take_cstr(&text);
 }
 
 void rollback_advise_force(struct apply *a)
 {
-    _cleanup_free_ char *command = rollback_command(a, a->revert.target->number, "--write-first");
+    _cleanup_free_ char *command = rollback_command(a, a->revert.target->number, FORCE_FLAG);
+    const bool is_current = a->result.is_written || !a->result.is_changed;
 
-    if (!a->options.writes_first && !a->options.is_dry_run) {
+    if (is_current && a->turns.counts[TURN_FAILED] == 0) {
+        apply_say(a,
+            "The rollback is stored, so do not repeat it without a number. If a program is down, "
+            "start it: decree restart SERVICE\n");
+    } else if (!a->options.writes_first && !a->options.is_dry_run) {
         apply_say(a, "To roll back each host whose own check and reload pass: %s\n", command);
     }
 }
@@ -125,6 +139,10 @@ static int stay(struct apply *a, const struct version_record *target)
             a->head->number);
     } else {
         apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
+    }
+    if (target != NULL && target->number == a->head->left) {
+        apply_say(a, "Version %" PRId64 " is a rollback itself, from version %" PRId64 ".\n",
+            a->head->number, a->head->left);
     }
     if (target != NULL) {
         _cleanup_free_ char *command = rollback_command(a, target->number, NULL);

@@ -173,6 +173,12 @@ static int test_and_write(struct run *run)
     if (r != 0) {
         return -EINVAL;
     }
+    if (o->is_dry_run && apply_would_leak(a)) {
+        apply_result_add_untested(&a->result, json_array(), json_array(),
+            "all: another group could read its new secrets, so a dry run asks no host. Apply the "
+            "marks in site.conf first");
+        return 0;
+    }
     if (has_turns || !o->skips_checks) {
         r = plan(run);
     }

@@ -89,6 +89,14 @@ static bool may_read_for_any_host(struct auth *a, const char *user, struct bytes
     return may_read(a, user, prefix, strbuf_bytes(&end));
 }
 
+/* Without its own values, a group hears of no further version, and no apply repairs that. */
+static bool cuts_group_off(const struct auth_change *c)
+{
+    _cleanup_free_ char *own = xasprintf(SITE_GROUP_VALUES "%s/", site_group_of_role(c->role));
+
+    return c->action == AUTH_ROLE_REVOKE && bytes_is(c->key, own);
+}
+
 bool deployer_may_change(struct auth *a, const char *user, const struct auth_change *c)
 {
     const struct auth_role *role;
@@ -100,7 +108,7 @@ bool deployer_may_change(struct auth *a, const char *user, const struct auth_cha
         return false;
     }
     role = find_group_role(a, c->role);
-    if (role == NULL || !only_concerns_reading(role, c)) {
+    if (role == NULL || !only_concerns_reading(role, c) || cuts_group_off(c)) {
         return false;
     }
     if (!has_only_values(c)) {

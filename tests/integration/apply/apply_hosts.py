@@ -131,7 +131,7 @@ class Hosts(unittest.TestCase):
         lab.apply(user=deployer)
         self.assertEqual(lab.files(), ["v2", ""])
         self.assertEqual([f.name for f in pathlib.Path(lab.folder).glob("ran-*")], ["ran-a"])
-        lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /db")})
+        lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /db"), "new/values.yaml": "a: b"})
         self.assertRegex(lab.apply(user=deployer, code=4), r"read /db/[\s\S]*only root")
         self.assertEqual(lab.versions(), [2, 1])
 

@@ -23,7 +23,7 @@ OTHER_CHANGES = ["role grant-permission _group:web write /web/a", "role grant-pe
                  "role grant-permission _group:web read /web/both", "role revoke-permission _group:web /web/both",
                  *(f"role grant-permission {role} read /web/a" for role in ("_group:", "_group:new", "_deploy", "root", "host:a", "own")),
                  "role revoke-permission _group: _decree/site/", "role add _group:new", "role add plain", "role delete _group:web",
-                 "role delete _group:", "user add eve --no-password", "user delete host:a", "user grant-role ci root",
+                 "role revoke-permission _group:web --prefix /_group/web/", "role delete _group:", "user add eve --no-password", "user delete host:a", "user grant-role ci root",
                  "user grant-role ci _group:web", "user revoke-role host:a _group:web", "auth disable"]
 
 
@@ -108,7 +108,7 @@ class Grants(Team):
 
     def test_access_narrows_before_a_plan_has_the_secret(self):
         lab, secrets = self.lab, self.add_secret_beside_a_value()
-        self.assertIn("could read its new secrets", lab.run("plan", str(lab.site), *secrets, user=self.ci))
+        self.assertIn("could read its new secrets", lab.run("plan", str(lab.site), "--yes", *secrets, user=self.ci))
         lab.write({"web/templates/app": 'v2 {{getv "/web/a"}}\n'})
         look = shlex.join([lab.store.attempt("version").args[0], "get", "/web/password", *flags(lab.agents[0].credentials), "--endpoints", lab.store.url])
         self.assertIn("permission denied", lab.apply(*secrets, "--gate", look, user=self.ci, code=REFUSED))
@@ -123,7 +123,8 @@ class Grants(Team):
         lab.write({"site.conf": "secret = /db/password\nsecret = /keys/\n", "../secrets.yaml": "{db/password: horse-battery, keys/a: staple-staple}"})
         lab.apply("--secrets", f"{lab.folder}/secrets.yaml")
         lab.write({"values.yaml": "{web/a: one, db: {host: db1, ports: [1, 2]}}", "web/conf.d/app.conf": lab.service("app", "/web, /db/host")})
-        self.follow_advice()
+        lab.write({"../secrets.yaml": "keys/b: battery-horse"})
+        self.follow_advice("--secrets", f"{lab.folder}/secrets.yaml")
         self.assertEqual([self.reads(key, self.ci) for key in ("/db/host", "/db/password", "/keys/a")], [True, False, False])
 
 

@@ -72,9 +72,12 @@ class Hosts(Rollbacks):
         self.assertEqual(self.lab.files(), ["old"] * 2)
 
     def test_it_fails_if_no_running_host_gets_the_files(self):
-        self.version("old")
-        self.version("new")
-        for agent in self.lab.agents:
+        self.lab.join("unchanged", groups="db")
+        self.lab.write({"db/conf.d/app.conf": self.lab.service("app"), "db/templates/app": "constant\n"})
+        for text in "old", "new":
+            self.lab.write({"values.yaml": f"web/a: {text}"})
+            self.lab.apply()
+        for agent in self.a, self.b:
             agent.process.send_signal(signal.SIGSTOP)
             self.lab.cleanups.callback(agent.process.send_signal, signal.SIGCONT)
         self.assertIn("No running host has got its files", self.lab.run("rollback", code=REFUSED))
@@ -110,10 +113,13 @@ class WriteFirst(Rollbacks):
         self.assertEqual(read(self.top, "turns").split(), "db end db end web end web end".split())
 
     def test_a_refused_put_does_not_come_along(self):
+        self.lab.root("put", "/web/word", "good")
+        self.test_a_refused_new_key_does_not_come_along()
+
+    def test_a_refused_new_key_does_not_come_along(self):
         lab = self.lab
-        lab.root("put", "/web/word", "good")
         for text in "old", "new":
-            self.version(text + ' {{getv "/web/word"}}', self.fails_if_dead)
+            self.version(text + ' {{getv "/web/word" "good"}}', self.fails_if_dead)
         self.kill_backends("harm")
         lab.run("put", "/web/word", "harm", "--wait", code=REFUSED)
         lab.store.attempt("rollback", "--write-first")
