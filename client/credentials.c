@@ -551,3 +551,8 @@ int credentials_refresh(struct credentials *c, struct err *reterr)
     (void)utimensat(AT_FDCWD, stamp, NULL, 0); /* without a leader, not each command waits for it */
     return run_once(c, NULL, NULL, reterr);
 }
+
+int credentials_refresh_now(struct credentials *c, struct err *reterr)
+{
+    return run_once(c, NULL, NULL, reterr);
+}

@@ -55,6 +55,8 @@ void credentials_offer_token(struct credentials *c, const struct join_token *tok
 /* For commands: asks for a new certificate, CA or list of endpoints if it is time, and blocks.
  * Results as credentials_join. */
 int credentials_refresh(struct credentials *c, struct err *reterr);
+/* The same without a look at the time. */
+int credentials_refresh_now(struct credentials *c, struct err *reterr);
 
 struct credentials_relay {
     const char *proof;

@@ -226,7 +226,8 @@ static void print_token(
         "Run this on each new relay. Keep it secret: a relay may do everything."};
     _cleanup_free_ char *flags = t->kind == JOIN_MEMBER ? cluster_options_flags(cli, NULL) : xstrdup("");
     _cleanup_free_ char *text = join_token_format(t), *command = token_command(t, has_groups, flags);
-    json_auto_t *object = json_pack("{s:s, s:s}", "token", text, "command", command);
+    const struct digest digest = cert_token_digest(t);
+    json_auto_t *object = json_pack("{s:s, s:s, s:s}", "token", text, "command", command, "id", digest_id(&digest).text);
 
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(object);

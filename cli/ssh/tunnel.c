@@ -133,12 +133,9 @@ char *tunnel_hosts(void)
     return strbuf_take_cstr(&text);
 }
 
-void tunnel_share(void)
+const char *tunnel_socket(void)
 {
-    if (tunnel.socket != NULL) {
-        (void)setenv(V3_PROXY_VARIABLE, tunnel.socket, 1);
-    }
-    (void)unsetenv(TUNNEL_VARIABLE);
+    return tunnel.socket;
 }
 
 char *tunnel_explain(void)

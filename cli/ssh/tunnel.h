@@ -19,8 +19,8 @@ int tunnel_use(const char *hosts, struct err *reterr);
 /* Its hosts, beginning with the host in use; "" for the direct way. The caller's. */
 char *tunnel_hosts(void);
 bool tunnel_is_used(void);
-/* The programs of Decree that this process starts, or becomes, use the same ssh. */
-void tunnel_share(void);
+/* For V3_PROXY_VARIABLE of a helper; NULL on the direct way. */
+const char *tunnel_socket(void);
 /* After a failed connection: what ssh has said about it, the caller's. */
 char *tunnel_explain(void);
 
