@@ -1,4 +1,4 @@
-set(layers ssh common wait keys trees locks catalog fleet site apply cluster .)
+set(layers ssh common wait keys trees locks catalog fleet site apply cluster install .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -43,6 +43,7 @@ decree_library(cli
         PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
 add_subdirectory(apply)
+add_subdirectory(install)
 decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)

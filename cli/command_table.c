@@ -61,7 +61,10 @@ const struct command_row commands[] = {
 
     {.heading = "Add and remove hosts",
         .topic = "join",
-        .command = &cmd_token_create,
+        .command = &cmd_install_hosts,
+        .examples = "decree install-hosts --group web web1 web2 web3\ndecree install-hosts --to "
+                    "web1 web4\n"},
+    {.command = &cmd_token_create,
         .examples =
             "decree token create --agent --group web\ndecree token create --for ann --role root\n"},
     {.command = &cmd_token_list, .examples = "decree token list\n"},

@@ -212,6 +212,9 @@ int main(int argc, char **argv)
     if (command == &cmd_help) {
         return help_explain(args.n_words, args.words);
     }
+    if (command == &cmd_install_hosts) { /* it finds its cluster by itself */
+        return command->run(NULL, &args);
+    }
     if ((command->traits & COMMAND_NEEDS_SITE) != 0 && site_place_check(&args, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }

@@ -46,7 +46,7 @@ static const char *advice_on(const char *word)
     static const char *const habits[][2] = {
         {"logs", "decree why shows the output of a failure, and decree site log lists the applies"},
         {"logout", "To log out, remove ~/.config/decree"},
-        {"install", "The script install-hosts of the tarball installs Decree over SSH"},
+        {"install", "decree install-hosts installs Decree over SSH"},
         {"diff", "To see what a site would change: decree plan, or decree site diff DIRECTORY"},
         {"revert", "To return to the previous version of the site: decree rollback"}};
 

@@ -184,6 +184,8 @@ enum exit_code {
     X(FOR, "for", 0, "USER", "for a person or a program: a certificate of this user")              \
     X(PRINT_LOGIN, "print", 0, NULL, "print the login as a value for DECREE_LOGIN; keep nothing")  \
     X(USER_ROLES, "role", 0, "ROLE", "with --for: create the user if needed, and grant this role") \
+    X(NETWORK, "network", 0, "CIDR", "new members listen only in this network, and on loopback")   \
+    X(TARBALL, "tarball", 0, "FILE", "a tarball of this release, for hosts of its architecture")   \
     X(SITE, "site", 0, "DIR", "with --group: pin the hosts to the signers of this site")           \
     X(PRINT_VALUE, "print", 0, NULL, "with --for: print a value for DECREE_LOGIN, and no token")   \
     X(TTL, "ttl", 0, "DURATION", "how long the token is valid [1h]")                               \

@@ -157,7 +157,7 @@ static int run_render(struct cli *cli, const struct args *args)
     }
     this_host_keep_over_exec(cli->host);
     login_variable_keep_over_exec();
-    tunnel_share();
+    pass_on(V3_PROXY_VARIABLE, tunnel_socket());
     pass_on("DECREE_CACERT", cli->tls.ca);
     pass_on("DECREE_CERT", cli->tls.cert);
     pass_on("DECREE_KEY", cli->tls.key);

@@ -164,7 +164,7 @@ static char *env_name(const char *prefix, const char *flag)
  */
 static void warn_if_mistyped(enum option_program program, const char *prefix, const char *variable)
 {
-    static const char *const meant[] = {"bin", "dest", "host", "login", "port", "service"};
+    static const char *const meant[] = {"bin", "dest", "host", "login", "port", "service", "ssh"};
     _cleanup_free_ char *flag = option_flag_of(variable + strlen(prefix)), *nearest = NULL;
     struct suggestion s = {0};
 

@@ -1,7 +1,10 @@
 """Bare servers with sshd and nginx, and a workstation from which the ordinary user ann reaches them."""
 
+import os
+import pathlib
 import shlex
 import shutil
+import tempfile
 import unittest
 
 import tarball_lab
@@ -20,11 +23,20 @@ def as_ann(script):
     return "runuser -u ann -- env HOME=/home/ann PATH=/home/ann/.local/bin:/usr/bin:/bin sh -c " + shlex.quote(f"cd; {script}")
 
 
+def firewall(host, rule, hook="filter hook input priority 0"):
+    host.run("nft -f -", input=f"table ip test {{\nchain of_{hook.split()[0]} {{\ntype {hook};\n{rule}\n}}\n}}\n")
+
+
 @unittest.skipUnless(all(shutil.which(p, path=ENVIRONMENT["PATH"]) for p in ("sshd", "sudo", "nginx")), "needs sshd, sudo and nginx")
 class SshCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        tarball_lab.build(cls)
+        """DECREE_TARBALL saves the packing."""
+        if "DECREE_TARBALL" not in os.environ:
+            tarball_lab.build(cls)
+            return
+        cls.tarball = pathlib.Path(os.environ["DECREE_TARBALL"])
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
     def boot(self, count):
         self.laptop = self.enterContext(Host("laptop"))
@@ -37,6 +49,11 @@ class SshCase(unittest.TestCase):
             host.run(PREPARE_SERVER, input=key)
         self.type(f"ssh-keyscan -T 60 -t ed25519 {' '.join(h.name for h in self.hosts)} >.ssh/known_hosts")
         return self.hosts
+
+    def admit_only_ssh(self):
+        """Visitors still reach nginx."""
+        for host in self.hosts:
+            firewall(host, f"ip saddr {self.laptop.address} tcp dport != {{ 22, 8080 }} drop")
 
     def type(self, script, code=0):
         done = self.laptop.run(as_ann(f"exec 2>&1; {script}"), check=False, timeout=600)

@@ -128,6 +128,7 @@ class InstallHosts(SshCase):
             plan = re.findall("^  .*", said, re.M)
             at, last_plan, n_kills = at + 1 if plan == last_plan or at == 1 else 1, plan, n_kills + 1
         self.assertGreater(n_kills, 10)
+        self.assertNotIn("tokens", self.type("decree token list -o json"))
         self.type("decree init && decree apply --yes --strict")
         self.expect_site("hello", "web1 web2 web3")
 
@@ -176,13 +177,16 @@ class InstallHosts(SshCase):
             run(host, run(web1, f"decree token create --group web {flag}"))
         wait(web1, "/usr/local/bin/decree group add web web1 && /usr/local/bin/decree hosts | grep '4 hosts, 4 ok'")
         run(web1, "decree site init site; decree apply site --yes --strict")
+        self.laptop.copy(old, "/home/ann/")
+        self.type("tar -xf old.tar; old/bin/" + run(web1, "decree token create --for ann --role root"))
         workers = [run(host, "pgrep -x nginx") for host in self.hosts]
         run(web3, "systemctl stop decreed.socket decreed")
         self.assertIn("not healthy", self.install("--yes web1 web2", 1))
         self.assertIn("0.5.0", run(web1, "decree version"))
         run(web3, "systemctl start decreed")
         wait(web1, "/usr/local/bin/decree status")
-        self.assertIn("one at a time: web1 web2 web3", self.install(f"--yes {self.names}"))
+        self.assertRegex(self.install(f"--yes {self.names}"), "one at a time: web1 web2 web3\n.*web4\n  link")
+        self.type("old/bin/decree status && decree status --to web2")
         wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.5.0 /tmp/hosts")
         self.assertEqual([run(host, "pgrep -x nginx") for host in self.hosts], workers)
         self.expect_site("hello", "web1 web2 web3")

@@ -1,0 +1,221 @@
+#!/bin/sh
+# The steps of decree install-hosts. The command has this file built in, and sends it with one call
+# of on_host or here. Each step may be repeated. A step that asks prints lines of NAME=VALUE.
+# shellcheck disable=SC2317 # the command appends the call
+
+conf=/etc/decree/decree.conf
+unpacked=/usr/local/lib/decree.new # until the installation is complete
+
+# A step runs to its end even if the connection breaks, and the next run waits for it.
+# Without a home, decree has the login of the host itself.
+on_host() {
+    trap '' HUP PIPE
+    umask 022
+    export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/nonexistent LC_ALL=C
+    (umask 077 && : >>/run/decree-install.lock)
+    exec 9>>/run/decree-install.lock && flock 9
+    said=$(set -e; exec 2>&1 9>&-; "$@")
+    code=$?
+    printf '%s\n' "$said"
+    exit $code
+}
+
+# On the workstation, with the user's login in the environment.
+here() { # the command, a step
+    set -e
+    exec 2>&1
+    own_decree=$1
+    shift
+    decree() { "$own_decree" "$@"; }
+    "$@"
+}
+
+retry() { # seconds, a command
+    end=$(($(date +%s) + $1))
+    shift
+    until "$@" >/dev/null 2>&1; do
+        [ "$(date +%s)" -lt $end ] || { "$@"; return; }
+        sleep 0.2
+    done
+}
+
+option() { sed -n "s/^$1 *= *//p" $conf 2>/dev/null; }
+
+set_option() {
+    sed -i "/^$1 *=/d" $conf
+    printf '\n%s = %s\n' "$1" "$2" >>$conf
+}
+
+# ---- questions to a host ----
+
+# A store without keys, groups and other hosts counts as new.
+has_unused_store() {
+    decreed-agent --internal-store-unused /var/lib/decree/agent.sock . 2>/dev/null || return 1
+    keys=$(decree get --prefix _decree/ --keys-only) || [ $? = 1 ] || return 1
+    ! echo "$keys" | grep -q ^_decree/site/ && [ "$(echo "$keys" | grep -c ^_decree/hosts/)" -le 1 ]
+}
+
+find_role() {
+    if [ -e /var/lib/decree/credentials/cluster ]; then
+        echo joining
+    elif [ -e /var/lib/decree/wal ] || grep -qs '^data-dir' $conf; then
+        if has_unused_store; then echo new; else echo member; fi
+    elif [ -e /var/lib/decree-agent/credentials/own.crt ] || grep -qs '^endpoints\|^consul' $conf; then
+        echo agent
+    else
+        echo new
+    fi
+}
+
+host_facts() {
+    set +e
+    stop_listening
+    echo
+    echo "machine=$(uname -m)"
+    echo "name=$({ option name; uname -n; } | head -n 1)"
+    echo "routed=$(ip route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p')"
+    echo "addresses=$({ ip -o address show scope global | sed -n '/temporary/!s/.* inet6\? \([^ /]*\).*/\1/p'; hostname -I; } 2>/dev/null | tr '\n' ' ')"
+    echo "peer_url=$({ option initial-advertise-peer-urls; option listen-peer-urls; } | sed -n '1s/[, ].*//; 1p')"
+    echo "release=$(decree version 2>/dev/null | sed -n '1s/^decree //p')"
+    echo "build=$(cat /usr/local/lib/decree/build 2>/dev/null)"
+    [ ! -d /run/systemd/system ] || echo systemd=yes
+    [ ! -e $unpacked ] || echo unfinished=yes
+    [ ! -e /var/lib/decree-agent/pin ] || echo pinned=yes
+    if [ -e /usr/sbin/decreed ] || [ -e /var/lib/dpkg/info/decreed.postrm ]; then echo packaged=yes; fi
+    ! ss -Hltnp '( sport = :2379 or sport = :2380 )' 2>/dev/null | grep -qv 'decreed\|systemd' || echo taken=yes
+    role=$(find_role)
+    echo "role=$role"
+    [ "$role" = member ] || [ "$role" = agent ] || return 0
+    [ "$role" = agent ] || systemctl -q is-active decreed || echo stopped=decreed
+    systemctl -q is-active decreed-agent || echo stopped=decreed-agent
+    echo "members=$(decree member list -o json 2>/dev/null)"
+}
+
+connect() { # address, port
+    # shellcheck disable=SC2016 # bash expands them
+    timeout 3 bash -c ': </dev/tcp/$0/$1' "$1" "$2"
+}
+
+# Without a listener, a firewall that rejects would look like a port that nobody uses yet.
+listen() {
+    systemd-run --quiet --collect --unit decree-install-probe -p RuntimeMaxSec=600 \
+        systemd-socket-activate --accept -l 2379 -l 2380 true || return 0
+    ! retry 2 connect 127.0.0.1 2380 || printf '\nlistens=yes\n'
+}
+
+stop_listening() { systemctl stop decree-install-probe 2>/dev/null || true; }
+
+probe() { # ADDRESS/PORT…
+    echo
+    for target; do
+        case $(connect "${target%/*}" "${target#*/}" 2>&1 && echo open) in
+            open | *'No such file'*) echo "open=$target" ;; # a host without bash cannot tell
+            *refused*) echo "refused=$target" ;;
+        esac &
+    done
+    wait
+}
+
+# ---- changes on a host ----
+
+make_room() {
+    rm -rf "${unpacked:?}"/*
+    mkdir -p $unpacked /etc/decree
+}
+
+# Until it joins, a new host is an agent, and so founds no cluster of its own.
+install_files() {
+    [ -e $conf ] || [ -e /var/lib/decree/wal ] || { cat $unpacked/share/decree/decree.conf; echo 'role = agent'; } >$conf
+    $unpacked/install
+    rm -r $unpacked
+}
+
+# The advertised URLs keep loopback out of tokens and logins.
+set_address() { # the address for others, the address to listen on
+    clients=https://$2:2379
+    [ "$1" != "$2" ] || clients=$clients,https://127.0.0.1:2379
+    set_option listen-client-urls "$clients"
+    set_option listen-peer-urls "https://$2:2380"
+    set_option advertise-client-urls "https://$1:2379"
+    set_option initial-advertise-peer-urls "https://$1:2380"
+}
+
+take_services() {
+    ! option services-from-store | grep -q '^yes\|^true' || return 0
+    set_option services-from-store yes
+    systemctl restart decreed-agent
+}
+
+found() { # name, group
+    sed -i '/^role = agent$/d' $conf
+    systemctl restart decreed || { journalctl -u decreed -n 5 -o cat; false; }
+    [ -n "$(option initial-cluster-state)" ] || set_option initial-cluster-state existing
+    take_services
+    retry 60 decree hosts show "$1"
+    # A new store offers a token for further members in its log.
+    for id in $(decree token list -o json | grep -o '"id":"[^"]*' | cut -d '"' -f 4); do
+        decree token revoke "$id"
+    done
+    retry 60 decree group add "$2" "$1"
+}
+
+join() { # token, the command of decree token create without --join
+    export DECREE_JOIN="$1"
+    eval "$2"
+}
+
+# ---- the cluster ----
+
+get_json() { decree get -o json "$@" || [ $? = 1 ]; }
+
+answer() { # name, a command
+    name=$1
+    shift
+    value=$("$@")
+    printf '\n%s=%s\n' "$name" "$value"
+}
+
+cluster_facts() { # the prefix of noted tokens
+    answer members decree member list -o json
+    answer name get_json _decree/cluster/name
+    answer groups get_json --prefix _decree/site/hosts/
+    answer records get_json --prefix _decree/hosts/ --keys-only
+    answer alive get_json --prefix _decree/alive/ --keys-only
+    answer tokens get_json --prefix "$1" --keys-only
+}
+
+# The note lets the next run revoke the token, if this run is killed.
+create_token() { # the prefix of noted tokens, flags
+    notes=$1
+    shift
+    answer token decree token create -o json "$@"
+    id=${value##*\"id\":\"}
+    [ "$id" = "$value" ] || decree put "$notes${id%%\"*}" '' # a member before 0.6.0 tells no id
+}
+
+# A token may be used up or expired.
+revoke_tokens() { # the prefix of noted tokens, ids
+    notes=$1
+    shift
+    noted=$(decree get --prefix "$notes" --keys-only) || [ $? = 1 ]
+    for id in "$@" $noted; do decree token revoke "${id##*/}" || [ $? = 4 ]; done
+    decree del --prefix "$notes" || [ $? = 1 ]
+}
+
+# The removal offers a token with which the host could stay as an agent.
+remove_member() { # name
+    removal=$(decree member remove "$1" 2>&1) || { echo "$removal" && false; }
+    offered=$(echo "$removal" | sed -n "s/.*--join '\?\(decree-[^ ']*\).*/\1/p")
+    [ -z "$offered" ] || retry 30 decree token revoke "$offered"
+}
+
+# As after the removal of a member, the name keeps its groups, for a host with a fitting token.
+vacate_name() { # name, its entry
+    decree put "_decree/site/hosts/$1" "$2"
+    decree user delete "host:$1" || [ $? = 4 ]
+    decree role delete "host:$1" || [ $? = 4 ]
+}
+
+reports() { # name, group
+    decree get "_decree/alive/$1" && decree get "_decree/hosts/$1" | grep -F "\"$2\""
+}

@@ -1,0 +1,245 @@
+/* The decisions of install-hosts. Host N is called webN, and has the default route's address
+ * 10.0.0.N. */
+#include "unit.h"
+
+#include "alloc.h"
+#include "install_plan.h"
+
+#define JOINED "release=0.6.0\nbuild=new\nmembers={\"header\":{\"cluster_id\":\"7\"}}\n"
+#define MEMBER "role=member\n" JOINED
+#define AGENT "role=agent\n" JOINED
+#define NEW ""
+#define BEGIN(...) begin((const char *const[]){__VA_ARGS__, NULL})
+
+enum { HOSTS_MAX = 5 };
+
+static struct arena memory;
+static struct install_host hosts[HOSTS_MAX];
+static struct install_member members[HOSTS_MAX];
+static struct known_host known[HOSTS_MAX];
+static struct install_wish wish;
+static struct install_plan plan;
+
+static const char *keep(char *text_consume)
+{
+    _cleanup_free_ char *text = text_consume;
+
+    return text_keep(&memory, text);
+}
+
+/* The cluster knows this host, in the group db. */
+static struct known_host *register_host(size_t number, bool is_member)
+{
+    struct known_host *host = &known[wish.cluster.n_hosts++];
+
+    wish.cluster.id = "7";
+    *host = (struct known_host){.name = keep(xasprintf("web%zu", number))};
+    texts_add(&memory, &host->groups, "db");
+    if (is_member) {
+        members[wish.cluster.n_members++] =
+            (struct install_member){host->name, keep(xasprintf("10.0.0.%zu/2379", number)),
+                keep(xasprintf("10.0.0.%zu/2380", number)), true};
+    }
+    return host;
+}
+
+static void begin(const char *const *facts)
+{
+    arena_deinit(&memory);
+    memory = (struct arena){0};
+    wish = (struct install_wish){.release = "0.6.0",
+        .user = "ann",
+        .builds = {{"x86_64", "new", "/"}},
+        .n_builds = 1,
+        .hosts = hosts,
+        .has_login = true,
+        .cluster = {"", "", .members = members, .hosts = known}};
+    for (size_t n = 1; facts[n - 1] != NULL; n++) {
+        const char *text = keep(xasprintf("%s\nname=web%zu\nmachine=x86_64\nsystemd=yes\nrole="
+                                          "new\nrouted=10.0.0.%zu\naddresses=10.0.0.%zu\n",
+            facts[n - 1], n, n, n));
+        struct install_host *h = &hosts[wish.n_hosts++];
+
+        *h = install_host_parse(&memory, keep(xasprintf("web%zu", n)), bytes_str(text));
+        if (h->cluster_id[0] != '\0') {
+            (void)register_host(n, h->role == INSTALL_MEMBER);
+        }
+    }
+}
+
+/* Each step, with the numbers of its hosts. */
+static const char *steps(void)
+{
+    static const char *const names[INSTALL_ACTIONS] = {"upgrade", "upgrade-agent", "install",
+        "found", "name", "remove", "free", "member", "agent", "group", "await", "login", "link",
+        "revoke"};
+    struct strbuf text = {0};
+
+    plan = install_plan_make(&memory, &wish);
+    for (const struct install_step *s = plan.steps; s < plan.steps + plan.n_steps; s++) {
+        if (s == plan.steps || s->action != s[-1].action) {
+            strbuf_printf(&text, "%s%s", text.len > 0 ? ", " : "", names[s->action]);
+        }
+        if (s->host != NULL) {
+            strbuf_printf(&text, " %td", s->host - plan.hosts + 1);
+        }
+    }
+    return keep(strbuf_take_cstr(&text));
+}
+
+static void expect_steps(const char *expected)
+{
+    assert_string_equal(steps(), expected);
+    assert_int_equal(plan.problems.n, 0);
+}
+
+static void expect_problem(const char *words)
+{
+    (void)steps();
+    assert_non_null(strstr(keep(install_join_texts(plan.problems)), words));
+}
+
+/* A firewall rejects each place that contains `closed`. Returns the plan, and then its problems. */
+static const char *after_probes(const char *closed)
+{
+    struct strbuf text = {0};
+
+    (void)steps();
+    for (size_t h = 0; h < wish.n_hosts; h++) {
+        const struct texts places = install_list_probes(&plan, &plan.hosts[h]);
+        struct install_network *n = &hosts[h].network;
+
+        n->listens = true;
+        n->open = n->refused = (struct texts){0};
+        for (size_t i = 0; i < places.n; i++) {
+            texts_add(&memory, strstr(places.items[i], closed) != NULL ? &n->refused : &n->open,
+                places.items[i]);
+        }
+    }
+    install_choose_addresses(&plan);
+    install_plan_describe(&plan, &text);
+    strbuf_append_str(&text, keep(install_join_texts(plan.problems)));
+    return keep(strbuf_take_cstr(&text));
+}
+
+TEST(install_plan, a_cluster_has_one_member_or_three)
+{
+    BEGIN(NEW, NEW);
+    expect_steps("install 1 2, found 1, agent 2, await 1 2");
+    BEGIN(NEW, NEW, NEW, NEW);
+    expect_steps("install 1 2 3 4, found 1, member 2 3, agent 4, await 1 2 3 4");
+    BEGIN(MEMBER, AGENT, NEW);
+    expect_steps("install 3, member 2 3, await 3");
+    BEGIN(MEMBER, AGENT, AGENT);
+    expect_steps("");
+}
+
+TEST(install_plan, a_killed_run_is_finished)
+{
+    BEGIN(MEMBER, "role=joining\nrelease=0.6.0\nbuild=new",
+        "release=0.6.0\nbuild=new\nunfinished=yes");
+    wish.has_login = false;
+    texts_add(&memory, &wish.cluster.tokens, "id");
+    expect_steps("install 3, member 2 3, await 2 3, login, revoke");
+}
+
+TEST(install_plan, another_build_is_an_upgrade_unless_a_package_has_brought_it)
+{
+    BEGIN("build=old\n" MEMBER, "release=0.5.0\n" AGENT, "build=\npackaged=yes\n" AGENT);
+    expect_steps("upgrade 1, upgrade-agent 2");
+}
+
+TEST(install_plan, a_rebuilt_host_keeps_its_role_and_groups_and_precedes_upgrades)
+{
+    BEGIN(NEW, "build=old\n" MEMBER, MEMBER, NEW);
+    wish.group = "web";
+    (void)register_host(1, false);
+    register_host(4, true)->is_alive = true;
+    expect_steps("install 1 4, remove 4, free 1, member 4, agent 1, await 1 4, upgrade 2");
+    assert_string_equal(plan.hosts[0].groups.items[0], "db");
+    assert_string_equal(plan.hosts[3].groups.items[0], "db");
+}
+
+TEST(install_plan, a_running_host_is_not_replaced)
+{
+    BEGIN(MEMBER, NEW);
+    register_host(2, false)->is_alive = true;
+    expect_problem("like a running host");
+}
+
+TEST(install_plan, each_obstacle_is_named)
+{
+    static const char *const cases[][2] = {{"machine=aarch64", "--tarball"},
+        {"systemd=no", "does not run systemd"}, {"name=web1", "both called"},
+        {"release=0.7.0", "the newer"}, {"release=0.4.0", "must not skip"},
+        {"release=0.5.0\npackaged=yes", "from a package"}, {"role=agent", "does not answer"},
+        {"taken=yes", "another program"},
+        {"members={\"header\":{\"cluster_id\":\"8\"}}\n" MEMBER, "different clusters"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        BEGIN(MEMBER, cases[i][0], NEW);
+        expect_problem(cases[i][1]);
+    }
+}
+
+TEST(install_plan, each_machine_gets_its_tarball)
+{
+    BEGIN(NEW, "machine=aarch64");
+    wish.builds[wish.n_builds++] = (struct install_build){"aarch64", "arm", "/arm"};
+    expect_steps("install 1 2, found 1, agent 2, await 1 2");
+    assert_string_equal(plan.hosts[0].build->directory, "/");
+    assert_string_equal(plan.hosts[1].build->directory, "/arm");
+}
+
+TEST(install_plan, members_meet_at_the_first_address_that_works)
+{
+    BEGIN("addresses=fd00::1 192.168.0.1 10.0.0.1 10.1.0.1", NEW);
+    hosts[0].network.named = "10.1.0.1";
+    assert_non_null(strstr(after_probes("nothing"), "meet at: web1 (10.1.0.1)"));
+    assert_string_equal(install_listen_address(&plan, plan.hosts), "0.0.0.0");
+    assert_non_null(strstr(after_probes("10.1."), "meet at: web1 (10.0.0.1)"));
+    assert_null(install_listen_address(&plan, plan.hosts));
+    assert_non_null(strstr(after_probes("10."), "meet at: web1 (192.168.0.1)"));
+    assert_non_null(strstr(after_probes("."), "meet at: web1 (fd00::1)"));
+    assert_non_null(
+        strstr(after_probes("/2379"), "web2 cannot reach port 2379 of web1 (10.1.0.1)"));
+}
+
+TEST(install_plan, an_address_of_several_hosts_is_skipped)
+{
+    BEGIN("routed=10.0.2.15\naddresses=10.0.2.15 192.168.56.1",
+        "routed=10.0.2.15\naddresses=10.0.2.15");
+    assert_non_null(strstr(after_probes("nothing"), "meet at: web1 (192.168.56.1)"));
+}
+
+TEST(install_plan, a_public_address_gets_a_warning_unless_a_network_excludes_it)
+{
+    BEGIN("addresses=10.0.0.1 203.0.113.1 172.31.255.1");
+    assert_non_null(strstr(after_probes("nothing"), "public address: web1 (203.0.113.1)"));
+    wish.network = "172.16.0.0/12";
+    assert_null(strstr(after_probes("nothing"), "warning"));
+    assert_string_equal(install_listen_address(&plan, plan.hosts), "172.31.255.1");
+    wish.network = "172.16.0.0/13";
+    assert_non_null(strstr(after_probes("nothing"), "no address of its own in 172.16.0.0/13"));
+    assert_false(network_is_valid("10.0.0.0") || network_is_valid("10.0.0.0/33") ||
+        network_is_valid("web/8"));
+}
+
+TEST(install_plan, an_upgrade_changes_no_address)
+{
+    BEGIN("build=old\n" MEMBER);
+    wish.network = "192.168.0.0/16";
+    assert_string_equal(after_probes("."),
+        "  upgrade these members to this build of decree 0.6.0, one at a time: web1\n");
+}
+
+TEST_MAIN(UNIT(install_plan, a_cluster_has_one_member_or_three),
+    UNIT(install_plan, a_killed_run_is_finished),
+    UNIT(install_plan, another_build_is_an_upgrade_unless_a_package_has_brought_it),
+    UNIT(install_plan, a_rebuilt_host_keeps_its_role_and_groups_and_precedes_upgrades),
+    UNIT(install_plan, a_running_host_is_not_replaced), UNIT(install_plan, each_obstacle_is_named),
+    UNIT(install_plan, each_machine_gets_its_tarball),
+    UNIT(install_plan, members_meet_at_the_first_address_that_works),
+    UNIT(install_plan, an_address_of_several_hosts_is_skipped),
+    UNIT(install_plan, a_public_address_gets_a_warning_unless_a_network_excludes_it),
+    UNIT(install_plan, an_upgrade_changes_no_address))
