@@ -67,6 +67,7 @@ class Tutorial(SshCase):
 
     def test_each_command_prints_what_the_page_shows(self):
         hosts, code = self.boot(3), 0
+        self.admit_only_ssh()
         steps = list(transcript("docs/tutorial.md", r"\$"))
         self.assertGreater(len(steps), 25)
         for _, command, expected in steps:
