@@ -194,7 +194,8 @@ static size_t connect_first(struct keeper *k, const struct str_list *hosts, int 
     quit(k);
 }
 
-/* The reader of a pipe must see its end when the command closes it. */
+/* The reader of a pipe must see its end when the command closes it. The numbers stay taken, since
+ * libuv closes two of them after each fork. */
 static void drop_descriptors(int kept_fd)
 {
     DIR *all = opendir("/proc/self/fd");
@@ -209,8 +210,8 @@ static void drop_descriptors(int kept_fd)
     for (const struct dirent *e; (e = readdir(all)) != NULL;) {
         const int fd = (int)strtol(e->d_name, NULL, 10);
 
-        if (fd > STDERR_FILENO && fd != kept_fd && fd != dirfd(all)) {
-            (void)close(fd);
+        if (fd > STDERR_FILENO && fd != kept_fd && fd != null_fd && fd != dirfd(all)) {
+            (void)dup3(null_fd, fd, O_CLOEXEC);
         }
     }
     (void)closedir(all);
