@@ -15,6 +15,7 @@
 #include "hint.h"
 #include "joining.h"
 #include "login.h"
+#include "tunnel.h"
 #include "member.h"
 #include "site_keys.h"
 #include "table.h"
@@ -234,6 +235,11 @@ static void print_token(
     } else {
         (void)fprintf(stderr, "%s The token is valid for %s.\n", advice[t->kind],
             text_age((int64_t)ttl_ms).text);
+        if (t->kind == JOIN_USER && tunnel_is_used()) {
+            _cleanup_free_ char *hosts = tunnel_hosts();
+
+            (void)fprintf(stderr, "To reach the store as you do, the user adds: --ssh %s\n", hosts);
+        }
         (void)puts(command);
     }
 }

@@ -139,7 +139,7 @@ static bool install_hosts(struct installer *x, const struct args *args)
     }
     if (x->plan.n_steps == 0) {
         (void)printf("These hosts have decree %s. Nothing to do.\n", x->wish.release);
-        return true;
+        return x->ssh == NULL || install_check_login(x);
     }
     if (!gets_consent(x)) {
         return false;

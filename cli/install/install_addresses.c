@@ -315,5 +315,5 @@ const char *install_public_address(const struct install_plan *p, const struct ho
             return n->own.items[i];
         }
     }
-    return NULL;
+    return is_public(n->outer) ? n->outer : NULL;
 }

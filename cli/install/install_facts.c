@@ -64,10 +64,12 @@ static const char *place_of(struct arena *a, const char *url, bool with_port)
     return text_keep(a, text);
 }
 
-static const char *cluster_id_of(struct arena *a, const json_t *reply)
+/* Two clusters that were founded at the same private address differ only in their CA. */
+static const char *cluster_id_of(struct arena *a, struct bytes facts)
 {
+    json_auto_t *reply = json_of_text(install_answer(facts, "members"));
     const uint64_t id = v3_uint(json_object_get(reply, "header"), "cluster_id");
-    _cleanup_free_ char *text = xasprintf("%" PRIu64, id);
+    _cleanup_free_ char *text = xasprintf("%" PRIu64 "/%s", id, word_of(a, facts, "ca"));
 
     return id != 0 ? text_keep(a, text) : "";
 }
@@ -96,7 +98,6 @@ struct install_host install_host_parse(struct arena *a, const char *target, stru
 {
     static const char *const roles[] = {"new", "joining", "agent", "member"};
     const int role = names_find(roles, ARRAY_SIZE(roles), word_of(a, text, "role"));
-    json_auto_t *members = json_of_text(install_answer(text, "members"));
 
     return (struct install_host){.target = target,
         .name = word_of(a, text, "name"),
@@ -104,7 +105,7 @@ struct install_host install_host_parse(struct arena *a, const char *target, stru
         .release = word_of(a, text, "release"),
         .build = word_of(a, text, "build"),
         .role = role >= 0 ? (enum install_role)role : INSTALL_MEMBER, /* it may have data */
-        .cluster_id = cluster_id_of(a, members),
+        .cluster_id = cluster_id_of(a, text),
         .stopped = word_of(a, text, "stopped"),
         .has_systemd = says_yes(text, "systemd"),
         .is_packaged = says_yes(text, "packaged"),
@@ -158,8 +159,24 @@ static const char *first_url(struct arena *a, const json_t *member, const char *
     return url != NULL ? keep_word(a, bytes_str(url)) : "";
 }
 
-static void read_members(struct arena *a, const json_t *members, struct install_cluster *c)
+static bool has_status(const json_t *member, const json_t *rows)
 {
+    v3_for_each (row, rows) {
+        const json_t *header = json_object_get(json_object_get(row, "status"), "header");
+
+        if (header != NULL && v3_uint(header, "member_id") == v3_uint(member, "ID")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void read_members(struct arena *a, struct bytes text, struct install_cluster *c)
+{
+    json_auto_t *reply = json_of_text(install_answer(text, "members"));
+    json_auto_t *statuses = json_of_text(install_answer(text, "statuses"));
+    const json_t *members = json_object_get(reply, "members");
+
     c->members = arena_calloc(a, json_array_size(members) + 1, sizeof(*c->members));
     v3_for_each (member, members) {
         const char *url = first_url(a, member, "clientURLs");
@@ -168,7 +185,8 @@ static void read_members(struct arena *a, const json_t *members, struct install_
             (struct install_member){.name = keep_word(a, bytes_str(v3_text(member, "name"))),
                 .client = place_of(a, url, true),
                 .peer = place_of(a, first_url(a, member, "peerURLs"), true),
-                .is_voter = !v3_bool(member, "isLearner")};
+                .is_voter = !v3_bool(member, "isLearner"),
+                .answers = has_status(member, statuses)};
     }
 }
 
@@ -199,22 +217,23 @@ static void read_hosts(struct arena *a, struct bytes text, struct install_cluste
     json_object_foreach(all, name, unused)
     {
         json_auto_t *entry = json_of_text(bytes_str(v3_text(all, name)));
+        const bool has_expired = json_array_size(json_object_get(entry, "groups")) == 0;
 
         c->hosts[c->n_hosts++] = (struct known_host){text_keep(a, name),
-            field_texts(a, entry, "groups"), json_object_get(alive, name) != NULL};
+            field_texts(a, entry, has_expired ? "former" : "groups"),
+            json_object_get(alive, name) != NULL};
     }
 }
 
 struct install_cluster install_cluster_parse(struct arena *a, struct bytes text)
 {
-    json_auto_t *members = json_of_text(install_answer(text, "members"));
     json_auto_t *named = read_keys(a, text, "name"), *tokens = read_keys(a, text, "tokens");
     struct install_cluster c = {
-        .id = cluster_id_of(a, members), .name = keep_word(a, bytes_str(v3_text(named, "name")))};
+        .id = cluster_id_of(a, text), .name = keep_word(a, bytes_str(v3_text(named, "name")))};
     const json_t *unused;
     const char *id;
 
-    read_members(a, json_object_get(members, "members"), &c);
+    read_members(a, text, &c);
     read_hosts(a, text, &c);
     json_object_foreach(tokens, id, unused)
     {

@@ -31,7 +31,7 @@ struct install_host {
 struct install_member {
     const char *name;
     const char *client, *peer; /* ADDRESS/PORT */
-    bool is_voter;
+    bool is_voter, answers;
 };
 
 /* A host of which the cluster has a record, or groups. */

@@ -55,16 +55,25 @@ static bool take_login(struct installer *x)
     return x->wish.has_login || fail_to_reach("your login does not work", &e);
 }
 
+/* Without a seed, the login reads the cluster. */
+static bool login_leads_to(struct installer *x, const char *id)
+{
+    _cleanup_err_ struct err e = {0};
+    struct install_cluster found;
+
+    decree_assert(x->seed == NULL);
+    x->wish.has_login = ask_id(x, &e) == strtoull(id, NULL, 10);
+    return x->wish.has_login && install_read_cluster(x, NULL, &found) && strcmp(found.id, id) == 0;
+}
+
 static void find_login_by_id(struct installer *x, const char *id)
 {
     _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
 
     for (size_t i = 0; i < places.n && !x->wish.has_login; i++) {
-        _cleanup_err_ struct err e = {0};
-
         credentials_deinit(&x->login);
         (void)credentials_init(&x->login, places.items[i]);
-        x->wish.has_login = ask_id(x, &e) == strtoull(id, NULL, 10);
+        x->wish.has_login = login_leads_to(x, id);
     }
 }
 
@@ -127,7 +136,6 @@ bool install_find_cluster(struct installer *x)
     const char *id = listed_cluster(&x->wish);
 
     x->wish.cluster = install_cluster_parse(&x->memory, BYTES_LITERAL(""));
-    x->seed = x->to == NULL ? seed : NULL;
     if (x->to != NULL) {
         if (!find_login_by_name(x)) {
             return false;
@@ -137,6 +145,7 @@ bool install_find_cluster(struct installer *x)
     } else if (seed == NULL && !offer_newest_login(x)) {
         return false;
     }
+    x->seed = x->to == NULL ? seed : NULL;
     if (!x->wish.has_login && (seed == NULL || id == NULL)) {
         return true;
     }

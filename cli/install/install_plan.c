@@ -209,13 +209,17 @@ static void find_predecessor(struct install_plan *p, struct host_plan *h)
     const struct install_host *host = h->host;
     const struct install_member *member = install_find_member(&p->wish->cluster, host->name);
     const struct known_host *known = install_find_known(&p->wish->cluster, host->name);
-    const bool is_surely_gone = member != NULL && has_address_of(host, member);
+    const bool has_its_address = member != NULL && has_address_of(host, member);
+    const bool runs_agent = known != NULL && known->is_alive && !has_its_address;
+    const bool runs_store = member != NULL && member->answers;
 
     if (host->role != INSTALL_NEW) {
         return;
     }
-    if (known != NULL && known->is_alive && !is_surely_gone) {
+    if (runs_agent && !runs_store) {
         p->doubted = host->name;
+    }
+    if (runs_agent || runs_store) {
         install_add_problem(p,
             "%s is called %s, like a running host of the cluster. Rename it with hostnamectl, or "
             "stop the other host to replace it",

@@ -58,7 +58,8 @@ static char *describe_step(const struct install_wish *w, const struct install_st
         return xstrdup(
             "replace these rebuilt members, which renews the cluster's CA and ends all tokens");
     case STEP_FREE_NAME:
-        return xstrdup("replace these rebuilt hosts, and revoke their old certificates");
+        return xstrdup(
+            "replace these rebuilt hosts, and revoke their old certificates and extra permissions");
     case STEP_FOUND:
     case STEP_JOIN_MEMBER:
         return xstrdup("make members, which run the store");

@@ -89,6 +89,7 @@ host_facts() {
     [ "$role" = agent ] || systemctl -q is-active decreed || echo stopped=decreed
     systemctl -q is-active decreed-agent || echo stopped=decreed-agent
     echo "members=$(decree member list -o json 2>/dev/null)"
+    answer ca ca_checksum
 }
 
 connect() { # address, port
@@ -166,6 +167,10 @@ join() { # token, the command of decree token create without --join
 
 # ---- the cluster ----
 
+ca_checksum() { decree ca show 2>/dev/null | cksum; }
+
+statuses() { decree status -o json 2>/dev/null || true; }
+
 get_json() { decree get -o json "$@" || [ $? = 1 ]; }
 
 answer() { # name, a command
@@ -177,6 +182,8 @@ answer() { # name, a command
 
 cluster_facts() { # the prefix of noted tokens
     answer members decree member list -o json
+    answer ca ca_checksum
+    answer statuses statuses
     answer name get_json _decree/cluster/name
     answer groups get_json --prefix _decree/site/hosts/
     answer records get_json --prefix _decree/hosts/ --keys-only

@@ -156,16 +156,20 @@ static bool try_host(struct keeper *k, const char *host, bool is_patient)
     return false;
 }
 
+static bool has_said(const struct keeper *k, const char *words)
+{
+    _cleanup_free_ char *errors = file_load(k->directory, TUNNEL_ERRORS);
+
+    return errors != NULL && strstr(errors, words) != NULL;
+}
+
 /* The prompt of a jump host counts towards the timeout of the host behind it. */
 static bool connect_to(struct keeper *k, const char *host)
 {
-    _cleanup_free_ char *errors = NULL;
-
     if (try_host(k, host, false)) {
         return true;
     }
-    errors = file_load(k->directory, TUNNEL_ERRORS);
-    if (!k->has_prompted || errors == NULL || strstr(errors, "during banner exchange") == NULL) {
+    if (!k->has_prompted || !has_said(k, "during banner exchange")) {
         return false;
     }
     return try_host(k, host, true);
@@ -192,6 +196,28 @@ static size_t connect_first(struct keeper *k, const struct str_list *hosts, int 
     }
     (void)file_write_all(report_fd, strbuf_bytes(&report));
     quit(k);
+}
+
+/* A server may ban an address after a few failed logins, so a host that denies one is given up. */
+_noreturn_ static void stay_connected(struct keeper *k, const struct str_list *hosts, size_t at)
+{
+    bool *denies = xcalloc(hosts->n, sizeof(*denies));
+
+    for (;;) {
+        while (k->ssh != 0 && is_running(k)) {
+            rest(k, REST_MS);
+        }
+        end_ssh(k);
+        at = (at + 1) % hosts->n;
+        if (!denies[at]) {
+            if (connect_to(k, hosts->items[at])) {
+                continue;
+            }
+            denies[at] = has_said(k, "Permission denied");
+            rest(k, 0); /* takes the news of that ssh */
+        }
+        rest(k, PAUSE_MS);
+    }
 }
 
 /* The reader of a pipe must see its end when the command closes it. The numbers stay taken, since
@@ -223,7 +249,6 @@ void tunnel_keeper_main(
     struct keeper k = {
         directory, xasprintf("%s/" TUNNEL_SOCKET, directory), .command_group = getpgrp()};
     sigset_t all;
-    size_t at;
 
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_SETMASK, &all, NULL);
@@ -236,15 +261,5 @@ void tunnel_keeper_main(
     if (prctl(PR_SET_PDEATHSIG, TUNNEL_END_SIGNAL) < 0 || getppid() != command) {
         quit(&k);
     }
-    at = connect_first(&k, hosts, report_fd);
-    for (;;) {
-        while (is_running(&k)) {
-            rest(&k, REST_MS);
-        }
-        end_ssh(&k);
-        while (!connect_to(&k, hosts->items[++at % hosts->n])) {
-            rest(&k, 0); /* takes the news of that ssh */
-            rest(&k, PAUSE_MS);
-        }
-    }
+    stay_connected(&k, hosts, connect_first(&k, hosts, report_fd));
 }

@@ -50,6 +50,7 @@ class Networks(SshCase):
 
     def test_a_private_network_beside_a_public_side_that_rejects(self):
         self.add_network("10.20.0", self.begin(3))
+        self.laptop.run("ip route add unreachable 10.20.0.0/24")
         for host in self.hosts:
             firewall(host, f"iif != lo ip daddr {host.address} {STORE_PORTS} reject with tcp reset")
         self.assertRegex(self.three_commands(), r"(?s)meet at: web1 \(10\.20\.0\..*through SSH: web1,web2,web3")
@@ -108,6 +109,19 @@ class Networks(SshCase):
         self.type(re.search(r"default cluster has changed.*\n.*run: (.*)\n$", self.install("web4"))[1])
         self.type("sed -i s/hello/again/ site/values.yaml; decree apply --yes --strict; decree hosts --to web4 | grep '1 host'")
         self.expect_site("again", ours)
+
+    def test_a_member_that_answers_is_not_replaced(self):
+        web1, web2 = self.begin(2)
+        self.install("web1")
+        web1.run("systemctl stop decreed-agent")
+        web2.run("mkdir /etc/decree; echo 'name = web1' >/etc/decree/decree.conf")
+        self.assertRegex(self.install("--to web1 web2", 1), "^install-hosts: web2 is called web1, like a running host")
+
+    def test_ssh_hosts_are_kept_although_nothing_is_installed(self):
+        self.begin(1)
+        self.install("web1")
+        self.admit_only_ssh()
+        self.assertIn("Nothing to do", self.three_commands("--ssh web1 web1"))
 
     def rebuild(self, position):
         """The new machine has another address."""

@@ -109,6 +109,7 @@ class Tunnel(unittest.TestCase):
     def test_each_failure_has_its_remedy(self):
         for host, remedy in ("closed", "AllowTcpForwarding"), ("stranger", "host key is unknown"), ("dead", "this works: ssh dead"):
             self.assertIn(remedy, self.type("get", "/a", "--ssh", host, code=UNREACHABLE))
+        self.assertIn("host key is unknown", self.type("login", self.token(self.lab, "bob"), "--ssh", "stranger", code=UNREACHABLE))
         self.assertIn("Install OpenSSH", self.type("get", "/a", PATH="/nonexistent", code=UNREACHABLE))
         self.assertIn("no host for ssh", self.type("get", "/a", "--ssh=-oProxyCommand=x", code=2))
         self.lab.store.stop()
@@ -147,6 +148,15 @@ class Tunnel(unittest.TestCase):
         apply = self.start_bake("3s")
         os.kill(*self.clients(), signal.SIGKILL)
         self.assertEqual((apply.wait(LIMIT_S), self.lab.versions(), read(self.top, "calls").split()[-1]), (0, [2, 1], "two"))
+
+    def test_a_host_that_denies_the_login_is_not_asked_again(self):
+        watch = self.start("watch", "/a", "--ssh", "ci,dead")
+        until(LIMIT_S, "ssh runs", lambda: list(self.top.glob("decree-ssh-*/s")))
+        write_files(self.top, {"keys": "", "calls": ""})
+        os.kill(*self.clients(), signal.SIGKILL)
+        until(LIMIT_S, "three rounds have begun", lambda: read(self.top, "calls").split().count("dead") >= 3)
+        self.assertEqual(read(self.top, "calls").split().count("ci"), 1)
+        watch.kill()
 
     def test_a_killed_command_leaves_no_ssh(self):
         watch = self.start("watch", "/a")

@@ -32,13 +32,13 @@ static struct known_host *register_host(size_t number, bool is_member)
 {
     struct known_host *host = &known[wish.cluster.n_hosts++];
 
-    wish.cluster.id = "7";
+    wish.cluster.id = "7/";
     *host = (struct known_host){.name = keep(xasprintf("web%zu", number))};
     texts_add(&memory, &host->groups, "db");
     if (is_member) {
         members[wish.cluster.n_members++] =
             (struct install_member){host->name, keep(xasprintf("10.0.0.%zu/2379", number)),
-                keep(xasprintf("10.0.0.%zu/2380", number)), true};
+                keep(xasprintf("10.0.0.%zu/2380", number)), .is_voter = true};
     }
     return host;
 }
@@ -165,6 +165,10 @@ TEST(install_plan, a_running_host_is_not_replaced)
     BEGIN(MEMBER, NEW);
     register_host(2, false)->is_alive = true;
     expect_problem("like a running host");
+    BEGIN(MEMBER, NEW);
+    (void)register_host(2, true);
+    members[1].answers = true;
+    expect_problem("like a running host");
 }
 
 TEST(install_plan, each_obstacle_is_named)
@@ -173,7 +177,7 @@ TEST(install_plan, each_obstacle_is_named)
         {"systemd=no", "does not run systemd"}, {"name=web1", "both called"},
         {"release=0.7.0", "the newer"}, {"release=0.4.0", "must not skip"},
         {"release=0.5.0\npackaged=yes", "from a package"}, {"role=agent", "does not answer"},
-        {"taken=yes", "another program"},
+        {"taken=yes", "another program"}, {"ca=other\n" MEMBER, "different clusters"},
         {"members={\"header\":{\"cluster_id\":\"8\"}}\n" MEMBER, "different clusters"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -225,6 +229,13 @@ TEST(install_plan, a_public_address_gets_a_warning_unless_a_network_excludes_it)
         network_is_valid("web/8"));
 }
 
+TEST(install_plan, the_public_side_of_a_nat_gets_a_warning)
+{
+    BEGIN(NEW);
+    hosts[0].network.outer = "203.0.113.1";
+    assert_non_null(strstr(after_probes("nothing"), "public address: web1 (203.0.113.1)"));
+}
+
 TEST(install_plan, an_upgrade_changes_no_address)
 {
     BEGIN("build=old\n" MEMBER);
@@ -242,4 +253,5 @@ TEST_MAIN(UNIT(install_plan, a_cluster_has_one_member_or_three),
     UNIT(install_plan, members_meet_at_the_first_address_that_works),
     UNIT(install_plan, an_address_of_several_hosts_is_skipped),
     UNIT(install_plan, a_public_address_gets_a_warning_unless_a_network_excludes_it),
+    UNIT(install_plan, the_public_side_of_a_nat_gets_a_warning),
     UNIT(install_plan, an_upgrade_changes_no_address))
