@@ -150,13 +150,13 @@ class Tunnel(unittest.TestCase):
         self.assertEqual((apply.wait(LIMIT_S), self.lab.versions(), read(self.top, "calls").split()[-1]), (0, [2, 1], "two"))
 
     def test_a_host_that_denies_the_login_is_not_asked_again(self):
-        watch = self.start("watch", "/a", "--ssh", "ci,dead")
-        until(LIMIT_S, "ssh runs", lambda: list(self.top.glob("decree-ssh-*/s")))
+        holder = self.start("lock", "x", "--ttl", "5m", "--ssh", "ci,dead", "--", "sh", "-c", f"touch {self.top}/held; exec sleep 999")
+        until(LIMIT_S, "the program runs", (self.top / "held").exists)
         write_files(self.top, {"keys": "", "calls": ""})
         os.kill(*self.clients(), signal.SIGKILL)
         until(LIMIT_S, "three rounds have begun", lambda: read(self.top, "calls").split().count("dead") >= 3)
         self.assertEqual(read(self.top, "calls").split().count("ci"), 1)
-        watch.kill()
+        holder.kill()
 
     def test_a_killed_command_leaves_no_ssh(self):
         watch = self.start("watch", "/a")
