@@ -24,7 +24,7 @@ struct excuses {
     bool verify, instance, crashes;
     bool dependents;     /* units that a restart of the service interrupts */
     bool jobs;           /* none has run "just before" */
-    bool unshared_pages; /* URLs of verify that the current version lacks, or that fail already */
+    bool unshared_pages; /* URLs of verify: failing already, or missing in the current version */
     bool either_verify;  /* the current verify may pass in place of the target's */
 };
 

@@ -1,6 +1,6 @@
 /* Gives each new member the first of its addresses that all listed hosts reach:
  *
- *     the address that the user has named, the default route's, its other addresses, its NAT's
+ *     the named address, the default route's, its other addresses, its NAT's
  *
  * IPv6 comes after IPv4, since a later host may lack it. An address in decree.conf is the only
  * candidate, and --network allows only its addresses. No existing member changes its address. */
@@ -135,7 +135,7 @@ static struct texts list_candidates(const struct install_plan *p, const struct h
 
 /* ---- probes ---- */
 
-/* A member that has begun to join has its address. */
+/* A joining member has its address. */
 static bool needs_address(const struct host_plan *h)
 {
     return install_makes_member(h) && h->host->role != INSTALL_JOINING;
@@ -156,7 +156,7 @@ static void add_places(const struct install_plan *p, const struct host_plan *fro
     }
 }
 
-/* A member that is not listed may be down for good. */
+/* An unlisted member may be down for good. */
 static bool must_be_reached(const struct install_plan *p, const struct install_member *m)
 {
     const struct known_host *known = install_find_known(&p->wish->cluster, m->name);
@@ -234,7 +234,7 @@ static struct texts list_obstacles(
     return trial.problems;
 }
 
-/* If none works, the address with the fewest obstacles is probably the intended one. */
+/* If none works, the address with the fewest obstacles is probably intended. */
 static void choose_address(struct install_plan *p, struct host_plan *h)
 {
     const struct texts candidates = list_candidates(p, h);

@@ -64,7 +64,7 @@ static const char *place_of(struct arena *a, const char *url, bool with_port)
     return text_keep(a, text);
 }
 
-/* Two clusters that were founded at the same private address differ only in their CA. */
+/* Two clusters founded at the same private address differ only in their CA. */
 static const char *cluster_id_of(struct arena *a, struct bytes facts)
 {
     json_auto_t *reply = json_of_text(install_answer(facts, "members"));

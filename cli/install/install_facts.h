@@ -9,7 +9,7 @@ enum install_role { INSTALL_NEW, INSTALL_JOINING, INSTALL_AGENT, INSTALL_MEMBER 
 
 struct install_network {
     const char *named;      /* at which the user's ssh arrives */
-    const char *outer;      /* to which that ssh connects; it differs behind NAT */
+    const char *outer;      /* to which the user's ssh connects; it differs behind NAT */
     const char *routed;     /* of the default route */
     const char *configured; /* in its decree.conf */
     struct texts own;

@@ -232,7 +232,7 @@ static void find_predecessor(struct install_plan *p, struct host_plan *h)
 
 /* ---- roles and groups ---- */
 
-/* With the members that are on their way. A cluster in an unfinished upgrade may not answer. */
+/* With the joining members. A cluster in an unfinished upgrade may not answer. */
 static size_t count_members(const struct install_plan *p)
 {
     const struct install_cluster *c = &p->wish->cluster;
@@ -290,7 +290,7 @@ static void choose_roles(struct install_plan *p)
     }
 }
 
-/* Only --group gives a group to a host that the cluster knows: it may take no services on purpose.
+/* Only --group gives a group to a known host: it may take no services on purpose.
  */
 static void choose_groups(struct install_plan *p, struct host_plan *h)
 {

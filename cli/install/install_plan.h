@@ -50,7 +50,7 @@ struct host_plan {
     const struct install_host *host;
     const struct install_build *build; /* NULL: its programs stay */
     bool needs[INSTALL_ACTIONS];
-    struct texts groups; /* that it gets, or gets back */
+    struct texts groups; /* new, or kept from its predecessor */
     bool keeps_groups;
     const char *address; /* of a new member; else NULL */
 };
@@ -72,7 +72,7 @@ struct install_plan {
 };
 
 #define install_for_each(h, plan)                                                                  \
-    for (struct host_plan *h = (plan)->hosts; (h) < (plan)->hosts + (plan)->wish->n_hosts; (h)++)
+    for (struct host_plan * (h) = (plan)->hosts; (h) < (plan)->hosts + (plan)->wish->n_hosts; (h)++)
 
 /* ---- install_plan.c ---- */
 

@@ -1,5 +1,5 @@
-/* Does the steps of the plan. Installations and joins of agents run side by side; members go one at
- * a time. The first failure ends the run. */
+/* Does the steps of the plan. Installations and joins of agents run side by side; members go in
+ * turn. The first failure ends the run. */
 #include "escape.h"
 #include "installer.h"
 #include "site_keys.h"
@@ -7,7 +7,7 @@
 #define JOIN_DEED                                                                                  \
     "join the cluster; it must reach port 2379 of the members, and members need 2380 between them"
 
-/* Neighbouring steps that do the same on several hosts. */
+/* Neighbouring steps with the same action on several hosts. */
 struct batch {
     const struct install_step *steps;
     size_t n;

@@ -24,7 +24,7 @@ static struct install_call *new_calls(struct installer *x)
 
 /* ---- hosts ---- */
 
-/* One host at a time, since ssh and sudo may prompt. The wish gets the hosts that have answered. */
+/* Connects in turn, since ssh and sudo may prompt. The wish gets only the connected hosts. */
 static bool connect_all(struct installer *x, char *const *targets, size_t n)
 {
     const char *password = NULL;

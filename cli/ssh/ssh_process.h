@@ -22,9 +22,9 @@ struct ssh_spec {
 int ssh_check_host(const char *host, struct err *reterr);
 /* Returns the id of the process, which ends with its parent. */
 pid_t ssh_start(const struct ssh_spec *spec);
-/* "HOST: cause. Remedy", from the standard error of an ssh that has failed. The caller's. */
+/* "HOST: cause. Remedy", from the standard error of a failed ssh. The caller's. */
 char *ssh_explain(const char *host, const char *errors);
-/* A new private directory with a path that is short enough for sockets, the caller's; or NULL. */
+/* A new private directory with a path short enough for sockets, the caller's; or NULL. */
 char *ssh_make_directory(struct err *reterr);
 
 #endif

@@ -21,7 +21,7 @@ char *tunnel_hosts(void);
 bool tunnel_is_used(void);
 /* For V3_PROXY_VARIABLE of a helper; NULL on the direct way. */
 const char *tunnel_socket(void);
-/* After a failed connection: what ssh has said about it, the caller's. */
+/* After a failed connection: the cause according to ssh, the caller's. */
 char *tunnel_explain(void);
 
 #endif

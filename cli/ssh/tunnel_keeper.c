@@ -177,7 +177,7 @@ static bool connect_to(struct keeper *k, const char *host)
 
 /* ---- all hosts ---- */
 
-/* Returns the position of the host that has connected. */
+/* Returns the position of the connected host. */
 static size_t connect_first(struct keeper *k, const struct str_list *hosts, int report_fd)
 {
     _cleanup_strbuf_ struct strbuf report = {0};
@@ -198,7 +198,7 @@ static size_t connect_first(struct keeper *k, const struct str_list *hosts, int 
     quit(k);
 }
 
-/* A server may ban an address after a few failed logins, so a host that denies one is given up. */
+/* A server may ban an address after a few failed logins, so a denial ends the tries at a host. */
 _noreturn_ static void stay_connected(struct keeper *k, const struct str_list *hosts, size_t at)
 {
     bool *denies = xcalloc(hosts->n, sizeof(*denies));
@@ -214,7 +214,7 @@ _noreturn_ static void stay_connected(struct keeper *k, const struct str_list *h
                 continue;
             }
             denies[at] = has_said(k, "Permission denied");
-            rest(k, 0); /* takes the news of that ssh */
+            rest(k, 0); /* takes the news of the failed ssh */
         }
         rest(k, PAUSE_MS);
     }

@@ -6,14 +6,14 @@
 
 /* The files in the tunnel's directory. */
 #define TUNNEL_SOCKET "s"
-#define TUNNEL_HOST "host"     /* the last host that has connected */
+#define TUNNEL_HOST "host"     /* the last connected host */
 #define TUNNEL_ERRORS "errors" /* of the last ssh */
 
 #define TUNNEL_READY "ready"
 #define TUNNEL_END_SIGNAL SIGUSR2
 
-/* Runs in a child of the command, until that signal or the command's end, and then removes the
- * directory. Writes TUNNEL_READY to report_fd, or else a line for each host, and closes it. */
+/* Runs in a child of the command, until TUNNEL_END_SIGNAL or the command's end, and then removes
+ * the directory. Writes TUNNEL_READY to report_fd, or else a line for each host, and closes it. */
 _noreturn_ void tunnel_keeper_main(
     pid_t command, const struct str_list *hosts, const char *directory, int report_fd);
 
