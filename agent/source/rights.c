@@ -273,6 +273,14 @@ void rights_forget_denials(struct rights *r)
     }
 }
 
+void rights_forget_unused(struct rights *r)
+{
+    const struct right_table used = table_of_services(r);
+
+    table_clear(&r->known);
+    r->known = used;
+}
+
 void rights_stop(struct rights *r)
 {
     r->request = v3_cancel(r->request);

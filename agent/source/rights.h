@@ -28,6 +28,8 @@ struct rights *rights_free(struct rights *r);
 bool rights_doubt(struct rights *r);
 /* Assumes again that the denied scopes are allowed, since an apply has granted them. */
 void rights_forget_denials(struct rights *r);
+/* A scope may return in a later version, with new permissions. */
+void rights_forget_unused(struct rights *r);
 enum mirror_reach rights_reach(const struct rights *r, const char *scope);
 /* The missing permissions of a service with their remedy, the caller's; or NULL. */
 char *rights_denial(const struct rights *r, const struct service *s);

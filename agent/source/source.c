@@ -326,6 +326,7 @@ static bool plan_again(struct source *s)
     bool has_news;
 
     origins_note(s->origins); /* while the feeds have their groups in the present mirror */
+    rights_forget_unused(s->rights);
     m = plan(s);
     has_news = update_call_key(s) || feeds->is_local || !mirror_same_plan(feeds->mirror, m);
     if (has_news) {

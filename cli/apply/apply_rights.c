@@ -154,6 +154,17 @@ static bool shows_new_secret(const struct apply *a, const struct site_group *g, 
     return false;
 }
 
+/* With only "/a/" left, a host would take the key "/a" for missing, and might render without it. */
+static void add_leak(struct apply *a, const char *group, const char *key, const json_t *surplus)
+{
+    _cleanup_free_ char *below = scope_below(key);
+
+    rights_add(a->rights.leaks, group, key);
+    if (json_object_get(surplus, below) != NULL) {
+        rights_add(a->rights.leaks, group, below);
+    }
+}
+
 /* ---- the permissions of the user ---- */
 
 /* The store checks the permissions for both branches of a txn, and runs only the first. */
@@ -236,7 +247,7 @@ static json_t *compare_role(struct apply *a, const char *group, json_t *ret_surp
     json_object_foreach(ret_surplus, key, unused)
     {
         if (shows_new_secret(a, g, key)) {
-            rights_add(a->rights.leaks, group, key);
+            add_leak(a, group, key, ret_surplus);
         }
     }
     if (role == NULL || has_foreign_key(a, missing) ||

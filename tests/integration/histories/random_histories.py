@@ -15,6 +15,7 @@ import contextlib
 import io
 import os
 import pathlib
+import subprocess
 import sys
 import unittest
 
@@ -41,6 +42,8 @@ def failure_of(history, shows_logs=False):
             run.play(history)
     except AssertionError as fault:
         return run.done if run else [], str(fault)
+    except subprocess.TimeoutExpired as fault:
+        return run.done if run else [], f"{fault}\n{(fault.output or b'').decode()}"
     return None
 
 
