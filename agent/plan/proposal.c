@@ -11,6 +11,7 @@
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
+#include "rights.h"
 #include "site_read.h"
 
 enum {
@@ -167,7 +168,25 @@ static void on_read(void *data)
     go_on(data, fetch_proposed, 0);
 }
 
-/* The agent's own sync deals with troubles. */
+static void read_values(struct proposal *p);
+
+/* A deployer may have granted "/web/" without the key "/web". */
+static void survey_rights(struct proposal *p)
+{
+    p->sync = sync_free(p->sync);
+    for (const struct proposed_service *x = p->services; x < p->services + p->n; x++) {
+        rights_doubt_proposed(source_rights(p->env.set->source), x->s);
+    }
+    go_on(p, read_values, p->was_denied ? RETRY_MS : SITE_RETRY_MS);
+    p->was_denied = true;
+}
+
+static void on_denied(void *data)
+{
+    go_on(data, survey_rights, 0);
+}
+
+/* The agent's own sync deals with other troubles. */
 static void ignore(void *data _unused_) {}
 static void ignore_contact(
     void *data _unused_, enum sync_contact contact _unused_, const char *error _unused_)
@@ -179,7 +198,7 @@ static void read_all_values(struct proposal *p)
     static const struct sync_handler handler = {.on_settled = on_read,
         .on_loaded = ignore,
         .on_contact = ignore_contact,
-        .on_denied = ignore};
+        .on_denied = on_denied};
 
     p->sync = sync_new(p->timer.loop, source_client(p->env.set->source), p->values, &handler, p);
     sync_start(p->sync, false);
@@ -216,6 +235,12 @@ static void read_values(struct proposal *p)
     size_t n = 0;
 
     for (const struct proposed_service *x = p->services; x < p->services + p->n; x++) {
+        _cleanup_free_ char *denial = source_denial(p->env.set->source, x->s);
+
+        if (denial != NULL && !x->is_retired) {
+            p->env.handler.done(p->env.handler.data, denial);
+            return;
+        }
         for (size_t i = 0; i < x->s->n_scopes && !x->is_retired; i++) {
             LIST_ADD(scopes, n) = x->s->scopes[i];
         }
@@ -333,7 +358,7 @@ static void load_site(struct proposal *p)
     _cleanup_err_ struct err e = {0};
 
     if (source_is_ahead(p->env.set->source)) {
-        source_forget_denials(p->env.set->source);
+        rights_forget_denials(source_rights(p->env.set->source));
     }
     if (source_load_config(p->env.set->source, &p->site, &c, &e) < 0) {
         add_fault(p, "", PLAN_NOT_CHECKED, e.text, NULL);
@@ -480,6 +505,9 @@ struct proposal *proposal_free(struct proposal *p)
         p->request = v3_cancel(p->request);
         p->sync = sync_free(p->sync);
         p->read = site_read_cancel(p->read);
+        if (p->was_denied) {
+            rights_forget_proposed(source_rights(p->env.set->source));
+        }
         uv_close((uv_handle_t *)&p->timer, on_closed);
     }
     return NULL;

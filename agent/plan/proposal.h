@@ -59,6 +59,7 @@ struct proposal {
     struct sync *sync;
     struct site_read *read;
     bool has_failed;      /* a read of the site */
+    bool was_denied;      /* a read of the values */
     struct tree proposed; /* the values in the first n_fetched regions of the mirror */
     size_t n_fetched;
 };

@@ -14,6 +14,7 @@
 #include "log.h"
 #include "scope.h"
 #include "shell_word.h"
+#include "str_list.h"
 
 enum { SURVEY_DENIED_MS = 2000 /* an operator waits for the effect of a grant */ };
 
@@ -30,6 +31,7 @@ struct right_table {
 struct rights {
     struct rights_env env;
     struct right_table known; /* by the last complete survey */
+    struct str_list proposed; /* scopes of a plan, which no service may have yet */
     uv_timer_t timer;         /* until the next survey */
     bool doubts_all;          /* the store has denied what `known` allows */
     enum sync_contact contact;
@@ -113,6 +115,11 @@ static struct right_table table_of_services(const struct rights *r)
                 (struct right){xstrdup(s->scopes[i]), rights_reach(r, s->scopes[i])};
         }
     }
+    for (size_t i = 0; i < r->proposed.n; i++) {
+        const char *scope = r->proposed.items[i];
+
+        LIST_ADD(all.at, all.n) = (struct right){xstrdup(scope), rights_reach(r, scope)};
+    }
     if (all.n > 0) {
         qsort(all.at, all.n, sizeof(*all.at), by_scope);
     }
@@ -164,7 +171,7 @@ static void finish(struct rights *r)
     if (least == MIRROR_REACH_NONE && r->env.asks_again) {
         (void)uv_timer_start(&r->timer, on_timer, SURVEY_DENIED_MS, 0);
     }
-    if (!r->env.on_survey(r->env.data) && r->doubts_all) {
+    if (!r->env.on_survey(r->env.data) && r->doubts_all && r->proposed.n == 0) {
         log_warn("the store has denied a request, but allows each of its keys: trying again");
     }
     r->doubts_all = false;
@@ -281,6 +288,21 @@ void rights_forget_unused(struct rights *r)
     r->known = used;
 }
 
+void rights_doubt_proposed(struct rights *r, const struct service *s)
+{
+    for (size_t i = 0; i < s->n_scopes; i++) {
+        str_list_put(&r->proposed, s->scopes[i]);
+    }
+    (void)rights_doubt(r);
+}
+
+void rights_forget_proposed(struct rights *r)
+{
+    str_list_deinit(&r->proposed);
+    r->proposed = (struct str_list){0};
+    rights_forget_unused(r);
+}
+
 void rights_stop(struct rights *r)
 {
     r->request = v3_cancel(r->request);
@@ -298,6 +320,7 @@ struct rights *rights_free(struct rights *r)
         v3_cancel(r->request);
         table_clear(&r->known);
         table_clear(&r->found);
+        str_list_deinit(&r->proposed);
         uv_close((uv_handle_t *)&r->timer, on_closed);
     }
     return NULL;

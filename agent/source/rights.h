@@ -30,6 +30,10 @@ bool rights_doubt(struct rights *r);
 void rights_forget_denials(struct rights *r);
 /* A scope may return in a later version, with new permissions. */
 void rights_forget_unused(struct rights *r);
+/* The store has denied the keys of a plan: surveys also cover this service, until it is forgotten.
+ */
+void rights_doubt_proposed(struct rights *r, const struct service *s);
+void rights_forget_proposed(struct rights *r);
 enum mirror_reach rights_reach(const struct rights *r, const char *scope);
 /* The missing permissions of a service with their remedy, the caller's; or NULL. */
 char *rights_denial(const struct rights *r, const struct service *s);

@@ -644,9 +644,9 @@ char *source_denial(const struct source *s, const struct service *service)
     return rights_denial(s->rights, service);
 }
 
-void source_forget_denials(struct source *s)
+struct rights *source_rights(const struct source *s)
 {
-    rights_forget_denials(s->rights);
+    return s->rights;
 }
 
 bool source_is_ahead(const struct source *s)

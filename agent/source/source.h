@@ -62,8 +62,7 @@ const char *source_call_key(const struct source *s);
 enum mirror_reach source_reach(const void *source, const char *scope);
 /* As rights_denial. */
 char *source_denial(const struct source *s, const struct service *service);
-/* As rights_forget_denials. */
-void source_forget_denials(struct source *s);
+struct rights *source_rights(const struct source *s);
 /* As site_follower_is_ahead. */
 bool source_is_ahead(const struct source *s);
 /* As store_login_doubt. */
