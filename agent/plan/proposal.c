@@ -1,4 +1,4 @@
-/*   read_site ──> read_values ──> fetch_proposed ──> finish
+/*   recheck_rights ──> read_site ──> read_values ──> fetch_proposed ──> finish
  *
  * A proposal has a mirror of its own: the agent's mirror may lag behind the plan, and must never
  * hold a proposed value. It begins as a copy, and the store sends only the newer keys. */
@@ -437,6 +437,22 @@ static void read_site(struct proposal *p)
         .data = p});
 }
 
+static void await_rights(struct proposal *p)
+{
+    if (rights_is_rechecking(source_rights(p->env.set->source))) {
+        go_on(p, await_rights, SITE_RETRY_MS);
+        return;
+    }
+    read_site(p);
+}
+
+/* This apply, or a failed apply before it, may just have given a permission back. */
+static void recheck_rights(struct proposal *p)
+{
+    rights_recheck_denials(source_rights(p->env.set->source));
+    await_rights(p);
+}
+
 /* ---- life ---- */
 
 static int64_t pinned_serial(const struct proposal *p)
@@ -456,7 +472,7 @@ struct proposal *proposal_read(const struct proposal_env *env)
     p->serial = pinned_serial(p);
     (void)uv_timer_init(env->set->runners.command.loop, &p->timer);
     p->timer.data = p;
-    go_on(p, p->env.has_site ? read_site : take_present_services, 0);
+    go_on(p, p->env.has_site ? recheck_rights : take_present_services, 0);
     return p;
 }
 

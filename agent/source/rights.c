@@ -34,6 +34,7 @@ struct rights {
     struct str_list proposed; /* scopes of a plan, which no service may have yet */
     uv_timer_t timer;         /* until the next survey */
     bool doubts_all;          /* the store has denied what `known` allows */
+    bool is_rechecking;
     enum sync_contact contact;
 
     /* the survey under way */
@@ -174,7 +175,7 @@ static void finish(struct rights *r)
     if (!r->env.on_survey(r->env.data) && r->doubts_all && r->proposed.n == 0) {
         log_warn("the store has denied a request, but allows each of its keys: trying again");
     }
-    r->doubts_all = false;
+    r->doubts_all = r->is_rechecking = false;
 }
 
 static void survey_from(struct rights *r, size_t index)
@@ -260,6 +261,23 @@ bool rights_doubt(struct rights *r)
     r->request = v3_cancel(r->request);
     (void)uv_timer_start(&r->timer, on_timer, 0, 0);
     return true;
+}
+
+void rights_recheck_denials(struct rights *r)
+{
+    for (size_t i = 0; i < r->known.n; i++) {
+        if (r->known.at[i].reach == MIRROR_REACH_NONE) {
+            r->is_rechecking = true;
+            r->request = v3_cancel(r->request);
+            (void)uv_timer_start(&r->timer, on_timer, 0, 0);
+            return;
+        }
+    }
+}
+
+bool rights_is_rechecking(const struct rights *r)
+{
+    return r->is_rechecking;
 }
 
 void rights_forget_denials(struct rights *r)

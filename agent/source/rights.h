@@ -26,6 +26,9 @@ struct rights *rights_free(struct rights *r);
 
 /* The store has denied a request: starts a survey. Returns false if it has begun already. */
 bool rights_doubt(struct rights *r);
+/* Starts the next survey of denied scopes now, if there are any. */
+void rights_recheck_denials(struct rights *r);
+bool rights_is_rechecking(const struct rights *r);
 /* Assumes again that the denied scopes are allowed, since an apply has granted them. */
 void rights_forget_denials(struct rights *r);
 /* A scope may return in a later version, with new permissions. */
