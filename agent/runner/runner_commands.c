@@ -29,16 +29,6 @@ static void start_verify(struct runner *r, struct service_command *c, const stru
 
 /* ---- in a rollback ---- */
 
-void runner_note_excused(struct runner *r, const char *failure)
-{
-    _cleanup_free_ char *line = xasprintf("%s; this does not stop a rollback", failure);
-
-    if (!str_list_has(&r->evidence.gaps, line)) {
-        log_warn("%s service=%s", line, r->s->name);
-        str_list_put(&r->evidence.gaps, line);
-    }
-}
-
 /* After a run of verify. Returns whether the verify of the current version now runs instead. */
 static bool tries_other_verify(
     struct runner *r, struct service_command *c, void (*done)(struct service_command *c))

@@ -25,38 +25,6 @@ static const struct finding *awaited_version(const struct runner *r)
     return why == NULL && r->will_retire && !r->is_retired ? &removed : why;
 }
 
-/* Some services take a stored version without a turn, as with `rollout = all`. */
-static struct rollback_facts rollback_by_store(const struct runner *r)
-{
-    const struct version_proof *proof =
-        host_site_group_proof(site_follower_site(r->env->feeds->site), r->s->group);
-    const struct attempt *a = &r->cycle.attempt;
-
-    if (proof == NULL || a->staged.revision == 0 || a->is_live_only) {
-        return (struct rollback_facts){ROLLBACK_NONE};
-    }
-    if (a->staged.revision >= proof->revision || r->put_revision > proof->revision) {
-        return (struct rollback_facts){ROLLBACK_NONE};
-    }
-    return (struct rollback_facts){rollback_kind_of(proof->is_revert, proof->is_forced),
-        .was_up = !a->staged.needs_reload && !finding_is_set(&r->cycle.monitor.unhealthy),
-        .had_instance = a->needs_instance};
-}
-
-struct excuses runner_excuses(const struct runner *r)
-{
-    const struct runner_terms *t = &r->terms;
-    struct rollback_facts f = {
-        t->rollback, .was_up = t->policy.is_up, .had_instance = t->had_instance};
-
-    if (!runner_has_terms(r)) {
-        f = rollback_by_store(r);
-    }
-    f.verify = r->installed != NULL ? r->installed->verify.argv : NULL;
-    f.target_verify = r->s->verify.argv;
-    return rollback_excuses(&f);
-}
-
 static struct cycle_facts facts_by_store(const struct runner *r)
 {
     const struct runner_env *env = r->env;

@@ -136,6 +136,11 @@ static inline bool runner_is_retired(const struct runner *r)
 
 /* A function with `ret` returns true if its work has ended at once, with that event. */
 
+/* ---- runner_excuses.c ---- */
+
+/* For the log, and for the output of the rollback. */
+void runner_note_excused(struct runner *r, const char *failure);
+
 /* ---- runner_facts.c ---- */
 
 struct cycle_facts runner_facts(const struct runner *r);
@@ -181,8 +186,6 @@ bool runner_start_drain(struct runner *r);
 /* WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);
-/* For the log, and for the output of the rollback. */
-void runner_note_excused(struct runner *r, const char *failure);
 
 /* ---- runner_pages.c ---- */
 

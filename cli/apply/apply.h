@@ -28,6 +28,12 @@ struct apply_rights {
     bool is_prepared; /* for the plan */
 };
 
+/* Of apply_order.c. */
+struct apply_order {
+    struct plan_lease *lease; /* or NULL */
+    const char *released;
+};
+
 /* apply_revert.c fills it. */
 struct apply_revert {
     const struct version_record *target; /* borrowed; NULL in an apply */
@@ -36,12 +42,7 @@ struct apply_revert {
     int64_t revision;                    /* of the target; 0 in an apply */
     bool is_for_edits; /* the target equals the current version, as after --repair */
     bool is_confirmed; /* a person has agreed to this very target */
-};
-
-/* Of apply_order.c. */
-struct apply_order {
-    struct plan_lease *lease; /* or NULL */
-    const char *released;
+    struct apply_order order;
 };
 
 /* apply_secrets.c fills it. A key of neither `staying` nor `skipped` is compared as any value. */
@@ -143,7 +144,6 @@ struct apply {
     json_t *positions; /* in turns.all, by the names of the hosts */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     struct apply_commit commit;
-    struct apply_order order;
     bool is_noted; /* among the unwritten applies */
 };
 

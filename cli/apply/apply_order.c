@@ -39,12 +39,12 @@ static int release(struct apply *a, const char *label)
 {
     json_t *puts = json_array();
 
-    a->order.released = label;
+    a->revert.order.released = label;
     for (size_t i = 0; i < a->site.n_groups; i++) {
         _cleanup_free_ char *key = late_key(&a->site.groups[i], FLEET_LATE_ORDER);
 
         json_array_append_new(
-            puts, v3_put_operation(bytes_str(key), bytes_str(label), a->order.lease->id));
+            puts, v3_put_operation(bytes_str(key), bytes_str(label), a->revert.order.lease->id));
     }
     return rpc_call(
         a->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts), NULL, &a->error);
@@ -55,7 +55,7 @@ static void count_host(struct apply *a, const json_t *kv, struct lines *lines)
     _cleanup_free_ char *label = NULL;
 
     (void)v3_bytes(kv, "value", &label);
-    if (strcmp(label, a->order.released) <= 0) {
+    if (strcmp(label, a->revert.order.released) <= 0) {
         lines->n_released++;
     } else if (earlier_label(lines->next, label) == label) {
         lines->next = text_keep(&a->memory, label);
@@ -92,7 +92,7 @@ int apply_order_begin(struct apply *a)
     if (first == NULL || !apply_is_forced(a)) {
         return 0;
     }
-    r = plan_lease_grant(a->cli->rpc, LEASE_S, &a->order.lease, &a->error);
+    r = plan_lease_grant(a->cli->rpc, LEASE_S, &a->revert.order.lease, &a->error);
     return r != 0 ? r : release(a, first);
 }
 
@@ -121,12 +121,12 @@ static const char *await_released(struct apply *a)
 
 void apply_order_finish(struct apply *a)
 {
-    if (a->order.lease != NULL && a->result.is_written) {
+    if (a->revert.order.lease != NULL && a->result.is_written) {
         const char *next;
 
         apply_say(a, "The hosts take the version in the order of their services.\n");
         (void)rpc_idle(a->cli->rpc, GATHER_MS);
         while ((next = await_released(a)) != NULL && release(a, next) == 0) {}
     }
-    a->order.lease = plan_lease_revoke(a->order.lease);
+    a->revert.order.lease = plan_lease_revoke(a->revert.order.lease);
 }

@@ -1,0 +1,45 @@
+/* Gives rollback_rules.c the facts of a service, and reports the excused failures. */
+#include "log.h"
+#include "runner_impl.h"
+
+/* Some services take a stored version without a turn, as with `rollout = all`. */
+static struct rollback_facts rollback_by_store(const struct runner *r)
+{
+    const struct version_proof *proof =
+        host_site_group_proof(site_follower_site(r->env->feeds->site), r->s->group);
+    const struct attempt *a = &r->cycle.attempt;
+
+    if (proof == NULL || a->staged.revision == 0 || a->is_live_only) {
+        return (struct rollback_facts){ROLLBACK_NONE};
+    }
+    if (a->staged.revision >= proof->revision || r->put_revision > proof->revision) {
+        return (struct rollback_facts){ROLLBACK_NONE};
+    }
+    return (struct rollback_facts){rollback_kind_of(proof->is_revert, proof->is_forced),
+        .was_up = !a->staged.needs_reload && !finding_is_set(&r->cycle.monitor.unhealthy),
+        .had_instance = a->needs_instance};
+}
+
+struct excuses runner_excuses(const struct runner *r)
+{
+    const struct runner_terms *t = &r->terms;
+    struct rollback_facts f = {
+        t->rollback, .was_up = t->policy.is_up, .had_instance = t->had_instance};
+
+    if (!runner_has_terms(r)) {
+        f = rollback_by_store(r);
+    }
+    f.verify = r->installed != NULL ? r->installed->verify.argv : NULL;
+    f.target_verify = r->s->verify.argv;
+    return rollback_excuses(&f);
+}
+
+void runner_note_excused(struct runner *r, const char *failure)
+{
+    _cleanup_free_ char *line = xasprintf("%s; this does not stop a rollback", failure);
+
+    if (!str_list_has(&r->evidence.gaps, line)) {
+        log_warn("%s service=%s", line, r->s->name);
+        str_list_put(&r->evidence.gaps, line);
+    }
+}
