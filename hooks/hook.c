@@ -210,19 +210,24 @@ static void on_timer(uv_timer_t *timer)
     step(timer->data, EVENT_TIMER);
 }
 
-static void on_exit_readable(uv_poll_t *poll, int status _unused_, int events _unused_)
+/* Under a tracer such as strace, the pidfd is readable before the parent may reap the child. */
+static void look_for_exit(struct hook *h)
 {
-    step(poll->data, EVENT_EXITED);
-}
-
-static void on_exit_timer(uv_timer_t *timer)
-{
-    struct hook *h = timer->data;
     siginfo_t info = {0};
 
     if (waitid(P_PID, (id_t)h->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0) {
         step(h, EVENT_EXITED);
     }
+}
+
+static void on_exit_readable(uv_poll_t *poll, int status _unused_, int events _unused_)
+{
+    look_for_exit(poll->data);
+}
+
+static void on_exit_timer(uv_timer_t *timer)
+{
+    look_for_exit(timer->data);
 }
 
 static void on_output(uv_poll_t *poll, int status _unused_, int events _unused_)

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/ptrace.h>
 #include <sys/wait.h>
 
 #include "clock.h"
@@ -306,7 +307,39 @@ TEST(hook, child_leads_a_session_and_signals_are_as_usual)
     assert_int_equal(sigprocmask(SIG_UNBLOCK, &block, NULL), 0);
 }
 
+/* Kills the child, and keeps it from its parent for a moment, as a busy strace does. */
+static _noreturn_ void trace_to_the_end(pid_t child)
+{
+    const bool is_attached = ptrace(PTRACE_SEIZE, child, NULL, NULL) == 0;
+
+    (void)kill(child, SIGKILL);
+    (void)usleep(200 * 1000);
+    _exit(is_attached ? 0 : 1);
+}
+
+TEST(hook, child_of_a_tracer_is_reaped_after_the_tracer)
+{
+    const char *argv[] = {"/bin/sleep", "100", NULL};
+    _cleanup_seen_ struct seen s = {0};
+    uv_loop_t loop;
+    const pid_t child = hook_pid(start(&loop, &s, &(struct hook_spec){.argv = argv}));
+    const pid_t tracer = fork();
+    int status;
+
+    if (tracer == 0) {
+        trace_to_the_end(child);
+    }
+    finish(&loop, &s);
+    assert_int_equal(s.outcome, HOOK_SIGNALED);
+    assert_int_equal(s.code, SIGKILL);
+    assert_int_equal(waitpid(tracer, &status, 0), tracer);
+    if (status != 0) {
+        print_message("ptrace is forbidden here, so the child was not traced\n");
+    }
+}
+
 TEST_MAIN(UNIT(hook, success_keeps_both_outputs_in_order),
+    UNIT(hook, child_of_a_tracer_is_reaped_after_the_tracer),
     UNIT(hook, exit_status_and_signal_are_told_apart),
     UNIT(hook, what_cannot_start_is_reported_later_with_its_path),
     UNIT(hook, group_is_killed_when_time_is_up_though_it_ignores_sigterm),
