@@ -1,6 +1,6 @@
 set(layers files records pages config rollout health cycle render site source change runner report plan turn .)
 
-# Also for decreed-trial, a small program that starts quickly: it needs libc only.
+# Also for decreed-trial, a small program that starts quickly.
 decree_library(trial
     SOURCES files/path_follow.c files/place.c files/trial.c files/trial_command.c files/trial_mounts.c
         files/file_copy.c files/file_meta.c files/place_make.c

@@ -25,5 +25,5 @@ decree_executable(decreed-agent
     SOURCES confd_main.c consul_template_main.c stand_in.c decreed_agent.c first_process.c store_unused.c
         join_news.c question.c
     LIBS decree_agent decree_consul_template decree_options)
-decree_executable(decreed-trial SOURCES decreed_trial.c LIBS decree_commit decree_trial)
+decree_executable(decreed-trial SOURCES decreed_trial.c LIBS decree_commit decree_hooks decree_trial)
 add_dependencies(decreed-agent decreed-trial)

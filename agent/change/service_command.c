@@ -199,7 +199,7 @@ static char **make_argv(const struct service_command *c, const struct command *c
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
     }
     if (guard->n > 0) {
-        LIST_ADD(argv, n) = service_command_helper("decreed-agent");
+        LIST_ADD(argv, n) = service_command_helper("decreed-trial");
         add_words(&argv, &n, guard);
     }
     if (c->trial != NULL) {
