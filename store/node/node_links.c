@@ -272,6 +272,11 @@ static void on_frame(void *data, uint64_t from, struct bytes body, struct buf *w
     }
 }
 
+static void on_frame_arriving(void *data, uint64_t from)
+{
+    replica_frame_arriving(node_store(data), from);
+}
+
 static void on_unreachable(void *data, uint64_t peer)
 {
     replica_unreachable(node_store(data), peer);
@@ -380,6 +385,7 @@ static void on_refused(
 }
 
 static const struct peers_ops peers_ops = {.frame = on_frame,
+    .frame_arriving = on_frame_arriving,
     .unreachable = on_unreachable,
     .link_lost = on_link_lost,
     .stream_ready = on_stream_ready,

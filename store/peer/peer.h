@@ -68,6 +68,8 @@ struct peer_position {
 struct peers_ops {
     /* whole: a buffer that contains the body, to take references from, or NULL. */
     void (*frame)(void *data, uint64_t from, struct bytes body, struct buf *whole);
+    /* Bytes have come from this member, but have completed no frame. May be NULL. */
+    void (*frame_arriving)(void *data, uint64_t from);
     /* Frames to this member were dropped, or its link broke. */
     void (*unreachable)(void *data, uint64_t peer);
     /* The link on which this member speaks ended, and no newer link replaces it. */

@@ -22,6 +22,8 @@ enum {
     READS_NS = 300 * 1000,
     /* Given to libuv at a time. Its report comes in the next iteration at the earliest. */
     WRITE_BYTES = 96 << 10,
+    /* The kernel goes on sending for a dead process, whose followers would wait meanwhile. */
+    UNSENT_BYTES = 128 << 10,
     KEEPALIVE_S = 15,
     /* If sent data is not acknowledged for so long, the other end is gone. Two default election
        timeouts. */
@@ -171,13 +173,16 @@ void peer_conn_finish(struct peer_conn *c)
 static void take_decrypted(
     struct peer_conn *c, bool was_ready, int rc, struct bytes plain, const struct err *e)
 {
+    /* On a lossy link a single TLS record can take a second. Its parts are signs of life too. */
+    const bool has_news = plain.len > 0 || (was_ready && !c->is_dialled);
+
     if (!was_ready) {
         peer_conn_flush(c); /* the next message of the handshake, or an alert */
     }
     if (rc == 0 && !was_ready && c->is_dialled && tls_session_is_ready(c->session)) {
         c->ops->open(c->data);
     }
-    if (rc == 0 && plain.len > 0 && !c->detached) {
+    if (rc == 0 && has_news && !c->detached) {
         c->ops->bytes(c->data, plain);
     }
     if (rc == -EPROTO && !c->is_dialled) {
@@ -476,7 +481,7 @@ static struct peer_conn *conn_new(
 
 static void set_open(struct peer_conn *c)
 {
-    unsigned user_timeout = USER_TIMEOUT_MS;
+    unsigned user_timeout = USER_TIMEOUT_MS, unsent = UNSENT_BYTES;
     uv_os_fd_t fd;
 
     c->state = CONN_OPEN;
@@ -485,6 +490,7 @@ static void set_open(struct peer_conn *c)
     (void)uv_tcp_keepalive(&c->tcp, 1, KEEPALIVE_S);
     if (uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0) {
         (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_timeout, sizeof(user_timeout));
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
     }
     peer_conn_resume(c);
 }

@@ -13,7 +13,7 @@ struct peer_conn;
 /* Never run inside a call to peer_conn_*. */
 struct peer_conn_ops {
     void (*open)(void *data);                  /* a dialled connection is ready for writes */
-    void (*bytes)(void *data, struct bytes b); /* valid during the call */
+    void (*bytes)(void *data, struct bytes b); /* valid during the call; may be empty */
     void (*drained)(void *data);               /* the queue is empty again; may be NULL */
     /* The connection has ended and closes itself. The owner must forget it. `why` is valid during
      * the call. */

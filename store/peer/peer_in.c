@@ -287,6 +287,7 @@ void peer_in_read(struct peer_in *in)
     struct peers *p = in->peers;
     uint64_t from = in->from->id;
     int rc = PEER_FRAME_NONE;
+    bool has_frame = false;
     struct bytes body;
 
     in->in_frame = true;
@@ -294,6 +295,7 @@ void peer_in_read(struct peer_in *in)
         (rc = peer_frame_reader_next(&in->frames, &body)) == PEER_FRAME_READY) {
         int verdict = 0;
 
+        has_frame = true;
         if (body.len == 0) {
             continue; /* a sign of life */
         }
@@ -317,6 +319,8 @@ void peer_in_read(struct peer_in *in)
         log_warn(
             "closed the link from a member, which sent an invalid frame member=%016" PRIx64, from);
         peer_in_end(in, true);
+    } else if (!has_frame && in->channel == PEER_MESSAGES && p->ops->frame_arriving != NULL) {
+        p->ops->frame_arriving(p->data, from);
     }
 }
 
@@ -327,6 +331,9 @@ static void in_on_bytes(void *data, struct bytes b)
 
     if (in->question != 0 || in->waits) {
         return; /* nothing may follow before the answer */
+    }
+    if (in->from == NULL && b.len == 0) {
+        return;
     }
     if (in->from == NULL) {
         int rc = peer_hello_feed(&in->hello, b, &used);
@@ -339,6 +346,9 @@ static void in_on_bytes(void *data, struct bytes b)
             return;
         }
         if (!judge(in)) {
+            return;
+        }
+        if (used == b.len) {
             return;
         }
         b = bytes_make(b.data + used, b.len - used);

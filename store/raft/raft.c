@@ -310,6 +310,9 @@ int raft_step(struct raft *r, const struct raft_event *event)
     case RAFT_EV_LINK_LOST:
         raft_on_link_lost(r, event->peer);
         break;
+    case RAFT_EV_ARRIVING:
+        raft_on_arriving(r, event->peer);
+        break;
     case RAFT_EV_SNAPSHOT_STATUS:
         raft_on_snapshot_status(r, event->snapshot_status.peer, event->snapshot_status.index,
             event->snapshot_status.ok);

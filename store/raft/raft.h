@@ -149,6 +149,7 @@ enum raft_event_type {
     RAFT_EV_APPLIED,     /* entries up to `index` have been applied */
     RAFT_EV_UNREACHABLE, /* a send to `peer` failed */
     RAFT_EV_LINK_LOST,   /* `peer` closed or reset the connection on which it sends */
+    RAFT_EV_ARRIVING,    /* further bytes of an incomplete message have come from `peer` */
     RAFT_EV_SNAPSHOT_STATUS,  /* a snapshot stream to `peer` ended; ok: it now has `index` */
     RAFT_EV_SNAPSHOT_INSTALL, /* a received snapshot is durable on this disk: continue from it */
     RAFT_EV_TRANSFER,         /* hand leadership over to `peer` */
@@ -167,7 +168,7 @@ struct raft_event {
         uint64_t context; /* READ: not 0 and never used before, not even before a restart */
         uint64_t seq;     /* PERSISTED */
         uint64_t index;   /* APPLIED */
-        uint64_t peer;    /* UNREACHABLE, LINK_LOST, TRANSFER */
+        uint64_t peer;    /* UNREACHABLE, LINK_LOST, ARRIVING, TRANSFER */
         struct {
             uint64_t peer, index;
             bool ok;

@@ -187,6 +187,27 @@ void raft_on_link_lost(struct raft *r, uint64_t peer)
     }
 }
 
+/* On a slow link, heartbeats and their answers wait behind a large entry, so its bytes count as a
+ * sign of life. A follower repeats its last acknowledgement at each tick in place of the answers.
+ * Bytes carry no term: they keep a leader from stepping down, but never prove its lease. */
+void raft_on_arriving(struct raft *r, uint64_t peer)
+{
+    struct raft_peer *p = raft_peer_find(r, peer);
+
+    if (r->role == RAFT_LEADER) {
+        if (p != NULL) {
+            p->arriving_at = r->ticks;
+        }
+        return;
+    }
+    if (peer != RAFT_NONE && peer == r->leader && r->election_elapsed > 0) {
+        decree_assert(r->role == RAFT_FOLLOWER);
+        r->election_elapsed = 0;
+        r->ack_wanted = true;
+        r->ack_sent = 0;
+    }
+}
+
 void raft_election_tick(struct raft *r)
 {
     decree_assert(r->role != RAFT_LEADER);

@@ -149,6 +149,7 @@ struct raft_peer {
     bool beat;       /* a heartbeat to this member is due */
     uint64_t match, next;
     uint64_t commit_sent;    /* highest commit index sent to it in an append */
+    uint64_t arriving_at; /* tick of the last RAFT_EV_ARRIVING */
     uint64_t heard_at;       /* tick of its last answer in this leadership; 0 = never */
     uint64_t refused_at;     /* tick at which a snapshot stream to it last failed; 0 = never */
     unsigned n_refusals;     /* of a learner: such failures in a row, up to a limit */
@@ -171,6 +172,8 @@ void raft_peer_reset(struct raft_peer *p, uint64_t next);
 bool raft_peer_is_recent(const struct raft *r, const struct raft_peer *p);
 /* Has a majority of the voters, this member included, answered within the last election timeout? */
 bool raft_peers_quorum_recent(const struct raft *r);
+/* The same, but a member also counts while a long message from it is arriving. */
+bool raft_peers_quorum_alive(const struct raft *r);
 /* The highest index durable on a majority of the voters. */
 uint64_t raft_peers_quorum_match(struct raft *r);
 void raft_peers_flush(struct raft *r, struct raft_update *ret);
@@ -254,6 +257,7 @@ void raft_become_follower(struct raft *r, uint64_t term, uint64_t leader);
 void raft_campaign(struct raft *r);
 /* The peer's side closed its connection. If it led, this member regards the leader as lost. */
 void raft_on_link_lost(struct raft *r, uint64_t peer);
+void raft_on_arriving(struct raft *r, uint64_t peer);
 void raft_election_tick(struct raft *r);
 /* Term and vote are durable: a candidate now counts its own vote. */
 void raft_election_hard_done(struct raft *r);

@@ -154,7 +154,7 @@ static bool disk_hangs(struct raft *r)
 void raft_leader_tick(struct raft *r)
 {
     unsigned limit = r->options.election_ticks;
-    bool cut_off = r->ticks - r->leader_since >= limit && !raft_peers_quorum_recent(r);
+    bool cut_off = r->ticks - r->leader_since >= limit && !raft_peers_quorum_alive(r);
 
     decree_assert(r->role == RAFT_LEADER);
     if (cut_off || (!raft_is_lone_voter(r) && disk_hangs(r))) {

@@ -103,7 +103,13 @@ bool raft_peer_is_recent(const struct raft *r, const struct raft_peer *p)
     return p == r->self || r->ticks - p->heard_at < r->options.election_ticks;
 }
 
-bool raft_peers_quorum_recent(const struct raft *r)
+static bool is_alive(const struct raft *r, const struct raft_peer *p)
+{
+    return raft_peer_is_recent(r, p) || r->ticks - p->arriving_at < r->options.election_ticks;
+}
+
+static bool has_quorum(
+    const struct raft *r, bool (*counts)(const struct raft *r, const struct raft_peer *p))
 {
     size_t recent = 0;
 
@@ -111,9 +117,19 @@ bool raft_peers_quorum_recent(const struct raft *r)
     for (size_t i = 0; i < r->n_peers; i++) {
         const struct raft_peer *p = &r->peers[i];
 
-        recent += !p->learner && p->repair == 0 && raft_peer_is_recent(r, p);
+        recent += !p->learner && p->repair == 0 && counts(r, p);
     }
     return raft_quorum_vote(raft_voters(r), recent, 0) == RAFT_VOTE_WON;
+}
+
+bool raft_peers_quorum_recent(const struct raft *r)
+{
+    return has_quorum(r, raft_peer_is_recent);
+}
+
+bool raft_peers_quorum_alive(const struct raft *r)
+{
+    return has_quorum(r, is_alive);
 }
 
 uint64_t raft_peers_quorum_match(struct raft *r)

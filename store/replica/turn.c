@@ -212,6 +212,15 @@ void replica_unreachable(struct store *s, uint64_t peer)
     }
 }
 
+void replica_frame_arriving(struct store *s, uint64_t from)
+{
+    decree_assert(s->raft != NULL);
+    if (s->state == REPLICA_RUNNING) {
+        (void)replica_step(s, &(struct raft_event){.type = RAFT_EV_ARRIVING, .peer = from});
+        replica_mark(s);
+    }
+}
+
 void replica_link_lost(struct store *s, uint64_t peer)
 {
     decree_assert(s->raft != NULL);

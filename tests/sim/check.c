@@ -185,6 +185,9 @@ static void check_leader(struct member *m, uint64_t term)
         w->counts.elections++;
         world_trace(w, "%s leads term %" PRIu64, m->name, term);
         check_complete(m, term);
+        if (w->set.steady != 0 && w->counts.elections > 1 && w->now_us < w->set.run_ms * SIM_MS) {
+            world_fail(w, "steady: %s has replaced the leader in term %" PRIu64, m->name, term);
+        }
     } else if (*leader != m->id) {
         world_fail(w, "leader: %s and another member lead term %" PRIu64, m->name, term);
     }

@@ -139,6 +139,9 @@ static void perform(struct member *m, struct input *in)
     case EVENT_FRAME:
         replica_frame(replica, in->from, in->body, NULL);
         break;
+    case EVENT_PACKET:
+        replica_frame_arriving(replica, in->from);
+        break;
     case EVENT_UNREACHABLE:
         replica_unreachable(replica, in->from);
         break;

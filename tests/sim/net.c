@@ -14,6 +14,8 @@ enum {
     TIMEOUT_MS = 3000,    /* until a silent connection counts as broken */
     REPEAT_MEAN_MS = 400, /* until a repeated frame arrives again */
     WINDOW_DEFAULT = 1 << 20,
+    PACKET_BYTES = 1400,
+    QUEUE_VALUES = 10, /* a link drops frames while it holds about so many values */
 };
 
 static struct link *link_of(struct world *w, uint32_t from, uint32_t to)
@@ -93,15 +95,46 @@ static void push_frame(struct world *w, uint32_t from, uint32_t to, uint64_t at,
             .at_us = at, .kind = EVENT_FRAME, .from = from, .to = to, .body = buf_ref(body)});
 }
 
+static uint64_t sending_us(const struct world *w, uint64_t bytes)
+{
+    return bytes * 1000 * SIM_MS / w->set.link_bytes;
+}
+
+static bool is_full(const struct world *w, const struct link *l)
+{
+    const uint64_t room = QUEUE_VALUES * (w->set.value_bytes + PACKET_BYTES);
+
+    return w->set.link_bytes != 0 && l->busy_until > w->now_us + sending_us(w, room);
+}
+
+/* A frame waits for the frames before it, and then arrives packet by packet. packet.at_us is its
+ * arrival on a link without a limit. Returns the arrival of its last byte. */
+static uint64_t send_packets(struct world *w, struct event packet, size_t bytes)
+{
+    struct link *l = link_of(w, packet.from, packet.to);
+    const uint64_t start_us = MAX(w->now_us, l->busy_until), way_us = packet.at_us - w->now_us;
+
+    for (size_t sent = PACKET_BYTES; sent < bytes; sent += PACKET_BYTES) {
+        packet.at_us = start_us + sending_us(w, sent) + way_us;
+        world_push(w, packet);
+    }
+    l->busy_until = start_us + sending_us(w, bytes);
+    return l->busy_until + way_us;
+}
+
 static void send_frame(struct world *w, uint32_t from, uint32_t to, struct buf *body)
 {
     struct link *l = link_of(w, from, to);
     uint64_t at = latency(w, l);
 
     w->counts.frames++;
-    if (l->cuts != 0 || chance_permille(&w->net, w->set.loss_permille)) {
+    if (l->cuts != 0 || is_full(w, l) || chance_permille(&w->net, w->set.loss_permille)) {
         w->counts.frames_lost++;
         return;
+    }
+    if (w->set.link_bytes != 0) {
+        at = send_packets(w,
+            (struct event){.at_us = at, .kind = EVENT_PACKET, .from = from, .to = to}, body->len);
     }
     if (w->set.fifo != 0) {
         at = MAX(at, l->last_us);
@@ -418,6 +451,11 @@ void net_deliver(struct world *w, struct event *e)
     case EVENT_FRAME:
         deliver_frame(w, e);
         return;
+    case EVENT_PACKET:
+        if (!reaches(w, e->from, e->to)) {
+            return;
+        }
+        break;
     case EVENT_STREAM_FRAME:
         deliver_stream_frame(w, e);
         return;
@@ -539,7 +577,7 @@ void net_heal(struct world *w, uint64_t calm_us)
         }
     }
     memset(w->filtered_until, 0, sizeof(w->filtered_until));
-    w->set.loss_permille = w->set.repeat_permille = 0;
+    w->set.loss_permille = w->set.repeat_permille = w->set.link_bytes = 0;
 }
 
 /* ---- life ---- */

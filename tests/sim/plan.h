@@ -38,6 +38,7 @@ enum { SIM_LOCKERS_MAX = 5 };
     X(latency_us)      /* mean of a link's exponential latency */                                  \
     X(latency_spread)  /* a link's mean is up to this many times latency_us */                     \
     X(fifo)            /* 1 = links keep the order of frames and repeat none, like TCP */          \
+    X(link_bytes)      /* a link carries so many bytes of frames in a second; 0 = no limit */      \
     X(loss_permille)   /* chance of losing a frame */                                              \
     X(repeat_permille) /* chance of delivering a frame twice, up to seconds apart */               \
     X(disk_us)         /* mean of a write's exponential duration */                                \
@@ -49,6 +50,7 @@ enum { SIM_LOCKERS_MAX = 5 };
     X(buggify)   /* 1 = the faults of base/os/buggify.h are on */                                  \
     X(core_mask) /* bits: the members healed at the end; more are added up to a quorum */          \
     X(lose_all)  /* 1 = at the very end all lose power and every unsynced byte */                  \
+    X(steady)    /* 1 = a second leader within run_ms counts as a violation */                     \
     X(canary)    /* 1 = a read answered after a kill counts as a violation: tests shrink.c */
 
 struct settings {

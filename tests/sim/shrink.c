@@ -100,6 +100,7 @@ static void shrink_settings(struct hunt *h, struct plan *p, struct outcome *o)
     (void)try_setting(h, p, o, &s->loss_permille, 0);
     (void)try_setting(h, p, o, &s->repeat_permille, 0);
     (void)try_setting(h, p, o, &s->fifo, 1);
+    (void)try_setting(h, p, o, &s->link_bytes, 0);
     (void)try_setting(h, p, o, &s->latency_spread, 1);
     (void)try_setting(h, p, o, &s->slow_permille, 0);
     (void)try_setting(h, p, o, &s->clock_permille, 0);

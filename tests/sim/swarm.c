@@ -676,6 +676,7 @@ static void draw_settings(struct draw *d)
     s->stream_window = between(d, 1, 8000);
     s->client_ms = between(d, 150, 3000);
     s->value_bytes = one_in(d, 4) ? between(d, 100, 3000) : between(d, 1, 100);
+    s->link_bytes = s->value_bytes > 1500 ? between(d, 20000, 200000) : 0;
     s->buggify = !one_in(d, 4);
     s->core_mask = one_in(d, 2) ? UINT64_MAX : chance_next(&d->chance);
     s->spares = one_in(d, 3) ? between(d, 1, MIN(SIM_MEMBERS_MAX - s->members, 3ul)) : 0;

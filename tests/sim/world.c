@@ -193,7 +193,8 @@ static void member_step(struct world *w, const struct event *e)
 
 static void trace_event(struct world *w, const struct event *e)
 {
-    static const char *const names[] = {"tick", "turn", "disk", "frame", "unreachable", "link lost",
+    static const char *const names[] = {"tick", "turn", "disk", "frame", "packet", "unreachable",
+        "link lost",
         "stream ready", "stream reply", "stream down", "stream frame", "stream cut",
         "stream resume", "stopped", "refused", "item", "client", "give up", "watch"};
     _Static_assert(ARRAY_SIZE(names) == EVENT_KIND_END, "a name for each kind");

@@ -54,6 +54,7 @@ enum event_kind {
     EVENT_TURN,          /* its loop runs a turn */
     EVENT_DISK,          /* its disk has finished the queued writes */
     EVENT_FRAME,         /* `body` arrives from member `from` */
+    EVENT_PACKET,        /* a part of a frame arrives from member `from` */
     EVENT_UNREACHABLE,   /* its connection to `from` broke or dropped a frame */
     EVENT_LINK_LOST,     /* the connection on which `from` sends to it broke */
     EVENT_STREAM_READY,  /* its snapshot stream to `from` takes more */
@@ -197,6 +198,7 @@ struct link {
                     * its member table */
     uint64_t mean_us, last_us, up_since_us, clogged_until;
     uint64_t lag_us, lagged_until;
+    uint64_t busy_until; /* with link_bytes: the last frame has left by then */
     struct stream stream;
 };
 

@@ -153,6 +153,8 @@ void replica_frame(struct store *s, uint64_t from, struct bytes body, struct buf
 void replica_unreachable(struct store *s, uint64_t peer);
 /* The link from this member is gone. */
 void replica_link_lost(struct store *s, uint64_t peer);
+/* Further bytes of an incomplete frame have come from this member. */
+void replica_frame_arriving(struct store *s, uint64_t from);
 
 /* Streams this member sends. */
 void replica_stream_ready(struct store *s, uint64_t to); /* open, or drained */

@@ -11,6 +11,7 @@
  *                            election window window-bytes append-bytes entry-bytes uncommitted
  *   tick N [COUNT]           campaign N         transfer N M       read N [COUNT]
  *   propose N VALUE...       conf N 1,2,3l      unreachable N M    link-lost N M
+ *   arriving N M             bytes of an incomplete message from M come to N
  *   ask-all N                status then names the members that have answered since
  *   compact N [KEEP]         snapshot the state and forget the log but for KEEP entries
  *   deliver [A>B [COUNT]]    deliver the messages waiting now; each is a turn of its receiver
@@ -256,6 +257,12 @@ static void cmd_link_lost(struct script *x)
 {
     step(x, node_arg(x, 1, true),
         (struct raft_event){.type = RAFT_EV_LINK_LOST, .peer = arg(x, 2, 0)});
+}
+
+static void cmd_arriving(struct script *x)
+{
+    step(x, node_arg(x, 1, true),
+        (struct raft_event){.type = RAFT_EV_ARRIVING, .peer = arg(x, 2, 0)});
 }
 
 static void cmd_read(struct script *x)
@@ -570,6 +577,7 @@ static const struct {
     {"campaign", cmd_campaign},
     {"transfer", cmd_transfer},
     {"unreachable", cmd_unreachable},
+    {"arriving", cmd_arriving},
     {"link-lost", cmd_link_lost},
     {"read", cmd_read},
     {"ask-all", cmd_ask_all},
