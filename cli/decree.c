@@ -167,6 +167,7 @@ static int cli_prepare(
     return rpc_new(&(struct v3_options){.endpoints = all,
                        .timeout_ms = cli->timeout_ms,
                        .debug = args_has(args, FLAG_DEBUG),
+                       .shares_connection = (command->traits & COMMAND_MULTIPLEXES) != 0,
                        .tls = cli->tls},
         &cli->rpc, reterr);
 }

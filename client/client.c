@@ -299,7 +299,7 @@ static void abort_transfer(struct v3_request *r)
     if (r->is_paused) {
         return;
     }
-    if (r->is_grpc) {
+    if (r->call != NULL) {
         grpc_channels_abort(TAKE_PTR(r->call));
     } else {
         v3_http_abort(TAKE_PTR(r->http));
@@ -592,6 +592,12 @@ static void on_done(void *data, const struct v3_http_result *result)
               JSON_ALLOW_NUL | JSON_DISABLE_EOF_CHECK, NULL);
 
     r->http = NULL;
+    if (TAKE_PTR(r->call) != NULL && result->is_other_protocol) {
+        r->endpoint->lacks_grpc = true;
+        r->endpoint->lacks_json = false;
+        ask(r);
+        return;
+    }
     show(r, "<", result->body);
     take_end(r, result, answer);
 }
@@ -752,13 +758,18 @@ static void ask(struct v3_request *r)
     }
     if (r->is_grpc) {
         r->call = grpc_channels_call(&c->channels,
-            &(struct grpc_spec){spec, method, body, is_stream ? on_message : NULL, on_call_done});
+            &(struct grpc_spec){spec, method, body, is_stream ? on_message : NULL, on_call_done, NULL});
         return;
     }
-    spec.url = url = xasprintf("%s/v3%s", e->url, path);
     spec.body = text = write_body(body);
     spec.on_data = is_stream ? on_stream_data : NULL;
     spec.on_done = on_done;
+    if (c->options.shares_connection && address_is_tls(e->url) && !e->lacks_grpc) {
+        r->call =
+            grpc_channels_call(&c->channels, &(struct grpc_spec){.http = spec, .json_path = path});
+        return;
+    }
+    spec.url = url = xasprintf("%s/v3%s", e->url, path);
     r->http = v3_http_start(c->http, &spec);
 }
 

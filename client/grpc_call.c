@@ -15,6 +15,12 @@
 
 /* HTTP/2's default of 64 KiB would allow only 640 KiB/s at a round trip of 100 ms. */
 enum { WINDOW_BYTES = 4 * 1024 * 1024 };
+enum { HTTP_UNSUPPORTED_TYPE = 415 };
+
+static bool is_json(const struct grpc_call *call)
+{
+    return call->spec.json_path != NULL;
+}
 
 static void set_ready(struct grpc_call *call)
 {
@@ -49,7 +55,9 @@ struct grpc_call *grpc_call_new(struct grpc_session *s, const struct grpc_spec *
     call->token = spec->http.token != NULL ? xstrdup(spec->http.token) : NULL;
     list_init(&call->ready_link);
     list_add_tail(&s->calls, &call->link);
-    if (!json_is_array(spec->body)) {
+    if (is_json(call)) {
+        strbuf_append_str(&call->out, spec->http.body);
+    } else if (!json_is_array(spec->body)) {
         grpc_message_write(spec->method->request, spec->body, &call->out);
     }
     v3_for_each (message, spec->body) {
@@ -89,7 +97,7 @@ static ssize_t on_body_wanted(nghttp2_session *h2, int32_t stream, uint8_t *to, 
     call->out_done += n;
     call->result.sent = true;
     note_progress(call);
-    if (call->out_done == call->out.len && !call->spec.method->stays_open) {
+    if (call->out_done == call->out.len && (is_json(call) || !call->spec.method->stays_open)) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
     }
     return (ssize_t)n;
@@ -102,16 +110,19 @@ static nghttp2_nv header(const char *name, const char *value)
 
 void grpc_call_submit(struct grpc_call *call, const char *url)
 {
+    const char *token_name = is_json(call) ? "authorization" : "token";
     const nghttp2_data_provider body = {.read_callback = on_body_wanted};
+    _cleanup_free_ char *path =
+        is_json(call) ? xasprintf("/v3%s", call->spec.json_path) : xstrdup(call->spec.method->path);
     const nghttp2_nv headers[] = {
         header(":method", "POST"),
         header(":scheme", address_is_tls(url) ? "https" : "http"),
         header(":authority", strrchr(url, '/') + 1),
-        header(":path", call->spec.method->path),
-        header("content-type", "application/grpc"),
+        header(":path", path),
+        header("content-type", is_json(call) ? "application/json" : "application/grpc"),
         header("te", "trailers"),
         header("user-agent", release_user_agent),
-        header("token", call->token != NULL ? call->token : ""),
+        header(token_name, call->token != NULL ? call->token : ""),
     };
 
     call->since_ms = call->session->now_ms;
@@ -156,7 +167,7 @@ static int on_data(nghttp2_session *h2, uint8_t flags _unused_, int32_t stream,
 {
     struct grpc_call *call = nghttp2_session_get_stream_user_data(h2, stream);
 
-    if (call != NULL && call->is_grpc) {
+    if (call != NULL && (call->is_grpc || is_json(call))) {
         strbuf_append(&call->in, bytes, n);
         note_progress(call);
         set_ready(call);
@@ -167,8 +178,11 @@ static int on_data(nghttp2_session *h2, uint8_t flags _unused_, int32_t stream,
 static int on_frame(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
 {
     struct grpc_call *call = nghttp2_session_get_stream_user_data(h2, frame->hd.stream_id);
+    struct grpc_session *s = data;
 
-    ((struct grpc_session *)data)->is_greeted = true; /* nghttp2 demands SETTINGS first */
+    s->is_greeted = true; /* nghttp2 demands SETTINGS first */
+    s->is_uploading |=
+        call != NULL && call->spec.http.limits_silence && frame->hd.type == NGHTTP2_WINDOW_UPDATE;
     if (call != NULL && (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
         (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
         grpc_call_end(call, NULL);
@@ -250,10 +264,42 @@ static bool take_messages(struct grpc_call *call)
     return true;
 }
 
+/* As take_messages. An error is no stream. */
+static bool take_json(struct grpc_call *call)
+{
+    const struct v3_http_spec *spec = &call->spec.http;
+    size_t used;
+
+    if (call->in.len > spec->body_max) {
+        call->is_done = call->result.too_large = true;
+        call->result.error = "the reply is too long";
+        return true;
+    }
+    if (spec->on_data == NULL || call->result.status != 200 || call->in.len == 0) {
+        return true;
+    }
+    call->is_streaming = true;
+    used = spec->on_data(spec->data, strbuf_bytes(&call->in));
+    if (used == SIZE_MAX) {
+        return false;
+    }
+    call->in.len -= used;
+    memmove(call->in.data, call->in.data + used, call->in.len);
+    return true;
+}
+
 static void finish(struct grpc_call *call)
 {
     struct v3_http_result *result = &call->result;
 
+    if (is_json(call)) {
+        /* A proxy that passes only gRPC on. */
+        result->is_other_protocol |= call->is_grpc || result->status == HTTP_UNSUPPORTED_TYPE;
+        result->body = strbuf_bytes(&call->in);
+        call->spec.http.on_done(call->spec.http.data, result);
+        grpc_call_free(call);
+        return;
+    }
     if (call->code > GRPC_OK && result->error == NULL) {
         json_decref(call->answer);
         call->answer =
@@ -272,7 +318,7 @@ void grpc_session_dispatch(struct grpc_session *s)
         struct grpc_call *call = list_entry(s->ready.next, struct grpc_call, ready_link);
 
         list_del(&call->ready_link);
-        if (take_messages(call) && call->is_done) {
+        if ((is_json(call) ? take_json(call) : take_messages(call)) && call->is_done) {
             finish(call);
         }
     }

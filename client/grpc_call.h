@@ -11,6 +11,7 @@ struct grpc_session {
     struct list calls;
     struct list ready; /* calls with news for their owners */
     bool is_greeted;   /* the server has sent its SETTINGS */
+    bool is_uploading; /* since the last step, the server has made room for further bytes */
     uint64_t now_ms;   /* set by the channel */
 };
 

@@ -4,7 +4,8 @@
  *     CONNECTING --> GREETING --the server's SETTINGS--> OPEN;  each of them --> FAILED
  *
  * Calls wait until the channel is open. So a server without HTTP/2, or a server that refuses the
- * certificate, has surely done nothing. All news lead to channel_step. */
+ * certificate, has surely done nothing. Only reads in JSON leave at once, since a person waits for
+ * them. All news lead to channel_step. */
 #include "grpc_channel.h"
 
 #include "grpc_call.h"
@@ -71,6 +72,7 @@ static void fail(struct channel *c, const struct v3_http_result *result)
         struct grpc_call *call = list_entry(it, struct grpc_call, link);
 
         call->result.answered = call->result.answered || result->answered;
+        call->result.sent = call->result.sent && c->session.is_greeted;
         call->result.is_other_protocol = result->is_other_protocol;
         grpc_call_end(call, c->error);
     }
@@ -180,11 +182,14 @@ static void transmit(struct channel *c)
 
 /* ---- time ---- */
 
-/* On a slow link all answers wait behind a large message. Its bytes count for all calls. */
+/* On a slow link all calls wait behind a large message, in either direction. Its bytes count for
+ * all calls. Only the server can tell the progress of an upload, since ssh takes megabytes at once.
+ */
 static void share_progress(struct channel *c)
 {
-    bool is_within_message = false;
+    bool is_within_message = c->session.is_uploading;
 
+    c->session.is_uploading = false;
     list_for_each (it, &c->session.calls) {
         const struct grpc_call *call = list_entry(it, struct grpc_call, link);
 
@@ -225,12 +230,20 @@ static uint64_t end_late_calls(struct channel *c)
 
 /* ---- the step ---- */
 
+static bool may_submit(const struct channel *c, const struct grpc_call *call)
+{
+    if (c->state == CHANNEL_GREETING) {
+        return call->spec.json_path != NULL && !call->spec.http.never_repeats;
+    }
+    return c->state == CHANNEL_OPEN;
+}
+
 static void submit_calls(struct channel *c)
 {
     list_for_each (it, &c->session.calls) {
         struct grpc_call *call = list_entry(it, struct grpc_call, link);
 
-        if (call->stream == 0 && c->state == CHANNEL_OPEN) {
+        if (call->stream == 0 && may_submit(c, call)) {
             grpc_call_submit(call, c->url);
         }
     }
@@ -297,6 +310,7 @@ static struct channel *channel_new(
     (void)uv_timer_init(all->loop, &c->timer);
     c->timer.data = c;
     grpc_session_init(&c->session);
+    spec.on_data = NULL;
     spec.on_connected = on_connected;
     spec.on_done = on_not_connected;
     spec.data = c;

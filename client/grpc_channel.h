@@ -18,7 +18,7 @@ struct grpc_channels {
 };
 
 struct grpc_spec {
-    /* The url has no path. Body and callbacks are not used. */
+    /* The url has no path. Only json_path uses its body and its callbacks. */
     struct v3_http_spec http;
     const struct grpc_method *method;
     json_t *body; /* a message, or an array of messages; copied */
@@ -27,6 +27,9 @@ struct grpc_spec {
     bool (*on_message)(void *data, json_t *answer);
     /* Runs once, unless the call is aborted before. The call is gone then. answer may be NULL. */
     void (*on_done)(void *data, const struct v3_http_result *result, json_t *answer);
+    /* In place of the four members above: posts JSON to this route, a literal such as "/kv/range",
+     * with the body and the callbacks of `http`. */
+    const char *json_path;
 };
 
 void grpc_channels_init(struct grpc_channels *all, uv_loop_t *loop);

@@ -74,6 +74,9 @@ struct v3_options {
     /* For daemons: all requests and watches share a connection. Commands prefer JSON, since members
      * add advice only to errors in JSON. */
     bool prefers_grpc;
+    /* With TLS, JSON travels on the HTTP/2 connection of gRPC, if the endpoint has HTTP/2. Else each
+     * further request under way needs a handshake. */
+    bool shares_connection;
     /* Only the cluster's own CA is trusted. So a member of a cluster with another id is a member of
      * the restored cluster. */
     bool has_own_ca;

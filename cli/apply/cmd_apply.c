@@ -77,7 +77,7 @@ const struct command cmd_apply = {
                "is live, with 6 if a host fails it, and with 7 on a timeout after the write.\n"
                "Without DIRECTORY, the site is the current directory, or else ./site.\n",
     .flags = {APPLY_FLAGS, DIRECTORY_FLAGS},
-    .traits = COMMAND_NEEDS_SITE,
+    .traits = COMMAND_NEEDS_SITE | COMMAND_MULTIPLEXES,
     .flag_texts = apply_flag_texts,
     .run = run_apply,
 };
@@ -91,7 +91,7 @@ const struct command cmd_plan = {
     .flags = {APPLY_FLAGS, DIRECTORY_FLAGS},
     .flag_texts = FLAG_TEXTS(DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
         {FLAG_YES, "let the hosts read new keys for the time of the plan"}),
-    .traits = COMMAND_NEEDS_SITE,
+    .traits = COMMAND_NEEDS_SITE | COMMAND_MULTIPLEXES,
     .run = run_plan,
 };
 
@@ -108,5 +108,6 @@ const struct command cmd_site_revert = {
         "It also asks if you have several logins, and name no cluster with --to.\n",
     .flags = {APPLY_FLAGS, FLAG(KEEP_SECRETS), FLAG(REPAIR)},
     .flag_texts = revert_flag_texts,
+    .traits = COMMAND_MULTIPLEXES,
     .run = run_revert,
 };

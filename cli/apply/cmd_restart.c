@@ -258,5 +258,6 @@ const struct command cmd_restart = {
         {FLAG_MESSAGE, "a line for decree site log, such as the reason"},
         {FLAG_GATE, "run this shell command here after each canary and wave; if it fails, stop"},
         {FLAG_YES, "do not ask which of your clusters is meant"}),
+    .traits = COMMAND_MULTIPLEXES,
     .run = run_restart,
 };

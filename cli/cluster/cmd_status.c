@@ -416,5 +416,6 @@ const struct command cmd_status = {
     .details = "Only the members decide the exit code, and -o json has only them: 1 when a member\n"
                "is down or has a problem, and 3 when no member answers. For a script, decree hosts\n"
                "judges the hosts. The age of the last backup comes last.\n",
+    .traits = COMMAND_MULTIPLEXES,
     .run = run_status,
 };

@@ -269,6 +269,7 @@ enum {
     COMMAND_KEY_OPTIONAL = 4, /* a flag such as --prefix may stand for the first argument */
     COMMAND_NEEDS_SITE = 16,  /* its argument has a default, which must exist (site_place.h) */
     COMMAND_TAKES_SECRET = 8, /* an unknown flag may be a secret value: errors do not repeat it */
+    COMMAND_MULTIPLEXES = 32, /* it has several requests under way, which share a connection */
 };
 
 /* Describes a command which is a single call of the store. -o json prints the reply instead of

@@ -73,6 +73,7 @@ int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *rete
         .separator = "\n  ",
         .timeout_ms = options->timeout_ms,
         .debug = options->debug,
+        .shares_connection = options->shares_connection,
         .is_direct = options->is_direct,
         .token = options->token,
         .tls = options->tls};

@@ -120,5 +120,6 @@ const struct command cmd_hosts = {
         "Works without a majority, and says so.\n",
     .flags = {FLAG(STATE), FLAG(LIMIT)},
     .flag_texts = FLAG_TEXTS({FLAG_LIMIT, "show only the N worst hosts, the worst first"}),
+    .traits = COMMAND_MULTIPLEXES,
     .run = run_hosts,
 };

@@ -210,5 +210,6 @@ const struct command cmd_why = {
                "The output of a service from the store needs the role root or _deploy. That of a\n"
                "local service needs permission to read and write its keys. Secrets are masked.\n",
     .flags = {FLAG(OF_PLAN)},
+    .traits = COMMAND_MULTIPLEXES,
     .run = run_why,
 };

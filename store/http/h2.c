@@ -232,6 +232,10 @@ static void throttle(struct h2 *h, struct exchange *ex, size_t n)
         h->upload = ex;
     }
     if (may_have_more(h, ex)) {
+        if (h->upload == ex && ex->in.len > H2_STREAM_WINDOW / 2) {
+            (void)nghttp2_session_set_local_window_size(
+                h->session, NGHTTP2_FLAG_NONE, ex->h2.stream_id, H2_UPLOAD_WINDOW);
+        }
         grant(h, ex);
     } else if (list_empty(&ex->h2.throttled)) {
         list_add_tail(&h->throttled, &ex->h2.throttled);

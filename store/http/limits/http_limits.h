@@ -71,6 +71,8 @@ enum {
     /* The number of streams has no limit, as in etcd: client libraries open a stream for each
        watch, and wait for ever if there is none left. */
     H2_STREAM_WINDOW = 64 * 1024, /* HTTP/2's default, for each stream */
+    /* For one large body at a time. The default would allow 5 Mbit/s at a round trip of 100 ms. */
+    H2_UPLOAD_WINDOW = 256 * 1024,
     H2_CONNECTION_WINDOW = 1024 * 1024,
     H2_OUTBOUND_ACKS_MAX = 1000,
     H2_SETTINGS_MAX = 32,
