@@ -1,21 +1,11 @@
-/* The life of the state, and the reads before the comparison. */
+/* The life of the state, and questions to the user. */
 #include "apply.h"
 
 #include <errno.h>
 #include <poll.h>
 
-#include "arrival.h"
 #include "clock.h"
-#include "cluster_keys.h"
-#include "fleet_keys.h"
-#include "fleet_pages.h"
-#include "groups.h"
-#include "outcomes.h"
-#include "plan_keys.h"
 #include "release.h"
-#include "secret_keys.h"
-#include "secret_marks.h"
-#include "site_freeze.h"
 
 static const struct version_record no_version = {
     .digest = "", .statement = "", .author = "", .checkout = {"", "", false}};
@@ -91,6 +81,7 @@ void apply_deinit(struct apply *a)
     for (size_t i = 0; i < ARRAY_SIZE(trees); i++) {
         tree_deinit(trees[i]);
     }
+    rpc_drop_ahead(a->cli->rpc);
     open_plan_end(&a->plan);
     plan_queue_leave(&a->plan.queue);
     coordinator_deinit(&a->turns);
@@ -119,19 +110,6 @@ bool apply_group_has_hosts(const struct apply *a, const char *group)
     return json_object_get(a->used_groups, group) != NULL;
 }
 
-static void find_used_groups(struct apply *a)
-{
-    const json_t *groups;
-    const char *host;
-
-    json_object_foreach(a->hosts, host, groups)
-    {
-        v3_for_each (group, groups) {
-            (void)json_object_set_new(a->used_groups, json_string_value(group), json_true());
-        }
-    }
-}
-
 json_t *apply_redefined(const struct apply *a, const struct site_group *g)
 {
     const struct site_group *last = site_find_group(&a->last, g->name);
@@ -153,98 +131,6 @@ json_t *apply_redefined(const struct apply *a, const struct site_group *g)
     return ret;
 }
 
-static int check_authentication(struct apply *a)
-{
-    json_auto_t *auth = NULL;
-    int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &auth, &a->error);
-
-    if (r == 0 && !v3_bool(auth, "enabled")) {
-        return err_set(&a->error, V3_REFUSED,
-            "services run commands as root, so a site needs a store with authentication: start it "
-            "with --secure, or see decree auth enable");
-    }
-    return r;
-}
-
-/* A revert or a restart brings no new site, so it goes to any cluster. */
-static int check_cluster(struct apply *a)
-{
-    int r = cluster_name_read(a->cli->rpc, &a->cluster, &a->error);
-
-    if (r == 0 && a->options.directory != NULL) {
-        r = site_check_cluster(&a->site, a->cluster.text, &a->error);
-    }
-    if (r == 0 && a->cluster.text[0] != '\0') {
-        apply_say(a, "Cluster: %s\n\n", a->cluster.text);
-    }
-    return r;
-}
-
-int apply_check_freeze(struct apply *a)
-{
-    const struct apply_options *o = &a->options;
-
-    if (o->is_revert || o->restarted != NULL || o->ignores_freeze) {
-        return 0;
-    }
-    return site_freeze_check(a->cli->rpc, &a->error);
-}
-
-/* For apply_read_store, and for the steps up to the comparison. */
-static int read_ahead(struct apply *a)
-{
-    static const struct range_ahead ranges[] = {{.key = CLUSTER_NAME_KEY}, {.key = PLAN_OPEN},
-        {.key = PLAN_TICKETS}, {.key = VERSIONS_LOG}, {.key = VERSIONS_OUTCOMES},
-        {.key = SITE_HOSTS}, {SITE_GROUPS, .keys_only = true}, {.key = SECRET_MARKS},
-        {FLEET_HOSTS, .keys_only = true}, {.key = FLEET_ALIVE}, {.key = SITE_FREEZE},
-        {SITE_GROUPS, .keys_only = true}, {VERSIONS_PARTS, .keys_only = true},
-        {SITE_VERSIONS_PIECES, .keys_only = true}};
-
-    return rpc_read_ahead(a->cli->rpc, ranges, ARRAY_SIZE(ranges), &a->error);
-}
-
-static int make_way(struct apply *a)
-{
-    const int r = open_plan_make_way(&a->plan, &a->error);
-    const bool has_waited = a->plan.queue.arrived_at != 0;
-
-    return r == 0 && has_waited ? read_ahead(a) : r;
-}
-
-static int read_fleet(struct apply *a)
-{
-    const int r = fleet_read_brief(a->cli->rpc, &a->fleet, &a->error);
-
-    if (r == V3_REFUSED) {
-        (void)arrival_try(a->cli, &a->error); /* names the missing permission */
-    }
-    return r;
-}
-
-/* The head comes first: its guard then covers all later reads. */
-int apply_read_store(struct apply *a)
-{
-    struct rpc *rpc = a->cli->rpc;
-    const struct version_record *head;
-    int r = check_authentication(a);
-
-    r = r != 0 ? r : read_ahead(a);
-    r = r != 0 ? r : check_cluster(a);
-    r = r != 0 ? r : make_way(a);
-    r = r != 0 ? r : versions_read(rpc, &a->versions, &a->error);
-    head = a->versions.n > 0 ? &a->versions.all[0] : NULL;
-    a->head = head != NULL ? head : &no_version;
-    a->progress = progress_of(a->cli, apply_number(a));
-    r = r != 0 ? r : outcomes_read(rpc, &a->versions, &a->error);
-    r = r != 0 ? r : versions_load(rpc, head, &a->site, &a->last, &a->error);
-    r = r != 0 ? r : groups_read_names(rpc, &a->groups, &a->error);
-    r = r != 0 ? r : groups_read_hosts(rpc, &a->hosts, &a->error);
-    find_used_groups(a);
-    r = r != 0 ? r : groups_read_current(rpc, &a->current, &a->error);
-    r = r != 0 ? r : secret_marks_read(rpc, &a->marks, &a->error);
-    return r != 0 ? r : read_fleet(a);
-}
-
 bool apply_can_ask(const struct apply *a)
 {
     return isatty(STDIN_FILENO) == 1 && !a->result.is_json;
@@ -260,6 +146,7 @@ int apply_confirm(struct apply *a, const char *question)
             "nobody can be asked, so nothing is written: add --yes or --dry-run");
     }
     plan_queue_leave(&a->plan.queue);
+    rpc_drop_ahead(a->cli->rpc);
     (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->cluster.text[0] != '\0' ? " in " : "",
         a->cluster.text);
     while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}

@@ -199,13 +199,18 @@ void apply_deinit(struct apply *a);
 bool apply_group_has_hosts(const struct apply *a, const char *group);
 /* The names of the new, changed and removed services of a group, the caller's. */
 json_t *apply_redefined(const struct apply *a, const struct site_group *g);
+bool apply_can_ask(const struct apply *a);
+/* Leaves the queue of applies, and waits for a yes. */
+int apply_confirm(struct apply *a, const char *question);
+
+/* ---- apply_reads.c ---- */
+
+/* Sends the first reads of apply_read_store, for a step that needs some of them earlier. */
+void apply_read_ahead(struct apply *a);
 /* Fails if `decree site freeze` forbids this apply. */
 int apply_check_freeze(struct apply *a);
 /* Fills the part "in the store", but for `now` and `reach`. */
 int apply_read_store(struct apply *a);
-bool apply_can_ask(const struct apply *a);
-/* Leaves the queue of applies, and waits for a yes. */
-int apply_confirm(struct apply *a, const char *question);
 
 /* ---- apply_rollback.c ---- */
 

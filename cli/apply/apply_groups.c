@@ -123,36 +123,14 @@ static void take_host(struct apply *a, const struct tree *stored, const struct h
 
 /* ---- reading ---- */
 
-static void list_keys(const char *group, struct tree *keys)
-{
-    static const char *const names[] = {
-        SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL, SITE_SIGNED};
-
-    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-        _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s%s", group, names[i]);
-
-        tree_add(keys, (struct tree_entry){.key = bytes_str(key)});
-    }
-}
-
 int apply_read_groups(struct apply *a)
 {
     _cleanup_tree_ struct tree keys = {0}, stored = {0};
     const json_t *unused;
     const char *group;
-    int r;
+    int r = groups_list_state(a->cli->rpc, &keys, &a->error);
 
-    json_object_foreach(a->current, group, unused)
-    {
-        list_keys(group, &keys);
-    }
-    v3_for_each (name, a->groups) {
-        if (json_object_get(a->current, json_string_value(name)) == NULL) {
-            list_keys(json_string_value(name), &keys);
-        }
-    }
-    (void)tree_sort(&keys);
-    r = values_read(a->cli->rpc, &keys, &stored, &a->error);
+    r = r != 0 ? r : values_read(a->cli->rpc, &keys, &stored, &a->error);
     if (r != 0) {
         return r;
     }

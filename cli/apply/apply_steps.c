@@ -361,8 +361,10 @@ static int run_revert(struct run *run)
     struct apply *a = &run->a;
     const struct apply_options *o = &a->options;
     const bool is_typed = o->own_version == 0 && !o->accepts_store;
-    int code, r = is_typed ? rollback_check_start(a) : 0;
+    int code, r;
 
+    apply_read_ahead(a);
+    r = is_typed ? rollback_check_start(a) : 0;
     r = r != 0 ? r : read_store(a);
     if (r == 0 && o->own_version != 0 && o->own_version != a->head->number) {
         r = err_set(&a->error, CMD_SAID_NO,
@@ -406,6 +408,9 @@ static int read_directory(struct apply *a)
 {
     int r = site_load(&a->site, a->options.directory, a->cli->cluster, &a->error);
 
+    if (r == 0 && a->site.without_keys.n > 0) {
+        apply_read_ahead(a);
+    }
     r = r != 0 ? r : site_heed_stored_marks(&a->site, a->cli->rpc, &a->error);
     r = r != 0 ? r : site_check_sizes(&a->site, &a->error);
     if (r == 0) {

@@ -1,112 +1,175 @@
-/* Each range is read with the limit of a page. A call gets it only if the store would have given
- * the same answer at the revision of the txn. */
+/* A call gets a known range only if the store would have given the same answer at the revision of
+ * the txn. */
 #include "read_ahead.h"
 
 #include "key_pages.h"
+#include "request_limits.h"
 #include "scope.h"
 
-void read_ahead_deinit(struct read_ahead *a)
+/* ---- lists ---- */
+
+void read_list_add_range(struct read_list *l, json_t *range_consume)
 {
-    json_decref(a->requests);
-    json_decref(a->responses);
-    json_decref(a->header);
-    *a = (struct read_ahead){0};
+    (void)json_object_set_new(range_consume, "serializable", json_boolean(l->is_serializable));
+    l->ranges = l->ranges != NULL ? l->ranges : json_array();
+    (void)json_array_append_new(l->ranges, range_consume);
 }
 
-static json_t *operation_for(const struct range_ahead *r)
+static json_t *range_of(const char *key, int limit, bool keys_only)
 {
     _cleanup_strbuf_ struct strbuf end = {0};
     json_t *range;
 
-    if (r->key[strlen(r->key) - 1] == '/') {
-        scope_end(bytes_str(r->key), &end);
+    if (key[strlen(key) - 1] == '/') {
+        scope_end(bytes_str(key), &end);
     }
-    range = v3_keys(bytes_str(r->key), strbuf_bytes(&end));
+    range = v3_keys(bytes_str(key), strbuf_bytes(&end));
     (void)json_object_update_new(
-        range, json_pack("{s:i, s:b}", "limit", KEY_PAGE_KEYS, "keys_only", r->keys_only));
-    return json_pack("{s:o}", "request_range", range);
+        range, json_pack("{s:i, s:b}", "limit", limit, "keys_only", keys_only));
+    return range;
 }
 
-json_t *read_ahead_begin(struct read_ahead *a, const struct range_ahead *ranges, size_t n)
+void read_list_add(struct read_list *l, const char *key)
 {
-    read_ahead_deinit(a);
-    a->requests = json_array();
-    for (size_t i = 0; i < n; i++) {
-        (void)json_array_append_new(a->requests, operation_for(&ranges[i]));
-    }
-    return json_pack("{s:O}", "success", a->requests);
+    read_list_add_range(l, range_of(key, KEY_PAGE_KEYS, false));
 }
 
-void read_ahead_keep(struct read_ahead *a, const json_t *reply)
+void read_list_add_keys(struct read_list *l, const char *prefix, int limit)
 {
-    a->responses = json_incref(json_object_get(reply, "responses"));
-    a->header = json_incref(json_object_get(reply, "header"));
+    read_list_add_range(l, range_of(prefix, limit, true));
 }
 
-static bool is_plain(const json_t *range)
+json_t *read_list_next_txn(struct read_list *l)
 {
-    static const char *const fields[] = {
-        "key", "range_end", "keys_only", "limit", "serializable", "revision"};
-    size_t n_known = 0;
+    json_t *operations;
 
-    for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
-        n_known += json_object_get(range, fields[i]) != NULL;
-    }
-    return n_known == json_object_size(range) && v3_int(range, "revision") == 0;
-}
-
-static bool has_same_keys(const json_t *a, const json_t *b)
-{
-    return strcmp(v3_text(a, "key"), v3_text(b, "key")) == 0 &&
-        strcmp(v3_text(a, "range_end"), v3_text(b, "range_end")) == 0 &&
-        v3_bool(a, "keys_only") == v3_bool(b, "keys_only");
-}
-
-static bool fits_limit(const json_t *found, int64_t limit)
-{
-    return limit == KEY_PAGE_KEYS || (limit == 0 && !v3_bool(found, "more"));
-}
-
-static json_t *take_range(struct read_ahead *a, const json_t *wanted)
-{
-    for (size_t i = 0; i < json_array_size(a->responses) && is_plain(wanted); i++) {
-        const json_t *asked = json_object_get(json_array_get(a->requests, i), "request_range");
-        json_t *found = json_object_get(json_array_get(a->responses, i), "response_range");
-
-        if (has_same_keys(asked, wanted) && fits_limit(found, v3_int(wanted, "limit"))) {
-            (void)json_object_set(json_incref(found), "header", a->header);
-            (void)json_array_remove(a->requests, i);
-            (void)json_array_remove(a->responses, i);
-            return found;
-        }
-    }
-    return NULL;
-}
-
-static json_t *take_txn(struct read_ahead *a, const json_t *txn)
-{
-    const json_t *operations = json_object_get(txn, "success");
-    json_auto_t *responses = json_array();
-
-    if (json_object_size(txn) != 1 || json_array_size(operations) == 0) {
+    if (json_array_size(l->ranges) == 0) {
+        json_decref(TAKE_PTR(l->ranges));
         return NULL;
     }
-    v3_for_each (operation, operations) {
-        json_t *found = take_range(a, json_object_get(operation, "request_range"));
+    operations = json_array();
+    while (json_array_size(l->ranges) > 0 && json_array_size(operations) < TXN_OPS_MAX) {
+        (void)json_array_append_new(
+            operations, json_pack("{s:O}", "request_range", json_array_get(l->ranges, 0)));
+        (void)json_array_remove(l->ranges, 0);
+    }
+    return json_pack("{s:o}", "success", operations);
+}
+
+/* ---- answers ---- */
+
+/* Equal for requests that differ only in their limit and their consistency. The caller's. */
+static char *id_of(const json_t *range)
+{
+    json_auto_t *rest = json_deep_copy(range);
+
+    (void)json_object_del(rest, "limit");
+    (void)json_object_del(rest, "serializable");
+    (void)json_object_update_new(rest,
+        json_pack("{s:s, s:b, s:I}", "range_end", v3_text(range, "range_end"), "keys_only",
+            v3_bool(range, "keys_only"), "revision", (json_int_t)v3_int(range, "revision")));
+    return json_dumps(rest, JSON_COMPACT | JSON_SORT_KEYS);
+}
+
+void read_ahead_keep(json_t *known, const json_t *txn, const json_t *reply)
+{
+    size_t i = 0;
+
+    v3_for_each (operation, json_object_get(txn, "success")) {
+        const json_t *response = json_array_get(json_object_get(reply, "responses"), i++);
+        json_t *asked = json_object_get(operation, "request_range");
+        json_t *found = json_object_get(response, "response_range");
+
+        if (asked != NULL && found != NULL) {
+            _cleanup_free_ char *id = id_of(asked);
+
+            (void)json_object_set(found, "header", json_object_get(reply, "header"));
+            (void)json_object_set_new(known, id, json_pack("[O, O]", asked, found));
+        }
+    }
+}
+
+static bool serves(const json_t *asked, const json_t *found, const json_t *wanted)
+{
+    const int64_t limit = v3_int(wanted, "limit");
+
+    if (v3_bool(asked, "serializable") && !v3_bool(wanted, "serializable")) {
+        return false;
+    }
+    if (limit == v3_int(asked, "limit")) {
+        return true;
+    }
+    return !v3_bool(found, "more") && (limit == 0 || v3_int(found, "count") <= limit);
+}
+
+static json_t *answer_range(const json_t *known, const json_t *wanted)
+{
+    _cleanup_free_ char *id = wanted != NULL ? id_of(wanted) : NULL;
+    const json_t *pair = json_object_get(known, id);
+    json_t *found = json_array_get(pair, 1);
+
+    return found != NULL && serves(json_array_get(pair, 0), found, wanted) ? json_incref(found)
+                                                                           : NULL;
+}
+
+/* Its header is that of its oldest range. */
+static json_t *answer_txn(const json_t *known, const json_t *txn)
+{
+    json_auto_t *responses = json_array();
+    const json_t *oldest = NULL;
+
+    if (json_object_size(txn) != 1) {
+        return NULL;
+    }
+    v3_for_each (operation, json_object_get(txn, "success")) {
+        const json_t *nested = json_object_get(operation, "request_txn");
+        json_t *found = nested != NULL
+            ? answer_txn(known, nested)
+            : answer_range(known, json_object_get(operation, "request_range"));
 
         if (found == NULL) {
             return NULL;
         }
-        (void)json_array_append_new(responses, json_pack("{s:o}", "response_range", found));
+        if (oldest == NULL || v3_revision(found) < v3_revision(oldest)) {
+            oldest = found;
+        }
+        (void)json_array_append_new(responses,
+            json_pack("{s:o}", nested != NULL ? "response_txn" : "response_range", found));
     }
-    return json_pack(
-        "{s:O, s:b, s:O}", "header", a->header, "succeeded", 1, "responses", responses);
+    if (oldest == NULL) {
+        return NULL;
+    }
+    return json_pack("{s:O*, s:b, s:O}", "header", json_object_get(oldest, "header"), "succeeded",
+        1, "responses", responses);
 }
 
-json_t *read_ahead_answer(struct read_ahead *a, const char *path, const json_t *request)
+json_t *read_ahead_answer(const json_t *known, const char *path, const json_t *request)
 {
     if (strcmp(path, "/kv/range") == 0) {
-        return take_range(a, request);
+        return answer_range(known, request);
     }
-    return strcmp(path, "/kv/txn") == 0 ? take_txn(a, request) : NULL;
+    return strcmp(path, "/kv/txn") == 0 ? answer_txn(known, request) : NULL;
+}
+
+static bool txn_writes(const json_t *txn)
+{
+    static const char *const branches[] = {"success", "failure"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(branches); i++) {
+        v3_for_each (operation, json_object_get(txn, branches[i])) {
+            const json_t *nested = json_object_get(operation, "request_txn");
+
+            if (nested != NULL ? txn_writes(nested)
+                               : json_object_get(operation, "request_range") == NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool read_ahead_is_write(const char *path, const json_t *request)
+{
+    return strcmp(path, "/kv/put") == 0 || strcmp(path, "/kv/deleterange") == 0 ||
+        txn_writes(request);
 }

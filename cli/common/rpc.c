@@ -9,35 +9,14 @@
 #include <sys/signalfd.h>
 
 #include "clock.h"
-#include "request_limits.h"
+#include "rpc_impl.h"
 #include "tunnel.h"
 
 /* A longer reply is not for printing. */
 #define REPLY_BYTES_MAX ((size_t)1 << 30)
 
-struct rpc {
-    uv_loop_t loop;
-    struct v3_options options; /* of all clients, without endpoints */
-    char *endpoints;           /* owned */
-    int signal_fd;             /* owned; -1 = signals end the process */
-    bool defers_interrupts;
-    struct v3_client *client;
-    bool is_foreign;
-    bool has_called, has_answer;
-    struct read_ahead ahead;
-};
-
 /* A healthy member tells its status at once, a dead member never does, and a person waits. */
 enum { STATUS_TIMEOUT_MS = 2000 };
-
-/* How a request ended. */
-struct rpc_answer {
-    json_t *reply;     /* owned; NULL after a failure */
-    struct err error;  /* its code is the outcome */
-    enum v3_kind kind; /* of the request */
-    bool is_foreign;   /* see rpc_set_foreign */
-    bool done, is_answered;
-};
 
 struct rpc_stream {
     struct rpc *rpc;
@@ -91,11 +70,16 @@ int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *rete
 struct rpc *rpc_free(struct rpc *c)
 {
     if (c != NULL) {
+        rpc_drop_ahead(c);
+        for (size_t i = 0; i < c->n_members; i++) {
+            v3_client_free(c->members[i].client);
+            free(c->members[i].url);
+        }
+        free(c->members);
         v3_client_free(c->client);
         (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* closes its handles */
         (void)uv_loop_close(&c->loop);
         cleanup_close_(&c->signal_fd);
-        read_ahead_deinit(&c->ahead);
         free(c->endpoints);
         free(c);
     }
@@ -179,9 +163,7 @@ int rpc_pause(const struct rpc *c, int wait_ms)
     return poll(&p, 1, wait_ms) > 0 ? RPC_INTERRUPTED : 0;
 }
 
-/* Runs the loop as soon as it has work, and at the latest after wait_ms (-1 = no limit). Returns 0,
- * or RPC_INTERRUPTED if fd is readable. */
-static int wait_loop(struct rpc *c, int fd, int wait_ms)
+int rpc_wait_loop(struct rpc *c, int fd, int wait_ms)
 {
     struct pollfd fds[] = {
         {.fd = fd, .events = POLLIN}, {.fd = uv_backend_fd(&c->loop), .events = POLLIN}};
@@ -197,18 +179,24 @@ static int wait_loop(struct rpc *c, int fd, int wait_ms)
 
 void rpc_turn(struct rpc *c, int fd)
 {
-    (void)wait_loop(c, fd, -1);
+    (void)rpc_wait_loop(c, fd, -1);
 }
 
-int rpc_idle(struct rpc *c, int wait_ms)
+int rpc_sleep(struct rpc *c, int wait_ms)
 {
     uint64_t now_ms = clock_boot_ms(), until_ms = now_ms + (uint64_t)wait_ms;
     int r = 0;
 
     for (; r == 0 && now_ms < until_ms; now_ms = clock_boot_ms()) {
-        r = wait_loop(c, c->signal_fd, (int)(until_ms - now_ms));
+        r = rpc_wait_loop(c, c->signal_fd, (int)(until_ms - now_ms));
     }
     return r;
+}
+
+int rpc_idle(struct rpc *c, int wait_ms)
+{
+    rpc_drop_ahead(c);
+    return rpc_sleep(c, wait_ms);
 }
 
 /* ---- the end of a request ---- */
@@ -242,6 +230,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
 
     a->done = true;
     a->is_answered = reply->answered;
+    a->maybe_done = reply->maybe_done;
     a->reply = json_incref(reply->body);
     if (reply->outcome != V3_OK) {
         explain(reply, a);
@@ -259,120 +248,57 @@ static int outcome_of(const struct rpc_answer *a, struct err *reterr)
     return a->error.code != 0 ? err_copy(reterr, &a->error) : V3_OK;
 }
 
-/* ---- calls ---- */
+/* ---- requests ---- */
 
-static int call_once(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
-    json_t **ret, struct err *reterr)
+void rpc_request_repeat(struct rpc_request *q)
 {
-    _cleanup_(rpc_answer_deinit) struct rpc_answer a = {.kind = kind, .is_foreign = c->is_foreign};
-    struct v3_request *request;
+    struct rpc *c = q->rpc;
 
-    if (request_consume == NULL) {
-        return err_set(reterr, -EINVAL, "names and passwords must be text in UTF-8");
+    rpc_answer_deinit(&q->answer);
+    q->answer = (struct rpc_answer){.kind = q->answer.kind, .is_foreign = c->is_foreign};
+    q->sent_ms = clock_boot_ms();
+    q->attempt =
+        v3_post(c->client, q->answer.kind, q->path, json_incref(q->body), on_reply, &q->answer);
+}
+
+struct rpc_request *rpc_start(
+    struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume)
+{
+    struct rpc_request *q = xmalloc(sizeof(*q));
+
+    if (c->n_ahead > 0 && read_ahead_is_write(path, request_consume)) {
+        rpc_drop_ahead(c);
     }
     c->has_called = true;
-    request = v3_post(c->client, kind, path, request_consume, on_reply, &a);
-    while (!a.done) {
-        if (wait_loop(c, kind == V3_READ && !c->defers_interrupts ? c->signal_fd : -1, -1) != 0 &&
-            !a.done) {
-            v3_cancel(request);
-            return err_set(reterr, RPC_INTERRUPTED, "interrupted");
-        }
-    }
-    c->has_answer = c->has_answer || a.is_answered;
-    if (ret != NULL) {
-        *ret = TAKE_PTR(a.reply);
-    }
-    return outcome_of(&a, reterr);
+    *q = (struct rpc_request){.rpc = c, .path = path, .body = request_consume, .answer.kind = kind};
+    rpc_request_repeat(q);
+    return q;
 }
 
-enum { RETRY_PAUSE_MS = 250 };
-
-/* How long a rejected request is repeated. After both causes the store has written nothing. */
-static unsigned patience_ms(int cause)
+struct rpc_request *rpc_request_free(struct rpc_request *q)
 {
-    /* A member that has just joined or started tells its version within a second. Until then the
-     * other members refuse new formats (store/node/node_format.c). */
-    if (cause == V3_EOLD_MEMBER) {
-        return 1500;
+    if (q != NULL) {
+        v3_cancel(q->answer.done ? NULL : q->attempt);
+        rpc_answer_deinit(&q->answer);
+        json_decref(q->body);
+        free(q);
     }
-    /* The answers of a large fleet can fill the queue of a member. */
-    if (cause == DECREE_ETOO_MANY_REQUESTS) {
-        return V3_TIMEOUT_MS;
-    }
-    return 0;
-}
-
-/* A member that is cut off or frozen leaves the result of a write unknown, and such a write must not
- * be repeated. So if a command begins with a write, a read finds a member with a majority first. */
-static int find_member(struct rpc *c, enum v3_kind kind, const char *path, struct err *reterr)
-{
-    const bool is_for_one_member = bytes_starts_with(bytes_str(path), BYTES_LITERAL("/maintenance/"));
-    const bool is_first_write = kind == V3_WRITE && !c->has_called;
-    _cleanup_err_ struct err e = {0};
-    int r;
-
-    if (!is_first_write || is_for_one_member || strchr(c->endpoints, ',') == NULL) {
-        return 0;
-    }
-    r = call_once(c, V3_READ, "/cluster/member/list", json_pack("{s:b}", "linearizable", 1), NULL, &e);
-    return r == V3_OK || r == V3_REFUSED ? 0 : err_copy(reterr, &e);
-}
-
-int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume,
-    json_t **ret, struct err *reterr)
-{
-    json_auto_t *request = request_consume;
-    json_t *known = ret != NULL ? read_ahead_answer(&c->ahead, path, request) : NULL;
-    const int failure = find_member(c, kind, path, reterr);
-
-    if (failure != 0) {
-        return failure;
-    }
-    if (known != NULL) {
-        *ret = known;
-        return 0;
-    }
-    for (unsigned waited_ms = 0;; waited_ms += RETRY_PAUSE_MS) {
-        _cleanup_err_ struct err e = {0};
-        int r = call_once(c, kind, path, json_incref(request), ret, &e);
-
-        if (r != V3_REFUSED || waited_ms >= patience_ms(e.cause) ||
-            rpc_idle(c, RETRY_PAUSE_MS) != 0) {
-            return r != 0 ? err_copy(reterr, &e) : 0;
-        }
-    }
-}
-
-int rpc_read_ahead(struct rpc *c, const struct range_ahead *ranges, size_t n, struct err *reterr)
-{
-    _cleanup_err_ struct err e = {0};
-    json_auto_t *reply = NULL;
-    int r = call_once(c, V3_READ, "/kv/txn", read_ahead_begin(&c->ahead, ranges, n), &reply, &e);
-
-    read_ahead_keep(&c->ahead, reply);
-    return r == 0 || r == V3_REFUSED ? 0 : err_copy(reterr, &e);
+    return NULL;
 }
 
 void rpc_drop_ahead(struct rpc *c)
 {
-    read_ahead_deinit(&c->ahead);
+    for (size_t i = 0; i < c->n_ahead; i++) {
+        rpc_request_free(c->ahead[i]);
+    }
+    free(TAKE_PTR(c->ahead));
+    json_decref(TAKE_PTR(c->known));
+    c->n_ahead = c->n_settled = 0;
 }
 
 void rpc_prefer_grpc(struct rpc *c, bool is_on)
 {
     v3_client_prefer_grpc(c->client, is_on);
-}
-
-int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr)
-{
-    int r;
-
-    /* Many short keys would exceed the number of values in a JSON request first. */
-    rpc_prefer_grpc(c, json_dumpb(txn_consume, NULL, 0, JSON_COMPACT) > JSON_TEXT_BYTES_MAX / 2);
-    r = rpc_call(c, V3_WRITE, "/kv/txn", txn_consume, ret, reterr);
-    rpc_prefer_grpc(c, false);
-    return r;
 }
 
 const char *rpc_endpoint(const struct rpc *c)
@@ -387,11 +313,29 @@ const char *rpc_endpoints(const struct rpc *c)
 
 void rpc_start_at(struct rpc *c, size_t endpoint)
 {
+    rpc_drop_ahead(c);
     v3_client_start_at(c->client, endpoint);
 }
 
+static struct v3_client *client_of_member(
+    struct rpc *c, const char *url, uint64_t timeout_ms, struct err *reterr)
+{
+    struct v3_client *client = NULL;
+
+    for (size_t i = 0; i < c->n_members; i++) {
+        if (strcmp(c->members[i].url, url) == 0 && c->members[i].timeout_ms == timeout_ms) {
+            v3_client_set_token(c->members[i].client, c->options.token);
+            return c->members[i].client;
+        }
+    }
+    if (new_client(c, url, timeout_ms, &client, reterr) == 0) {
+        LIST_ADD(c->members, c->n_members) = (struct rpc_member){xstrdup(url), timeout_ms, client};
+    }
+    return client;
+}
+
 struct probe {
-    struct v3_client *client; /* owned */
+    struct v3_request *request;
     json_t *row;
     uint64_t sent_ns; /* 0: the request has ended */
 };
@@ -420,18 +364,19 @@ json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64
     v3_for_each (url, urls) {
         struct probe *p = &probes[json_array_size(rows)];
         _cleanup_err_ struct err e = {0};
+        struct v3_client *client = client_of_member(c, json_string_value(url), timeout_ms, &e);
 
         *p = (struct probe){.row = json_pack("{s:O}", "endpoint", url), .sent_ns = clock_boot_ns()};
         json_array_append_new(rows, p->row);
-        if (new_client(c, json_string_value(url), timeout_ms, &p->client, &e) == 0) {
-            (void)v3_post(p->client, V3_READ, path, json_object(), on_status, p);
+        if (client != NULL) {
+            p->request = v3_post(client, V3_READ, path, json_object(), on_status, p);
         } else {
             on_status(p, &(struct v3_reply){.reason = e.text});
         }
     }
     for (struct probe *p = probes; p->row != NULL; p++) {
-        while (p->sent_ns != 0 && wait_loop(c, c->signal_fd, -1) == 0) {}
-        v3_client_free(p->client);
+        while (p->sent_ns != 0 && rpc_wait_loop(c, c->signal_fd, -1) == 0) {}
+        v3_cancel(p->sent_ns != 0 ? p->request : NULL);
     }
     return rows;
 }
@@ -457,11 +402,12 @@ int rpc_stream_open(struct rpc *c, const char *path, json_t *request_consume,
     struct rpc_stream *s = xcalloc(1, sizeof(*s));
     int r = 0;
 
+    rpc_drop_ahead(c);
     s->rpc = c;
     s->results = json_array();
     s->request = v3_post_stream(c->client, path, request_consume, on_result, on_stream_end, s);
     while (json_array_size(s->results) == 0 && !s->end.done && r == 0) {
-        r = wait_loop(c, c->signal_fd, -1);
+        r = rpc_wait_loop(c, c->signal_fd, -1);
     }
     if (json_array_size(s->results) == 0) {
         r = s->end.done ? outcome_of(&s->end, reterr) : err_set(reterr, r, "interrupted");
@@ -477,6 +423,7 @@ int rpc_stream_next(struct rpc_stream *s, int wait_ms, json_t **ret, struct err 
 {
     uint64_t deadline = wait_ms < 0 ? UINT64_MAX : clock_boot_ms() + (uint64_t)wait_ms;
 
+    rpc_drop_ahead(s->rpc);
     for (;;) {
         uint64_t now = clock_boot_ms();
 
@@ -498,7 +445,7 @@ int rpc_stream_next(struct rpc_stream *s, int wait_ms, json_t **ret, struct err 
          * fill our memory. */
         (void)json_array_clear(s->results);
         s->n_taken = 0;
-        (void)wait_loop(s->rpc, s->rpc->signal_fd, wait_ms < 0 ? -1 : (int)(deadline - now));
+        (void)rpc_wait_loop(s->rpc, s->rpc->signal_fd, wait_ms < 0 ? -1 : (int)(deadline - now));
     }
 }
 

@@ -10,6 +10,7 @@
 enum { RPC_INTERRUPTED = V3_ENDED + 1 /* a signal came, see rpc_catch_interrupts */ };
 
 struct rpc;
+struct rpc_request;
 struct rpc_stream;
 
 /* Uses the options endpoints, timeout_ms, debug, token and tls. DECREE_EINVALID_CONFIG with a text
@@ -51,11 +52,31 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
 /* The same for a txn that writes. It travels as gRPC if its JSON may exceed JSON_TEXT_BYTES_MAX. */
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr);
 
-/* Reads the ranges in a single txn. The next call for each of them gets this result, until
- * rpc_drop_ahead. If the store rejects the txn, the calls ask by themselves and find the cause.
- * Other outcomes as rpc_call. */
-int rpc_read_ahead(struct rpc *c, const struct range_ahead *ranges, size_t n, struct err *reterr);
+
+/* A call in two halves, so that several can be under way. The request is the caller's. */
+struct rpc_request *rpc_start(
+    struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume);
+int rpc_finish(struct rpc_request *q, json_t **ret, struct err *reterr);
+/* In place of rpc_finish: repeats nothing, and waits at most for wait_ms (-1 = no limit). Returns
+ * whether the request has ended. */
+bool rpc_await(struct rpc_request *q, int wait_ms);
+/* Borrowed. NULL while the request is under way, and after a failure. */
+const json_t *rpc_reply(const struct rpc_request *q);
+/* Also cancels it. NULL is accepted; returns NULL. */
+struct rpc_request *rpc_request_free(struct rpc_request *q);
+
+/* Both send reads without waiting. Later calls with the same request, or for ranges of the list, get
+ * these answers until the command writes a key, idles, uses a stream or drops them. If the store
+ * rejects a list, the calls ask by themselves and find the cause. */
+void rpc_call_ahead(struct rpc *c, const char *path, json_t *request_consume);
+void rpc_read_ahead(struct rpc *c, struct read_list *list_consume);
 void rpc_drop_ahead(struct rpc *c);
+
+/* From now on, calls outlast so many seconds without the store, and say so on standard error. Only
+ * a write with an unknown result still ends at once. */
+void rpc_outlast(struct rpc *c, int seconds);
+/* Whether some of that time is left. */
+bool rpc_may_return(const struct rpc *c);
 
 /* While it is on, calls and new streams travel as gRPC, if the endpoint serves it. Long replies are
  * much cheaper so, but errors lack the member's advice. */

@@ -227,22 +227,41 @@ static void read_currents(struct grant *g, json_t *reads, json_t *ret)
     (void)json_array_clear(reads);
 }
 
+int groups_list_state(struct rpc *rpc, struct tree *ret, struct err *reterr)
+{
+    static const char *const names[] = {
+        SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL, SITE_SIGNED};
+    json_t *request = grant_keys(GRANT_PREFIX, SITE_GROUPS, "");
+    json_auto_t *reply = NULL;
+    int r;
+
+    (void)json_object_set_new(request, "keys_only", json_true());
+    r = rpc_call(rpc, V3_READ, "/kv/range", request, &reply, reterr);
+    v3_for_each (kv, json_object_get(reply, "kvs")) {
+        _cleanup_free_ char *name = key_behind(kv, SITE_GROUPS), *key = key_behind(kv, "");
+
+        if (names_find(names, ARRAY_SIZE(names), strchrnul(name, '/')) >= 0) {
+            tree_add(ret, (struct tree_entry){.key = bytes_str(key)});
+        }
+    }
+    return r;
+}
+
 /* Lists the keys first, since large bundles lie between them. */
 int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr)
 {
     _cleanup_grant_ struct grant g = {.rpc = rpc};
-    json_t *request = grant_keys(GRANT_PREFIX, SITE_GROUPS, "");
-    json_auto_t *keys = NULL, *reads = json_array();
+    _cleanup_tree_ struct tree keys = {0};
+    json_auto_t *reads = json_array();
 
     *ret = json_object();
-    (void)json_object_set_new(request, "keys_only", json_true());
-    (void)grant_call(&g, "/kv/range", request, 0, &keys);
-    v3_for_each (kv, json_object_get(keys, "kvs")) {
-        _cleanup_free_ char *name = key_behind(kv, SITE_GROUPS);
+    g.outcome = groups_list_state(rpc, &keys, &g.err);
+    for (size_t i = 0; i < keys.n; i++) {
+        const char *key = (const char *)keys.entries[i].key.data;
 
-        if (strcmp(strchrnul(name, '/'), SITE_CURRENT) == 0) {
-            (void)json_array_append_new(reads,
-                json_pack("{s:o}", "request_range", grant_keys(GRANT_KEY, SITE_GROUPS, name)));
+        if (strcmp(strrchr(key, '/'), SITE_CURRENT) == 0) {
+            (void)json_array_append_new(
+                reads, json_pack("{s:o}", "request_range", grant_keys(GRANT_KEY, key, "")));
         }
         if (json_array_size(reads) == TXN_OPS_MAX) {
             read_currents(&g, reads, *ret);

@@ -4,6 +4,7 @@
 #define DECREE_CLI_GROUPS_H
 
 #include "rpc.h"
+#include "tree.h"
 
 /* Returns 0, or -EINVAL with the rule for names. */
 int groups_check_name(const char *group, struct err *reterr);
@@ -34,5 +35,7 @@ int groups_check_overlap(const json_t *hosts, const json_t *current, struct err 
 int groups_index(const json_t *names, const char *name);
 /* The group of a role, or of a token's prefix; "" if it has none. */
 const char *groups_of_role(const json_t *role);
+/* Adds the small keys that describe the version of each group, as far as they exist. */
+int groups_list_state(struct rpc *rpc, struct tree *ret, struct err *reterr);
 
 #endif

@@ -181,6 +181,12 @@ static void add_to_list(
     }
 }
 
+void unwritten_want(struct read_list *reads)
+{
+    read_list_add_range(reads, newest_first(VERSIONS_UNWRITTEN));
+    read_list_add(reads, VERSIONS_HEAD);
+}
+
 int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
 {
     return read_list(rpc, VERSIONS_UNWRITTEN, ret, reterr);

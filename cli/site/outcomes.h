@@ -13,6 +13,8 @@ char *unwritten_key(int64_t time_ms);
 int outcomes_read(struct rpc *rpc, struct versions *v, struct err *reterr);
 void outcome_write(struct rpc *rpc, int64_t version, enum version_outcome outcome);
 
+/* Adds the reads of the next two functions. */
+void unwritten_want(struct read_list *reads);
 /* The newest first. *ret is the caller's in each case. */
 int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
 /* Fills in `after`. Keeps the last VERSIONS_KEPT entries. */

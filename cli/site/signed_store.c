@@ -43,14 +43,13 @@ static void note_key(struct signed_store *s, struct bytes key, json_t *seen, str
     }
 }
 
-int signed_store_read(
-    struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr)
+static int list_keys(struct signed_store *s, struct rpc *rpc, const char *group,
+    struct tree *wanted, struct err *reterr)
 {
     _cleanup_free_ char *prefix =
         group != NULL ? xasprintf(SITE_GROUPS "%s/", group) : xstrdup(SITE_GROUPS);
     json_t *range = selection_keys((struct selection){prefix, true});
     json_auto_t *reply = NULL, *seen = json_object();
-    _cleanup_tree_ struct tree wanted = {0}, found = {0};
     int r;
 
     (void)json_object_set_new(range, "keys_only", json_true());
@@ -60,9 +59,27 @@ int signed_store_read(
         const struct bytes key = v3_bytes(kv, "key", &memory);
 
         if (bytes_starts_with(key, bytes_str(prefix))) {
-            note_key(s, key, seen, &wanted);
+            note_key(s, key, seen, wanted);
         }
     }
+    return r;
+}
+
+int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr)
+{
+    _cleanup_(signed_store_deinit) struct signed_store unused = {0};
+    const int r = list_keys(&unused, rpc, NULL, keys, reterr);
+
+    (void)tree_sort(keys);
+    return r;
+}
+
+int signed_store_read(
+    struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr)
+{
+    _cleanup_tree_ struct tree wanted = {0}, found = {0};
+    int r = list_keys(s, rpc, group, &wanted, reterr);
+
     r = r != 0 ? r : values_read(rpc, &wanted, &found, reterr);
     for (size_t i = 0; i < found.n; i++) {
         const bool is_current = strcmp(name_in_group(found.entries[i].key), SITE_SIGNED) == 0;

@@ -48,5 +48,7 @@ const struct version_record *signed_store_base(
     struct signed_store *s, struct trust t, const struct versions *all, struct statement *ret);
 /* For the next statement: the time, or more if a trusted statement has used it. */
 int64_t signed_store_serial(const struct signed_store *s, struct trust t);
+/* Adds the keys that signed_store_read needs for all groups, and sorts the tree. */
+int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr);
 
 #endif

@@ -81,6 +81,15 @@ bool version_secrets_equal(const struct tree_entry *a, const struct tree_entry *
     return a->revision == b->revision || (a->value.len > 0 && bytes_eq(a->value, b->value));
 }
 
+void versions_want_files(struct read_list *reads, const struct version_record *record)
+{
+    if (record != NULL) {
+        _cleanup_free_ char *prefix = xasprintf(VERSIONS_PARTS "%s/", record->digest);
+
+        read_list_add(reads, prefix);
+    }
+}
+
 int versions_read_packed(
     struct rpc *rpc, const struct version_record *record, struct strbuf *ret, struct err *reterr)
 {
@@ -240,6 +249,21 @@ static json_t *next_reads(const struct tree *keys, size_t *at)
     return reads;
 }
 
+static json_t *txn_of(json_t *reads)
+{
+    return json_pack("{s:o}", "success", txn_nest(json_incref(reads)));
+}
+
+void values_read_ahead(struct rpc *rpc, const struct tree *keys)
+{
+    size_t first = 0;
+    json_auto_t *reads = next_reads(keys, &first);
+
+    if (keys->n > 0) {
+        rpc_call_ahead(rpc, "/kv/txn", txn_of(reads));
+    }
+}
+
 /* Key by key: a range around them may hold millions of keys, and need further rights. */
 static int read_keys(struct rpc *rpc, const struct tree *keys, bool names_denied, struct tree *ret,
     struct err *reterr)
@@ -247,8 +271,7 @@ static int read_keys(struct rpc *rpc, const struct tree *keys, bool names_denied
     for (size_t i = 0; i < keys->n;) {
         json_auto_t *reply = NULL;
         json_auto_t *reads = next_reads(keys, &i);
-        int r = rpc_call(rpc, V3_READ, "/kv/txn",
-            json_pack("{s:o}", "success", txn_nest(json_incref(reads))), &reply, reterr);
+        int r = rpc_call(rpc, V3_READ, "/kv/txn", txn_of(reads), &reply, reterr);
 
         if (r == V3_REFUSED && names_denied) {
             name_denied_key(rpc, reads, reterr);

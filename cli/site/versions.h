@@ -13,6 +13,8 @@ int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
  * Returns 0, -EINVAL or CMD_SAID_NO. */
 int versions_find(const struct versions *v, const char *word, size_t back,
     const struct version_record **ret, struct err *reterr);
+/* Adds the range of versions_read_packed. record may be NULL. */
+void versions_want_files(struct read_list *reads, const struct version_record *record);
 /* Appends the version's packed files, as far as the store has them. */
 int versions_read_packed(
     struct rpc *rpc, const struct version_record *record, struct strbuf *ret, struct err *reterr);
@@ -28,7 +30,9 @@ bool version_secrets_equal(const struct tree_entry *a, const struct tree_entry *
 
 /* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);
-/* The same, but a key without permission is no error: it is added to ret_denied. */
+/* Sends the first request of values_read, as rpc_call_ahead. */
+void values_read_ahead(struct rpc *rpc, const struct tree *keys);
+/* As values_read, but a key without permission is no error: it is added to ret_denied. */
 int values_read_permitted(struct rpc *rpc, const struct tree *keys, struct tree *ret,
     struct tree *ret_denied, struct err *reterr);
 /* Infers `keys` again, since `decree secret add` may have marked more than site.conf does. */

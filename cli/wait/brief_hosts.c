@@ -104,13 +104,39 @@ static void add_host(struct page *p, const char *name, const json_t *record, con
         .is_alive = sign != NULL};
 }
 
+/* The first host is always the first with its pattern, so its record comes with the list. */
+static json_t *list_operations(const struct brief_hosts *b)
+{
+    json_t *first = list_operation(b, FLEET_HOSTS, FLEET_HOSTS_END, false);
+
+    (void)json_object_set_new(json_object_get(first, "request_range"), "limit", json_integer(1));
+    return json_pack("[o, o, o]", list_operation(b, FLEET_HOSTS, FLEET_HOSTS_END, true),
+        list_operation(b, FLEET_ALIVE, FLEET_ALIVE_END, false), first);
+}
+
+void brief_hosts_want(struct read_list *reads)
+{
+    json_auto_t *operations = list_operations(&(struct brief_hosts){0});
+
+    v3_for_each (operation, operations) {
+        read_list_add_range(reads, json_incref(json_object_get(operation, "request_range")));
+    }
+}
+
+static void take_record(struct brief_hosts *b, struct listed_host *host, const json_t *range)
+{
+    const json_t *kv = json_array_get(json_object_get(range, "kvs"), 0);
+    _cleanup_free_ char *memory = NULL;
+
+    host->record = host_models_parse(&b->models, host->name, v3_bytes(kv, "value", &memory));
+    host->is_read = true;
+    host->is_gone = kv == NULL;
+}
+
 static int read_list(struct brief_hosts *b, struct page *p, struct err *reterr)
 {
     json_auto_t *reply = NULL;
-    const int r = send_reads(b,
-        json_pack("[o, o]", list_operation(b, FLEET_HOSTS, FLEET_HOSTS_END, true),
-            list_operation(b, FLEET_ALIVE, FLEET_ALIVE_END, false)),
-        &reply, reterr);
+    const int r = send_reads(b, list_operations(b), &reply, reterr);
     const json_t *records = response_at(reply, 0, "response_range");
     const json_t *signs = response_at(reply, 1, "response_range");
     _cleanup_free_ char *previous = TAKE_PTR(b->last);
@@ -129,6 +155,9 @@ static int read_list(struct brief_hosts *b, struct page *p, struct err *reterr)
         if (b->is_done || strcmp(name, b->last) <= 0) {
             add_host(p, name, kv, find_sign(json_object_get(signs, "kvs"), &position, name));
         }
+    }
+    if (p->n > 0) {
+        take_record(b, &p->hosts[0], response_at(reply, 2, "response_range"));
     }
     return r;
 }
@@ -151,14 +180,7 @@ static int read_records(struct brief_hosts *b, struct listed_host *const *hosts,
     }
     r = send_reads(b, reads, &reply, reterr);
     for (size_t i = 0; i < n && r == 0; i++) {
-        const json_t *kv =
-            json_array_get(json_object_get(response_at(reply, i, "response_range"), "kvs"), 0);
-        _cleanup_free_ char *memory = NULL;
-
-        hosts[i]->record =
-            host_models_parse(&b->models, hosts[i]->name, v3_bytes(kv, "value", &memory));
-        hosts[i]->is_read = true;
-        hosts[i]->is_gone = kv == NULL;
+        take_record(b, hosts[i], response_at(reply, i, "response_range"));
     }
     return r;
 }

@@ -23,6 +23,8 @@ struct brief_hosts {
 
 /* Reads the next page, and sets is_done after the last. Outcomes as rpc_call. */
 int brief_hosts_next(struct brief_hosts *b, struct err *reterr);
+/* Adds the reads of the first page. */
+void brief_hosts_want(struct read_list *reads);
 void brief_hosts_deinit(struct brief_hosts *b);
 #define _cleanup_brief_hosts_ _cleanup_(brief_hosts_deinit)
 

@@ -1,0 +1,61 @@
+/* Shared by rpc.c, which has the loop and single requests, and rpc_call.c, which has the calls. */
+#ifndef DECREE_CLI_RPC_IMPL_H
+#define DECREE_CLI_RPC_IMPL_H
+
+#include "rpc.h"
+
+/* A client for a single member, which keeps its connection for the next question. */
+struct rpc_member {
+    char *url; /* owned */
+    uint64_t timeout_ms;
+    struct v3_client *client; /* owned */
+};
+
+struct rpc {
+    uv_loop_t loop;
+    struct v3_options options; /* of all clients, without endpoints */
+    char *endpoints;           /* owned */
+    int signal_fd;             /* owned; -1 = signals end the process */
+    bool defers_interrupts;
+    struct v3_client *client;
+    struct rpc_member *members; /* owned */
+    size_t n_members;
+    bool is_foreign;
+    bool has_called, has_answer;
+
+    struct rpc_request **ahead; /* owned; of rpc_call_ahead */
+    size_t n_ahead;
+    size_t n_settled; /* so many of them have ended, and their ranges are in `known` */
+    json_t *known;    /* owned, or NULL; see read_ahead.h */
+
+    uint64_t outlast_ms; /* see rpc_outlast */
+    uint64_t lost_ms;    /* the first request without an answer was sent then; 0: all is well */
+};
+
+/* How a request ended. */
+struct rpc_answer {
+    json_t *reply;     /* owned; NULL after a failure */
+    struct err error;  /* its code is the outcome */
+    enum v3_kind kind; /* of the request */
+    bool is_foreign;   /* see rpc_set_foreign */
+    bool done, is_answered, maybe_done;
+};
+
+struct rpc_request {
+    struct rpc *rpc;
+    const char *path;
+    json_t *body;               /* owned */
+    struct v3_request *attempt; /* until answer.done */
+    uint64_t sent_ms;
+    struct rpc_answer answer;
+};
+
+/* Sends a request again that has ended. */
+void rpc_request_repeat(struct rpc_request *q);
+/* Runs the loop as soon as it has work, and at the latest after wait_ms (-1 = no limit). Returns 0,
+ * or RPC_INTERRUPTED if fd is readable. */
+int rpc_wait_loop(struct rpc *c, int fd, int wait_ms);
+/* As rpc_idle, but keeps the answers of rpc_call_ahead. */
+int rpc_sleep(struct rpc *c, int wait_ms);
+
+#endif
