@@ -7,12 +7,16 @@
 
 #include "backup_report.h"
 #include "buf.h"
+#include "cluster_keys.h"
 #include "cmd_jobs.h"
 #include "cluster_name.h"
 #include "cluster_options.h"
+#include "fleet_keys.h"
 #include "hint.h"
 #include "hosts_table.h"
+#include "job_record.h"
 #include "lasting_lock.h"
+#include "lock.h"
 #include "member.h"
 #include "progress.h"
 #include "site_words.h"
@@ -386,10 +390,33 @@ static void show_name(const struct cli *cli, json_t *rows)
     }
 }
 
+/* The reads travel while the endpoints tell their status. */
+static json_t *begin_survey(struct cli *cli, const json_t *endpoints)
+{
+    struct read_list reads = {.is_serializable = true};
+
+    read_list_add(&reads, FLEET_BACKUPS);
+    read_list_add(&reads, CLUSTER_NAME_KEY);
+    rpc_call_ahead(cli->rpc, "/cluster/member/list", json_object());
+    rpc_read_ahead(cli->rpc, &reads);
+    return rpc_statuses(cli->rpc, endpoints, cli->timeout_ms);
+}
+
+static void print_jobs_and_locks(struct cli *cli)
+{
+    struct read_list reads = {0};
+
+    read_list_add(&reads, JOB_KEYS);
+    read_list_add(&reads, LOCK_GROUPS);
+    rpc_read_ahead(cli->rpc, &reads);
+    jobs_print_troubled(cli);
+    lasting_locks_print_gone(cli->rpc);
+}
+
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
     json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL, *options = NULL;
-    json_auto_t *rows = rpc_statuses(cli->rpc, endpoints, cli->timeout_ms);
+    json_auto_t *rows = begin_survey(cli, endpoints);
     struct survey s = {.rows = rows};
 
     (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &list, NULL);
@@ -403,8 +430,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     }
     if (list != NULL && cli->format != OUTPUT_JSON) {
         print_site(cli);
-        jobs_print_troubled(cli);
-        lasting_locks_print_gone(cli->rpc);
+        print_jobs_and_locks(cli);
         cluster_options_print_differences(options);
     }
     return print_survey(cli, &s);

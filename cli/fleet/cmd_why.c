@@ -6,8 +6,10 @@
 #include "failed_checks.h"
 #include "fleet_pages.h"
 #include "hint.h"
+#include "job_record.h"
 #include "site_words.h"
 #include "table.h"
+#include "version_keys.h"
 #include "why_inquiry.h"
 #include "why_jobs.h"
 
@@ -153,6 +155,24 @@ static void name_silent_hosts(const struct fleet *fleet)
     }
 }
 
+static int read_hosts(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
+{
+    struct read_list hosts = {.is_serializable = true}, failures = {0};
+    int r;
+
+    fleet_pages_want(&hosts, pattern, false);
+    rpc_read_ahead(cli->rpc, &hosts);
+    r = fleet_read(cli, pattern, ret, reterr);
+    if (r == 0 && ret->has_majority && cli->format != OUTPUT_JSON) {
+        read_list_add(&failures, JOB_KEYS);
+        site_state_want(&failures);
+        read_list_add(&failures, VERSIONS_DRY_RUN);
+        read_list_add(&failures, VERSIONS_HEAD);
+        rpc_read_ahead(cli->rpc, &failures);
+    }
+    return r;
+}
+
 static int run_why(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -162,7 +182,7 @@ static int run_why(struct cli *cli, const struct args *args)
     const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
     int r = x.is_of_plan && args->n_words < 2
         ? err_set(&e, -EINVAL, "--plan needs HOST and SERVICE, as the plan has named them")
-        : fleet_read(cli, pattern, &fleet, &e);
+        : read_hosts(cli, pattern, &fleet, &e);
 
     for (size_t i = 0; i < fleet.n; i++) {
         add_host(&x, fleet.hosts[i], args);

@@ -39,16 +39,25 @@ static enum fitness choose_member(struct cli *cli, const char *endpoints)
     return best;
 }
 
-/* Returns false if no member has a leader. A healthy member on this host spares the wait for the
- * other members. */
+static bool is_at_healthy_member(struct rpc *rpc)
+{
+    enum { WAIT_MS = 1500 }; /* for a handshake and an answer from another continent */
+    struct rpc_request *status = rpc_start(rpc, V3_READ, "/maintenance/status", json_object());
+    const bool is_healthy =
+        rpc_await(status, WAIT_MS) && fitness_of(rpc_reply(status)) == MEMBER_HEALTHY;
+
+    rpc_request_free(status);
+    return is_healthy;
+}
+
+/* Returns false if no member has a leader. A healthy member spares the wait for the other members.
+ */
 static bool find_majority(struct cli *cli)
 {
-    enum fitness best = choose_member(cli, cli->endpoints);
-
-    if (best != MEMBER_HEALTHY && strcmp(cli->endpoints, rpc_endpoints(cli->rpc)) != 0) {
-        best = choose_member(cli, rpc_endpoints(cli->rpc));
+    if (is_at_healthy_member(cli->rpc)) {
+        return true;
     }
-    return best >= MEMBER_TROUBLED;
+    return choose_member(cli, rpc_endpoints(cli->rpc)) >= MEMBER_TROUBLED;
 }
 
 bool fleet_selects(const char *pattern, const char *name)
@@ -59,6 +68,25 @@ bool fleet_selects(const char *pattern, const char *name)
 bool fleet_is_single(const char *pattern)
 {
     return pattern != NULL && strpbrk(pattern, "*?[\\") == NULL;
+}
+
+void fleet_pages_want(struct read_list *reads, const char *pattern, bool is_brief)
+{
+    _cleanup_free_ char *key = xasprintf(FLEET_HOSTS "%s", fleet_is_single(pattern) ? pattern : "");
+
+    if (is_brief && !fleet_is_single(pattern)) {
+        brief_hosts_want(reads);
+        return;
+    }
+    read_list_add(reads, key);
+    if (fleet_is_single(pattern)) {
+        _cleanup_free_ char *start = xasprintf(FLEET_ALIVE "%s", pattern);
+        _cleanup_free_ char *end = xasprintf("%s\1", start);
+        json_t *sign = v3_keys(bytes_str(start), bytes_str(end));
+
+        (void)json_object_set_new(sign, "keys_only", json_true());
+        read_list_add_range(reads, sign);
+    }
 }
 
 struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern)

@@ -19,6 +19,8 @@ struct fleet_pages {
     struct fleet *to;
 };
 
+/* Adds the reads of the first page to a serializable list. */
+void fleet_pages_want(struct read_list *reads, const char *pattern, bool is_brief);
 /* Selects the hosts with a name that matches the pattern, or equals it; all for NULL. */
 struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern);
 /* Selects all hosts, with is_brief. It stays at the member of the last call. */

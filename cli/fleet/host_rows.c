@@ -4,10 +4,12 @@
 
 #include <inttypes.h>
 
+#include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "groups.h"
 #include "lag.h"
 #include "lone_hosts.h"
+#include "site_keys.h"
 
 struct reading {
     struct host_rows *all;
@@ -143,11 +145,10 @@ static void judge_denial(struct host_row *row, bool is_alive, const json_t *addr
 /* Such a host tries all members, so a single member knows it. */
 static json_t *read_ca_refusals(const struct cli *cli)
 {
-    json_auto_t *urls = json_pack("[s]", rpc_endpoint(cli->rpc));
-    json_auto_t *rows = rpc_ask_each(cli->rpc, RPC_MEMBER_FACTS, urls, cli->timeout_ms);
-    const json_t *facts = json_object_get(json_array_get(rows, 0), "status");
+    json_auto_t *facts = NULL;
     json_t *addresses = json_object();
 
+    (void)rpc_call(cli->rpc, V3_READ, RPC_MEMBER_FACTS, json_object(), &facts, NULL);
     v3_for_each (address, json_object_get(facts, "ca_refusals")) {
         (void)json_object_set_new(addresses, json_string_value(address), json_false());
     }
@@ -318,9 +319,23 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct host_row *)a)->name, ((const struct host_row *)b)->name);
 }
 
+/* The site has a list of its own, since some users may read only the hosts. */
+static struct fleet_pages begin_reading(struct cli *cli, const char *pattern)
+{
+    struct read_list hosts = {.is_serializable = true}, site = {.is_serializable = true};
+
+    fleet_pages_want(&hosts, pattern, cli->format != OUTPUT_JSON);
+    read_list_add(&site, FLEET_DENIED);
+    site_state_want(&site);
+    read_list_add_keys(&site, SITE_GROUPS, KEY_PAGE_KEYS);
+    rpc_read_ahead(cli->rpc, &hosts);
+    rpc_read_ahead(cli->rpc, &site);
+    return fleet_pages_begin(cli, pattern);
+}
+
 int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
 {
-    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, all->pattern);
+    _cleanup_fleet_pages_ struct fleet_pages pages = begin_reading(cli, all->pattern);
     struct reading r = {.all = all, .cli = cli, .wants_json = cli->format == OUTPUT_JSON};
     int outcome = 0;
 
@@ -343,6 +358,7 @@ int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
     while (json_object_size(r.denied) > 0) {
         add_row_without_record(&r, json_object_iter_key(json_object_iter(r.denied)));
     }
+    rpc_drop_ahead(cli->rpc);
     json_decref(r.denied);
     lone_hosts_deinit(&r.lone);
     fleet_deinit(&r.waiting);

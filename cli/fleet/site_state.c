@@ -135,10 +135,18 @@ static void find_testers(struct site_state *s)
     }
 }
 
+static const char *const keys[PARTS] = {
+    VERSIONS_LOG, VERSIONS_UNWRITTEN, VERSIONS_RESTARTS, VERSIONS_OUTCOMES, PLAN_OPEN, SITE_FREEZE};
+
+void site_state_want(struct read_list *reads)
+{
+    for (size_t i = 0; i < PARTS; i++) {
+        read_list_add(reads, keys[i]);
+    }
+}
+
 int site_state_read(struct rpc *rpc, struct site_state *ret, struct err *reterr)
 {
-    static const char *const keys[PARTS] = {VERSIONS_LOG, VERSIONS_UNWRITTEN, VERSIONS_RESTARTS,
-        VERSIONS_OUTCOMES, PLAN_OPEN, SITE_FREEZE};
     json_t *ranges = json_array();
     json_auto_t *reply = NULL;
     int r;

@@ -36,6 +36,8 @@ int site_state_read(struct rpc *rpc, struct site_state *ret, struct err *reterr)
 int site_state_read_reports(struct rpc *rpc, struct site_state *s, struct err *reterr);
 /* For site_state_host_version. */
 int site_state_read_groups(struct rpc *rpc, struct site_state *s, struct err *reterr);
+/* Adds the ranges of site_state_read. */
+void site_state_want(struct read_list *reads);
 void site_state_deinit(struct site_state *s);
 #define _cleanup_site_state_ _cleanup_(site_state_deinit)
 
