@@ -25,7 +25,7 @@ decree_library(cli
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
-        fleet/drift_rows.c fleet/plan_lease.c fleet/plan_queue.c
+        fleet/drift_rows.c fleet/plan_lease.c fleet/plan_queue.c fleet/user_name.c
         fleet/failed_checks.c fleet/why_inquiry.c fleet/cmd_why.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/overview.c
         fleet/cmd_hosts_show.c fleet/hosts_table.c fleet/site_state.c fleet/site_words.c

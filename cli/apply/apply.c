@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "clock.h"
+#include "outcomes.h"
 #include "release.h"
 
 static const struct version_record no_version = {
@@ -58,7 +59,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
             .granted = json_object(),
             .revoked = json_object(),
             .foreign = json_object()},
-        .plan = {.rpc = cli->rpc, .queue.manner = manner_of(options)},
+        .plan = {.rpc = cli->rpc, .queue.manner = manner_of(options), .progress = &a->progress},
         .positions = json_object(),
         .unproven = json_object()};
     a->record.author = text_keep(&a->memory, author);
@@ -82,6 +83,7 @@ void apply_deinit(struct apply *a)
         tree_deinit(trees[i]);
     }
     rpc_drop_ahead(a->cli->rpc);
+    rpc_request_free(a->publisher.request);
     open_plan_end(&a->plan);
     plan_queue_leave(&a->plan.queue);
     coordinator_deinit(&a->turns);
@@ -129,6 +131,15 @@ json_t *apply_redefined(const struct apply *a, const struct site_group *g)
         }
     }
     return ret;
+}
+
+void apply_find_user(struct apply *a)
+{
+    if (a->record.user == NULL) {
+        _cleanup_free_ char *user = report_find_own_user(a->cli->rpc, a->record.time_ms);
+
+        a->record.user = text_keep(&a->memory, user);
+    }
 }
 
 bool apply_can_ask(const struct apply *a)

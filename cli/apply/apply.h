@@ -91,10 +91,11 @@ struct apply_commit {
 
 /* apply_publish.c fills it. */
 struct apply_publisher {
-    const char *diff;     /* in `memory`; or NULL */
-    uint64_t due_ms;      /* of the next report; 0: nothing is published yet */
-    uint64_t hash;        /* of the last report */
-    int64_t boot_time_ms; /* plus clock_boot_ms: the time since 1970 */
+    const char *diff;            /* in `memory`; or NULL */
+    uint64_t due_ms;             /* of the next report; 0: nothing is published yet */
+    struct rpc_request *request; /* of the last report; or NULL */
+    uint64_t hash;               /* of the last report */
+    int64_t boot_time_ms;        /* plus clock_boot_ms: the time since 1970 */
 };
 
 /* All owned, but for cli and head. */
@@ -126,7 +127,7 @@ struct apply {
     struct fleet fleet;               /* until apply_follow */
     struct tree now;                  /* the keys of both sites, and the secrets */
     struct apply_groups reach;
-    json_t *stored_parts; /* {KEY: true}; NULL until apply_list_parts */
+    json_t *stored_parts; /* {KEY: its revision}; NULL until apply_list_parts */
 
     /* to do */
     struct version_record record; /* of this apply; its time names it until it is written */
@@ -186,6 +187,11 @@ static inline bool apply_is_forced(const struct apply *a)
     return a->options.is_revert && a->options.writes_first;
 }
 
+static inline bool apply_heeds_freeze(const struct apply *a)
+{
+    return !a->options.is_revert && a->options.restarted == NULL && !a->options.ignores_freeze;
+}
+
 static inline int64_t apply_number(const struct apply *a)
 {
     return a->head->number + 1;
@@ -199,6 +205,8 @@ void apply_deinit(struct apply *a);
 bool apply_group_has_hosts(const struct apply *a, const char *group);
 /* The names of the new, changed and removed services of a group, the caller's. */
 json_t *apply_redefined(const struct apply *a, const struct site_group *g);
+/* Fills record.user, unless it is known. */
+void apply_find_user(struct apply *a);
 bool apply_can_ask(const struct apply *a);
 /* Leaves the queue of applies, and waits for a yes. */
 int apply_confirm(struct apply *a, const char *question);
@@ -323,22 +331,27 @@ int apply_check_news(struct apply *a);
 /* ---- apply_parts.c ---- */
 
 int apply_list_parts(struct apply *a);
-/* After apply_list_parts: proposes the pieces missing in the store. */
+/* After apply_list_parts: writes new pieces of large files, for the plan and for the version. */
+int apply_upload_pieces(struct apply *a);
+/* Then: proposes the pieces still missing in the store. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
-/* Writes the parts missing in the store. Appends the keys of the unused parts.
- */
-int apply_write_parts(struct apply *a, json_t *ret_unused);
+/* Adds the reads of apply_write_parts. */
+void apply_want_parts(const struct apply *a, struct read_list *reads);
+/* Writes the parts missing in the store, or adds their puts to the txn of the version if they are
+ * small. Also adds the deletions of unused parts. */
+int apply_write_parts(struct apply *a, json_t *operations);
 
 /* ---- apply_publish.c ---- */
 
 /* Keeps result.text as the diff of this apply. */
 void apply_keep_diff(struct apply *a);
-/* Before the first write of the record: writes the diff, and finds record.user. Acts only once. */
-void apply_publish_diff(struct apply *a);
+/* Before the first write of the record: finds record.user, and returns the put of the diff, the
+ * caller's. Later calls return NULL. */
+json_t *apply_publish_begin(struct apply *a);
 /* Writes the results so far, if that is due and they have changed. */
 void apply_publish_progress(struct apply *a);
-/* Does nothing without apply_publish_diff. */
-void apply_publish_end(struct apply *a);
+/* Writes the results, if apply_publish_begin has run. further: an operation, or NULL. */
+void apply_publish_end(struct apply *a, json_t *further_consume);
 
 /* ---- apply_compare.c ---- */
 
@@ -411,8 +424,11 @@ char *apply_proof(const struct apply *a, const struct site_group *g);
 int apply_is_overtaken(struct apply *a, bool *ret);
 /* Fails if another apply or a put has come since the comparison. */
 int apply_check_unchanged(struct apply *a);
-/* The same only for puts. */
-int apply_check_values(struct apply *a);
+/* Fails after an incident: an operator has frozen the site, or has put a value of this version. */
+int apply_check_incident(struct apply *a);
+/* Compares for a txn, the caller's. If they hold, there is no incident. NULL: too many values
+ * change. */
+json_t *apply_guard_incident(const struct apply *a);
 /* Tries once to write the version; see result.is_written. It is not written if a host has answered
  * since plan.seen. */
 int apply_commit(struct apply *a);

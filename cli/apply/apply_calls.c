@@ -105,8 +105,8 @@ static void add_withdrawal(struct apply_calls *c, struct calls_txn *txn, const s
 
 /* ---- transactions ---- */
 
-static int send_all(
-    struct apply_calls *c, struct host_list hosts, bool withdraws, bool *ret_is_done)
+static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraws, json_t *guards,
+    bool *ret_is_done)
 {
     struct apply *a = c->a;
     const bool is_nested = !withdraws && hosts.n > TXN_HOSTS_MAX;
@@ -119,6 +119,7 @@ static int send_all(
         bool needs_question = !c->is_running;
         json_auto_t *reply = NULL;
 
+        (void)json_array_extend(txn.guards, guards);
         for (; i < end && txn.bytes < TXN_BYTES_MAX; i++) {
             (withdraws ? add_withdrawal : add_call)(c, &txn, hosts.hosts[i]);
             needs_question = needs_question || hosts.hosts[i]->is_old;
@@ -141,14 +142,27 @@ static int send_all(
 int apply_calls_write(struct apply_calls *c, struct host_list hosts)
 {
     bool is_done;
-    const int r = send_all(c, hosts, false, &is_done);
+    const int r = send_all(c, hosts, false, NULL, &is_done);
 
     return r != 0 || is_done ? r : open_plan_say_ended(&c->a->error);
 }
 
+int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts)
+{
+    json_auto_t *guards = apply_guard_incident(c->a);
+    bool is_done = false;
+    int r = guards != NULL ? send_all(c, hosts, false, guards, &is_done) : 0;
+
+    if (r != 0 || is_done) {
+        return r;
+    }
+    r = apply_check_incident(c->a);
+    return r != 0 ? r : apply_calls_write(c, hosts);
+}
+
 int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done)
 {
-    return send_all(c, hosts, true, ret_is_done);
+    return send_all(c, hosts, true, NULL, ret_is_done);
 }
 
 int apply_calls_begin(struct apply_calls *c)

@@ -16,6 +16,8 @@ struct apply_calls {
 /* Opens the plan again if a question to the user has closed it. */
 int apply_calls_begin(struct apply_calls *c);
 int apply_calls_write(struct apply_calls *c, struct host_list hosts);
+/* For calls that bring files. Fails as apply_check_incident. */
+int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts);
 /* *ret_is_done is false if one of the hosts has answered since plan.seen. */
 int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done);
 

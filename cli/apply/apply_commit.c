@@ -15,7 +15,7 @@
 
 enum {
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
-    GARBAGE_MIN = 49,      /* so many deletions fit beside the most values */
+    INCIDENT_GUARDS_MAX = NESTED_MAX, /* they must fit beside nested calls */
     TRIES_MAX = 20,        /* a guard of a range also fails for other keys in the range */
     ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
 };
@@ -175,12 +175,42 @@ static int check_revisions(struct apply *a, const struct tree *now)
     return 0;
 }
 
-int apply_check_values(struct apply *a)
+int apply_check_incident(struct apply *a)
 {
     _cleanup_tree_ struct tree now = {0};
-    const int r = a->writes.n > 0 ? values_read(a->cli->rpc, &a->writes, &now, &a->error) : 0;
+    struct read_list reads = {0};
+    int r;
 
+    read_list_add(&reads, SITE_FREEZE);
+    rpc_read_ahead(a->cli->rpc, &reads);
+    values_read_ahead(a->cli->rpc, &a->writes);
+    r = apply_check_freeze(a);
+    r = r != 0 ? r : values_read(a->cli->rpc, &a->writes, &now, &a->error);
+    rpc_drop_ahead(a->cli->rpc);
     return r != 0 ? r : check_revisions(a, &now);
+}
+
+/* The command has heeded an older freeze at its start. */
+json_t *apply_guard_incident(const struct apply *a)
+{
+    json_t *list;
+
+    if (a->writes.n > INCIDENT_GUARDS_MAX) {
+        return NULL;
+    }
+    list = json_array();
+    if (apply_heeds_freeze(a)) {
+        json_array_append_new(list,
+            v3_compare_mod(v3_keys(BYTES_LITERAL(SITE_FREEZE), (struct bytes){0}), "LESS",
+                a->head->revision + 1));
+    }
+    for (size_t i = 0; i < a->writes.n; i++) {
+        const struct bytes key = a->writes.entries[i].key;
+
+        json_array_append_new(list,
+            v3_compare_mod(v3_keys(key, (struct bytes){0}), "EQUAL", revision_in(&a->now, key)));
+    }
+    return list;
 }
 
 /* The hosts take long, so the guards begin only here, at *ret_revision. */
@@ -280,21 +310,6 @@ static json_t *plan_guards(const struct apply *a)
     return guards;
 }
 
-/* Deletions take the room that the values leave in a usual request. The next version deletes the
- * rest. */
-static int write_parts(struct apply *a, json_t *ret_deletions)
-{
-    const size_t n_values = MIN(a->writes.n, (size_t)VALUES_TXN_USUAL_MAX);
-    const size_t n_max = GARBAGE_MIN + (VALUES_TXN_USUAL_MAX - n_values) / 2;
-    json_auto_t *unused = json_array();
-    const int r = apply_write_parts(a, unused);
-
-    for (size_t i = 0; i < MIN(json_array_size(unused), n_max); i++) {
-        add_text(ret_deletions, xstrdup(json_string_value(json_array_get(unused, i))), NULL);
-    }
-    return r;
-}
-
 /* An unsigned version deletes the statement of a signed version before it. */
 static int send_version(struct apply *a, const struct version *v, json_t *further, json_t **ret)
 {
@@ -311,6 +326,24 @@ static int send_version(struct apply *a, const struct version *v, json_t *furthe
     }
     return values_txn_send(a->cli->rpc, all.n > 0 ? &all : &a->writes,
         transaction(v, json_incref(further)), ret, &a->error);
+}
+
+/* The steps before the write need a single round trip. After a lost reply, the order of their reads
+ * matters, since the version may be written at any moment. */
+static void read_before_write(struct apply *a)
+{
+    struct read_list reads = {0};
+
+    rpc_drop_ahead(a->cli->rpc);
+    if (a->commit.is_unsure) {
+        return;
+    }
+    read_list_add(&reads, SITE_FREEZE);
+    read_list_add(&reads, VERSIONS_LOG);
+    apply_want_parts(a, &reads);
+    rpc_read_ahead(a->cli->rpc, &reads);
+    rpc_call_ahead(a->cli->rpc, "/auth/status", json_object());
+    values_read_ahead(a->cli->rpc, &a->writes);
 }
 
 int apply_commit(struct apply *a)
@@ -332,13 +365,14 @@ int apply_commit(struct apply *a)
     record.has_pieces = a->site.has_large_files;
     add_findings(a, further);
     add_notices(a, further);
+    read_before_write(a);
     r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
     if (r != 0 || a->result.is_written) {
         return r;
     }
     r = apply_check_freeze(a);
     r = r != 0 ? r : apply_grant(a);
-    r = r != 0 ? r : write_parts(a, further);
+    r = r != 0 ? r : apply_write_parts(a, further);
     r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     if (r == 0 && !a->result.is_written) {

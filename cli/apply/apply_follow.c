@@ -189,6 +189,7 @@ struct followed apply_follow(struct apply *a)
         .timeout_ms = time_left_ms(a), .is_wanted = true, .is_strict = a->options.is_strict};
     _cleanup_free_ struct site_host *hosts = NULL;
     json_auto_t *json = json_object(), *unpinned = apply_list_unpinned(a);
+    bool has_outcome;
     int code;
 
     if (!result->is_written) {
@@ -207,9 +208,9 @@ struct followed apply_follow(struct apply *a)
     code = arrival_wait(&arrival, a->cli, json);
     apply_name_pins(a, unpinned);
     result->arrival = json_incref(json_object_get(json, "arrival"));
-    if (result->is_written ? result->arrival != NULL : code == EXIT_DONE) {
-        outcome_write(a->cli->rpc, result->version, outcome_of(&arrival));
-    }
+    has_outcome = result->is_written ? result->arrival != NULL : code == EXIT_DONE;
+    apply_publish_end(
+        a, has_outcome ? outcome_operation(result->version, outcome_of(&arrival)) : NULL);
     /* A service that works nowhere with an unchanged site needs a repair, not a revert. */
     if (!result->is_written && arrival.is_lost) {
         return (struct followed){code, false};

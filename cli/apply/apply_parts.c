@@ -7,10 +7,19 @@
 #include <fnmatch.h>
 
 #include "apply.h"
+#include "groups.h"
 #include "piece_keys.h"
 #include "put_batch.h"
 #include "selection.h"
 #include "site_pack.h"
+#include "values_txn.h"
+
+enum {
+    DELETIONS_MIN = 49, /* so many fit beside the most values */
+    /* With more, a job that fails again and again could fill the store. Its plans then get copies
+     * of the pieces, which end with them, as those of a dry run do. */
+    LEFTOVERS_MAX = 64,
+};
 
 /* ---- the stored parts ---- */
 
@@ -55,11 +64,129 @@ int apply_list_parts(struct apply *a)
             _cleanup_free_ char *key = NULL;
 
             if (v3_bytes(kv, "key", &key).len > 0 && is_part(key)) {
-                json_object_set_new(a->stored_parts, key, json_true());
+                json_object_set_new(a->stored_parts, key, json_integer(v3_int(kv, "mod_revision")));
             }
         }
     }
     return 0;
+}
+
+/* ---- the parts of the new version ---- */
+
+struct parts {
+    json_t *stored;      /* borrowed */
+    json_t *unused;      /* the stored parts that no step has named yet */
+    struct tree missing; /* in the store */
+};
+
+static struct parts parts_begin(const struct apply *a)
+{
+    return (struct parts){.stored = a->stored_parts, .unused = json_copy(a->stored_parts)};
+}
+
+static void parts_deinit(struct parts *p)
+{
+    json_decref(p->unused);
+    tree_deinit(&p->missing);
+}
+
+static void use_part(struct parts *p, char *key_consume, struct bytes value)
+{
+    _cleanup_free_ char *key = key_consume;
+
+    (void)json_object_del(p->unused, key);
+    if (json_object_get(p->stored, key) == NULL) {
+        tree_add(&p->missing, (struct tree_entry){.key = bytes_str(key), .value = value});
+    }
+}
+
+static void use_pieces(struct parts *p, const char *group, const struct pieces *pieces)
+{
+    for (const struct piece *piece = pieces->all; piece < pieces->all + pieces->n; piece++) {
+        if (!piece->is_in_list) {
+            use_part(p, piece_key(group, piece), piece->bytes);
+        }
+    }
+}
+
+static void use_group(struct parts *p, const struct site_group *g)
+{
+    _cleanup_free_ char *head =
+        xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", g->name, v3_text(g->current, "bundle"));
+    _cleanup_tree_ struct tree parts = {0};
+
+    use_pieces(p, g->name, &g->bundle.pieces);
+    bundle_split(head, packed_stored(&g->bundle), &parts);
+    for (const struct tree_entry *part = parts.entries; part < parts.entries + parts.n; part++) {
+        use_part(p, xstrdup((const char *)part->key.data), part->value);
+    }
+}
+
+static struct parts parts_of_version(const struct apply *a)
+{
+    const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
+    struct parts p = parts_begin(a);
+
+    for (size_t at = 0; at < a->packed.len; at += SITE_PART_BYTES_MAX) {
+        use_part(&p, xasprintf(VERSIONS_PARTS "%s/%03zu", digest.text, at / SITE_PART_BYTES_MAX),
+            bytes_make(a->packed.data + at, MIN(a->packed.len - at, (size_t)SITE_PART_BYTES_MAX)));
+    }
+    use_pieces(&p, NULL, &a->site.rest.pieces);
+    for (size_t i = 0; i < a->site.n_groups; i++) {
+        use_group(&p, &a->site.groups[i]);
+    }
+    (void)tree_sort(&p.missing); /* equal files share a piece */
+    return p;
+}
+
+static int upload(struct apply *a, const struct tree *parts)
+{
+    const int r =
+        put_batch_send((struct put_batch){a->cli->rpc, 0, &a->progress}, parts, &a->error);
+
+    if (r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
+        err_prefix(&a->error, "only the roles root and " SITE_DEPLOY_ROLE " may write services");
+    }
+    for (size_t i = 0; i < parts->n && r == 0; i++) {
+        json_object_set_new(
+            a->stored_parts, (const char *)parts->entries[i].key.data, json_integer(0));
+    }
+    return r;
+}
+
+/* ---- before the plan ---- */
+
+/* Failed applies have written them since the last version, and this version needs none of them. */
+static size_t count_leftovers(const struct apply *a)
+{
+    _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
+    const json_t *revision;
+    const char *key;
+    size_t n = 0;
+
+    json_object_foreach(p.unused, key, revision)
+    {
+        n += json_integer_value(revision) > a->head->revision;
+    }
+    return n;
+}
+
+int apply_upload_pieces(struct apply *a)
+{
+    _cleanup_(parts_deinit) struct parts p = {0};
+
+    if (a->options.is_dry_run || a->stored_parts == NULL) {
+        return 0;
+    }
+    p = parts_begin(a);
+    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+        /* Setting up the first group deletes all keys of the site. */
+        if (groups_index(a->groups, g->name) >= 0) {
+            use_pieces(&p, g->name, &g->bundle.pieces);
+        }
+    }
+    (void)tree_sort(&p.missing);
+    return p.missing.n > 0 && count_leftovers(a) <= LEFTOVERS_MAX ? upload(a, &p.missing) : 0;
 }
 
 void apply_propose_pieces(struct apply *a, const struct site_group *g)
@@ -75,74 +202,6 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g)
                 (struct tree_entry){.key = bytes_str(proposed), .value = piece->bytes});
         }
     }
-}
-
-/* ---- writing ---- */
-
-struct upload {
-    struct apply *a;
-    json_t *unused; /* {KEY: true} */
-    struct put_batch batch;
-    int r;
-};
-
-static void use_part(struct upload *u, char *key_consume, struct bytes value)
-{
-    _cleanup_free_ char *key = key_consume;
-    struct apply *a = u->a;
-
-    (void)json_object_del(u->unused, key);
-    if (u->r != 0 || json_object_get(a->stored_parts, key) != NULL) {
-        return;
-    }
-    json_object_set_new(a->stored_parts, key, json_true());
-    u->r = put_batch_add(&u->batch, bytes_str(key), value, &a->error);
-}
-
-static void use_pieces(struct upload *u, const char *group, const struct pieces *pieces)
-{
-    for (const struct piece *piece = pieces->all; piece < pieces->all + pieces->n; piece++) {
-        if (!piece->is_in_list) {
-            use_part(u, piece_key(group, piece), piece->bytes);
-        }
-    }
-}
-
-static void use_group(struct upload *u, const struct site_group *g)
-{
-    _cleanup_free_ char *head =
-        xasprintf(SITE_GROUPS "%s" SITE_BUNDLES "%s", g->name, v3_text(g->current, "bundle"));
-    _cleanup_tree_ struct tree parts = {0};
-
-    use_pieces(u, g->name, &g->bundle.pieces);
-    bundle_split(head, packed_stored(&g->bundle), &parts);
-    for (const struct tree_entry *part = parts.entries; part < parts.entries + parts.n; part++) {
-        use_part(u, xstrdup((const char *)part->key.data), part->value);
-    }
-}
-
-static int write_parts(struct apply *a, json_t *unused)
-{
-    const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
-    struct upload u = {a, unused, .batch = {.rpc = a->cli->rpc}};
-
-    for (size_t at = 0; at < a->packed.len; at += SITE_PART_BYTES_MAX) {
-        use_part(&u, xasprintf(VERSIONS_PARTS "%s/%03zu", digest.text, at / SITE_PART_BYTES_MAX),
-            bytes_make(a->packed.data + at, MIN(a->packed.len - at, (size_t)SITE_PART_BYTES_MAX)));
-    }
-    use_pieces(&u, NULL, &a->site.rest.pieces);
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        use_group(&u, &a->site.groups[i]);
-    }
-    u.r = u.r != 0 ? u.r : put_batch_flush(&u.batch, &a->error);
-    put_batch_deinit(&u.batch);
-    if (u.r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
-        err_prefix(&a->error, "only the roles root and " SITE_DEPLOY_ROLE " may write services");
-    }
-    if (u.r != 0) { /* it is unknown which parts have arrived */
-        json_decref(TAKE_PTR(a->stored_parts));
-    }
-    return u.r;
 }
 
 /* ---- unused parts ---- */
@@ -223,24 +282,57 @@ static bool is_kept(const struct apply *a, const char *key)
     return false;
 }
 
-int apply_write_parts(struct apply *a, json_t *ret_unused)
+/* ---- the write ---- */
+
+void apply_want_parts(const struct apply *a, struct read_list *reads)
 {
-    json_auto_t *unused = NULL;
-    const json_t *value;
+    _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
+
+    for (size_t i = 0; i < count_kept(a) && names_pieces(p.unused); i++) {
+        if (a->versions.all[i].has_pieces) {
+            versions_want_files(reads, &a->versions.all[i]);
+        }
+    }
+}
+
+/* Deletions take the room that the values leave in a usual request. The next version deletes the
+ * rest. */
+static void add_deletions(const struct apply *a, json_t *unused, json_t *operations)
+{
+    const size_t n_values = MIN(a->writes.n, (size_t)VALUES_TXN_USUAL_MAX);
+    size_t n_left = DELETIONS_MIN + (VALUES_TXN_USUAL_MAX - n_values) / 2;
+    const json_t *revision;
     const char *key;
+
+    json_object_foreach(unused, key, revision)
+    {
+        if (n_left > 0 && !is_kept(a, key)) {
+            values_txn_add(
+                operations, &(struct tree_entry){.key = bytes_str(key), .is_deleted = true});
+            n_left--;
+        }
+    }
+}
+
+int apply_write_parts(struct apply *a, json_t *operations)
+{
+    _cleanup_(parts_deinit) struct parts p = {0};
     int r = apply_list_parts(a);
 
     if (r != 0) {
         return r;
     }
-    unused = json_copy(a->stored_parts);
-    r = write_parts(a, unused);
-    r = r != 0 ? r : keep_pieces_of_versions(a, unused);
-    json_object_foreach(r == 0 ? unused : NULL, key, value)
-    {
-        if (!is_kept(a, key)) {
-            json_array_append_new(ret_unused, json_string(key));
-        }
+    p = parts_of_version(a);
+    r = keep_pieces_of_versions(a, p.unused);
+    if (r != 0) {
+        return r;
     }
-    return r;
+    add_deletions(a, p.unused, operations);
+    if (values_txn_bytes(&p.missing) + values_txn_bytes(&a->writes) > PUT_BATCH_BYTES / 2) {
+        return upload(a, &p.missing);
+    }
+    for (size_t i = 0; i < p.missing.n; i++) {
+        values_txn_add(operations, &p.missing.entries[i]);
+    }
+    return 0;
 }

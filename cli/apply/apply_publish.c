@@ -194,10 +194,12 @@ static const char *error_of(const struct apply *a)
     return a->result.error;
 }
 
-static void publish(struct apply *a, bool is_running)
+/* Returns the put, or NULL if the report has not changed. */
+static json_t *next_report(struct apply *a, bool is_running)
 {
     struct results all = {.positions = json_object()};
     _cleanup_free_ char *text = NULL;
+    json_t *put = NULL;
 
     all.report = (struct apply_report){.plan = a->plan.last_number,
         .phase = is_running ? phase_of(&all, &a->turns) : NULL,
@@ -212,13 +214,14 @@ static void publish(struct apply *a, bool is_running)
     }
     add_arrivals(a, &all);
     text = apply_report_format(&all.report);
-    if (bytes_hash(bytes_str(text)) != a->publisher.hash &&
-        report_write(a->cli->rpc, a->record.time_ms, VERSIONS_REPORT_HOSTS, text) == 0) {
+    if (bytes_hash(bytes_str(text)) != a->publisher.hash) {
+        put = report_operation(a->record.time_ms, VERSIONS_REPORT_HOSTS, text);
         a->publisher.hash = bytes_hash(bytes_str(text));
     }
     free(all.report.rows);
     json_decref(all.positions);
     arena_deinit(&all.memory);
+    return put;
 }
 
 void apply_keep_diff(struct apply *a)
@@ -238,35 +241,44 @@ void apply_keep_diff(struct apply *a)
     a->publisher.diff = text_keep(&a->memory, strbuf_cstr(&kept));
 }
 
-/* The journal knows as whom the store has taken this write. */
-void apply_publish_diff(struct apply *a)
+json_t *apply_publish_begin(struct apply *a)
 {
     struct apply_publisher *p = &a->publisher;
-    _cleanup_free_ char *user = NULL;
 
     if (p->due_ms != 0) {
-        return;
+        return NULL;
     }
+    apply_find_user(a);
     p->due_ms = clock_boot_ms() + PUBLISH_MS;
     p->boot_time_ms = (int64_t)clock_wall_ms() - (int64_t)clock_boot_ms();
-    if (report_write(a->cli->rpc, a->record.time_ms, VERSIONS_REPORT_DIFF,
-            p->diff != NULL ? p->diff : "") == 0) {
-        user = report_read_writer(a->cli->rpc, a->record.time_ms);
-        a->record.user = text_keep(&a->memory, user);
-    }
+    return report_operation(
+        a->record.time_ms, VERSIONS_REPORT_DIFF, p->diff != NULL ? p->diff : "");
 }
 
+/* Nobody waits for this write. Its guard keeps it from replacing the last report. */
 void apply_publish_progress(struct apply *a)
 {
-    if (clock_boot_ms() >= a->publisher.due_ms) {
-        publish(a, true);
-        a->publisher.due_ms = clock_boot_ms() + PUBLISH_MS + a->turns.all.n / HOSTS_PER_MS;
+    struct apply_publisher *p = &a->publisher;
+    json_t *put;
+
+    if (clock_boot_ms() < p->due_ms || (p->request != NULL && !rpc_await(p->request, 0))) {
+        return;
     }
+    if (p->request != NULL && rpc_reply(p->request) == NULL) {
+        p->hash = 0;
+    }
+    p->request = rpc_request_free(p->request);
+    put = next_report(a, true);
+    if (put != NULL) {
+        p->request = rpc_start(a->cli->rpc, V3_WRITE, "/kv/txn",
+            json_pack("{s:[o], s:[o]}", "compare", open_plan_guard(&a->plan), "success", put));
+    }
+    p->due_ms = clock_boot_ms() + PUBLISH_MS + a->turns.all.n / HOSTS_PER_MS;
 }
 
-void apply_publish_end(struct apply *a)
+void apply_publish_end(struct apply *a, json_t *further_consume)
 {
-    if (a->publisher.due_ms != 0) {
-        publish(a, false);
-    }
+    json_t *put = a->publisher.due_ms != 0 ? next_report(a, false) : NULL;
+
+    (void)notes_write(a->cli->rpc, put, further_consume);
 }

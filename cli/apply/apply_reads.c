@@ -61,12 +61,7 @@ static int check_cluster(struct apply *a)
 
 int apply_check_freeze(struct apply *a)
 {
-    const struct apply_options *o = &a->options;
-
-    if (o->is_revert || o->restarted != NULL || o->ignores_freeze) {
-        return 0;
-    }
-    return site_freeze_check(a->cli->rpc, &a->error);
+    return apply_heeds_freeze(a) ? site_freeze_check(a->cli->rpc, &a->error) : 0;
 }
 
 void apply_read_ahead(struct apply *a)

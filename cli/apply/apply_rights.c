@@ -7,6 +7,7 @@
 #include "secret_marks.h"
 #include "selection.h"
 #include "table.h"
+#include "user_name.h"
 
 bool right_is_prefix(const char *key)
 {
@@ -114,7 +115,11 @@ static int read_roles(struct apply *a)
     json_auto_t *reply = NULL;
     const int r = rpc_call(
         a->cli->rpc, V3_READ, "/site/roles", json_pack("{s:O}", "groups", a->groups), &reply, NULL);
+    _cleanup_free_ char *user = user_name_in_roles(reply);
 
+    if (user[0] != '\0') {
+        a->record.user = text_keep(&a->memory, user);
+    }
     json_decref(a->rights.roles);
     a->rights.roles = json_object();
     a->rights.auth_revision = v3_uint(reply, "auth_revision");

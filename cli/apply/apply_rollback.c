@@ -93,11 +93,7 @@ static bool is_last_of_its_user(const struct versions *all, const struct version
 
 static bool is_own(struct apply *a, const struct version_record *failure)
 {
-    if (a->record.user == NULL) {
-        _cleanup_free_ char *user = report_find_own_user(a->cli->rpc, a->record.time_ms);
-
-        a->record.user = text_keep(&a->memory, user);
-    }
+    apply_find_user(a);
     return have_same_user(failure, &a->record);
 }
 

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "apply.h"
+#include "brief_hosts.h"
 #include "checkout.h"
 #include "outcomes.h"
 
@@ -83,13 +84,12 @@ static int grant_for_plan(struct apply *a)
 
 static void note_unwritten(struct apply *a, enum version_outcome outcome)
 {
-    struct version_record record;
+    json_t *diff = apply_publish_begin(a);
+    struct version_record record = a->record;
 
-    apply_publish_diff(a);
-    record = a->record;
     record.outcome = outcome;
     record.is_spent = a->options.is_revert;
-    unwritten_write(a->cli->rpc, record.time_ms, record);
+    unwritten_write(a->cli->rpc, record, diff);
     a->is_noted = true;
 }
 
@@ -97,6 +97,16 @@ static void note_unwritten(struct apply *a, enum version_outcome outcome)
 static bool may_begin_again(const struct apply *a)
 {
     return has_consent(a) && !a->options.is_dry_run && !a->revert.is_confirmed;
+}
+
+/* For the steps between the plan and the first call. */
+static void read_after_plan(struct apply *a)
+{
+    struct read_list reads = {0};
+
+    read_list_add(&reads, VERSIONS_LOG);
+    unwritten_want(&reads);
+    rpc_read_ahead(a->cli->rpc, &reads);
 }
 
 static int plan(struct run *run)
@@ -107,8 +117,10 @@ static int plan(struct run *run)
     size_t n_against;
     int r = grant_for_plan(a);
 
+    r = r != 0 ? r : apply_upload_pieces(a);
     r = r != 0 ? r : apply_plan(a, &diffs);
     if (r == 0 && may_begin_again(a)) {
+        read_after_plan(a);
         r = apply_is_overtaken(a, &is_overtaken);
     }
     if (r != 0 || is_overtaken) {
@@ -129,7 +141,7 @@ static int write_first(struct apply *a)
     int r = apply_order_begin(a);
 
     open_plan_end(&a->plan);
-    apply_publish_diff(a);
+    (void)notes_write(a->cli->rpc, apply_publish_begin(a), NULL);
     apply_result_add_untested(
         &a->result, json_array(), json_array(), "all, because of --write-first");
     while (r == 0 && !a->result.is_written) {
@@ -156,6 +168,17 @@ static int sign_after_consent(struct apply *a)
     }
     open_plan_end(&a->plan);
     return apply_sign(a, STATEMENT_FOR_APPLY) != 0 ? -EINVAL : 0;
+}
+
+/* The reads for the steps after the write travel with the end of the plan. */
+static void end_written_plan(struct apply *a)
+{
+    struct read_list reads = {0};
+
+    read_list_add(&reads, SITE_HOSTS);
+    brief_hosts_want(&reads);
+    rpc_read_ahead(a->cli->rpc, &reads);
+    open_plan_end(&a->plan);
 }
 
 static int test_and_write(struct run *run)
@@ -206,6 +229,7 @@ static int test_and_write(struct run *run)
     r = apply_mark_secrets(a);
     r = r != 0 ? r : apply_take_turns(a);
     if (r == 0 && a->result.is_written) {
+        end_written_plan(a);
         apply_name_untested(a);
     } else if (r == 0) {
         apply_explain_stop(a);
@@ -273,7 +297,6 @@ static int follow(struct run *run)
         apply_retry_versions(a);
     }
     followed = apply_follow(a);
-    apply_publish_end(a);
     run->wants_revert = followed.wants_revert;
     if (followed.code == EXIT_DONE) {
         revoke_rights(a, true);
@@ -332,7 +355,7 @@ static int run_steps(struct run *run, int r)
         note_unwritten(a, VERSION_REFUSED);
     }
     if (code != EXIT_UNREACHABLE) {
-        apply_publish_end(a);
+        apply_publish_end(a, NULL);
     }
     revoke_rights(a, false);
     return code;
@@ -543,7 +566,7 @@ static int run_apply(struct run *run)
     }
     if (has_unnoted_failure(a, code)) {
         note_unwritten(a, VERSION_FAILED);
-        apply_publish_end(a);
+        apply_publish_end(a, NULL);
     } else if (run->wants_revert) {
         go_back(a);
     } else if (code == EXIT_DONE && !a->result.is_changed && !a->options.is_dry_run) {
@@ -594,7 +617,7 @@ int apply_refuse_options(struct cli *cli, const struct apply_options *options, c
     if (!options->is_revert && has_unnoted_failure(&a, code)) {
         a.record.message = "";
         note_unwritten(&a, VERSION_FAILED);
-        apply_publish_end(&a);
+        apply_publish_end(&a, NULL);
     }
     apply_result_finish(&a.result);
     return code;

@@ -13,6 +13,7 @@ enum {
     TICK_MS = 250,
     GATE_TICK_MS = 20,
     INCIDENT_LOOK_MS = 1000,
+    INCIDENT_LOOK_MAX_MS = 30 * 1000,
     INCIDENT_LOOK_SHARE = 10, /* the looks take at most a tenth of the time */
     OVERDUE_MS = 30 * 1000,   /* then even a log names the awaited hosts */
     HOSTS_PER_COLLECT_MS = 500,
@@ -380,29 +381,28 @@ static int start_gate(struct shell *s, struct host_list canaries)
     return gate_start(&s->gate, &a->turns, canaries, &a->error) < 0 ? CMD_SAID_NO : 0;
 }
 
-/* In an incident, an operator freezes the site, or puts a value that the version would overwrite.
- */
-static int look_for_incident(struct shell *s)
+static bool heeds_incidents(const struct apply *a)
 {
-    struct apply *a = s->a;
-    const uint64_t began_ms = clock_boot_ms();
-    uint64_t pause_ms;
-    int r;
+    return a->turns.stop == APPLY_GOES_ON && !a->commit.is_unsure;
+}
 
-    if (a->turns.stop != APPLY_GOES_ON || a->commit.is_unsure) {
-        return 0;
-    }
-    r = apply_check_freeze(a);
-    r = r != 0 ? r : apply_check_values(a);
-    pause_ms = (clock_boot_ms() - began_ms) * INCIDENT_LOOK_SHARE;
-    s->look_ms = began_ms + MAX(pause_ms, (uint64_t)INCIDENT_LOOK_MS);
-    return r;
+static void plan_next_look(struct shell *s, uint64_t began_ms)
+{
+    const uint64_t pause_ms = (clock_boot_ms() - began_ms) * INCIDENT_LOOK_SHARE;
+
+    s->look_ms =
+        began_ms + MIN(MAX(pause_ms, (uint64_t)INCIDENT_LOOK_MS), (uint64_t)INCIDENT_LOOK_MAX_MS);
 }
 
 static int await_news(struct shell *s)
 {
-    const int r = clock_boot_ms() >= s->look_ms ? look_for_incident(s) : 0;
+    const uint64_t now_ms = clock_boot_ms();
+    int r = 0;
 
+    if (now_ms >= s->look_ms && heeds_incidents(s->a)) {
+        r = apply_check_incident(s->a);
+        plan_next_look(s, now_ms);
+    }
     return r != 0 && r != V3_UNREACHABLE ? r : take_news(s);
 }
 
@@ -428,9 +428,15 @@ static int recount(struct shell *s)
 
 static int call(struct shell *s, struct host_list hosts)
 {
-    int r = brings_files(hosts) ? look_for_incident(s) : 0;
+    const uint64_t now_ms = clock_boot_ms();
+    int r;
 
-    r = r != 0 ? r : apply_calls_write(&s->calls, hosts);
+    if (brings_files(hosts) && heeds_incidents(s->a)) {
+        r = apply_calls_write_unless_incident(&s->calls, hosts);
+        plan_next_look(s, now_ms);
+    } else {
+        r = apply_calls_write(&s->calls, hosts);
+    }
     if (r == 0) {
         coordinator_called(&s->a->turns, clock_boot_ms());
     }

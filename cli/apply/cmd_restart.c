@@ -175,10 +175,11 @@ static int fail(struct apply *a, int r)
 
 static void note(struct apply *a, enum version_outcome outcome)
 {
-    apply_publish_diff(a);
+    json_t *diff = apply_publish_begin(a);
+
     a->record.restarted = a->options.restarted;
     a->record.outcome = outcome;
-    restarts_write(a->cli->rpc, a->record);
+    restarts_write(a->cli->rpc, a->record, diff);
 }
 
 static int restart_hosts(struct apply *a)
@@ -236,7 +237,7 @@ static int run_restart(struct cli *cli, const struct args *args)
     }
     apply_init(&a, cli, &options);
     code = run_steps(&a);
-    apply_publish_end(&a);
+    apply_publish_end(&a, NULL);
     apply_result_finish(&a.result);
     apply_deinit(&a);
     return code;

@@ -1,22 +1,21 @@
-/* Puts many keys in few txns, which may be repeated. Begin with the first two members. Functions
- * have the outcomes of rpc_call. */
+/* Puts many keys in small txns, which may be repeated and have no order. */
 #ifndef DECREE_CLI_PUT_BATCH_H
 #define DECREE_CLI_PUT_BATCH_H
 
+#include "progress.h"
 #include "rpc.h"
+#include "tree.h"
+
+/* Other writes and heartbeats wait behind a txn. A larger value is a txn by itself. */
+enum { PUT_BATCH_BYTES = 128 * 1024 };
 
 struct put_batch {
     struct rpc *rpc;
-    int64_t lease; /* of all keys, or 0 */
-
-    /* Private. */
-    json_t *puts;
-    size_t bytes;
+    int64_t lease;                   /* of all keys, or 0 */
+    const struct progress *progress; /* or NULL */
 };
 
-/* May send the earlier puts. A value has at most 1 MiB, and no key may come twice. */
-int put_batch_add(struct put_batch *b, struct bytes key, struct bytes value, struct err *reterr);
-int put_batch_flush(struct put_batch *b, struct err *reterr);
-void put_batch_deinit(struct put_batch *b);
+/* A value has at most 1 MiB, and no key may come twice. Outcomes as rpc_call. */
+int put_batch_send(struct put_batch b, const struct tree *puts, struct err *reterr);
 
 #endif

@@ -225,11 +225,15 @@ static json_t *opening(const struct open_plan *p, struct plan_contents contents)
         "success", txn_nest(txn_nest(all)));
 }
 
+static bool is_denied(int outcome, const struct err *e)
+{
+    return outcome == V3_REFUSED && e->cause == DECREE_EPERMISSION_DENIED;
+}
+
 static int put_parts(struct open_plan *p, const struct tree *parts, struct err *reterr)
 {
-    _cleanup_(put_batch_deinit) struct put_batch batch = {.rpc = p->rpc, .lease = p->lease};
     _cleanup_tree_ struct tree all = {0};
-    int r = 0;
+    int r;
 
     for (size_t i = 0; parts != NULL && i < parts->n; i++) {
         _cleanup_free_ char *key =
@@ -238,11 +242,8 @@ static int put_parts(struct open_plan *p, const struct tree *parts, struct err *
         bundle_split(key, parts->entries[i].value, &all);
     }
     (void)tree_sort(&all); /* equal files share a piece */
-    for (size_t i = 0; i < all.n && r == 0; i++) {
-        r = put_batch_add(&batch, all.entries[i].key, all.entries[i].value, reterr);
-    }
-    r = r != 0 ? r : put_batch_flush(&batch, reterr);
-    if (r != 0) {
+    r = put_batch_send((struct put_batch){p->rpc, p->lease, p->progress}, &all, reterr);
+    if (is_denied(r, reterr)) {
         err_prefix(
             reterr, "cannot propose services (it needs the role root or " SITE_DEPLOY_ROLE ")");
     }
@@ -314,6 +315,7 @@ void open_plan_end(struct open_plan *p)
     (void)plan_lease_revoke(p->renewals);
     *p = (struct open_plan){.rpc = p->rpc,
         .queue = p->queue,
+        .progress = p->progress,
         .lease_s = p->lease_s,
         .has_many_hosts = p->has_many_hosts,
         .last_number = p->last_number};

@@ -5,14 +5,16 @@
 
 #include "plan_question.h"
 #include "plan_queue.h"
+#include "progress.h"
 #include "tree.h"
 
 /* Begin with the first two members. */
 struct open_plan {
     struct rpc *rpc;
     struct plan_queue queue;
-    int lease_s;         /* 0: PLAN_TTL_S */
-    bool has_many_hosts; /* their answers travel as gRPC */
+    const struct progress *progress; /* of an upload; or NULL */
+    int lease_s;                     /* 0: PLAN_TTL_S */
+    bool has_many_hosts;             /* their answers travel as gRPC */
     int64_t lease;
     int64_t number;      /* 0: it is not open */
     int64_t last_number; /* stays after its end */

@@ -5,38 +5,26 @@
 
 #include "commands.h"
 #include "tree_store.h"
+#include "user_name.h"
 
-static int put(struct rpc *rpc, const char *key, const char *text)
+int notes_write(struct rpc *rpc, json_t *operation_consume, json_t *further_consume)
 {
-    return rpc_call(rpc, V3_WRITE, "/kv/txn",
-        json_pack("{s:[o]}", "success", v3_put_operation(bytes_str(key), bytes_str(text), 0)), NULL,
-        NULL);
+    json_auto_t *operations = json_pack("[o*, o*]", operation_consume, further_consume);
+
+    if (json_array_size(operations) == 0) {
+        return 0;
+    }
+    return rpc_call(
+        rpc, V3_WRITE, "/kv/txn", json_pack("{s:O}", "success", operations), NULL, NULL);
 }
 
 /* ---- reports ---- */
 
-int report_write(struct rpc *rpc, int64_t time_ms, const char *part, const char *text)
+json_t *report_operation(int64_t time_ms, const char *part, const char *text)
 {
     _cleanup_free_ char *key = report_key(time_ms, part);
 
-    return put(rpc, key, text);
-}
-
-static bool take_user(void *data, json_t *record)
-{
-    strbuf_append_str(data, v3_text(record, "user"));
-    return false;
-}
-
-char *report_read_writer(struct rpc *rpc, int64_t time_ms)
-{
-    _cleanup_free_ char *key = report_key(time_ms, VERSIONS_REPORT_DIFF);
-    json_auto_t *request = v3_keys(bytes_str(key), (struct bytes){0});
-    struct strbuf user = {0};
-
-    (void)log_walk(
-        rpc, request, &(struct log_walk){"/journal/log", 1, take_user, .data = &user}, NULL);
-    return strbuf_take_cstr(&user);
+    return v3_put_operation(bytes_str(key), bytes_str(text), 0);
 }
 
 json_t *report_deletion(int64_t time_ms)
@@ -47,14 +35,18 @@ json_t *report_deletion(int64_t time_ms)
         "{s:o}", "request_delete_range", selection_keys((struct selection){prefix, true}));
 }
 
+/* For an older member, the journal knows as whom it has taken a write. */
 char *report_find_own_user(struct rpc *rpc, int64_t time_ms)
 {
-    char *user;
+    _cleanup_free_ char *key = report_key(time_ms, VERSIONS_REPORT_DIFF);
+    char *user = user_name_own(rpc);
 
-    (void)report_write(rpc, time_ms, VERSIONS_REPORT_DIFF, "");
-    user = report_read_writer(rpc, time_ms);
-    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
-        json_pack("{s:[o]}", "success", report_deletion(time_ms)), NULL, NULL);
+    if (user[0] == '\0' &&
+        notes_write(rpc, report_operation(time_ms, VERSIONS_REPORT_DIFF, ""), NULL) == 0) {
+        free(user);
+        user = user_name_of_key(rpc, key);
+        (void)notes_write(rpc, report_deletion(time_ms), NULL);
+    }
     return user;
 }
 
@@ -82,7 +74,7 @@ int outcomes_read(struct rpc *rpc, struct versions *v, struct err *reterr)
     return r;
 }
 
-void outcome_write(struct rpc *rpc, int64_t version, enum version_outcome outcome)
+json_t *outcome_operation(int64_t version, enum version_outcome outcome)
 {
     const char *name = version_outcome_names[outcome];
     _cleanup_free_ char *key = outcome_key(version);
@@ -91,10 +83,8 @@ void outcome_write(struct rpc *rpc, int64_t version, enum version_outcome outcom
     json_object_update_new(unchanged,
         json_pack("{s:s, s:s, s:o}", "target", "VALUE", "result", "EQUAL", "value",
             v3_from_bytes(bytes_str(name))));
-    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
-        json_pack("{s:[o], s:[o]}", "compare", unchanged, "failure",
-            v3_put_operation(bytes_str(key), bytes_str(name), 0)),
-        NULL, NULL);
+    return json_pack("{s:{s:[o], s:[o]}}", "request_txn", "compare", unchanged, "failure",
+        v3_put_operation(bytes_str(key), bytes_str(name), 0));
 }
 
 /* ---- unwritten versions ---- */
@@ -156,10 +146,10 @@ static void forget(struct rpc *rpc, const json_t *kv)
 }
 
 static void add_to_list(
-    struct rpc *rpc, const char *prefix, int64_t time_ms, struct version_record record)
+    struct rpc *rpc, const char *prefix, struct version_record record, json_t *further_consume)
 {
-    _cleanup_free_ char *key = key_in_list(prefix, time_ms), *head = NULL, *text = NULL;
-    json_auto_t *reply = NULL, *written = NULL;
+    _cleanup_free_ char *key = key_in_list(prefix, record.time_ms), *head = NULL, *text = NULL;
+    json_auto_t *reply = NULL, *written = NULL, *further = further_consume;
     const json_t *listed, *pairs;
 
     if (rpc_call(rpc, V3_WRITE, "/kv/range",
@@ -171,8 +161,9 @@ static void add_to_list(
     }
     text = version_record_format(&record);
     (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
-        json_pack("{s:[o, {s:o}]}", "success", v3_put_operation(bytes_str(key), bytes_str(text), 0),
-            "request_range", newest_first(prefix)),
+        json_pack("{s:[o, {s:o}, O*]}", "success",
+            v3_put_operation(bytes_str(key), bytes_str(text), 0), "request_range",
+            newest_first(prefix), further),
         &written, NULL);
     listed = json_array_get(json_object_get(written, "responses"), 1);
     pairs = json_object_get(json_object_get(listed, "response_range"), "kvs");
@@ -192,14 +183,14 @@ int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
     return read_list(rpc, VERSIONS_UNWRITTEN, ret, reterr);
 }
 
-void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record)
+void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume)
 {
-    add_to_list(rpc, VERSIONS_UNWRITTEN, time_ms, record);
+    add_to_list(rpc, VERSIONS_UNWRITTEN, record, further_consume);
 }
 
-void restarts_write(struct rpc *rpc, struct version_record record)
+void restarts_write(struct rpc *rpc, struct version_record record, json_t *further_consume)
 {
-    add_to_list(rpc, VERSIONS_RESTARTS, record.time_ms, record);
+    add_to_list(rpc, VERSIONS_RESTARTS, record, further_consume);
 }
 
 /* A record of an earlier release may have another time than its key. */
@@ -230,7 +221,7 @@ static void newest_write(struct rpc *rpc, const struct newest *n)
 {
     _cleanup_free_ char *text = version_record_format(&n->record);
 
-    (void)put(rpc, n->key, text);
+    (void)notes_write(rpc, v3_put_operation(bytes_str(n->key), bytes_str(text), 0), NULL);
 }
 
 void unwritten_spend(struct rpc *rpc, const struct version_record *failure)

@@ -5,32 +5,34 @@
 
 #include "versions.h"
 
+/* Sends two operations in a txn. Each may be NULL. Outcomes as rpc_call. */
+int notes_write(struct rpc *rpc, json_t *operation_consume, json_t *further_consume);
+
 /* Both return a key, the caller's. */
 char *outcome_key(int64_t version);
 char *unwritten_key(int64_t time_ms);
 
 /* Gives each record of versions_read its outcome. */
 int outcomes_read(struct rpc *rpc, struct versions *v, struct err *reterr);
-void outcome_write(struct rpc *rpc, int64_t version, enum version_outcome outcome);
+/* For notes_write, the caller's. */
+json_t *outcome_operation(int64_t version, enum version_outcome outcome);
 
 /* Adds the reads of the next two functions. */
 void unwritten_want(struct read_list *reads);
 /* The newest first. *ret is the caller's in each case. */
 int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
-/* Fills in `after`. Keeps the last VERSIONS_KEPT entries. */
-void unwritten_write(struct rpc *rpc, int64_t time_ms, struct version_record record);
+/* Fills in `after`. Keeps the last VERSIONS_KEPT entries. further: an operation, or NULL. */
+void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
 /* The same for a restart. */
-void restarts_write(struct rpc *rpc, struct version_record record);
+void restarts_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
 /* A rollback has heeded this failure, so the next rollback goes on. */
 void unwritten_spend(struct rpc *rpc, const struct version_record *failure);
 /* This version has been applied again with success, so the last failure is history. */
 void unwritten_resolve(struct rpc *rpc, int64_t version);
 
-/* part: VERSIONS_REPORT_DIFF or VERSIONS_REPORT_HOSTS. Outcomes as rpc_call. */
-int report_write(struct rpc *rpc, int64_t time_ms, const char *part, const char *text);
-/* The user who has written the diff, by the journal; or "". The caller's. */
-char *report_read_writer(struct rpc *rpc, int64_t time_ms);
-/* The same for a command that has written no diff yet. */
+/* A put, the caller's. part: VERSIONS_REPORT_DIFF or VERSIONS_REPORT_HOSTS. */
+json_t *report_operation(int64_t time_ms, const char *part, const char *text);
+/* The user of this command, or ""; the caller's. The command must have written no report yet. */
 char *report_find_own_user(struct rpc *rpc, int64_t time_ms);
 /* The operation of a txn that deletes both parts, the caller's. */
 json_t *report_deletion(int64_t time_ms);

@@ -132,14 +132,9 @@ bool signed_store_is_whole(const struct signed_store *s, struct bytes statement)
 
 int signed_store_copy_history(const struct signed_store *s, struct rpc *rpc, struct err *reterr)
 {
-    _cleanup_(put_batch_deinit) struct put_batch batch = {.rpc = rpc};
     _cleanup_tree_ struct tree missing = list_missing_entries(s);
-    int r = 0;
 
-    for (size_t i = 0; i < missing.n && r == 0; i++) {
-        r = put_batch_add(&batch, missing.entries[i].key, missing.entries[i].value, reterr);
-    }
-    return r != 0 ? r : put_batch_flush(&batch, reterr);
+    return put_batch_send((struct put_batch){.rpc = rpc}, &missing, reterr);
 }
 
 void signed_store_list_writes(const struct signed_store *s, const struct statement *statement,

@@ -154,8 +154,8 @@ static void show_progress(struct waiting *w, uint64_t now)
     for (enum arrival_state s = ARRIVAL_WAITING; s > ARRIVAL_ARRIVED && awaited == NULL; s--) {
         awaited = first_in(&w->all, s);
     }
-    text = w->watch.stream == NULL || awaited == NULL ? xstrdup("the store does not answer")
-                                                      : row_text(awaited);
+    text = host_watch_is_lost(&w->watch) || awaited == NULL ? xstrdup("the store does not answer")
+                                                            : row_text(awaited);
     for (size_t i = 0; i < BAR_COLUMNS; i++) {
         bar[i] = (i + 1) * n <= done * BAR_COLUMNS && n > 0 ? '#' : '.';
     }

@@ -63,17 +63,28 @@ static int begin(struct host_watch *w, struct err *reterr)
     while (r == 0 && !records.is_done) {
         r = brief_hosts_next(&records, reterr);
     }
-    if (r != 0) {
-        return r;
+    rpc_drop_ahead(w->rpc);
+    if (r == 0) {
+        arrivals_end_read(w->arrivals);
+        w->read_revision = records.revision;
+        w->has_many_hosts = records.n_pages > 1;
     }
-    arrivals_end_read(w->arrivals);
+    return r;
+}
+
+/* A step of its own, since the read often ends the wait. */
+static int open_stream(struct host_watch *w, struct err *reterr)
+{
+    int r;
+
     w->heard_ms = clock_boot_ms();
-    rpc_prefer_grpc(w->rpc, records.n_pages > 1);
+    rpc_prefer_grpc(w->rpc, w->has_many_hosts);
     r = rpc_stream_open(w->rpc, "/watch",
         for_both_ranges("create_request",
-            json_pack("{s:o}", "start_revision", v3_from_int(records.revision + 1))),
+            json_pack("{s:o}", "start_revision", v3_from_int(w->read_revision + 1))),
         &w->stream, reterr);
     rpc_prefer_grpc(w->rpc, false);
+    w->read_revision = 0;
     return r;
 }
 
@@ -82,6 +93,9 @@ int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr)
     json_auto_t *result = NULL;
     int r;
 
+    if (w->read_revision != 0) {
+        return open_stream(w, reterr);
+    }
     if (w->stream == NULL) {
         r = w->heard_ms != 0 ? rpc_pause(w->rpc, REOPEN_MS) : 0;
         w->heard_ms = clock_boot_ms();

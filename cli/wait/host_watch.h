@@ -9,9 +9,16 @@
 struct host_watch {
     struct rpc *rpc;
     struct arrivals *arrivals; /* gets all news */
-    struct rpc_stream *stream; /* owned; NULL: the store does not answer */
+    struct rpc_stream *stream; /* owned; or NULL */
+    int64_t read_revision;     /* if the last step has read all records; else 0 */
+    bool has_many_hosts;
     uint64_t heard_ms;
 };
+
+static inline bool host_watch_is_lost(const struct host_watch *w)
+{
+    return w->stream == NULL && w->read_revision == 0;
+}
 
 /* Reads all records, or waits for news, at most for wait_ms. Outcomes as rpc_call. After
  * V3_UNREACHABLE the caller may go on. */

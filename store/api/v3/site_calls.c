@@ -59,6 +59,7 @@ static void encode_role(struct pbw *w, const char *group, const struct auth_role
 static void answer(struct exchange *ex, const Decreepb__RolesRequest *request)
 {
     const struct auth *auth = store_auth(api_store(ex));
+    struct requester by;
     struct pbw w;
 
     if (!site_caller_deploys(ex)) {
@@ -69,7 +70,9 @@ static void answer(struct exchange *ex, const Decreepb__RolesRequest *request)
         rpc_fail(ex, DECREE_ETOO_LARGE);
         return;
     }
+    (void)login_identify(ex, &by);
     pbw_init(&w, 0);
+    pbw_bytes(&w, 3, bytes_str(by.user));
     for (size_t i = request->n_groups; i > 0; i--) {
         const struct auth_role *role = role_of(auth, request->groups[i - 1]);
 
