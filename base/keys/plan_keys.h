@@ -56,7 +56,8 @@
 #define SITE_PROPOSED_READER "reader/"
 
 enum {
-    PLAN_TTL_S = 10,                  /* so long a killed command keeps the next plan waiting */
+    PLAN_TTL_S = 10,                  /* so long a killed dry run keeps the next plan waiting */
+    APPLY_TTL_S = 50,                 /* 45 s without the command, and the time between two renewals */
     PLAN_TIME_MAX_MS = 5 * 60 * 1000, /* of `decree plan`: ten checks that use up their time */
     PLAN_PROGRESS_MS = 1500,          /* so often a host with slow checks says that it is working */
     PLAN_PATIENT_PROGRESS_MS = 5000,  /* the same after the first time, for a patient command */

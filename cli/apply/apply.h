@@ -383,7 +383,7 @@ void apply_show_waves(struct apply *a);
 
 /* ---- apply_plan.c ---- */
 
-/* Before the plan opens: a bake or a huge change needs a long lease. */
+/* Before the plan opens: sets how long it outlasts a lost link. */
 void apply_set_lease(struct apply *a);
 /* Asks the hosts, and leaves the plan open. Appends the diffs. */
 int apply_plan(struct apply *a, struct strbuf *ret_diffs);
@@ -430,7 +430,7 @@ int apply_check_incident(struct apply *a);
  * change. */
 json_t *apply_guard_incident(const struct apply *a);
 /* Tries once to write the version; see result.is_written. It is not written if a host has answered
- * since plan.seen. */
+ * since plan.seen, or may have. */
 int apply_commit(struct apply *a);
 
 /* ---- apply_turns.c ---- */

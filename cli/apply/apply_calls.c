@@ -144,7 +144,7 @@ int apply_calls_write(struct apply_calls *c, struct host_list hosts)
     bool is_done;
     const int r = send_all(c, hosts, false, NULL, &is_done);
 
-    return r != 0 || is_done ? r : open_plan_say_ended(&c->a->error);
+    return r != 0 || is_done ? r : open_plan_say_ended(&c->a->plan, &c->a->error);
 }
 
 int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts)

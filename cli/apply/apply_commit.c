@@ -134,7 +134,7 @@ static int check_plan(struct apply *a)
     int r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
         json_pack("{s:[o]}", "compare", open_plan_guard(&a->plan)), &reply, &a->error);
 
-    return r != 0 || v3_bool(reply, "succeeded") ? r : open_plan_say_ended(&a->error);
+    return r != 0 || v3_bool(reply, "succeeded") ? r : open_plan_say_ended(&a->plan, &a->error);
 }
 
 static void set_written(struct apply *a, int64_t revision)
@@ -375,7 +375,7 @@ int apply_commit(struct apply *a)
     r = r != 0 ? r : apply_write_parts(a, further);
     r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
-    if (r == 0 && !a->result.is_written) {
+    if (r == 0 && !a->result.is_written && !open_plan_may_lag(&a->plan)) {
         a->commit.n_tries++;
         r = send_version(a, &v, further, &reply);
         a->commit.is_unsure = a->commit.is_unsure || r == V3_UNREACHABLE;

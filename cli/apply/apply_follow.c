@@ -206,6 +206,11 @@ struct followed apply_follow(struct apply *a)
     result->signer = arrival.signer;
     describe_change(a, &arrival);
     code = arrival_wait(&arrival, a->cli, json);
+    if (code == EXIT_UNREACHABLE) {
+        text_printf(stderr, "This command cannot reach the store. Version %" PRId64 " is %s.\n",
+            result->version, result->is_written ? "written" : "unchanged, and nothing is written");
+        return (struct followed){code, false};
+    }
     apply_name_pins(a, unpinned);
     result->arrival = json_incref(json_object_get(json, "arrival"));
     has_outcome = result->is_written ? result->arrival != NULL : code == EXIT_DONE;

@@ -170,6 +170,14 @@ static void need_hosts_of(struct apply *a, const char *group)
     }
 }
 
+static bool has_calls(const struct apply *a)
+{
+    if (a->options.is_dry_run || a->options.writes_first) {
+        return false;
+    }
+    return a->result.is_changed || a->options.restarted != NULL;
+}
+
 static struct plan_question question_of(struct apply *a)
 {
     const struct apply_options *o = &a->options;
@@ -182,7 +190,7 @@ static struct plan_question question_of(struct apply *a)
         .marks = strbuf_cstr(&a->marks),
         .wants_control = true,
         .wants_progress = true,
-        .has_calls = a->result.is_changed && !o->is_dry_run && !o->writes_first,
+        .has_calls = has_calls(a),
         .tries_refused = !o->writes_first,
         .is_revert = o->is_revert,
         .reverts_to = a->revert.revision,
@@ -192,17 +200,18 @@ static struct plan_question question_of(struct apply *a)
         .running.author = a->record.author};
 }
 
-/* No timer runs while the command builds a huge transaction, which takes seconds. */
 void apply_set_lease(struct apply *a)
 {
-    enum { HUGE_LEASE_S = 60 };
-    const bool has_bakes = apply_wave_rules(a).bake_ms > 0 && !a->options.is_dry_run;
+    /* No timer runs while the command builds a huge transaction, which takes seconds. */
+    const bool is_huge = a->writes.n > VALUES_TXN_USUAL_MAX;
 
-    if (has_bakes) {
-        a->plan.lease_s = BAKE_LEASE_S;
-    } else if (a->writes.n > VALUES_TXN_USUAL_MAX) {
-        a->plan.lease_s = HUGE_LEASE_S;
+    /* A rollback ends only a plan with calls, and has to wait for any other. */
+    if (!has_calls(a)) {
+        a->plan.lease_s = is_huge ? APPLY_TTL_S : PLAN_TTL_S;
+    } else {
+        a->plan.lease_s = apply_wave_rules(a).bake_ms > 0 ? (int)BAKE_LEASE_S : APPLY_TTL_S;
     }
+    rpc_outlast(a->cli->rpc, MAX(a->plan.lease_s, (int)APPLY_TTL_S));
 }
 
 int apply_plan(struct apply *a, struct strbuf *ret_diffs)

@@ -166,6 +166,9 @@ int apply_read_store(struct apply *a)
 
     apply_read_ahead(a);
     r = check_authentication(a);
+    if (r == 0) { /* a store that is away from the start is reported at once */
+        rpc_outlast(rpc, APPLY_TTL_S);
+    }
     r = r != 0 ? r : check_cluster(a);
     r = r != 0 ? r : make_way(a);
     r = r != 0 ? r : versions_read(rpc, &a->versions, &a->error);

@@ -15,6 +15,8 @@
 /* How a run has ended before the write, apart from errors. */
 enum verdict_before_write { GOES_ON, IS_REFUSED, IS_OVERTAKEN };
 
+enum { RETRY_MS = 250 };
+
 struct run {
     struct apply a;
     enum verdict_before_write verdict;
@@ -146,6 +148,9 @@ static int write_first(struct apply *a)
         &a->result, json_array(), json_array(), "all, because of --write-first");
     while (r == 0 && !a->result.is_written) {
         r = apply_commit(a);
+        if (r == V3_UNREACHABLE && rpc_may_return(a->cli->rpc)) {
+            r = rpc_idle(a->cli->rpc, RETRY_MS);
+        }
     }
     apply_order_finish(a);
     return r;
@@ -276,6 +281,13 @@ static int fail(struct apply *a, int r)
             " may be written or not; see "
             "decree site log",
             apply_number(a));
+    } else if (r == V3_UNREACHABLE) {
+        _cleanup_free_ char *cause = xstrdup(a->error.text);
+        const int code = a->error.cause;
+
+        (void)err_set(
+            &a->error, r, "%s\nThis command cannot reach the store. Nothing is written.", cause);
+        a->error.cause = code;
     } else if (r == RPC_INTERRUPTED) {
         r = err_set(&a->error, CMD_SAID_NO, "interrupted before the write");
     } else if (r == V3_REFUSED &&

@@ -26,13 +26,13 @@ struct shell {
     struct gate gate;
     struct err cause; /* of the first failure of the command */
     int rc;
-    uint64_t store_ms;      /* when the store has last answered */
     uint64_t show_ms;       /* of the waiting rows; 0: none waits */
     uint64_t named_bake_ms; /* the beginning of the last bake in the output */
     uint64_t look_ms;       /* of the next look for a freeze or a put */
     int64_t named_round;    /* its overdue hosts are in the output */
     uint64_t named_call_ms; /* the units of hosts that were called until then are in the output */
     bool has_named_first;
+    bool has_left; /* the command no longer hears the hosts */
 };
 
 /* ---- output ---- */
@@ -91,6 +91,9 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
 
     if (result == RESULT_BACK && row.service[0] == '\0') { /* the command knows why */
         row.reason = "";
+    }
+    if (result == RESULT_GOING_BACK && s->has_left) {
+        row.reason = "it rolls back by itself";
     }
     if (row.role == CALL_CANARY) {
         row.n_others = a->turns.choice.kinds[h->candidate.kind_index].n - 1;
@@ -357,7 +360,7 @@ static int take_news(struct shell *s)
     return r;
 }
 
-/* After a failed guard. */
+/* After a failed guard, or a lost link. */
 static int catch_up(struct shell *s)
 {
     struct apply *a = s->a;
@@ -366,7 +369,7 @@ static int catch_up(struct shell *s)
 
     do {
         r = r != 0 ? r : take_news(s);
-    } while (r == 0 && a->plan.seen < newest);
+    } while (r == 0 && !open_plan_has_read(&a->plan, newest));
     return r;
 }
 
@@ -497,13 +500,9 @@ static void take_failure(struct shell *s, int r)
 {
     struct apply *a = s->a;
     const bool is_first = s->rc == 0;
-    /* After this time without the store, the hosts have rolled back. */
-    const uint64_t lease_s = a->turns.rules.waves.bake_ms > 0 ? BAKE_LEASE_S : TURN_LEASE_S;
-    const bool may_return =
-        clock_boot_ms() - s->store_ms < lease_s * 1000 && !open_plan_is_lost(&a->plan);
+    const bool may_return = rpc_may_return(a->cli->rpc) && !open_plan_is_lost(&a->plan);
 
-    if (r == V3_UNREACHABLE && may_return) {
-        (void)rpc_idle(a->cli->rpc, TICK_MS);
+    if (r == V3_UNREACHABLE && may_return && rpc_idle(a->cli->rpc, TICK_MS) == 0) {
         return;
     }
     if (is_first) {
@@ -514,6 +513,7 @@ static void take_failure(struct shell *s, int r)
     if (is_first && r != V3_UNREACHABLE) {
         coordinator_fail(&a->turns);
     } else {
+        s->has_left = true;
         coordinator_abandon(&a->turns);
     }
 }
@@ -523,7 +523,6 @@ static void run(struct shell *s)
     struct coordinator *c = &s->a->turns;
     struct coordinator_action action;
 
-    s->store_ms = clock_boot_ms();
     while ((action = coordinator_next(c, clock_boot_ms())).work != COORDINATOR_END) {
         int r;
 
@@ -533,10 +532,11 @@ static void run(struct shell *s)
             gate_end(&s->gate);
         }
         r = work(s, action);
+        if (r == 0 && c->phase != PHASE_WRITTEN && open_plan_may_lag(&s->a->plan)) {
+            r = catch_up(s); /* before the deadline of any host counts */
+        }
         if (r != 0) {
             take_failure(s, r);
-        } else {
-            s->store_ms = clock_boot_ms();
         }
     }
     gate_deinit(&s->gate);

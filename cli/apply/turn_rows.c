@@ -99,7 +99,7 @@ static char *details_of(const struct turn_row *row)
     struct strbuf line = {0};
 
     if (row->result == RESULT_GOING_BACK) {
-        add_part(&line, "still rolling back");
+        add_part(&line, row->reason[0] == '\0' ? "still rolling back" : "");
     } else if (row->result == RESULT_PASSED || is_of_canary(row) || row->role == CALL_WITNESS) {
         add_part(&line, report_result_names[row->shown]);
     }

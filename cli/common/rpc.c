@@ -230,7 +230,6 @@ static void on_reply(void *data, const struct v3_reply *reply)
 
     a->done = true;
     a->is_answered = reply->answered;
-    a->maybe_done = reply->maybe_done;
     a->reply = json_incref(reply->body);
     if (reply->outcome != V3_OK) {
         explain(reply, a);

@@ -52,6 +52,8 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
 /* The same for a txn that writes. It travels as gRPC if its JSON may exceed JSON_TEXT_BYTES_MAX. */
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr);
 
+/* The same for a write that may happen twice, and must happen also after Ctrl-C. */
+int rpc_tidy_up(struct rpc *c, const char *path, json_t *request_consume, json_t **ret);
 
 /* A call in two halves, so that several can be under way. The request is the caller's. */
 struct rpc_request *rpc_start(
@@ -72,8 +74,7 @@ void rpc_call_ahead(struct rpc *c, const char *path, json_t *request_consume);
 void rpc_read_ahead(struct rpc *c, struct read_list *list_consume);
 void rpc_drop_ahead(struct rpc *c);
 
-/* From now on, calls outlast so many seconds without the store, and say so on standard error. Only
- * a write with an unknown result still ends at once. */
+/* From now on, a V3_READ outlasts so many seconds without the store, and says so on standard error. */
 void rpc_outlast(struct rpc *c, int seconds);
 /* Whether some of that time is left. */
 bool rpc_may_return(const struct rpc *c);

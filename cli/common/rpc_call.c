@@ -1,6 +1,6 @@
 /* Waits for the answer to a call. The answer comes from an earlier request, if the command has
- * asked ahead, or else from a new request. A request is repeated while the store is busy, or while
- * the link to the store is lost, but never if a write might then happen twice. */
+ * asked ahead, or else from a new request. A request is repeated while the store is busy, and a
+ * V3_READ also while the link to the store is lost. */
 #include "rpc_impl.h"
 
 #include <errno.h>
@@ -72,10 +72,7 @@ static bool is_worth_repeating(const struct rpc_request *q, unsigned waited_ms)
     if (a->error.code == V3_REFUSED) {
         return waited_ms < patience_ms(a->error.cause);
     }
-    if (a->kind == V3_WRITE && a->maybe_done) {
-        return false;
-    }
-    return a->error.code == V3_UNREACHABLE && rpc_may_return(q->rpc);
+    return a->kind == V3_READ && a->error.code == V3_UNREACHABLE && rpc_may_return(q->rpc);
 }
 
 static bool heeds_interrupts(const struct rpc_request *q)
@@ -239,6 +236,17 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     }
     r = find_member(c, kind, path, reterr);
     return r != 0 ? r : send_and_wait(c, kind, path, json_incref(request), ret, reterr);
+}
+
+int rpc_tidy_up(struct rpc *c, const char *path, json_t *request_consume, json_t **ret)
+{
+    const bool deferred = c->defers_interrupts;
+    int r;
+
+    c->defers_interrupts = true;
+    r = rpc_call(c, V3_READ, path, request_consume, ret, NULL);
+    c->defers_interrupts = deferred;
+    return r;
 }
 
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr)

@@ -38,7 +38,7 @@ struct rpc_answer {
     struct err error;  /* its code is the outcome */
     enum v3_kind kind; /* of the request */
     bool is_foreign;   /* see rpc_set_foreign */
-    bool done, is_answered, maybe_done;
+    bool done, is_answered;
 };
 
 struct rpc_request {

@@ -26,6 +26,44 @@ bool open_plan_is_lost(const struct open_plan *p)
         clock_boot_ms() - p->renewals->renewed_ms >= (uint64_t)p->renewals->ttl_s * 1000 + LATE_MS;
 }
 
+bool open_plan_may_lag(const struct open_plan *p)
+{
+    return p->number != 0 && plan_lease_gap_ms(p->renewals, p->marked_ms) != 0;
+}
+
+bool open_plan_has_read(const struct open_plan *p, int64_t revision)
+{
+    return MAX(p->seen, p->read_revision) >= revision;
+}
+
+/* After so long a gap, the lease may have expired, or the same user may have taken over. */
+static uint64_t recent_gap_ms(const struct open_plan *p)
+{
+    const uint64_t now_ms = clock_boot_ms(), since_ms = now_ms - MIN(now_ms, (uint64_t)LATE_MS);
+    const uint64_t gap_ms = p->renewals != NULL ? plan_lease_gap_ms(p->renewals, since_ms) : 0;
+
+    return gap_ms >= PLAN_TTL_S * 1000 ? gap_ms : 0;
+}
+
+int open_plan_say_ended(const struct open_plan *p, struct err *reterr)
+{
+    const uint64_t gap_ms = recent_gap_ms(p);
+
+    if (gap_ms != 0) {
+        return err_set(reterr, CMD_SAID_NO,
+            "this command had no contact with the store for %" PRIu64
+            " s, and its plan has ended meanwhile.\n"
+            "Nothing is written; run the command again",
+            gap_ms / 1000);
+    }
+    if (p->renewals != NULL && p->renewals->has_ended) {
+        return err_set(reterr, CMD_SAID_NO,
+            "the lease of the plan has ended. Nothing is written; run the command again");
+    }
+    return err_set(reterr, CMD_SAID_NO,
+        "a revert or another command has ended this apply, so this version is not written");
+}
+
 static json_t *watch_request(const struct open_plan *p, const char *key, const char *end)
 {
     json_t *range = v3_keys(bytes_str(key), bytes_str(end));
@@ -47,9 +85,6 @@ static int open_watch(struct open_plan *p, struct err *reterr)
     r = rpc_stream_open(p->rpc, "/watch", requests, &p->stream, reterr);
     rpc_prefer_grpc(p->rpc, false);
     p->heard_ms = clock_boot_ms();
-    if (r == 0) { /* the watch has taken the connection; this opens the next while the hosts work */
-        plan_lease_renew_now(p->renewals);
-    }
     return r;
 }
 
@@ -59,8 +94,7 @@ static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
     const uint64_t until_ms = MIN(now + LOOK_MS, deadline_ms);
 
     if (p->renewals != NULL && p->renewals->has_ended) {
-        return err_set(
-            reterr, CMD_SAID_NO, "the lease of the plan has ended; run the command again");
+        return open_plan_say_ended(p, reterr);
     }
     /* The renewals have left that member, so its watch may be stuck. */
     if (p->stream != NULL && strcmp(rpc_endpoint(p->rpc), rpc_stream_endpoint(p->stream)) != 0) {
@@ -93,7 +127,7 @@ static int read_missed(struct open_plan *p, json_t **ret, struct err *reterr)
             "{s:[o], s:[{s:o}]}", "compare", open_plan_guard(p), "success", "request_range", range),
         &reply, reterr);
     if (r != 0 || !v3_bool(reply, "succeeded")) {
-        return r != 0 ? r : open_plan_say_ended(reterr);
+        return r != 0 ? r : open_plan_say_ended(p, reterr);
     }
     p->read_revision = v3_revision(reply);
     found =
@@ -133,12 +167,6 @@ static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
     return 0;
 }
 
-int open_plan_say_ended(struct err *reterr)
-{
-    return err_set(reterr, CMD_SAID_NO,
-        "a revert or another command has ended this apply, so this version is not written");
-}
-
 /* A result of a watch has the events of a single range. */
 int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
 {
@@ -152,10 +180,10 @@ int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, s
     }
     is_open = v3_int(last, "lease") == p->lease;
     json_decref(TAKE_PTR(*ret));
-    return is_open ? 0 : open_plan_say_ended(reterr);
+    return is_open ? 0 : open_plan_say_ended(p, reterr);
 }
 
-int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr)
+static int list_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr)
 {
     json_t *request = v3_keys(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(PLAN_ANSWERS_END));
     json_auto_t *reply = NULL;
@@ -167,6 +195,34 @@ int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err
     *ret_revision = p->seen;
     v3_for_each (kv, json_object_get(reply, "kvs")) {
         *ret_revision = MAX(*ret_revision, v3_int(kv, "mod_revision"));
+    }
+    return r;
+}
+
+/* During a lost link, an answer may have ended with its lease, so that only the watch has it. An
+ * empty answer without a host shows when the watch has caught up. */
+static int put_marker(struct open_plan *p, int64_t *revision, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(p->rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o], s:[o]}", "compare", open_plan_guard(p), "success",
+            v3_put_operation(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(""), p->lease)),
+        &reply, reterr);
+
+    if (r != 0) {
+        return r == V3_REFUSED ? 0 : r; /* a user of `plan put` may only read the answers */
+    }
+    *revision = v3_revision(reply);
+    return v3_bool(reply, "succeeded") ? 0 : open_plan_say_ended(p, reterr);
+}
+
+int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr)
+{
+    int r = list_newest(p, ret_revision, reterr);
+
+    if (r == 0 && open_plan_may_lag(p)) {
+        r = put_marker(p, ret_revision, reterr);
+        p->marked_ms = r == 0 ? clock_boot_ms() : p->marked_ms;
     }
     p->stream = rpc_stream_free(p->stream); /* it may be stuck */
     return r;
@@ -221,8 +277,9 @@ static json_t *opening(const struct open_plan *p, struct plan_contents contents)
         }
     }
     /* By its lease: a key that somebody has put by hand must not stop plans for ever. */
-    return json_pack("{s:[o], s:o}", "compare", v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), 0),
-        "success", txn_nest(txn_nest(all)));
+    return json_pack("{s:[o], s:o, s:[{s:o}]}", "compare",
+        v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), 0), "success", txn_nest(txn_nest(all)),
+        "failure", "request_range", v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}));
 }
 
 static bool is_denied(int outcome, const struct err *e)
@@ -259,6 +316,20 @@ int open_plan_make_way(struct open_plan *p, struct err *reterr)
     return r == V3_REFUSED ? 0 : r; /* a later step says which permission is missing */
 }
 
+/* The plan may be open already, if the reply to an earlier try was lost. 0: another plan is open.
+ */
+static int64_t number_in(const struct open_plan *p, const json_t *reply)
+{
+    const json_t *response = json_array_get(json_object_get(reply, "responses"), 0);
+    const json_t *kv =
+        json_array_get(json_object_get(json_object_get(response, "response_range"), "kvs"), 0);
+
+    if (v3_bool(reply, "succeeded")) {
+        return v3_revision(reply);
+    }
+    return v3_int(kv, "lease") == p->lease ? v3_int(kv, "create_revision") : 0;
+}
+
 static int take_turn(
     struct open_plan *p, struct plan_contents contents, uint64_t deadline_ms, struct err *reterr)
 {
@@ -268,17 +339,16 @@ static int take_turn(
         json_auto_t *reply = NULL;
 
         r = values_txn_send(p->rpc, contents.proposal, opening(p, contents), &reply, reterr);
-        if (r == CMD_SAID_NO) {
-            return r;
-        }
-        if (r != 0) {
+        if (r == V3_UNREACHABLE && rpc_may_return(p->rpc)) {
+            r = rpc_idle(p->rpc, REOPEN_MS);
+        } else if (is_denied(r, reterr)) {
             err_prefix(reterr,
                 "cannot propose the change (it needs permission to write its keys and " PLAN_OPEN
                 ")");
-        } else if (v3_bool(reply, "succeeded")) {
-            p->number = p->last_number = p->seen = v3_revision(reply);
+        } else if (r == 0 && number_in(p, reply) != 0) {
+            p->number = p->last_number = p->seen = number_in(p, reply);
             return 0;
-        } else {
+        } else if (r == 0) {
             r = plan_queue_wait(&p->queue, p->rpc, deadline_ms, reterr);
         }
     }
@@ -295,7 +365,11 @@ int open_plan_begin(
 
     p->lease = r == 0 ? p->renewals->id : 0;
     r = r != 0 ? r : put_parts(p, contents.parts, reterr);
-    return r != 0 ? r : take_turn(p, contents, clock_boot_ms() + wait_ms, reterr);
+    r = r != 0 ? r : take_turn(p, contents, clock_boot_ms() + wait_ms, reterr);
+    if (r == V3_REFUSED && reterr->cause == DECREE_ELEASE_NOT_FOUND) {
+        return open_plan_say_ended(p, reterr);
+    }
+    return r;
 }
 
 json_t *open_plan_guard(const struct open_plan *p)

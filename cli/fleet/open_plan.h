@@ -24,7 +24,8 @@ struct open_plan {
     struct plan_lease *renewals;
     int64_t read_revision; /* all answers up to here were read without the watch */
     struct rpc_stream *stream;
-    uint64_t heard_ms; /* of the last result of the watch */
+    uint64_t marked_ms; /* when the command has last caught up after a lost link */
+    uint64_t heard_ms;  /* of the last result of the watch */
 };
 
 struct plan_contents {
@@ -42,7 +43,10 @@ int open_plan_begin(
 bool open_plan_is_lost(const struct open_plan *p);
 /* Returns 0 with the next events below PLAN_ANSWERS, the caller's; or with NULL at the deadline. */
 int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr);
-/* After a failed guard: the revision of the newest answer, up to which the caller must read. */
+/* Since the last open_plan_find_newest, the link was down, so the watch may lack answers. */
+bool open_plan_may_lag(const struct open_plan *p);
+bool open_plan_has_read(const struct open_plan *p, int64_t revision);
+/* By a read: the revision of the newest answer, up to which the caller must read. */
 int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr);
 /* The host whose answer this is; the caller's. */
 char *open_plan_host_of(const json_t *kv);
@@ -50,8 +54,8 @@ char *open_plan_host_of(const json_t *kv);
 json_t *open_plan_guard(const struct open_plan *p);
 /* For a txn: no host has answered since `seen`. */
 json_t *open_plan_guard_answers(const struct open_plan *p);
-/* Returns CMD_SAID_NO, with the text for a plan that another command has ended. */
-int open_plan_say_ended(struct err *reterr);
+/* Returns CMD_SAID_NO, with the reason why this plan has ended. */
+int open_plan_say_ended(const struct open_plan *p, struct err *reterr);
 /* Adds the keys for a bundle: a single key, or its parts and then its own key (site_keys.h). */
 void bundle_split(const char *key, struct bytes bundle, struct tree *ret);
 /* Withdraws the plan, also after Ctrl-C. The command keeps its place in the queue. */

@@ -10,6 +10,7 @@
 
 enum {
     TICK_MS = 250,
+    OUTAGES_MAX = 3, /* so often a lost link prolongs the wait */
     MUTE_MS = 3 * PLAN_PROGRESS_MS,
     FAILOVER_MS = 15 * 1000, /* an agent needs up to 10 s to leave a stalled member */
     URGENT_MS = 10 * 1000,
@@ -25,6 +26,8 @@ struct asking {
     struct seal_keys keys;
     size_t n_asked;
     uint64_t began_ms, heard_ms; /* of the last news */
+    unsigned n_outages;
+    uint64_t read_ms;            /* all answers until then are taken */
     uint64_t returning_ms;       /* when a host was last rolling back */
     size_t n_needed, n_working;  /* of the awaited hosts */
 };
@@ -118,6 +121,34 @@ static uint64_t deadline_ms(const struct asking *a)
         a->began_ms + WORKING_MS);
 }
 
+static int take_events(struct asking *a, uint64_t until_ms, struct err *reterr)
+{
+    json_auto_t *events = NULL;
+    int r = open_plan_answers(a->plan, until_ms, &events, reterr);
+
+    for (size_t i = 0; i < json_array_size(events) && r == 0; i++) {
+        r = take_event(a, json_object_get(json_array_get(events, i), "kv"), reterr);
+    }
+    return r;
+}
+
+static int catch_up(struct asking *a, struct err *reterr)
+{
+    const uint64_t began_ms = clock_boot_ms();
+    const bool was_cut_off = open_plan_may_lag(a->plan);
+    int64_t newest;
+    int r = open_plan_find_newest(a->plan, &newest, reterr);
+
+    while (r == 0 && !open_plan_has_read(a->plan, newest)) {
+        r = take_events(a, clock_boot_ms() + TICK_MS, reterr);
+    }
+    if (was_cut_off && a->n_outages++ < OUTAGES_MAX) {
+        a->heard_ms = clock_boot_ms(); /* the hosts may have lost the store too */
+    }
+    a->read_ms = began_ms;
+    return r;
+}
+
 static int collect(struct asking *a, struct err *reterr)
 {
     const size_t n = a->answers->n_awaited;
@@ -128,15 +159,16 @@ static int collect(struct asking *a, struct err *reterr)
         a->n_needed += a->answers->hosts[i].is_needed && a->answers->hosts[i].is_awaited;
     }
     a->began_ms = a->heard_ms = clock_boot_ms();
-    while (r == 0 && a->answers->n_awaited > 0 && clock_boot_ms() < deadline_ms(a)) {
-        json_auto_t *events = NULL;
+    /* A host is silent only if a read after its deadline lacks its answer. */
+    while (r == 0 && a->answers->n_awaited > 0 && a->read_ms < deadline_ms(a)) {
+        const uint64_t now_ms = clock_boot_ms();
 
         progress_show(
             a->q->progress, "plan: %zu of %zu hosts have answered", n - a->answers->n_awaited, n);
-        r = open_plan_answers(
-            a->plan, MIN(deadline_ms(a), clock_boot_ms() + TICK_MS), &events, reterr);
-        for (size_t i = 0; i < json_array_size(events) && r == 0; i++) {
-            r = take_event(a, json_object_get(json_array_get(events, i), "kv"), reterr);
+        if (now_ms >= deadline_ms(a) || open_plan_may_lag(a->plan)) {
+            r = catch_up(a, reterr);
+        } else {
+            r = take_events(a, MIN(deadline_ms(a), now_ms + TICK_MS), reterr);
         }
     }
     if (clock_boot_ms() - a->began_ms >= WORKING_MS) {

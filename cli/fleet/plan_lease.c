@@ -4,7 +4,7 @@
 #include "clock.h"
 #include "plan_keys.h"
 
-enum { RENEW_MS = PLAN_TTL_S * 1000 / 4, RETRY_MS = 200 };
+enum { RENEW_MS = PLAN_TTL_S * 1000 / 4, GAP_MS = 2 * RENEW_MS, RETRY_MS = 200 };
 
 static void renew(uv_timer_t *timer);
 
@@ -19,7 +19,13 @@ static void on_renewed(void *data, const struct v3_reply *reply)
     }
     l->has_ended = v3_int(json_object_get(reply->body, "result"), "TTL") <= 0;
     if (!l->has_ended) {
-        l->renewed_ms = clock_boot_ms();
+        const uint64_t now_ms = clock_boot_ms();
+
+        if (now_ms - l->renewed_ms >= GAP_MS) {
+            l->gap_ms = now_ms - l->renewed_ms;
+            l->gap_ended_ms = now_ms;
+        }
+        l->renewed_ms = now_ms;
         (void)uv_timer_start(&l->timer, renew, RENEW_MS, 0);
     }
 }
@@ -52,11 +58,14 @@ int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct
     return 0;
 }
 
-void plan_lease_renew_now(struct plan_lease *l)
+uint64_t plan_lease_gap_ms(const struct plan_lease *l, uint64_t since_ms)
 {
-    if (l != NULL && l->request == NULL && !l->has_ended) {
-        (void)uv_timer_start(&l->timer, renew, 0, 0);
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (now_ms - MAX(l->renewed_ms, since_ms) >= GAP_MS) {
+        return now_ms - l->renewed_ms;
     }
+    return l->gap_ended_ms > since_ms ? l->gap_ms : 0;
 }
 
 static void on_closed(uv_handle_t *timer)
@@ -71,8 +80,7 @@ struct plan_lease *plan_lease_revoke(struct plan_lease *l)
     }
     l->request = v3_cancel(l->request);
     (void)uv_timer_stop(&l->timer);
-    (void)rpc_call(l->rpc, V3_WRITE, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(l->id)),
-        NULL, NULL);
+    (void)rpc_tidy_up(l->rpc, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(l->id)), NULL);
     uv_close((uv_handle_t *)&l->timer, on_closed);
     return NULL;
 }

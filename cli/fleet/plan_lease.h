@@ -12,6 +12,7 @@ struct plan_lease {
     bool has_ended; /* the store has said so */
 
     /* Private. */
+    uint64_t gap_ms, gap_ended_ms;
     struct rpc *rpc;
     struct v3_request *request;
     uv_timer_t timer;
@@ -19,8 +20,8 @@ struct plan_lease {
 
 /* Outcomes as rpc_call. *ret is the caller's. */
 int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr);
-/* During the next wait. NULL is accepted. */
-void plan_lease_renew_now(struct plan_lease *l);
+/* The length of the last gap in the renewals since that time, also if it still lasts; or 0. */
+uint64_t plan_lease_gap_ms(const struct plan_lease *l, uint64_t since_ms);
 /* Deletes its keys, also after Ctrl-C. NULL is accepted; returns NULL. */
 struct plan_lease *plan_lease_revoke(struct plan_lease *l);
 

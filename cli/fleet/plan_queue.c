@@ -11,12 +11,13 @@
 #include "plan_question.h"
 #include "site_state.h"
 #include "table.h"
+#include "user_name.h"
 
 #define TICKET_OF_REVERT "revert"
 
 enum {
     NAME_BYTES_MAX = 100,
-    LOOK_MS = 5000, /* for a new bake, and in case the watch is stuck */
+    LOOK_MS = 2000, /* for a new bake or a silent command, and in case the watch is stuck */
     REOPEN_MS = 200,
 };
 
@@ -209,6 +210,15 @@ static void tell(struct rpc *rpc, const struct others *others, struct told *told
 
 /* ---- the wait ---- */
 
+static int close_plan(struct rpc *rpc, const struct others *others, struct err *reterr)
+{
+    return rpc_call(rpc, V3_READ, "/kv/txn",
+        json_pack("{s:[o], s:[{s:o}]}", "compare",
+            v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), others->lease), "success",
+            "request_delete_range", v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0})),
+        NULL, reterr);
+}
+
 static int end_apply(
     struct plan_queue *q, struct rpc *rpc, const struct others *others, struct err *reterr)
 {
@@ -218,11 +228,37 @@ static int end_apply(
     q->has_ended_checks =
         question->has_calls && !question->is_revert && question->restart[0] == '\0';
     name_plan(others, "ending and rolling back");
-    return rpc_call(rpc, V3_READ, "/kv/txn",
-        json_pack("{s:[o], s:[{s:o}]}", "compare",
-            v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), others->lease), "success",
-            "request_delete_range", v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0})),
-        NULL, reterr);
+    return close_plan(rpc, others, reterr);
+}
+
+static bool is_silent(struct rpc *rpc, int64_t lease)
+{
+    json_auto_t *reply = NULL;
+
+    (void)rpc_call(rpc, V3_READ, "/lease/timetolive", json_pack("{s:o}", "ID", v3_from_int(lease)),
+        &reply, NULL);
+    return v3_int(reply, "grantedTTL") - v3_int(reply, "TTL") > PLAN_TTL_S;
+}
+
+/* A job of CI has the same user on each runner. The author counts if the store tells no user. */
+static bool is_of_same_user(struct rpc *rpc, const struct others *others)
+{
+    _cleanup_free_ char *own = user_name_own(rpc), *other = user_name_of_key(rpc, PLAN_OPEN);
+    _cleanup_free_ char *author = cmd_author();
+
+    if (own[0] == '\0' || other[0] == '\0') {
+        return strcmp(author, others->question.running.author) == 0;
+    }
+    return strcmp(own, other) == 0;
+}
+
+/* The user has killed that command, or its link is lost. */
+static bool may_take_over(const struct plan_queue *q, struct rpc *rpc, const struct others *others)
+{
+    if (q->manner == PLAN_WAITS_BRIEFLY || others->lease == 0) {
+        return false;
+    }
+    return is_silent(rpc, others->lease) && is_of_same_user(rpc, others);
 }
 
 int plan_queue_wait(struct plan_queue *q, struct rpc *rpc, uint64_t deadline_ms, struct err *reterr)
@@ -247,6 +283,14 @@ int plan_queue_wait(struct plan_queue *q, struct rpc *rpc, uint64_t deadline_ms,
         }
         if (!is_patient && (others.lease == 0 || deadline_ms == 0)) {
             return r;
+        }
+        if (may_take_over(q, rpc, &others)) {
+            (void)fprintf(stderr,
+                "decree: your earlier apply has been silent for %d s, so it ends, and its hosts "
+                "roll back\n",
+                PLAN_TTL_S);
+            r = close_plan(rpc, &others, reterr);
+            continue;
         }
         if (!is_patient && clock_boot_ms() >= deadline_ms) {
             return err_set(reterr, CMD_SAID_NO,

@@ -14,8 +14,7 @@ int notes_write(struct rpc *rpc, json_t *operation_consume, json_t *further_cons
     if (json_array_size(operations) == 0) {
         return 0;
     }
-    return rpc_call(
-        rpc, V3_WRITE, "/kv/txn", json_pack("{s:O}", "success", operations), NULL, NULL);
+    return rpc_tidy_up(rpc, "/kv/txn", json_pack("{s:O}", "success", operations), NULL);
 }
 
 /* ---- reports ---- */
@@ -139,10 +138,10 @@ static void forget(struct rpc *rpc, const json_t *kv)
 {
     _cleanup_arena_ struct arena memory = {0};
 
-    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+    (void)rpc_tidy_up(rpc, "/kv/txn",
         json_pack("{s:[{s:{s:O}}, o]}", "success", "request_delete_range", "key",
             json_object_get(kv, "key"), report_deletion(record_of(&memory, kv).time_ms)),
-        NULL, NULL);
+        NULL);
 }
 
 static void add_to_list(
@@ -152,19 +151,19 @@ static void add_to_list(
     json_auto_t *reply = NULL, *written = NULL, *further = further_consume;
     const json_t *listed, *pairs;
 
-    if (rpc_call(rpc, V3_WRITE, "/kv/range",
-            v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, NULL) != 0) {
+    if (rpc_tidy_up(rpc, "/kv/range", v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}),
+            &reply) != 0) {
         return;
     }
     if (v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &head).len > 0) {
         record.after = strtoll(head, NULL, 10);
     }
     text = version_record_format(&record);
-    (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
+    (void)rpc_tidy_up(rpc, "/kv/txn",
         json_pack("{s:[o, {s:o}, O*]}", "success",
             v3_put_operation(bytes_str(key), bytes_str(text), 0), "request_range",
             newest_first(prefix), further),
-        &written, NULL);
+        &written);
     listed = json_array_get(json_object_get(written, "responses"), 1);
     pairs = json_object_get(json_object_get(listed, "response_range"), "kvs");
     for (size_t i = VERSIONS_KEPT; i < json_array_size(pairs); i++) {

@@ -400,18 +400,21 @@ static void read_layers(struct rpc *rpc, struct written_change *c)
 static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
 {
     for (;;) {
+        const bool is_over = clock_boot_ms() - w->began_ms >= w->a->timeout_ms;
         uint64_t now;
         int r;
 
         (void)fflush(stdout);
         err_clear(reterr);
-        r = host_watch_step(&w->watch, TICK_MS, reterr);
+        /* A quiet watch may be a lost link, so only a read can show that hosts are late. */
+        r = is_over ? host_watch_read(&w->watch, reterr)
+                    : host_watch_step(&w->watch, TICK_MS, reterr);
         if (r != 0 && r != V3_UNREACHABLE && r != V3_ENDED) {
             *ret = OUTCOME_TIMEOUT;
             return r == RPC_INTERRUPTED && w->all.is_read ? 0 : r;
         }
         now = clock_boot_ms();
-        *ret = arrivals_judge(&w->all, now, now - w->began_ms >= w->a->timeout_ms);
+        *ret = arrivals_judge(&w->all, now, is_over);
         if (*ret != OUTCOME_OPEN) {
             return *ret == OUTCOME_TIMEOUT ? r : 0;
         }

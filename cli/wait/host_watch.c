@@ -53,12 +53,14 @@ static void take_host(void *data, const char *name _unused_, struct host_record 
 }
 
 /* Later pages may be newer than the first. The watch repeats their changes, in order. */
-static int begin(struct host_watch *w, struct err *reterr)
+int host_watch_read(struct host_watch *w, struct err *reterr)
 {
     _cleanup_brief_hosts_ struct brief_hosts records = {
         w->rpc, .on_host = take_host, .data = w->arrivals};
     int r = 0;
 
+    w->stream = rpc_stream_free(w->stream);
+    w->read_revision = 0;
     arrivals_begin_read(w->arrivals);
     while (r == 0 && !records.is_done) {
         r = brief_hosts_next(&records, reterr);
@@ -99,7 +101,7 @@ int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr)
     if (w->stream == NULL) {
         r = w->heard_ms != 0 ? rpc_pause(w->rpc, REOPEN_MS) : 0;
         w->heard_ms = clock_boot_ms();
-        return r != 0 ? r : begin(w, reterr);
+        return r != 0 ? r : host_watch_read(w, reterr);
     }
     r = rpc_stream_next(w->stream, wait_ms, &result, NULL);
     v3_for_each (event, json_object_get(result, "events")) {

@@ -239,7 +239,7 @@ static void happen(struct sim *sim)
     }
     if (sim->now_ms >= scene->kill_at_ms) {
         const unsigned lease_s =
-            scene->rules.waves.bake_ms > 0 ? (unsigned)BAKE_LEASE_S : PLAN_TTL_S;
+            scene->rules.waves.bake_ms > 0 ? (unsigned)BAKE_LEASE_S : APPLY_TTL_S;
 
         sim_trace(sim, "the command is killed");
         sim->command.is_killed = sim->command.has_ended = true;
