@@ -406,6 +406,10 @@ static int await_news(struct shell *s)
         r = apply_check_incident(s->a);
         plan_next_look(s, now_ms);
     }
+    if (r == CMD_SAID_NO && open_plan_may_lag(&s->a->plan)) {
+        s->look_ms = 0; /* first find out whether the plan has outlasted the lost link */
+        return 0;
+    }
     return r != 0 && r != V3_UNREACHABLE ? r : take_news(s);
 }
 

@@ -32,9 +32,10 @@ static void note_link(const struct rpc_request *q)
     const bool is_lost = q->answer.error.code == V3_UNREACHABLE;
 
     c->has_answer = c->has_answer || q->answer.is_answered;
-    if (c->outlast_ms == 0 || is_lost == (c->lost_ms != 0)) {
+    if (c->outlast_ms == 0 || is_lost == (c->lost_ms != 0) || q->sent_ms < c->noted_ms) {
         return;
     }
+    c->noted_ms = clock_boot_ms();
     c->lost_ms = is_lost ? q->sent_ms : 0;
     (void)fflush(stdout);
     (void)fputs(isatty(STDERR_FILENO) == 1 ? "\r" : "", stderr);

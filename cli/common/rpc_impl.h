@@ -30,6 +30,7 @@ struct rpc {
 
     uint64_t outlast_ms; /* see rpc_outlast */
     uint64_t lost_ms;    /* the first request without an answer was sent then; 0: all is well */
+    uint64_t noted_ms;   /* when lost_ms has last changed; earlier requests are no news */
 };
 
 /* How a request ended. */

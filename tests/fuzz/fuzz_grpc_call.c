@@ -38,7 +38,7 @@ static void read_frames(struct bytes in)
     for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
         const struct grpc_spec spec = {{.body_max = BYTES_MAX, .data = &calls[i]},
             grpc_method_find(i == 0 ? "/kv/txn" : "/watch"), body, i == 0 ? NULL : on_message,
-            on_done};
+            on_done, NULL};
 
         calls[i] = grpc_call_new(&s, &spec);
         grpc_call_submit(calls[i], "http://store:1");

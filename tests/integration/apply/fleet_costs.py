@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 from agent_host import Proxy
 from cluster import Cluster, b64, decree, until
-from long_link import LongLink
 from simulated_fleet import SERVICES, add_copies, samples_of, site_on
 from site_lab import LIMIT_S, SiteLab
 
@@ -61,6 +60,7 @@ class Summaries(unittest.TestCase):
         cluster.start()
         store = cluster.wait_leader()
         proxy = self.enterContext(contextlib.closing(Proxy(store.client_port)))
+        store.call("/v3/kv/put", {"key": b64("_decree/hosts/first"), "value": b64("{}")})  # it comes with the list
 
         def listed(compacts):
             def remove_host():
@@ -80,13 +80,6 @@ class Summaries(unittest.TestCase):
 
 
 class Applies(unittest.TestCase):
-    def test_the_command_keeps_its_connection_and_joins_its_first_reads(self):
-        with site_on(1, 2) as lab, contextlib.closing(LongLink(lab.store.client_port, 0)) as link:
-            lab.write({"web/templates/s0": "new"})
-            told = lab.apply("--debug", "--endpoints", link.url, *lab.login("deployer", "root"))
-            self.assertLessEqual(len(link.sockets) // 2, 5)
-            self.assertLessEqual(re.findall(r"> POST \S+/v3(\S+)", told).index("/lease/grant"), 10)
-
     def test_a_host_reports_nothing_in_a_good_turn_and_moves_its_services_together(self):
         with site_on(1, 1) as lab:
             def cohorts():

@@ -41,3 +41,8 @@ decree_integration_test(daily_use)
 decree_integration_test(rollback_rules)
 decree_python_test(integration/deployer_grants deployer_grants.Grants)
 decree_python_test(integration/deployer_grants_previous deployer_grants.OlderMembers LONG TIMEOUT 3600) # builds the release
+decree_integration_test(round_trips)
+foreach(part Replies Drops Losses)
+    string(TOLOWER ${part} name)
+    decree_python_test(integration/lost_link_${name} lost_link.${part})
+endforeach()

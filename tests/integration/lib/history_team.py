@@ -14,6 +14,7 @@ from history_host import NGINX, Host
 from history_run import Run, expect
 from history_site import need
 from history_team_site import HOSTS, SECRET, TEAM, TeamSite, is_worse
+from long_link import FlakyLink
 from secure_lab import flags
 from site_folder import write_files
 from site_lab import LIMIT_S, REFUSED
@@ -39,6 +40,8 @@ class TeamRun:
         self.lab, self.done, self.has_urls, self.is_frozen = lab, [], True, False
         self.versions, self.failed = {}, set()  # the sites by their numbers; the users whose last apply has failed
         self.is_forced = False
+        self.link = FlakyLink(lab.store.client_port)  # of the CI job
+        lab.cleanups.callback(self.link.close)
         self.start_front()
         self.hosts = {name: TeamHost(lab, name, groups) for name, groups in HOSTS.items()}
         lab.root("role", "add", "values")
@@ -65,7 +68,7 @@ class TeamRun:
         if who == "root":
             done = self.lab.store.attempt(*words, stderr=subprocess.STDOUT)
         else:
-            done = decree(*words, stderr=subprocess.STDOUT, env=environment(DECREE_LOGIN=self.logins[who]))
+            done = decree(*words, *self.link.flags * (who == "ci"), stderr=subprocess.STDOUT, env=environment(DECREE_LOGIN=self.logins[who]))
         print(f"{who}$ decree {shlex.join(words)}\n{done.stdout}")
         return done
 
@@ -117,6 +120,10 @@ class TeamRun:
     def commands(self):
         """verify is a command, in place of URLs."""
         self.has_urls = False
+
+    def lose_reply(self, n):
+        """The CI job loses its connection after so many replies."""
+        self.link.replies_left = int(n)
 
     def write(self, site, poison=""):
         """Returns the words of its apply."""

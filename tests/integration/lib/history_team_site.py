@@ -124,4 +124,6 @@ def team_history_of(seed, length=12):
         steps.append(step(n))
         if chance.random() < 0.45:
             steps.append(f"rollback {chance.choice(TEAM)} {chance.choice(['', '', '', '1', '2', '4'])}".strip())
+    for position in reversed([i for i, text in enumerate(steps) if " ci" in text and not text.startswith("freeze")]):
+        steps[position:position + 1] = f"lose_reply {chance.randrange(30)}", steps[position], "lose_reply -1"
     return steps

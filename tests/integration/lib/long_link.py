@@ -37,3 +37,34 @@ class LongLink(Proxy):
             while data := source.recv(65536):
                 on_the_way.put((time.monotonic() + self.round_trip_s / 2, data))
         on_the_way.put(None)
+
+
+class FlakyLink(LongLink):
+    """Counts the bytes in each direction, and can lose a chosen reply together with its connection."""
+
+    def __init__(self, target_port):
+        self.sent = self.received = 0
+        self.replies_left = -1  # the reply after so many is lost
+        super().__init__(target_port, 0)
+
+    def pump(self, source, sink):
+        with contextlib.suppress(OSError):
+            is_reply = source.getpeername()[1] == self.target_port
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(65536):
+                if is_reply:
+                    self.received += len(data)
+                    self.replies_left -= 1
+                    if self.replies_left == -1:
+                        break
+                else:
+                    self.sent += len(data)
+                sink.sendall(data)
+        for end in (source, sink):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+
+    @property
+    def flags(self):
+        """With a second endpoint, as in a login for several members."""
+        return ["--endpoints", f"{self.url},{self.url.replace('127.0.0.1', 'localhost')}"]

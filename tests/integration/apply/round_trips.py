@@ -1,0 +1,99 @@
+"""Counts the requests in a row, the connections and the bytes of the daily commands."""
+
+import base64
+import contextlib
+import os
+import pty
+import re
+
+import apply_bakes_lab
+from long_link import FlakyLink
+from site_lab import REFUSED
+
+HANDSHAKE = 2  # TCP and TLS
+FILE_BYTES = 100_000
+PROGRESS = re.compile(r'"success":\[\{"request_put":\{"key":"' + base64.b64encode(b"_decree/site/versions/reports/").decode())
+
+
+def round_trips(debug_output):
+    """Requests without a reply between them travel together. Timers cause renewals, repeated looks and reports of progress."""
+    n, seen, has_reply = HANDSHAKE, set(), True
+    for url, body in re.findall(r"^> POST (\S+).*\n> (.*)|^< ", debug_output, re.M):
+        is_timed = url.endswith("/keepalive") or (url, body) in seen or (body.startswith('{"compare"') and PROGRESS.search(body))
+        if not url:
+            has_reply = True
+        elif not is_timed:
+            n, has_reply = n + has_reply, False
+            seen.add((url, body))
+    return n
+
+
+class RoundTrips(apply_bakes_lab.BakeCase):
+    def setUp(self):
+        super().setUp()
+        self.lab.write({"site.conf": "large_files = yes\n"})
+        self.begin(*"abc")
+        self.link = self.enterContext(contextlib.closing(FlakyLink(self.lab.store.client_port)))
+        self.afar = ["--endpoints", self.link.url, *self.lab.login("deployer", "_deploy")]
+
+    def expect_at_most(self, n, *words, connections=1):
+        before = len(self.link.sockets)
+        told = self.lab.run(*words, "--debug", *self.afar, cwd=self.lab.site)
+        self.assertIn(round_trips(told), range(HANDSHAKE + 1, n + 1), told)
+        self.assertEqual(len(self.link.sockets) - before, 2 * connections)
+
+    def write_tree(self, n_files):
+        self.lab.write({"web/conf.d/pages.conf": f"[service]\n[tree pages]\nsrc = www\ndest = {self.lab.folder}/{{{{.host}}}}/www\n",
+                        **{f"web/files/www/{i}": os.urandom(FILE_BYTES // 2).hex() for i in range(n_files)}})
+
+    def count_pieces(self):
+        return self.lab.store.attempt("get", "--prefix", "--keys-only", "_decree/site/groups/web/pieces/").stdout.count("pieces/")
+
+    def test_the_daily_commands_on_an_old_site(self):
+        for _ in range(8):
+            self.write_tree(1)
+            self.lab.apply()
+        self.lab.write({"values.yaml": "web/a: three"})
+        self.expect_at_most(12, "plan")
+        self.expect_at_most(24, "apply", "--yes")
+        self.expect_at_most(24, "rollback")
+        self.expect_at_most(8, "status", connections=2)
+        self.expect_at_most(5, "hosts")
+        self.expect_at_most(5, "why", "a")
+
+    def test_files_go_up_once_also_after_a_failure_and_do_not_come_down(self):
+        self.write_tree(20)
+        self.lab.write({"values.yaml": "web/a: bad"})
+        self.lab.apply(*self.afar, code=REFUSED)
+        for value in "two", "three":
+            self.lab.write({"values.yaml": f"web/a: {value}"})
+            self.lab.apply(*self.afar)
+        self.lab.run("rollback", *self.afar, cwd=self.lab.folder)
+        self.assertEqual(self.lab.files("www/7"), [(self.lab.site / "web/files/www/7").read_text()] * 3)
+        self.assertLess(self.link.sent, 1.2 * 20 * FILE_BYTES)
+        self.assertLess(self.link.received, 5 * FILE_BYTES)
+
+    def test_failed_applies_cannot_fill_the_store(self):
+        self.lab.write({"values.yaml": "web/a: bad"})
+        counts = []
+        for words in ["--dry-run"], [], []:
+            self.write_tree(70)
+            self.lab.apply(*words, code=REFUSED)
+            counts.append(self.count_pieces())
+        self.assertGreaterEqual(counts[1], 70)
+        self.assertEqual(counts, [0, counts[1], counts[1]])
+        self.lab.write({"values.yaml": "web/a: two"})
+        self.lab.apply()
+        self.assertEqual(self.count_pieces(), counts[1])
+
+    def test_a_terminal_shows_the_upload(self):
+        self.write_tree(5)
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        process, shown = self.lab.start_apply("--yes", stdout=theirs, stderr=theirs), b""
+        os.close(theirs)
+        with contextlib.suppress(OSError):
+            while True:
+                shown += os.read(ours, 4096)
+        self.assertEqual(process.wait(), 0)
+        self.assertRegex(shown.decode(), r"upload: [1-3]\d\d\S* \w+ of [45]\d\d")
