@@ -22,10 +22,12 @@ import sys
 import tempfile
 import time
 import urllib.request
+from unittest import mock
 
 import sides  # finds the modules below
 from cluster import free_ports, until
 from gateway_process import listens, running
+from long_link import LongLink
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 AFTERMATH_S = 1.5  # old workers of nginx end, and agents report
@@ -104,19 +106,41 @@ def start_nginx(stack, directory, port):
                    signal.SIGTERM)
 
 
+def start_sshd(stack, top, round_trip_s):
+    """Returns its port."""
+    port, = free_ports(1)
+    if not (top / "key").exists():
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", top / "key"], check=True)
+        (top / "known_hosts").write_text("* " + (top / "key.pub").read_text())
+    os.makedirs("/run/sshd", exist_ok=True)
+    stack.enter_context(running(
+        shutil.which("sshd"), "-D", "-f", "/dev/null", "-h", top / "key", f"-oListenAddress=127.0.0.1:{port}",
+        f"-oAuthorizedKeysFile={top}/key.pub", "-oStrictModes=no", "-oPidFile=none",
+        "-oSubsystem=sftp internal-sftp", f"-oSetEnv=HOME={top}"))
+    until(LIMIT_S, "sshd listens", lambda: listens(port))
+    return stack.enter_context(contextlib.closing(LongLink(port, round_trip_s))).port if round_trip_s else port
+
+
 class Decree:
-    def __init__(self, stack, top, ports):
+    def __init__(self, stack, top, ports, round_trip_s):
         self.lab = stack.enter_context(SiteLab())
         shutil.rmtree(self.lab.site)
         self.service = SERVICE % {"top": top}
         self.lab.write({"web/conf.d/nginx.conf": self.service,
                         **{f"hosts/{name}.yaml": f"web/port: {port}\n" for name, port in ports.items()}})
         self.lab.join(*ports)
+        self.user = None
+        if round_trip_s:
+            (top / "ssh").write_text(f"#!/bin/sh\nexec {shutil.which('ssh')} -F none -i {top}/key -oUserKnownHostsFile={top}/known_hosts "
+                                     f'-p {start_sshd(stack, top, round_trip_s)} "$@"\n')
+            (top / "ssh").chmod(0o755)
+            stack.enter_context(mock.patch.dict(os.environ, PATH=f"{top}:{os.environ['PATH']}"))
+            self.user = [*self.lab.login("operator", "root"), "--ssh", "127.0.0.1"]
 
     def change(self, text, status=200):
         self.lab.write({"web/templates/nginx.conf": NGINX % {
             "port": '{{getv "/web/port"}}', "status": status, "text": text}})
-        self.lab.apply("--strict", code=0 if status == 200 else REFUSED)
+        self.lab.apply("--strict", code=0 if status == 200 else REFUSED, user=self.user)
 
     def drop_pause(self):
         """The pidfile proves the reload, so the second verify may go."""
@@ -124,24 +148,18 @@ class Decree:
         self.lab.apply("--strict")
 
     def roll_back(self, _text):
-        self.lab.run("site", "revert", "--strict")
+        self.lab.run("site", "revert", "--strict", user=self.user)
 
 
 class Ansible:
-    def __init__(self, stack, top, ports):
+    def __init__(self, stack, top, ports, round_trip_s):
         self.top, hosts = top, {}
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", top / "key"], check=True)
-        os.makedirs("/run/sshd", exist_ok=True)
-        for (name, port), ssh_port in zip(ports.items(), free_ports(len(ports))):
-            stack.enter_context(running(
-                shutil.which("sshd"), "-D", "-f", "/dev/null", "-h", top / "key", f"-oListenAddress=127.0.0.1:{ssh_port}",
-                f"-oAuthorizedKeysFile={top}/key.pub", "-oStrictModes=no", "-oPidFile=none",
-                "-oSubsystem=sftp internal-sftp", f"-oSetEnv=HOME={top}"))
-            until(LIMIT_S, "sshd listens", lambda p=ssh_port: listens(p))
+        self.is_far = round_trip_s > 0
+        for name, port in ports.items():
+            ssh_port = start_sshd(stack, top, round_trip_s)
             hosts[name] = {"ansible_host": "127.0.0.1", "ansible_port": ssh_port, "nginx_port": port,
                            "dir": str(top / name)}
         stack.callback(self.close_connections)
-        (top / "known_hosts").write_text("* " + (top / "key.pub").read_text())
         (top / "inventory.json").write_text(json.dumps({"all": {"hosts": hosts}}))
         (top / "ansible.cfg").write_text(ANSIBLE_CFG % {"top": top, "forks": len(hosts)})
         (top / "playbook.yml").write_text(PLAYBOOK)
@@ -151,6 +169,8 @@ class Ansible:
             subprocess.run(["ssh", "-q", "-F", "none", "-S", control, "-O", "exit", "host"], check=False)
 
     def change(self, text, status=200):
+        if self.is_far:
+            self.close_connections()
         (self.top / "nginx.conf.j2").write_text(NGINX % {
             "port": "{{ nginx_port }}", "status": status, "text": text})
         done = subprocess.run(["ansible-playbook", "playbook.yml", "-e", json.dumps({"text": text})], cwd=self.top,
@@ -161,7 +181,7 @@ class Ansible:
     roll_back = change
 
 
-def measure(tool, n_hosts, rounds):
+def measure(tool, n_hosts, rounds, round_trip_s):
     """Maps each job to its median seconds, and its median seconds of processor time."""
     with contextlib.ExitStack() as stack:
         top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -177,7 +197,7 @@ def measure(tool, n_hosts, rounds):
 
         for name, port in ports.items():
             start_nginx(stack, top / name, port)
-        side = tool(stack, top, ports)
+        side = tool(stack, top, ports, round_trip_s)
         side.change("version 0")  # opens the connections
         for n in range(1, rounds + 1):
             timed(GOOD, f"version {n}", side.change, f"version {n}")
@@ -197,6 +217,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--hosts", type=int, nargs="+", default=[5, 50], help="[5 50]")
     parser.add_argument("--rounds", type=int, default=3, help="[3]")
+    parser.add_argument("--round-trip", type=int, default=0, metavar="MS", help="both tools open new SSH connections over such a link")
     parser.add_argument("--alone", action="store_true", help="leave out Ansible")
     given = parser.parse_args()
     tempfile.tempdir = "/var/tmp"  # /tmp may be in memory
@@ -207,8 +228,8 @@ def main():
     print("| hosts | job | Ansible | its CPU | Decree | its CPU | ratio | of CPU |\n" + 8 * "|---" + "|")
     for n in given.hosts:
         sides.say(f"measuring {n} hosts")
-        ours = measure(Decree, n, given.rounds)
-        theirs = {} if given.alone else measure(Ansible, n, given.rounds)
+        ours = measure(Decree, n, given.rounds, given.round_trip / 1000)
+        theirs = {} if given.alone else measure(Ansible, n, given.rounds, given.round_trip / 1000)
         for job, (took, cpu) in ours.items():
             their_took, their_cpu = theirs.get(GOOD if job == WITHOUT_PAUSE else job, 2 * [float("nan")])
             print(f"| {n} | {job} | {their_took:.1f} s | {their_cpu:.1f} s | {took:.2f} s | {cpu:.2f} s "

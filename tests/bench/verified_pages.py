@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A good change of nginx on five hosts: this build with URLs in verify, beside the previous release with curl.
+"""A good change of nginx on five hosts: this build with URLs in verify, beside the previous release.
 
 The rounds alternate, and the table has medians. The processor time is that of the whole machine, so nothing else may run."""
 
@@ -13,7 +13,7 @@ import time
 
 from beside_ansible import AFTERMATH_S, busy_s  # also finds the modules below
 from cluster import end_process, free_ports, until
-from releases import SIXTH, release
+from releases import PREVIOUS, release
 from site_lab import LIMIT_S, SiteLab
 
 HOSTS = [str(n) for n in range(11, 16)]  # each has the address 127.0.0.NAME
@@ -54,12 +54,13 @@ class Side:
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--previous", default=SIXTH, help="a revision, or a directory with programs")
+    parser.add_argument("--previous", default=PREVIOUS, help="a revision, or a directory with programs")
     parser.add_argument("--rounds", type=int, default=9)
     given, quick = parser.parse_args(), "\nverify_interval = none\nsettle = 0"
     with contextlib.ExitStack() as stack:
         previous = release(given.previous)
-        sides = {"the previous release, with curl": Side(stack, lambda: previous, "curl -fsS -o /dev/null URL" + quick),
+        sides = {"one URL, the previous release": Side(stack, lambda: previous, "URL" + quick),
+                 "curl": Side(stack, contextlib.nullcontext, "curl -fsS -o /dev/null URL" + quick),
                  "one URL": Side(stack, contextlib.nullcontext, "URL" + quick),
                  "twenty URLs": Side(stack, contextlib.nullcontext, " ".join(f"URL{n}" for n in range(20)) + quick)}
         for number in range(1, given.rounds + 2):
