@@ -50,7 +50,7 @@ struct v3_request {
     struct endpoint *endpoint; /* being asked; a reference */
     size_t untried;            /* endpoints that may be asked after it */
     struct strbuf why;         /* failed endpoints, each with its reason */
-    bool answered, maybe_done;
+    bool answered, maybe_done, may_be_served;
     bool begun;                                    /* the first result of a stream has come */
     bool in_callback;                              /* of on_result */
     bool canceled;                                 /* in that callback */
@@ -317,6 +317,7 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
     strbuf_printf(
         &r->why, "%s%s: %s", r->why.len > 0 ? c->options.separator : "", r->endpoint->text, reason);
     r->maybe_done = r->maybe_done || verdict == UNSURE;
+    r->may_be_served = r->may_be_served || verdict != NOT_HERE;
     if (r != c->probe) {
         leave_endpoint(c, r->endpoint);
     }
@@ -334,6 +335,7 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
             .error = strbuf_cstr(&r->why),
             .reason = reason,
             .answered = r->answered,
+            .is_unserved = !r->may_be_served,
             .maybe_done = r->maybe_done});
 }
 

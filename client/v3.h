@@ -166,6 +166,7 @@ struct v3_reply {
     bool answered;      /* an endpoint answered, perhaps only "I cannot serve this" */
     int code;           /* v3_error_code of the failure; 0 when V3_OK */
     bool maybe_done;    /* V3_UNREACHABLE: the request may have been carried out all the same */
+    bool is_unserved;   /* V3_UNREACHABLE: each endpoint has said that it serves no such request */
 };
 
 typedef void (*v3_reply_cb)(void *data, const struct v3_reply *reply);

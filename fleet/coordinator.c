@@ -330,6 +330,10 @@ static enum coordinator_work find_due_hosts(struct coordinator *c, uint64_t now_
     c->due.n = 0;
     host_table_for_each (h, c->all) {
         turn_heed_deadline(c, h, now_ms);
+        /* The version has stopped before this call was written, so the host need not begin. */
+        if (c->stop != APPLY_GOES_ON && h->turn.state == TURN_CALLED && h->turn.needs_call) {
+            turn_call_off(c, h);
+        }
         if (h->turn.needs_call) {
             LIST_ADD(c->due.hosts, c->due.n) = h;
         }
@@ -421,11 +425,6 @@ void coordinator_written(struct coordinator *c)
 void coordinator_fail(struct coordinator *c)
 {
     c->stop = c->stop == APPLY_GOES_ON ? APPLY_COMMAND_FAILED : c->stop;
-    host_table_for_each (h, c->all) {
-        if (h->turn.state == TURN_CALLED && h->turn.needs_call) { /* it need not begin at all */
-            turn_call_off(c, h);
-        }
-    }
 }
 
 void coordinator_abandon(struct coordinator *c)

@@ -105,6 +105,8 @@ static void add_withdrawal(struct apply_calls *c, struct calls_txn *txn, const s
 
 /* ---- transactions ---- */
 
+/* guards: only for calls that bring files. A lost link fails these, since a host may refuse the
+ * version meanwhile. */
 static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraws, json_t *guards,
     bool *ret_is_done)
 {
@@ -129,7 +131,7 @@ static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraw
         }
         txn.operations = is_nested ? txn_nest(txn.operations) : txn.operations;
         rpc_prefer_grpc(a->cli->rpc, is_nested);
-        r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+        r = rpc_call(a->cli->rpc, guards != NULL ? V3_WRITE : V3_READ, "/kv/txn",
             json_pack("{s:o, s:o}", "compare", txn.guards, "success", txn.operations), &reply,
             &a->error);
         rpc_prefer_grpc(a->cli->rpc, false);
@@ -149,15 +151,23 @@ int apply_calls_write(struct apply_calls *c, struct host_list hosts)
 
 int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts)
 {
-    json_auto_t *guards = apply_guard_incident(c->a);
+    json_auto_t *guards = apply_guard_incident(c->a), *no_guards = json_array();
     bool is_done = false;
-    int r = guards != NULL ? send_all(c, hosts, false, guards, &is_done) : 0;
+    int r;
 
+    if (rpc_pause(c->a->cli->rpc, 0) != 0) {
+        return err_set(&c->a->error, RPC_INTERRUPTED, "interrupted");
+    }
+    r = guards != NULL ? send_all(c, hosts, false, guards, &is_done) : 0;
     if (r != 0 || is_done) {
         return r;
     }
     r = apply_check_incident(c->a);
-    return r != 0 ? r : apply_calls_write(c, hosts);
+    if (r == 0 && open_plan_defers_write(&c->a->plan)) {
+        return err_set(&c->a->error, V3_UNREACHABLE, "the link to the store was lost");
+    }
+    r = r != 0 ? r : send_all(c, hosts, false, no_guards, &is_done);
+    return r != 0 || is_done ? r : open_plan_say_ended(&c->a->plan, &c->a->error);
 }
 
 int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done)

@@ -10,6 +10,7 @@
 
 #include "apply.h"
 #include "outcomes.h"
+#include "plan_keys.h"
 #include "request_limits.h"
 #include "values_txn.h"
 
@@ -297,6 +298,20 @@ static void add_notices(const struct apply *a, json_t *list)
     }
 }
 
+/* On a lost link, the txn may arrive so late that a refusal has expired with its lease. So the
+ * answers of the hosts must still exist, as far as the guards of the values leave room. */
+static void guard_holding_hosts(const struct apply *a, json_t *guards)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (h->turn.state == TURN_HOLDING && json_array_size(guards) + a->writes.n < GUARDS_MAX) {
+            _cleanup_free_ char *key = xasprintf(PLAN_ANSWERS "%s", h->candidate.host);
+
+            json_array_append_new(
+                guards, v3_compare_mod(v3_keys(bytes_str(key), (struct bytes){0}), "GREATER", 0));
+        }
+    }
+}
+
 static json_t *plan_guards(const struct apply *a)
 {
     json_t *guards = json_array();
@@ -306,6 +321,7 @@ static json_t *plan_guards(const struct apply *a)
     }
     if (a->turns.choice.n > 0 && a->commit.n_tries < ANSWER_TRIES_MAX) {
         json_array_append_new(guards, open_plan_guard_answers(&a->plan));
+        guard_holding_hosts(a, guards);
     }
     return guards;
 }
@@ -354,6 +370,10 @@ int apply_commit(struct apply *a)
     struct version v = {&a->site, &a->writes, &record, a->current, a->head->revision, 0, guards};
     int r;
 
+    if (a->commit.n_tries == TRIES_MAX && a->commit.is_unsure) {
+        rpc_outlast(a->cli->rpc, 0);
+        return err_set(&a->error, V3_UNREACHABLE, "the store answers no write");
+    }
     if (a->commit.n_tries == TRIES_MAX) {
         return err_set(&a->error, CMD_SAID_NO,
             "keys beside the values of the site change all the time, so this version is not "
@@ -375,9 +395,9 @@ int apply_commit(struct apply *a)
     r = r != 0 ? r : apply_write_parts(a, further);
     r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
-    if (r == 0 && !a->result.is_written && !open_plan_may_lag(&a->plan)) {
-        a->commit.n_tries++;
+    if (r == 0 && !a->result.is_written && !open_plan_defers_write(&a->plan)) {
         r = send_version(a, &v, further, &reply);
+        a->commit.n_tries++;
         a->commit.is_unsure = a->commit.is_unsure || r == V3_UNREACHABLE;
     }
     if (v3_bool(reply, "succeeded")) {

@@ -175,7 +175,7 @@ int apply_upload_pieces(struct apply *a)
 {
     _cleanup_(parts_deinit) struct parts p = {0};
 
-    if (a->options.is_dry_run || a->stored_parts == NULL) {
+    if (a->stored_parts == NULL) {
         return 0;
     }
     p = parts_begin(a);

@@ -115,15 +115,19 @@ static int plan(struct run *run)
 {
     struct apply *a = &run->a;
     _cleanup_strbuf_ struct strbuf diffs = {0};
+    const bool may_write = !a->options.is_dry_run && (has_consent(a) || apply_can_ask(a));
     bool is_overtaken = false;
     size_t n_against;
     int r = grant_for_plan(a);
 
-    r = r != 0 ? r : apply_upload_pieces(a);
+    r = r == 0 && may_write ? apply_upload_pieces(a) : r;
     r = r != 0 ? r : apply_plan(a, &diffs);
-    if (r == 0 && may_begin_again(a)) {
+    if (r == 0 && may_write) {
         read_after_plan(a);
         r = apply_is_overtaken(a, &is_overtaken);
+    }
+    if (is_overtaken && !may_begin_again(a)) {
+        return apply_check_unchanged(a); /* says so */
     }
     if (r != 0 || is_overtaken) {
         run->verdict = is_overtaken ? IS_OVERTAKEN : GOES_ON;
@@ -546,7 +550,11 @@ static void go_back(struct apply *a)
         return;
     }
     apply_say(a, "\n");
-    (void)apply_run(a->cli, &options, &a->result.revert);
+    if (apply_run(a->cli, &options, &a->result.revert) == EXIT_UNREACHABLE) {
+        text_printf(stderr,
+            "Version %" PRId64 " is written, and may still be current; see decree site log.\n",
+            a->result.version);
+    }
 }
 
 /* After a failure, a script may go on with `site revert`, which then must know of it. A person's no

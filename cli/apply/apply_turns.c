@@ -522,6 +522,18 @@ static void take_failure(struct shell *s, int r)
     }
 }
 
+/* r: the outcome of the last work. */
+static bool must_catch_up(const struct apply *a, int r)
+{
+    if (a->turns.phase == PHASE_WRITTEN || a->plan.number == 0) {
+        return false;
+    }
+    if (r == V3_UNREACHABLE) { /* a write that may have happened is settled first */
+        return !a->commit.is_unsure && rpc_may_return(a->cli->rpc) && !open_plan_is_lost(&a->plan);
+    }
+    return r == 0 && open_plan_may_lag(&a->plan);
+}
+
 static void run(struct shell *s)
 {
     struct coordinator *c = &s->a->turns;
@@ -536,8 +548,8 @@ static void run(struct shell *s)
             gate_end(&s->gate);
         }
         r = work(s, action);
-        if (r == 0 && c->phase != PHASE_WRITTEN && open_plan_may_lag(&s->a->plan)) {
-            r = catch_up(s); /* before the deadline of any host counts */
+        if (must_catch_up(s->a, r)) {
+            r = catch_up(s); /* before any deadline counts, and any further host is called */
         }
         if (r != 0) {
             take_failure(s, r);

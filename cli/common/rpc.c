@@ -230,6 +230,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
 
     a->done = true;
     a->is_answered = reply->answered;
+    a->is_lost = reply->outcome == V3_UNREACHABLE && !reply->is_unserved;
     a->reply = json_incref(reply->body);
     if (reply->outcome != V3_OK) {
         explain(reply, a);

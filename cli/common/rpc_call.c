@@ -29,7 +29,7 @@ bool rpc_may_return(const struct rpc *c)
 static void note_link(const struct rpc_request *q)
 {
     struct rpc *c = q->rpc;
-    const bool is_lost = q->answer.error.code == V3_UNREACHABLE;
+    const bool is_lost = q->answer.is_lost;
 
     c->has_answer = c->has_answer || q->answer.is_answered;
     if (c->outlast_ms == 0 || is_lost == (c->lost_ms != 0) || q->sent_ms < c->noted_ms) {
@@ -73,7 +73,7 @@ static bool is_worth_repeating(const struct rpc_request *q, unsigned waited_ms)
     if (a->error.code == V3_REFUSED) {
         return waited_ms < patience_ms(a->error.cause);
     }
-    return a->kind == V3_READ && a->error.code == V3_UNREACHABLE && rpc_may_return(q->rpc);
+    return a->kind == V3_READ && a->is_lost && rpc_may_return(q->rpc);
 }
 
 static bool heeds_interrupts(const struct rpc_request *q)
@@ -115,7 +115,10 @@ int rpc_finish(struct rpc_request *q, json_t **ret, struct err *reterr)
         if (!is_worth_repeating(q, waited_ms)) {
             return outcome_of(q, ret, reterr);
         }
-        if (rpc_sleep(q->rpc, RETRY_PAUSE_MS) != 0 && !heeds_interrupts(q)) {
+        if (rpc_sleep(q->rpc, RETRY_PAUSE_MS) != 0) {
+            if (heeds_interrupts(q)) {
+                break;
+            }
             return outcome_of(q, ret, reterr);
         }
         rpc_request_repeat(q);
@@ -165,7 +168,7 @@ static int settle_ahead(struct rpc *c, struct err *reterr)
         _cleanup_err_ struct err e = {0};
         const int r = rpc_finish(q, NULL, &e);
 
-        if (r != V3_OK && r != V3_REFUSED) {
+        if (r == RPC_INTERRUPTED || q->answer.is_lost) {
             rpc_drop_ahead(c);
             return err_copy(reterr, &e);
         }

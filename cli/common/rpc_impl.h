@@ -40,6 +40,7 @@ struct rpc_answer {
     enum v3_kind kind; /* of the request */
     bool is_foreign;   /* see rpc_set_foreign */
     bool done, is_answered;
+    bool is_lost; /* V3_UNREACHABLE, but a later try may work */
 };
 
 struct rpc_request {

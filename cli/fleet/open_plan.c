@@ -31,6 +31,12 @@ bool open_plan_may_lag(const struct open_plan *p)
     return p->number != 0 && plan_lease_gap_ms(p->renewals, p->marked_ms) != 0;
 }
 
+bool open_plan_defers_write(struct open_plan *p)
+{
+    p->has_deferred = !p->has_deferred && open_plan_may_lag(p);
+    return p->has_deferred;
+}
+
 bool open_plan_has_read(const struct open_plan *p, int64_t revision)
 {
     return MAX(p->seen, p->read_revision) >= revision;

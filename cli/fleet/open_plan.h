@@ -25,7 +25,8 @@ struct open_plan {
     int64_t read_revision; /* all answers up to here were read without the watch */
     struct rpc_stream *stream;
     uint64_t marked_ms; /* when the command has last caught up after a lost link */
-    uint64_t heard_ms;  /* of the last result of the watch */
+    bool has_deferred;
+    uint64_t heard_ms; /* of the last result of the watch */
 };
 
 struct plan_contents {
@@ -45,6 +46,9 @@ bool open_plan_is_lost(const struct open_plan *p);
 int open_plan_answers(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr);
 /* Since the last open_plan_find_newest, the link was down, so the watch may lack answers. */
 bool open_plan_may_lag(const struct open_plan *p);
+/* The same before a write, but never twice in a row: a huge change may delay the renewals each
+ * time. */
+bool open_plan_defers_write(struct open_plan *p);
 bool open_plan_has_read(const struct open_plan *p, int64_t revision);
 /* By a read: the revision of the newest answer, up to which the caller must read. */
 int open_plan_find_newest(struct open_plan *p, int64_t *ret_revision, struct err *reterr);

@@ -237,7 +237,8 @@ static bool is_silent(struct rpc *rpc, int64_t lease)
 
     (void)rpc_call(rpc, V3_READ, "/lease/timetolive", json_pack("{s:o}", "ID", v3_from_int(lease)),
         &reply, NULL);
-    return v3_int(reply, "grantedTTL") - v3_int(reply, "TTL") > PLAN_TTL_S;
+    return v3_int(reply, "TTL") < 0 ||
+        v3_int(reply, "grantedTTL") - v3_int(reply, "TTL") > PLAN_TTL_S;
 }
 
 /* A job of CI has the same user on each runner. The author counts if the store tells no user. */
@@ -292,7 +293,9 @@ int plan_queue_wait(struct plan_queue *q, struct rpc *rpc, uint64_t deadline_ms,
             r = close_plan(rpc, &others, reterr);
             continue;
         }
-        if (!is_patient && clock_boot_ms() >= deadline_ms) {
+        if (!is_patient && clock_boot_ms() >= deadline_ms && is_silent(rpc, others.lease)) {
+            deadline_ms = look_ms; /* the plan of a killed apply ends by itself */
+        } else if (!is_patient && clock_boot_ms() >= deadline_ms) {
             return err_set(reterr, CMD_SAID_NO,
                 "the other plan is still open; decree log " PLAN_OPEN " shows its user");
         }

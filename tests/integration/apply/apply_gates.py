@@ -79,7 +79,7 @@ class Gates(CanaryCase):
 
         for end in (lambda p: p.send_signal(signal.SIGINT), lambda p: lab.run("site", "revert"),
                     lambda p: (restart(a.stop), p.terminate()), lambda p: (restart(a.process.kill), p.terminate()),
-                    lambda p: p.kill()):
+                    lab.kill_apply):
             until(LIMIT_S, "all hosts are ok", lambda: lab.store.attempt("hosts").returncode == 0, 0.1)
             process = self.hold()
             self.assertEqual(lab.files() + lab.files("new"), ["v2", "v1 one", "x", ""])

@@ -148,11 +148,9 @@ class Large(unittest.TestCase):
         lab.write(pages(2, 100_000, 1))
         killed = lab.apply_up_to_gate()
         self.assertEqual(len(self.pieces()), 4)
-        killed.kill()
-        until(LIMIT_S, "the proposed files go", lambda: self.pieces() == first, 0.2)
+        lab.kill_apply(killed)
         lab.agents[0].stop()
         lab.root("hosts", "forget", "a")
-        lab.root("put", "_decree/site/groups/web/pieces/" + "0" * 64, "of a killed apply " * 200)
         lab.write({**pages(2, 100_000), **pages(1, 100_000, 2)})
         for number in range(2, 22):
             self.assertLessEqual(first, self.pieces())

@@ -232,7 +232,7 @@ class Patience(WaveCase):
         d.process.send_signal(signal.SIGSTOP)
         lab.open_gate()
         self.wait_for_files(["v2 one"] * 3 + ["v1 one"])
-        process.kill()
+        lab.kill_apply(process)
         self.wait_for_files(["v1 one"] * 4)
         self.assertEqual(lab.versions(), [1])
 

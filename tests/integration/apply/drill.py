@@ -75,7 +75,7 @@ class Drill(unittest.TestCase):
         lab = self.lab
         before = lab.snapshot(), lab.versions()
         lab.write_version(page, "new_file")
-        lab.apply_up_to_gate().kill()
+        lab.kill_apply(lab.apply_up_to_gate())
         until(LIMIT_S, "the canary is back", lambda: (lab.snapshot(), lab.versions()) == before, 0.2)
         lab.await_health(self.page)
         self.assertEqual([pages for pages in self.visitors.harmed(self.page).values()], [{page}])
@@ -91,7 +91,7 @@ class Drill(unittest.TestCase):
         try:
             lab.open_gate()
             until(LIMIT_S, "the wave serves it", lambda: len(self.hosts_with(page)) == len(lab.agents) - 1, 0.05)
-            process.kill()
+            lab.kill_apply(process)
         finally:
             frozen.process.send_signal(signal.SIGCONT)
         until(LIMIT_S, "the apply has ended", lambda: lab.value("_decree/plan/open") is None, 0.2)

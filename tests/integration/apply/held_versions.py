@@ -39,7 +39,7 @@ class LiveKeys(HeldCase):
         self.lab.run("put", "/backend", "b2", "--wait")
         agent.process.kill()
         agent.process.wait()
-        process.kill()
+        self.lab.kill_apply(process)
         until(LIMIT_S, "the apply has ended", lambda: self.lab.value("_decree/plan/open") is None, 0.2)
         agent.start("--services-from-store")
         until(LIMIT_S, "it is back", lambda: self.seen()[0][3:] == ["v1 one b2 c1"])

@@ -61,6 +61,7 @@ class Drops(LinkCase):
     def test_a_refusal_counts_after_its_key_has_expired(self):
         process = self.start_held(*self.afar)
         self.link.cut()
+        self.lab.open_gate()  # the call of the next wave is due
         dead = pathlib.Path(self.lab.folder, "a", "dead")
         dead.touch()
         self.wait_for_files(["v1 one"] * 2)

@@ -107,6 +107,13 @@ class SiteLab(Lab):
     def open_gate(self):
         pathlib.Path(self.folder, "gate").unlink(missing_ok=True)
 
+    def kill_apply(self, process):
+        """Also ends the lease of its plan, as the store would after most of a minute."""
+        process.kill()
+        process.wait()
+        for kv in json.loads(self.store.attempt("get", "_decree/plan/open", "-o", "json").stdout or "{}").get("kvs", []):
+            self.store.attempt("lease", "revoke", f"{int(kv['lease']):x}")
+
     def snapshot(self):
         """Mode, owner and contents of the files that services have made."""
         ret = {}
