@@ -1,4 +1,4 @@
-set(layers ssh common wait keys trees locks catalog fleet site apply cluster install .)
+set(layers ssh common wait keys trees locks catalog fleet site adopt apply cluster install .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -42,6 +42,7 @@ decree_library(cli
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
         PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
+add_subdirectory(adopt)
 add_subdirectory(apply)
 add_subdirectory(install)
 decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)

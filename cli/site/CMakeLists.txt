@@ -1,7 +1,7 @@
 # Reads, checks and stores a site; in the library of the command line.
 target_sources(decree_cli PRIVATE
-    adoption.c adoption_pages.c init_from.c originals.c
-    checkout.c cmd_site.c cmd_site_check.c cmd_site_init.c cmd_site_log.c
+    adoption_pages.c
+    checkout.c cmd_site.c cmd_site_check.c cmd_site_log.c
     list_diff.c offline.c outcomes.c site.c
     site_check.c site_conf.c site_derived.c site_diff.c site_directory.c site_freeze.c site_keep.c site_lint.c
     site_pack.c site_secrets.c site_values.c versions.c)
