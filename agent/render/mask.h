@@ -9,9 +9,11 @@
 
 /* Begin with the marks, add keys, then apply it. */
 struct mask {
-    struct bytes marks;  /* borrowed */
-    struct tree pieces;  /* its keys are the texts to hide */
-    struct tree derived; /* further pieces, during mask_add_service */
+    struct bytes marks;   /* borrowed */
+    struct tree pieces;   /* its keys are the texts to hide */
+    struct tree comments; /* lines to hide only where a text has all of the line */
+    struct tree names;    /* of the services' units, pages and files; never hidden */
+    struct tree derived;  /* further pieces, during mask_add_service */
 
     const char *diffed;       /* given, for mask_unknown_lines: the name of a service; or NULL */
     struct tree known_lines;  /* of each render of this service */

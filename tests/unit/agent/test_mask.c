@@ -35,6 +35,15 @@ TEST(mask, the_usual_forms_of_a_value_are_hidden)
         {"a\"<b", "a\\\"<b a\\\"\\u003cb", "(secret) (secret)"},
         {"{\"db\":[{\"pw\":\"hunter2\"}]}", "pw=hunter2", "pw=(secret)"},
         {"0123456789abcdef", "near 0123456789... 012", "near (secret)... 012"},
+        {"# an unknown directive\npass hunter22\n", "unknown directive hunter22",
+            "unknown directive(secret)"},
+        {"; pw \"old\"\r\n; pw \"old\" too\r\n", "+; pw \"old\"!\n'; pw \\\"old\\\" too'",
+            "+(secret)!\n'(secret)'"},
+        {"#my long phrase\n", "a long phrase", "a(secret)"},
+        {"ann\n#0123456789", "near 01234567", "near (secret)"},
+        {"replication all", "authentication method", "authentication method"},
+        {"replication all\ncation", "authentication method", "authenti(secret) method"},
+        {"secret", "(secret) secret", "(secret) (secret)"},
         {"", "text", "text"},
     };
 
