@@ -13,6 +13,7 @@
 enum {
     CELL_WIDTH_MAX = 60, /* a long cell widens all rows */
     NOTE_BYTES_MAX = 1024,
+    UNCHANGED_ROWS_MAX = 3, /* of a host; more become a single row */
 };
 
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name)
@@ -300,6 +301,8 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
 
 /* ---- the table ---- */
 
+static const char unchanged_name[] = "unchanged";
+
 /* People get fewer words than -o json. The note below the table tells the rest. */
 static const char *result_name(enum plan_result result)
 {
@@ -309,7 +312,7 @@ static const char *result_name(enum plan_result result)
     if (result == PLAN_NOT_CHECKED) {
         return "untested";
     }
-    return result < PLAN_RESULTS ? plan_result_names[result] : "unchanged";
+    return result < PLAN_RESULTS ? plan_result_names[result] : unchanged_name;
 }
 
 static void add_cell(struct table *t, const char *text)
@@ -344,6 +347,33 @@ static void add_row(struct table *t, const char *host, const struct plan_line *l
     add_cell(t, line->n_files > 0 ? lines : "");
     add_cell(t, line->n_files > 1 ? files : file);
     add_cell(t, line->reload);
+}
+
+static bool is_unchanged(const struct plan_line *line)
+{
+    return result_of_row(line) == unchanged_name;
+}
+
+static void add_rows(struct table *t, const char *hosts, const struct plan_answer *answer)
+{
+    struct plan_line rest = plan_line_of_host(PLAN_RESULTS, "");
+    _cleanup_free_ char *count = NULL;
+    size_t n_unchanged = 0;
+
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        n_unchanged += is_unchanged(&answer->lines[i]);
+    }
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        if (n_unchanged <= UNCHANGED_ROWS_MAX || !is_unchanged(&answer->lines[i])) {
+            add_row(t, hosts, &answer->lines[i]);
+        }
+    }
+    if (n_unchanged > UNCHANGED_ROWS_MAX) {
+        rest.service = count = xasprintf("(%zu services)", n_unchanged);
+    }
+    if (count != NULL || answer->n_lines == 0) {
+        add_row(t, hosts, &rest);
+    }
 }
 
 static void add_note(struct strbuf *out, const char *host, const struct plan_line *line)
@@ -406,7 +436,6 @@ static void print_drift(const struct plan_answers *a, FILE *out)
 
 void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
 {
-    const struct plan_line unchanged = plan_line_of_host(PLAN_RESULTS, "");
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD");
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
@@ -423,11 +452,8 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
             (merges && json_object_del(merged, id) < 0)) {
             continue;
         }
-        if (h->answer.n_lines == 0) {
-            add_row(t, names, &unchanged);
-        }
+        add_rows(t, names, &h->answer);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            add_row(t, names, &h->answer.lines[i]);
             add_note(&notes, h->name, &h->answer.lines[i]);
         }
     }

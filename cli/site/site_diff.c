@@ -9,7 +9,7 @@
 #include "link_mark.h"
 #include "table.h"
 
-enum { SHORT_VALUE_BYTES = 60, DIFF_BYTES_MAX = 1 << 20 };
+enum { SHORT_VALUE_BYTES = 60, DIFF_BYTES_MAX = 1 << 20, TREE_FILES_MIN = 4 };
 
 static void add_row(
     struct key_change k, const char *action, const char *field, json_t *rows, struct strbuf *text)
@@ -107,11 +107,68 @@ static void add_link(struct key_change k, json_t *rows, struct strbuf *text)
     strbuf_append_str(text, ")\n");
 }
 
+/* The outermost new directory of the path below GROUP/files or GROUP/templates; or nothing. */
+static struct bytes find_new_tree(const struct site *before, const char *path)
+{
+    for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;) {
+        _cleanup_free_ char *directory = xstrndup(path, (size_t)(slash - path));
+        const bool is_source = fnmatch("*/" SITE_FILES_DIRECTORY "/*", directory, 0) == 0 ||
+            fnmatch("*/templates/*", directory, 0) == 0;
+
+        if (is_source && !tree_has_at_or_below(&before->files, bytes_str(directory))) {
+            return bytes_make(path, strlen(directory));
+        }
+    }
+    return (struct bytes){0};
+}
+
+/* The first file of a new tree prints a line for all. Returns whether that line covers the file. */
+static bool add_new_tree(
+    const struct site *before, const struct site *after, struct key_change k, struct strbuf *text)
+{
+    const struct bytes directory = find_new_tree(before, (const char *)k.key.data);
+    struct tree_span files;
+
+    if (directory.len == 0) {
+        return false;
+    }
+    files = tree_below(&after->files, directory);
+    if (files.end - files.first < TREE_FILES_MIN) {
+        return false;
+    }
+    if (k.after == files.first) {
+        strbuf_append_str(text, "add      ");
+        text_escape(text, directory);
+        strbuf_printf(text, "/  (%td files)\n", files.end - files.first);
+    }
+    return true;
+}
+
+static void add_file(struct key_change k, bool is_brief, json_t *rows, struct strbuf *text)
+{
+    const char *path = (const char *)k.key.data;
+    const bool is_source =
+        strstr(path, "/templates/") != NULL || strstr(path, "/" SITE_FILES_DIRECTORY "/") != NULL;
+
+    if (path_has_link_mark(path)) {
+        add_link(k, rows, text);
+        return;
+    }
+    add_row(k, NULL, "path", rows, text);
+    if (k.before == NULL && is_brief && fnmatch("*/conf.d/*", path, FNM_PATHNAME) == 0) {
+        add_commands(k, text);
+    } else if (k.after != NULL && (k.before != NULL || !is_source)) {
+        add_lines(k, text);
+    }
+    strbuf_append_char(text, '\n');
+}
+
 void site_diff_files(const struct site *before, const struct site *after, bool is_brief,
     json_t *rows, struct strbuf *text)
 {
     _cleanup_changes_ struct changes c =
         changes_between((struct selection){"", true}, &before->files, &after->files, true);
+    _cleanup_strbuf_ struct strbuf unprinted = {0};
 
     for (size_t i = 0; i < c.n; i++) {
         struct key_change k = c.list[i];
@@ -120,20 +177,8 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
         if (site_is_values_file(path) || site_is_own_file(path)) {
             continue;
         }
-        if (path_has_link_mark(path)) {
-            add_link(k, rows, text);
-            continue;
-        }
-        add_row(k, NULL, "path", rows, text);
-        if (k.before == NULL && is_brief && fnmatch("*/conf.d/*", path, FNM_PATHNAME) == 0) {
-            add_commands(k, text);
-        } else if (k.after != NULL &&
-            (k.before != NULL ||
-                (strstr(path, "/templates/") == NULL &&
-                    strstr(path, "/" SITE_FILES_DIRECTORY "/") == NULL))) {
-            add_lines(k, text);
-        }
-        strbuf_append_char(text, '\n');
+        add_file(k, is_brief, rows,
+            is_brief && add_new_tree(before, after, k, text) ? &unprinted : text);
     }
 }
 
