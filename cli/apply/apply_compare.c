@@ -8,6 +8,7 @@
 #include "site_diff.h"
 #include "site_jobs.h"
 #include "site_pack.h"
+#include "site_undecided.h"
 
 static void advise_on_jobs(struct apply *a)
 {
@@ -15,6 +16,21 @@ static void advise_on_jobs(struct apply *a)
 
     site_jobs_find_renamed(&a->last, &a->site, &renamed);
     apply_warn(a, strbuf_bytes(&renamed));
+}
+
+/* Before the question, and also in a dry run. It fails no --strict. */
+static void name_undecided(struct apply *a)
+{
+    json_auto_t *all = site_find_undecided_changes(&a->site, &a->last, &a->writes);
+    const char *service;
+    json_t *why;
+
+    json_object_foreach(all, service, why)
+    {
+        json_array_append_new(a->result.unproven,
+            json_pack("{s:[], s:[s], s:O}", "hosts", "services", service, "reason", why));
+        apply_say(a, "untested %s: %s\n", service, json_string_value(why));
+    }
 }
 
 /* Their names may be misspelt, so this comes before the question. */
@@ -151,6 +167,7 @@ int apply_compare(struct apply *a)
     apply_keep_diff(a);
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     name_parts_without_hosts(a);
+    name_undecided(a);
     advise_on_jobs(a);
     site_pack(&a->site, &a->packed);
     a->result.is_changed = has_changes(a, current) || apply_concerns_all(a);

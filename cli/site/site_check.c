@@ -11,6 +11,7 @@
 #include "progress.h"
 #include "scope.h"
 #include "site_jobs.h"
+#include "site_undecided.h"
 
 void findings_deinit(struct findings *f)
 {
@@ -54,6 +55,8 @@ static struct findings read_site(
 
     if (offline_read(o, input, has_any_host, &e) < 0) {
         findings_add(f.mistakes, bytes_str(e.text));
+    } else {
+        site_note_undecided(&o->site, &o->site.notes);
     }
     f.unknown = json_incref(o->unknown);
     findings_add(f.mistakes, strbuf_bytes(&o->site.faults));
