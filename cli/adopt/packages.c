@@ -1,0 +1,142 @@
+/* A machine has only some of these programs, and they also print complaints. So each reader takes
+ * only the lines of the expected form. */
+#include "packages.h"
+
+#include <fnmatch.h>
+#include <openssl/evp.h>
+
+#include "alloc.h"
+#include "file.h"
+#include "place.h"
+#include "subprocess.h"
+
+#define ASK(on_line, data, ...)                                                                    \
+    (void)subprocess_run((const char *const[]){__VA_ARGS__, NULL}, on_line, data)
+
+enum { MD5_DIGITS = 32 };
+
+/* ---- digests ---- */
+
+static void add_digest(json_t *digests, struct bytes path, struct bytes digest)
+{
+    if (bytes_starts_with(path, BYTES_LITERAL("/")) && digest.len >= MD5_DIGITS) {
+        (void)json_object_setn_new(digests, (const char *)path.data, path.len,
+            json_stringn((const char *)digest.data, digest.len));
+    }
+}
+
+/* " PATH DIGEST", and perhaps further words. */
+static void on_digest(void *digests, const char *line)
+{
+    struct bytes rest = bytes_str(line + strspn(line, " "));
+    const struct bytes path = bytes_cut(&rest, ' ');
+
+    add_digest(digests, path, bytes_cut(&rest, ' '));
+}
+
+json_t *packages_read_digests(void)
+{
+    json_t *digests = json_object();
+
+    /* Not the digests of ucf: it also registers files that a package generates on this host, such
+     * as the files with database passwords from dbconfig-common. */
+    ASK(on_digest, digests, "dpkg-query", "-W", "-f", "${Conffiles}\n");
+    if (json_object_size(digests) == 0) {
+        ASK(on_digest, digests, "rpm", "-qa", "--qf", "[%{FILENAMES} %{FILEDIGESTS}\n]");
+    }
+    return digests;
+}
+
+bool packages_ship(const json_t *digests, const char *path, struct bytes contents)
+{
+    const char *shipped = json_string_value(json_object_get(digests, path));
+    _cleanup_strbuf_ struct strbuf text = {0};
+    unsigned char digest[EVP_MAX_MD_SIZE];
+    const EVP_MD *kind;
+    unsigned len = 0;
+
+    if (shipped == NULL) {
+        return false;
+    }
+    kind = strlen(shipped) == MD5_DIGITS ? EVP_md5() : EVP_sha256();
+    if (EVP_Digest(contents.data, contents.len, digest, &len, kind, NULL) != 1) {
+        return false;
+    }
+    for (unsigned i = 0; i < len; i++) {
+        strbuf_printf(&text, "%02x", digest[i]);
+    }
+    return strcmp(strbuf_cstr(&text), shipped) == 0;
+}
+
+/* ---- units ---- */
+
+/* "PACKAGE, PACKAGE: /PATH" */
+static void on_owners(void *owners, const char *line)
+{
+    const char *end = strstr(line, ": /");
+
+    if (end != NULL && strstr(line, "diversion ") == NULL) {
+        _cleanup_free_ char *text = xstrndup(line, (size_t)(end - line));
+        _cleanup_str_list_ struct str_list names = str_list_split(text);
+
+        str_list_put_all(owners, &names);
+    }
+}
+
+static bool has_dpkg(void)
+{
+    return file_exists("/var/lib/dpkg", "status");
+}
+
+static struct str_list list_owners(const char *path)
+{
+    _cleanup_free_ char *at = xstrdup(path);
+    struct str_list owners = {0};
+
+    for (; owners.n == 0 && fnmatch("/etc/*", at, 0) == 0; *strrchr(at, '/') = '\0') {
+        if (has_dpkg()) {
+            ASK(on_owners, &owners, "dpkg-query", "-S", at);
+        } else {
+            ASK(on_owners, &owners, "rpm", "-qf", "--qf", "%{NAME}: /\n", at);
+        }
+    }
+    return owners;
+}
+
+/* As redis-server and redis-tools are. */
+static bool are_of_one_program(const struct str_list *packages)
+{
+    for (size_t i = 1; i < packages->n; i++) {
+        struct bytes first = bytes_str(packages->items[0]), other = bytes_str(packages->items[i]);
+
+        if (!bytes_eq(bytes_cut(&first, '-'), bytes_cut(&other, '-'))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void on_file(void *units, const char *path)
+{
+    if (fnmatch("/*lib/systemd/system/*[!@].service", path, 0) == 0) {
+        str_list_put(units, place_name(path));
+    }
+}
+
+struct str_list packages_list_units(const char *path)
+{
+    _cleanup_str_list_ struct str_list owners = list_owners(path);
+    struct str_list units = {0};
+
+    if (!are_of_one_program(&owners)) {
+        return units;
+    }
+    for (size_t i = 0; i < owners.n; i++) {
+        if (has_dpkg()) {
+            ASK(on_file, &units, "dpkg-query", "-L", owners.items[i]);
+        } else {
+            ASK(on_file, &units, "rpm", "-ql", owners.items[i]);
+        }
+    }
+    return units;
+}

@@ -1,0 +1,17 @@
+/* Asks dpkg or rpm about the files of this machine. Blocks. */
+#ifndef DECREE_CLI_PACKAGES_H
+#define DECREE_CLI_PACKAGES_H
+
+#include <jansson.h>
+
+#include "bytes.h"
+#include "str_list.h"
+
+/* {PATH: the digest of the configuration file as its package ships it}, the caller's. */
+json_t *packages_read_digests(void);
+bool packages_ship(const json_t *digests, const char *path, struct bytes contents);
+/* The names of the service units in the package that owns this path, or its nearest parent below
+ * /etc. The list has no templates, and is empty for a directory that many programs share. */
+struct str_list packages_list_units(const char *path);
+
+#endif

@@ -1,0 +1,19 @@
+/* Finds the unit of systemd that reads a file or directory of this machine. Blocks. */
+#ifndef DECREE_CLI_UNIT_SEARCH_H
+#define DECREE_CLI_UNIT_SEARCH_H
+
+#include "fleet_json.h"
+
+struct found_unit {
+    const char *name; /* in the arena; NULL if no unit fits, or several */
+    bool is_active;
+    bool needs_restart; /* the path has its environment, which no reload reads */
+};
+
+/* Searches the running daemons, and then the package of the path. */
+struct found_unit unit_search(struct arena *a, const char *path);
+/* Chooses among these names and patterns: the daemon that names the path, else the first active
+ * unit, else the first installed unit. NULL if there is none. */
+const char *unit_search_among(struct arena *a, const char *path, struct texts names);
+
+#endif
