@@ -1,0 +1,180 @@
+/* A known program gets the lines of its recipe. A line that fails with the present files would stop
+ * each apply, so the service gets it as a comment. An unknown program gets only the reload of its
+ * unit. */
+#include "adopted_program.h"
+
+#include "adoption_pages.h"
+#include "escape.h"
+#include "installed_proxy.h"
+#include "line_trial.h"
+#include "mask.h"
+#include "replace.h"
+#include "scope.h"
+#include "shell_word.h"
+#include "unit_search.h"
+
+#define PAGES_WORD "{pages}"
+
+enum { QUOTE_BYTES_MAX = 300 };
+
+static const char *keep_line(struct arena *a, char *text_consume)
+{
+    _cleanup_free_ char *text = text_consume, *line = text_escaped(bytes_str(text));
+
+    return text_keep(a, line);
+}
+
+/* ---- an unknown program ---- */
+
+/* Somebody may have stopped the unit on purpose. */
+static const char *guess_reload(struct originals *o)
+{
+    const struct found_unit u = unit_search(&o->memory, o->top);
+    _cleanup_free_ char *word = NULL;
+
+    if (u.name == NULL) {
+        return NULL;
+    }
+    word = shell_word(u.name);
+    return keep_line(&o->memory,
+        xasprintf("systemd:%s%s %s", u.is_active ? "" : "try-",
+            u.needs_restart ? "restart" : "reload-or-restart", word));
+}
+
+/* ---- a recipe ---- */
+
+/* A word for a command, the caller's. */
+static char *find_unit(struct originals *o, const struct recipe_match *m, const char **ret_failure)
+{
+    const struct texts patterns = m->recipe->lists[RECIPE_UNITS];
+    struct texts names = {0};
+    const char *unit;
+
+    if (patterns.n == 0) {
+        return xstrdup("");
+    }
+    for (size_t i = 0; i < patterns.n; i++) {
+        _cleanup_free_ char *name = recipe_fill(m, patterns.items[i]);
+
+        texts_add(&o->memory, &names, name);
+    }
+    unit = unit_search_among(&o->memory, o->top, names);
+    unit = unit != NULL ? unit : unit_search(&o->memory, o->top).name;
+    if (unit == NULL) {
+        *ret_failure = "systemd has no such unit, or does not run";
+    }
+    return shell_word(unit != NULL ? unit : names.items[0]);
+}
+
+/* The words that name the files of HAProxy's master. */
+static const char *arguments_of(const struct installed_proxy *proxy)
+{
+    const char *flag = proxy->check != NULL ? strstr(proxy->check, " -c ") : NULL;
+
+    return flag != NULL ? flag + strlen(" -c ") : "";
+}
+
+static void choose_pages(
+    struct adopted_program *p, struct arena *a, const struct proxy_servers *servers)
+{
+    _cleanup_(adoption_pages_deinit) struct adoption_pages pages = adoption_pages_choose(servers);
+    struct strbuf line = {0};
+
+    p->is_proxy = true;
+    for (size_t i = 0; i < pages.urls.n; i++) {
+        texts_add(a, &p->urls, pages.urls.items[i]);
+        strbuf_printf(&line, "%s%s", i > 0 ? " " : "", pages.urls.items[i]);
+    }
+    for (size_t i = 0; i < pages.omitted.n; i++) {
+        texts_add(a, &p->omitted, keep_line(a, xstrdup(pages.omitted.items[i])));
+    }
+    if (line.len > 0) {
+        p->steps[RECIPE_VERIFY].line = keep_line(a, strbuf_take_cstr(&line));
+    }
+}
+
+/* The quote goes into the site, and so into git. */
+static void quote_output(const struct originals *o, struct bytes output, struct strbuf *out)
+{
+    _cleanup_mask_ struct mask mask = {.marks = BYTES_LITERAL("/")};
+    _cleanup_strbuf_ struct strbuf masked = {0};
+    const char *separator = ": ";
+
+    for (const struct original *f = o->files; f < o->files + o->n; f++) {
+        if (f->is_secret) {
+            mask_add(&mask, bytes_str(f->path), f->contents);
+        }
+    }
+    mask_apply(&mask, output, &masked);
+    masked.len = MIN(masked.len, (size_t)QUOTE_BYTES_MAX);
+    for (struct bytes rest = strbuf_bytes(&masked); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        if (line.len > 0) {
+            strbuf_printf(out, "%s%.*s", separator, (int)line.len, (const char *)line.data);
+            separator = " ";
+        }
+    }
+}
+
+static const char *try_line(struct originals *o, const struct recipe_match *m, const char *line)
+{
+    _cleanup_strbuf_ struct strbuf output = {0}, text = {0};
+    _cleanup_free_ char *failure = line_trial_run(line, m->recipe->has_shell, &output);
+
+    if (failure == NULL) {
+        return NULL;
+    }
+    strbuf_append_str(&text, failure);
+    /* Otherwise the program may quote a private file that adoption has not read. */
+    if (scope_covers(bytes_str(o->top), bytes_str(m->path))) {
+        quote_output(o, strbuf_bytes(&output), &text);
+    }
+    return keep_line(&o->memory, strbuf_take_cstr(&text));
+}
+
+static struct adopted_program follow_recipe(struct originals *o, const struct recipe_match *m)
+{
+    const struct recipe *r = m->recipe;
+    struct adopted_program p = {.recipe = r->name, .notes = r->notes, .has_shell = r->has_shell};
+    _cleanup_(installed_proxy_deinit) struct installed_proxy proxy = installed_proxy_find(m->path);
+    _cleanup_free_ char *unit = find_unit(o, m, &p.steps[RECIPE_RELOAD].failure);
+
+    for (size_t i = 0; i < RECIPE_STEPS; i++) {
+        _cleanup_free_ char *with_path = NULL, *with_unit = NULL;
+
+        if (r->steps[i] == NULL) {
+            continue;
+        }
+        if (strcmp(r->steps[i], PAGES_WORD) == 0) {
+            choose_pages(&p, &o->memory, &proxy.servers);
+            continue;
+        }
+        with_path = recipe_fill(m, r->steps[i]);
+        with_unit = text_replace(with_path, "{unit}", unit);
+        p.steps[i].line =
+            keep_line(&o->memory, text_replace(with_unit, "{arguments}", arguments_of(&proxy)));
+        /* The agent is root, so a failure for another user says nothing. */
+        if (i != RECIPE_RELOAD && geteuid() == 0) {
+            p.steps[i].failure = try_line(o, m, p.steps[i].line);
+        }
+    }
+    return p;
+}
+
+struct adopted_program adopted_program_find(struct originals *o)
+{
+    const struct recipe_match m = recipes_match(&o->memory, &o->recipes, o->top);
+
+    if (m.recipe != NULL) {
+        return follow_recipe(o, &m);
+    }
+    return (struct adopted_program){.steps[RECIPE_RELOAD].line = guess_reload(o)};
+}
+
+bool adopted_program_is_undecided(const struct adopted_program *p)
+{
+    const struct adopted_step *reload = &p->steps[RECIPE_RELOAD];
+
+    return reload->line != NULL ? reload->failure != NULL : p->recipe == NULL;
+}

@@ -1,0 +1,26 @@
+/* The commands that test and load a set of originals. */
+#ifndef DECREE_CLI_ADOPTED_PROGRAM_H
+#define DECREE_CLI_ADOPTED_PROGRAM_H
+
+#include "originals.h"
+#include "recipe.h"
+
+/* Each text is a single printable line, or NULL. The texts lie in the arena of the originals. */
+struct adopted_program {
+    const char *recipe; /* its name */
+    struct adopted_step {
+        const char *line;
+        const char *failure; /* why the service has the line only as a comment */
+    } steps[RECIPE_STEPS];
+    struct texts notes;
+    bool has_shell;
+    bool is_proxy;
+    struct texts urls, omitted; /* of a proxy, as in struct adoption_pages */
+};
+
+/* Runs check and verify on this machine, and never the reload. Blocks. */
+struct adopted_program adopted_program_find(struct originals *o);
+/* Whether the user must say what loads the files. */
+bool adopted_program_is_undecided(const struct adopted_program *p);
+
+#endif
