@@ -22,7 +22,7 @@ const struct command_row commands[] = {
         .command = &cmd_apply,
         .examples = "decree apply\ndecree apply site/ --yes -m 'raise the timeouts'\n"},
     {.command = &cmd_plan, .examples = "decree plan\ndecree plan --diff web1\n"},
-    {.command = &cmd_site_init, .examples = "decree init\ndecree init --from /etc/nginx\n"},
+    {.command = &cmd_site_init, .examples = "decree init\ndecree init --from web1:/etc/nginx\n"},
     {.command = &cmd_site_check, .examples = "decree check --strict\n"},
     {.command = &cmd_site_render,
         .examples =

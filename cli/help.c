@@ -36,7 +36,7 @@ static void print_daily_commands(void)
 {
     (void)printf("decree: deploy configuration files to many hosts, with canaries and rollback\n\n"
                  "Daily commands:\n"
-                 "  init            start a site; --from /etc/nginx copies a server's files\n"
+                 "  init            start a site; --from web1:/etc/nginx adopts a program\n"
                  "  check, render   find its mistakes, or print its files, without a cluster\n"
                  "  plan            show what it would change on the hosts\n"
                  "  apply           test it on the hosts, and make it live on all or on none\n"

@@ -1,2 +1,17 @@
-# `decree init`; in the library of the command line.
-target_sources(decree_cli PRIVATE adoption.c cmd_site_init.c init_from.c originals.c)
+# `decree init`; in the library of the command line. Each file in recipes/ is built in.
+file(GLOB recipes CONFIGURE_DEPENDS recipes/*.conf)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${recipes})
+foreach(path ${recipes})
+    get_filename_component(name ${path} NAME_WE)
+    file(READ ${path} text HEX)
+    string(REGEX REPLACE "(..)" "\\\\x\\1" text "${text}")
+    string(APPEND rows "{\"${name}\", \"${text}\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2] = {\n${rows}{0}};\n")
+
+target_sources(decree_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/recipe_texts.c
+    adopted_program.c adoption.c adoption_name.c cmd_site_init.c init_from.c init_report.c line_trial.c originals.c
+    own_names.c packages.c recipe.c survey.c survey_record.c survey_remote.c unit_search.c)
+
+decree_unit_test(recipe LIBS decree_cli)
+decree_fuzzer(survey LIBS decree_cli)

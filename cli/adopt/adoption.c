@@ -7,17 +7,16 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <grp.h>
-#include <pwd.h>
 
+#include "adoption_name.h"
 #include "encrypted.h"
-#include "installed_proxy.h"
 #include "link_mark.h"
 #include "place.h"
 #include "site.h"
+#include "site_undecided.h"
 #include "unit_file.h"
 
-enum { NAME_BYTES_MAX = 100 }; /* of a service or a section, which also name files */
+#define VERIFY_HINT "# verify = a URL, or a COMMAND that fails if the program does not work\n"
 
 struct drafting {
     struct adoption *a;
@@ -25,31 +24,15 @@ struct drafting {
     const char *group;
     struct file_attrs usual; /* of the tree's files */
     json_t *names;           /* {SECTION: the number of files that have wanted this name} */
-    bool has_tree, has_units;
+    bool has_tree;
 };
 
 /* ---- words ---- */
 
-/* Fits a key, a file and a section. The caller's. */
-static char *plain_name(struct bytes text)
-{
-    struct strbuf name = {0};
-
-    for (size_t i = 0; i < text.len && name.len < NAME_BYTES_MAX; i++) {
-        if (isascii(text.data[i]) && isalnum(text.data[i])) {
-            strbuf_append(&name, &text.data[i], 1);
-        } else if (name.len > 0 && name.data[name.len - 1] != '-') {
-            strbuf_append_char(&name, '-');
-        }
-    }
-    strbuf_append_str(&name, name.len == 0 ? "file" : "");
-    return strbuf_take_cstr(&name);
-}
-
 /* No plain name has an underscore. */
 static char *unique_name(struct drafting *d, const char *path)
 {
-    _cleanup_free_ char *name = plain_name(bytes_str(path));
+    _cleanup_free_ char *name = adoption_plain_name(bytes_str(path));
     const json_int_t n = json_integer_value(json_object_get(d->names, name)) + 1;
 
     (void)json_object_set_new(d->names, name, json_integer(n));
@@ -111,14 +94,22 @@ static struct file_attrs usual_attrs(const struct originals *o)
 }
 
 /* Names are better than numbers, which differ between hosts. */
-static void add_attrs(struct strbuf *out, const char *prefix, const struct file_attrs *attrs)
+static char *name_of_id(const json_t *names, unsigned id)
 {
-    const struct passwd *user = getpwuid(attrs->uid);
-    const struct group *group = getgrgid(attrs->gid);
-    _cleanup_free_ char *uid = xasprintf("%u", attrs->uid), *gid = xasprintf("%u", attrs->gid);
+    _cleanup_free_ char *number = xasprintf("%u", id);
+    const char *name = json_string_value(json_object_get(names, number));
 
-    strbuf_printf(out, "%sowner = %s\n", prefix, user != NULL ? user->pw_name : uid);
-    strbuf_printf(out, "%sgroup = %s\n", prefix, group != NULL ? group->gr_name : gid);
+    return name != NULL && can_quote(name) ? xstrdup(name) : TAKE_PTR(number);
+}
+
+static void add_attrs(const struct drafting *d, struct strbuf *out, const char *prefix,
+    const struct file_attrs *attrs)
+{
+    _cleanup_free_ char *user = name_of_id(d->o->users, attrs->uid);
+    _cleanup_free_ char *group = name_of_id(d->o->groups, attrs->gid);
+
+    strbuf_printf(out, "%sowner = %s\n", prefix, user);
+    strbuf_printf(out, "%sgroup = %s\n", prefix, group);
     strbuf_printf(out, "%smode  = %04o\n", prefix, (unsigned)attrs->mode);
 }
 
@@ -219,17 +210,17 @@ static void add_section(
     }
     if (is_unit) {
         strbuf_printf(out, "mode  = %04o\n", (unsigned)f->attrs.mode);
-        d->has_units = true;
+        d->a->has_units = true;
         return;
     }
     add_option(out, "dest", f->path);
     if (!f->is_link) {
-        add_attrs(out, "", &f->attrs);
+        add_attrs(d, out, "", &f->attrs);
     }
     if (is_default(d, f->dir)) {
         add_option(out, "mkdir", "yes");
     } else {
-        add_attrs(out, "dir_", &f->dir->attrs);
+        add_attrs(d, out, "dir_", &f->dir->attrs);
     }
     name_bare_parents(d, f->dir);
 }
@@ -292,62 +283,51 @@ static void add_tree(struct drafting *d, struct strbuf *out)
     strbuf_printf(out, "\n[tree %s]\n", name);
     add_option(out, "src", d->a->service);
     add_option(out, "dest", d->o->top);
-    add_attrs(out, "", &d->usual);
+    add_attrs(d, out, "", &d->usual);
     if (!is_default(d, d->o->top_dir)) {
-        add_attrs(out, "dir_", &d->o->top_dir->attrs);
+        add_attrs(d, out, "dir_", &d->o->top_dir->attrs);
     }
 }
 
 /* ---- the service ---- */
 
-static void add_proxy_commands(
-    struct adoption *a, const struct installed_proxy *p, struct strbuf *out)
+static void add_step(const char *name, const struct adopted_step *step, struct strbuf *out)
 {
-    a->has_commands = a->is_proxy = true;
-    a->pages = adoption_pages_choose(&p->servers);
-    strbuf_printf(
-        out, "check  = %s\nreload = systemd:reload-or-restart %s\n", p->check, p->program);
-    strbuf_append_str(out, a->pages.urls.n > 0 ? "verify =" : "# verify = https://NAME/PAGE");
-    for (size_t i = 0; i < a->pages.urls.n; i++) {
-        strbuf_printf(out, " %s", a->pages.urls.items[i]);
+    if (step->failure != NULL) {
+        strbuf_printf(out, "# The next line has failed at the adoption: %s\n# ", step->failure);
     }
-    strbuf_append_char(out, '\n');
+    strbuf_printf(out, "%-6s = %s\n", name, step->line);
 }
 
-static void add_commands(struct drafting *d, struct strbuf *out)
+static void add_commands(const struct adopted_program *p, struct strbuf *out)
 {
-    _cleanup_(installed_proxy_deinit) struct installed_proxy proxy =
-        installed_proxy_find(d->o->top);
-    _cleanup_free_ char *program = adoption_name(d->o);
-
-    strbuf_append_str(out, "[service]\n");
-    if (d->has_units) {
-        strbuf_append_str(
-            out, "# verify = a URL, or a COMMAND that fails if the program does not work\n");
-        d->a->has_commands = true;
-        return;
+    for (size_t i = 0; i < p->notes.n; i++) {
+        strbuf_printf(out, "# %s\n", p->notes.items[i]);
     }
-    if (proxy.program != NULL) {
-        add_proxy_commands(d->a, &proxy, out);
-        return;
+    if (p->has_shell) {
+        strbuf_append_str(out, "shell  = yes\n");
     }
-    strbuf_printf(out,
-        "# check  = COMMAND that fails if the files are wrong\n"
-        "# reload = systemd:reload-or-restart %s\n",
-        program);
+    if (p->recipe == NULL) {
+        strbuf_append_str(out, "# check  = COMMAND that fails if the files are wrong\n");
+    }
+    for (size_t i = 0; i < RECIPE_STEPS; i++) {
+        if (p->steps[i].line != NULL) {
+            add_step(recipe_step_names[i], &p->steps[i], out);
+        }
+    }
+    if (adopted_program_is_undecided(p)) {
+        strbuf_append_str(out,
+            SITE_UNDECIDED_LINE
+            "  Write the command that loads the files, or delete this line if they need none.\n");
+    }
+    if (p->steps[RECIPE_VERIFY].line == NULL) {
+        strbuf_append_str(out, p->is_proxy ? "# verify = https://NAME/PAGE\n" : VERIFY_HINT);
+    }
 }
 
-/* A file loses its extension. */
-char *adoption_name(const struct originals *o)
+int adoption_make(struct adoption *a, struct survey *s, const char *group, struct err *reterr)
 {
-    const char *name = place_name(o->top), *dot = strrchr(name, '.');
-    const bool has_extension = o->top_dir == NULL && dot != NULL && dot != name;
-
-    return plain_name(bytes_make(name, has_extension ? (size_t)(dot - name) : strlen(name)));
-}
-
-int adoption_make(struct adoption *a, struct originals *o, const char *group, struct err *reterr)
-{
+    struct originals *o = &s->originals;
     json_auto_t *names = json_object();
     struct drafting d = {.a = a, .o = o, .group = group, .usual = usual_attrs(o), .names = names};
     _cleanup_strbuf_ struct strbuf conf = {0}, sections = {0};
@@ -366,7 +346,12 @@ int adoption_make(struct adoption *a, struct originals *o, const char *group, st
         return err_set(reterr, -EINVAL,
             "%s has no further file that a site can hold; name another path", o->top);
     }
-    add_commands(&d, &conf);
+    strbuf_append_str(&conf, "[service]\n");
+    if (a->has_units) {
+        strbuf_append_str(&conf, VERIFY_HINT);
+    } else {
+        add_commands(&s->program, &conf);
+    }
     if (d.has_tree) {
         add_tree(&d, &conf);
     }
@@ -384,5 +369,4 @@ void adoption_deinit(struct adoption *a)
     tree_deinit(&a->files);
     tree_deinit(&a->secrets);
     tree_deinit(&a->of_others);
-    adoption_pages_deinit(&a->pages);
 }

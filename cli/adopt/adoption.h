@@ -2,8 +2,7 @@
 #ifndef DECREE_CLI_ADOPTION_H
 #define DECREE_CLI_ADOPTION_H
 
-#include "adoption_pages.h"
-#include "originals.h"
+#include "survey.h"
 
 /* All owned. Begin with {0}. */
 struct adoption {
@@ -14,14 +13,11 @@ struct adoption {
     struct tree secrets;           /* by their paths in a directory for --secrets */
     size_t n_files;                /* on a host */
     struct tree of_others;         /* adopted paths that another program writes, with the reason */
-    struct adoption_pages pages;
-    bool has_commands, is_proxy;
+    bool has_units;                /* then it has no commands */
 };
 
-/* The usual name of the service; the caller's. */
-char *adoption_name(const struct originals *o);
-/* Needs a->service. Adds to o->left_out. Returns 0, or -EINVAL with a text. */
-int adoption_make(struct adoption *a, struct originals *o, const char *group, struct err *reterr);
+/* Needs a->service. Adds to the files that are left out. Returns 0, or -EINVAL with a text. */
+int adoption_make(struct adoption *a, struct survey *s, const char *group, struct err *reterr);
 void adoption_deinit(struct adoption *a);
 
 #endif

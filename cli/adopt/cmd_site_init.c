@@ -12,6 +12,8 @@
 #include "site.h"
 #include "site_check.h"
 #include "site_place.h"
+#include "survey.h"
+#include "this_host.h"
 
 static const struct {
     const char *path, *text;
@@ -82,7 +84,21 @@ static int write_example(struct cli *cli, struct init_request request)
               request.directory, word);
 }
 
-static int run_init(struct cli *cli, const struct args *args)
+static int answer_survey(const struct cli *cli)
+{
+    _cleanup_strbuf_ struct strbuf request = {0};
+    _cleanup_free_ char *answer = NULL;
+    _cleanup_err_ struct err e = {0};
+
+    if (cmd_read_input("-", &request, &e) < 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
+    answer = survey_answer(strbuf_bytes(&request), this_host_setting(cli->host, HOST_STATE_DIR));
+    (void)fputs(answer, stdout);
+    return EXIT_DONE;
+}
+
+static int write_into_site(struct cli *cli, const struct args *args)
 {
     const char *group = args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : "web";
     /* A script that names the directory may add its own line. */
@@ -100,6 +116,11 @@ static int run_init(struct cli *cli, const struct args *args)
     return write_example(cli, request);
 }
 
+static int run_init(struct cli *cli, const struct args *args)
+{
+    return args_has(args, FLAG_SURVEY) ? answer_survey(cli) : write_into_site(cli, args);
+}
+
 const struct command cmd_site_init = {
     .name = "init",
     .alias = "site init",
@@ -111,7 +132,8 @@ const struct command cmd_site_init = {
         "\n"
         "--from instead adds a service with the files, links, owners and modes of PATH to\n"
         "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n"
-        "For nginx and HAProxy, it requests their front pages here, and lists them in verify.\n",
-    .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP)},
+        "HOST:PATH is read with your ssh and sudo. For a known program, the service gets\n"
+        "check, reload and verify. The command runs check and verify once on that server.\n",
+    .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(SURVEY)},
     .run = run_init,
 };

@@ -8,47 +8,28 @@
 #include <fnmatch.h>
 #include <libgen.h>
 
-#include "adoption.h"
-#include "fleet_json.h"
+#include "adoption_name.h"
 #include "groups.h"
+#include "init_state.h"
 #include "link_mark.h"
 #include "place.h"
 #include "replace.h"
 #include "scope.h"
 #include "set_names.h"
-#include "shell_word.h"
 #include "site.h"
 #include "site_check.h"
-#include "site_place.h"
-#include "site_serial.h"
-#include "state_dir.h"
-#include "table.h"
 #include "this_host.h"
 
 #define SECRETS_ENDING "-secrets"
 
 enum { FILE_MODE = 0644 };
 
-/* All owned, but for the request. The three paths are absolute, and have no links. */
-struct init {
-    struct init_request request;
-    char *source, *site, *secrets;
-    struct site whole; /* the existing site, and later also the new service */
-    bool is_new_site;
-    struct originals originals;
-    struct adoption adoption;
-    struct strbuf conf_lines; /* for the end of site.conf */
-    struct tree written;      /* each path, with the directory that it was written into */
-    struct err error;
-};
-
 static void init_deinit(struct init *x)
 {
-    free(x->source);
     free(x->site);
     free(x->secrets);
     site_deinit(&x->whole);
-    originals_deinit(&x->originals);
+    survey_deinit(&x->survey);
     adoption_deinit(&x->adoption);
     strbuf_deinit(&x->conf_lines);
     tree_deinit(&x->written);
@@ -73,28 +54,27 @@ static char *resolve(const char *path)
     return xasprintf("%s/%s", parent[1] != '\0' ? parent : "", basename(for_name));
 }
 
-static bool is_in_source(const struct init *x, const char *path)
+static bool overlaps(const struct init *x, struct bytes source)
 {
-    return strcmp(x->source, "/") == 0 || scope_covers(bytes_str(x->source), bytes_str(path));
+    if (bytes_is(source, "/") || scope_covers(bytes_str(x->site), source)) {
+        return true;
+    }
+    return scope_covers(source, bytes_str(x->site)) || scope_covers(source, bytes_str(x->secrets));
 }
 
 static int find_places(struct init *x)
 {
-    x->source = realpath(x->request.from, NULL);
-    if (x->source == NULL) {
-        return err_set(
-            &x->error, -EINVAL, "--from: cannot read %s: %s", x->request.from, strerror(errno));
-    }
+    _cleanup_free_ char *source = realpath(x->request.from, NULL);
+
     x->site = resolve(x->request.directory);
     if (x->site == NULL) {
         return err_set(&x->error, -EINVAL, "cannot make the directory %s: %s", x->request.directory,
             strerror(errno));
     }
     x->secrets = xasprintf("%s" SECRETS_ENDING, x->site);
-    if (is_in_source(x, x->site) || is_in_source(x, x->secrets) ||
-        scope_covers(bytes_str(x->site), bytes_str(x->source))) {
+    if (source != NULL && overlaps(x, bytes_str(source))) {
         return err_set(&x->error, -EINVAL,
-            "the site %s overlaps with %s; name a directory elsewhere", x->site, x->source);
+            "the site %s overlaps with %s; name a directory elsewhere", x->site, source);
     }
     return 0;
 }
@@ -116,30 +96,32 @@ static int read_site(struct init *x)
     }
     x->is_new_site = s->files.n == 0;
     g = site_find_group(s, x->request.group);
-    x->originals.managed = g != NULL ? json_incref(g->dests) : NULL;
+    x->survey.originals.managed = g != NULL ? json_incref(g->dests) : NULL;
     return 0;
 }
 
-/* A service with templates, such as the example of `decree init`, may have the usual name. */
+static int take_survey(const struct cli *cli, struct init *x)
+{
+    if (survey_is_remote(x->request.from)) {
+        return survey_fetch(&x->survey, x->request.from, &x->error);
+    }
+    return survey_take(
+        &x->survey, x->request.from, this_host_setting(cli->host, HOST_STATE_DIR), &x->error);
+}
+
 static int choose_name(struct init *x)
 {
-    _cleanup_free_ char *group = xasprintf("%s/%s", x->site, x->request.group);
-    _cleanup_free_ char *usual = adoption_name(&x->originals);
-    _cleanup_free_ char *conf = xasprintf("conf.d/%s.conf", usual);
-    _cleanup_free_ char *copy = xasprintf(SITE_FILES_DIRECTORY "/%s", usual);
+    _cleanup_free_ char *directory = xasprintf("%s/%s", x->site, x->request.group);
 
-    if (file_exists(group, conf) && file_exists(group, copy)) {
-        return err_set(
-            &x->error, -EINVAL, "%s/%s exists; rename it, or name another --group", group, conf);
-    }
-    x->adoption.service = xasprintf("%s%s", usual, file_exists(group, conf) ? "-files" : "");
-    return 0;
+    x->adoption.service = adoption_choose_name(
+        &x->survey.originals, directory, site_find_group(&x->whole, x->request.group), &x->error);
+    return x->adoption.service != NULL ? 0 : -EINVAL;
 }
 
 /* Files that nobody manages may match such a dest too, so the operator must decide. */
 static void note_files_of_patterns(struct init *x)
 {
-    const struct originals *o = &x->originals;
+    const struct originals *o = &x->survey.originals;
     const json_t *unused;
     const char *dest;
 
@@ -311,151 +293,6 @@ static void remove_written(const struct init *x)
     }
 }
 
-/* ---- the report ---- */
-
-static json_t *list_paths(struct tree *paths, const char *label, struct strbuf *text)
-{
-    json_t *list = json_array();
-
-    (void)tree_sort(paths);
-    for (size_t i = 0; i < paths->n; i++) {
-        _cleanup_free_ char *path = text_escaped(paths->entries[i].key);
-        const char *why = (const char *)paths->entries[i].value.data;
-
-        strbuf_printf(text, "%s %s: %s\n", label, path, why);
-        json_array_append_new(list, json_pack("{s:s, s:s}", "path", path, "reason", why));
-    }
-    return list;
-}
-
-static void name_files_of_others(struct adoption *a, json_t *json, struct strbuf *text)
-{
-    (void)json_object_set_new(json, "other_owners", list_paths(&a->of_others, "look at", text));
-    if (a->of_others.n > 0) {
-        strbuf_printf(text,
-            "Decree and another program would undo each other's changes. To leave such a file "
-            "out,\n"
-            "delete it from %s/, and any section for it from %s.\n",
-            a->source_path, a->conf_path);
-    }
-}
-
-static json_t *list_lines(const struct str_list *lines, const char *label, struct strbuf *text)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < lines->n; i++) {
-        _cleanup_free_ char *line = text_escaped(bytes_str(lines->items[i]));
-
-        strbuf_printf(text, "%s %s\n", label, line);
-        json_array_append_new(list, json_string(line));
-    }
-    return list;
-}
-
-static void name_pages(const struct adoption_pages *p, json_t *json, struct strbuf *text)
-{
-    (void)json_object_set_new(json, "verify", list_lines(&p->urls, "verify asks", text));
-    (void)json_object_set_new(
-        json, "not_verified", list_lines(&p->omitted, "not in verify:", text));
-    if (p->urls.n == 0) {
-        strbuf_append_str(text,
-            "No front page answers with 2xx here. Fill in verify, or a wrong upstream reaches all "
-            "hosts.\n");
-    } else if (p->omitted.n > 0) {
-        strbuf_append_str(text, "Add a page of each further application to verify.\n");
-    }
-}
-
-/* Files below a home directory are rarely secrets, so the operator must decide. */
-static void name_private_parent(const struct init *x, json_t *json, struct strbuf *text)
-{
-    _cleanup_free_ char *path = xstrdup(x->source);
-    struct stat st;
-
-    for (char *slash; (slash = strrchr(path, '/')) != path;) {
-        *slash = '\0';
-        if (stat(path, &st) == 0 && (st.st_mode & S_IXOTH) == 0) {
-            field_set_text(json, "private_parent", path);
-            strbuf_append_str(text, "Other users cannot enter ");
-            text_escape(text, bytes_str(path));
-            strbuf_append_str(text, ", so look for passwords in the site before you commit it.\n");
-            return;
-        }
-    }
-}
-
-static bool host_runs_a_site(const struct cli *cli)
-{
-    _cleanup_free_ char *text =
-        file_load(this_host_setting(cli->host, HOST_STATE_DIR), STATE_SERIALS);
-    json_auto_t *saved = json_of_text(bytes_str(text != NULL ? text : ""));
-    const json_t *serial;
-    const char *group;
-
-    json_object_foreach(json_object_get(saved, "groups"), group, serial)
-    {
-        if (site_serial_read(serial).number != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void warn_of_second_site(const struct cli *cli, const struct init *x, struct strbuf *text)
-{
-    _cleanup_free_ char *site = shell_word(x->request.directory);
-
-    if (x->is_new_site && host_runs_a_site(cli)) {
-        strbuf_printf(text,
-            "warning: this host runs a site already. The new site would replace it, and may have\n"
-            "copies of its rendered files. To add to the running site, remove the new "
-            "directories,\n"
-            "run decree site export %s, and repeat this command.\n",
-            site);
-    }
-}
-
-static int report(struct cli *cli, struct init *x)
-{
-    const struct adoption *a = &x->adoption;
-    _cleanup_free_ char *site = site_place_word(x->request.directory),
-                        *secrets = shell_word(x->secrets);
-    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
-    _cleanup_strbuf_ struct strbuf text = {0};
-    json_t *json = json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service",
-        a->service, "files", (json_int_t)a->n_files, "left_out",
-        list_paths(&x->originals.left_out, "left out", &text));
-
-    name_files_of_others(&x->adoption, json, &text);
-    if (a->is_proxy) {
-        name_pages(&a->pages, json, &text);
-    }
-    strbuf_printf(&text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
-        a->n_files == 1 ? "" : "s");
-    if (!a->has_commands) {
-        strbuf_append_str(&text, "Fill in its check and its reload.\n");
-    }
-    if (a->secrets.n > 0) {
-        field_set_text(json, "secrets", x->secrets);
-        strbuf_printf(&text, "%zu private file%s in %s; keep this directory out of git.\n",
-            a->secrets.n, a->secrets.n == 1 ? " is" : "s are", secrets);
-    }
-    if (a->secrets.n < a->n_files) {
-        name_private_parent(x, json, &text);
-    }
-    warn_of_second_site(cli, x, &text);
-    strbuf_printf(&text, "Next, see how the hosts of the group %s differ:\n\n  decree plan%s",
-        x->request.group, site);
-    if (clusters.n > 1) {
-        strbuf_printf(&text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");
-    }
-    if (a->secrets.n > 0) { /* the hosts need a permission for the time of the plan */
-        strbuf_printf(&text, " --yes --secrets %s", secrets);
-    }
-    return cmd_say(cli, json, "%s\n", strbuf_cstr(&text));
-}
-
 int init_from_run(struct cli *cli, struct init_request request)
 {
     _cleanup_(init_deinit) struct init x = {.request = request};
@@ -463,9 +300,9 @@ int init_from_run(struct cli *cli, struct init_request request)
 
     rc = rc != 0 ? rc : find_places(&x);
     rc = rc != 0 ? rc : read_site(&x);
-    rc = rc != 0 ? rc : originals_read(&x.originals, x.source, &x.error);
+    rc = rc != 0 ? rc : take_survey(cli, &x);
     rc = rc != 0 ? rc : choose_name(&x);
-    rc = rc != 0 ? rc : adoption_make(&x.adoption, &x.originals, request.group, &x.error);
+    rc = rc != 0 ? rc : adoption_make(&x.adoption, &x.survey, request.group, &x.error);
     rc = rc != 0 ? rc : check_is_new(&x, x.adoption.conf_path);
     rc = rc != 0 ? rc : check_is_new(&x, x.adoption.source_path);
     rc = rc != 0 ? rc : check_whole_site(&x);
@@ -476,5 +313,5 @@ int init_from_run(struct cli *cli, struct init_request request)
         return cmd_fail(rc, &x.error);
     }
     note_files_of_patterns(&x);
-    return report(cli, &x);
+    return init_report(cli, &x);
 }

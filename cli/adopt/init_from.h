@@ -1,4 +1,4 @@
-/* site init --from: copies a directory or a file of this machine into a site. */
+/* site init --from: copies a directory or a file of a server into a site. */
 #ifndef DECREE_CLI_INIT_FROM_H
 #define DECREE_CLI_INIT_FROM_H
 

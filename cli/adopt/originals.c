@@ -5,11 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <grp.h>
 #include <limits.h>
+#include <pwd.h>
 #include <sys/xattr.h>
 
 #include "fleet_json.h"
 #include "leftovers.h"
+#include "packages.h"
 #include "service.h"
 #include "site.h"
 
@@ -26,6 +29,9 @@ void originals_leave_out(struct originals *o, const char *path, const char *why)
 void originals_deinit(struct originals *o)
 {
     free(o->files);
+    free(o->dirs);
+    json_decref(o->users);
+    json_decref(o->groups);
     json_decref(o->managed);
     tree_deinit(&o->left_out);
     arena_deinit(&o->memory);
@@ -39,9 +45,29 @@ static int cannot_read(const char *path, int error, struct err *reterr)
 
 /* ---- the walk ---- */
 
+const char *originals_why_bad_name(const char *name)
+{
+    json_auto_t *as_utf8 = json_string(name);
+
+    if (strpbrk(name, "\n\r") != NULL || strstr(name, "{{") != NULL) {
+        return "its name has a line break or braces";
+    }
+    if (as_utf8 == NULL || strlen(name) > SERVICE_FILE_NAME_MAX) {
+        return "its name is too long, or not UTF-8";
+    }
+    return NULL;
+}
+
+/* A secret cannot be empty, and a copy in the site would invite passwords into git. */
+static bool awaits_credentials(const struct originals *o, const FTSENT *e)
+{
+    return e->fts_info == FTS_F && e->fts_statp->st_size == 0 &&
+        recipes_list(&o->recipes, RECIPE_CREDENTIALS, e->fts_path);
+}
+
 static const char *why_left_out(const struct originals *o, const FTSENT *e)
 {
-    json_auto_t *as_utf8 = json_string(e->fts_name);
+    const char *why_bad_name = originals_why_bad_name(e->fts_name);
 
     if (e->fts_level > 0 && leftover_on_disk(e->fts_path)) {
         return "a leftover of an editor or a tool";
@@ -49,11 +75,14 @@ static const char *why_left_out(const struct originals *o, const FTSENT *e)
     if (e->fts_level > 0 && json_object_get(o->managed, e->fts_path) != NULL) {
         return "another service of the site writes it";
     }
-    if (strpbrk(e->fts_name, "\n\r") != NULL || strstr(e->fts_name, "{{") != NULL) {
-        return "its name has a line break or braces";
+    if (e->fts_level > 0 && recipes_list(&o->recipes, RECIPE_HOST_FILES, e->fts_path)) {
+        return ORIGINAL_OF_HOST;
     }
-    if (as_utf8 == NULL || e->fts_namelen > SERVICE_FILE_NAME_MAX) {
-        return "its name is too long, or not UTF-8";
+    if (e->fts_level > 0 && awaits_credentials(o, e)) {
+        return "it is for credentials, and empty; adopt it when it has some";
+    }
+    if (why_bad_name != NULL) {
+        return why_bad_name;
     }
     if (e->fts_info == FTS_F) {
         return (e->fts_statp->st_mode & ALLPERMS) > ACCESSPERMS ? "it has a set-id or sticky bit"
@@ -62,8 +91,21 @@ static const char *why_left_out(const struct originals *o, const FTSENT *e)
     return e->fts_info == FTS_DEFAULT || e->fts_info == FTS_DC ? "a special file" : NULL;
 }
 
-static struct file_attrs attrs_of(const struct stat *st)
+/* Also notes the names of the owners. */
+static struct file_attrs attrs_of(struct originals *o, const struct stat *st)
 {
+    _cleanup_free_ char *uid = xasprintf("%u", st->st_uid), *gid = xasprintf("%u", st->st_gid);
+
+    if (json_object_get(o->users, uid) == NULL) {
+        const struct passwd *user = getpwuid(st->st_uid);
+
+        field_set_text(o->users, uid, user != NULL ? user->pw_name : uid);
+    }
+    if (json_object_get(o->groups, gid) == NULL) {
+        const struct group *group = getgrgid(st->st_gid);
+
+        field_set_text(o->groups, gid, group != NULL ? group->gr_name : gid);
+    }
     return (struct file_attrs){st->st_mode & ACCESSPERMS, st->st_uid, st->st_gid};
 }
 
@@ -74,7 +116,7 @@ static struct original_dir *add_directory(
 
     *d = (struct original_dir){.path = text_keep(&o->memory, path),
         .parent = parent,
-        .attrs = attrs_of(st),
+        .attrs = attrs_of(o, st),
         .is_private = (st->st_mode & S_IXOTH) == 0 || (parent != NULL && parent->is_private)};
     if ((st->st_mode & (S_ISVTX | S_ISGID)) != 0) {
         originals_leave_out(o, path, "only its set-id or sticky bit, so create it on a new host");
@@ -83,6 +125,7 @@ static struct original_dir *add_directory(
     if ((st->st_mode & S_ISVTX) != 0) {
         d->attrs.mode &= ~(mode_t)(S_IWGRP | S_IWOTH);
     }
+    LIST_ADD(o->dirs, o->n_dirs) = d;
     return d;
 }
 
@@ -101,7 +144,7 @@ static int add_file(
     dir->has_files = true;
     LIST_ADD(o->files, o->n) = (struct original){.path = text_keep(&o->memory, e->fts_path),
         .dir = dir,
-        .attrs = attrs_of(e->fts_statp),
+        .attrs = attrs_of(o, e->fts_statp),
         .is_link = e->fts_info == FTS_SL,
         .device = e->fts_statp->st_dev,
         .inode = e->fts_statp->st_ino};
@@ -189,13 +232,23 @@ static int read_link(struct originals *o, struct original *f, struct err *reterr
     return 0;
 }
 
-static bool is_secret(const struct original *f)
+/* digests: of the packages; the first private file reads them. */
+static bool is_secret(const struct originals *o, const struct original *f, json_t **digests)
 {
-    if (f->contents.len == 0) {
+    if (f->is_link || f->contents.len == 0) {
         return false;
     }
-    return (f->attrs.mode & S_IROTH) == 0 || f->dir->is_private ||
-        secret_has_private_key(f->contents);
+    if (secret_has_private_key(f->contents) ||
+        recipes_list(&o->recipes, RECIPE_CREDENTIALS, f->path)) {
+        return true;
+    }
+    if ((f->attrs.mode & S_IROTH) != 0 && !f->dir->is_private) {
+        return false;
+    }
+    if (*digests == NULL) {
+        *digests = packages_read_digests();
+    }
+    return !packages_ship(*digests, f->path, f->contents);
 }
 
 static int read_file(struct originals *o, struct original *f, struct err *reterr)
@@ -217,15 +270,16 @@ static int read_file(struct originals *o, struct original *f, struct err *reterr
         return cannot_read(f->path, -rc, reterr);
     }
     f->contents = arena_copy(&o->memory, strbuf_bytes(&contents));
-    f->is_secret = is_secret(f);
     return 0;
 }
 
 int originals_read(struct originals *o, const char *top, struct err *reterr)
 {
-    size_t secret_bytes = 0;
+    json_auto_t *digests = NULL;
 
     o->top = top;
+    o->users = json_object();
+    o->groups = json_object();
     if (list_files(o, reterr) < 0) {
         return -EINVAL;
     }
@@ -233,6 +287,16 @@ int originals_read(struct originals *o, const char *top, struct err *reterr)
         if ((f->is_link ? read_link : read_file)(o, f, reterr) < 0) {
             return -EINVAL;
         }
+        f->is_secret = is_secret(o, f, &digests);
+    }
+    return originals_check_secrets(o, reterr);
+}
+
+int originals_check_secrets(const struct originals *o, struct err *reterr)
+{
+    size_t secret_bytes = 0;
+
+    for (const struct original *f = o->files; f < o->files + o->n; f++) {
         secret_bytes += f->is_secret ? f->contents.len : 0;
         if (f->is_secret &&
             (f->contents.len > SECRET_BYTES_MAX || secret_bytes > SITE_TEXT_BYTES_MAX)) {

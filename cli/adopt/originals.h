@@ -6,7 +6,10 @@
 #include <sys/stat.h>
 
 #include "file.h"
+#include "recipe.h"
 #include "tree.h"
+
+#define ORIGINAL_OF_HOST "each host has its own"
 
 struct original_dir {
     const char *path;
@@ -31,15 +34,23 @@ struct original {
 struct originals {
     const char *top;
     json_t *managed; /* owned, or NULL; the caller sets it: {PATH: any} for the site's files */
+    struct recipes recipes;             /* the caller sets them */
     const struct original_dir *top_dir; /* NULL: the top is a single file */
     struct original *files;             /* owned */
     size_t n;
-    struct tree left_out; /* the reason for each path; not sorted */
+    struct original_dir **dirs; /* the list is owned; parents come first */
+    size_t n_dirs;
+    json_t *users, *groups; /* owned: {NUMBER: name} */
+    struct tree left_out;   /* the reason for each path; not sorted */
     struct arena memory;
 };
 
 /* top has no links, and is borrowed. Returns 0, or -EINVAL with a text. */
 int originals_read(struct originals *o, const char *top, struct err *reterr);
+/* Refuses private files that are too large for the store. */
+int originals_check_secrets(const struct originals *o, struct err *reterr);
+/* NULL if a site can hold a file with this name. */
+const char *originals_why_bad_name(const char *name);
 void originals_leave_out(struct originals *o, const char *path, const char *why);
 void originals_deinit(struct originals *o);
 

@@ -108,7 +108,8 @@ enum exit_code {
     X(SHOW_SECRETS, "with-secrets", 0, NULL,                                                       \
         "let --diff show hand-made files that are not world-readable")                             \
     X(NO_WARNINGS, "strict", 0, NULL, "exit with 1 if there is a warning")                         \
-    X(COPY_FROM, "from", 0, "PATH", "copy this directory or file of this machine into the site") \
+    X(COPY_FROM, "from", 0, "[HOST:]PATH", "copy this directory or file into the site") \
+    X(SURVEY, "survey", 0, NULL, "internal: --from HOST:PATH runs this on the host") \
     X(FOR_GROUP, "group", 0, "NAME", "with --from: the group of the new service [web]") \
     X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
     X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \

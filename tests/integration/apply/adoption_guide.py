@@ -10,6 +10,7 @@ from booted import ENVIRONMENT, Host, connect
 from cluster import TOP
 from shipped_units import install, wait
 from transcripts import matches, transcript
+from workstation import Workstation
 
 PAGE = "docs/guides/adopting.md"
 SHOP = """server {
@@ -65,7 +66,7 @@ class AdoptionGuide(unittest.TestCase):
     def follow(self, steps):
         told = ""
         for prompt, command, expected in steps:
-            shown = self.hosts[prompt[:-1]].run(f"cd; exec 2>&1; {command}").stdout
+            shown = self.type(command) if prompt == "$" else self.hosts[prompt[:-1]].run(f"cd; exec 2>&1; {command}").stdout
             self.assertTrue(matches(expected, shown), f"{command}\n{shown}--- the page has\n{expected}")
             told += shown
         return told
@@ -83,24 +84,25 @@ class AdoptionGuide(unittest.TestCase):
 
     def test_three_commands_adopt_a_program(self):
         web1, web2, web3 = self.hosts.values()
+        self.type = Workstation(self, [web1, web2, web3]).type
         untouched = [(host, program) for host in (web1, web3) for program in ("nginx", "haproxy")]
         before = [state(*pair) for pair in untouched]
-        steps = list(transcript(PAGE, r"web\d#"))
+        steps = list(transcript(PAGE, r"web\d#|\$"))
         self.assertEqual(drift(self.follow(steps[:2])), [("differs", "/etc/nginx/sites-available/shop", "web2"),
                                                          ("extra", "/etc/nginx/sites-enabled/old", "web3")])
-        self.assertIn('-    return 200 "tuned";', web1.run(f"cd; {steps[1][1]} --diff web2").stdout)
+        self.assertIn('-    return 200 "tuned";', self.type(f"{steps[1][1]} --diff web2"))
         self.follow(steps[2:4])
         wait(web2, "curl -sk https://127.0.0.1:8443 | grep shop")
         web2.run(f"grep tuned $({steps[3][1]})")
 
-        told = web1.run(f"cd; decree site init site --from /etc/haproxy; {steps[1][1]}").stdout
+        told = self.type(f"decree site init site --from web1:/etc/haproxy; {steps[1][1]}")
         self.assertEqual([row for row in drift(told) if "nginx" not in row[1]],
                          [("differs", "/etc/haproxy/haproxy.cfg", "web2"), ("extra", "/etc/haproxy/old.map", "web3")])
-        web1.run(f"cd; {steps[2][1]} --strict; decree site check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
+        self.type(f"{steps[2][1]} --strict; decree site check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
         wait(web2, "curl -fsk https://127.0.0.1:9443")
 
         section = re.search(r"    \[file main]\n(    .*\n)*", pathlib.Path(TOP, PAGE).read_text("utf-8"))[0]
-        web1.run("cat >>/root/site/web/conf.d/nginx.conf", input=textwrap.dedent(section))
+        self.type("cat >>site/web/conf.d/nginx.conf", input=textwrap.dedent(section))
         self.follow(steps[4:])
         web2.run("grep 'worker_connections 4096' /etc/nginx/nginx.conf")
         wait(web3, "test ! -e /var/lib/decree-agent/services/nginx")

@@ -1,0 +1,168 @@
+/* Tells the user what adoption has written, which files need a decision, and the next command.
+ * Each function adds its part to the text and to the JSON. */
+#include "init_state.h"
+#include "shell_word.h"
+#include "site_place.h"
+#include "table.h"
+
+static json_t *list_paths(struct tree *paths, const char *label, struct strbuf *text)
+{
+    json_t *list = json_array();
+
+    (void)tree_sort(paths);
+    for (size_t i = 0; i < paths->n; i++) {
+        _cleanup_free_ char *path = text_escaped(paths->entries[i].key);
+        const char *why = (const char *)paths->entries[i].value.data;
+
+        strbuf_printf(text, "%s %s: %s\n", label, path, why);
+        json_array_append_new(list, json_pack("{s:s, s:s}", "path", path, "reason", why));
+    }
+    return list;
+}
+
+static void name_files_of_others(struct adoption *a, json_t *json, struct strbuf *text)
+{
+    (void)json_object_set_new(json, "other_owners", list_paths(&a->of_others, "look at", text));
+    if (a->of_others.n > 0) {
+        strbuf_printf(text,
+            "Decree and another program would undo each other's changes. To leave such a file "
+            "out,\n"
+            "delete it from %s/, and any section for it from %s.\n",
+            a->source_path, a->conf_path);
+    }
+}
+
+static void name_files_of_host(struct survey *s, json_t *json, struct strbuf *text)
+{
+    (void)json_object_set_new(json, "other_readers", list_paths(&s->foreign, "look at", text));
+    (void)json_object_set_new(json, "host_specific", list_paths(&s->of_host, "look at", text));
+    if (s->of_host.n > 0) {
+        strbuf_append_str(text,
+            "All hosts would get this host's text. If it must differ, make the file a template.\n");
+    }
+}
+
+static json_t *list_lines(struct texts lines, const char *label, struct strbuf *text)
+{
+    for (size_t i = 0; i < lines.n; i++) {
+        strbuf_printf(text, "%s %s\n", label, lines.items[i]);
+    }
+    return texts_json(lines);
+}
+
+/* They will run as root on all hosts of the group. */
+static void name_commands(const struct adopted_program *p, json_t *json, struct strbuf *text)
+{
+    json_t *commands = json_object(), *failed = json_object();
+
+    for (size_t i = 0; i < RECIPE_STEPS; i++) {
+        const struct adopted_step *step = &p->steps[i];
+        const char *name = recipe_step_names[i];
+
+        if (step->failure != NULL) {
+            strbuf_printf(text, "  %s is only a comment, since %s\n", name, step->failure);
+            field_set_text(failed, name, step->failure);
+        } else if (step->line != NULL) {
+            strbuf_printf(text, "  %-6s = %s\n", name, step->line);
+            field_set_text(commands, name, step->line);
+        }
+    }
+    field_set_text(json, "recipe", p->recipe);
+    (void)json_object_set_new(json, "commands", commands);
+    (void)json_object_set_new(json, "failed", failed);
+    (void)json_object_set_new(json, "notes", list_lines(p->notes, "note:", text));
+    if (p->recipe == NULL) {
+        strbuf_printf(text, "Fill in its check%s.\n",
+            adopted_program_is_undecided(p) ? " and its reload" : "");
+    }
+}
+
+static void name_pages(const struct adopted_program *p, json_t *json, struct strbuf *text)
+{
+    (void)json_object_set_new(json, "verify", list_lines(p->urls, "verify asks", text));
+    (void)json_object_set_new(json, "not_verified", list_lines(p->omitted, "not in verify:", text));
+    if (p->urls.n == 0) {
+        strbuf_append_str(text,
+            "No front page works here. Fill in verify, or a wrong upstream reaches all "
+            "hosts.\n");
+    } else if (p->omitted.n > 0) {
+        strbuf_append_str(text, "Add a page of each further application to verify.\n");
+    }
+}
+
+/* Files below a home directory are rarely secrets, so the operator must decide. */
+static void name_private_parent(const char *path, json_t *json, struct strbuf *text)
+{
+    field_set_text(json, "private_parent", path);
+    strbuf_append_str(text, "Other users cannot enter ");
+    text_escape(text, bytes_str(path));
+    strbuf_append_str(text, ", so look for passwords in the site before you commit it.\n");
+}
+
+/* A link may lead elsewhere, and a server may have answered with any path. */
+static void name_real_path(const struct init *x, json_t *json, struct strbuf *text)
+{
+    _cleanup_free_ char *top = text_escaped(bytes_str(x->survey.originals.top));
+    const char *asked = strstr(x->request.from, ":/");
+
+    field_set_text(json, "path", top);
+    if (asked != NULL && strcmp(asked + 1, top) != 0) {
+        strbuf_printf(text, "The real path on the server is %s.\n", top);
+    }
+}
+
+static void warn_of_second_site(const struct init *x, struct strbuf *text)
+{
+    _cleanup_free_ char *site = shell_word(x->request.directory);
+
+    if (x->is_new_site && x->survey.runs_a_site) {
+        strbuf_printf(text,
+            "warning: this host runs a site already. The new site would replace it, and may have\n"
+            "copies of its rendered files. To add to the running site, remove the new "
+            "directories,\n"
+            "run decree site export %s, and repeat this command.\n",
+            site);
+    }
+}
+
+int init_report(struct cli *cli, struct init *x)
+{
+    const struct adoption *a = &x->adoption;
+    _cleanup_free_ char *site = site_place_word(x->request.directory),
+                        *secrets = shell_word(x->secrets);
+    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    json_t *json = json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service",
+        a->service, "files", (json_int_t)a->n_files, "left_out",
+        list_paths(&x->survey.originals.left_out, "left out", &text));
+
+    name_files_of_others(&x->adoption, json, &text);
+    name_files_of_host(&x->survey, json, &text);
+    name_real_path(x, json, &text);
+    if (x->survey.program.is_proxy) {
+        name_pages(&x->survey.program, json, &text);
+    }
+    strbuf_printf(&text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
+        a->n_files == 1 ? "" : "s");
+    if (!a->has_units) {
+        name_commands(&x->survey.program, json, &text);
+    }
+    if (a->secrets.n > 0) {
+        field_set_text(json, "secrets", x->secrets);
+        strbuf_printf(&text, "%zu private file%s in %s; keep this directory out of git.\n",
+            a->secrets.n, a->secrets.n == 1 ? " is" : "s are", secrets);
+    }
+    if (a->secrets.n < a->n_files && x->survey.private_parent != NULL) {
+        name_private_parent(x->survey.private_parent, json, &text);
+    }
+    warn_of_second_site(x, &text);
+    strbuf_printf(&text, "Next, see how the hosts of the group %s differ:\n\n  decree plan%s",
+        x->request.group, site);
+    if (clusters.n > 1) {
+        strbuf_printf(&text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");
+    }
+    if (a->secrets.n > 0) { /* the hosts need a permission for the time of the plan */
+        strbuf_printf(&text, " --yes --secrets %s", secrets);
+    }
+    return cmd_say(cli, json, "%s\n", strbuf_cstr(&text));
+}

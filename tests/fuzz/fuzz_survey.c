@@ -1,0 +1,33 @@
+/* Takes any bytes as a recipe, and as the answer of a server. All drafted files belong to the new
+ * service. */
+#include "fuzz.h"
+
+#include <fnmatch.h>
+
+#include "adoption.h"
+
+static void check_paths(const struct tree *files, const char *pattern, const char *exception)
+{
+    for (size_t i = 0; i < files->n; i++) {
+        const char *path = (const char *)files->entries[i].key.data;
+
+        decree_assert(strstr(path, "/../") == NULL);
+        decree_assert(fnmatch(pattern, path, FNM_PATHNAME | FNM_LEADING_DIR) == 0 ||
+            strcmp(path, exception) == 0);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    json_auto_t *record = json_of_text(bytes_make(data, size));
+    _cleanup_(survey_deinit) struct survey s = {0};
+    _cleanup_(adoption_deinit) struct adoption a = {.service = xstrdup("new")};
+    struct recipe r;
+
+    (void)recipe_parse(&s.originals.memory, "recipe", bytes_make(data, size), &r, NULL);
+    if (survey_read(&s, record, NULL) == 0 && adoption_make(&a, &s, "web", NULL) == 0) {
+        check_paths(&a.files, "web/*/new/?*", a.conf_path);
+        check_paths(&a.secrets, "private/web/new/?*", "");
+    }
+    return 0;
+}
