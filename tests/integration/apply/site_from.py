@@ -1,5 +1,6 @@
 """site init --from: what it copies arrives unchanged, and what it rejects leaves no trace."""
 
+import base64
 import json
 import os
 import pathlib
@@ -7,8 +8,10 @@ import random
 import shutil
 import struct
 import unittest
+from unittest import mock
 
 import machine
+from cluster import program
 from site_folder import MISTAKE, SiteFolder, write_files
 from site_lab import SiteLab
 
@@ -72,7 +75,52 @@ class RandomTrees(unittest.TestCase):
             self.assertEqual(state_of(top).items() ^ before.items(), set())
 
 
-class Guards(unittest.TestCase):
+class Applies(unittest.TestCase):
+    def setUp(self):
+        self.addCleanup(os.umask, os.umask(0o022))
+        self.lab = self.enterContext(SiteLab())
+        self.top = pathlib.Path(self.lab.folder, "etc")
+        shutil.rmtree(self.lab.site)
+
+    def adopt(self, path):
+        return json.loads(self.lab.run("init", str(self.lab.site), "--from", str(self.top / path), "-o", "json"))["service"]
+
+    def test_each_change_says_that_nothing_loads_it_until_the_user_decides(self):
+        def is_named(files):
+            write_files(self.lab.site, files)
+            return "untested web/shop: nothing loads its files" in self.lab.apply(*flags)
+
+        write_files(self.top, {"shop/a": "1", "shop/key": "hunter22", "blog/a": "1"})
+        (self.top / "shop/key").chmod(0o600)
+        self.adopt("shop")
+        self.adopt("blog")
+        self.lab.join("web1")
+        flags = "--strict", "--secrets", f"{self.lab.site}-secrets"
+        conf = (self.lab.site / "web/conf.d/shop.conf").read_text()
+        self.assertIn("note: web/conf.d/shop.conf:3: nothing loads", self.lab.run("check", str(self.lab.site), *flags))
+        self.assertTrue(is_named({}))
+        self.assertTrue(is_named({"web/files/shop/a": "2"}))
+        self.assertTrue(is_named({f"{flags[2]}/private/web/shop/key": "hunter23"}))
+        self.assertFalse(is_named({"web/files/blog/a": "2"}))
+        for decided in conf.replace("# reload = ?", "#"), conf.replace("[service]", "[service]\nreload = true"):
+            self.assertFalse(is_named({"web/conf.d/shop.conf": decided, "web/files/shop/a": str(len(decided))}))
+            self.assertNotIn("shop.conf", self.lab.run("check", str(self.lab.site), *flags))
+
+    def test_equal_stems_do_not_collide_and_the_plan_is_short(self):
+        files = "a/config.yml", "a/config.ini", "b/config.yml", "c/config.yml"
+        write_files(self.top, {path: path for path in (*files, *(f"config/{i}/x" for i in range(30)))})
+        self.assertEqual([self.adopt(path) for path in (*files, "config")], ["config", "config-ini", "config-yml", "c-config-yml", "etc-config"])
+        write_files(self.top, {"config/7/x": "edited"})
+        self.lab.join("web1")
+        self.assertEqual(len(json.loads(self.lab.apply("--dry-run", "-o", "json"))["files"]), 40)
+        told = self.lab.apply()
+        self.assertEqual([line for line in told.splitlines() if "files/etc-config" in line], ["add      web/files/etc-config/  (30 files)"])
+        self.assertRegex(told, r"web1 +\(4 services\) +unchanged")
+        self.assertIn(f"differs  {self.top}/config/7/x", told)
+        self.assertEqual([(self.top / path).read_text() for path in files], list(files))
+
+
+class SourceCase(unittest.TestCase):
     def setUp(self):
         self.addCleanup(os.umask, os.umask(0o022))
         self.site = SiteFolder(self)
@@ -85,6 +133,66 @@ class Guards(unittest.TestCase):
         self.assertIn(cause, self.site.run("init", "--from", source, *flags, code=MISTAKE))
         self.assertEqual(state_of(self.site.folder), before)
 
+
+# Runs the script on this machine, or prints a prepared answer.
+SSH = """#!/bin/sh
+script=$(cat)
+case $script in *decree-login*) echo decree-login=0 ;; *) cat "$0.answer" 2>/dev/null || sh -c "$script" ;; esac
+"""
+
+
+def entry(path, contents="x", **more):
+    return {"path": base64.b64encode(path.encode()).decode(), "mode": 0o755, "contents": base64.b64encode(contents.encode()).decode(), **more}
+
+
+class Answers(SourceCase):
+    def setUp(self):
+        super().setUp()
+        self.bin = self.site.folder / "bin"
+        write_files(self.bin, {"ssh": SSH})
+        (self.bin / "ssh").chmod(0o755)
+        (self.bin / "decree").symlink_to(program("decree"))
+        self.enterContext(mock.patch.dict(os.environ, PATH=f"{self.bin}:{os.environ['PATH']}"))
+
+    def answer(self, files, dirs=("/etc/a",), **more):
+        record = entry(dirs[0], dirs=[entry(path) for path in dirs], files=files, **more)
+        (self.bin / "ssh.answer").write_text(f"Welcome\ndecree-survey={json.dumps(record)}\n")
+
+    @machine.needs("root")
+    def test_a_server_gives_the_same_site_as_this_machine(self):
+        def adopt(host):
+            shutil.rmtree(self.site.site, ignore_errors=True)
+            shutil.rmtree(f"{self.site.site}-secrets", ignore_errors=True)
+            return [self.site.run("init", "--from", f"{host}{path}") for path in sorted(self.source.iterdir())], state_of(self.site.folder)
+
+        chance = random.Random(int(os.environ.get("DECREE_SEED", 1)))
+        for i in range(8):
+            grow(chance, self.source / f"it's $(tree) {i}", 3)
+        self.assertEqual(adopt("ann@[::1]:"), adopt(""))
+
+    def test_no_entry_leaves_the_service(self):
+        for path in "/etc/a/../../../../x", "/etc/a/..", "/etc/ab", "/etc/a", "x", "", "/etc/a//x", "/etc/a/.git", "/etc/a/x{{link}}", "/etc/a/l/x", "/etc/a/l":
+            self.answer([entry("/etc/a/l", str(self.source), link=True), entry(path)])
+            self.rejects("invalid entry", "localhost:/etc/a")
+        for dirs in ["/etc/.."], ["/etc/a", "/etc/a/.."], ["/etc/a", "/root"], ["/etc/a", "/etc/a/l"]:
+            self.answer([entry("/etc/a/l", str(self.source), link=True), entry(f"{dirs[-1]}/x")], dirs)
+            self.rejects("invalid entry", "localhost:/etc/a")
+
+    def test_no_text_adds_a_line_to_the_service(self):
+        text = "a\n[file x]\x1b"
+        self.answer([entry("/etc/a/x")], users={"0": text}, program={"notes": [text], "check": {"line": text, "failure": text}})
+        told = self.site.run("init", "--from", "localhost:/etc/b")
+        self.assertIn("The real path on the server is /etc/a", told)
+        self.assertNotRegex(told + (self.site.site / "web/conf.d/a.conf").read_text(), r"\x1b|\n\[file x")
+
+    def test_mistakes_leave_no_trace(self):
+        self.rejects("must be absolute", "localhost:etc")
+        self.rejects("no host for ssh", "a b:/etc")
+        (self.bin / "ssh.answer").write_text('decree-survey={"path": "')
+        self.rejects("incomplete", "localhost:/etc/a")
+
+
+class Guards(SourceCase):
     def test_it_names_what_it_leaves_out(self):
         odd = ["public~", "public.bak", ".git/config", "a\nb", "{{a}}", "x" * 250, os.fsdecode(b"\xff"), "setuid", "'\""]
         write_files(self.source, dict.fromkeys(odd, "1"))
