@@ -66,7 +66,7 @@ static char *find_unit(struct originals *o, const struct recipe_match *m, const 
     return shell_word(unit != NULL ? unit : names.items[0]);
 }
 
-/* The words that name the files of HAProxy's master. */
+/* The options -f and -C of HAProxy's master. */
 static const char *arguments_of(const struct installed_proxy *proxy)
 {
     const char *flag = proxy->check != NULL ? strstr(proxy->check, " -c ") : NULL;
@@ -126,7 +126,7 @@ static const char *try_line(struct originals *o, const struct recipe_match *m, c
         return NULL;
     }
     strbuf_append_str(&text, failure);
-    /* Otherwise the program may quote a private file that adoption has not read. */
+    /* Otherwise the program may quote a private file outside the mask. */
     if (scope_covers(bytes_str(o->top), bytes_str(m->path))) {
         quote_output(o, strbuf_bytes(&output), &text);
     }

@@ -1,4 +1,4 @@
-/* The commands that test and load a set of originals. */
+/* The check, reload and verify for a set of originals. */
 #ifndef DECREE_CLI_ADOPTED_PROGRAM_H
 #define DECREE_CLI_ADOPTED_PROGRAM_H
 
@@ -20,7 +20,7 @@ struct adopted_program {
 
 /* Runs check and verify on this machine, and never the reload. Blocks. */
 struct adopted_program adopted_program_find(struct originals *o);
-/* Whether the user must say what loads the files. */
+/* Whether the user must still write the reload. */
 bool adopted_program_is_undecided(const struct adopted_program *p);
 
 #endif

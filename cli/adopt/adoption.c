@@ -325,7 +325,8 @@ static void add_commands(const struct adopted_program *p, struct strbuf *out)
     }
 }
 
-int adoption_make(struct adoption *a, struct survey *s, const char *group, struct err *reterr)
+int adoption_make(
+    struct adoption *a, struct server_survey *s, const char *group, struct err *reterr)
 {
     struct originals *o = &s->originals;
     json_auto_t *names = json_object();

@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_ADOPTION_H
 #define DECREE_CLI_ADOPTION_H
 
-#include "survey.h"
+#include "server_survey.h"
 
 /* All owned. Begin with {0}. */
 struct adoption {
@@ -16,8 +16,9 @@ struct adoption {
     bool has_units;                /* then it has no commands */
 };
 
-/* Needs a->service. Adds to the files that are left out. Returns 0, or -EINVAL with a text. */
-int adoption_make(struct adoption *a, struct survey *s, const char *group, struct err *reterr);
+/* Needs a->service. May leave further files out. Returns 0, or -EINVAL with a text. */
+int adoption_make(
+    struct adoption *a, struct server_survey *s, const char *group, struct err *reterr);
 void adoption_deinit(struct adoption *a);
 
 #endif

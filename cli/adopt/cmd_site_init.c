@@ -9,10 +9,10 @@
 #include "commands.h"
 #include "file.h"
 #include "init_from.h"
+#include "server_survey.h"
 #include "site.h"
 #include "site_check.h"
 #include "site_place.h"
-#include "survey.h"
 #include "this_host.h"
 
 static const struct {
@@ -93,7 +93,8 @@ static int answer_survey(const struct cli *cli)
     if (cmd_read_input("-", &request, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    answer = survey_answer(strbuf_bytes(&request), this_host_setting(cli->host, HOST_STATE_DIR));
+    answer =
+        server_survey_answer(strbuf_bytes(&request), this_host_setting(cli->host, HOST_STATE_DIR));
     (void)fputs(answer, stdout);
     return EXIT_DONE;
 }

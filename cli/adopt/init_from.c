@@ -29,7 +29,7 @@ static void init_deinit(struct init *x)
     free(x->site);
     free(x->secrets);
     site_deinit(&x->whole);
-    survey_deinit(&x->survey);
+    server_survey_deinit(&x->survey);
     adoption_deinit(&x->adoption);
     strbuf_deinit(&x->conf_lines);
     tree_deinit(&x->written);
@@ -102,10 +102,10 @@ static int read_site(struct init *x)
 
 static int take_survey(const struct cli *cli, struct init *x)
 {
-    if (survey_is_remote(x->request.from)) {
-        return survey_fetch(&x->survey, x->request.from, &x->error);
+    if (server_survey_is_remote(x->request.from)) {
+        return server_survey_fetch(&x->survey, x->request.from, &x->error);
     }
-    return survey_take(
+    return server_survey_take(
         &x->survey, x->request.from, this_host_setting(cli->host, HOST_STATE_DIR), &x->error);
 }
 

@@ -1,4 +1,4 @@
-/* Tells the user what adoption has written, which files need a decision, and the next command.
+/* Prints the new service, the files in need of a decision, and the next command.
  * Each function adds its part to the text and to the JSON. */
 #include "init_state.h"
 #include "shell_word.h"
@@ -32,7 +32,7 @@ static void name_files_of_others(struct adoption *a, json_t *json, struct strbuf
     }
 }
 
-static void name_files_of_host(struct survey *s, json_t *json, struct strbuf *text)
+static void name_files_of_host(struct server_survey *s, json_t *json, struct strbuf *text)
 {
     (void)json_object_set_new(json, "other_readers", list_paths(&s->foreign, "look at", text));
     (void)json_object_set_new(json, "host_specific", list_paths(&s->of_host, "look at", text));

@@ -12,7 +12,7 @@ struct init {
     char *site, *secrets;
     struct site whole; /* the existing site, and later also the new service */
     bool is_new_site;
-    struct survey survey;
+    struct server_survey survey;
     struct adoption adoption;
     struct strbuf conf_lines; /* for the end of site.conf */
     struct tree written;      /* each path, with the directory that it was written into */

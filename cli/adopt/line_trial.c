@@ -1,4 +1,4 @@
-/* A command gets the environment, the directory and the timeout that the agent would give it. */
+/* A command gets the environment, the directory and the timeout of the agent's commands. */
 #include "line_trial.h"
 
 #include <fnmatch.h>

@@ -47,7 +47,7 @@ struct originals {
 
 /* top has no links, and is borrowed. Returns 0, or -EINVAL with a text. */
 int originals_read(struct originals *o, const char *top, struct err *reterr);
-/* Refuses private files that are too large for the store. */
+/* Refuses private files if they are too large for the store. */
 int originals_check_secrets(const struct originals *o, struct err *reterr);
 /* NULL if a site can hold a file with this name. */
 const char *originals_why_bad_name(const char *name);

@@ -11,7 +11,7 @@
 json_t *packages_read_digests(void);
 bool packages_ship(const json_t *digests, const char *path, struct bytes contents);
 /* The names of the service units in the package that owns this path, or its nearest parent below
- * /etc. The list has no templates, and is empty for a directory that many programs share. */
+ * /etc. The list has no templates, and is empty for a directory of many programs. */
 struct str_list packages_list_units(const char *path);
 
 #endif

@@ -23,7 +23,8 @@ static const char *const list_names[RECIPE_LISTS] = {
 
 static void add_words(struct arena *a, struct texts *list, const char *text)
 {
-    _cleanup_str_list_ struct str_list words = str_list_split(text);
+    _cleanup_free_ char *with_blanks = text_replace(text, "\t", " ");
+    _cleanup_str_list_ struct str_list words = str_list_split(with_blanks);
 
     for (size_t i = 0; i < words.n; i++) {
         texts_add(a, list, words.items[i]);

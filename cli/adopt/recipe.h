@@ -34,7 +34,7 @@ struct recipes {
 /* A recipe, as it applies to this machine. */
 struct recipe_match {
     const struct recipe *recipe; /* NULL: there is none */
-    const char *path;            /* the existing path that an entry of `paths` names */
+    const char *path;            /* exists, and matches an entry of `paths` */
     struct texts parts;          /* of the path, for each star of the entry */
 };
 

@@ -1,13 +1,13 @@
 /* A survey as JSON, from a server to the workstation. The server may be in wrong hands, and the
  * paths of its files become paths in the site. So the reader accepts only a proper tree: each entry
- * appears once, has a plain name, and lies in a directory that has come before it. Each other text
+ * appears once, has a plain name, and lies in an earlier directory. Each other text
  * is escaped, so it can neither add a line to the service nor control a terminal. */
 #include <errno.h>
 #include <limits.h>
 
 #include "escape.h"
+#include "server_survey.h"
 #include "service.h"
-#include "survey.h"
 #include "v3.h"
 
 /* ---- writing ---- */
@@ -72,7 +72,7 @@ static json_t *write_program(const struct adopted_program *p)
     return record;
 }
 
-json_t *survey_write(const struct survey *s)
+json_t *server_survey_write(const struct server_survey *s)
 {
     const struct originals *o = &s->originals;
     json_t *record = json_pack("{s:O*, s:O*}", "users", o->users, "groups", o->groups);
@@ -264,7 +264,7 @@ static int read_tree(struct originals *o, const json_t *record, struct err *rete
     return originals_check_secrets(o, reterr);
 }
 
-int survey_read(struct survey *s, const json_t *record, struct err *reterr)
+int server_survey_read(struct server_survey *s, const json_t *record, struct err *reterr)
 {
     struct originals *o = &s->originals;
 

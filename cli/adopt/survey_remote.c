@@ -6,9 +6,9 @@
 
 #include "escape.h"
 #include "remote.h"
+#include "server_survey.h"
 #include "shell_word.h"
 #include "ssh_process.h"
-#include "survey.h"
 #include "v3.h"
 
 #define MARK "decree-survey="
@@ -19,22 +19,22 @@ enum { UNKNOWN_FLAG = 2, NO_SUCH_COMMAND = 127 }; /* exit codes */
 
 /* ---- the server ---- */
 
-char *survey_answer(struct bytes request, const char *state_dir)
+char *server_survey_answer(struct bytes request, const char *state_dir)
 {
     json_auto_t *asked = json_of_text(request);
-    _cleanup_(survey_deinit) struct survey s = {
+    _cleanup_(server_survey_deinit) struct server_survey s = {
         .originals.managed = json_incref(json_object_get(asked, "managed"))};
     _cleanup_err_ struct err e = {0};
-    const int rc = survey_take(&s, v3_text(asked, "path"), state_dir, &e);
-    _cleanup_free_ char *text =
-        json_take_text(rc == 0 ? survey_write(&s) : json_pack("{s:o}", "error", text_json(e.text)));
+    const int rc = server_survey_take(&s, v3_text(asked, "path"), state_dir, &e);
+    _cleanup_free_ char *text = json_take_text(
+        rc == 0 ? server_survey_write(&s) : json_pack("{s:o}", "error", text_json(e.text)));
 
     return xasprintf(MARK "%s\n", text);
 }
 
 /* ---- the workstation ---- */
 
-bool survey_is_remote(const char *from)
+bool server_survey_is_remote(const char *from)
 {
     struct stat st;
 
@@ -88,7 +88,7 @@ static int explain_silence(const char *host, int code, const char *output, struc
 }
 
 /* A broken answer may have secrets, so no message quotes it. */
-static int take_answer(struct survey *s, struct bytes text, struct err *reterr)
+static int take_answer(struct server_survey *s, struct bytes text, struct err *reterr)
 {
     json_auto_t *record = json_of_text(bytes_cut(&text, '\n'));
     _cleanup_free_ char *error = text_escaped(bytes_str(v3_text(record, "error")));
@@ -97,10 +97,10 @@ static int take_answer(struct survey *s, struct bytes text, struct err *reterr)
         return err_set(reterr, -EINVAL, "its answer is incomplete; try again");
     }
     return error[0] != '\0' ? err_set(reterr, -EINVAL, "%s", error)
-                            : survey_read(s, record, reterr);
+                            : server_survey_read(s, record, reterr);
 }
 
-static int ask(struct survey *s, const char *host, const char *path, struct err *reterr)
+static int ask(struct server_survey *s, const char *host, const char *path, struct err *reterr)
 {
     _cleanup_free_ char *request = json_take_text(
         json_pack("{s:o, s:O*}", "path", text_json(path), "managed", s->originals.managed));
@@ -122,7 +122,7 @@ static int ask(struct survey *s, const char *host, const char *path, struct err 
     return 0;
 }
 
-int survey_fetch(struct survey *s, const char *from, struct err *reterr)
+int server_survey_fetch(struct server_survey *s, const char *from, struct err *reterr)
 {
     const char *colon = strstr(from, ":/");
     _cleanup_free_ char *host = NULL;

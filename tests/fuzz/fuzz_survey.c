@@ -20,12 +20,12 @@ static void check_paths(const struct tree *files, const char *pattern, const cha
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     json_auto_t *record = json_of_text(bytes_make(data, size));
-    _cleanup_(survey_deinit) struct survey s = {0};
+    _cleanup_(server_survey_deinit) struct server_survey s = {0};
     _cleanup_(adoption_deinit) struct adoption a = {.service = xstrdup("new")};
     struct recipe r;
 
     (void)recipe_parse(&s.originals.memory, "recipe", bytes_make(data, size), &r, NULL);
-    if (survey_read(&s, record, NULL) == 0 && adoption_make(&a, &s, "web", NULL) == 0) {
+    if (server_survey_read(&s, record, NULL) == 0 && adoption_make(&a, &s, "web", NULL) == 0) {
         check_paths(&a.files, "web/*/new/?*", a.conf_path);
         check_paths(&a.secrets, "private/web/new/?*", "");
     }

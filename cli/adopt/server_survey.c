@@ -1,6 +1,6 @@
 /* Reads the files, finds their program, and notes which files the user must look at. A survey
  * writes no file and reloads nothing. */
-#include "survey.h"
+#include "server_survey.h"
 
 #include <errno.h>
 
@@ -8,7 +8,7 @@
 #include "site_serial.h"
 #include "state_dir.h"
 
-void survey_deinit(struct survey *s)
+void server_survey_deinit(struct server_survey *s)
 {
     originals_deinit(&s->originals);
     tree_deinit(&s->of_host);
@@ -20,7 +20,7 @@ static void note_file(struct tree *list, const struct original *f, const char *w
     tree_add(list, (struct tree_entry){.key = bytes_str(f->path), .value = bytes_str(why)});
 }
 
-static void look_at_files(struct survey *s)
+static void look_at_files(struct server_survey *s)
 {
     _cleanup_str_list_ struct str_list names = own_names_list();
     const struct originals *o = &s->originals;
@@ -73,7 +73,8 @@ static bool runs_a_site(const char *state_dir)
     return false;
 }
 
-int survey_take(struct survey *s, const char *path, const char *state_dir, struct err *reterr)
+int server_survey_take(
+    struct server_survey *s, const char *path, const char *state_dir, struct err *reterr)
 {
     _cleanup_free_ char *top = realpath(path, NULL);
     struct originals *o = &s->originals;

@@ -1,0 +1,42 @@
+/* The files and facts of a server. The site is drafted from them, perhaps on another machine.
+ * Errors are -EINVAL with a text. */
+#ifndef DECREE_CLI_SERVER_SURVEY_H
+#define DECREE_CLI_SERVER_SURVEY_H
+
+#include "adopted_program.h"
+
+/* Begin with {0}, and set originals.managed. The texts lie in the arena of the originals. */
+struct server_survey {
+    struct originals originals;
+    struct adopted_program program;
+    struct tree of_host;        /* the files with the host's name or address, with a sentence */
+    struct tree foreign;        /* the files that the program does not read, likewise */
+    const char *private_parent; /* closed to other users; or NULL */
+    bool runs_a_site;
+};
+
+void server_survey_deinit(struct server_survey *s);
+
+/* Surveys this machine. state_dir: of its agent. Blocks. */
+int server_survey_take(
+    struct server_survey *s, const char *path, const char *state_dir, struct err *reterr);
+
+/* ---- survey_record.c ---- */
+
+/* The caller's. */
+json_t *server_survey_write(const struct server_survey *s);
+/* Takes any JSON. After a success, each file lies below the top or is the top, and lies below no
+ * link. */
+int server_survey_read(struct server_survey *s, const json_t *record, struct err *reterr);
+
+/* ---- survey_remote.c ---- */
+
+/* Whether the value of --from is HOST:PATH. An existing path of this machine is not. */
+bool server_survey_is_remote(const char *from);
+/* Surveys HOST:PATH with the user's ssh and sudo. Blocks. */
+int server_survey_fetch(struct server_survey *s, const char *from, struct err *reterr);
+/* The server's side: returns the line that answers the request, also with an error. The caller's.
+ */
+char *server_survey_answer(struct bytes request, const char *state_dir);
+
+#endif
