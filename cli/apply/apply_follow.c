@@ -134,6 +134,20 @@ static void list_redefined(const struct apply *a, struct tree *ret)
     (void)tree_sort(ret);
 }
 
+/* The site is unchanged, and with --write-first the plan does not name these services. */
+static void list_retried(const struct apply *a, struct tree *ret)
+{
+    for (size_t i = 0; i < a->reach.failed.n && a->retries; i++) {
+        const struct host_record *record = fleet_find(&a->fleet, a->reach.failed.items[i]);
+
+        host_record_for_each (s, record) {
+            if (s->from[0] != '\0' && service_state_has(s->state, TRAIT_REFUSAL)) {
+                add_service(ret, s->from, s->name);
+            }
+        }
+    }
+}
+
 static void describe_change(const struct apply *a, struct arrival *arrival)
 {
     const bool is_written = a->result.is_written;
@@ -141,6 +155,7 @@ static void describe_change(const struct apply *a, struct arrival *arrival)
     arrival->change.revision = a->result.revision;
     arrival->change.needs_all_services = !is_written;
     arrival->change.is_rollback = a->options.is_revert && !a->options.is_strict;
+    list_retried(a, &arrival->change.redefined);
     list_redefined(a, &arrival->change.redefined);
     for (size_t i = 0; i < a->writes.n; i++) {
         arrival_add_changed(arrival, a->writes.entries[i].key, a->result.revision);
@@ -199,12 +214,12 @@ struct followed apply_follow(struct apply *a)
     apply_say(a, "Version %" PRId64 " is %s.\n", result->version,
         result->is_written ? "written" : "unchanged");
     hosts = list_hosts(a, &arrival.n_site_hosts);
-    fleet_deinit(&a->fleet); /* the wait reads the records anew */
     arrival.site_hosts = hosts;
     arrival.version = result->version;
     arrival.signer = result->is_written ? a->record.signer : NULL;
     result->signer = arrival.signer;
     describe_change(a, &arrival);
+    fleet_deinit(&a->fleet); /* the wait reads the records anew */
     code = arrival_wait(&arrival, a->cli, json);
     if (code == EXIT_UNREACHABLE) {
         text_printf(stderr, "This command cannot reach the store. Version %" PRId64 " is %s.\n",

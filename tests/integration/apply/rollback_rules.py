@@ -88,7 +88,7 @@ class Hosts(Rollbacks):
         self.kill_backends("old")
         self.assertIn("decree rollback 1 --write-first", self.lab.run("rollback", code=REFUSED))
         self.assertEqual(self.lab.files(), ["old", "new"])
-        self.rolls_back("1", "--write-first")
+        self.assertNotIn("keeps its previous files", self.rolls_back("1", "--write-first"))
 
 
 class WriteFirst(Rollbacks):
