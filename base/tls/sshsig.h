@@ -1,5 +1,5 @@
 /* Verifies the signatures of `ssh-keygen -Y sign` (PROTOCOL.sshsig of OpenSSH). It takes Ed25519
- * keys, and RSA keys from 2048 bits. */
+ * and ECDSA keys, also on FIDO devices, and RSA keys from 2048 bits. */
 #ifndef DECREE_BASE_SSHSIG_H
 #define DECREE_BASE_SSHSIG_H
 
@@ -13,10 +13,14 @@ struct ssh_fingerprint {
     char text[sizeof("SHA256:") + 43];
 };
 
-/* Reads "TYPE BASE64 [COMMENT]", as in a .pub file. The comment is a part of the line. Returns 0,
- * or -EINVAL with the cause. */
-int ssh_key_parse(
-    struct bytes line, struct ssh_fingerprint *ret, struct bytes *ret_comment, struct err *reterr);
+/* The first two words of a .pub file. */
+struct ssh_key_text {
+    struct bytes type, base64;
+};
+
+bool ssh_key_type_is_known(struct bytes name);
+/* Returns 0, or -EINVAL with the cause. */
+int ssh_key_parse(struct ssh_key_text text, struct ssh_fingerprint *ret, struct err *reterr);
 
 struct sshsig {
     const char *space; /* its namespace */

@@ -252,6 +252,8 @@ static inline bool site_is_signed(const struct site *s)
 bool site_is_cluster_signers(const char *path);
 /* Before site_parse, and without the files of other clusters: fills `signers`. */
 int site_signers_parse(struct site *s, struct err *reterr);
+/* A type of key that an agent of this release cannot check. */
+struct site_news site_signers_find_news(const struct site *s, const char *release);
 
 /* ---- site_free_keys.c ---- */
 

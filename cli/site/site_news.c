@@ -190,7 +190,8 @@ static void note_cron_values(struct site_news *news, const struct site *s,
 struct site_news site_find_news(
     const struct site *s, const char *host, const char *release, const json_t *groups)
 {
-    struct site_news news = {0};
+    struct site_news news =
+        json_array_size(groups) > 0 ? site_signers_find_news(s, release) : (struct site_news){0};
 
     v3_for_each (name, groups) {
         const struct site_group *g = site_find_group(s, json_string_value(name));

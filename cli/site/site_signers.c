@@ -1,14 +1,14 @@
 /* `signers` has a public SSH key on each line, and clusters/NAME.signers has further keys for a
  * single cluster. A loaded site has them all in `signers`.
  *
- * Only a directory has signers that count. The same file in a stored version serves exports. */
+ * Only a directory has signers that count. The same file in a stored version serves diffs. */
 #include <errno.h>
 #include <fnmatch.h>
 
 #include "escape.h"
 #include "saved_text.h"
+#include "signer_line.h"
 #include "site.h"
-#include "sshsig.h"
 
 enum {
     SIGNERS_MAX = 100, /* each group has a statement with all of them, and so has a token */
@@ -37,11 +37,11 @@ static struct bytes skip_blanks(struct bytes line)
     return line;
 }
 
-static int add_key(struct arena *memory, struct bytes line, struct pairs *all, struct err *reterr)
+static int add_key(struct site *s, struct bytes line, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf name = {0};
-    struct ssh_fingerprint key;
-    struct bytes comment;
+    struct pairs *all = &s->signers;
+    struct signer_line signer;
 
     if (contains(line, "PRIVATE KEY-----") || contains(line, "PuTTY-User-Key-File")) {
         return err_set(reterr, -EINVAL,
@@ -51,24 +51,21 @@ static int add_key(struct arena *memory, struct bytes line, struct pairs *all, s
         return err_set(
             reterr, -EINVAL, "this key has PuTTY's format; convert it with: ssh-keygen -i -f FILE");
     }
-    if (ssh_key_parse(line, &key, &comment, reterr) < 0) {
+    if (signer_line_parse(line, &signer, reterr) < 0) {
         return -EINVAL;
     }
-    if (contains(comment, " AAAA")) {
-        return err_set(
-            reterr, -EINVAL, "this line has two keys; begin a new line for the second key");
-    }
-    if (pairs_get(*all, key.text) != NULL) {
+    if (pairs_get(*all, signer.key.text) != NULL) {
         return 0;
     }
     if (all->keys.n == SIGNERS_MAX) {
         return err_set(reterr, -EINVAL, "a site has at most %d signers; let CI sign for the others",
             SIGNERS_MAX);
     }
-    while (comment.len > 0 && name.len < NAME_BYTES_MAX) {
-        text_escape_one(&name, &comment);
+    while (signer.name.len > 0 && name.len < NAME_BYTES_MAX) {
+        text_escape_one(&name, &signer.name);
     }
-    pairs_add(memory, all, key.text, name.len > 0 ? strbuf_cstr(&name) : key.text);
+    pairs_add(&s->signers_memory, all, signer.key.text,
+        name.len > 0 ? strbuf_cstr(&name) : signer.key.text);
     return 0;
 }
 
@@ -84,7 +81,7 @@ static int add_file(
         const struct bytes line = skip_blanks(bytes_cut(&rest, '\n'));
 
         if (line.len > 0 && line.data[0] != '#') {
-            r = add_key(&s->signers_memory, line, &s->signers, reterr);
+            r = add_key(s, line, reterr);
         }
         if (r != 0) {
             err_prefix(reterr, "%s:%zu", path, number);
@@ -128,4 +125,29 @@ int site_signers_parse(struct site *s, struct err *reterr)
             .key = BYTES_LITERAL(SITE_SIGNERS_FILE), .value = strbuf_bytes(&merged)});
     (void)tree_sort(&s->files);
     return 0;
+}
+
+/* An agent before 0.5.0 checks no signature at all. */
+struct site_news site_signers_find_news(const struct site *s, const char *release)
+{
+    const struct tree_entry *file = tree_find(&s->files, BYTES_LITERAL(SITE_SIGNERS_FILE));
+
+    if (file == NULL || strverscmp(release, "0.5.0") < 0 || strverscmp(release, "0.6.0") >= 0) {
+        return (struct site_news){0};
+    }
+    for (struct bytes rest = file->value; rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+        struct signer_line signer;
+
+        if (bytes_starts_with(line, BYTES_LITERAL("#")) ||
+            signer_line_parse(line, &signer, NULL) < 0) {
+            continue;
+        }
+        if (!bytes_is(signer.type, "ssh-ed25519") && !bytes_is(signer.type, "ssh-rsa")) {
+            return (struct site_news){.release = "0.6.0",
+                .text = xasprintf("a key of the type %.*s (" SITE_SIGNERS_FILE ")",
+                    (int)signer.type.len, (const char *)signer.type.data)};
+        }
+    }
+    return (struct site_news){0};
 }
