@@ -1,8 +1,8 @@
 /* A list has the readers of its keys, as the shapes in site_derived.c do. So a group's list has its
  * layer and the shared keys that its services name, and a host's list has the rest.
  *
- * Only the store knows the groups of a host, and may lie. So a bundle has the digest of each host's
- * list that its services might read. */
+ * Only the store knows the groups of a host, and may lie. So each bundle has the digest of each
+ * host's list. */
 #include "site_lists.h"
 
 #include <sys/random.h>
@@ -77,7 +77,7 @@ void sealed_add(struct sealed *s, const struct tree_entry *secret)
 
 /* ---- making lists ---- */
 
-/* Its trees and its object are owned. */
+/* Its trees are owned. */
 struct making {
     struct site *site;
     const struct sealed *sealed;
@@ -85,7 +85,6 @@ struct making {
     struct tree entries;  /* of all signed keys */
     struct tree of_hosts; /* by the host's name, a NUL, and the key */
     struct tree digests;  /* of the hosts' lists, by their names */
-    json_t *tops;         /* {the first part of a setting: {HOST: true}} */
     struct tree files;
 };
 
@@ -129,22 +128,6 @@ static void add_values(struct making *m, const struct tree *values)
     }
 }
 
-static size_t top_len(const char *setting)
-{
-    return setting[0] != '\0' ? 1 + strcspn(setting + 1, "/") : 0;
-}
-
-static void note_top(struct making *m, struct bytes host, struct bytes key)
-{
-    const char *setting = (const char *)layered_key_parse(key).setting.data;
-
-    if (json_object_getn(m->tops, setting, top_len(setting)) == NULL) {
-        (void)json_object_setn_new_nocheck(m->tops, setting, top_len(setting), json_object());
-    }
-    (void)json_object_setn_new_nocheck(json_object_getn(m->tops, setting, top_len(setting)),
-        (const char *)host.data, host.len, json_true());
-}
-
 static void add_to_host(struct making *m, struct bytes host, const struct tree_entry *e)
 {
     _cleanup_strbuf_ struct strbuf key = {0};
@@ -153,7 +136,6 @@ static void add_to_host(struct making *m, struct bytes host, const struct tree_e
     strbuf_append_char(&key, '\0');
     strbuf_append_bytes(&key, e->key);
     tree_add(&m->of_hosts, (struct tree_entry){.key = strbuf_bytes(&key), .value = e->value});
-    note_top(m, host, e->key);
 }
 
 static void add_scope(struct making *m, const char *for_any_host, struct tree *list)
@@ -207,17 +189,6 @@ static void make_group_list(struct making *m, const struct site_group *g)
     (void)add_list(m, &m->files, path, &list);
 }
 
-/* An empty list has a shape, but no key. */
-static void note_shapes(struct making *m, struct bytes host, struct bytes packed)
-{
-    _cleanup_tree_ struct tree shapes = {0};
-
-    (void)shapes_unpack(&shapes, packed, (char *const[]){(char[]){"/"}}, 1);
-    for (size_t i = 0; i < shapes.n; i++) {
-        note_top(m, host, shapes.entries[i].key);
-    }
-}
-
 static void add_host_layers(struct making *m)
 {
     for (size_t i = 0; i < m->entries.n; i++) {
@@ -226,9 +197,6 @@ static void add_host_layers(struct making *m)
 
         if (k.host.len > 0) {
             add_to_host(m, k.host, e);
-        }
-        if (k.host.len > 0 && bytes_is(k.setting, SITE_SHAPES)) {
-            note_shapes(m, k.host, bytes_skip(e->value, 1));
         }
     }
     (void)tree_sort(&m->of_hosts);
@@ -260,37 +228,18 @@ static size_t make_host_list(struct making *m, size_t at, struct tree *derived)
     return at;
 }
 
-static bool may_read_list(const struct making *m, const struct str_list *scopes, const char *host)
+static void make_digest_files(struct making *m)
 {
-    for (size_t i = 0; i < scopes->n; i++) {
-        const char *scope = scopes->items[i];
-        _cleanup_free_ char *own =
-            strstr(scope, SITE_ANY_HOST) != NULL ? text_replace(scope, SITE_ANY_HOST, host) : NULL;
-
-        scope = own != NULL ? own : scope;
-        if (json_object_get(json_object_getn(m->tops, scope, top_len(scope)), host) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void make_digest_files(struct making *m, const struct site_group *g)
-{
-    _cleanup_str_list_ struct str_list scopes = scopes_of(g);
     struct tree buckets[BUCKETS] = {0};
 
     for (size_t i = 0; i < m->digests.n; i++) {
-        const struct tree_entry *e = &m->digests.entries[i];
-
-        if (may_read_list(m, &scopes, (const char *)e->key.data)) {
-            tree_add(&buckets[value_list_bucket(e->key)], *e);
-        }
+        tree_add(&buckets[value_list_bucket(m->digests.entries[i].key)], m->digests.entries[i]);
     }
     for (unsigned i = 0; i < BUCKETS; i++) {
-        _cleanup_free_ char *path = xasprintf("%s/" SITE_HOST_DIGESTS "%02x", g->name, i);
+        for (size_t g = 0; g < m->site->n_groups && buckets[i].n > 0; g++) {
+            _cleanup_free_ char *path =
+                xasprintf("%s/" SITE_HOST_DIGESTS "%02x", m->site->groups[g].name, i);
 
-        if (buckets[i].n > 0) {
             (void)add_packed(&m->files, path, &buckets[i]);
         }
         tree_deinit(&buckets[i]);
@@ -316,7 +265,7 @@ static void make_sealed_file(struct making *m)
 void site_add_lists(
     struct site *s, const struct sealed *sealed, struct bytes marks, struct tree *derived)
 {
-    struct making m = {s, sealed, marks, .tops = json_object()};
+    struct making m = {s, sealed, .marks = marks};
 
     add_values(&m, &s->values);
     add_values(&m, derived);
@@ -328,9 +277,7 @@ void site_add_lists(
     for (size_t at = 0; at < m.of_hosts.n;) {
         at = make_host_list(&m, at, derived);
     }
-    for (size_t i = 0; i < s->n_groups; i++) {
-        make_digest_files(&m, &s->groups[i]);
-    }
+    make_digest_files(&m);
     make_sealed_file(&m);
     (void)tree_sort(derived);
     tree_add_all(&s->files, &m.files);
@@ -339,7 +286,6 @@ void site_add_lists(
     tree_deinit(&m.of_hosts);
     tree_deinit(&m.digests);
     tree_deinit(&m.files);
-    json_decref(m.tops);
 }
 
 /* ---- the lists of a version ---- */
