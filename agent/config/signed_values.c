@@ -111,6 +111,15 @@ void signed_values_attach(struct signed_values *v, struct service *s)
     }
 }
 
+void signed_values_set_taken(const struct services_config *c, struct taken_values taken)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->services[i]->signed_values != NULL) {
+            c->services[i]->signed_values->taken = taken;
+        }
+    }
+}
+
 bool signed_values_match(
     struct signed_values *v, const struct tree_entry *entry, struct bytes value)
 {

@@ -3,7 +3,9 @@
  *
  *     the catalog, and unsigned keys     as they are
  *     live keys                          if they are plain words, or are deleted
- *     secrets, and the host's own list   if they match their digests */
+ *     secrets, and the host's own list   if they match their digests
+ *
+ * A live key with any other value keeps its last plain value, so a backend does not vanish. */
 #include "value_gate.h"
 
 #include "cert.h"
@@ -99,13 +101,38 @@ static bool is_allowed(
             &(struct tree_entry){.key = listed->key, .value = listed->value}, stored->value);
 }
 
+static int compare_with_input(const void *key, const void *input)
+{
+    return bytes_cmp(*(const struct bytes *)key, ((const struct input *)input)->key);
+}
+
+/* The files may be older than the first signature, so their value must pass the gate too. */
+static const struct input *find_last_live(const struct service *s, struct bytes key)
+{
+    const struct taken_values *from = &s->signed_values->taken;
+    const struct inputs *taken =
+        from->find != NULL && is_live(s, key) ? from->find(from->data, s) : NULL;
+    const struct input *last;
+
+    if (taken == NULL || taken->n == 0) {
+        return NULL;
+    }
+    last = bsearch(&key, taken->list, taken->n, sizeof(*taken->list), compare_with_input);
+    return last != NULL && is_free(s, last) ? last : NULL;
+}
+
 static void overrule(const struct service *s, const struct input_pair *p, struct gated *g)
 {
     const struct input *listed = p->before;
     const struct tree_entry e = {
         .key = input_of(p)->key, .revision = p->after != NULL ? p->after->mod_revision : 0};
+    const struct input *last = find_last_live(s, e.key);
 
-    if (listed != NULL && listed->value.data[0] == VALUE_LIST_TEXT) {
+    if (last != NULL) {
+        inputs_add(g->values,
+            (struct input){
+                .key = e.key, .value = last->value, .mod_revision = MAX(e.revision, INT64_C(1))});
+    } else if (listed != NULL && listed->value.data[0] == VALUE_LIST_TEXT) {
         inputs_add(g->values,
             (struct input){.key = e.key,
                 .value = bytes_skip(listed->value, 1),

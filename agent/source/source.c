@@ -13,6 +13,7 @@
 #include "saver.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
+#include "signed_values.h"
 #include "store_link.h"
 
 struct source {
@@ -397,10 +398,17 @@ int source_load_config(const struct source *s, const struct host_site *site,
             .address = o->address,
             .labels = o->labels,
             .stamp_key = s->dir->stamp_key}};
+    int rc;
 
-    return o->ct != NULL ? o->ct->load(o->ct->data, ret, reterr)
-                         : host_site_load(site != NULL ? site : site_follower_site(s->feeds.site),
-                               local, ret, reterr);
+    if (o->ct != NULL) {
+        return o->ct->load(o->ct->data, ret, reterr);
+    }
+    rc =
+        host_site_load(site != NULL ? site : site_follower_site(s->feeds.site), local, ret, reterr);
+    if (rc >= 0) {
+        signed_values_set_taken(ret, (struct taken_values){s->handler->kept_values, s->data});
+    }
+    return rc;
 }
 
 static int load_site(
