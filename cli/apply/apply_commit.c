@@ -12,6 +12,7 @@
 #include "outcomes.h"
 #include "plan_keys.h"
 #include "request_limits.h"
+#include "signed_scopes.h"
 #include "values_txn.h"
 
 enum {
@@ -385,6 +386,7 @@ int apply_commit(struct apply *a)
     record.has_pieces = a->site.has_large_files;
     add_findings(a, further);
     add_notices(a, further);
+    signed_scopes_write(&a->site, a->signing.is_on, further);
     read_before_write(a);
     r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
     if (r != 0 || a->result.is_written) {

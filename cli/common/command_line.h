@@ -96,6 +96,8 @@ enum exit_code {
     X(KEEP_FILES, "keep-files", 0, NULL,                                                           \
         "leave the files of removed and moved sections on the hosts")                              \
     X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
+    X(RESTORE_SIGNER, "restore-signer", 0, "NAME", "let removed keys sign again; commas separate names") \
+    X(FORCE, "force", 0, NULL, "write it although the pinned hosts of a signed site ignore it")    \
     X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
         "remove the files of lost and switched-off sections [remove_files in site.conf]")          \

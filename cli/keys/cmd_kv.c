@@ -1,5 +1,5 @@
-/* put, get and del. The output for programs is etcdctl's: key and value on separate lines, "OK",
- * the number of deleted keys. */
+/* get, and the requests of put and del. The output for programs is etcdctl's: key and value on
+ * separate lines, "OK", the number of deleted keys. */
 #include "commands.h"
 
 #include <errno.h>
@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "awaited_write.h"
 #include "buf.h"
 #include "selection.h"
 #include "table.h"
@@ -247,15 +246,6 @@ void kv_print_del(const struct cli *cli, const json_t *reply)
     }
 }
 
-static int run_put(struct cli *cli, const struct args *args)
-{
-    _cleanup_err_ struct err e = {0};
-    json_auto_t *request = json_object();
-    int r = kv_put_request(request, args, true, &e);
-
-    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_PUT, request, kv_print_put);
-}
-
 static int check_raw(const struct cli *cli, const struct args *args, struct err *reterr)
 {
     flag_set others = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(KEYS_ONLY), FLAG(COUNT_ONLY)};
@@ -291,27 +281,6 @@ static int run_get(struct cli *cli, const struct args *args)
     return r;
 }
 
-static int run_del(struct cli *cli, const struct args *args)
-{
-    _cleanup_err_ struct err e = {0};
-    json_auto_t *request = json_object();
-    int r = kv_set_range(request, args, &e);
-
-    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_DELETE, request, kv_print_del);
-}
-
-const struct command cmd_put = {
-    .name = "put",
-    .usage = "KEY [VALUE]",
-    .summary = "set a key",
-    .details = "Without VALUE, or when it is \"-\", the value is read from standard input, byte\n"
-               "for byte. To put a value that begins with a dash, write -- in front of the key.\n",
-    .flags = {FLAG(LEASE), FLAG(PREV_KV), FLAG(IGNORE_VALUE), FLAG(IGNORE_LEASE), FLAG(VALUE_FILE),
-        ARRIVAL_FLAGS},
-    .traits = COMMAND_TAKES_SECRET,
-    .run = run_put,
-};
-
 const struct command cmd_get = {
     .name = "get",
     .usage = "KEY [RANGE_END]",
@@ -322,14 +291,4 @@ const struct command cmd_get = {
         FLAG(KEYS_ONLY), FLAG(COUNT_ONLY), FLAG(PRINT_VALUE_ONLY), FLAG(SERIALIZABLE), FLAG(RAW)},
     .traits = COMMAND_KEY_OPTIONAL,
     .run = run_get,
-};
-
-/* Its key is not optional: --prefix alone would delete all keys. */
-const struct command cmd_del = {
-    .name = "del",
-    .usage = "KEY [RANGE_END]",
-    .summary = "delete a key, or all in a range",
-    .details = "Prints how many were deleted; to delete nothing is not an error.\n",
-    .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(PREV_KV), ARRIVAL_FLAGS},
-    .run = run_del,
 };

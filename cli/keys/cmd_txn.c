@@ -113,7 +113,7 @@ static int run_txn(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     int r = txn_read(request, &e);
 
-    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_TXN, request, print_reply);
+    return r != 0 ? cmd_fail(r, &e) : awaited_write(cli, args, WRITE_TXN, request, write_send, print_reply);
 }
 
 const struct command cmd_txn = {

@@ -8,11 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "awaited_write.h"
 #include "alloc.h"
-#include "arrival.h"
 #include "buf.h"
 #include "commands.h"
 #include "v3.h"
+
+static const struct command put_line = {PUT_SYNTAX()}, del_line = {DEL_SYNTAX()};
 
 /* More words than any put, get or del has. */
 enum { WORDS_MAX = 32 };
@@ -224,7 +226,7 @@ static int request_build(
     if (args_has_any(args, (flag_set){ARRIVAL_FLAGS})) {
         return err_set(reterr, -EINVAL, "only the whole txn can wait: decree txn --wait");
     }
-    if (command == &cmd_put) {
+    if (command == &put_line) {
         field = "request_put";
         r = kv_put_request(request, args, false, reterr);
     } else if (command == &cmd_get) {
@@ -242,7 +244,7 @@ static int request_build(
 
 static const struct command *request_command(const char *word)
 {
-    static const struct command *const requests[] = {&cmd_put, &cmd_get, &cmd_del};
+    static const struct command *const requests[] = {&put_line, &cmd_get, &del_line};
 
     for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
         const char *alias = requests[i]->alias;

@@ -94,18 +94,30 @@ static int await(struct arrival *a, const struct cli *cli, enum write_kind kind,
     return arrival_wait(a, cli, reply);
 }
 
-int awaited_write(const struct cli *cli, const struct args *args, enum write_kind kind,
-    json_t *request, void (*print)(const struct cli *cli, const json_t *reply))
+int write_send(
+    const struct cli *cli, enum write_kind kind, json_t *request, json_t **ret, struct err *reterr)
 {
     static const char *const paths[] = {"/kv/put", "/kv/deleterange", "/kv/txn"};
+
+    return rpc_call(cli->rpc, V3_WRITE, paths[kind], json_incref(request), ret, reterr);
+}
+
+int awaited_write(const struct cli *cli, const struct args *args, enum write_kind kind,
+    json_t *request, write_sender *sender,
+    void (*print)(const struct cli *cli, const json_t *reply))
+{
     _cleanup_err_ struct err e = {0};
     _cleanup_arrival_ struct arrival a = {0};
     json_auto_t *reply = NULL;
     int code, r = arrival_prepare_if_asked(&a, cli, args, &e);
 
-    r = r != 0 ? r : rpc_call(cli->rpc, V3_WRITE, paths[kind], json_incref(request), &reply, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
+    }
+    r = sender(cli, kind, request, &reply, &e);
+    if (r != 0) {
+        code = cmd_fail(r, &e);
+        return r == CMD_SAID_NO && a.is_wanted ? EXIT_HOST_REFUSED : code;
     }
     if (cli->format != OUTPUT_JSON) {
         print(cli, reply);

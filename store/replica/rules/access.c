@@ -10,6 +10,7 @@
 #include "cluster_keys.h"
 #include "joining.h"
 #include "secret_keys.h"
+#include "signing_keys.h"
 #include "site_keys.h"
 #include "site_rights.h"
 
@@ -59,7 +60,7 @@ static int check_rule(struct store *s, const struct store_call *c, struct auth_p
         if (c->range.range_end.len == 0 && bytes_eq(c->range.key, BYTES_LITERAL(SECRET_MARKS))) {
             return 0; /* each user must know which values to mask */
         }
-        if (c->range.range_end.len == 0 && bytes_is(c->range.key, CLUSTER_NAME_KEY)) {
+        if (c->range.range_end.len == 0 && (bytes_is(c->range.key, CLUSTER_NAME_KEY) || bytes_is(c->range.key, SIGNED_SCOPES))) {
             return 0;
         }
         return auth_check_op(a, user, (struct txn_op){OP_RANGE, .range = c->range}, &keyspace, p);

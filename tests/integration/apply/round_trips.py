@@ -5,9 +5,11 @@ import contextlib
 import os
 import pty
 import re
+import unittest
 
 import apply_bakes_lab
 from long_link import FlakyLink
+from signed_lab import SignedLab
 from site_lab import REFUSED
 
 HANDSHAKE = 2  # TCP and TLS
@@ -97,3 +99,13 @@ class RoundTrips(apply_bakes_lab.BakeCase):
                 shown += os.read(ours, 4096)
         self.assertEqual(process.wait(), 0)
         self.assertRegex(shown.decode(), r"upload: [1-3]\d\d\S* \w+ of [45]\d\d")
+
+
+class SignedRoundTrips(unittest.TestCase):
+    def test_the_daily_commands(self):
+        lab = self.enterContext(SignedLab()).begin()
+        afar = ["--endpoints", lab.store.url, *lab.login("deployer", "_deploy")]
+        lab.set_value("two")
+        for limit, *words in (24, "apply", "--yes"), (24, "rollback"), (8, "status"), (4, "put", "/web/up/x", "b1"):
+            told = lab.run(*words, "--debug", *afar, cwd=lab.site)
+            self.assertIn(round_trips(told), range(HANDSHAKE + 1, limit + 1), told)
