@@ -145,6 +145,17 @@ struct pin pin_offered(const struct statement *s, const struct statements *histo
 
 /* ---- the verdict ---- */
 
+/* Without a group, a host would read no history of signers. */
+bool pin_lacks_groups(struct texts pinned, struct texts stored)
+{
+    size_t n_found = 0;
+
+    for (size_t i = 0; i < stored.n && n_found < pinned.n; i++) {
+        n_found += strcmp(stored.items[i], pinned.items[n_found]) == 0;
+    }
+    return pinned.n > 0 && n_found == pinned.n && stored.n > pinned.n;
+}
+
 /* Name and groups select services and values, and the order of the groups decides between values.
  */
 static bool is_pinned_host(const struct pin *p, const struct pin_offer *offer)

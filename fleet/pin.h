@@ -32,6 +32,9 @@ struct pin pin_follow(struct pin p, const struct statements *history);
  * proves them. */
 struct pin pin_offered(const struct statement *s, const struct statements *history);
 
+/* Whether the store has only added groups. The host then goes on with the pinned groups. */
+bool pin_lacks_groups(struct texts pinned, struct texts stored);
+
 /* What the store shows a host. */
 struct pin_offer {
     const char *host;

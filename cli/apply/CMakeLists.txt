@@ -5,4 +5,4 @@ target_sources(decree_cli PRIVATE
     apply_result.c apply_denied.c apply_grants.c apply_order.c apply_revert.c apply_rollback.c apply_rollouts.c
     apply_reads.c apply_rights.c apply_steps.c apply_stop.c apply_turns.c apply_values.c apply_waves.c
     cmd_accept.c cmd_apply.c cmd_restart.c gate.c turn_rows.c)
-target_sources(decree_cli PRIVATE apply_secrets.c apply_signing.c apply_trust.c secret_digest.c secret_record.c)
+target_sources(decree_cli PRIVATE apply_secrets.c apply_signers.c apply_signing.c apply_trust.c secret_digest.c secret_record.c)

@@ -72,7 +72,7 @@ void apply_deinit(struct apply *a)
         a->reach.touched, a->reach.outdated, a->reach.marked, a->rights.grants,
         a->rights.revocations, a->rights.leaks, a->rights.granted, a->rights.revoked,
         a->rights.foreign, a->new_marks, a->positions, a->unproven, a->stored_parts,
-        a->rights.roles};
+        a->rights.roles, a->signing.stored_hosts};
     struct tree *trees[] = {&a->derived, &a->revert.unwanted_secrets, &a->revert.lost_secrets,
         &a->now, &a->writes, &a->bundles};
 
@@ -86,6 +86,7 @@ void apply_deinit(struct apply *a)
     rpc_request_free(a->publisher.request);
     open_plan_end(&a->plan);
     plan_queue_leave(&a->plan.queue);
+    (void)plan_lease_revoke(a->signing.changing);
     coordinator_deinit(&a->turns);
     free(a->turns.all.hosts);
     free(a->record.secrets);

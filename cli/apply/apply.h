@@ -75,9 +75,16 @@ struct apply_signing {
     struct signed_store store;
     const struct site *base; /* borrowed: `older`, the last site or the target; or NULL */
     struct site older;
-    struct sealed sealed;   /* the secrets that may stay */
-    bool has_stale_secrets; /* a key that is no signer has changed them since the base */
-    size_t n_ignored;       /* kept keys, for which signing begins */
+    const struct site *verified; /* borrowed: the newest version of a present signer; or NULL */
+    int64_t verified_number;
+    bool is_of_former_signer;    /* the target of a revert; a person must vouch for it */
+    bool has_unverified;         /* the usual diff does not show all that the statement covers */
+    struct pairs pinned;         /* before an apply, the hosts should have these signers */
+    struct plan_lease *changing; /* of SIGNERS_CHANGING; or NULL */
+    json_t *stored_hosts;        /* as `hosts`, but also with groups that wait for `decree pin` */
+    struct sealed sealed;        /* the secrets that may stay */
+    bool has_stale_secrets;      /* a key that is no signer has changed them since the base */
+    size_t n_ignored;            /* kept keys, for which signing begins */
     bool trusts_last;
     bool renews; /* all hosts must see the new statement, even if nothing else changes */
     struct statement statement;
@@ -253,6 +260,16 @@ int64_t apply_changed_at(const struct apply *a, const json_t *groups);
 /* Whether a failed host of an earlier version still waits for another try. */
 bool apply_has_failed_hosts(const struct apply *a);
 
+/* ---- apply_signers.c ---- */
+
+/* Refuses a change of signers by mistake, and fills `usable`. now: of signed_store_signers. */
+int apply_check_signers(struct apply *a, const struct pin *now);
+/* Before the first signature: asks about keys that come or go, and about a former signer's version.
+ */
+int apply_confirm_signing(struct apply *a);
+/* Before a statement for an apply gets its serial. */
+int apply_hold_tokens(struct apply *a);
+
 /* ---- apply_trust.c ---- */
 
 /* After apply_read_groups, for an apply. */
@@ -269,6 +286,11 @@ void apply_trust_current_secrets(struct apply *a);
 
 /* ---- apply_signing.c ---- */
 
+/* After apply_read_secrets: a group with only secrets needs a bundle for their digests. */
+int apply_add_groups_of_secrets(struct apply *a);
+/* After apply_add_lists: shows the whole difference from the verified version, unless the usual
+ * diff does. */
+void apply_show_unverified(struct apply *a);
 /* For a signed site, once its secrets and derived keys are known. */
 int apply_add_lists(struct apply *a);
 void apply_warn_of_first_signature(struct apply *a);

@@ -78,7 +78,7 @@ static void derive(struct apply *a)
             }
         }
     }
-    json_object_foreach(is_listed ? a->hosts : NULL, name, value)
+    json_object_foreach(is_listed ? a->signing.stored_hosts : NULL, name, value)
     {
         const struct host_record *record = fleet_find(&a->fleet, name);
         const struct roster_host host = record != NULL
@@ -113,8 +113,10 @@ static int check_checkout(struct apply *a)
     return 0;
 }
 
-static bool has_changes(const struct apply *a, const json_t *current)
+static bool has_changes(const struct apply *a)
 {
+    json_auto_t *current = site_currents(&a->site);
+
     if (a->writes.n > 0 || a->rights.needs_root || json_array_size(a->new_marks) > 0) {
         return true;
     }
@@ -143,11 +145,12 @@ int apply_compare(struct apply *a)
     int r = apply_give_up_files(a, &given_up);
     json_auto_t *current = site_currents(&a->site);
 
-    r = r != 0 ? r : groups_check_overlap(a->hosts, current, &a->error);
+    r = r != 0 ? r : groups_check_overlap(a->signing.stored_hosts, current, &a->error);
     if (r != 0 && json_array_size(a->result.kept_services) > 0) {
         err_prefix(&a->error, "a service that has moved stays in its old group without --prune");
     }
     r = r != 0 ? r : apply_read_secrets(a);
+    r = r != 0 ? r : apply_add_groups_of_secrets(a);
     derive(a);
     r = r == 0 && a->signing.is_on ? apply_add_lists(a) : r;
     site_diff_files(&a->last, &a->site, true, a->result.files, &a->result.text);
@@ -166,15 +169,16 @@ int apply_compare(struct apply *a)
     }
     apply_keep_diff(a);
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
+    apply_show_unverified(a);
     name_parts_without_hosts(a);
     name_undecided(a);
     advise_on_jobs(a);
     site_pack(&a->site, &a->packed);
-    a->result.is_changed = has_changes(a, current) || apply_concerns_all(a);
+    a->result.is_changed = has_changes(a) || apply_concerns_all(a);
     if (apply_store_went_back(a)) {
         apply_say(
             a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
-    } else if (a->signing.renews && !has_changes(a, current)) {
+    } else if (a->signing.renews && !has_changes(a)) {
         apply_say(a, "The site is unchanged, but hosts need a new signature for it.\n");
     }
     apply_warn_of_first_signature(a);

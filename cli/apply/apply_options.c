@@ -57,6 +57,7 @@ int apply_options_read(
         .group = args->values[FLAG_ONLY_GROUP],
         .message = args->values[FLAG_MESSAGE],
         .secrets_path = args->values[FLAG_SECRETS_FROM],
+        .restored_signers = args->values[FLAG_RESTORE_SIGNER],
         .overwrites = args_has(args, FLAG_OVERWRITE),
         .prunes = args_has(args, FLAG_PRUNE_SITE),
         .repairs = args_has(args, FLAG_REPAIR),

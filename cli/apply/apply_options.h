@@ -18,6 +18,7 @@ struct apply_options {
 
     /* The contents of the version. */
     const char *message, *secrets_path;
+    const char *restored_signers; /* names, with commas */
     bool overwrites, prunes, repairs;
     bool keeps_files, removes_files;
     bool keeps_secrets;

@@ -98,6 +98,30 @@ static int make_way(struct apply *a)
     return r;
 }
 
+/* A pinned host hears nothing of a further group, so the apply must not wait for it there. The
+ * host may not have reported that group yet. */
+static void heed_pins(struct apply *a)
+{
+    json_auto_t *waiting = json_array();
+
+    a->signing.stored_hosts = json_copy(a->hosts);
+    for (size_t i = 0; i < a->fleet.n; i++) {
+        const struct host_head *host = &a->fleet.hosts[i]->head;
+
+        if (host->pin == PIN_PASSED &&
+            pin_lacks_groups(host->groups, field_texts(&a->memory, a->hosts, host->name))) {
+            (void)json_object_set_new(a->hosts, host->name, texts_json(host->groups));
+            (void)json_array_append_new(waiting, text_json(host->name));
+        }
+    }
+    if (json_array_size(waiting) > 0) {
+        _cleanup_free_ char *names = names_brief(waiting);
+        _cleanup_free_ char *text = xasprintf("new groups wait for sudo decree pin on: %s", names);
+
+        apply_warn(a, bytes_str(text));
+    }
+}
+
 static int read_fleet(struct apply *a)
 {
     const int r = fleet_read_brief(a->cli->rpc, &a->fleet, &a->error);
@@ -105,6 +129,7 @@ static int read_fleet(struct apply *a)
     if (r == V3_REFUSED) {
         (void)arrival_try(a->cli, &a->error); /* names the missing permission */
     }
+    heed_pins(a);
     return r;
 }
 

@@ -24,8 +24,8 @@ struct apply_result apply_result_make(bool is_json)
 void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
-        r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps,
-        r->closed_gaps};
+        r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
+        r->unverified};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -152,6 +152,9 @@ json_t *apply_result_json(const struct apply_result *r)
             turn_rows_json(&r->turns, CALL_WITNESS), "untested", r->untested, "warnings",
             r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
     (void)json_object_set(json, "unproven", r->unproven);
+    if (r->unverified != NULL) {
+        (void)json_object_set(json, "unverified", r->unverified);
+    }
     if (r->waves != NULL) {
         json_object_update_new(json,
             json_pack("{s:O, s:I}", "waves", r->waves, "expected_ms", (json_int_t)r->expected_ms));

@@ -20,8 +20,9 @@ struct apply_result {
 
     /* Only for the output; nothing decides by them. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
-    json_t *unproven; /* an array like `untested` */
-    json_t *gaps;     /* until then: by service and reason, an object with the names of the hosts */
+    json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
+    json_t *unproven;   /* an array like `untested` */
+    json_t *gaps; /* until then: by service and reason, an object with the names of the hosts */
     json_t *closed_gaps;                     /* an object with reasons */
     json_t *plan, *arrival, *revert, *waves; /* or NULL */
 };

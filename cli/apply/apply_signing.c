@@ -1,13 +1,48 @@
 /* Adds the lists of values to a signed site, and signs it. The store keeps each statement that it
  * has seen. So before a person has agreed, a statement is only `for plan`. */
+#include <inttypes.h>
+
 #include "apply.h"
+#include "clock.h"
 #include "fleet_pages.h"
+#include "groups.h"
 #include "plan_keys.h"
 #include "signing_key.h"
 #include "site_diff.h"
 #include "site_pack.h"
 
 /* ---- lists ---- */
+
+/* A deployer cannot make a group. But the store must not drop a signed secret by hiding its group.
+ */
+static bool is_known_group(const struct apply *a, const char *name)
+{
+    const struct site *base = a->signing.verified;
+
+    return groups_index(a->groups, name) >= 0 ||
+        (base != NULL && site_find_group(base, name) != NULL);
+}
+
+int apply_add_groups_of_secrets(struct apply *a)
+{
+    const struct tree *secrets = &a->site.secrets.values;
+    const size_t n_files = a->site.files.n;
+
+    for (size_t i = 0; i < secrets->n; i++) {
+        const struct bytes key = secrets->entries[i].key, group = layered_key_parse(key).group;
+        _cleanup_free_ char *name = NULL, *path = NULL;
+
+        if (group.len == 0 || !apply_signs_secret(a, key)) {
+            continue;
+        }
+        name = xstrndup((const char *)group.data, group.len);
+        path = xasprintf("%s/" SITE_GROUP_LIST, name);
+        if (site_find_group(&a->site, name) == NULL && is_known_group(a, name)) {
+            tree_add(&a->site.files, (struct tree_entry){.key = bytes_str(path)});
+        }
+    }
+    return a->site.files.n > n_files ? site_parse(&a->site, &a->error) : 0;
+}
 
 static int seal_secrets(struct apply *a, struct sealed *ret)
 {
@@ -78,6 +113,55 @@ int apply_add_lists(struct apply *a)
     return r;
 }
 
+/* ---- what the signer must read ---- */
+
+/* A first signature has no verified version to compare with. */
+static bool has_unverified_parts(const struct apply *a)
+{
+    const struct apply_signing *s = &a->signing;
+
+    if (a->options.is_revert) {
+        return s->is_of_former_signer;
+    }
+    if (!s->is_on || s->trusts_last) {
+        return false;
+    }
+    for (size_t i = 0; i < a->fleet.n && a->head->number != 0; i++) {
+        if (pin_refuses(a->fleet.hosts[i]->head.pin)) {
+            return true;
+        }
+    }
+    return s->verified != NULL || s->pinned.keys.n > 0;
+}
+
+void apply_show_unverified(struct apply *a)
+{
+    const struct site *verified = a->signing.verified;
+    size_t n_hidden;
+
+    if (!has_unverified_parts(a)) {
+        return;
+    }
+    if (verified != NULL) {
+        apply_say(a,
+            "You sign this whole difference from version %" PRId64
+            ", the last version of a present signer:\n",
+            a->signing.verified_number);
+    } else {
+        apply_say(a, "The store has no version of a present signer, so you sign all of this:\n");
+    }
+    a->result.unverified = json_array();
+    n_hidden = site_diff_whole(verified != NULL ? verified : &(struct site){0}, &a->site,
+        strbuf_bytes(&a->marks), a->result.unverified, &a->result.text);
+    apply_say(a, "%s\n", json_array_size(a->result.unverified) == 0 ? "Nothing differs.\n" : "");
+    a->signing.has_unverified = json_array_size(a->result.unverified) > 0;
+    if (n_hidden > 0 && a->options.is_revert) {
+        apply_warn(a,
+            BYTES_LITERAL("you would sign secrets of a former signer without seeing them. To keep "
+                          "the current secrets, add --keep-secrets"));
+    }
+}
+
 void apply_warn_of_first_signature(struct apply *a)
 {
     bool has_other_changes = json_array_size(a->result.values) > 0;
@@ -115,13 +199,16 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
 {
     struct apply_signing *s = &a->signing;
     struct statement statement = {.cluster = s->trust.cluster,
-        .serial = signed_store_serial(&s->store, s->trust),
         .purpose = purpose,
         .site = site_statement_digest(&a->memory, &a->site),
         .signers = a->site.signers,
         .from = s->from};
-    int r;
+    int r = purpose == STATEMENT_FOR_APPLY ? apply_hold_tokens(a) : 0;
 
+    if (r != 0) {
+        return r;
+    }
+    statement.serial = signed_store_serial(&s->store, s->trust, (int64_t)clock_wall_ms());
     for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
         pairs_add(&a->memory, &statement.bundles, g->name,
             statement_digest(&a->memory, strbuf_bytes(&g->bundle.whole)));
@@ -154,7 +241,7 @@ json_t *apply_list_unpinned(const struct apply *a)
     for (size_t i = 0; i < a->fleet.n && a->signing.is_on; i++) {
         const struct host_head *head = &a->fleet.hosts[i]->head;
 
-        if (head->groups.n > 0 && head->pin == PIN_UNPINNED) {
+        if (head->takes_site && head->pin == PIN_UNPINNED) {
             (void)json_array_append_new(names, text_json(head->name));
         }
     }

@@ -352,7 +352,8 @@ static int run_steps(struct run *run, int r)
         find_work_on_hosts(a);
     }
     if (r == 0 && a->result.is_changed) {
-        r = test_and_write(run);
+        r = apply_confirm_signing(a);
+        r = r != 0 ? r : test_and_write(run);
     }
     open_plan_end(&a->plan);
     if (run->verdict != IS_OVERTAKEN) {

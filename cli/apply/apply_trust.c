@@ -4,6 +4,9 @@
  *
  *     an apply   the newest version that the directory's signers have signed
  *     a revert   its target. Without a directory, the hosts must judge its key, which is in `from`
+ *
+ * A former signer and the store can forge a target together. So a person reads its whole difference
+ * from the newest version of a present signer, and the hosts judge the key of that version.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -93,20 +96,35 @@ static bool has_sealed_secrets(const struct apply *a, const struct site *version
     return true;
 }
 
+/* Fills `verified`. Returns its record, or NULL. */
+static const struct version_record *find_verified(struct apply *a, struct statement *ret)
+{
+    struct apply_signing *s = &a->signing;
+    const struct version_record *record = signed_store_base(&s->store, s->trust, &a->versions, ret);
+    const struct site *site = record == a->head ? &a->last : &s->older;
+
+    if (record == NULL) {
+        return NULL;
+    }
+    if (record != a->head && versions_load(a->cli->rpc, record, &a->last, &s->older, NULL) != 0) {
+        return NULL;
+    }
+    if (!is_site_of(a, ret, site)) {
+        return NULL;
+    }
+    s->verified = site;
+    s->verified_number = record->number;
+    return record;
+}
+
 static void find_base(struct apply *a)
 {
     struct apply_signing *s = &a->signing;
     struct statement found;
-    const struct version_record *record =
-        signed_store_base(&s->store, s->trust, &a->versions, &found);
-    const struct site *site = record == a->head ? &a->last : &s->older;
+    const struct version_record *record = find_verified(a, &found);
 
-    if (record != NULL && record != a->head &&
-        versions_load(a->cli->rpc, record, &a->last, &s->older, NULL) != 0) {
-        record = NULL;
-    }
-    if (record != NULL && is_site_of(a, &found, site)) {
-        s->base = site;
+    if (record != NULL) {
+        s->base = s->verified;
         name_signer(a, record, &found);
     }
     s->trusts_last = s->base == &a->last;
@@ -118,51 +136,6 @@ static void find_base(struct apply *a)
     s->sealed = secrets_of(a, s->base != NULL ? s->base : &(struct site){0});
     s->has_stale_secrets =
         !s->trusts_last && a->head->statement[0] != '\0' && !has_sealed_secrets(a, &a->last);
-}
-
-static bool was_signer(const struct signed_store *store, const struct pin *now, const char *key)
-{
-    for (size_t i = 0; i < store->history.n && store->history.items[i].serial < now->serial; i++) {
-        if (pairs_get(store->history.items[i].signers, key) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The hosts decide, so these errors only come earlier, and name the cause. After a restore, the
- * hosts know more than the history does. */
-static int choose_keys(struct apply *a, const struct pin *now)
-{
-    const struct apply_options *o = &a->options;
-    const bool replaces_keys = o->overwrites || (o->writes_first && o->skips_checks);
-    const bool allows_any = now->state != PIN_SET || replaces_keys || apply_store_went_back(a);
-    struct apply_signing *s = &a->signing;
-    const struct pairs claimed = signed_store_claimed_signers(&s->store, s->trust);
-
-    for (size_t i = 0; i < s->trust.signers.keys.n; i++) {
-        const char *key = s->trust.signers.keys.items[i], *name = s->trust.signers.values.items[i];
-        const bool is_known = pairs_get(now->signers, key) != NULL;
-
-        if (!is_known && !o->overwrites && was_signer(&s->store, now, key)) {
-            return err_set(&a->error, CMD_SAID_NO,
-                SITE_SIGNERS_FILE
-                ": the key of %s was removed from this cluster, and would come back. Run git pull "
-                "first, or add --overwrite. Nothing is written",
-                name);
-        }
-        if (is_known || allows_any || pairs_get(claimed, key) != NULL) {
-            pairs_add(&a->memory, &s->usable, key, name);
-        }
-    }
-    if (s->usable.keys.n == 0) {
-        return err_set(&a->error, CMD_SAID_NO,
-            SITE_SIGNERS_FILE ": the hosts know none of these keys. Keep a present key for one "
-                              "more apply, and sign with it. "
-                              "If all keys are lost, add --write-first --no-plan, and then run "
-                              "decree pin on each host");
-    }
-    return 0;
 }
 
 static int begin_unsigned(struct apply *a)
@@ -206,7 +179,7 @@ int apply_trust_directory(struct apply *a)
     find_base(a);
     now = signed_store_signers(&s->store, s->trust);
     s->renews = changes_signers(s, &now) || needs_renewal(a);
-    return choose_keys(a, &now);
+    return apply_check_signers(a, &now);
 }
 
 /* ---- a revert ---- */
@@ -233,17 +206,20 @@ static void add_last_as_source(struct apply *a)
     add_source(a, a->head, &head);
 }
 
-/* A revert changes no signer, so neither its diff nor a later export may show the earlier keys.
+/* A revert changes no signer, so its diff must not show the earlier keys.
  * But the file of a forged version must not get a signature. */
 static void keep_signers_file(struct apply *a)
 {
-    const struct tree_entry *present = tree_find(&a->last.files, BYTES_LITERAL(SITE_SIGNERS_FILE));
+    const struct apply_signing *s = &a->signing;
+    const struct site *source = s->is_on ? s->verified : &a->last;
+    const struct tree_entry *present =
+        source == NULL ? NULL : tree_find(&source->files, BYTES_LITERAL(SITE_SIGNERS_FILE));
     const struct tree_entry *earlier = tree_find(&a->site.files, BYTES_LITERAL(SITE_SIGNERS_FILE));
 
-    if (same_value(present, earlier) || (a->signing.is_on && !a->signing.trusts_last)) {
+    if (source == NULL || same_value(present, earlier)) {
         return;
     }
-    if (a->signing.is_on) {
+    if (s->is_on && !s->is_of_former_signer) {
         add_last_as_source(a);
     }
     tree_add(&a->site.files,
@@ -265,6 +241,37 @@ static int refuse_target(struct apply *a)
         number, number);
 }
 
+static bool was_signer(const struct apply *a, const char *key)
+{
+    return signed_store_former_name(&a->signing.store, key, INT64_MAX) != NULL;
+}
+
+static int take_former_version(struct apply *a, const struct statement *target)
+{
+    const int64_t number = a->revert.target->number;
+    struct statement found;
+    const struct version_record *record =
+        was_signer(a, target->key) ? find_verified(a, &found) : NULL;
+
+    if (record == NULL) {
+        return refuse_target(a);
+    }
+    if (a->options.target == NULL || a->options.has_consent || !apply_can_ask(a)) {
+        _cleanup_free_ char *command = rollback_command(a, number, NULL);
+
+        return err_set(&a->error, CMD_SAID_NO,
+            "the site is signed, and no present signer has signed version %" PRId64
+            ", so a person must read it. Nothing is written.\n"
+            "Run this at a terminal, without --yes: %s",
+            number, command);
+    }
+    a->signing.is_of_former_signer = true;
+    add_source(a, record, &found);
+    apply_say(
+        a, "Version %" PRId64 " comes from a former signer. The present signers stay.\n", number);
+    return 0;
+}
+
 static int check_target(struct apply *a, const struct statement *target)
 {
     const struct trust *t = &a->signing.trust;
@@ -282,8 +289,10 @@ static int check_target(struct apply *a, const struct statement *target)
         return err_set(&a->error, -EINVAL,
             "this site is signed, and is for several clusters; choose with --to NAME");
     }
-    return trust_accepts(*t, target) && strcmp(t->cluster, a->cluster.text) == 0 ? 0
-                                                                                 : refuse_target(a);
+    if (strcmp(t->cluster, a->cluster.text) != 0 || strcmp(t->cluster, target->cluster) != 0) {
+        return refuse_target(a);
+    }
+    return trust_accepts(*t, target) ? 0 : take_former_version(a, target);
 }
 
 /* The hosts judge the key of a revert, so the store's word is enough to try a key. */
@@ -306,7 +315,10 @@ static void take_target(struct apply *a, const struct statement *target)
     s->sealed = secrets_of(a, &a->site);
     s->trusts_last = trust_accepts(s->trust, &head) && is_site_of(a, &head, &a->last);
     s->renews = needs_renewal(a);
-    add_source(a, a->revert.target, target);
+    if (!s->is_of_former_signer) {
+        s->verified = s->trusts_last ? &a->last : NULL;
+        add_source(a, a->revert.target, target);
+    }
     tree_deinit(&a->site.secrets.shapes);
     tree_add_all(&a->site.secrets.shapes, &s->sealed.secrets.shapes);
 }

@@ -71,7 +71,8 @@ static bool decide(struct apply *a, struct states s, struct list_diff *rows)
 static void show_roster(
     struct apply *a, const struct tree_entry *now, const struct tree_entry *wanted)
 {
-    const struct site *trusted = a->signing.trusts_last ? &a->last : a->signing.base;
+    const struct site *trusted =
+        a->signing.verified != NULL ? a->signing.verified : a->signing.base;
     const struct layered_key k = layered_key_parse(wanted->key);
     _cleanup_strbuf_ struct strbuf before = {0};
 

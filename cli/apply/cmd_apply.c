@@ -42,7 +42,7 @@ static int run_revert(struct cli *cli, const struct args *args)
 #define DIRECTORY_FLAGS                                                                            \
     FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),                       \
         FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES), FLAG(WAVES), FLAG(BAKE),        \
-        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE)
+        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE), FLAG(RESTORE_SIGNER)
 
 #define STRICT_ON_HOSTS                                                                            \
     {                                                                                              \

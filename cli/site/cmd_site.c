@@ -1,6 +1,7 @@
 /* site diff and site export. They only read versions. */
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 
 #include "cluster_name.h"
@@ -10,6 +11,7 @@
 #include "link_mark.h"
 #include "place.h"
 #include "secret_marks.h"
+#include "signed_store.h"
 #include "site_check.h"
 #include "site_diff.h"
 #include "table.h"
@@ -209,6 +211,41 @@ static int restore_links(const struct tree *files, const char *top, struct err *
     return 0;
 }
 
+/* A forged version could also reach these names by a link, or by their case. */
+static bool may_list_signers(const char *path)
+{
+    _cleanup_free_ char *name =
+        xstrndup(path, strlen(path) - (path_has_link_mark(path) ? strlen(SITE_LINK_MARK) : 0));
+
+    if (strcasecmp(name, SITE_SIGNERS_FILE) == 0 ||
+        strcasecmp(name, SITE_CLUSTERS_DIRECTORY) == 0) {
+        return true;
+    }
+    return fnmatch(SITE_CLUSTERS_DIRECTORY "/*." SITE_SIGNERS_FILE, name,
+               FNM_PATHNAME | FNM_CASEFOLD) == 0;
+}
+
+/* The signers of a directory decide which version an apply trusts. Returns whether it had any. */
+static bool drop_signers(struct tree *files)
+{
+    const size_t n = files->n;
+
+    for (size_t i = 0; i < n; i++) {
+        files->entries[i].is_deleted = may_list_signers((const char *)files->entries[i].key.data);
+    }
+    (void)tree_sort(files);
+    return files->n < n;
+}
+
+/* An unsigned write deletes the statements, but not their history. */
+static bool is_signing_on(struct rpc *rpc)
+{
+    _cleanup_signed_store_ struct signed_store store = {0};
+
+    (void)signed_store_read(&store, rpc, NULL, NULL);
+    return statements_newest(&store.history)->purpose == STATEMENT_FOR_APPLY;
+}
+
 static int run_export(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -227,6 +264,13 @@ static int run_export(struct cli *cli, const struct args *args)
     if (r == 0) {
         site_values_edit(&s, &edits);
         site_drop_own_files(&s);
+        if (drop_signers(&s.files) || is_signing_on(cli->rpc)) {
+            (void)fputs(
+                "warning: nothing verifies this export, so it has no file " SITE_SIGNERS_FILE
+                ". Add your own copy of that file, "
+                "and read the output of decree apply before you agree\n",
+                stderr);
+        }
         r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
     }
     r = r != 0 ? r : restore_links(&s.files, args->words[0], &e);

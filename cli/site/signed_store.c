@@ -202,6 +202,17 @@ struct pairs signed_store_claimed_signers(const struct signed_store *s, struct t
     return signers;
 }
 
+const char *signed_store_former_name(const struct signed_store *s, const char *key, int64_t serial)
+{
+    const char *name = NULL;
+
+    for (size_t i = 0; i < s->history.n && s->history.items[i].serial < serial && name == NULL;
+         i++) {
+        name = pairs_get(s->history.items[i].signers, key);
+    }
+    return name;
+}
+
 static int64_t last_off(const struct signed_store *s, struct trust t)
 {
     int64_t serial = 0;
@@ -235,10 +246,8 @@ const struct version_record *signed_store_base(
     return base;
 }
 
-static int64_t serial_after(const struct statements *all, struct trust t)
+static int64_t serial_after(const struct statements *all, struct trust t, int64_t serial)
 {
-    int64_t serial = (int64_t)clock_wall_ms();
-
     for (size_t i = 0; i < all->n; i++) {
         if (trust_accepts(t, &all->items[i])) {
             serial = MAX(serial, all->items[i].serial + 1);
@@ -247,10 +256,7 @@ static int64_t serial_after(const struct statements *all, struct trust t)
     return serial;
 }
 
-int64_t signed_store_serial(const struct signed_store *s, struct trust t)
+int64_t signed_store_serial(const struct signed_store *s, struct trust t, int64_t time_ms)
 {
-    const int64_t after_history = serial_after(&s->history, t),
-                  after_written = serial_after(&s->written, t);
-
-    return MAX(after_history, after_written);
+    return serial_after(&s->written, t, serial_after(&s->history, t, time_ms));
 }

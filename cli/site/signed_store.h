@@ -43,11 +43,13 @@ struct pin signed_store_signers(const struct signed_store *s, struct trust t);
 /* The signers of the newest entry of the history. After a restore or lost keys, no chain of
  * signatures may lead to them. They rest on the store's word, so never verify with them. */
 struct pairs signed_store_claimed_signers(const struct signed_store *s, struct trust t);
+/* The name of a key that the history has listed before this serial; or NULL. */
+const char *signed_store_former_name(const struct signed_store *s, const char *key, int64_t serial);
 /* The newest trusted version since signing was last switched off, or NULL. */
 const struct version_record *signed_store_base(
     struct signed_store *s, struct trust t, const struct versions *all, struct statement *ret);
 /* For the next statement: the time, or more if a trusted statement has used it. */
-int64_t signed_store_serial(const struct signed_store *s, struct trust t);
+int64_t signed_store_serial(const struct signed_store *s, struct trust t, int64_t time_ms);
 /* Adds the keys that signed_store_read needs for all groups, and sorts the tree. */
 int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr);
 

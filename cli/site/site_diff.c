@@ -7,6 +7,8 @@
 #include "diff.h"
 #include "ini_file.h"
 #include "link_mark.h"
+#include "shape.h"
+#include "site_lists.h"
 #include "table.h"
 
 enum { SHORT_VALUE_BYTES = 60, DIFF_BYTES_MAX = 1 << 20, TREE_FILES_MIN = 4 };
@@ -68,7 +70,8 @@ void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *tex
     }
 }
 
-static void add_lines(struct key_change k, struct strbuf *text)
+/* Returns false if the text must not or cannot be shown. */
+static bool add_lines(struct key_change k, struct strbuf *text)
 {
     const struct bytes before = value_of(k.before), after = value_of(k.after);
 
@@ -80,7 +83,9 @@ static void add_lines(struct key_change k, struct strbuf *text)
         strbuf_printf(text, "  (%s -> %s)", text_size(before.len).text, text_size(after.len).text);
     } else {
         site_diff_lines(before, after, text);
+        return true;
     }
+    return false;
 }
 
 static void add_commands(struct key_change k, struct strbuf *text)
@@ -158,7 +163,7 @@ static void add_file(struct key_change k, bool is_brief, json_t *rows, struct st
     if (k.before == NULL && is_brief && fnmatch("*/conf.d/*", path, FNM_PATHNAME) == 0) {
         add_commands(k, text);
     } else if (k.after != NULL && (k.before != NULL || !is_source)) {
-        add_lines(k, text);
+        (void)add_lines(k, text);
     }
     strbuf_append_char(text, '\n');
 }
@@ -208,8 +213,100 @@ void site_diff_value(
         add_short(k.after, text);
         strbuf_append_str(text, action == NULL ? "" : " in the site");
         if (action == NULL && MAX(k.before->value.len, k.after->value.len) > SHORT_VALUE_BYTES) {
-            add_lines(k, text);
+            (void)add_lines(k, text);
         }
     }
     strbuf_append_char(text, '\n');
+}
+
+/* ---- the whole difference ---- */
+
+/* A forged file can pose as a private key, or as binary data. */
+static void add_all_lines(struct key_change k, struct strbuf *text)
+{
+    if (!add_lines(k, text)) {
+        strbuf_append_str(
+            text, "  NOT SHOWN: read it in the directory, or with decree site export");
+    }
+}
+
+static struct changes all_changes(const struct tree *before, const struct tree *after)
+{
+    return changes_between((struct selection){"", true}, before, after, true);
+}
+
+static void diff_whole_files(
+    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
+{
+    _cleanup_changes_ struct changes c = all_changes(&before->files, &after->files);
+
+    for (size_t i = 0; i < c.n; i++) {
+        const char *path = (const char *)c.list[i].key.data;
+
+        if (path_has_link_mark(path)) {
+            add_link(c.list[i], rows, text);
+        } else if (!site_is_values_file(path) && !site_is_list_file(path)) {
+            add_row(c.list[i], NULL, "path", rows, text);
+            if (c.list[i].after != NULL) {
+                add_all_lines(c.list[i], text);
+            }
+            strbuf_append_char(text, '\n');
+        }
+    }
+}
+
+/* Returns the number of hidden new values. */
+static size_t diff_whole_values(const struct tree *before, const struct tree *after,
+    struct bytes marks, json_t *rows, struct strbuf *text)
+{
+    _cleanup_changes_ struct changes c = all_changes(before, after);
+    size_t n_hidden = 0;
+
+    for (size_t i = 0; i < c.n; i++) {
+        const struct key_change k = c.list[i];
+        const bool is_hidden = secret_is_marked(marks, k.key);
+
+        n_hidden += is_hidden && k.after != NULL;
+        if (!is_hidden && value_of(k.after).len > SHORT_VALUE_BYTES) {
+            add_row(k, NULL, "key", rows, text);
+            add_all_lines(k, text);
+            strbuf_append_char(text, '\n');
+        } else {
+            site_diff_value(k, NULL, marks, rows, text);
+        }
+    }
+    return n_hidden;
+}
+
+static void diff_types(
+    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
+{
+    _cleanup_changes_ struct changes c = all_changes(&before->shapes, &after->shapes);
+
+    for (size_t i = 0; i < c.n; i++) {
+        const struct key_change k = c.list[i];
+        const struct shape shape = shapes_find(&after->shapes, k.key);
+        const bool is_in_both =
+            tree_find(&before->values, k.key) != NULL && tree_find(&after->values, k.key) != NULL;
+
+        if (is_in_both || shape.kind == SHAPE_TEMPLATE || shape_is_keyless(shape)) {
+            add_row(k, "change", "key", rows, text);
+            strbuf_append_str(
+                text, shape.kind == SHAPE_TEMPLATE ? "  (it is a !template)\n" : "  (its type)\n");
+        }
+    }
+}
+
+size_t site_diff_whole(const struct site *before, const struct site *after, struct bytes marks,
+    json_t *rows, struct strbuf *text)
+{
+    _cleanup_sealed_ struct sealed earlier = sealed_read(before), later = sealed_read(after);
+    size_t n_hidden;
+
+    diff_whole_files(before, after, rows, text);
+    n_hidden = diff_whole_values(&before->values, &after->values, marks, rows, text);
+    diff_types(before, after, rows, text);
+    return n_hidden +
+        diff_whole_values(
+            &earlier.secrets.values, &later.secrets.values, BYTES_LITERAL("/"), rows, text);
 }

@@ -15,6 +15,11 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
 void site_diff_value(
     struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);
 
+/* For a signer: files, values, types and secrets, with the whole text of new files and of long
+ * values. Returns the number of new values that it hides. */
+size_t site_diff_whole(const struct site *before, const struct site *after, struct bytes marks,
+    json_t *rows, struct strbuf *text);
+
 /* Adds "ACTION NAME" for each row that changes something, until the list has n_max texts. Returns
  * the number of such rows. */
 size_t site_diff_summarize(const json_t *rows, size_t n_max, struct arena *a, struct texts *list);

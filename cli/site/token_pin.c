@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "clock.h"
 #include "cluster_name.h"
 #include "hint.h"
 #include "signed_store.h"
+#include "signing_keys.h"
 #include "table.h"
 
 static int load_site(
@@ -30,10 +32,33 @@ static int load_site(
     return r != 0 ? r : site_check_cluster(ret, name.text, reterr);
 }
 
-static struct pin pin_base(
-    struct signed_store *store, struct trust t, const struct versions *versions)
+/* Each unwritten change of signers then has a serial from *ret_time_ms on. */
+static int await_signers(struct rpc *rpc, int64_t *ret_time_ms, struct err *reterr)
 {
-    const int64_t now = signed_store_serial(store, t) - 1;
+    enum { LOOK_MS = 250 };
+    int r = 0;
+
+    for (bool has_told = false; r == 0; has_told = true) {
+        json_auto_t *reply = NULL;
+
+        *ret_time_ms = (int64_t)clock_wall_ms();
+        r = rpc_call(rpc, V3_READ, "/kv/range",
+            v3_keys(BYTES_LITERAL(SIGNERS_CHANGING), (struct bytes){0}), &reply, reterr);
+        if (v3_int(reply, "count") == 0) {
+            return r;
+        }
+        if (!has_told) {
+            (void)fputs("decree: waiting for an apply that changes the signers\n", stderr);
+        }
+        r = rpc_idle(rpc, LOOK_MS);
+    }
+    return r;
+}
+
+static struct pin pin_base(
+    struct signed_store *store, struct trust t, const struct versions *versions, int64_t time_ms)
+{
+    const int64_t now = signed_store_serial(store, t, time_ms) - 1;
     struct statement base = {.serial = now, .digest = ""};
     const struct version_record *record = signed_store_base(store, t, versions, &base);
 
@@ -58,9 +83,11 @@ int token_pin_make(const struct cli *cli, const struct args *args, char **ret, s
     _cleanup_str_list_ struct str_list groups = {0};
     _cleanup_site_ struct site site = {0};
     struct strbuf text = {0};
+    int64_t time_ms = 0;
     struct pin p;
     int r = load_site(cli, args, &site, reterr);
 
+    r = r != 0 ? r : await_signers(cli->rpc, &time_ms, reterr);
     r = r != 0 ? r : signed_store_read(&store, cli->rpc, NULL, reterr);
     r = r != 0 ? r : versions_read(cli->rpc, &versions, reterr);
     if (r != 0) {
@@ -73,7 +100,7 @@ int token_pin_make(const struct cli *cli, const struct args *args, char **ret, s
             "apply the site first",
             args->values[FLAG_SITE]);
     }
-    p = pin_base(&store, trust_of_site(&site, cli->cluster), &versions);
+    p = pin_base(&store, trust_of_site(&site, cli->cluster), &versions, time_ms);
     groups = str_list_split(args->values[FLAG_HOST_GROUPS]);
     p.groups = (struct texts){(char *const *)groups.items, groups.n};
     pin_format(&p, &text);
