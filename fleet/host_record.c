@@ -77,6 +77,7 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .site_revision = field_count(json, "site_revision"),
         .held_serial = field_count(json, "held_serial"),
         .pin = read_pin(a, json),
+        .has_unpinned_groups = field_flag(json, "unpinned_groups"),
         .pause = operator_hold_read(a, json_object_get(json, "pause")),
         .has_failed_version = field_flag(json, "failed_version"),
         .is_pausing = field_flag(json, "pausing")};

@@ -81,6 +81,7 @@ struct host_head {
     int64_t site_revision;      /* at which the agent has last read the site */
     int64_t held_serial;        /* of its site, while the store has an older site; else 0 */
     enum pin_result pin;        /* its verdict on the site in the store */
+    bool has_unpinned_groups;   /* the store gives it further groups, which it leaves out */
     bool has_failed_version;    /* it keeps its previous files until it is asked to try again */
     struct operator_hold pause; /* the last order. After its time it is no longer set */
     bool is_pausing;            /* a reload or a rollback is still under way */

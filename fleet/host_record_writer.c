@@ -65,6 +65,7 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     }
     field_set_count(head, "held_serial", h->held_serial);
     field_set_text(head, "pin", pin_result_names[h->pin]);
+    field_set_flag(head, "unpinned_groups", h->has_unpinned_groups);
     field_set_flag(head, "failed_version", h->has_failed_version);
     field_set_flag(head, "pausing", h->is_pausing);
     return head;

@@ -288,6 +288,7 @@ char *host_status_describe(
             .site_revision = site_follower_read_revision(set->runners.feeds->site),
             .held_serial = site_follower_held_serial(set->runners.feeds->site),
             .pin = site_follower_pin(set->runners.feeds->site),
+            .has_unpinned_groups = site_follower_has_unpinned_groups(set->runners.feeds->site),
             .has_failed_version = has_failed,
             .pause = pause->order,
             .is_pausing = pause->is_pausing});

@@ -425,7 +425,8 @@ static void ask_next_bundle(struct site_read *r)
             return;
         }
     }
-    s->groups_revision = r->result.lack == NULL ? r->membership_revision : 0;
+    s->groups_revision =
+        r->result.lack == NULL && !r->result.has_unpinned_groups ? r->membership_revision : 0;
     finish(r, NULL);
 }
 
@@ -437,6 +438,19 @@ static bool is_answer(const struct site_read *r, const struct v3_reply *reply)
     return reply->outcome == V3_OK ||
         ((r->state == READ_GROUPS || r->state == READ_ROLE) && reply->outcome == V3_REFUSED &&
             (reply->code == DECREE_EPERMISSION_DENIED || reply->code == DECREE_EROLE_NOT_FOUND));
+}
+
+/* A further group waits for `decree pin`. After any other change, the gate refuses the site. */
+static void keep_pinned_groups(struct site_read *r)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    const struct texts pinned = site_gate_pin(&memory, r->env.dir).groups;
+    const struct texts listed = field_texts(&memory, r->membership, "groups");
+
+    r->result.has_unpinned_groups = pin_lacks_groups(pinned, listed);
+    if (r->result.has_unpinned_groups) {
+        (void)json_object_set_new(r->membership, "groups", texts_json(pinned));
+    }
 }
 
 static void take_groups(struct site_read *r, const json_t *body)
@@ -455,6 +469,7 @@ static void take_groups(struct site_read *r, const json_t *body)
     r->result = (struct site_result){.site.read_revision = v3_revision(body),
         .may_watch = body != NULL,
         .lack = body == NULL ? "this host is in no group; see decree group add" : NULL};
+    keep_pinned_groups(r);
     if (listed_group(r, 0) != NULL) {
         r->index = 0;
         ask_auth(r);

@@ -15,6 +15,7 @@ struct site_result {
     enum pin_result pin;   /* after a refusal, nothing may use the bundles or the groups */
     bool is_for_plan;      /* both as in struct pin_verdict */
     int64_t serial;
+    bool has_unpinned_groups;   /* the site lacks them */
     int64_t restored_revision;  /* of the newest SITE_RESTORED of its groups; 0: none */
     struct operator_hold pause; /* the newest order for the host; in the memory of the site */
     bool may_watch;             /* the host may read its own values, and so gets notices */

@@ -36,7 +36,8 @@ struct site_follower {
     struct older_store verdict; /* a paused host does not act on it */
     enum pin_result pin;        /* likewise */
     char *pin_text;             /* owned; the file when the last read began */
-    uv_timer_t pin_timer;       /* runs during a refusal */
+    uv_timer_t pin_timer;       /* runs while the host waits for `decree pin` */
+    bool has_unpinned_groups;
     bool is_paused, is_ahead;
     bool is_unconfirmed; /* the mirror may come from another store */
     bool was_in_step, was_read, is_stopped;
@@ -86,6 +87,11 @@ const char *site_follower_why_ahead(const struct site_follower *s)
 enum pin_result site_follower_pin(const struct site_follower *s)
 {
     return s != NULL ? s->pin : PIN_UNPINNED;
+}
+
+bool site_follower_has_unpinned_groups(const struct site_follower *s)
+{
+    return s != NULL && s->has_unpinned_groups;
 }
 
 int64_t site_follower_held_serial(const struct site_follower *s)
@@ -249,13 +255,14 @@ static void on_pin_timer(uv_timer_t *timer)
     }
 }
 
-/* No notice tells of `decree pin`, so a refusing host looks at the file. */
-static void take_pin(struct site_follower *s, enum pin_result pin)
+/* No notice tells of `decree pin`, so a waiting host looks at the file. */
+static void take_pin(struct site_follower *s, const struct site_result *result)
 {
     enum { LOOK_MS = 250 };
 
-    s->pin = pin;
-    if (pin_refuses(pin)) {
+    s->pin = result->pin;
+    s->has_unpinned_groups = result->has_unpinned_groups;
+    if (pin_refuses(s->pin) || s->has_unpinned_groups) {
         (void)uv_timer_start(&s->pin_timer, on_pin_timer, LOOK_MS, LOOK_MS);
     }
 }
@@ -271,7 +278,7 @@ static void on_read(void *data, struct site_result *result)
 
     if (trouble == NULL) {
         s->verdict = older_store_judge(s->verdict, &s->site, result);
-        take_pin(s, result->pin);
+        take_pin(s, result);
         s->env.on_pause(s->env.data, &result->pause);
     }
     s->read = NULL; /* only now, so that the end of a pause starts no second read */

@@ -54,6 +54,7 @@ bool site_follower_is_ahead(const struct site_follower *s);
 const char *site_follower_why_ahead(const struct site_follower *s);
 /* The verdict of the last read. Before it, a host with a pin has PIN_PASSED. */
 enum pin_result site_follower_pin(const struct site_follower *s);
+bool site_follower_has_unpinned_groups(const struct site_follower *s);
 /* As in struct older_store; also for a paused host. */
 int64_t site_follower_held_serial(const struct site_follower *s);
 /* Whether the definitions fit the mirror's values of this revision. */

@@ -314,14 +314,22 @@ static void print_held_hosts(const struct host_rows *all)
 static void print_gaps_of_signing(const struct host_rows *all)
 {
     _cleanup_free_ char *keys = names_brief(all->ignored_keys), *hosts = NULL;
-    json_auto_t *names = json_array();
+    json_auto_t *names = json_array(), *waiting = json_array();
 
     for (size_t i = 0; i < all->n; i++) {
+        if (all->rows[i].has_unpinned_groups) {
+            (void)json_array_append_new(waiting, text_json(all->rows[i].name));
+        }
         if (all->rows[i].is_unpinned) {
             (void)json_array_append_new(names, text_json(all->rows[i].name));
         }
     }
-    hosts = names_brief(names);
+    if (json_array_size(waiting) > 0) {
+        _cleanup_free_ char *list = names_brief(waiting);
+
+        text_printf(stdout, "New groups wait for sudo decree pin on: %s\n", list);
+    }
+    hosts = cmd_join(names, ", ");
     if (hosts[0] != '\0') {
         text_printf(stdout, "Not pinned, so they take unsigned sites too: %s\n", hosts);
     }

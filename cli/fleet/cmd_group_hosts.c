@@ -87,14 +87,14 @@ static bool is_pinned(const struct fleet *fleet, const char *host)
     return record != NULL && record->head.pin != PIN_UNPINNED;
 }
 
-static void warn_of_pins(const struct fleet *fleet, const json_t *hosts)
+static void warn_of_pins(const struct fleet *fleet, const json_t *hosts, const char *effect)
 {
     v3_for_each (name, hosts) {
         if (is_pinned(fleet, json_string_value(name))) {
             text_printf(stderr,
-                "warning: %s is pinned. While its groups differ from its pin, it is held, and "
-                "keeps its services. Run there: sudo decree pin\n",
-                json_string_value(name));
+                "warning: %s is pinned. While its groups differ from its pin, %s. Run there: sudo "
+                "decree pin\n",
+                json_string_value(name), effect);
         }
     }
 }
@@ -378,7 +378,7 @@ static int run_add(struct cli *cli, const struct args *args)
     v3_for_each (name, hosts) {
         group_advise_consent(fleet_find(&fleet, json_string_value(name)));
     }
-    warn_of_pins(&fleet, hosts);
+    warn_of_pins(&fleet, hosts, "it takes no new group");
     return cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", hosts),
         "Now in the group %s: %s\n", group, names);
 }
@@ -437,7 +437,7 @@ static int run_remove(struct cli *cli, const struct args *args)
         return cmd_fail(c.calls.outcome, &c.calls.err);
     }
     (void)fleet_read(cli, args->n_words == 2 ? args->words[1] : NULL, &fleet, NULL);
-    warn_of_pins(&fleet, left);
+    warn_of_pins(&fleet, left, "it is held, and keeps its services");
     names = cmd_join(left, ", ");
     if (names[0] != '\0' || cli->format == OUTPUT_JSON) {
         (void)cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", left),

@@ -65,12 +65,28 @@ static void judge_pause(struct host_row *row, const struct operator_hold *pause)
     row->state = HOST_PAUSED;
 }
 
-static void note_lack_of_pin(struct host_row *row, const struct host_head *head)
+static const char *way_to_pin(const struct host_head *head)
 {
-    row->is_unpinned = true;
-    (void)json_array_append_new(row->notes,
-        json_sprintf("not pinned, so it takes unsigned sites too; %s",
-            host_head_knows_pins(head) ? "the next signed apply pins it" : "upgrade its agent"));
+    if (!host_head_knows_pins(head)) {
+        return "upgrade its agent";
+    }
+    return head->groups.n > 0 ? "the next signed apply pins it"
+                              : "add it to a group, or switch services-from-store off";
+}
+
+static void note_pin(
+    struct host_row *row, const struct site_state *site, const struct host_head *head)
+{
+    row->is_unpinned = site_state_is_signed(site) && head->takes_site && head->pin == PIN_UNPINNED;
+    row->has_unpinned_groups = head->has_unpinned_groups;
+    if (row->is_unpinned) {
+        (void)json_array_append_new(row->notes,
+            json_sprintf("not pinned, so it takes unsigned sites too; %s", way_to_pin(head)));
+    }
+    if (row->has_unpinned_groups) {
+        (void)json_array_append_new(
+            row->notes, json_string("leaves out its new groups; run there: sudo decree pin"));
+    }
 }
 
 static struct host_row judge(const struct site_state *site, const struct host_record *host)
@@ -81,9 +97,7 @@ static struct host_row judge(const struct site_state *site, const struct host_re
     host_record_for_each (s, host) {
         add_notes(row.notes, s);
     }
-    if (site_state_is_signed(site) && host->head.groups.n > 0 && host->head.pin == PIN_UNPINNED) {
-        note_lack_of_pin(&row, &host->head);
-    }
+    note_pin(&row, site, &host->head);
     if (pin_refuses(host->head.pin) && (worst == NULL || service_line_coarse(worst) <= HOST_HELD)) {
         row.state = HOST_HELD;
         row.reason = xstrdup(pin_refusal_text(host->head.pin));

@@ -19,6 +19,7 @@ struct host_row {
     bool takes_site;
     bool is_ahead;    /* it runs, and has a newer site than the store */
     bool is_unpinned; /* although the site is signed */
+    bool has_unpinned_groups;
     char *release;
     char *services; /* such as "3 of 3 ok, from lb, web" */
     char *reason;

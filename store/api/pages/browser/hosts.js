@@ -81,7 +81,7 @@ function hasNewestFiles(s) {
 function hostOf({key, value}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
   return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
-    revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)),
+    revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)), hasUnpinnedGroups: head.unpinned_groups === true,
     pause: holdText("Paused", head.pause),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
@@ -92,7 +92,8 @@ const pinRefuses = host => host.pin !== "" && host.pin !== "ok";
 function signingNotes(host, site) {
   const ignored = [...new Set(host.services.flatMap(s => s.ignored ?? []))];
   return [pinRefuses(host) && `Its pin refuses the site in the store (${host.pin}); decree hosts names the remedy.`,
-    site.live?.signer && host.groups.length && !host.pin && "Not pinned, so it takes unsigned sites too.",
+    site.live?.signer && host.takesSite && !host.pin && "Not pinned, so it takes unsigned sites too.",
+    host.hasUnpinnedGroups && "Its new groups wait for sudo decree pin on this host.",
     ignored.length && `Ignored, since the signed site has other values: ${clip(ignored.join(", "))}`]
     .filter(Boolean).map(text => h("p.note.warn", text));
 }
