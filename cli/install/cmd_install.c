@@ -103,14 +103,10 @@ static bool gets_consent(const struct installer *x)
 
     install_plan_describe(&x->plan, &plan);
     text_printf(stdout, "This will:\n%s", strbuf_cstr(&plan));
-    if (x->has_consent) {
-        return true;
-    }
-    if (isatty(STDIN_FILENO) != 1) {
+    if (!x->has_consent && isatty(STDIN_FILENO) != 1) {
         return install_fail("nobody can be asked, so nothing was changed. Add --yes");
     }
-    (void)fputs("Go on? [y/N] ", stderr);
-    return cmd_read_yes() || install_fail("Nothing was changed.");
+    return install_ask(x) || install_fail("Nothing was changed.");
 }
 
 static void say_ready(struct installer *x)

@@ -5,6 +5,7 @@
 
 #include "cert.h"
 #include "child.h"
+#include "commands.h"
 #include "escape.h"
 #include "file.h"
 #include "installer.h"
@@ -175,6 +176,15 @@ bool install_call(
     return install_call_all(x, &(struct install_call){.host = host, .words = words}, 1, deed);
 }
 
+bool install_ask(const struct installer *x)
+{
+    if (x->has_consent) {
+        return true;
+    }
+    (void)fputs("Go on? [y/N] ", stderr);
+    return cmd_read_yes();
+}
+
 /* ---- the cluster ---- */
 
 bool install_read_cluster(struct installer *x, const char *deed, struct install_cluster *ret)
@@ -194,7 +204,6 @@ bool install_create_token(struct installer *x, const struct install_host *host, 
     struct install_call c = {.host = host, .words = WORDS(x, "create_token", x->notes)};
     _cleanup_join_token_ struct join_token token = {0};
     json_auto_t *answer = NULL;
-    struct bytes command;
     struct digest digest;
     bool ok;
 
@@ -209,10 +218,8 @@ bool install_create_token(struct installer *x, const struct install_host *host, 
     }
     digest = cert_token_digest(&token);
     texts_add(&x->memory, &x->tokens, digest_id(&digest).text);
-    command = bytes_str(v3_text(answer, "command"));
-    command.len = bytes_find(command, BYTES_LITERAL("--join "), 0);
     ret->text = text_keep(&x->memory, v3_text(answer, "token"));
-    ret->command = (const char *)arena_copy(&x->memory, command).data;
+    ret->command = text_keep(&x->memory, v3_text(answer, "command"));
     return ok;
 }
 

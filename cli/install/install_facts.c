@@ -7,6 +7,7 @@
 
 #include "address.h"
 #include "alloc.h"
+#include "install_join.h"
 #include "v3.h"
 
 enum { WORD_BYTES_MAX = 255, ADDRESSES_MAX = 32 };
@@ -177,6 +178,13 @@ static void read_members(struct arena *a, struct bytes text, struct install_clus
     json_auto_t *statuses = json_of_text(install_answer(text, "statuses"));
     const json_t *members = json_object_get(reply, "members");
 
+    v3_for_each (row, statuses) {
+        const char *hook = v3_text(json_object_get(row, "options"), INSTALL_HOOK_OPTION);
+
+        if (hook[0] != '\0' && !texts_have(c->hooks, hook)) {
+            texts_add(a, &c->hooks, hook);
+        }
+    }
     c->members = arena_calloc(a, json_array_size(members) + 1, sizeof(*c->members));
     v3_for_each (member, members) {
         const char *url = first_url(a, member, "clientURLs");

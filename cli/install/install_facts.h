@@ -48,6 +48,7 @@ struct install_cluster {
     struct known_host *hosts;
     size_t n_hosts;
     struct texts tokens; /* the ids that a killed run has left */
+    struct texts hooks;  /* each backup-hook of its members */
 };
 
 /* The value of the first line NAME=VALUE. Borrowed. */

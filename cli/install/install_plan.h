@@ -100,6 +100,8 @@ const char *install_public_address(const struct install_plan *p, const struct ho
 
 /* Appends a line for each kind of work. */
 void install_plan_describe(const struct install_plan *p, struct strbuf *out);
+/* The line of the plan for a backup-hook; the caller's. */
+char *install_describe_hook(const char *hook);
 /* With commas; the caller's. */
 char *install_join_texts(struct texts all);
 

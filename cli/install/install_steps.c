@@ -1,6 +1,7 @@
 /* Does the steps of the plan. Installations and joins of agents run side by side; members go in
  * turn. The first failure ends the run. */
 #include "escape.h"
+#include "install_join.h"
 #include "installer.h"
 #include "site_keys.h"
 
@@ -145,15 +146,42 @@ static bool make_token(struct installer *x, const struct host_plan *h, struct in
     return install_create_token(x, w->site != NULL ? NULL : x->seed, flags, ret);
 }
 
+/* The plan could not know the hook of a founder, or of a member before its upgrade. */
+static bool confirm_hook(struct installer *x, const char *hook)
+{
+    _cleanup_free_ char *line = NULL;
+
+    if (hook == NULL || hook[0] == '\0' || texts_have(x->wish.cluster.hooks, hook)) {
+        return true;
+    }
+    line = install_describe_hook(hook);
+    text_printf(stdout, "The new members will also:\n  %s\n", line);
+    texts_add(&x->memory, &x->wish.cluster.hooks, hook);
+    return install_ask(x) || install_fail("No further member joins.");
+}
+
 static bool join(struct installer *x, struct batch b)
 {
     struct install_token token;
+    struct join_flags flags;
+    struct texts words;
 
-    if (!make_token(x, b.steps->host, &token) || !set_address(x, b.steps->host)) {
+    if (!make_token(x, b.steps->host, &token)) {
         return false;
     }
-    return call_each(x, b, JOIN_DEED,
-               (struct install_call){.words = WORDS(x, "join", token.text, token.command)}) &&
+    if (!join_flags_parse(&x->memory, token.command, &flags) ||
+        (flags.hook != NULL && b.steps->action != STEP_JOIN_MEMBER)) {
+        return install_fail("decree token create has printed an unknown command for joining, so no "
+                            "host runs it. Check that member");
+    }
+    if (!confirm_hook(x, flags.hook) || !set_address(x, b.steps->host)) {
+        return false;
+    }
+    words = WORDS(x, "join", token.text);
+    for (size_t i = 0; i < flags.words.n; i++) {
+        texts_add(&x->memory, &words, flags.words.items[i]);
+    }
+    return call_each(x, b, JOIN_DEED, (struct install_call){.words = words}) &&
         report(b, "has joined");
 }
 

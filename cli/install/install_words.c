@@ -1,5 +1,7 @@
 /* The plan as a person reads it before the question. */
 #include "alloc.h"
+#include "escape.h"
+#include "install_join.h"
 #include "install_plan.h"
 
 char *install_join_texts(struct texts all)
@@ -104,6 +106,27 @@ static void add_pins(const struct install_plan *p, json_t *lines)
     }
 }
 
+char *install_describe_hook(const char *hook)
+{
+    struct strbuf line = {0};
+
+    strbuf_append_str(&line, "run the cluster's " INSTALL_HOOK_OPTION " `");
+    text_escape(&line, bytes_str(hook));
+    strbuf_append_str(&line, "` after each backup");
+    return strbuf_take_cstr(&line);
+}
+
+static void add_hooks(const struct install_plan *p, json_t *lines)
+{
+    const struct texts hooks = p->wish->cluster.hooks;
+
+    install_for_each (h, p) {
+        for (size_t i = 0; i < hooks.n && h->needs[STEP_JOIN_MEMBER]; i++) {
+            add_host(lines, h, install_describe_hook(hooks.items[i]));
+        }
+    }
+}
+
 static void describe_addresses(const struct install_plan *p, struct strbuf *out)
 {
     _cleanup_strbuf_ struct strbuf all = {0}, public = {0};
@@ -147,6 +170,7 @@ void install_plan_describe(const struct install_plan *p, struct strbuf *out)
         }
     }
     add_pins(p, lines);
+    add_hooks(p, lines);
     json_object_foreach(lines, text, hosts)
     {
         strbuf_printf(out, "  %s", text);

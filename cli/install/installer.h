@@ -47,9 +47,11 @@ void install_catch_interrupts(void);
 bool install_is_interrupted(void);
 /* For the calls that clean up. */
 void install_forget_interrupt(void);
+/* Whether the user agrees to the printed plan. Tells no reason. */
+bool install_ask(const struct installer *x);
 
 struct install_token {
-    const char *text, *command; /* in the arena; the command lacks --join */
+    const char *text, *command; /* in the arena */
 };
 bool install_create_token(struct installer *x, const struct install_host *host, struct texts flags,
     struct install_token *ret);

@@ -160,9 +160,10 @@ found() { # name, group
     retry 60 decree group add "$2" "$1"
 }
 
-join() { # token, the command of decree token create without --join
+join() { # token, flags
     export DECREE_JOIN="$1"
-    eval "$2"
+    shift
+    decreed "$@"
 }
 
 # ---- the cluster ----

@@ -2,6 +2,7 @@
  * and founds no second cluster. */
 #include "fuzz.h"
 
+#include "install_join.h"
 #include "install_plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -17,7 +18,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .hosts = hosts,
         .n_hosts = ARRAY_SIZE(hosts)};
     struct install_plan plan;
+    struct join_flags flags;
 
+    if (join_flags_parse(&memory, (const char *)arena_copy(&memory, rest).data, &flags)) {
+        for (size_t i = 0; i < flags.words.n; i++) {
+            decree_assert(
+                flags.words.items[i][0] == '-' && strchr(flags.words.items[i], '\n') == NULL);
+        }
+    }
     for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
         const struct bytes answer = bytes_cut(&rest, '|');
 

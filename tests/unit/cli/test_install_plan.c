@@ -3,7 +3,9 @@
 #include "unit.h"
 
 #include "alloc.h"
+#include "install_join.h"
 #include "install_plan.h"
+#include "shell_word.h"
 
 #define JOINED "release=0.6.0\nbuild=new\nmembers={\"header\":{\"cluster_id\":\"7\"}}\n"
 #define MEMBER "role=member\n" JOINED
@@ -244,7 +246,50 @@ TEST(install_plan, an_upgrade_changes_no_address)
         "  upgrade these members to this build of decree 0.6.0, one at a time: web1\n");
 }
 
-TEST_MAIN(UNIT(install_plan, a_cluster_has_one_member_or_three),
+TEST(install_plan, the_plan_shows_the_hook_for_new_members)
+{
+    BEGIN(MEMBER, NEW, NEW);
+    wish.cluster.hooks = install_cluster_parse(
+        &memory, bytes_str("statuses=[{\"options\":{\"backup-hook\":\"upload -q\"}}]"))
+                             .hooks;
+    assert_non_null(strstr(after_probes("."), "`upload -q` after each backup: web2 web3\n"));
+}
+
+TEST(install_plan, a_join_gets_only_known_flags)
+{
+    static const char *const wrong[] = {"", "decreed", "touch x; decreed --join T",
+        "decreed ; touch x --join T", "decreed --conf-dir /tmp --join T",
+        "decreed --log-level 'a\nb' --join T", "decreed --backup-hook 'a --join T",
+        "decreed --backup-hook a --backup-hook b --join T"};
+    struct join_flags flags;
+
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_false(join_flags_parse(&memory, wrong[i], &flags));
+    }
+}
+
+TEST(install_plan, each_quoted_hook_comes_back)
+{
+    static const char signs[] = "a '\\\"$=-";
+
+    for (unsigned n = 0; n < 8 * 8 * 8 * 8; n++) {
+        const char hook[] = {
+            signs[n % 8], signs[n / 8 % 8], signs[n / 64 % 8], signs[n / 512], '\0'};
+        const char *command =
+            keep(xasprintf("decreed --services-from-store --backup-hook%c%s --join T",
+                hook[0] == '-' ? '=' : ' ', keep(shell_word(hook))));
+        struct join_flags flags;
+
+        assert_true(join_flags_parse(&memory, command, &flags));
+        assert_string_equal(flags.hook, hook);
+        assert_int_equal(flags.words.n, 2);
+    }
+}
+
+TEST_MAIN(UNIT(install_plan, the_plan_shows_the_hook_for_new_members),
+    UNIT(install_plan, a_join_gets_only_known_flags),
+    UNIT(install_plan, each_quoted_hook_comes_back),
+    UNIT(install_plan, a_cluster_has_one_member_or_three),
     UNIT(install_plan, a_killed_run_is_finished),
     UNIT(install_plan, another_build_is_an_upgrade_unless_a_package_has_brought_it),
     UNIT(install_plan, a_rebuilt_host_keeps_its_role_and_groups_and_precedes_upgrades),
