@@ -57,7 +57,7 @@ class SignedRun(Run):
         for _, name in sets_of(site) - sets_of(self.site):
             for key in self.strays - listed:
                 if key.startswith(f"/{name}/"):
-                    self.lab.root("del", key)
+                    self.lab.root("del", key, "--force")
 
     def write(self, site, poison=None):
         self.delete_strays(site)
@@ -77,10 +77,10 @@ class SignedRun(Run):
         super().take_version(site, rules, report)
 
     def apply_site(self, site, *flags):
-        """A removed key comes back only with --overwrite."""
+        """A removed key comes back only on request."""
         removed = {name for team in self.teams for name in team} - {*self.teams[-1]}
         if removed & {*self.signers}:
-            flags += ("--overwrite",)
+            flags += ("--restore-signer", ",".join(removed))
         if self.signers != self.teams[-1]:
             self.teams.append(self.signers)
         super().apply_site(site, *flags)
@@ -113,7 +113,7 @@ class SignedRun(Run):
         self.take_version(site, Rules(not flags, not flags, number), report)
 
     def revert(self, distance, *flags):
-        """An unsigned version, or a version of a removed signer, comes back only from git."""
+        """An unsigned version, or a version of a removed signer without a terminal, comes back only from git."""
         need(0 < int(distance) < len(self.versions))
         number, site = self.versions[-1 - int(distance)]
         if not self.signers:
@@ -135,7 +135,7 @@ class SignedRun(Run):
         need(self.signers and puts)
         key, value = sorted(puts)[int(number) % len(puts)]
         self.strays.add(key)
-        told = self.lab.run("put", key, value, "--wait", "--wait-timeout=40s", code=REFUSED)
+        told = self.lab.run("put", key, value, "--force", "--wait", "--wait-timeout=40s", code=REFUSED)
         assert f"{key} is ignored" in told, told
         self.move_backend()
 
@@ -232,13 +232,16 @@ class SignedRun(Run):
     def change_group(self, verb, group, name):
         """A pinned host keeps its files until `decree pin`. It gets backends meanwhile, unless it has lost the permission."""
         host, is_pinned = self.hosts[name], "pin" in self.reports()[name]
+        had_groups = bool(self.reports()[name]["groups"])
         super().change_group(verb, group, name)
         if not is_pinned:
             return
-        expect(lambda: [f"{name} accepts other groups"] * (self.reports()[name].get("pin") != "other-host"))
-        host.is_held = True
+        field, waits = ("unpinned_groups", True) if verb == "add" and had_groups else ("pin", "other-host")
+        expect(lambda: [f"{name} accepts other groups"] * (self.reports()[name].get(field) != waits))
+        host.is_held = field == "pin"
         if verb == "add":
             self.move_backend()
         self.check()
         self.lab.pin(host.agent, "--yes")
+        expect(lambda: [f"{name} leaves out its new group"] * ("unpinned_groups" in self.reports()[name]))
         host.is_held = False

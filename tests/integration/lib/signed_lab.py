@@ -6,13 +6,14 @@ import json
 import os
 import pathlib
 import pty
+import re
 import shutil
 import ssl
 import subprocess
 import threading
 
-from cluster import environment, until
-from secure_lab import Agent
+from cluster import environment, program, until
+from secure_lab import Agent, read
 from site_lab import LIMIT_S, SiteLab
 
 SITE_KEYS = b"_decree/site/"
@@ -23,6 +24,15 @@ def make_key(path, *options):
     """Returns the public key, whose comment is the name of the file."""
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", os.path.basename(path), "-f", path, *options], check=True)
     return pathlib.Path(f"{path}.pub").read_text()
+
+
+def at_terminal(words, variables, answers):
+    """Runs the command with these answers typed ahead, such as "yyn"."""
+    ours, theirs = pty.openpty()
+    with open(ours, "wb", buffering=0) as keyboard, open(theirs, "rb") as terminal:
+        keyboard.write("".join(f"{answer}\n" for answer in answers).encode())
+        return subprocess.run([program("decree"), *words], stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env=variables, text=True, timeout=LIMIT_S, check=False)
 
 
 def encode(data):
@@ -96,7 +106,15 @@ class SignedLab(SiteLab):
         assert process.wait(LIMIT_S) == 0, told
         return told.decode()
 
+    def answer(self, answers, *words, code=0):
+        done = at_terminal(words, self.environment(self.signer), answers)
+        assert (done.returncode, done.stdout.count("[y/N]")) == (code, len(answers)), done.stdout
+        return done.stdout
+
     # ---- the hosts ----
+
+    def pinned_names(self):
+        return [sorted(re.findall(r"(?m)^signer \S+ (.*)", read(agent.dir, "state/pin"))) for agent in self.agents]
 
     def join_with(self, name, token):
         agent = Agent(self, name)

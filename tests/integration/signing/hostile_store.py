@@ -103,7 +103,7 @@ class HostileStore(unittest.TestCase):
         self.assertIn("/web/a is ignored, since the site is signed", lab.run("plan", "put", "/web/a", "evil", code=1))
         for words in (("put", "/web/a", "evil"), ("put", "/web/own", "evil"), ("put", "/_group/web/web/a", "evil"),
                       ("put", "/web/up/y", "evil; root /"), ("del", "/_host/h1/web/own")):
-            self.assertIn(f"{words[1]} is ignored, since the site is signed", lab.run(*words, "--wait", code=REFUSED))
+            self.assertIn(f"{words[1]} is ignored, since the site is signed", lab.run(*words, "--force", "--wait", code=REFUSED))
         lab.forge_keys({b"/web/up/../a": b"evil", b"/_host/h2/web/up/../own": b"evil", b"/web//a": b"evil"})
         lab.expect("one")
         lab.await_ok()
@@ -133,7 +133,7 @@ class HostileStore(unittest.TestCase):
         lab.apply("--secrets", secrets)
         self.assertNotIn(b"hunter2", b"".join(lab.dump(SITE_KEYS).values()))
         for words in (("put", "/web/a", "evil"), ("del", "/web/a")):
-            self.assertIn("the secret /web/a is missing or differs", lab.run(*words, "--wait", code=REFUSED))
+            self.assertIn("the secret /web/a is missing or differs", lab.run(*words, "--force", "--wait", code=REFUSED))
             lab.expect("hunter2")
         key, record = max(lab.dump(SITE_KEYS + b"versions/log/").items())
         lab.forge_keys({key: json.dumps({**json.loads(record), "secrets": []}).encode(),
@@ -220,8 +220,21 @@ class HostileStore(unittest.TestCase):
         lab.set_signers("ann", "eve")
         lab.force(by="eve")
         lab.run("rollback", "1")
-        lab.run("site", "export", f"{lab.folder}/export")
-        self.assertEqual(pathlib.Path(lab.folder, "export/signers").read_text(), lab.public_key("ann") + lab.public_key("bob"))
+        self.assertEqual(lab.run("site", "diff", "1", "3"), "")
+
+    def test_an_export_cannot_vouch_for_itself(self):
+        lab, export = self.lab, pathlib.Path(self.lab.folder, "export")
+        self.write_evil_version()
+        lab.write({"web/templates/more": "a new template", "web/templates/shy": "PRIVATE KEY-----\n"})
+        lab.set_signers("ann", "eve")
+        lab.force(by="eve")
+        self.assertIn("warning: nothing verifies", lab.run("site", "export", export))
+        self.assertIn("has no file signers", lab.run("apply", export, "--yes", code=1))
+        (export / "signers").write_text(lab.public_key("ann") + lab.public_key("bob"))
+        told = lab.answer("n", "apply", export, code=1)
+        self.assertRegex(told, '(?s)difference from version 1.*evil.conf.*check = touch.*a new template.*NOT SHOWN.*"one" -> "evil"')
+        self.assertIn({"action": "change", "key": "/web/a"}, json.loads(lab.run("plan", export, "-o", "json", by=None))["unverified"])
+        self.assert_no_harm()
 
     def test_the_name_of_a_group_is_no_path(self):
         self.lab.root("role", "add", "_group:web/files/etc")

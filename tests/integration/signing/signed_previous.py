@@ -1,11 +1,11 @@
-"""The agent and the command of 0.4.0, which know no signatures, beside the current programs."""
+"""The agent and the command of 0.4.0, which know no signatures, and of 0.5.0, beside the current programs."""
 
 import collections
 import re
 import unittest
 
-from releases import SIXTH, release
-from signed_lab import SignedLab
+from releases import PREVIOUS, SIXTH, release
+from signed_lab import SignedLab, make_key
 from site_lab import LIMIT_S, REFUSED
 
 
@@ -54,6 +54,33 @@ class PreviousRelease(unittest.TestCase):
         self.assertRegex(told, r"(?i)older than 0\.5\.0.*upgrade|upgrade.*older than 0\.5\.0")
         self.assertEqual(lab.versions(), [1])
         lab.expect("one")
+
+    def test_the_first_pins_and_versions_keep_working(self):
+        lab = self.lab
+        with release(PREVIOUS):
+            lab.begin()
+        lab.set_value("two")
+        lab.apply("--strict")
+        make_key(lab.keys / "curve", "-t", "ecdsa")
+        lab.set_signers("ann", "bob", "curve")
+        self.assertIn("too old for a key of the type ecdsa-sha2-nistp256 (signers) on h1, h2", lab.apply(code=1))
+        for agent in lab.agents:
+            agent.stop()
+            agent.start("--services-from-store")
+        lab.expect("two")
+        lab.await_ok()
+        lab.apply("--strict")
+        lab.run("rollback", "1", by="curve")
+        lab.expect("one")
+
+    def test_a_put_works_after_the_old_command_has_ended_signing(self):
+        lab = self.lab.begin()
+        lab.write({"signers": None})
+        with release(PREVIOUS):
+            lab.run("site", "unsign", "--to", "production")
+            lab.apply()
+        lab.run("put", "/web/a", "put", "--wait")
+        lab.expect("put")
 
     def count_requests(self, value):
         self.lab.set_value(value)

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import random
 import subprocess
 import unittest
 
@@ -35,6 +36,7 @@ class SwitchingOn(SignedCase):
         self.assertEqual(lab.files("app.seen"), reloads)
         self.assertIn("decree site export DIR 1", lab.run("rollback", code=1))
         lab.run("site", "export", f"{lab.folder}/export")
+        pathlib.Path(lab.folder, "export/signers").write_text(lab.public_key("ann"))
         self.assertIn("Version 2 is unchanged", lab.run("apply", f"{lab.folder}/export", "--yes"))
 
     def test_a_failed_first_apply_pins_nobody(self):
@@ -167,7 +169,7 @@ class Hosts(SignedCase):
     def test_unsign_names_a_host_that_keeps_its_pin(self):
         lab = self.lab.begin()
         lab.set_signers("new")
-        self.assertNotRegex(lab.force(by="new"), "broken|decree rollout")
+        self.assertNotRegex(lab.force(by="new"), "[^.]broken|decree rollout")
         lab.pin(lab.agents[0], "--yes")
         lab.await_pins("ok", "other-signer")
         self.assertIn("may keep their pins: h2.", lab.run("site", "unsign", "--to", "production", by="new"))
@@ -180,19 +182,49 @@ class Hosts(SignedCase):
         lab.write({"edge/values.yaml": "web:\n  own: edge\n"})
         lab.begin()
         self.assertIn("h2 is pinned", lab.run("group", "add", "edge", "h2", "--diff"))
-        lab.await_pins("ok", "other-host")
-        lab.expect("one")
+        until(LIMIT_S, "the status names h2", lambda: "sudo decree pin on: h2" in lab.store.attempt("status").stdout)
         lab.set_value("two")
-        lab.apply("--strict", code=REFUSED)
-        self.assertIn("live on 1 of 2 hosts", lab.apply())
+        self.assertRegex(lab.apply("--strict"), "(?s)live on 2 of 2 hosts.*sudo decree pin on: h2")
+        lab.write({"edge/values.yaml": "web:\n  own: rim\n"})
+        self.assertNotIn("silent", lab.apply("--strict"))
+        lab.agents[1].stop()
+        lab.agents[1].start("--services-from-store")
+        lab.expect("two")
         self.assertIn("web, edge   (until now: web)", lab.pin(lab.agents[1], "--yes"))
-        lab.await_ok()
-        self.assertEqual(lab.files()[1], "two edge [b1]")
+        until(LIMIT_S, "h2 has its new group", lambda: lab.files()[1] == "two rim [b1]")
         for group in ("web", "edge"):
             self.assertIn("sudo decree pin", lab.run("group", "remove", group, "h2"))
         lab.await_pins("ok", "other-host")
         lab.pin(lab.agents[1], "--yes")
         until(LIMIT_S, "h2 has no services", lambda: lab.hosts()["h2"]["services"] == [])
+
+    def test_a_waiting_group_comes_when_signing_ends(self):
+        lab = self.lab
+        lab.write({"edge/values.yaml": "web:\n  own: edge\n"})
+        lab.begin().run("group", "add", "edge", "h2")
+        lab.run("site", "unsign", "--to", "production")
+        until(LIMIT_S, "h2 has its new group", lambda: lab.files()[1] == "one edge [b0]")
+
+    def test_a_host_without_a_group_is_named(self):
+        self.lab.begin().join("spare", groups="")
+        self.lab.join("local", groups="", allows=())
+        self.assertIn("take unsigned sites too: spare\n", self.lab.store.attempt("status").stdout)
+
+    def test_all_that_an_apply_writes_is_signed(self):
+        lab = self.lab
+        lab.write({"site.conf": "clusters = production\nsecret = /time/key\n", "hosts/h1.yaml": "web: {own: 1}\n", "hosts/h2.yaml": "unread: 1\n",
+                   "common/conf.d/time.conf": lab.service("time", "/time"), "common/templates/time": '{{value "/time/key" "none"}}',
+                   "../secrets/_group/bare/time/key": "first"})
+        lab.join("h1", "h2", groups="web,common,bare")
+        lab.set_signers("ann")
+        lab.apply("--secrets", f"{lab.folder}/secrets")
+        self.assertIn("is unchanged", lab.apply())
+        lab.write({"../secrets/_group/bare/time/key": "second"})
+        lab.apply("--secrets", f"{lab.folder}/secrets")
+        self.assertEqual(lab.files("time"), ["second"] * 2)
+        lab.run("rollback")
+        self.assertEqual(lab.files("time") + lab.files(), ["first", "first", "one 1 [b0]", "one - [b0]"])
+        self.assertNotIn("ignored", lab.run("hosts"))
 
     def test_a_corrupt_pin_refuses_everything(self):
         lab = self.lab.begin()
@@ -304,19 +336,31 @@ class SignersFile(unittest.TestCase):
         with SignedLab(keys=self.site.folder) as lab:
             for saved in (clean, clean.replace("\n", "\r\n"), clean.replace("\n", "\r"), clean.encode("utf-16"), clean.strip(),
                           f"\ufeff{self.ann}\ufeff{self.bob}", f"# team\n\n  {self.ann}\t\n{clean}",
+                          f'ann {self.ann[:-4]}\n"bob" namespaces="git,decree" {self.bob[:-4]}laptop',
+                          f'no-pty,No-X11-Forwarding {self.ann}restrict,environment="A=\\"b, c" {self.bob}',
                           clean.replace(" ", "\t").replace("\n", " \n")):
                 lab.write({"signers": saved})
                 self.assertIn("(ann, bob)", lab.apply(by=None, code=MISTAKE))
 
     def test_a_mistake_has_its_place_and_remedy(self):
         folder = self.site.folder
-        for line, cause in ((self.bob[:50], "cut off"), (self.bob.strip() + self.ann, "two keys"), ("bob " + self.bob, "names before it"),
-                            ((folder / "bob").read_text(), "private key"), (make_key(folder / "p", "-t", "ecdsa"), "-t ed25519"),
+        for line, cause in ((self.bob[:50], "cut off"), (self.bob.strip() + self.ann, "two keys"), ("this is bob " + self.bob, "no line of a .pub"),
+                            ((folder / "bob").read_text(), "private key"), ("ssh-dss AAAAB3NzaC1kc3M=", "type ssh-dss.*-t ed25519"),
                             (make_key(folder / "r", "-t", "rsa", "-b", "1024"), "2048 bits")):
             self.assertRegex(self.site.write({"signers": self.ann + line}).run("check", code=MISTAKE), f"signers:2: .*{cause}")
         self.assertIn("has no key", self.site.write({"signers": "# nobody\n"}).run("check", code=MISTAKE))
         self.assertIn("clusters = production", self.site.write({"signers": self.ann, "site.conf": ""}).run("check", code=MISTAKE))
         self.assertIn("signers.txt is no part", self.site.write({"signers": None, "signers.txt": self.ann}).run("check"))
+
+    def test_no_limit_is_dropped_among_other_options(self):
+        chance = random.Random(1)
+        for limit in ('from="10.0.0.0/8"', 'command="ssh-rsa AAAA x"', "cert-authority", "Verify-Required", 'valid-before="20300101"',
+                      'expiry-time="20300101"', 'namespaces="git"', 'namespaces="*,!decree"', "@revoked", "future=1"):
+            for principal in "", "bob@example.org ":
+                options = [limit, *chance.sample(["no-pty", 'environment="A=b, c"', 'namespaces="decree"'], chance.randrange(3))]
+                chance.shuffle(options)
+                self.site.write({"signers": f"{self.ann}{principal}{','.join(options)} {self.bob}"})
+                self.assertRegex(self.site.run("check", code=MISTAKE), f"signers:2: .*the option {limit.split('=')[0]}")
 
     def test_a_key_for_a_single_cluster(self):
         with SignedLab() as lab:
