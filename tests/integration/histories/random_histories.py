@@ -3,7 +3,7 @@
 
     random_histories.py 1-300 -j 4     runs these seeds
     random_histories.py 1-9 --signed   runs seeds with a signed site
-    random_histories.py 1-9 --team     runs seeds in which three users apply and roll back
+    random_histories.py 1-9 --team     runs seeds in which three users apply and roll back; --signed-team signs their site
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
 
@@ -25,6 +25,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 import machine
 from history_run import Run
 from history_signed import SignedRun
+from history_signed_team import SignedTeamRun, signed_team_history_of
 from history_steps import history_of, shrink, signed_history_of
 from history_team import TeamRun
 from history_team_site import team_history_of
@@ -35,7 +36,8 @@ from site_lab import SiteLab
 def failure_of(history, shows_logs=False):
     """The steps up to the fault, and the fault; or None."""
     run = None
-    make_lab, make_run = (SignedLab, SignedRun) if "signed" in history else (SiteLab, TeamRun if "team" in history else Run)
+    make_lab, alone, as_team = (SignedLab, SignedRun, SignedTeamRun) if "signed" in history else (SiteLab, Run, TeamRun)
+    make_run = as_team if "team" in history else alone
     try:
         with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
             run = make_run(lab)
@@ -78,6 +80,9 @@ class Histories(unittest.TestCase):
     def test_team_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), team_history_of)
 
+    def test_signed_team_histories_hold(self):
+        self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), signed_team_history_of)
+
     def test_the_histories_of_fixed_bugs_hold(self):
         self.hold(sorted(pathlib.Path(__file__).with_name("scripts").iterdir()))
 
@@ -90,6 +95,7 @@ def main():
     parser.add_argument("--logs", action="store_true")
     parser.add_argument("--signed", dest="generate", action="store_const", const=signed_history_of, default=history_of)
     parser.add_argument("--team", dest="generate", action="store_const", const=team_history_of)
+    parser.add_argument("--signed-team", dest="generate", action="store_const", const=signed_team_history_of)
     args = parser.parse_args()
     with concurrent.futures.ProcessPoolExecutor(args.j) as pool:
         runs = [pool.submit(judge, name, args.shrink, args.logs, args.generate) for word in args.histories for name in expand(word)]

@@ -134,7 +134,9 @@ class TeamRun:
         return ["apply", str(self.lab.site), "--yes", *["--secrets", f"{self.lab.folder}/secrets.yaml"] * bool(site.password)]
 
     def apply(self, edits, who):
-        site = self.site.edited(edits)
+        self.apply_site(self.site.edited(edits), who)
+
+    def apply_site(self, site, who):
         if self.is_frozen and who == "ci":
             self.must(1, who, *self.write(site))
             self.failed.add(who)
