@@ -15,12 +15,13 @@ class SignedPage(unittest.TestCase):
         lab = self.enterContext(SignedLab())
         make_key(lab.keys / "ann", "-C", SIGNER)
         lab.write({"edge/values.yaml": "web:\n  own: edge\n"})
-        lab.join("h1", "h2", "h3")
+        for host, groups in ("h1", "web"), ("h2", "web,edge"), ("h3", "web"):
+            lab.join(host, groups=groups)
         lab.apply()
         lab.agents[2].stop()
         lab.set_signers("ann")
         lab.apply()
-        for line in "user add ann:secret", "user grant-role ann root", "group add edge h2", f"put {KEY} x":
+        for line in "user add ann:secret", "user grant-role ann root", "group add edge h1", "group remove edge h2", f"put {KEY} x --force":
             lab.root(*line.split())
         lab.await_pins("ok", "other-host", None)
         notes = {"h1": f"Ignored, since the signed site has other values: {KEY}",
@@ -36,6 +37,7 @@ class SignedPage(unittest.TestCase):
         for host, note in notes.items():
             browser.click("Hosts")
             browser.sees(notes["h3"])
+            browser.sees("Its new groups wait")
             browser.sees(note)
             browser.click(host)
             browser.sees(host, "#view h1")

@@ -32,7 +32,7 @@ class PreviousRelease(unittest.TestCase):
         lab.await_ok()
         self.assertIn("Version 2 is unchanged", lab.apply("--strict"))
         self.assertEqual(lab.files("app.seen"), reloads)
-        lab.root("put", "/web/a", "unsigned")
+        lab.root("put", "/web/a", "unsigned", "--force")
         lab.expect("two")
 
     def test_an_old_agent_cannot_join_by_ignoring_a_pin(self):

@@ -44,9 +44,18 @@ class Writes(unittest.TestCase):
         for more in {}, {"env": laptop}, {"user": [*hook, "--endpoints", f"{lab.store.url},{lab.store.url}"]}:
             for words in ("del", "/web/a", "--debug"), ("put", "/web/a", "two", "--debug"):
                 self.assertEqual(lab.run(*words, **more).count("> POST"), lab.run(*words, "--force", **more).count("> POST"))
-        self.assertNotIn("denied", lab.run("log", "--prefix", ""))
+        self.assertNotIn("denied", lab.run("log", "--audit"))
         guarded, plain = (json.loads(lab.run("put", "/web/a", "x", "--prev-kv", "-o", "json", *more)) for more in ([], ["--force"]))
         self.assertEqual((list(guarded), list(guarded["header"])), (list(plain), list(plain["header"])))
+
+    def test_a_person_with_few_permissions_is_denied_the_comparison_only_once(self):
+        lab, laptop = self.lab, environment(HOME=str(self.lab.home))
+        lab.root("role", "add", "web")
+        lab.root("role", "grant-permission", "web", "write", "--prefix", "/web/")
+        lab.run("login", lab.store.token("--for", "bob", "--role", "web"), env=laptop)
+        for value in "abc":
+            self.assertEqual(lab.run("put", "/web/a", value, env=laptop), "OK\n")
+        self.assertEqual((lab.value("/web/a"), lab.run("log", "--audit").count("denied")), ("c", 1))
 
     def test_a_live_key_keeps_its_last_plain_value(self):
         lab = self.lab.begin()
