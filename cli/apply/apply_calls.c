@@ -179,6 +179,7 @@ int apply_calls_begin(struct apply_calls *c)
 {
     struct apply *a = c->a;
     const struct plan_question question = running_question(a);
+    struct read_list reads = {0};
     int r;
 
     if (!seal_keys_make(&c->keys)) {
@@ -190,5 +191,11 @@ int apply_calls_begin(struct apply_calls *c)
     c->is_running = true;
     r = open_plan_begin(&a->plan, (struct plan_contents){&question, &a->writes, &a->bundles},
         PLAN_WAIT_MS, &a->error);
-    return r != 0 ? r : apply_check_unchanged(a);
+    if (r != 0) {
+        return r;
+    }
+    read_list_add(&reads, VERSIONS_LOG);
+    rpc_read_ahead(a->cli->rpc, &reads);
+    values_read_ahead(a->cli->rpc, &a->writes);
+    return apply_check_unchanged(a);
 }

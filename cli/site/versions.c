@@ -153,7 +153,9 @@ static int load_list(struct rpc *rpc, const struct tree_entry *list, const struc
     if (at_hand != NULL) {
         pieces_copy(&pieces, at_hand);
     }
+    rpc_prefer_grpc(rpc, true); /* without base64 */
     r = fetch_pieces(rpc, group, &pieces, reterr);
+    rpc_prefer_grpc(rpc, false);
     if (r != 0) {
         return r;
     }
