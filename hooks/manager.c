@@ -5,6 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+/* systemd answers no call during a daemon-reload, whose generators alone may take 90 s. The default
+ * of sd-bus is 25 s. */
+#define CALL_TIMEOUT_US (UINT64_C(300) * 1000 * 1000)
+
 void manager_give_up(const char *fmt, ...)
 {
     va_list ap;
@@ -26,6 +30,9 @@ int manager_open(sd_bus **ret)
     if (rc < 0 || geteuid() != 0 || sd_bus_start(bus) < 0) {
         bus = sd_bus_unref(bus);
         rc = sd_bus_open_system(&bus);
+    }
+    if (rc >= 0) {
+        (void)sd_bus_set_method_call_timeout(bus, CALL_TIMEOUT_US);
     }
     *ret = bus;
     return MIN(rc, 0);
