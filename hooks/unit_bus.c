@@ -3,7 +3,9 @@
 #include "unit_bus.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <uv.h>
@@ -260,6 +262,21 @@ void unit_disable(struct unit u)
     while (sd_bus_message_read(changes, "(sss)", NULL, &path, NULL) > 0) {
         restore_link_of_other(u, path);
     }
+}
+
+/* The answer of systemd would not name the links that an interrupted helper has made. */
+void unit_sync_links(void)
+{
+    glob_t found = {0};
+
+    (void)glob("/etc/systemd/system/*/", 0, NULL, &found);
+    (void)glob("/etc/systemd/system", GLOB_APPEND, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        _cleanup_close_ int fd = open(found.gl_pathv[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+        (void)fsync(fd);
+    }
+    globfree(&found);
 }
 
 /* ---- jobs ---- */

@@ -55,6 +55,8 @@ void unit_reset_failed(struct unit u);
 int unit_enable(struct unit u, struct err *reterr);
 /* Removes them, but leaves the units of Also= enabled. */
 void unit_disable(struct unit u);
+/* systemd syncs no link. After this call, the results of both functions survive a power cut. */
+void unit_sync_links(void);
 
 /* Does not wait for the stop. */
 void unit_queue_stop(struct unit u);

@@ -110,6 +110,7 @@ static void apply(struct helper *h, bool restarts_all)
         settle_links(h, &h->tasks.list[i]);
     }
     if (h->tasks.needs_daemon_reload) {
+        unit_sync_links();
         reload_daemon(&h->host);
         h->tasks.needs_daemon_reload = false;
     }

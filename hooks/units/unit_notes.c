@@ -56,9 +56,7 @@ int unit_note_add(int state_fd, enum unit_note kind, const char *name, const str
 
 void unit_note_remove(int state_fd, enum unit_note kind, const char *name)
 {
-    _cleanup_free_ char *path = path_of(kind, name);
-
-    (void)unlinkat(state_fd, path, 0);
+    unit_state_remove(state_fd, directories[kind], name);
 }
 
 static void add_note(int state_fd, enum unit_note kind, const char *service, struct str_list *all)

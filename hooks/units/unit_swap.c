@@ -171,6 +171,7 @@ int unit_change_begin(const struct unit_change *c, struct err *reterr)
     for (size_t i = 0; i < p.tasks.n; i++) {
         begin_task(&p, &p.tasks.list[i]);
     }
+    unit_sync_links();
     return 0;
 }
 

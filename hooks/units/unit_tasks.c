@@ -1,8 +1,8 @@
 /* units/SERVICE has a line "UNIT RUN LINKS SINCE" for each task, and perhaps "daemon-reload".
  * units/.undo-UNIT has the same lines with a digest in place of the unit, the oldest first.
  *
- * Nothing is synced: after a power cut all units start anew, and the rollback of an unfinished
- * change finds its tasks again. */
+ * Each write is synced. Otherwise a power cut could keep the files of a unit, and lose the task
+ * that enables the unit. */
 #include "unit_tasks.h"
 
 #include <errno.h>
@@ -66,26 +66,65 @@ struct str_list unit_state_read(int state_fd, const char *path)
     return lines;
 }
 
-int unit_state_write(int state_fd, const char *directory, const char *name, struct bytes text)
+static void sync_path(int dir_fd, const char *path)
 {
-    _cleanup_free_ char *draft = xasprintf("%s/.draft-%ld", directory, syscall(SYS_gettid));
-    _cleanup_free_ char *path = xasprintf("%s/%s", directory, name);
-    int rc;
+    _cleanup_close_ int fd = openat(dir_fd, path, O_RDONLY | O_CLOEXEC);
 
-    (void)mkdirat(state_fd, UNIT_TASKS_DIRECTORY, 0700);
-    (void)mkdirat(state_fd, directory, 0700);
-    rc = file_write_at(state_fd, draft, text);
-    if (rc == 0 && renameat(state_fd, draft, state_fd, path) < 0) {
+    (void)fsync(fd);
+}
+
+/* Returns a descriptor, or -errno. */
+static int open_directory(int state_fd, const char *directory)
+{
+    int fd;
+
+    if (mkdirat(state_fd, UNIT_TASKS_DIRECTORY, 0700) == 0) {
+        sync_path(state_fd, ".");
+    }
+    if (mkdirat(state_fd, directory, 0700) == 0) {
+        sync_path(state_fd, UNIT_TASKS_DIRECTORY);
+    }
+    fd = openat(state_fd, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 ? fd : -errno;
+}
+
+/* Helpers may write the same file at once, so each has a draft of its own. */
+static int replace(int dir_fd, const char *name, struct bytes text)
+{
+    _cleanup_free_ char *draft = xasprintf(".draft-%ld", syscall(SYS_gettid));
+    int rc = file_write_at(dir_fd, draft, text);
+
+    sync_path(dir_fd, draft);
+    if (rc == 0 && renameat(dir_fd, draft, dir_fd, name) < 0) {
         rc = -errno;
     }
     if (rc < 0) {
-        (void)unlinkat(state_fd, draft, 0);
+        (void)unlinkat(dir_fd, draft, 0);
+        return rc;
     }
+    return dir_sync_fd(dir_fd);
+}
+
+int unit_state_write(int state_fd, const char *directory, const char *name, struct bytes text)
+{
+    _cleanup_close_ int fd = open_directory(state_fd, directory);
+    int rc = fd >= 0 ? replace(fd, name, text) : fd;
+
     /* A rollback on a full disk can still use the room of the present file. */
-    if (rc == -ENOSPC && faccessat(state_fd, path, F_OK, 0) == 0) {
-        return file_write_at(state_fd, path, text);
+    if (rc == -ENOSPC && faccessat(fd, name, F_OK, 0) == 0) {
+        rc = file_write_at(fd, name, text);
+        sync_path(fd, name);
     }
     return rc;
+}
+
+void unit_state_remove(int state_fd, const char *directory, const char *name)
+{
+    _cleanup_free_ char *path = xasprintf("%s/%s", directory, name);
+
+    if (unlinkat(state_fd, path, 0) == 0) {
+        sync_path(state_fd, directory);
+    }
 }
 
 static char *path_of(const char *service)
@@ -147,9 +186,7 @@ int unit_tasks_save(int state_fd, const char *service, const struct unit_tasks *
 
 void unit_tasks_remove(int state_fd, const char *service)
 {
-    _cleanup_free_ char *path = path_of(service);
-
-    (void)unlinkat(state_fd, path, 0);
+    unit_state_remove(state_fd, UNIT_TASKS_DIRECTORY, service);
 }
 
 /* ---- undoing ---- */

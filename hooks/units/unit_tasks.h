@@ -55,8 +55,9 @@ void unit_tasks_deinit(struct unit_tasks *all);
 
 /* The lines of a file below UNIT_TASKS_DIRECTORY; none if it is missing. */
 struct str_list unit_state_read(int state_fd, const char *path);
-/* Replaces such a file in one step. Returns 0 or -errno. */
+/* Replaces such a file in one step, and syncs it. Returns 0 or -errno. */
 int unit_state_write(int state_fd, const char *directory, const char *name, struct bytes text);
+void unit_state_remove(int state_fd, const char *directory, const char *name);
 
 bool unit_tasks_exist(int state_fd, const char *service);
 struct unit_tasks unit_tasks_load(int state_fd, const char *service);
