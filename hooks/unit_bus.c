@@ -115,6 +115,22 @@ bool unit_is_busy(struct unit u)
     return value != NULL && sd_bus_message_read(value, "(uo)", &job, NULL) > 0 && job != 0;
 }
 
+static bool is_down(struct unit u)
+{
+    _cleanup_free_ char *state = unit_text(u, OF_UNIT, "ActiveState");
+
+    return strcmp(state, "inactive") == 0 || strcmp(state, "failed") == 0;
+}
+
+/* A restart may begin or end between two questions. */
+bool unit_has_ended(struct unit u)
+{
+    if (!is_down(u) || unit_is_busy(u)) {
+        return false;
+    }
+    return is_down(u);
+}
+
 bool unit_is_masked(struct unit u)
 {
     return unit_has(u, OF_UNIT, "LoadState", "masked");

@@ -36,6 +36,8 @@ bool unit_is_skipped(struct unit u);
 bool unit_is_missing(struct unit u);
 /* systemd is about to start, stop or reload it. */
 bool unit_is_busy(struct unit u);
+/* It is inactive or failed, and systemd will not start it again. */
+bool unit_has_ended(struct unit u);
 bool unit_is_masked(struct unit u);
 /* The loaded units which match a pattern of fnmatch(3). */
 struct str_list unit_list_loaded(sd_bus *bus, const char *pattern);

@@ -278,13 +278,17 @@ void runner_tell(struct runner *r, struct cycle_event e)
     step(r, e);
 }
 
-void runner_take_crash(struct runner *r, const char *unit)
+void runner_take_crash(struct runner *r, const char *unit, bool is_retry)
 {
     _cleanup_str_list_ struct str_list units = service_units(r->s, UNIT_ANY_VERB);
     const bool is_dependent = !r->reloads.is_back && str_list_has(&r->units.interrupted, unit);
     const bool is_concerned =
         str_list_has(&units, unit) || str_list_has(&r->units.owned, unit) || is_dependent;
 
+    if (is_retry && !str_list_has(&r->units.changed, unit)) {
+        runner_wake_monitor(r);
+        return;
+    }
     if (!r->s->is_off && !runner_is_retired(r) && is_concerned) {
         log_warn("its unit has crashed unit=%s service=%s", unit, r->s->name);
         step(r, (struct cycle_event){.kind = EVENT_CRASH, .unit = unit});

@@ -68,8 +68,11 @@ void runner_set_off(struct runner *r, bool is_off);
 void runner_tell(struct runner *r, struct cycle_event e);
 /* EVENT_WAKE or EVENT_RETRY, unless it is held. */
 void runner_wake(struct runner *r, enum cycle_event_kind kind);
-/* Ignores the units of other services. */
-void runner_take_crash(struct runner *r, const char *unit);
+/* Returns whether the crashed unit is a dependent that may still retry after this runner's change.
+ */
+bool runner_take_retry(struct runner *r, const char *unit);
+/* Ignores the units of other services. A retry counts only if the unit has got new files. */
+void runner_take_crash(struct runner *r, const char *unit, bool is_retry);
 /* Another service has written its files. */
 void runner_go_on(struct runner *r);
 

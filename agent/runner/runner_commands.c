@@ -3,7 +3,6 @@
 #include "drain.h"
 #include "log.h"
 #include "runner_impl.h"
-#include "unit_helper.h"
 
 struct cycle_event runner_command_event(const struct service_command *c)
 {
@@ -155,7 +154,7 @@ static void on_monitored_units(struct service_command *c)
     const struct service *s = runner_judged(r);
     const bool has_verify = s != NULL && s->verify.argv != NULL;
 
-    runner_close_gaps(r, c->remarks);
+    runner_end_unit_test(r);
     if (c->ok && is_run_wanted(r) && has_verify) {
         start_verify(r, c, s, s->verify.timeout_ms, on_monitored_verify);
     } else {
@@ -175,8 +174,7 @@ static void start_monitored_verify(struct runner *r, const struct service *s)
     r->signs.verify.output_fd = keeps_output ? r->env->command.output_fd : -1;
     r->signs.verify.stamp = r->stamp;
     if (runner_monitors_units(r)) {
-        service_command_start_helper(
-            &r->signs.verify, s, UNITS_RUNNING, s->verify.timeout_ms, on_monitored_units);
+        runner_start_unit_test(r, s, on_monitored_units);
     } else {
         start_verify(r, &r->signs.verify, s, s->verify.timeout_ms, on_monitored_verify);
     }

@@ -12,6 +12,7 @@
 #include "renderer.h"
 #include "runner_hold.h"
 #include "shrink_guard.h"
+#include "unit_judge.h"
 
 /* Wall times; 0: unknown. */
 struct runner_times {
@@ -42,15 +43,23 @@ struct runner_updates {
     char *why_reloaded; /* owned, or NULL */
 };
 
+/* The dependents that exit after a change, and that systemd starts again. */
+struct runner_retries {
+    struct unit_grace grace;
+    struct str_list exited;
+    bool has_news; /* a further exit since the monitor has begun to wait */
+};
+
 struct runner_units {
     bool has_tasks;                    /* changed files of systemd wait for unit_helper.h */
     struct str_list owned;             /* the service units of the last render */
-    bool has_changed;                  /* NOTE_CHANGED has units */
+    struct str_list changed;           /* as in NOTE_CHANGED */
     bool has_jobs;                     /* NOTE_JOBS has units */
     uint64_t version_began_ms;         /* since 1970 */
     struct str_list interrupted;       /* as in NOTE_INTERRUPTED */
     struct command note, apply, judge; /* of the running reloads */
     struct str_list named;             /* by them */
+    struct runner_retries retries;
 };
 
 struct runner {
@@ -215,8 +224,12 @@ bool runner_needs_unit_judge(const struct runner *r);
 void runner_stop_units(struct runner *r);
 /* Whether the monitor also tests that the changed daemons still run. */
 bool runner_monitors_units(const struct runner *r);
-/* lines: the output of UNITS_RUNNING, which it cuts up; or NULL. */
-void runner_close_gaps(struct runner *r, char *lines);
+/* Just before the last of these steps. */
+void runner_begin_grace(struct runner *r);
+/* Runs UNITS_RUNNING for the monitor. `done` calls runner_end_unit_test. */
+void runner_start_unit_test(
+    struct runner *r, const struct service *s, void (*done)(struct service_command *c));
+void runner_end_unit_test(struct runner *r);
 void runner_deinit_units(struct runner *r);
 
 #endif

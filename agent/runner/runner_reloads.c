@@ -209,6 +209,9 @@ static bool start_update(struct runner *r)
 static void start_next(struct runner *r)
 {
     r->reloads.next++;
+    if (current(r)->command == &r->units.judge) {
+        runner_begin_grace(r);
+    }
     if (!start_update(r)) {
         start_command(r);
     }

@@ -2,9 +2,18 @@
  * before the service's own reloads, and the judgement of the units comes last. */
 #include <inttypes.h>
 
+#include "log.h"
 #include "runner_impl.h"
 #include "unit_helper.h"
 #include "unit_plan.h"
+
+enum { GRACE_MIN_MS = 30 * 1000 };
+
+static void clear(struct str_list *list)
+{
+    str_list_deinit(list);
+    *list = (struct str_list){0};
+}
 
 void runner_find_unit_tasks(struct runner *r)
 {
@@ -12,7 +21,8 @@ void runner_find_unit_tasks(struct runner *r)
     const int fd = r->env->dir->fd;
 
     u->has_tasks = unit_tasks_exist(fd, r->s->name);
-    u->has_changed = unit_note_exists(fd, NOTE_CHANGED, r->s->name);
+    str_list_deinit(&u->changed);
+    u->changed = unit_note_load(fd, NOTE_CHANGED, r->s->name);
     u->has_jobs = unit_note_exists(fd, NOTE_JOBS, r->s->name);
     str_list_deinit(&u->interrupted);
     u->interrupted = unit_note_load(fd, NOTE_INTERRUPTED, r->s->name);
@@ -33,14 +43,7 @@ bool runner_monitors_units(const struct runner *r)
     if (!runner_has_terms(r) || r->s->is_off) {
         return false;
     }
-    return r->units.has_changed || r->units.has_jobs;
-}
-
-void runner_close_gaps(struct runner *r, char *lines)
-{
-    while (lines != NULL && lines[0] != '\0') {
-        str_list_put(&r->evidence.closed_gaps, strsep(&lines, "\n"));
-    }
+    return r->units.changed.n > 0 || r->units.has_jobs || r->units.interrupted.n > 0;
 }
 
 void runner_deinit_units(struct runner *r)
@@ -48,6 +51,8 @@ void runner_deinit_units(struct runner *r)
     str_list_deinit(&r->units.owned);
     str_list_deinit(&r->units.interrupted);
     str_list_deinit(&r->units.named);
+    str_list_deinit(&r->units.changed);
+    str_list_deinit(&r->units.retries.exited);
 }
 
 /* ---- crashes ---- */
@@ -72,14 +77,95 @@ static void watch_file(struct runner *r, const struct rendered_file *f)
 
 void runner_watch_units(struct runner *r)
 {
-    str_list_deinit(&r->units.owned);
-    r->units.owned = (struct str_list){0};
+    clear(&r->units.owned);
     for (size_t i = 0; i < r->renderer.files.n; i++) {
         const struct rendered_file *f = &r->renderer.files.files[i];
 
         if (f->file->unit != NULL && unit_name_is(f->file->unit, ".service")) {
             watch_file(r, f);
         }
+    }
+}
+
+/* ---- dependents that retry ---- */
+
+static uint64_t monotonic_ms(void)
+{
+    return uv_hrtime() / 1000000;
+}
+
+static void add_grace(struct unit_grace grace, struct str_list *words)
+{
+    LIST_ADD(words->items, words->n) =
+        xasprintf(UNITS_GRACE "%" PRIu64 ",%" PRIu64, grace.since_ms, grace.until_ms);
+}
+
+void runner_begin_grace(struct runner *r)
+{
+    struct unit_grace *grace = &r->units.retries.grace;
+
+    /* Live keys that restart nothing must not prolong the grace of a held version. */
+    if (!r->terms.policy.is_live_only || r->units.named.n > 0) {
+        grace->since_ms = monotonic_ms();
+        grace->until_ms = grace->since_ms + MAX(r->s->verify.timeout_ms, (uint64_t)GRACE_MIN_MS);
+    }
+    add_grace(*grace, &r->units.named);
+}
+
+/* After the reload, only the monitor of an apply can wait for a dependent. */
+static bool is_in_grace(const struct runner *r)
+{
+    const enum attempt_state state = r->cycle.attempt.state;
+
+    if (state >= ATTEMPT_STOPPING_UNITS && state <= ATTEMPT_RELOADING) {
+        return true;
+    }
+    return runner_has_terms(r) && monotonic_ms() <= r->units.retries.grace.until_ms;
+}
+
+bool runner_take_retry(struct runner *r, const char *unit)
+{
+    struct runner_units *u = &r->units;
+
+    if (!str_list_has(&u->interrupted, unit) || !is_in_grace(r)) {
+        return false;
+    }
+    if (!r->reloads.is_back && !str_list_has(&u->changed, unit)) {
+        log_info("waits for a dependent that has exited unit=%s service=%s", unit, r->s->name);
+        str_list_put(&u->retries.exited, unit);
+        u->retries.has_news = true;
+        monitor_ask(&r->cycle.monitor);
+    }
+    return true;
+}
+
+/* The grace limits the wait for a dependent. */
+void runner_start_unit_test(
+    struct runner *r, const struct service *s, void (*done)(struct service_command *c))
+{
+    struct runner_retries *retries = &r->units.retries;
+    const uint64_t timeout_ms = retries->exited.n > 0 ? 0 : s->verify.timeout_ms;
+    _cleanup_str_list_ struct str_list words = {0};
+
+    add_grace(retries->grace, &words);
+    for (size_t i = 0; i < retries->exited.n; i++) {
+        LIST_ADD(words.items, words.n) = xasprintf(UNITS_EXITED "%s", retries->exited.items[i]);
+    }
+    retries->has_news = false;
+    r->signs.verify.named_units = &words;
+    service_command_start_helper(&r->signs.verify, s, UNITS_RUNNING, timeout_ms, done);
+    r->signs.verify.named_units = NULL;
+}
+
+void runner_end_unit_test(struct runner *r)
+{
+    char *lines = r->signs.verify.remarks;
+
+    while (lines != NULL && lines[0] != '\0') {
+        str_list_put(&r->evidence.closed_gaps, strsep(&lines, "\n"));
+    }
+    if (r->signs.verify.ok && !r->units.retries.has_news) {
+        clear(&r->units.retries.exited);
     }
 }
 
@@ -155,6 +241,9 @@ void runner_add_unit_steps(struct runner *r)
     struct runner_units *u = &r->units;
     struct reloads *all = &r->reloads;
 
+    if (!r->terms.policy.is_live_only) {
+        clear(&u->retries.exited);
+    }
     str_list_deinit(&u->named);
     u->named = list_named(r);
     r->command.named_units = &u->named;
@@ -186,7 +275,7 @@ bool runner_needs_unit_judge(const struct runner *r)
         return true;
     }
     if (r->reloads.is_back) {
-        return u->has_changed;
+        return u->changed.n > 0;
     }
     /* For its remarks, and for the jobs. */
     return r->terms.is_new_version && (r->s->reload.units.restarts || service_owns_units(r->s));

@@ -251,10 +251,17 @@ static struct wanted_paths *wanted_paths(void *data)
 
 /* ---- crashes ---- */
 
+/* A dependent may belong to another service, which must not count its retries either. */
 static void on_crash(void *data, const char *unit)
 {
-    service_set_for_each_with_guests (e, (struct service_set *)data) {
-        runner_take_crash(e->runner, unit);
+    struct service_set *set = data;
+    bool is_retry = false;
+
+    service_set_for_each_with_guests (e, set) {
+        is_retry = runner_take_retry(e->runner, unit) || is_retry;
+    }
+    service_set_for_each_with_guests (e, set) {
+        runner_take_crash(e->runner, unit, is_retry);
     }
 }
 

@@ -23,6 +23,8 @@ struct helper {
     struct str_list paths;
     struct unit_command named;
     struct unit_tasks tasks;
+    struct unit_grace grace;
+    struct str_list exited;
     struct job_change version; /* zeroed for any other change */
 };
 
@@ -159,15 +161,16 @@ static void end_tasks(const struct helper *h)
 
     unit_tasks_remove(h->host.state_fd, h->host.service);
     for (size_t i = 0; i < failed.n; i++) {
-        if (!h->excuses_dependents) {
-            unit_fail((struct unit){h->host.bus, failed.items[i]},
-                "depends on a changed unit, and does not start again");
+        const struct unit u = {h->host.bus, failed.items[i]};
+
+        if (h->excuses_dependents) {
+            (void)fprintf(stderr, "%s does not start with the previous files either\n", u.name);
+        } else if (unit_has_ended(u)) {
+            unit_fail(u, "depends on a changed unit, and does not start again");
         }
-        (void)fprintf(
-            stderr, "%s does not start with the previous files either\n", failed.items[i]);
     }
     if (!h->excuses_dependents) {
-        unit_judge_interrupted(&h->host);
+        unit_judge_interrupted(&h->host, h->grace);
     }
 }
 
@@ -204,6 +207,9 @@ static void run(struct helper *h, const char *verb)
         judge(h);
     } else if (strcmp(verb, UNITS_RUNNING) == 0) {
         unit_judge_changed(&h->host);
+        for (size_t i = 0; i < h->exited.n; i++) {
+            unit_judge_retries(&h->host, h->exited.items[i], h->grace);
+        }
         job_judge_runs(&h->host);
     } else if (strcmp(verb, UNITS_VERIFY) == 0) {
         job_judge_look(&h->host, &h->paths);
@@ -221,6 +227,11 @@ static void read_word(struct helper *h, char *word)
         LIST_ADD(h->paths.items, h->paths.n) = word;
     } else if (bytes_starts_with(bytes_str(word), BYTES_LITERAL(UNITS_BEGAN))) {
         h->version.began_ms = strtoll(word + strlen(UNITS_BEGAN), NULL, 10);
+    } else if (bytes_starts_with(bytes_str(word), BYTES_LITERAL(UNITS_GRACE))) {
+        h->grace.since_ms = strtoull(word + strlen(UNITS_GRACE), &word, 10);
+        h->grace.until_ms = strtoull(word + strspn(word, ","), NULL, 10);
+    } else if (bytes_starts_with(bytes_str(word), BYTES_LITERAL(UNITS_EXITED))) {
+        str_list_put(&h->exited, word + strlen(UNITS_EXITED));
     } else if (strcmp(word, UNITS_OTHER_FILES) == 0) {
         h->version.has_other_files = true;
     } else if (strcmp(word, UNITS_EXCUSE_DEPENDENTS) == 0) {

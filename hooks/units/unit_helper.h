@@ -32,6 +32,10 @@
 #define UNITS_OTHER_FILES "+other-files"
 #define UNITS_EXCUSE_DEPENDENTS "+excuse-dependents" /* implied by UNITS_BACK */
 
+/* For the dependents: "SINCE,UNTIL" of struct unit_grace, and each unit that has exited since. */
+#define UNITS_GRACE "+grace="
+#define UNITS_EXITED "+exited="
+
 enum { UNIT_HELPER_WORDS_MIN = 4 };
 
 bool unit_helper_is_named(const char *word);

@@ -1,7 +1,11 @@
 /* A started unit must be active for a second. Later crashes reach the agent by crash_watch.h. */
 #include "unit_judge.h"
 
+#include <uv.h>
+
 #include "unit_plan.h"
+
+enum { POLL_MS = 100, MARGIN_MS = 3000, RESTART_DELAY_MAX_MS = 60 * 1000 };
 
 /* Another service's change will start it again, and judge it. */
 static bool is_left_to_others(const struct unit_host *h, const char *unit)
@@ -77,13 +81,60 @@ void unit_judge_tasks(const struct unit_host *h, const struct unit_tasks *tasks)
     }
 }
 
-void unit_judge_interrupted(const struct unit_host *h)
+/* The run must outlast all earlier tries together, so no loop of crashes passes. */
+static bool has_outlasted_retries(struct unit u, struct unit_grace grace, uint64_t now_ms)
+{
+    uint64_t began_ms;
+
+    if (!unit_is_active(u)) {
+        return false;
+    }
+    began_ms = MAX(unit_active_since_us(u) / 1000, grace.since_ms);
+    return now_ms >= began_ms + (began_ms - grace.since_ms) + MARGIN_MS;
+}
+
+static bool has_missed_grace(struct unit u, struct unit_grace grace, uint64_t now_ms)
+{
+    const uint64_t delay_ms = unit_number(u, OF_SERVICE, "RestartUSec", 't') / 1000;
+    const uint64_t start_ms = unit_is_active(u) ? unit_active_since_us(u) / 1000 : now_ms;
+
+    return start_ms > grace.until_ms + MIN(delay_ms, (uint64_t)RESTART_DELAY_MAX_MS);
+}
+
+static bool has_given_up(struct unit u)
+{
+    return unit_has(u, OF_UNIT, "ActiveState", "failed") && unit_has_ended(u);
+}
+
+void unit_judge_retries(const struct unit_host *h, const char *unit, struct unit_grace grace)
+{
+    const struct unit u = {h->bus, unit};
+
+    while (!unit_stays_stopped(h, unit)) {
+        const uint64_t now_ms = uv_hrtime() / 1000000;
+
+        if (unit_has(u, OF_UNIT, "ActiveState", "inactive") && unit_has_ended(u)) {
+            return;
+        }
+        if (has_given_up(u) || has_missed_grace(u, grace, now_ms)) {
+            unit_fail(u, "depends on a changed unit, and does not stay active");
+        }
+        if (has_outlasted_retries(u, grace, now_ms)) {
+            return;
+        }
+        uv_sleep(POLL_MS);
+    }
+}
+
+void unit_judge_interrupted(const struct unit_host *h, struct unit_grace grace)
 {
     _cleanup_str_list_ struct str_list interrupted =
         unit_note_load(h->state_fd, NOTE_INTERRUPTED, h->service);
 
     for (size_t i = 0; i < interrupted.n; i++) {
-        expect_steady(h, (struct unit){h->bus, interrupted.items[i]}, true);
+        if (!unit_stays_active((struct unit){h->bus, interrupted.items[i]})) {
+            unit_judge_retries(h, interrupted.items[i], grace);
+        }
     }
 }
 
