@@ -14,6 +14,7 @@ struct reason {
     bool is_cut;             /* further names may be left out */
     bool is_host_defect;     /* such as a full disk: other files would fail too */
     bool is_kept_edit;       /* a change has spared or restored exactly these edits */
+    const char *unit; /* the unit of systemd that has failed, or NULL; it stays on the host */
 };
 
 /* The cause, and where the output is. host: NULL for "this host". The caller's. */

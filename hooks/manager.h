@@ -16,6 +16,9 @@
 enum { MANAGER_NO_RESULT = 75 };
 #define MANAGER_NO_RESULT_TEXT "no result from systemd: "
 
+/* If a unit has failed, the output of a helper ends with this text and the unit's name. */
+#define MANAGER_FAILED_UNIT_TEXT "; see journalctl -u "
+
 /* Prints the text, and ends the process with MANAGER_NO_RESULT. */
 _printf_(1, 2) _noreturn_ void manager_give_up(const char *fmt, ...);
 /* Yields a connection, the caller's. Returns 0 or -errno. */

@@ -228,8 +228,8 @@ void unit_fail(struct unit u, const char *trouble)
     if (state[0] == '\0') {
         manager_give_up("cannot read the state of %s", u.name);
     }
-    (void)fprintf(
-        stderr, "%s: %s; the unit is %s; see journalctl -u %s", u.name, trouble, state, u.name);
+    (void)fprintf(stderr, "%s: %s; the unit is %s" MANAGER_FAILED_UNIT_TEXT "%s", u.name, trouble,
+        state, u.name);
     _exit(1);
 }
 

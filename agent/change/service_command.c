@@ -317,10 +317,19 @@ bool service_command_is_running(const struct service_command *c)
     return c->running != NULL || c->probe != NULL;
 }
 
+static const char *failed_unit(const struct service_command *c)
+{
+    const char *mark = c->is_job && c->error != NULL ? strstr(c->error, MANAGER_FAILED_UNIT_TEXT) : NULL;
+    const char *unit = mark != NULL ? mark + strlen(MANAGER_FAILED_UNIT_TEXT) : "";
+
+    return unit_job_is_unit_name(unit) ? unit : NULL;
+}
+
 struct reason service_command_reason(const struct service_command *c)
 {
     return (struct reason){.cause = c->found_stopped ? UNIT_JOB_STOPPED_TEXT : c->error,
-        .output_path = c->output_path};
+        .output_path = c->output_path,
+        .unit = failed_unit(c)};
 }
 
 /* systemd ends a job when the unit is ready. If the unit is not active afterwards, further tries

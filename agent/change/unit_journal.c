@@ -124,7 +124,8 @@ static void start(struct unit_journal *j, const char *unit, const struct str_lis
     argv_free(argv);
 }
 
-void unit_journal_start(struct unit_journal *j, const struct service *s, struct journal_span span)
+void unit_journal_start(struct unit_journal *j, const struct service *s, const char *failed_unit,
+    struct journal_span span)
 {
     _cleanup_str_list_ struct str_list patterns = {0};
 
@@ -133,7 +134,12 @@ void unit_journal_start(struct unit_journal *j, const struct service *s, struct 
             LIST_ADD(patterns.items, patterns.n) = unit_name_with(s->files[i].unit, "*");
         }
     }
-    start(j, unit_of(s), &patterns, span);
+    /* An owned unit may have failed because of its socket, or of a unit that it requires. */
+    if (failed_unit == NULL || str_list_has(&patterns, failed_unit)) {
+        start(j, unit_of(s), &patterns, span);
+    } else {
+        unit_journal_start_unit(j, failed_unit, span);
+    }
 }
 
 void unit_journal_start_unit(struct unit_journal *j, const char *unit, struct journal_span span)

@@ -26,8 +26,10 @@ struct unit_journal {
 bool unit_journal_explains(const struct service *s, enum service_state state);
 /* Whether both have the same unit. */
 bool unit_journal_is_shared(const struct service *a, const struct service *b);
-/* Only for a service with a unit. `done` follows within seconds, and never inside this call. */
-void unit_journal_start(struct unit_journal *j, const struct service *s, struct journal_span span);
+/* Needs a service with a unit, or the failed unit, which may be a dependent. `done` follows within
+ * seconds, and never inside this call. */
+void unit_journal_start(struct unit_journal *j, const struct service *s, const char *failed_unit,
+    struct journal_span span);
 /* The same for a single unit. */
 void unit_journal_start_unit(struct unit_journal *j, const char *unit, struct journal_span span);
 bool unit_journal_is_running(const struct unit_journal *j);

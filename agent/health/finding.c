@@ -20,6 +20,7 @@ void finding_set(struct finding *f, enum service_state state, const struct reaso
     new.reason.left_out.items = items;
     new.reason.cause = copy(&new.memory, new.reason.cause);
     new.reason.output_path = copy(&new.memory, new.reason.output_path);
+    new.reason.unit = new.reason.unit != NULL ? copy(&new.memory, new.reason.unit) : NULL;
     finding_clear(f);
     *f = new;
 }

@@ -90,8 +90,8 @@ static bool finds_crashes(
         const unsigned n = count_crashes(j, unit, q->now_ms);
 
         if (n >= q->crashes) {
-            finding_setf(ret, state_for(q), NULL, "%s crashed %u time%s; see journalctl -u %s",
-                unit, n, n > 1 ? "s" : "", unit);
+            finding_setf(ret, state_for(q), &(struct reason){.unit = unit},
+                "%s crashed %u time%s; see journalctl -u %s", unit, n, n > 1 ? "s" : "", unit);
             return true;
         }
     }

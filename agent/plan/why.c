@@ -349,6 +349,17 @@ static void add_journal_of_run(struct question *q)
     unit_journal_start_unit(&q->journal, unit, span);
 }
 
+/* During an apply, a dependent may print secrets that only this apply can mask. */
+static const char *failed_unit(const struct service_entry *e)
+{
+    service_set_for_each (other, e->set) {
+        if (other->feed->is_held) {
+            return NULL;
+        }
+    }
+    return cycle_finding(runner_cycle(e->runner))->reason.unit;
+}
+
 static void add_journal(struct question *q)
 {
     const struct service_entry *e = asked_entry(q);
@@ -358,7 +369,7 @@ static void add_journal(struct question *q)
         return;
     }
     q->journal = (struct unit_journal){q->owner->set->runners.command.loop, .done = on_journal};
-    unit_journal_start(&q->journal, e->feed->s, runner_journal_span(e->runner));
+    unit_journal_start(&q->journal, e->feed->s, failed_unit(e), runner_journal_span(e->runner));
 }
 
 static void read_proof(struct question *q);

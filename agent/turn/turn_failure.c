@@ -81,11 +81,11 @@ static void read_details(struct turn_failure *t, const struct finding *f, const 
     t->output.len = MIN(t->output.len, (size_t)WHY_OUTPUT_BYTES_MAX);
     finding_setf(
         &t->finding, f->state, NULL, "%s", s->reports_output ? "see its output" : f->reason.cause);
-    if (has_words_of_program(f, s)) {
+    if (has_words_of_program(f, s) || t->holds->set->stop != STOP_NONE) {
         return;
     }
-    if (unit_journal_explains(s, f->state) && t->holds->set->stop == STOP_NONE) {
-        unit_journal_start(&t->journal, s, (struct journal_span){t->began_ms, 0});
+    if (unit_journal_explains(s, f->state) || f->reason.unit != NULL) {
+        unit_journal_start(&t->journal, s, f->reason.unit, (struct journal_span){t->began_ms, 0});
     }
 }
 

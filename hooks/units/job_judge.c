@@ -131,8 +131,9 @@ void job_judge_runs(const struct unit_host *h)
 
         if (has_latest_run_failed(r, ready_ms) && r.failing_since_ms >= began_ms) {
             job_results_blame_version(h->state_fd, unit);
-            (void)fprintf(stderr, "the job %s has failed with the new files; see journalctl -u %s",
-                unit, unit);
+            (void)fprintf(stderr,
+                "the job %s has failed with the new files" MANAGER_FAILED_UNIT_TEXT "%s", unit,
+                unit);
             _exit(1);
         }
         if (is_since(r.good_ms, ready_ms)) {
