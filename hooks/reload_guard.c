@@ -270,13 +270,16 @@ static bool are_stopped(sd_bus *bus, const struct str_list *names)
 static void on_terminate(int number _unused_) {}
 
 /* Returns only after a success. The command gets SIGTERM too, and needs its time to exit. */
-static void run_command(char *const *command)
+static void run_command(char *const *command, bool is_excused)
 {
     int status;
 
     (void)signal(SIGTERM, on_terminate);
     status = subprocess_run((const char *const *)command, NULL, NULL);
     (void)signal(SIGTERM, SIG_DFL);
+    if (status != 0 && is_excused) { /* a stopped unit cannot reload */
+        conclude(RELOAD_SPARED, "");
+    }
     if (status < 0) {
         (void)fprintf(stderr, "could not be started: %s: %s", command[0], strerror(-status));
         _exit(NOT_STARTED);
@@ -288,14 +291,6 @@ static void run_command(char *const *command)
     if (status != 0) {
         _exit(MAX(WEXITSTATUS(status), 1));
     }
-}
-
-/* A script may do other work too. Its failure says nothing, since a stopped unit cannot reload. */
-static _noreturn_ void run_excused(char *const *command)
-{
-    (void)signal(SIGTERM, on_terminate);
-    (void)subprocess_run((const char *const *)command, NULL, NULL);
-    conclude(RELOAD_SPARED, "");
 }
 
 /* Returns the command. */
@@ -319,15 +314,14 @@ void reload_guard_main(char *const *words)
     struct proof *proofs = xcalloc(options[OPTION_UNIT].n + 1, sizeof(*proofs));
     enum reload_verdict verdict = RELOAD_UNPROVEN;
     sd_bus *bus = NULL;
+    bool is_excused = false;
     size_t n = 0;
 
     if (sd_booted() > 0 && manager_open(&bus) == 0) {
         if (are_stopped(bus, &options[OPTION_SPARE])) {
             conclude(RELOAD_SPARED, "");
         }
-        if (are_stopped(bus, &options[OPTION_EXCUSE])) {
-            run_excused(command);
-        }
+        is_excused = are_stopped(bus, &options[OPTION_EXCUSE]);
         for (size_t i = 0; i < options[OPTION_RESET].n; i++) {
             unit_reset_failed((struct unit){bus, options[OPTION_RESET].items[i]});
         }
@@ -339,12 +333,12 @@ void reload_guard_main(char *const *words)
         proofs[n++].pidfile = options[OPTION_PIDFILE].items[0];
     }
     n = begin_proofs(proofs, n);
-    run_command(command);
+    run_command(command, is_excused);
     for (size_t i = 0; i < n; i++) {
         const enum reload_verdict found = end_proof(&proofs[i]);
 
         reject_stale_mounts(&proofs[i], &options[OPTION_FILE]);
         verdict = MAX(verdict, found);
     }
-    conclude(verdict, "");
+    conclude(is_excused ? RELOAD_SPARED : verdict, "");
 }

@@ -24,6 +24,7 @@ struct reloads {
     bool has_other_files; /* the service owns units, and a file that is no unit has changed */
     bool restarts_units;  /* another file has changed, and the service has no reload for it */
     bool found_stopped;   /* by the last command of the service */
+    bool has_run;         /* a command may have reached a running program */
     bool is_live;         /* as in struct cycle_action */
 };
 

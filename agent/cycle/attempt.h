@@ -84,6 +84,9 @@ enum last_reload {
  * begun in this time; the fifth is for the rollback. */
 enum { ATTEMPT_RESTARTS_MAX = 4, ATTEMPT_RESTARTS_WINDOW_MS = 10 * 1000 };
 
+/* Live keys wait only so long for a test whose last run has used up its whole timeout. */
+enum { ATTEMPT_HANGING_TEST_MS = 700 };
+
 /* Outlives the attempts of a service. */
 struct attempt_memory {
     uint64_t chance; /* the state of a random generator, for the spread of retries */

@@ -1,19 +1,26 @@
 /* The second phase finds the baseline: does the service work before the swap? A host that fails
  * already cannot judge a change. In an apply, the policy brings the answer.
  *
- * A verify that fails already neither delays nor undoes a change of live keys. Otherwise the outage
+ * A verify that fails already does not undo a change of live keys. Otherwise the outage
  * of one application would send the others back to their dead backends. */
 #include "attempt_phases.h"
 
-/* Without a turn, verify may hang on the dead backend that the change removes. */
-enum { LOCAL_BASELINE_MS = 700 };
-
-uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s)
+/* A slow test has not failed, so it gets its whole timeout. But a test that keeps hanging must not
+ * delay each change of backends. For URLs, the runner applies this rule to each page. */
+static bool is_known_to_hang(const struct attempt_step *s, enum sign_id id)
 {
-    const bool can_wait = !s->a->is_live_only && (s->a->turn == TURN_GIVEN || s->facts->has_pages);
+    if (id == SIGN_VERIFY && s->facts->has_pages) {
+        return false;
+    }
+    return s->monitor->judge.signs[id].is_hanging;
+}
+
+uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s, enum sign_id id)
+{
+    const bool is_urgent = s->a->is_live_only || s->a->turn != TURN_GIVEN;
     const uint64_t ms = attempt_verify_timeout_ms(s);
 
-    return can_wait ? ms : MIN(ms, (uint64_t)LOCAL_BASELINE_MS);
+    return is_urgent && is_known_to_hang(s, id) ? MIN(ms, (uint64_t)ATTEMPT_HANGING_TEST_MS) : ms;
 }
 
 static void swap(const struct attempt_step *s)
@@ -56,7 +63,7 @@ static bool is_turn_cut(const struct attempt *a)
 }
 
 /* A failed instance then says nothing about the present files. */
-bool attempt_runs_untested_files(const struct attempt_step *s)
+static bool runs_untested_files(const struct attempt_step *s)
 {
     if (s->a->role == ROLE_REFUSER) {
         return s->a->staged.needs_reload;
@@ -98,7 +105,7 @@ void attempt_find_baseline(const struct attempt_step *s)
     const struct attempt *a = s->a;
 
     if (needs_verify(s)) {
-        attempt_start_test(s, ATTEMPT_BASELINE, attempt_baseline_timeout_ms(s));
+        attempt_start_test(s, ATTEMPT_BASELINE, attempt_baseline_timeout_ms(s, SIGN_VERIFY));
     } else if (needs_health(s)) {
         swap_with_health(s, !a->staged.needs_reload || is_turn_cut(a));
     } else {
@@ -119,25 +126,26 @@ static bool needs_former(const struct attempt_step *s)
             a->role != ROLE_FOLLOWER);
 }
 
-/* A verify that always takes long says nothing by missing the short timeout. */
-static bool has_failed(const struct attempt_step *s)
+void attempt_after_sample(const struct attempt_step *s)
 {
-    const bool is_slow = s->monitor->judge.signs[SIGN_VERIFY].pass_took_ms > LOCAL_BASELINE_MS / 2;
-
-    return s->event->command.timed_out ? !is_slow : !s->event->ok;
+    monitor_take_baseline(s->monitor, SIGN_INSTANCE, s->event->command.timed_out);
+    s->a->needs_instance = s->event->ok || runs_untested_files(s);
+    attempt_find_baseline(s);
 }
 
 void attempt_after_baseline(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     const struct cycle_event *e = s->event;
+    const bool is_up = e->ok && !e->command.found_stopped;
 
+    monitor_take_baseline(s->monitor, SIGN_VERIFY, e->command.timed_out);
     if (!e->ok && needs_former(s)) {
         a->asks_former = true;
         attempt_find_baseline(s);
         return;
     }
-    a->skips_verify = may_skip_verify(a) && has_failed(s);
+    a->skips_verify = may_skip_verify(a) && !is_up;
     if (!needs_health(s)) {
         swap(s);
         return;
@@ -153,5 +161,5 @@ void attempt_after_baseline(const struct attempt_step *s)
         finding_setf(&s->memory->why_broken, SERVICE_BROKEN, &e->reason,
             "verify fails with the present files: %s", e->reason.cause);
     }
-    swap_with_health(s, e->ok && !e->command.found_stopped);
+    swap_with_health(s, is_up);
 }

@@ -52,7 +52,7 @@ void attempt_before_swap(const struct attempt_step *s)
     } else if (a->check.is_empty) {
         attempt_finish(s, END_TAKEN);
     } else if (s->facts->has_instance && !s->facts->policy.knows_health) {
-        attempt_start_test(s, ATTEMPT_SAMPLING, attempt_baseline_timeout_ms(s));
+        attempt_start_test(s, ATTEMPT_SAMPLING, attempt_baseline_timeout_ms(s, SIGN_INSTANCE));
     } else {
         attempt_find_baseline(s);
     }

@@ -60,8 +60,7 @@ static void after_work(const struct attempt_step *s)
         attempt_refuse_by_check(s);
         break;
     case ATTEMPT_SAMPLING:
-        a->needs_instance = e->ok || attempt_runs_untested_files(s);
-        attempt_find_baseline(s);
+        attempt_after_sample(s);
         break;
     case ATTEMPT_BASELINE:
         attempt_after_baseline(s);

@@ -52,9 +52,9 @@ void attempt_report_long_reload(const struct attempt_step *s);
 
 /* ---- attempt_baseline.c ---- */
 
-uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s);
-bool attempt_runs_untested_files(const struct attempt_step *s);
+uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s, enum sign_id id);
 void attempt_find_baseline(const struct attempt_step *s);
+void attempt_after_sample(const struct attempt_step *s);
 void attempt_after_baseline(const struct attempt_step *s);
 
 /* ---- attempt_check.c ---- */

@@ -36,13 +36,26 @@ static bool is_rollback(const struct attempt_step *s)
                                 : s->a->files == FILES_BACK && !s->a->is_live_only;
 }
 
+/* The stopped unit may be a mere exporter beside the program. A test that has passed just before
+ * shows that the program runs. */
+static bool has_reached_program(const struct attempt_step *s)
+{
+    if (!s->event->command.found_stopped) {
+        return true;
+    }
+    if (!s->event->command.has_run || !s->a->is_live_only) {
+        return false;
+    }
+    return attempt_has_verify(s) || s->a->needs_instance;
+}
+
 void attempt_after_reload(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     const struct cycle_event *e = s->event;
     const bool is_spared = attempt_only_follows_live_keys(a) && a->files != FILES_BACK;
 
-    a->is_unproven = e->command.found_stopped;
+    a->is_unproven = !has_reached_program(s);
     /* The previous process has lived until now. */
     if (is_rollback(s) || (a->was_crashing && !a->is_live_only)) {
         judge_forget_crashes(&s->monitor->judge);

@@ -162,6 +162,7 @@ struct cycle_event {
         bool timed_out;
         bool has_no_result; /* systemd did not run it to its end */
         bool found_stopped; /* ok, but only because it spares a stopped unit */
+        bool has_run;       /* despite found_stopped, the reload may have reached a program */
         bool is_proven;     /* the program has loaded its files */
         bool has_bad_page;  /* a URL fails, even if the run as a whole is ok */
         bool is_final;      /* a repetition cannot succeed */

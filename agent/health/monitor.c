@@ -335,6 +335,11 @@ void monitor_expect_reload(struct monitor *m, bool is_live_only)
     }
 }
 
+void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung)
+{
+    m->judge.signs[id].is_hanging = has_hung;
+}
+
 /* Live keys may change all the time, so the success of their change answers a question too. It
  * does not replace the samples after an outage, since a change tries until it succeeds. */
 void monitor_take_run_of_change(

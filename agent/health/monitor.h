@@ -89,6 +89,8 @@ void monitor_doubt(struct monitor *m, const struct monitor_facts *f);
 void monitor_void_run(struct monitor *m);
 /* The program gets other files, so it is judged afresh. Live keys alone erase no history. */
 void monitor_expect_reload(struct monitor *m, bool is_live_only);
+/* A run just before a change is no sample. */
+void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung);
 /* A change runs the signs itself, and hands in each run. */
 void monitor_take_run_of_change(
     struct monitor *m, enum sign_id id, struct sign_run run, const struct reason *why);

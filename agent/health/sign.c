@@ -32,12 +32,12 @@ static void prolong(struct sign_outage *o, struct sign_run run)
 void sign_take(struct sign *s, struct sign_run run)
 {
     decree_assert(run.began_ms <= run.ended_ms);
+    s->is_hanging = run.has_hung;
     if (s->has_passed) {
         count(s, run.ok);
     }
     if (run.ok) {
         s->has_passed = true;
-        s->pass_took_ms = run.ended_ms - run.began_ms;
         s->outage = (struct sign_outage){0};
     } else {
         prolong(&s->outage, run);

@@ -26,8 +26,8 @@ struct sign_outage {
 struct sign {
     unsigned failed_runs[SIGN_SAMPLES]; /* of each sample; a ring */
     uint64_t n_samples;
-    bool has_passed;       /* since the last reload; earlier runs are no samples */
-    uint64_t pass_took_ms; /* the last run that has passed */
+    bool has_passed; /* since the last reload; earlier runs are no samples */
+    bool is_hanging; /* the last run was ended at its timeout */
     struct sign_outage outage;
 };
 

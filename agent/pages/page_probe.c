@@ -20,7 +20,6 @@ struct page_request {
 struct page_probe {
     struct page_probe_spec spec;
     struct page_request *requests; /* one for each page */
-    size_t n_running;
     uint64_t began_ms;
     uv_timer_t timer;
     bool is_canceled;
@@ -51,6 +50,20 @@ static void finish(uv_timer_t *timer)
     }
 }
 
+static void set_timer(struct page_probe *p)
+{
+    const uint64_t age_ms = uv_now(p->spec.loop) - p->began_ms;
+    uint64_t ms = 0;
+
+    for (const struct page_request *r = p->requests; r < p->requests + p->spec.pages->n; r++) {
+        if (r->running != NULL) {
+            ms = MAX(
+                ms, r->page->is_known_to_hang ? p->spec.hanging_timeout_ms : p->spec.timeout_ms);
+        }
+    }
+    (void)uv_timer_start(&p->timer, finish, ms - MIN(ms, age_ms), 0);
+}
+
 static void send_request(struct page_request *r);
 
 static void on_answer(void *data, const struct v3_http_result *result)
@@ -66,7 +79,6 @@ static void on_answer(void *data, const struct v3_http_result *result)
         return;
     }
     page->status = result->status;
-    page->took_ms = uv_now(r->probe->spec.loop) - r->probe->began_ms;
     /* A host without IPv6 would give a misleading second reason. */
     if (page->status == 0 && (page->error == NULL || !result->is_unreachable)) {
         free(page->error);
@@ -78,8 +90,8 @@ static void on_answer(void *data, const struct v3_http_result *result)
     } else if (!page_works(page) && r->probe->spec.asks_twice && !r->is_repeated) {
         r->is_repeated = true;
         send_request(r);
-    } else if (--r->probe->n_running == 0) {
-        finish(&r->probe->timer);
+    } else {
+        set_timer(r->probe);
     }
 }
 
@@ -117,13 +129,11 @@ struct page_probe *page_probe_start(const struct page_probe_spec *spec)
     struct page_probe *p = xmalloc(sizeof(*p));
 
     decree_assert(n > 0);
-    *p = (struct page_probe){
-        .spec = *spec, .requests = xcalloc(n, sizeof(*p->requests)), .n_running = n};
+    *p = (struct page_probe){.spec = *spec, .requests = xcalloc(n, sizeof(*p->requests))};
     (void)uv_timer_init(spec->loop, &p->timer);
     p->timer.data = p;
     uv_update_time(spec->loop);
     p->began_ms = uv_now(spec->loop);
-    (void)uv_timer_start(&p->timer, finish, spec->timeout_ms, 0);
     for (size_t i = 0; i < n; i++) {
         struct page *page = &spec->pages->items[i];
 
@@ -131,6 +141,7 @@ struct page_probe *page_probe_start(const struct page_probe_spec *spec)
             p, page, .place = has_address(page->url) ? AT_ITS_ADDRESS : AT_IPV4_LOOPBACK};
         send_request(&p->requests[i]);
     }
+    set_timer(p);
     return p;
 }
 

@@ -17,6 +17,7 @@ struct page_probe_spec {
     /* Runs once, later. The probe is gone by then. */
     void (*done)(void *data, bool is_canceled);
     void *data;
+    uint64_t hanging_timeout_ms; /* for pages that are known to hang */
 };
 
 struct page_probe *page_probe_start(const struct page_probe_spec *spec);

@@ -14,13 +14,13 @@
 struct page {
     char *url;
     bool checks_certificate; /* given */
+    bool is_known_to_hang;   /* given */
     bool is_excused;         /* in a baseline */
 
     long status;             /* 0: no answer */
     char *error;             /* why there is no answer; or NULL */
     char *certificate_error; /* NULL unless the certificate was checked, and is not valid */
     bool has_hung;
-    uint64_t took_ms;
 };
 
 /* Begin with {0}. */

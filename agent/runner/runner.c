@@ -62,6 +62,8 @@ static void release(struct runner *r)
     if (!r->terms.policy.leaves_failure) { /* else a rollback may follow */
         r->drain = drain_end(r->drain);
     }
+    str_list_deinit(&r->units.spared);
+    r->units.spared = (struct str_list){0};
     check_run_reset(&r->checks);
     instance_check_reset(&r->instance);
     change_deinit(&r->job.change);

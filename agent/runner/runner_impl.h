@@ -32,7 +32,6 @@ struct runner_signs {
 struct runner_pages {
     struct service_command *command; /* of the last run */
     bool is_survey;
-    uint64_t timeout_ms;
     struct pages answers;
     struct pages latest, of_apply; /* baselines */
 };
@@ -59,6 +58,7 @@ struct runner_units {
     struct str_list interrupted;       /* as in NOTE_INTERRUPTED */
     struct command note, apply, judge; /* of the running reloads */
     struct str_list named;             /* by them */
+    struct str_list spared; /* stopped units that the live keys of this round have left alone */
     struct runner_retries retries;
 };
 

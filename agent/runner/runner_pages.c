@@ -86,15 +86,12 @@ static bool is_excused(const struct runner *r, const struct page *page)
     return was_listed(r, page) && (!may_have_change || !has_working_page(&r->pages.answers));
 }
 
-/* Live keys cannot wait for a page that always takes long, so its last answer stands. */
-static void recall_slow_page(const struct runner_pages *p, struct page *page)
+static void mark_hanging_pages(struct runner_pages *p)
 {
-    const struct page *last = pages_find(&p->latest, page->url);
+    for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
+        const struct page *last = pages_find(&p->latest, page->url);
 
-    if (page->has_hung && last != NULL && last->took_ms > p->timeout_ms / 2) {
-        page->status = last->status;
-        page->took_ms = last->took_ms;
-        page->checks_certificate = false;
+        page->is_known_to_hang = last != NULL && last->has_hung;
     }
 }
 
@@ -111,9 +108,6 @@ static void keep_survey(struct runner *r)
     struct runner_pages *p = &r->pages;
 
     for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
-        if (is_of_change(r) && r->cycle.attempt.is_live_only) {
-            recall_slow_page(p, page);
-        }
         page->is_excused = is_excused(r, page);
     }
     pages_copy(&p->latest, &p->answers);
@@ -220,7 +214,6 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
     pages_deinit(&p->answers);
     p->command = c;
     p->is_survey = needs_survey(r);
-    p->timeout_ms = timeout_ms;
     if (is_of_change(r) && r->cycle.attempt.files == FILES_BACK) {
         excuse_all_failures(&p->latest);
     }
@@ -233,9 +226,12 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
     if (is_of_change(r) && runner_excuses(r).unshared_pages) {
         add_returning_pages(r, s->verify.argv);
     }
+    if (p->is_survey && is_of_change(r) && r->cycle.attempt.is_live_only) {
+        mark_hanging_pages(p);
+    }
     service_command_start_probe(c, s,
-        &(struct page_probe_spec){
-            c->loop, r->env->http, &p->answers, timeout_ms, p->is_survey, on_answers, r},
+        &(struct page_probe_spec){c->loop, r->env->http, &p->answers, timeout_ms, p->is_survey,
+            on_answers, r, MIN(timeout_ms, (uint64_t)ATTEMPT_HANGING_TEST_MS)},
         done);
 }
 

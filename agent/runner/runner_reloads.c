@@ -115,6 +115,31 @@ static bool has_next(const struct runner *r)
     return all->list[all->next].command != &r->units.judge || runner_needs_unit_judge(r);
 }
 
+/* Beside its stopped units, a script may reload any other program. */
+static void note_effect(struct runner *r, const struct service_command *c)
+{
+    const struct command *command = current(r)->command;
+
+    if (c->verdict == RELOAD_SPARED) {
+        unit_command_list(&command->units, UNIT_GETS_JOB, &r->units.spared);
+    }
+    if (command != &r->units.note && (!c->found_stopped || command->units.does_more)) {
+        r->reloads.has_run = true;
+    }
+    r->reloads.found_stopped = c->found_stopped;
+}
+
+/* The repetition and the rollback of live keys leave the same units alone. */
+static bool was_spared(const struct runner *r, const struct unit_command *command)
+{
+    for (size_t i = 0; i < command->n; i++) {
+        if (str_list_has(&r->units.spared, command->uses[i].unit)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_reload(struct service_command *c)
 {
     struct runner *r = container_of(c, struct runner, command);
@@ -127,7 +152,7 @@ static void on_reload(struct service_command *c)
     if (current(r)->command == &r->units.judge) {
         note_unproven_units(r, c->remarks);
     } else {
-        r->reloads.found_stopped = c->found_stopped;
+        note_effect(r, c);
     }
     if (unit_helper_is_named(current(r)->command->argv[0])) {
         runner_find_unit_tasks(r);
@@ -138,13 +163,14 @@ static void on_reload(struct service_command *c)
     }
     if (r->cycle.attempt.state == ATTEMPT_STARTING_UNITS) {
         log_info("%s service=%s", c->ok ? "its units run again" : c->error, r->s->name);
-    } else if (c->verdict == RELOAD_SPARED) {
+    } else if (c->verdict == RELOAD_SPARED && !r->reloads.has_run) {
         log_info("left its stopped unit alone service=%s", r->s->name);
     } else if (c->ok) {
         log_success(r, r->terms.policy.is_restart ? "restarted" : "reloaded", r->reloads.took_ms);
     }
     e.ok = e.ok || borrows_reload(r);
     e.command.found_stopped = e.ok && r->reloads.found_stopped;
+    e.command.has_run = r->reloads.has_run;
     e.command.is_proven = r->evidence.is_proven;
     runner_take(r, e);
 }
@@ -167,7 +193,7 @@ static void start_command(struct runner *r)
     _cleanup_str_list_ struct str_list replaced = replaced_files(r);
     const struct reload *x = current(r);
     const struct reload_guard guard = {.pidfile = is_of_service(r, x) ? r->s->proxy.pidfile : NULL,
-        .spares_stopped = r->reloads.is_live,
+        .spares_stopped = r->reloads.is_live || was_spared(r, &x->command->units),
         .is_rollback = r->reloads.is_back,
         .replaced = replaced};
 

@@ -52,6 +52,7 @@ void runner_deinit_units(struct runner *r)
     str_list_deinit(&r->units.interrupted);
     str_list_deinit(&r->units.named);
     str_list_deinit(&r->units.changed);
+    str_list_deinit(&r->units.spared);
     str_list_deinit(&r->units.retries.exited);
 }
 
