@@ -98,7 +98,7 @@ static bool is_equal(const struct change_file *f)
     return f->kind == CHANGE_NONE;
 }
 
-/* A version must prove its new commands. But a program that runs with its originals already is not
+/* A version must prove its new reloads. But a program that runs with its originals already is not
  * reloaded just for that. */
 static void add_rewritten(struct change *c)
 {

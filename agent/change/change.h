@@ -123,6 +123,7 @@ struct change {
     bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does, unless is_adoption */
+    bool has_new_check;    /* it runs even if no file changes */
     bool is_retired;       /* the service has no sets any more */
     bool is_off;           /* as in struct rendered */
     struct checkpoint *checkpoint; /* borrowed; the change stays only if this is committed. Or NULL */

@@ -84,7 +84,7 @@ const struct command *change_check_of(
     const struct rendered_file *files = r->files;
     const struct command *c = &files[index].file->check;
 
-    if (c->argv == NULL || change->files[index].kind == CHANGE_NONE) {
+    if (c->argv == NULL || (change->files[index].kind == CHANGE_NONE && !change->has_new_check)) {
         return NULL;
     }
     for (size_t i = 0; i < index && !command_names_src(c); i++) {

@@ -21,7 +21,7 @@ static const char *source_for(struct check_run *run, const struct change_file *f
     if (f == NULL) {
         return NULL;
     }
-    if (run->place != CHECK_IN_TRIAL) {
+    if (run->place != CHECK_IN_TRIAL || f->kind == CHANGE_NONE) {
         return f->stage_path != NULL ? f->stage_path : f->dest;
     }
     if (f->has_source_check && !run->command.is_plan && !S_ISLNK(f->attrs.mode)) {
@@ -38,6 +38,15 @@ static void remove_source(struct check_run *run)
     check_source_remove(&run->source);
 }
 
+/* Without a changed file, the live files serve each check. */
+static bool runs_here(const struct check_run *run, const struct command *c)
+{
+    if (run->place == CHECK_IN_TRIAL || run->change->n_changed == 0) {
+        return true;
+    }
+    return command_names_src(c) == (run->place == CHECK_STAGED);
+}
+
 static bool start_next(struct check_run *run)
 {
     const size_t last = run->place == CHECK_LIVE && run->is_blind ? 0 : run->rendered->n;
@@ -51,9 +60,7 @@ static bool start_next(struct check_run *run)
         const struct command *c =
             i > 0 ? change_check_of(run->change, run->rendered, i - 1) : &run->change->s->check;
 
-        if (c != NULL && c->argv != NULL &&
-            (run->place == CHECK_IN_TRIAL ||
-                command_names_src(c) == (run->place == CHECK_STAGED))) {
+        if (c != NULL && c->argv != NULL && runs_here(run, c)) {
             const char *dest = f != NULL ? f->dest : NULL;
 
             service_command_start(&run->command, run->change->s, c, source_for(run, f), dest,

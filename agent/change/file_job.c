@@ -64,6 +64,7 @@ static struct staged describe(const struct change *c)
     struct staged s = {.is_first = c->is_first,
         .needs_reload = c->is_owed || unit_tasks_exist(c->dir->fd, c->s->name),
         .has_units = change_units_are_concerned(c),
+        .has_new_check = c->has_new_check,
         .was_taken = c->record.taken_ms != 0,
         .is_refused = c->is_refused,
         .has_refusal = c->record.refused != 0,

@@ -261,10 +261,14 @@ static bool has_own_reloads_of(const struct service *s, const struct service *ot
 bool service_acts_alike(const struct service *a, const struct service *b)
 {
     return has_own_reloads_of(a, b) && has_own_reloads_of(b, a) &&
-        argv_equal(a->check.argv, b->check.argv) && argv_equal(a->reload.argv, b->reload.argv) &&
-        argv_equal(a->verify.argv, b->verify.argv) &&
-        argv_equal(a->files[0].check.argv, b->files[0].check.argv) &&
+        argv_equal(a->reload.argv, b->reload.argv) &&
         announce_spec_equal(&a->announce, &b->announce);
+}
+
+bool service_checks_alike(const struct service *a, const struct service *b)
+{
+    return argv_equal(a->check.argv, b->check.argv) &&
+        argv_equal(a->files[0].check.argv, b->files[0].check.argv);
 }
 
 const char *service_proxy_program(const struct service *s)

@@ -298,8 +298,9 @@ static inline void service_replace(struct service **slot, const struct service *
 }
 /* Whether both come from the same configuration and templates, byte for byte. */
 bool service_equal(const struct service *a, const struct service *b);
-/* Whether both have the same commands, and announce the same instance. */
+/* Whether both have the same reloads, and announce the same instance. */
 bool service_acts_alike(const struct service *a, const struct service *b);
+bool service_checks_alike(const struct service *a, const struct service *b);
 /* The reload of the service, else the first reload of a file; or NULL. */
 const struct command *service_first_reload(const struct service *s);
 /* Whether it takes each version of the site together with the other services of its host. */

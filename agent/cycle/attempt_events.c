@@ -219,6 +219,11 @@ void attempt_step(const struct attempt_step *s, bool has_news)
     }
 }
 
+static bool only_proves_check(const struct attempt *a)
+{
+    return a->staged.as == STAGED_SAME && a->staged.has_new_check && !a->staged.needs_reload;
+}
+
 void attempt_start(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
@@ -233,6 +238,8 @@ void attempt_start(const struct attempt_step *s)
     }
     if (a->is_interrupted) {
         attempt_finish(s, END_AGAIN);
+    } else if (only_proves_check(a)) {
+        attempt_move(s, ATTEMPT_CHECKING, WORK_CHECK_LATE);
     } else if (a->staged.as == STAGED_SAME || !attempt_has_files(a)) {
         attempt_prepare_reload(s);
     } else if (a->staged.as == STAGED_SWAPPED) {

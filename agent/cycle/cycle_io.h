@@ -116,16 +116,17 @@ enum staged_as {
 /* The result of WORK_STAGE. */
 struct staged {
     enum staged_as as;
-    bool is_first;     /* the service lacks all its files */
-    bool needs_reload; /* its program has not loaded the present files */
-    bool was_taken;    /* it has taken files at some time */
-    bool is_refused;   /* it has refused these files */
-    bool has_refusal;  /* it has refused these or other files, and taken none since */
-    bool is_shrunk;    /* the event has the figures */
-    bool needs_repair; /* a file is missing or edited, and is to be written again */
-    bool has_units;    /* files of systemd change, so units may have to stop first */
-    bool lacks_stamp;  /* only the new files have a stamp */
-    int64_t revision;  /* of the present files; 0: unknown */
+    bool is_first;      /* the service lacks all its files */
+    bool needs_reload;  /* its program has not loaded the present files */
+    bool was_taken;     /* it has taken files at some time */
+    bool is_refused;    /* it has refused these files */
+    bool has_refusal;   /* it has refused these or other files, and taken none since */
+    bool is_shrunk;     /* the event has the figures */
+    bool needs_repair;  /* a file is missing or edited, and is to be written again */
+    bool has_units;     /* files of systemd change, so units may have to stop first */
+    bool has_new_check; /* a version brings it, so it runs even for STAGED_SAME */
+    bool lacks_stamp;   /* only the new files have a stamp */
+    int64_t revision;   /* of the present files; 0: unknown */
 };
 
 /* Each member names the events that use it. All is borrowed. */

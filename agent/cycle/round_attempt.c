@@ -84,6 +84,11 @@ static void leave_files(struct round_step *s, enum service_state state)
     round_rest(s, &outcome);
 }
 
+static bool needs_no_command(const struct staged *staged)
+{
+    return staged->as == STAGED_SAME && !staged->needs_reload && !staged->has_new_check;
+}
+
 static void after_stage(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -102,10 +107,11 @@ static void after_stage(struct round_step *s)
                                                      : SERVICE_RELOAD_FAILED);
     } else if (as == STAGED_COMPARED) {
         round_after_comparison(s);
-    } else if (as == STAGED_SAME && !e->staged.needs_reload) {
+    } else if (needs_no_command(&e->staged)) {
         round_succeed(s);
     } else {
-        if (as == STAGED_SAME && c->failures == 0) { /* a later try says how it ends */
+        if (as == STAGED_SAME && e->staged.needs_reload &&
+            c->failures == 0) { /* a later try says how it ends */
             log_info("the service has not taken its files yet service=%s rev=%" PRId64,
                 s->facts->service, c->revision);
         }

@@ -110,7 +110,7 @@ static bool needs_runs(const struct monitor *m, enum sign_id id)
 /* Only the sign that has just run is heeded, since a change may have left an outage behind. */
 static void judge_watched(struct monitor *m, const struct monitor_facts *f, enum sign_id id)
 {
-    struct judge_question q = {.occasion = OCCASION_APPLY,
+    struct judge_question q = {.occasion = m->watch.is_untouched ? OCCASION_CHANGE : OCCASION_APPLY,
         .now_ms = f->now_ms,
         .timeout_ms = f->timeout_ms,
         .crashes = m->watch.crashes == BASELINE_PASSES ? m->watch.crashes_max : 0};
@@ -295,7 +295,8 @@ void monitor_end_run(
     const struct monitor_run run = m->run;
     struct sign_watch *w = &m->watch.signs[run.sign];
     /* At rest an operator may have stopped the unit. In an apply the version may have. */
-    const bool ok = r->ok && !(r->found_stopped && needs_runs(m, run.sign));
+    const bool must_run = needs_runs(m, run.sign) && !m->watch.is_untouched;
+    const bool ok = r->ok && !(r->found_stopped && must_run);
 
     decree_assert(run.is_running);
     m->run = (struct monitor_run){0};

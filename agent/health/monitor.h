@@ -40,6 +40,7 @@ struct monitor_watch {
     struct sign_watch signs[SIGNS];
     enum baseline crashes;
     unsigned crashes_max; /* 0: it does not judge yet */
+    bool is_untouched;    /* the version has run neither a reload nor its verify */
     struct finding failure;
 };
 

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "argv.h"
 #include "change_edits.h"
 #include "plan_units.h"
 #include "check_run.h"
@@ -185,6 +186,19 @@ static bool has_other_paths(const struct plan_service *t)
     return c->is_proposed && !c->is_retired && c->paths.n_gained + c->paths.n_handed_over > 0;
 }
 
+static bool has_new_tests(const struct plan_service *t)
+{
+    if (t->present == NULL || t->change.is_retired || t->change.is_off) {
+        return false;
+    }
+    return t->change.has_new_check || !argv_equal(t->present->verify.argv, t->s->verify.argv);
+}
+
+static bool takes_part_unchanged(const struct plan_service *t)
+{
+    return has_other_paths(t) || has_new_tests(t);
+}
+
 static bool gives_up_files(const struct change *c)
 {
     for (size_t i = 0; i < c->n; i++) {
@@ -208,7 +222,7 @@ static void run_job(uv_work_t *work)
     }
     state_queue_flush(t->env.dir);
     t->job_rc = change_compare(&t->change, &t->error);
-    if (t->change.only_drift && has_other_paths(t)) {
+    if (t->change.only_drift && takes_part_unchanged(t)) {
         change_edits_spare(&t->change);
     }
     if (t->job_rc == 0) {
@@ -258,6 +272,7 @@ static void compare(struct plan_service *t)
     t->change.repairs_drift = t->s->repairs_drift || t->env.repairs_drift || t->question.repairs;
     t->change.is_proposed = t->env.is_new;
     t->change.has_new_commands = t->env.has_new_commands;
+    t->change.has_new_check = t->present != NULL && !service_checks_alike(t->present, t->s);
     t->change.is_retired = t->env.is_retired;
     wanted_paths_replace(&t->change.paths.wanted, t->env.paths);
     start_job(t, TRY_COMPARING);
@@ -377,7 +392,7 @@ static bool is_live(const struct plan_service *t)
     return t->s->live.n > 0 && !t->env.is_new;
 }
 
-/* The host has the files of a new or renamed service already. It tests check and verify, but no reload, so it
+/* The host has the files already, as for a renamed service or a new verify. It tests check and verify, but no reload, so it
  * is no canary for hosts whose files change. */
 static void judge_equal_files(struct plan_service *t)
 {
@@ -422,7 +437,7 @@ static void judge_files(struct plan_service *t)
     if (t->line.is_edit && !t->question.repairs) {
         t->line.canary.group = NULL;
         finish(t, PLAN_NO_CHECK, "edited on the host; decree apply --repair restores it");
-    } else if (t->is_unchanged && ((c->is_adoption && c->has_new_commands) || has_other_paths(t))) {
+    } else if (t->is_unchanged && ((c->is_adoption && c->has_new_commands) || takes_part_unchanged(t))) {
         judge_equal_files(t);
     } else if (t->job_rc == 0 && !t->line.is_edit && (c->n_changed == 0 || c->only_drift)) {
         finish_unchanged(t);

@@ -13,6 +13,7 @@ static void add_terms(const struct runner_terms *t, struct change *c)
     c->retries_refused = t->is_new_version;
     c->is_proposed = t->is_proposed;
     c->version = t->version;
+    c->has_new_check = t->has_new_check;
     c->has_new_commands = t->has_new_commands;
     c->repairs_drift = c->repairs_drift || t->repairs;
     c->stays_staged = true;

@@ -18,7 +18,7 @@ struct runner_terms {
     struct wanted_paths *paths; /* or NULL */
     bool is_new_version; /* it gets a fresh try with refused files and instances, as a whole */
     bool is_resumed;     /* the last agent has begun to install it */
-    bool is_proposed, has_new_commands, repairs; /* as in struct change */
+    bool is_proposed, has_new_commands, has_new_check, repairs; /* as in struct change */
     struct version_place version;
     enum rollback_kind rollback;
     bool had_instance; /* its announced check has passed before the version */

@@ -93,7 +93,7 @@ void service_set_deinit(struct service_set *set);
 
 /* NULL unless the service is configured. */
 struct service_entry *service_set_find(const struct service_set *set, const char *name);
-/* Whether the commands of s are new to its files. They are not if a service only gets another name.
+/* Whether the reloads of s are new to its files. They are not if a service only gets another name.
  * previous: the definition with the same name, or NULL. */
 bool service_set_has_new_commands(
     const struct service_set *set, const struct service *previous, const struct service *s);

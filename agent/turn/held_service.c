@@ -137,6 +137,7 @@ static void install(struct held_service *x, const struct host_call *call)
     if (!terms.is_resumed) { /* else the last agent has tried the commands */
         terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);
         terms.has_new_commands = service_set_has_new_commands(x->entry->set, previous, terms.s);
+        terms.has_new_check = previous != NULL && !service_checks_alike(previous, terms.s);
     }
     start(x, terms, EVENT_WAKE);
 }

@@ -111,6 +111,7 @@ static void watch(struct hold *h, const struct hold_facts *f)
     h->is_canary = h->is_canary && h->cycle->memory.last_reload != LAST_RELOAD_NONE;
     monitor_watch(m, f->signs.now_ms, baseline_unless(f->excuses.verify),
         baseline_unless(f->excuses.instance || !needs_instance(h)));
+    m->watch.is_untouched = h->cycle->memory.last_reload == LAST_RELOAD_NONE;
     m->watch.crashes = baseline_unless(f->excuses.crashes);
     monitor_judge(m, &f->signs, h->is_canary ? JUDGE_CRASHES_OF_CANARY : JUDGE_CRASHES);
 }

@@ -239,6 +239,10 @@ static uint64_t settle_ms(const struct held_service *x, const struct host_call *
     if (s->delays.settle_ms != 0 && !call->is_revert) {
         return s->delays.settle_ms;
     }
+    /* Without a reload, verify has not run yet. Any time above 0 causes a run. */
+    if (x->entry != NULL && x->machine.cycle->monitor.watch.is_untouched && signs.has_verify) {
+        return 1;
+    }
     if (s->delays.settle_ms == 0 && call->role == CALL_FOLLOWER && is_loaded) {
         return 0;
     }
