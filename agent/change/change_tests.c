@@ -22,18 +22,31 @@ static bool refuse_shrunk(struct err *reterr, const char *what, size_t before, s
     return true;
 }
 
-/* The file finds no key any more, or an empty list takes most of it away. A single line may depend
- * on a key that comes and goes. */
-static bool loses_its_keys(
-    const struct change_file *f, const struct rendered_file *now, unsigned max_percent)
+static bool file_is_shrunk(
+    const struct change *c, const struct change_file *f, const struct rendered_file *now)
 {
-    size_t lost = f->lines_before > f->lines ? f->lines_before - f->lines : 0;
+    const unsigned percent = c->s->shrink_max_percent;
+    const size_t before = MIN(f->lines_before, f->lines_by_template);
+    const size_t lost = before - MIN(before, f->lines);
 
-    if (now->has_empty_list && now->n_found == 0) {
-        return lost > 0;
+    if (before > 0 && f->lines == 0) {
+        return true;
     }
-    return lost > 1 && lost * 100 > f->lines_before * max_percent &&
-        (now->has_empty_list || (now->n_found == 0 && now->n_missed > 0));
+    /* A template whose list finds no key at all may have a typo, so its edit counts too. */
+    if (now->has_empty_list && now->n_found == 0) {
+        return f->lines < f->lines_before && (f->lines == 0 || change_file_is_managed(c, f));
+    }
+    /* The first file of a service often replaces a long example of the distribution. */
+    if (!change_file_is_managed(c, f)) {
+        return false;
+    }
+    /* A single line may depend on a key that comes and goes. */
+    if (now->has_empty_list || (now->n_found == 0 && now->n_missed > 0)) {
+        if (lost > 1 && lost * 100 > before * percent) {
+            return true;
+        }
+    }
+    return shrinks(before, f->lines, percent);
 }
 
 bool change_is_shrunk(const struct change *c, const struct rendered *r, struct err *reterr)
@@ -46,15 +59,9 @@ bool change_is_shrunk(const struct change *c, const struct rendered *r, struct e
     }
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
-        bool is_emptied = f->lines_before > 0 && f->lines == 0;
-        /* The first file of a service often replaces a long example of the distribution. */
-        bool is_ours = change_file_is_managed(c, f);
 
         if (f->kind == CHANGE_REPLACE && !change_file_is_given_up(f) && !f->is_plain &&
-            (is_emptied ||
-                (is_ours &&
-                    (shrinks(f->lines_before, f->lines, percent) ||
-                        loses_its_keys(f, &r->files[i], percent))))) {
+            file_is_shrunk(c, f, &r->files[i])) {
             _cleanup_free_ char *what = xasprintf("the lines of %s", f->dest);
 
             return refuse_shrunk(reterr, what, f->lines_before, f->lines);
@@ -122,6 +129,7 @@ static struct change_file change_file_of(const struct rendered_file *f)
         .section = service_file_pattern(f->file),
         .set = service_file_set(f->file),
         .contents = strbuf_bytes(&f->contents),
+        .lines_by_template = SIZE_MAX,
         .is_secret = f->is_secret,
         .attrs = f->attrs,
         .dirs = f->dirs,

@@ -22,6 +22,7 @@
 #include "service_inputs.h"
 #include "signed_render.h"
 #include "state_queue.h"
+#include "template_edits.h"
 
 enum {
     TRIES_MAX = 3,
@@ -392,6 +393,19 @@ static bool is_live(const struct plan_service *t)
     return t->s->live.n > 0 && !t->env.is_new;
 }
 
+static bool is_shrunk(struct plan_service *t)
+{
+    _cleanup_inputs_ struct inputs *kept = NULL, *wanted = NULL;
+
+    if (t->question.is_revert || is_live(t) || !change_is_shrunk(&t->change, &t->rendered, NULL)) {
+        return false;
+    }
+    kept = kept_values_load(t->env.dir, t->s->name);
+    wanted = service_inputs(t->s, t->env.values, 1);
+    template_edits_measure(&t->change, kept, wanted, t->lookups);
+    return change_is_shrunk(&t->change, &t->rendered, &t->error);
+}
+
 /* The host has the files already, as for a renamed service or a new verify. It tests check and verify, but no reload, so it
  * is no canary for hosts whose files change. */
 static void judge_equal_files(struct plan_service *t)
@@ -445,8 +459,7 @@ static void judge_files(struct plan_service *t)
         finish_silently(t);
     } else if (t->job_rc < 0) {
         finish(t, PLAN_REFUSED, t->error.text);
-    } else if (!t->question.is_revert && !is_live(t) &&
-        change_is_shrunk(c, &t->rendered, &t->error)) {
+    } else if (is_shrunk(t)) {
         _cleanup_free_ char *note = xasprintf(
             "%s, against shrink_max. If this is meant, set shrink_max = 100%% for "
             "the service; or write the change without a plan, then run: decree rollout resume",

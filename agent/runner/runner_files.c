@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "log.h"
 #include "runner_impl.h"
+#include "template_edits.h"
 
 static void add_terms(const struct runner_terms *t, struct change *c)
 {
@@ -52,6 +53,9 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     }
     r->job.is_guarded =
         a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, &r->renderer.files);
+    if (r->job.is_guarded && !omits_shared(r->cycle.round.omits)) {
+        template_edits_measure(c, r->cycle.values.kept, r->renderer.inputs, r->renderer.lookups);
+    }
 }
 
 void runner_stage(struct runner *r, const struct cycle_action *a)

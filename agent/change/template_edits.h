@@ -1,0 +1,15 @@
+/* Tells the lines that an edit of a template removes from the lines that go with lost values. Only
+ * the latter count for shrink_max. */
+#ifndef DECREE_AGENT_TEMPLATE_EDITS_H
+#define DECREE_AGENT_TEMPLATE_EDITS_H
+
+#include "change.h"
+#include "inputs.h"
+#include "lookups.h"
+
+/* Sets lines_by_template in the files of the change, if its definition is new. kept: the values of
+ * the present files. Does nothing if kept or wanted is NULL. */
+void template_edits_measure(struct change *c, const struct inputs *kept,
+    const struct inputs *wanted, struct lookups *lookups);
+
+#endif
