@@ -22,7 +22,7 @@ decree_library(services
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
         render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
-        render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c
+        render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c render/url_values.c
         render/mask.c render/mask_search.c render/signed_render.c
     LIBS decree_consul_mirror decree_fleet decree_services
     PRIVATE_LIBS decree_cert decree_tree resolv)

@@ -194,7 +194,7 @@ bool renderer_narrow(struct renderer *r, struct service *s, uint64_t now_ms, uin
 
 static bool needs_marks(const struct rendered *all, const struct service *s)
 {
-    bool ret = s->reports_output; /* the status then needs a mask */
+    bool ret = s->reports_output || all->urls != NULL; /* the status may show values */
 
     for (size_t i = 0; i < all->n && !ret; i++) {
         ret = all->files[i].file->kind == FILE_TEMPLATE && all->files[i].attrs.mode == (mode_t)-1 &&

@@ -13,6 +13,7 @@ struct command {
     uint64_t timeout_ms; /* 0: no limit */
     bool has_urls;       /* of a verify: the words are no command, but pages to ask */
     struct unit_command units; /* owned; what the words say */
+    struct str_list keys; /* owned; of the values in its URLs */
 };
 
 /* argv_consume may be NULL, which frees the command. The timeout stays. */

@@ -319,7 +319,7 @@ bool service_reads_shapes(const struct service *s)
             return true;
         }
     }
-    return service_has_conditions(s);
+    return service_has_conditions(s) || s->verify.keys.n > 0;
 }
 
 bool service_calls(const struct service *s, const char *function)

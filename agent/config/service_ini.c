@@ -248,6 +248,21 @@ static bool is_quoted_whole(const char *command, bool is_elsewhere)
             (!is_elsewhere && stat(first, &st) == 0 && S_ISREG(st.st_mode)));
 }
 
+static int name_keys_of_urls(struct parser *p, const struct str_list *keys)
+{
+    for (size_t i = 0; i < keys->n; i++) {
+        _cleanup_free_ char *clean = clean_key(keys->items[i], strlen(keys->items[i]));
+
+        if (strcmp(clean, keys->items[i]) != 0) {
+            return fail(p, "verify: '%s' is no single key; write it as /blog/domain", keys->items[i]);
+        }
+        if (service_ini_name_key(p, clean, false) < 0) {
+            return -EINVAL;
+        }
+    }
+    return 0;
+}
+
 static int split_urls(struct parser *p, const char *text, struct command *to)
 {
     _cleanup_err_ struct err e = {0};
@@ -257,7 +272,15 @@ static int split_urls(struct parser *p, const char *text, struct command *to)
     }
     to->has_urls = true;
     service_ini_note_release(p, "a URL in verify", "0.5.0");
-    return 0;
+    for (char **url = to->argv; *url != NULL; url++) {
+        page_url_list_keys(*url, &to->keys);
+        if (page_url_has_value(*url)) {
+            service_ini_note_release(p, "a value in verify", "0.6.0");
+        } else if (strchr(*url, ' ') != NULL) {
+            service_ini_note_release(p, "a status in verify", "0.6.0");
+        }
+    }
+    return name_keys_of_urls(p, &to->keys);
 }
 
 static int split(struct parser *p, const struct command_line *from, struct command *to)

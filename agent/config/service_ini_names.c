@@ -139,6 +139,11 @@ static int set_command(struct parser *p, const char *value)
 
     value = c == &p->verify ? text : value;
     *c = (struct command_line){.line = p->line, .file = p->s.n_files - 1};
+    if (page_urls_are_meant(value) && page_urls_compute_key(value)) {
+        return fail(p,
+            "verify: the key of a value takes no braces; give each host its own value of the same "
+            "key");
+    }
     if (p->s.group == NULL && c != &p->check && !page_urls_are_meant(value)) {
         c->text = xstrdup(value);
     } else if (service_ini_mark_host(p, value, &c->text) < 0) {

@@ -121,7 +121,10 @@ void service_set_scopes(struct service *s)
     if (s->when != NULL) {
         add(&p->fixed, s->when);
     }
-    p->has_folders = p->has_folders || service_has_conditions(s);
+    for (size_t i = 0; i < s->verify.keys.n; i++) {
+        add(&p->fixed, s->verify.keys.items[i]);
+    }
+    p->has_folders = p->has_folders || service_has_conditions(s) || s->verify.keys.n > 0;
     reduce(&p->fixed);
     reduce(&p->catalog);
     add_all(&p->values, p->fixed.scopes, p->fixed.n);

@@ -86,6 +86,7 @@ static void on_answer(void *data, const struct v3_http_result *result)
     }
     if (result->is_unreachable && r->place == AT_IPV4_LOOPBACK) {
         r->place = AT_IPV6_LOOPBACK;
+        page->lacks_ipv4 = true;
         send_request(r);
     } else if (!page_works(page) && r->probe->spec.asks_twice && !r->is_repeated) {
         r->is_repeated = true;
@@ -101,9 +102,10 @@ static void send_request(struct page_request *r)
     static const char *const routes[] = {
         [AT_IPV4_LOOPBACK] = "127.0.0.1:", [AT_IPV6_LOOPBACK] = "[::1]:"};
     const bool checks = r->page->checks_certificate && r->page->certificate_error == NULL;
+    _cleanup_free_ char *url = page_address(r->page);
 
     r->running = v3_http_start(r->probe->spec.http,
-        &(struct v3_http_spec){.url = r->page->url,
+        &(struct v3_http_spec){.url = url,
             .tls = &(struct tls_files){.ca_text = checks ? NULL : ""},
             .connect_to = routes[r->place],
             .timeout_ms = 2 * r->probe->spec.timeout_ms, /* the probe's timer comes first */
@@ -114,12 +116,15 @@ static void send_request(struct page_request *r)
             .data = r});
 }
 
-static bool has_address(const char *url)
+static bool has_address(const struct page *page)
 {
+    _cleanup_free_ char *url = page_address(page);
     _cleanup_health_url_ struct health_url parts = {0};
     struct in_addr address;
 
-    (void)health_url_parse(url, NULL, &parts);
+    if (page->is_local || !health_url_parse(url, NULL, &parts)) {
+        return false;
+    }
     return parts.host_port[0] == '[' || inet_pton(AF_INET, parts.host, &address) == 1;
 }
 
@@ -138,8 +143,10 @@ struct page_probe *page_probe_start(const struct page_probe_spec *spec)
         struct page *page = &spec->pages->items[i];
 
         p->requests[i] = (struct page_request){
-            p, page, .place = has_address(page->url) ? AT_ITS_ADDRESS : AT_IPV4_LOOPBACK};
-        send_request(&p->requests[i]);
+            p, page, .place = has_address(page) ? AT_ITS_ADDRESS : AT_IPV4_LOOPBACK};
+        if (page->error == NULL) {
+            send_request(&p->requests[i]);
+        }
     }
     set_timer(p);
     return p;

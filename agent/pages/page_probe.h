@@ -11,7 +11,8 @@ struct page_probe;
 struct page_probe_spec {
     uv_loop_t *loop;
     struct v3_http *http;
-    struct pages *pages; /* borrowed until done; gets the answers */
+    struct pages
+        *pages; /* borrowed until done; gets the answers. A page with an error is not asked */
     uint64_t timeout_ms; /* for all together */
     bool asks_twice;     /* after a failure */
     /* Runs once, later. The probe is gone by then. */

@@ -5,7 +5,12 @@
 
 #include "buf.h"
 
-enum { STATUS_GOOD_MIN = 200, STATUS_GOOD_MAX = 399 };
+enum {
+    STATUS_GOOD_MIN = 200,
+    STATUS_GOOD_MAX = 399,
+    STATUS_SERVER_ERROR = 500,
+    STATUS_MAINTENANCE = 503
+};
 
 /* ---- the list ---- */
 
@@ -61,8 +66,22 @@ void pages_deinit(struct pages *all)
 
 /* ---- the rules ---- */
 
+char *page_address(const struct page *p)
+{
+    return xstrndup(p->url, strcspn(p->url, " "));
+}
+
+/* 0: none. */
+static long expected_status(const struct page *p)
+{
+    return strtol(p->url + strcspn(p->url, " "), NULL, 10);
+}
+
 bool page_works(const struct page *p)
 {
+    if (expected_status(p) != 0) {
+        return p->status == expected_status(p);
+    }
     return p->status >= STATUS_GOOD_MIN && p->status <= STATUS_GOOD_MAX;
 }
 
@@ -79,8 +98,19 @@ static bool had_valid_certificate(const struct page *before)
     return before->status != 0 && before->certificate_error == NULL;
 }
 
+static bool has_lost_ipv4(const struct page *p, const struct page *before)
+{
+    if (!p->needs_ipv4 || !p->lacks_ipv4) {
+        return false;
+    }
+    return before != NULL && before->status != 0 && !before->lacks_ipv4;
+}
+
 static bool passes(const struct page *p, const struct page *before)
 {
+    if (has_lost_ipv4(p, before)) {
+        return false;
+    }
     return page_works(p) && (p->certificate_error == NULL || !had_valid_certificate(before));
 }
 
@@ -105,20 +135,58 @@ struct pages pages_choose(char *const *urls, const struct pages *baseline)
 
 char *page_describe(const struct page *p)
 {
+    _cleanup_free_ char *url = page_address(p);
+
     if (p->status == 0) {
-        return xasprintf("%s does not answer (%s)", p->url, p->error);
+        return xasprintf("%s does not answer (%s)", url, p->error);
     }
-    return xasprintf("%s answers %ld", p->url, p->status);
+    if (expected_status(p) != 0 && !page_works(p)) {
+        return xasprintf("%s answers %ld instead of %ld", url, p->status, expected_status(p));
+    }
+    return xasprintf("%s answers %ld", url, p->status);
 }
 
-static char *describe_failure(const struct page *p, const struct page *before, size_t n_more)
+char *page_describe_new_status(const struct page *p, const struct page *before)
 {
-    _cleanup_free_ char *answer = page_describe(p);
+    if (before == NULL || before->status == p->status) {
+        return NULL;
+    }
+    if (!page_works(p) || !page_works(before)) {
+        return NULL;
+    }
+    return xasprintf("%s answers %ld, and answered %ld before; to allow only one status, write it "
+                     "after the URL in verify",
+        p->url, p->status, before->status);
+}
+
+static bool may_be_meant(long status)
+{
+    return status != 0 && (status < STATUS_SERVER_ERROR || status == STATUS_MAINTENANCE);
+}
+
+static void append_advice(const struct page *p, const struct page *before, struct strbuf *text)
+{
+    strbuf_append_str(text, "; if this is meant, ");
+    if (page_works(p) && has_lost_ipv4(p, before)) {
+        strbuf_append_str(text, "change verify too, as by a status after the URL");
+    } else if (!page_works(p) && may_be_meant(p->status)) {
+        strbuf_printf(text, "write %ld after the URL in verify", p->status);
+    } else {
+        strbuf_append_str(text, "remove the URL from verify");
+    }
+}
+
+static struct strbuf describe_failure(
+    const struct page *p, const struct page *before, size_t n_more)
+{
+    _cleanup_free_ char *answer = page_describe(p), *url = page_address(p);
     struct strbuf text = {0};
 
-    if (page_works(p)) {
-        strbuf_printf(&text, "%s has an invalid certificate (%s), and had a valid one before",
-            p->url, p->certificate_error);
+    if (page_works(p) && has_lost_ipv4(p, before)) {
+        strbuf_printf(&text, "%s answers only over IPv6, and answered over IPv4 before", url);
+    } else if (page_works(p)) {
+        strbuf_printf(&text, "%s has an invalid certificate (%s), and had a valid one before", url,
+            p->certificate_error);
     } else if (before == NULL) {
         strbuf_append_str(&text, answer);
     } else if (before->status == 0) {
@@ -129,7 +197,7 @@ static char *describe_failure(const struct page *p, const struct page *before, s
     if (n_more > 0) {
         strbuf_printf(&text, "; %zu more %s", n_more, n_more == 1 ? "URL fails" : "URLs fail");
     }
-    return strbuf_take_cstr(&text);
+    return text;
 }
 
 struct pages_verdict pages_judge(
@@ -138,6 +206,7 @@ struct pages_verdict pages_judge(
     const struct page *named = NULL;
     size_t n_passed = 0, n_failed = 0, n_hung = 0;
     bool is_blamed = false;
+    struct strbuf cause;
 
     for (char *const *url = urls; *url != NULL; url++) {
         const struct page *p = pages_find(answers, *url), *before = pages_find(baseline, *url);
@@ -160,7 +229,11 @@ struct pages_verdict pages_judge(
     if (named == NULL) {
         return (struct pages_verdict){.ok = true};
     }
+    cause = describe_failure(named, pages_find(baseline, named->url), n_failed - 1);
+    if (is_blamed) {
+        append_advice(named, pages_find(baseline, named->url), &cause);
+    }
     return (struct pages_verdict){.ok = n_passed > 0 && !is_blamed,
         .has_hung = n_hung == n_failed,
-        .cause = describe_failure(named, pages_find(baseline, named->url), n_failed - 1)};
+        .cause = strbuf_take_cstr(&cause)};
 }

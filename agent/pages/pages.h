@@ -12,7 +12,9 @@
 
 /* The texts are owned. */
 struct page {
-    char *url;
+    char *url;               /* as in page_urls.h: a blank and the expected status may follow */
+    bool is_local;           /* given: even an address leads to loopback */
+    bool needs_ipv4;         /* given */
     bool checks_certificate; /* given */
     bool is_known_to_hang;   /* given */
     bool is_excused;         /* in a baseline */
@@ -21,6 +23,7 @@ struct page {
     char *error;             /* why there is no answer; or NULL */
     char *certificate_error; /* NULL unless the certificate was checked, and is not valid */
     bool has_hung;
+    bool lacks_ipv4; /* nobody listens at 127.0.0.1, so the request went to ::1 */
 };
 
 /* Begin with {0}. */
@@ -35,10 +38,14 @@ struct page *pages_find(const struct pages *all, const char *url);
 void pages_copy(struct pages *to, const struct pages *from);
 void pages_deinit(struct pages *all);
 
-/* It answers with 2xx or 3xx. */
+/* The URL without its status; the caller's. */
+char *page_address(const struct page *p);
+/* It answers with its expected status, or else with 2xx or 3xx. */
 bool page_works(const struct page *p);
 /* "URL answers 502"; the caller's. */
 char *page_describe(const struct page *p);
+/* The same for a page that passes with another status than before; else NULL. */
+char *page_describe_new_status(const struct page *p, const struct page *before);
 
 /* The pages that a change has to ask. Here and below, the URLs end with NULL. */
 struct pages pages_choose(char *const *urls, const struct pages *baseline);

@@ -23,6 +23,7 @@
 #include "signed_render.h"
 #include "state_queue.h"
 #include "template_edits.h"
+#include "url_values.h"
 
 enum {
     TRIES_MAX = 3,
@@ -50,6 +51,7 @@ struct plan_service {
     struct plan_line line;
     struct arena memory; /* of the line */
     bool has_line;
+    bool has_new_urls; /* a value in its verify changes */
     bool is_concerned; /* by the proposal; else it answers only for edits */
     bool is_unchanged; /* the host would neither write nor reload */
     struct strbuf diff;
@@ -192,7 +194,8 @@ static bool has_new_tests(const struct plan_service *t)
     if (t->present == NULL || t->change.is_retired || t->change.is_off) {
         return false;
     }
-    return t->change.has_new_check || !argv_equal(t->present->verify.argv, t->s->verify.argv);
+    return t->change.has_new_check || t->has_new_urls ||
+        !argv_equal(t->present->verify.argv, t->s->verify.argv);
 }
 
 static bool takes_part_unchanged(const struct plan_service *t)
@@ -259,6 +262,24 @@ static void start_job(struct plan_service *t, enum try_state state)
 
 /* ---- steps ---- */
 
+static bool changes_value_of_urls(const struct plan_service *t)
+{
+    _cleanup_(readset_deinit) struct readset reads = {0};
+    _cleanup_(rendered_deinit) struct rendered unused = {0};
+
+    (void)url_values_render(
+        (struct view){.s = t->s, .m = t->env.values, .reads = &reads, .result = &unused}, NULL);
+    for (size_t i = 0; i < t->env.changed->n; i++) {
+        const struct bytes key = t->env.changed->entries[i].key;
+        const bool is_derived = scope_covers(BYTES_LITERAL(SITE_DERIVED), service_setting_of(t->s, key));
+
+        if (!is_derived && service_render_reads(&reads, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void compare(struct plan_service *t)
 {
     for (size_t i = 0; i < t->rendered.n; i++) {
@@ -267,6 +288,7 @@ static void compare(struct plan_service *t)
             return;
         }
     }
+    t->has_new_urls = t->rendered.urls != NULL && changes_value_of_urls(t);
     t->change = change_of(t->s, &t->rendered, t->env.dir);
     t->change.version = (struct version_place){
         t->env.number, t->question.reverts_to, t->question.overwrites_edits};

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "argv.h"
 #include "cert.h"
 #include "crc32c.h"
 #include "gopath.h"
@@ -12,6 +13,7 @@
 #include "service_impl.h"
 #include "service_job.h"
 #include "unit_mark.h"
+#include "url_values.h"
 #include "view.h"
 
 bool service_render_reads(const struct readset *reads, struct bytes key)
@@ -416,6 +418,9 @@ int service_render_ungated(const struct service *s, struct render_source from, s
         v.hides_time = from.hides_time;
         rc = render_files(v, reterr);
     }
+    if (rc == 0 && s->verify.keys.n > 0) {
+        rc = url_values_render(v, reterr);
+    }
     ret->timeless = rc == 0 && s->reads_time ? timeless_of(v) : 0;
     rc = rc == 0 && s->parts.grows ? minimums_check(s, from.m, reterr) : rc;
     if (from.lookups != NULL && lookups_are_missing(from.lookups)) {
@@ -443,7 +448,7 @@ void rendered_warn(struct rendered *r, const char *text)
 
 bool rendered_equal(const struct rendered *a, const struct rendered *b)
 {
-    bool ret = a->n == b->n && a->is_off == b->is_off;
+    bool ret = a->n == b->n && a->is_off == b->is_off && argv_equal(a->urls, b->urls);
 
     for (size_t i = 0; i < a->n && ret; i++) {
         ret = strcmp(a->files[i].dest, b->files[i].dest) == 0 &&
@@ -469,6 +474,7 @@ void rendered_deinit(struct rendered *r)
     texts_free(r->warnings, r->n_warnings);
     free((void *)r->sets);
     free(r->why_left_out);
+    (void)argv_free(r->urls);
     free(r->files);
     *r = (struct rendered){0};
 }

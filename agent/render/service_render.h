@@ -50,6 +50,7 @@ struct rendered {
     const struct service_file **sets;
     size_t n_sets;
     size_t n_stand_ins; /* of a service that is_elsewhere: secrets and live keys */
+    char **urls; /* owned: of verify, if they take values; else NULL */
 };
 
 enum { SERVICE_RENDER_WAITS = 1 };

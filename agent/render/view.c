@@ -16,6 +16,7 @@
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
+#include "signed_values.h"
 #include "splitmix.h"
 
 enum { WANTED_MAX = 100 * 1000 }; /* names of one pass; the next pass asks for the rest */
@@ -37,9 +38,21 @@ static struct bytes full_key(struct view *v, struct bytes key)
     return strbuf_bytes(&v->key);
 }
 
+static bool is_free_key(const struct service *s, struct bytes key)
+{
+    if (service_kind_of(s, key) == INPUT_LIVE) {
+        return true;
+    }
+    return s->signed_values != NULL &&
+        value_list_is_unsigned(s->signed_values->unsigned_scopes, key);
+}
+
 void view_note_found(struct view *v, const struct mirror_entry *e)
 {
     v->n_found++;
+    if (v->seeks_free_keys && is_free_key(v->s, mirror_key(e))) {
+        v->has_free_key = true;
+    }
     if (v->s->reads_time) {
         v->found_digest = crc32c(v->found_digest, e->data, e->key_len + e->value_len);
     }

@@ -25,11 +25,12 @@ struct view {
     struct recall *recall;   /* may be NULL */
     const char *stamp;       /* "" in the render that yields the stamp */
     struct layer_shapes *shapes;
-    bool hides_time;
+    bool hides_time, seeks_free_keys;
     struct rendered *result; /* gets warnings and stand-ins */
 
     size_t n_found, n_missed; /* all four as in struct rendered_file */
     bool has_empty_list, is_secret;
+    bool has_free_key;     /* with seeks_free_keys: it has found a live or an unsigned key */
     uint32_t found_digest; /* of all found values, if the service reads_time */
     bool lacks_scopes;     /* the template has named a key that the service does not follow yet */
 

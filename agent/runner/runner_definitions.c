@@ -81,7 +81,10 @@ bool runner_keeps_values(const struct runner *r)
     if (r->env->rollouts == NULL || r->is_retired) {
         return false;
     }
-    return r->rollout != NULL || r->s->live.n > 0 || service_is_tested_in_applies(r->s);
+    if (r->s->live.n > 0 || r->s->verify.keys.n > 0) {
+        return true;
+    }
+    return r->rollout != NULL || service_is_tested_in_applies(r->s);
 }
 
 /* Equal definitions may differ in the signed values of this host, or of its further groups. */

@@ -28,10 +28,18 @@ struct runner_signs {
     struct cycle_action deferred; /* a verify or a swap that waits for the end of the run */
 };
 
+/* The URLs of a verify, with their values. All is owned. */
+struct url_list {
+    char **words; /* they end with NULL */
+    struct str_list with_values;
+    char *error; /* why the values are missing; or NULL */
+};
+
 /* The change and the monitor never ask at the same time. */
 struct runner_pages {
     struct service_command *command; /* of the last run */
     bool is_survey;
+    struct url_list urls, previous; /* of the last run, and of the installed definition */
     struct pages answers;
     struct pages latest, of_apply; /* baselines */
 };

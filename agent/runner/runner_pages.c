@@ -5,8 +5,12 @@
  * leave it alone, since they would excuse the harm of the version. */
 #include <inttypes.h>
 
+#include "argv.h"
 #include "log.h"
+#include "page_urls.h"
 #include "runner_impl.h"
+#include "service_inputs.h"
+#include "url_values.h"
 
 static bool is_of_change(const struct runner *r)
 {
@@ -27,15 +31,109 @@ static const struct pages *baseline_of_run(const struct runner *r)
     return watched_as(r) == BASELINE_PASSES ? &r->pages.of_apply : NULL;
 }
 
-/* ---- surveys ---- */
+/* ---- the URLs of a run ---- */
 
-static char *const *previous_urls(const struct runner *r)
+static void url_list_deinit(struct url_list *list)
 {
-    static char *const none[] = {NULL};
-    const struct service *s = r->installed;
-
-    return s != NULL && s->verify.has_urls && !s->is_off ? s->verify.argv : none;
+    (void)argv_free(list->words);
+    str_list_deinit(&list->with_values);
+    free(list->error);
+    *list = (struct url_list){0};
 }
+
+/* values NULL: the service keeps none, so the newest values count. */
+static void fill_values(
+    struct runner *r, const struct service *s, const struct inputs *values, struct url_list *ret)
+{
+    struct feed_values newest = {0};
+    _cleanup_inputs_ struct inputs *all = NULL;
+    struct err e = {0};
+    struct mirror *m;
+
+    if (values == NULL && !feed_values(&r->feed, &newest)) {
+        ret->error = xstrdup("the host has no values yet");
+        return;
+    }
+    all = values != NULL ? service_adopt_inputs(s, values)
+                         : service_inputs(s, newest.mirror, newest.revision);
+    m = service_mirror(s, all);
+    ret->words = url_values_fill(s, m, marks_known(r->env->marks), &e);
+    ret->error = e.text;
+    (void)mirror_free(m);
+}
+
+static struct url_list list_urls(
+    struct runner *r, const struct service *s, const struct inputs *values)
+{
+    struct url_list list = {0};
+
+    if (s != NULL && s->verify.keys.n > 0) {
+        fill_values(r, s, values, &list);
+    }
+    if (list.words == NULL) {
+        list.words = xcalloc(PAGE_URLS_MAX + 1, sizeof(*list.words));
+    }
+    for (size_t i = 0; s != NULL && s->verify.argv[i] != NULL; i++) {
+        if (list.words[i] == NULL) {
+            list.words[i] = page_url_without_values(s->verify.argv[i]);
+        }
+        if (page_url_has_value(s->verify.argv[i])) {
+            str_list_put(&list.with_values, list.words[i]);
+        }
+    }
+    return list;
+}
+
+/* A page must fit the files that serve it. A survey before the swap asks for the new files. */
+static const struct inputs *values_of_run(const struct runner *r, const struct service *s)
+{
+    if (s != r->s) {
+        return cycle_own_values(&r->cycle)->kept;
+    }
+    if (is_of_change(r) && r->cycle.attempt.files != FILES_BACK && r->renderer.inputs != NULL) {
+        return r->renderer.inputs;
+    }
+    return r->cycle.values.kept;
+}
+
+static void find_urls(struct runner *r, const struct service *s)
+{
+    const struct service *installed = r->installed;
+    const bool had_urls = installed != NULL && installed->verify.has_urls && !installed->is_off;
+    struct runner_pages *p = &r->pages;
+
+    url_list_deinit(&p->urls);
+    url_list_deinit(&p->previous);
+    p->urls = list_urls(r, s, values_of_run(r, s));
+    p->previous = list_urls(r, had_urls ? installed : NULL, cycle_own_values(&r->cycle)->kept);
+}
+
+static bool is_verify_unchanged(const struct runner *r, const struct service *s)
+{
+    return r->installed != NULL && argv_equal(s->verify.argv, r->installed->verify.argv);
+}
+
+static void mark_if_from_values(const struct url_list *list, struct page *page)
+{
+    if (!page->is_local && str_list_has(&list->with_values, page->url)) {
+        page->is_local = true;
+        page->error = list->error != NULL ? xstrdup(list->error) : NULL;
+    }
+}
+
+static void choose_routes(struct runner *r, const struct service *s)
+{
+    struct runner_pages *p = &r->pages;
+    const bool needs_ipv4 = is_verify_unchanged(r, s);
+
+    for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
+        page->needs_ipv4 = needs_ipv4;
+        mark_if_from_values(&p->urls, page);
+        mark_if_from_values(&p->previous, page);
+    }
+}
+
+/* ---- surveys ---- */
 
 static void add_to_survey(struct pages *survey, char *const *urls)
 {
@@ -56,7 +154,7 @@ static bool has_working_page(const struct pages *all)
 
 static bool was_listed(const struct runner *r, const struct page *page)
 {
-    for (char *const *url = previous_urls(r); *url != NULL; url++) {
+    for (char *const *url = r->pages.previous.words; *url != NULL; url++) {
         if (strcmp(*url, page->url) == 0) {
             return true;
         }
@@ -158,11 +256,37 @@ static void name_excused(struct runner *r, char *const *urls)
     }
 }
 
+/* The monitor asks again later, when no old worker can answer. */
+static void name_new_statuses(struct runner *r)
+{
+    const struct pages *all = &r->pages.answers;
+
+    for (const struct page *now = all->items; now < all->items + all->n; now++) {
+        _cleanup_free_ char *line =
+            page_describe_new_status(now, pages_find(&r->pages.of_apply, now->url));
+
+        if (line != NULL && was_listed(r, now)) {
+            str_list_put(&r->evidence.gaps, line);
+        }
+    }
+}
+
+/* Before the swap, a host is healthy even if it does not serve its next domain yet. */
+static char *const *urls_to_judge(const struct runner *r)
+{
+    const struct runner_pages *p = &r->pages;
+
+    if (!p->is_survey || !is_of_change(r) || p->previous.words[0] == NULL) {
+        return p->urls.words;
+    }
+    return is_verify_unchanged(r, p->command->s) ? p->previous.words : p->urls.words;
+}
+
 static void on_answers(void *data, bool is_canceled)
 {
     struct runner *r = data;
     struct runner_pages *p = &r->pages;
-    char *const *urls = p->command->s->verify.argv;
+    char *const *urls = urls_to_judge(r);
     struct pages_verdict v;
 
     if (is_canceled) {
@@ -175,6 +299,9 @@ static void on_answers(void *data, bool is_canceled)
     v = pages_judge(urls, &p->answers, baseline_of_run(r));
     if (v.ok && is_of_change(r) && !p->is_survey) {
         name_excused(r, urls);
+    }
+    if (v.ok && !p->is_survey && r->terms.checkpoint != NULL) {
+        name_new_statuses(r);
     }
     service_command_end_probe(p->command, v);
 }
@@ -214,21 +341,23 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
     pages_deinit(&p->answers);
     p->command = c;
     p->is_survey = needs_survey(r);
+    find_urls(r, s);
     if (is_of_change(r) && r->cycle.attempt.files == FILES_BACK) {
         excuse_all_failures(&p->latest);
     }
     if (p->is_survey) {
-        add_to_survey(&p->answers, s->verify.argv);
-        add_to_survey(&p->answers, previous_urls(r)); /* for a rollback */
+        add_to_survey(&p->answers, p->urls.words);
+        add_to_survey(&p->answers, p->previous.words); /* for a rollback */
     } else {
-        p->answers = pages_choose(s->verify.argv, baseline_of_run(r));
+        p->answers = pages_choose(p->urls.words, baseline_of_run(r));
     }
     if (is_of_change(r) && runner_excuses(r).unshared_pages) {
-        add_returning_pages(r, s->verify.argv);
+        add_returning_pages(r, p->urls.words);
     }
     if (p->is_survey && is_of_change(r) && r->cycle.attempt.is_live_only) {
         mark_hanging_pages(p);
     }
+    choose_routes(r, s);
     service_command_start_probe(c, s,
         &(struct page_probe_spec){c->loop, r->env->http, &p->answers, timeout_ms, p->is_survey,
             on_answers, r, MIN(timeout_ms, (uint64_t)ATTEMPT_HANGING_TEST_MS)},
@@ -237,6 +366,8 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
 
 void runner_deinit_pages(struct runner *r)
 {
+    url_list_deinit(&r->pages.urls);
+    url_list_deinit(&r->pages.previous);
     pages_deinit(&r->pages.answers);
     pages_deinit(&r->pages.latest);
     pages_deinit(&r->pages.of_apply);

@@ -154,6 +154,9 @@ static void survey_service(struct typos *t, const struct service *s)
     for (size_t i = 0; i < s->n_files; i++) {
         survey_file(t, &s->files[i]);
     }
+    for (size_t i = 0; i < s->verify.keys.n; i++) {
+        add_read(t, "", s->verify.keys.items[i]);
+    }
     if (s->when != NULL) {
         add_read(t, "", s->when);
     }
