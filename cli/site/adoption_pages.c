@@ -1,14 +1,19 @@
-/* Each server gets its first page that answers with 2xx. A redirect or a login says little about
- * the application behind it. The servers are asked in turn, since they may share a rate limit. */
+/* Each server gets its first page that answers with 2xx. Without such a page, a redirect or a 4xx
+ * still tells a working application from a wrong upstream. The servers are asked in turn, since
+ * they may share a rate limit. */
 #include "adoption_pages.h"
 
 #include "page_probe.h"
 
 enum {
-    URLS_MAX = 10,
+    URLS_MAX = 10, /* with 2xx; and as many with another status */
     PAGE_MS = 3000,
     SEARCH_MS = 30 * 1000,
     STATUS_REDIRECT = 300,
+    STATUS_CLIENT_ERROR = 400,
+    STATUS_TIMEOUT = 408,
+    STATUS_TOO_MANY_REQUESTS = 429,
+    STATUS_SERVER_ERROR = 500,
 };
 
 static void on_answers(void *loop, bool is_canceled _unused_)
@@ -54,7 +59,24 @@ static void drop_limited(struct adoption_pages *p, struct page_probe_spec spec)
     }
 }
 
-static void ask(struct adoption_pages *p, struct page_probe_spec spec, const struct str_list *urls)
+static bool is_lasting_status(long status)
+{
+    if (status == STATUS_TIMEOUT || status == STATUS_TOO_MANY_REQUESTS) {
+        return false;
+    }
+    return status >= STATUS_REDIRECT && status < STATUS_SERVER_ERROR;
+}
+
+static void add_with_status(struct str_list *urls, const struct page *page)
+{
+    _cleanup_free_ char *word = xasprintf("%s %ld", page->url, page->status);
+
+    str_list_put(urls, page->status >= STATUS_CLIENT_ERROR ? word : page->url);
+}
+
+/* Many servers only redirect to HTTPS. They go to `further`, so they displace no application. */
+static void ask(struct adoption_pages *p, struct page_probe_spec spec, const struct str_list *urls,
+    struct str_list *further)
 {
     _cleanup_(pages_deinit) struct pages pages = fetch(spec, urls);
 
@@ -64,12 +86,19 @@ static void ask(struct adoption_pages *p, struct page_probe_spec spec, const str
             return;
         }
     }
+    for (size_t i = 0; i < pages.n && further->n < URLS_MAX; i++) {
+        if (is_lasting_status(pages.items[i].status)) {
+            add_with_status(further, &pages.items[i]);
+            return;
+        }
+    }
     omit(p, page_describe(&pages.items[0]));
 }
 
 struct adoption_pages adoption_pages_choose(const struct proxy_servers *servers)
 {
     struct adoption_pages p = {0};
+    _cleanup_str_list_ struct str_list further = {0};
     uv_loop_t loop;
     struct page_probe_spec spec = {&loop, .timeout_ms = PAGE_MS, .done = on_answers, .data = &loop};
     uint64_t end_ms;
@@ -84,7 +113,7 @@ struct adoption_pages adoption_pages_choose(const struct proxy_servers *servers)
         _cleanup_str_list_ struct str_list urls = proxy_server_urls(servers, s);
 
         if (urls.n > 0 && p.urls.n < URLS_MAX && uv_now(&loop) < end_ms) {
-            ask(&p, spec, &urls);
+            ask(&p, spec, &urls, &further);
         } else if (urls.n > 0) {
             omit(&p,
                 xasprintf("%s was not asked, since the search ends after %d pages or %d s",
@@ -95,6 +124,7 @@ struct adoption_pages adoption_pages_choose(const struct proxy_servers *servers)
                     s->name != NULL ? s->name : "a server", s->other_address));
         }
     }
+    str_list_put_all(&p.urls, &further);
     if (p.urls.n > 0) {
         drop_limited(&p, spec);
     }
