@@ -32,6 +32,17 @@ static void swap(const struct attempt_step *s)
     }
 }
 
+/* Without a test, "up" is a guess. It counts only if other hosts wait, or just after another cycle:
+ * a wrong guess then holds a good change, and the opposite guess would hand a deadly change to the
+ * next host. */
+static bool trusts_health(const struct attempt_step *s)
+{
+    if (attempt_has_verify(s) || s->a->needs_instance) {
+        return true;
+    }
+    return s->facts->is_awaited || (s->a->role == ROLE_CANARY && s->a->follows_cycle);
+}
+
 static void swap_with_health(const struct attempt_step *s, bool is_up)
 {
     struct attempt *a = s->a;
@@ -42,12 +53,7 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
         attempt_finish(s, END_AGAIN); /* the turn was given to a host with the other health */
         return;
     }
-    /* Without a test, "up" is a guess. It counts only if other hosts wait, or just after another
-     * cycle: a wrong guess then holds a good change, and the opposite guess would hand a deadly
-     * change to the next host. */
-    if (is_up &&
-        (attempt_has_verify(s) || a->needs_instance || s->facts->is_awaited ||
-            (a->role == ROLE_CANARY && a->follows_cycle))) {
+    if (is_up && trusts_health(s)) {
         a->health = HEALTH_UP;
     } else if (a->role == ROLE_REFUSER) {
         a->health = HEALTH_FALLEN;
@@ -121,9 +127,11 @@ static bool needs_former(const struct attempt_step *s)
     if (a->asks_former || a->is_unstarted || !needs_health(s)) {
         return false;
     }
-    return (s->facts->has_former || a->staged.lacks_stamp) &&
-        (s->facts->former_verify_timeout_ms != 0 || a->turn != TURN_GIVEN ||
-            a->role != ROLE_FOLLOWER);
+    if (!s->facts->has_former && !a->staged.lacks_stamp) {
+        return false;
+    }
+    return s->facts->former_verify_timeout_ms != 0 || a->turn != TURN_GIVEN ||
+        a->role != ROLE_FOLLOWER;
 }
 
 void attempt_after_sample(const struct attempt_step *s)

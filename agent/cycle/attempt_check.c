@@ -24,15 +24,20 @@ void attempt_refuse_by_check(const struct attempt_step *s)
     }
 }
 
+static bool needs_control(const struct attempt *a)
+{
+    if (a->check.is_obsolete || a->stop != STOP_NONE) {
+        return false;
+    }
+    return a->turn == TURN_GIVEN && !a->staged.is_first;
+}
+
 void attempt_control_check(const struct attempt_step *s)
 {
-    const struct attempt *a = s->a;
-
-    if (a->turn != TURN_GIVEN || a->staged.is_first || a->check.is_obsolete ||
-        a->stop != STOP_NONE) {
-        attempt_refuse_by_check(s);
-    } else {
+    if (needs_control(s->a)) {
         attempt_move(s, ATTEMPT_CONTROLLING, WORK_CONTROL);
+    } else {
+        attempt_refuse_by_check(s);
     }
 }
 

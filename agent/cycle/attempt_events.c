@@ -186,6 +186,16 @@ static void step_interrupted(const struct attempt_step *s)
     }
 }
 
+/* A canary has proven these files, and a dead backend must leave them. A configured settle, which
+ * shows as progress, stays. */
+static bool may_cut_settling(const struct attempt *a)
+{
+    if (a->state != ATTEMPT_SETTLING || finding_is_set(&a->progress)) {
+        return false;
+    }
+    return a->turn == TURN_GIVEN && a->role == ROLE_FOLLOWER && !a->is_newcomer;
+}
+
 void attempt_step(const struct attempt_step *s, bool has_news)
 {
     struct attempt *a = s->a;
@@ -209,10 +219,8 @@ void attempt_step(const struct attempt_step *s, bool has_news)
         a->check.is_obsolete = a->check.is_obsolete || kind == EVENT_OBSOLETE;
         a->deadline_ms = 0;
         s->action->notices |= NOTICE_CANCEL;
-    } else if (kind == EVENT_WAKE && s->event->has_live && a->state == ATTEMPT_SETTLING &&
-        a->turn == TURN_GIVEN && a->role == ROLE_FOLLOWER && !a->is_newcomer &&
-        !finding_is_set(&a->progress)) {
-        attempt_verify(s); /* a canary has proven these files, and a dead backend must leave them */
+    } else if (kind == EVENT_WAKE && s->event->has_live && may_cut_settling(a)) {
+        attempt_verify(s);
     }
     if (a->state == ATTEMPT_CHECKING && has_news && !a->check.is_obsolete) {
         attempt_review_check(s);

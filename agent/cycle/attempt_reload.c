@@ -76,8 +76,10 @@ static bool stops_before_reload(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    return a->stop == STOP_ABANDONS ||
-        (a->stop == STOP_ASKED && (a->files != FILES_BACK || !s->facts->has_reload));
+    if (a->stop == STOP_ASKED) {
+        return a->files != FILES_BACK || !s->facts->has_reload;
+    }
+    return a->stop == STOP_ABANDONS;
 }
 
 void attempt_yield(const struct attempt_step *s)

@@ -81,16 +81,21 @@ void attempt_conclude_down(const struct attempt_step *s)
     }
 }
 
+static const char *describe_failure(enum service_state state)
+{
+    if (state == SERVICE_CHECK_FAILED) {
+        return "the check refused the new files";
+    }
+    return state == SERVICE_RELOAD_FAILED ? "the reload failed" : "the verification failed";
+}
+
 void attempt_roll_back(const struct attempt_step *s)
 {
     const struct finding *f = &s->a->failure;
     _cleanup_free_ char *sentence = reason_sentence(&f->reason, NULL);
 
     log_warn("%s, putting the previous files back: %s service=%s rev=%" PRId64,
-        f->state == SERVICE_CHECK_FAILED        ? "the check refused the new files"
-            : f->state == SERVICE_RELOAD_FAILED ? "the reload failed"
-                                                : "the verification failed",
-        sentence, s->facts->service, s->revision);
+        describe_failure(f->state), sentence, s->facts->service, s->revision);
     attempt_write(s, ATTEMPT_RESTORING);
 }
 

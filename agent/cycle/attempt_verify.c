@@ -62,18 +62,40 @@ void attempt_stop_verifying(const struct attempt_step *s)
     }
 }
 
+static bool has_test(const struct attempt_step *s)
+{
+    return attempt_has_verify(s) || s->a->needs_instance;
+}
+
+static bool settles_for_other_hosts(const struct attempt_step *s)
+{
+    return s->facts->settle_ms != 0 && s->a->turn == TURN_GIVEN && s->facts->is_awaited;
+}
+
+/* 0: the first success decides. */
+static uint64_t time_to_second_verify_ms(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    if (a->verify.is_second || a->files == FILES_BACK || a->is_unproven) {
+        return 0;
+    }
+    if (a->stop != STOP_NONE && !has_test(s)) {
+        return 0;
+    }
+    if (settles_for_other_hosts(s)) {
+        return s->facts->settle_ms;
+    }
+    return has_test(s) && !a->is_live_only ? s->facts->second_verify_ms : 0;
+}
+
 static void after_success(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
-    bool is_tested = attempt_has_verify(s) || a->needs_instance;
-    bool is_long = s->facts->settle_ms != 0 && a->turn == TURN_GIVEN && s->facts->is_awaited;
-    uint64_t ms = is_long               ? s->facts->settle_ms
-        : is_tested && !a->is_live_only ? s->facts->second_verify_ms
-                                        : 0;
+    const uint64_t ms = time_to_second_verify_ms(s);
 
     s->action->notices |= NOTICE_UNDRAIN;
-    if (ms == 0 || a->verify.is_second || a->files == FILES_BACK || a->is_unproven ||
-        (a->stop != STOP_NONE && !is_tested)) {
+    if (ms == 0) {
         attempt_conclude_working(s);
         return;
     }
@@ -84,7 +106,8 @@ static void after_success(const struct attempt_step *s)
         return;
     }
     attempt_wait_in(s, ATTEMPT_SETTLING, ms);
-    if (is_long) { /* a report of each short wait would double the writes of a fleet */
+    /* A report of each short wait would double the writes of a fleet. */
+    if (settles_for_other_hosts(s)) {
         attempt_show_progress(s, SERVICE_RELOADING, "the change settles on this host");
     }
 }
@@ -105,7 +128,7 @@ void attempt_verify(const struct attempt_step *s)
     if (attempt_fails_judge(s, SIGNS)) {
         return;
     }
-    if (!attempt_has_verify(s) && !a->needs_instance) {
+    if (!has_test(s)) {
         after_success(s);
         return;
     }

@@ -83,6 +83,14 @@ static enum cycle_event_kind meaning_of_edit(struct cycle *c)
     return EVENT_LOOK;
 }
 
+static bool brings_news(const struct round_step *s, enum cycle_event_kind kind)
+{
+    if (kind == EVENT_LOOK) {
+        return s->facts->is_redefined;
+    }
+    return kind == EVENT_WAKE || kind == EVENT_RETRY;
+}
+
 /* Notes what an event means in each state. Returns its kind for the present state. */
 static enum cycle_event_kind note(struct round_step *s)
 {
@@ -101,8 +109,7 @@ static enum cycle_event_kind note(struct round_step *s)
     if (kind == EVENT_RETRY && c->monitor.due_ms != 0) {
         round_call_monitor(s, monitor_hurry);
     }
-    if (kind == EVENT_WAKE || kind == EVENT_RETRY ||
-        (kind == EVENT_LOOK && s->facts->is_redefined)) {
+    if (brings_news(s, kind)) {
         c->news.is_dirty = true;
         c->news.is_look = false;
         c->news.has_other = c->news.has_other || !s->event->is_live || s->facts->is_redefined;

@@ -169,15 +169,21 @@ bool cycle_is_current(const struct cycle *c)
 
 bool cycle_is_settled(const struct cycle *c, const struct cycle_facts *facts)
 {
-    return !c->news.is_dirty && !facts->is_redefined && !c->lacks_values &&
-        (c->state == CYCLE_IDLE || c->state == CYCLE_BACKOFF ||
-            (c->state == CYCLE_ASKING && c->round.is_held));
+    if (c->news.is_dirty || facts->is_redefined || c->lacks_values) {
+        return false;
+    }
+    if (c->state == CYCLE_ASKING) {
+        return c->round.is_held;
+    }
+    return c->state == CYCLE_IDLE || c->state == CYCLE_BACKOFF;
 }
 
 bool cycle_is_at_rest(const struct cycle *c)
 {
-    return (c->state == CYCLE_IDLE && !c->news.is_dirty) || c->state == CYCLE_BACKOFF ||
-        c->state == CYCLE_ASKING || c->state == CYCLE_STOPPED;
+    if (c->state == CYCLE_IDLE) {
+        return !c->news.is_dirty;
+    }
+    return c->state == CYCLE_BACKOFF || c->state == CYCLE_ASKING || c->state == CYCLE_STOPPED;
 }
 
 bool cycle_is_halted(const struct cycle *c)

@@ -98,25 +98,40 @@ struct inputs *cycle_values_blend(
 bool cycle_values_are_live_only(const struct cycle_values *v, const struct cycle_facts *f,
     const struct inputs *wanted, const struct rollout_change *change)
 {
-    return f->has_live_keys && !is_of_other_store(v) && rollout_change_is_empty(change) &&
-        (inputs_differ(v->kept, wanted) & INPUT_OWN) == 0;
+    if (!f->has_live_keys || is_of_other_store(v)) {
+        return false;
+    }
+    return rollout_change_is_empty(change) && (inputs_differ(v->kept, wanted) & INPUT_OWN) == 0;
+}
+
+static bool needs_saving(const struct inputs *kept, const struct inputs *next)
+{
+    if (kept == NULL || kept->version.revision != next->version.revision) {
+        return true;
+    }
+    if (kept->stamp != next->stamp || kept->definition != next->definition) {
+        return true;
+    }
+    return inputs_differ(kept, next) != 0;
 }
 
 bool cycle_values_keep(struct cycle_values *v, struct inputs *next)
 {
-    bool is_news = v->kept == NULL || v->kept->stamp != next->stamp ||
-        v->kept->definition != next->definition ||
-        v->kept->version.revision != next->version.revision || inputs_differ(v->kept, next) != 0;
+    const bool is_news = needs_saving(v->kept, next);
 
     inputs_replace(&v->kept, inputs_ref(next));
     return is_news;
 }
 
+static bool has_version_already(const struct cycle_values *v, const struct version_proof *proof)
+{
+    return v->kept != NULL && v->kept->version.revision >= proof->revision;
+}
+
 bool cycle_values_are_proven(
     const struct cycle_values *v, const struct version_proof *proof, const struct inputs *wanted)
 {
-    if (proof == NULL || is_of_other_store(v) ||
-        (v->kept != NULL && v->kept->version.revision >= proof->revision)) {
+    if (proof == NULL || is_of_other_store(v) || has_version_already(v, proof)) {
         return false;
     }
     /* A put that the files have already was not tested together with the version either. */

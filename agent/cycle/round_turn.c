@@ -45,6 +45,14 @@ static void await_version(struct round_step *s)
     }
 }
 
+/* A restart of the agent may have brought other commands. */
+static bool has_outdated_refusal(const struct cycle *c)
+{
+    const struct staged *staged = &c->attempt.staged;
+
+    return c->status.whole.state == SERVICE_WAITING && staged->has_refusal && !staged->is_refused;
+}
+
 static void ask(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -61,9 +69,7 @@ static void ask(struct round_step *s)
     wish->is_proven = wish->is_proven && (wish->is_first || !s->facts->proof->is_newcomer);
     wish->is_revert = wish->is_proven && s->facts->proof->is_revert;
     wish->defined_at = s->facts->defined_at;
-    /* A restart may have brought other commands. */
-    wish->insists = c->round.retries_refused ||
-        (c->status.whole.state == SERVICE_WAITING && staged->has_refusal && !staged->is_refused);
+    wish->insists = c->round.retries_refused || has_outdated_refusal(c);
     finding_set(&c->round.shrunk, SERVICE_SHRUNK, &s->event->reason);
     round_move(s, CYCLE_ASKING, WORK_NONE);
     s->action.notices |= NOTICE_ASK;
@@ -91,6 +97,15 @@ void round_stage_in_turn(struct round_step *s)
     round_stage(s, false);
 }
 
+/* Without verify, only a reload of the present files shows that the service is still down. After a
+ * crash in its turn, a canary needs this reload too: its service runs untested files. */
+static bool must_reload_present_files(const struct round_step *s)
+{
+    const enum rollout_role role = s->facts->has_verify ? ROLE_CANARY : ROLE_UNJUDGED;
+
+    return s->c->attempt.staged.needs_reload && s->event->role == role;
+}
+
 void round_on_go(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -98,11 +113,8 @@ void round_on_go(struct round_step *s)
     enum service_state shown = c->status.whole.state;
     bool is_staged = a->turn == TURN_CLAIMED;
 
-    /* Without verify, only a reload of the present files shows that the service is still down.
-     * After a crash in its turn, a canary needs this reload too: its service runs untested files.
-     */
-    if (!is_staged && s->event->role == (s->facts->has_verify ? ROLE_CANARY : ROLE_UNJUDGED) &&
-        a->staged.needs_reload && cycle_values_split(&c->values, s->facts, INPUT_LIVE)) {
+    if (!is_staged && must_reload_present_files(s) &&
+        cycle_values_split(&c->values, s->facts, INPUT_LIVE)) {
         c->memory.was_turn_cut = s->event->role == ROLE_CANARY && a->staged.was_taken;
         round_begin_again(s);
         return;

@@ -8,20 +8,49 @@ static bool is_refusal(enum service_state state)
     return service_state_has(state, TRAIT_REFUSAL);
 }
 
+static bool is_fault_of_host(enum service_state state)
+{
+    return state == SERVICE_BROKEN || state == SERVICE_WRITE_FAILED;
+}
+
+static bool is_fault_of_values(enum service_state state)
+{
+    return is_refusal(state) || state == SERVICE_RENDER_ERROR || state == SERVICE_MISSING_KEY;
+}
+
+static bool cannot_judge_changes(const struct attempt *a, enum service_state state)
+{
+    if (state == SERVICE_DOWN || is_fault_of_host(state)) {
+        return true;
+    }
+    if (a->stays_down || a->is_unproven) {
+        return true;
+    }
+    return a->staged.is_first && is_refusal(state);
+}
+
+static bool has_tested_host(const struct cycle *c, enum service_state state)
+{
+    const struct attempt *a = &c->attempt;
+
+    /* Without its control, a failed check says nothing about the host. */
+    if (a->check.has_failed) {
+        return a->turn == TURN_GIVEN;
+    }
+    if (a->files != FILES_PRESENT) {
+        return true;
+    }
+    /* A host with all its files counts as healthy, until the next control. */
+    return state == SERVICE_OK && (a->staged.needs_reload || c->round.omits == 0);
+}
+
 static unsigned note_health(struct cycle *c, const struct finding *outcome)
 {
     const struct attempt *a = &c->attempt;
     enum service_state state = outcome->state;
-    bool is_broken = state == SERVICE_DOWN || state == SERVICE_BROKEN ||
-        state == SERVICE_WRITE_FAILED || a->stays_down || a->is_unproven ||
-        (a->staged.is_first && is_refusal(state));
-    /* Without its control, a failed check says nothing about the host. A host with all its files
-     * counts as healthy, until the next control. */
-    bool is_tested = a->check.has_failed ? a->turn == TURN_GIVEN
-                                         : a->files != FILES_PRESENT ||
-            (state == SERVICE_OK && (a->staged.needs_reload || c->round.omits == 0));
+    bool is_broken = cannot_judge_changes(a, state);
 
-    if (!is_broken && !is_tested) {
+    if (!is_broken && !has_tested_host(c, state)) {
         return 0;
     }
     c->memory.is_broken = is_broken;
@@ -46,14 +75,18 @@ static enum rollout_cause cause_of(const struct attempt *a, enum service_state s
     return state == SERVICE_RELOAD_FAILED && is_swapped ? ROLLOUT_BY_RELOAD : ROLLOUT_BY_HARM;
 }
 
+static bool has_loaded_files(const struct attempt *a)
+{
+    return !a->is_unproven && (a->files != FILES_PRESENT || a->staged.needs_reload);
+}
+
 static struct rollout_verdict verdict_of(
     const struct cycle *c, const struct cycle_facts *f, const struct finding *outcome)
 {
     const struct attempt *a = &c->attempt;
     struct rollout_verdict v = {.change = c->round.change};
 
-    if (outcome->state == SERVICE_OK && (a->files != FILES_PRESENT || a->staged.needs_reload) &&
-        !a->is_unproven) {
+    if (outcome->state == SERVICE_OK && has_loaded_files(a)) {
         v.outcome = ROLLOUT_TAKEN;
     } else if (a->health == HEALTH_CANNOT_RELOAD && !a->staged.needs_reload) {
         v.outcome = ROLLOUT_UNSURE;
@@ -69,13 +102,24 @@ static struct rollout_verdict verdict_of(
     return v;
 }
 
+/* A repeated check harms nobody, but a repeated reload does. */
+static bool must_remember_refusal(const struct cycle *c, enum service_state state, unsigned kinds)
+{
+    if (!is_refusal(state) || state == SERVICE_CHECK_FAILED) {
+        return false;
+    }
+    if (c->round.past != NULL || (kinds | INPUT_LIVE) == INPUT_LIVE) {
+        return false;
+    }
+    return c->values.to_try == 0 || c->round.omits != 0;
+}
+
 /* The round has failed. Returns whether the shared keys are tried alone next. */
 static bool split(struct cycle *c, const struct cycle_facts *f, enum service_state state)
 {
     struct cycle_values *v = &c->values;
     unsigned kinds = cycle_values_apart(v, f);
-    bool is_hopeless =
-        c->attempt.stays_down || state == SERVICE_BROKEN || state == SERVICE_WRITE_FAILED;
+    bool is_hopeless = c->attempt.stays_down || is_fault_of_host(state);
 
     if (c->round.omits == 0 && __builtin_popcount(kinds) > 1) {
         /* A shrunk change is judged again after the live keys. */
@@ -85,12 +129,19 @@ static bool split(struct cycle *c, const struct cycle_facts *f, enum service_sta
     if ((v->to_try & INPUT_SHARED) != 0) {
         return true;
     }
-    if (is_refusal(state) && state != SERVICE_CHECK_FAILED && c->round.past == NULL &&
-        (kinds | INPUT_LIVE) != INPUT_LIVE && (v->to_try == 0 || c->round.omits != 0)) {
+    if (must_remember_refusal(c, state, kinds)) {
         inputs_replace(&v->refused, inputs_ref(v->newest));
         v->tried |= INPUT_LIVE & ~kinds;
     }
     return false;
+}
+
+static bool keeps_new_files(const struct attempt *a, enum service_state state)
+{
+    if (state == SERVICE_DOWN) {
+        return !a->stays_down;
+    }
+    return state == SERVICE_OK || state == SERVICE_EDITED;
 }
 
 unsigned turn_end(struct cycle *c, const struct cycle_facts *f, const struct finding *outcome)
@@ -99,18 +150,18 @@ unsigned turn_end(struct cycle *c, const struct cycle_facts *f, const struct fin
     struct cycle_values *v = &c->values;
     enum service_state state = outcome->state;
     bool stays_down = c->attempt.stays_down, is_local = omits_shared(r->omits);
-    bool has_files =
-        state == SERVICE_OK || state == SERVICE_EDITED || (state == SERVICE_DOWN && !stays_down);
+    bool has_files = keeps_new_files(&c->attempt, state);
+    bool has_failed = !has_files && state != SERVICE_WAITING;
     unsigned notices = f->has_rollout ? note_health(c, outcome) : 0;
 
     if (has_files && r->next != NULL) {
-        notices |= (cycle_values_keep(v, r->next) ? NOTICE_SAVE : 0) | (is_local ? 0 : NOTICE_KEEP);
+        notices |= cycle_values_keep(v, r->next) ? NOTICE_SAVE : 0;
+        notices |= is_local ? 0 : NOTICE_KEEP;
     }
-    if (!stays_down &&
-        (is_refusal(state) || state == SERVICE_RENDER_ERROR || state == SERVICE_MISSING_KEY)) {
+    if (!stays_down && is_fault_of_values(state)) {
         cycle_values_split_removals(v, f, r->omits);
     }
-    if (is_local || (!has_files && state != SERVICE_WAITING && split(c, f, state))) {
+    if (is_local || (has_failed && split(c, f, state))) {
         return notices;
     }
     if (c->attempt.turn == TURN_GIVEN && f->has_rollout) {
