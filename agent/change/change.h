@@ -56,7 +56,6 @@ struct change_file {
     bool is_left_out; /* the file stays as it is, or absent */
     bool is_unit; /* of a [unit] section */
     bool keeps_backup;
-    size_t lines_by_template; /* with the previous values (template_edits.h); SIZE_MAX: unknown */
     bool has_source_check; /* its check names {{.src}} */
 
     /* Found by change_stage. */

@@ -26,7 +26,7 @@ static bool file_is_shrunk(
     const struct change *c, const struct change_file *f, const struct rendered_file *now)
 {
     const unsigned percent = c->s->shrink_max_percent;
-    const size_t before = MIN(f->lines_before, f->lines_by_template);
+    const size_t before = MIN(f->lines_before, now->lines_by_template);
     const size_t lost = before - MIN(before, f->lines);
 
     if (before > 0 && f->lines == 0) {
@@ -129,7 +129,6 @@ static struct change_file change_file_of(const struct rendered_file *f)
         .section = service_file_pattern(f->file),
         .set = service_file_set(f->file),
         .contents = strbuf_bytes(&f->contents),
-        .lines_by_template = SIZE_MAX,
         .is_secret = f->is_secret,
         .attrs = f->attrs,
         .dirs = f->dirs,

@@ -3,7 +3,6 @@
 #include "template_edits.h"
 
 #include "service_inputs.h"
-#include "service_render.h"
 
 static struct mirror *mirror_without_losses(
     const struct service *s, const struct inputs *kept, const struct inputs *wanted)
@@ -23,20 +22,21 @@ static int by_dest(const void *dest, const void *file)
     return strcmp(dest, ((const struct rendered_file *)file)->dest);
 }
 
-void template_edits_measure(struct change *c, const struct inputs *kept,
-    const struct inputs *wanted, struct lookups *lookups)
+void template_edits_measure(const struct service *s, struct rendered *files,
+    const struct inputs *kept, const struct inputs *wanted, struct lookups *lookups)
 {
     _cleanup_(rendered_deinit) struct rendered control = {0};
     struct mirror *m;
 
-    if (kept == NULL || wanted == NULL || kept->definition == service_definition(c->s)) {
+    if (kept == NULL || wanted == NULL || kept->definition == service_definition(s)) {
         return;
     }
-    m = mirror_without_losses(c->s, kept, wanted);
+    m = mirror_without_losses(s, kept, wanted);
     (void)service_render_ungated(
-        c->s, (struct render_source){.m = m, .lookups = lookups}, NULL, &control, NULL);
+        s, (struct render_source){.m = m, .lookups = lookups}, NULL, &control, NULL);
     (void)mirror_free(m);
-    for (struct change_file *f = c->files; f < c->files + c->n && control.n > 0; f++) {
+    for (struct rendered_file *f = files->files; f < files->files + files->n && control.n > 0;
+         f++) {
         const struct rendered_file *found =
             bsearch(f->dest, control.files, control.n, sizeof(*control.files), by_dest);
 

@@ -3,13 +3,12 @@
 #ifndef DECREE_AGENT_TEMPLATE_EDITS_H
 #define DECREE_AGENT_TEMPLATE_EDITS_H
 
-#include "change.h"
 #include "inputs.h"
-#include "lookups.h"
+#include "service_render.h"
 
-/* Sets lines_by_template in the files of the change, if its definition is new. kept: the values of
+/* Sets lines_by_template in the files, if the definition is new. kept: the values of
  * the present files. Does nothing if kept or wanted is NULL. */
-void template_edits_measure(struct change *c, const struct inputs *kept,
-    const struct inputs *wanted, struct lookups *lookups);
+void template_edits_measure(const struct service *s, struct rendered *files,
+    const struct inputs *kept, const struct inputs *wanted, struct lookups *lookups);
 
 #endif

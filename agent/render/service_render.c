@@ -37,6 +37,7 @@ static struct rendered_file *add_file(
 
     LIST_ADD(r->files, r->n) = (struct rendered_file){.file = f,
         .dest = xstrdup(dest),
+        .lines_by_template = SIZE_MAX,
         .attrs = f->kind == FILE_LINK ? link_attrs : f->attrs,
         .dirs = f->dirs};
     return &r->files[r->n - 1];

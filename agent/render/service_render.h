@@ -21,6 +21,7 @@ struct rendered_file {
     bool is_left_out;         /* a failed member: its file stays as it is, or absent */
     bool awaits_key;          /* the reason for `error` */
     size_t n_found, n_missed; /* keys that the template has asked for */
+    size_t lines_by_template; /* with the previous values (template_edits.h); SIZE_MAX: unknown */
     bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
     bool is_secret;           /* it has found a key with a mark in reads->marks */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
