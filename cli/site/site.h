@@ -166,7 +166,7 @@ void site_name_inferred(const struct site *s, const struct site *last, struct st
 
 /* ---- site_lint.c ---- */
 
-/* Adds to `warnings`. */
+/* Adds to `warnings`, and to `faults` for a value that no URL may take. */
 void site_lint(struct site *s);
 /* After site_set_secrets: appends the warnings that concern the secrets. */
 void site_lint_secrets(const struct site *s, const struct tree *supplied, struct strbuf *ret_lines);

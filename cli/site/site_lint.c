@@ -48,6 +48,7 @@ static const char *const trap_texts[] = {
 };
 
 struct lint {
+    struct strbuf *faults; /* of the site; only in site_lint */
     const struct site *site;
     struct tree traps;    /* by setting, NUL and enum trap; with the place of the value */
     struct tree settings; /* the keys of values and shapes, without their layers */
@@ -574,6 +575,32 @@ static void note_unverified_proxy(struct lint *l, const struct service_file *f)
     }
 }
 
+static const char *why_unfit_for_url(const struct lint *l, struct bytes key)
+{
+    if (secret_is_marked(strbuf_bytes(&l->site->marks), key)) {
+        return "a secret";
+    }
+    if (scopes_cover(l->s->live.scopes, l->s->live.n, key)) {
+        return "a live key";
+    }
+    return site_is_unsigned_key(l->site, key) ? "an unsigned key" : NULL;
+}
+
+/* The hosts also follow the references of a value. */
+static void check_values_of_urls(struct lint *l, const struct service_file *f)
+{
+    const struct str_list *keys = &l->s->verify.keys;
+
+    for (size_t i = 0; f == l->s->files && i < keys->n; i++) {
+        const char *why = why_unfit_for_url(l, bytes_str(keys->items[i]));
+
+        if (why != NULL) {
+            strbuf_printf(l->faults, "%s: verify: %s is %s; give the URL an ordinary value\n",
+                l->conf, keys->items[i], why);
+        }
+    }
+}
+
 static void finish(struct lint *l, struct strbuf *out)
 {
     const json_t *unused;
@@ -590,7 +617,7 @@ static void finish(struct lint *l, struct strbuf *out)
 
 void site_lint(struct site *s)
 {
-    struct lint l = {.site = s, .lines = json_object()};
+    struct lint l = {.site = s, .faults = &s->faults, .lines = json_object()};
 
     strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->strays));
     check_size_of_values(s);
@@ -598,6 +625,7 @@ void site_lint(struct site *s)
     find_settings(&l, &s->values);
     find_settings(&l, &s->shapes);
     visit_files(&l, lint_file);
+    visit_files(&l, check_values_of_urls);
     visit_files(&l, check_reads);
     lint_values(&l);
     lint_references(&l);
