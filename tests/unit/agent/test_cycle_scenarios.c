@@ -18,7 +18,12 @@
 #include "cycle.h"
 #include "file.h"
 
-enum { VERIFY_TIMEOUT_MS = 10 * 1000, SECOND_VERIFY_MS = 1000, SCENARIO_BYTES_MAX = 64 * 1024 };
+enum {
+    VERIFY_TIMEOUT_MS = 10 * 1000,
+    SECOND_VERIFY_MS = 1000,
+    SETTLE_MS = 5000,
+    SCENARIO_BYTES_MAX = 64 * 1024
+};
 
 struct scenario {
     struct cycle cycle;
@@ -79,8 +84,13 @@ static void take_fact(struct cycle_facts *f, const char *word)
     const struct flag flags[] = {{"check", &f->has_check}, {"reload", &f->has_reload},
         {"verify", &f->has_verify}, {"rollout", &f->has_rollout}, {"drain", &f->drains},
         {"instance", &f->has_instance}, {"healthy", &f->policy.is_up},
-        {"canary", &f->policy.is_canary}, {"monitor", &f->signs.has_verify}, {NULL}};
+        {"canary", &f->policy.is_canary}, {"awaited", &f->is_awaited},
+        {"monitor", &f->signs.has_verify}, {NULL}};
 
+    if (strcmp(word, "settle") == 0) {
+        f->settle_ms = SETTLE_MS;
+        return;
+    }
     if (strcmp(word, "rollback") == 0) {
         f->excuses =
             rollback_excuses(&(struct rollback_facts){ROLLBACK_TESTED, .was_up = f->policy.is_up});
@@ -107,7 +117,8 @@ static void take_detail(struct cycle_event *e, const char *word)
     const struct flag flags[] = {{"live", &e->is_live}, {"first", &e->staged.is_first},
         {"unloaded", &e->staged.needs_reload}, {"units", &e->staged.has_units},
         {"timeout", &e->command.timed_out}, {"proven", &e->command.is_proven},
-        {"stopped", &e->command.found_stopped}, {NULL}};
+        {"empty", &e->check.is_empty}, {"ran", &e->command.has_run},
+        {"new-check", &e->staged.has_new_check}, {"stopped", &e->command.found_stopped}, {NULL}};
     const int result = find_word(results, ARRAY_SIZE(results), word);
 
     if (result >= 0) {
@@ -141,6 +152,7 @@ static struct cycle_event event_of(const struct scenario *s, const char *verb, c
     while (details != NULL) {
         take_detail(&e, strsep(&details, " "));
     }
+    e.has_live = e.is_live;
     e.staged.was_taken = !e.staged.is_first;
     e.staged.revision = e.staged.is_first ? 0 : 1;
     return e;
