@@ -119,11 +119,14 @@ class Host:
         finally:
             self.remove()
 
+    def boot_script(self):
+        return BOOT
+
     def boot(self):
         self.process = subprocess.Popen(
             ["sh", "-ec", 'echo 0 >"$0/cgroup.procs"; exec "$@"', self.cgroup,
              "setpriv", "--pdeathsig=KILL", "unshare", *NAMESPACES, "--fork", "--mount-proc",
-             "--kill-child", "sh", "-ec", BOOT, "boot", self.name, self.address,
+             "--kill-child", "sh", "-ec", self.boot_script(), "boot", self.name, self.address,
              *CONFINED, SYSTEMD, "--unit=multi-user.target", "--log-target=journal"],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             env=ENVIRONMENT, start_new_session=True)

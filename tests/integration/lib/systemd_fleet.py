@@ -8,10 +8,13 @@ from shipped_units import install, wait
 
 
 class FleetCase(unittest.TestCase):
+    def make_host(self, name):
+        return Host(name)
+
     def start_fleet(self, count=1, **release):
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
-        self.hosts = [stack.enter_context(Host(f"web{i + 1}")) for i in range(count)]
+        self.hosts = [stack.enter_context(self.make_host(f"web{i + 1}")) for i in range(count)]
         self.first = self.hosts[0]
         connect(*self.hosts)
         install(self.first, "secure = yes\nservices-from-store = yes\n", **release)

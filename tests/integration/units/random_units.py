@@ -1,21 +1,26 @@
-"""Adds, changes, renames, moves and removes units of each kind, with failures, reverts and reboots. After
+"""Adds, changes, renames, moves and removes units of each kind, with failures, reverts and power cuts. After
 each step, the host must run the same units as a new host that joins with the live version, and each daemon
 that the plan has not stopped must still run."""
 
 import copy
 import itertools
+import json
 import os
 import random
 import re
+import tempfile
+import time
 import unittest
 
 from booted import Host, connect
 from cluster import until
+from disk_host import DiskHost
 from shipped_units import install, wait
 from systemd_fleet import FleetCase
 
 STEPS = int(os.environ.get("DECREE_STEPS", "7"))
 SEED = int(os.environ.get("DECREE_SEED", "1"))
+DISKS = os.environ.get("DECREE_DISKS", "xfs,xfs").split(",")  # of /, and perhaps of /var
 KINDS = "service", "timer", "socket", "path", "target", "template", "drop-in", "oneshot", "loader", "job"
 RELATIONS = "Requires", "BindsTo", "PartOf"
 NEEDED = "service", "socket", "drop-in", "oneshot"  # the kinds with a service that stays active
@@ -54,7 +59,7 @@ def files_of(name, unit):
     return {
         "service": {f"{name}.service": needs + daemon + slow + wanted},
         "oneshot": {f"{name}.service": f"{needs}{once}RemainAfterExit=yes\n{slow}{wanted}"},
-        "job": {name: f"on = {number % 60} 0 29 2 */7\nshell = yes\nrun = echo {number} >>/srv/runs\n"},
+        "job": {name: f"on = {number % 60} 0 29 2 */7\nshell = yes\nrun = echo {number} >>/srv/runs{'; false' * ('fault' in unit)}\n"},
         "loader": {f"{name}.service": once + wanted},
         "timer": {f"{name}.timer": f"{head}[Timer]\nOnCalendar=2090-01-01\nPersistent=true\n{wanted}", f"{name}.service": daemon},
         "socket": {f"{name}.socket": f"[Socket]\nListenStream=127.0.0.1:{number}\n{wanted}",
@@ -84,6 +89,9 @@ def site_of(units):
 class RandomUnits(FleetCase):
     maxDiff = None
 
+    def make_host(self, name):
+        return DiskHost(name, self.folder, DISKS)
+
     def new_unit(self, kind):
         return {"kind": kind, "number": next(self.numbers), "service": self.chance.choice("abc"), "is_on": True,
                 "instances": ["x", "y"], "target": "multi-user", "needs": None, "is_slow": self.chance.random() < 0.2,
@@ -102,6 +110,7 @@ class RandomUnits(FleetCase):
     def install(self, unit, text):
         self.first.write(f"/etc/systemd/system/{unit}", text)
         self.first.run(f"systemctl daemon-reload; systemctl enable --now {unit}")
+        self.first.sync()
 
     def add_stranger(self, live, step):
         """A daemon that the site does not know. It replaces that of four steps ago."""
@@ -142,35 +151,62 @@ class RandomUnits(FleetCase):
         lines = self.first.run(f"for unit in $({RUNNING}); do echo $unit $(systemctl show -p InvocationID $unit); done").stdout
         return dict(line.split() for line in lines.splitlines())
 
-    def reboot(self):
-        """A power cut. The files of a test host end with it, so its next systemd gets a copy of them."""
-        disk = self.first.run("systemctl enable decreed decreed-agent; systemctl kill -s STOP decreed decreed-agent; cd /;"
-                              "tar -c etc/systemd/system etc/decree etc/machine-id etc/passwd etc/group var/lib/decree* var/lib/systemd "
-                              "usr/*bin/decree* lib/systemd/system/decree*", input=b"", text=False).stdout
-        self.first.remove()
-        self.first.__enter__()
-        self.first.run("tar -x -C /; systemctl daemon-reload; systemctl start default.target multi-user.target timers.target", input=disk, text=False)
+    def cut_power(self):
+        self.first.cut_power()
+        self.first.run("systemctl start default.target")  # a test host boots only multi-user.target
         wait(self.first, "decree status")
+        self.await_services(self.first)
 
-    def expect_state_of_new_host(self, name, note):
+    def await_services(self, host):
+        until(180, f"{host.name} has its files", lambda: re.search(r"([1-9]) of \1 services ok", host.show("decreed-agent", "StatusText")), 0.2)
+
+    def cut_during_apply(self, units):
+        self.deploy(units, "--dry-run")
+        self.first.run("touch /run/began; systemd-run -q -u apply decree apply /srv/site --yes --prune" + self.chance.choice(["", " --gate false"]))
+        wait(self.first, "! systemctl is-active apply || find /var/lib/decree-agent/units -maxdepth 0 -newer /run/began | grep .")
+        time.sleep(3 * self.chance.random() ** 2)
+        self.cut_power()
+
+    def newest_version(self):
+        return max(version["version"] for version in json.loads(self.decree("site log -o json"))["versions"])
+
+    def break_job(self, live, name):
+        tried = {**live, name: {**live[name], "fault": True}}
+        self.decree(f"jobs {name} --run")
+        said = self.deploy(tried, f"--bake 2s --gate 'decree jobs {name} --run; true'", 6)
+        self.assertIn(f"{name}.service has failed with the new files", said)
+        self.decree(f"jobs {name} --run")
+        self.assertEqual(self.first.run("sort -u /srv/runs; rm /srv/runs").stdout, f"{live[name]['number']}\n")
+        self.first.sync()
+        return tried, said
+
+    def describe(self, host):
+        return sorted(host.run(DESCRIBE).stdout.splitlines())
+
+    def expect_state_of_new_host(self, name, note, has_booted):
         with Host(name) as host:
             connect(self.first, host)
             install(host, f"role = agent\nservices-from-store = yes\njoin = {self.token}\n")
             host.run("systemctl start decreed-agent")
-            until(120, "the new host has its files", lambda: re.search(r"([1-9]) of \1 services ok", host.show("decreed-agent", "StatusText")), 0.2)
-            wanted = host.run(DESCRIBE).stdout
-            self.assertEqual(sorted(self.first.run(DESCRIBE).stdout.splitlines()), sorted(wanted.splitlines()), note)
+            self.await_services(host)
+            wanted, deadline = self.describe(host), time.monotonic() + 120 * has_booted
+            while time.monotonic() < deadline and self.describe(self.first) != wanted:
+                time.sleep(1)
+            self.assertEqual(self.describe(self.first), wanted, note + self.first.journal("-n 60 -u decreed-agent"))
             host.run("systemctl stop decreed-agent")
         wait(self.first, f"decree hosts forget {name}")
 
     def test_a_host_runs_the_units_of_a_new_host(self):
         self.chance, self.numbers = random.Random(SEED), itertools.count(20000)
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix="decree-disks-"))
         self.start_fleet()
+        self.first.run("systemctl enable decreed decreed-agent")
+        self.first.keep_programs()
         self.token = self.decree("token create --agent --group web").split()[-1]
         versions = [self.relate({f"t-{i}": self.new_unit(kind) for i, kind in enumerate(KINDS)})]
         self.deploy(versions[0])
         self.assertEqual(len(self.starts()), 11)
-        verbs = ["apply", "fail", "apply", "revert", "gate", "reboot", "adopt"]
+        verbs = ["job", "apply", "fail", "revert", "gate", "cut", "adopt"]
         oldest = 0  # a revert beyond an adoption would leave a unit that a new host lacks
         for step in range(STEPS):
             verb = verbs[step] if step < len(verbs) else self.chance.choice(verbs + ["apply", "apply", "fail"])
@@ -178,8 +214,14 @@ class RandomUnits(FleetCase):
             self.add_stranger(live, step)
             before, strangers, said = self.starts(), self.running_strangers(), ""
             tried = self.edit(live)
-            if verb == "reboot":
-                self.reboot()
+            jobs = [name for name, unit in live.items() if unit["kind"] == "job" and unit["is_on"]]
+            if verb == "cut":
+                self.cut_during_apply(tried)
+            elif verb == "job" and jobs:
+                tried, said = self.break_job(live, self.chance.choice(jobs))
+            elif verb == "job":
+                tried[f"t-{next(self.numbers)}"] = self.new_unit("job")
+                said = self.deploy(tried)
             elif verb == "revert":
                 number = self.chance.randrange(max(oldest, len(versions) - 4), len(versions))
                 tried, said = versions[number], self.decree(f"site revert {number + 1} --yes")
@@ -193,16 +235,20 @@ class RandomUnits(FleetCase):
                     victim = self.chance.choice([name for name in tried if can_be_needed(tried, name)])
                     tried[victim]["fault"] = self.chance.choice(["ExecStart=/bin/false ", "ExecStartPre=/bin/false\nExecStart="])
                 said = self.deploy(tried, "--gate false" * (verb == "gate"), 6)
-            if f"Version {len(versions) + 1} is written" in said:
+            has_booted = verb == "cut" or self.chance.random() < 0.25
+            if has_booted and verb != "cut":
+                self.cut_power()
+            print(f"step {step}: {verb}" + ", with a power cut" * has_booted, flush=True)
+            if self.newest_version() > len(versions):
                 versions.append(tried)
                 strangers -= set(re.findall(r"(?m)^stop +(\S+)", said))
             note, after = f"seed {SEED}, step {step}: {verb}\n{said}", self.starts()
             self.assertNotRegex(said, "still down|fails too|files too", note)
             self.first.run("test ! -e /srv/runs")
-            if verb != "reboot":
+            if not has_booted:
                 self.assertLessEqual(strangers, self.running_strangers(), note)
-            self.expect_state_of_new_host(f"new{step}", note)
-            for unit in before if verb != "reboot" else ():
+            self.expect_state_of_new_host(f"new{step}", note, has_booted)
+            for unit in before if not has_booted else ():
                 name, _, instance = unit.partition(".")[0].partition("@")
                 if is_untouched(name, live, tried) and instance in ("", *tried[name]["instances"]):
                     self.assertEqual(after[unit], before[unit], f"{unit} was restarted; {note}")
