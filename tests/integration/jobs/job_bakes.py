@@ -40,6 +40,18 @@ class Bakes(JobCase):
         self.await_run(state="failed")
         self.assertIn(UNPROVEN, self.apply(job("echo bad >>/srv/log; false", on=OFTEN), after_runs("bad") + " --strict"))
 
+    def test_only_the_latest_run_of_a_concerned_job_counts(self):
+        script, other = "test ! -e /srv/down", "[job tock]\non = 2090-01-01\nrun = true\n"
+        fail, succeed = "touch /srv/down; decree jobs tick --run", "rm /srv/down; decree jobs tick --run"
+        web, = self.start_fleet()
+        self.apply(job(script, QUICK))
+        self.decree("jobs tick --run")
+        for more, is_new in (other, "test -e"), ("", "test ! -e"):
+            self.apply(job(script, more + QUICK), f"--bake 2s --gate 'if {is_new} /etc/systemd/system/tock.timer; then {fail}; fi; true'")
+            web.run(succeed)
+        self.apply(job(script + " # new", "[service]\nverify_timeout = 30s\n"),
+                   f"--bake 2s --gate 'if grep -q new /srv/tick && mkdir /run/once; then {fail}; {succeed}; fi'")
+
     def test_runs_count_on_any_host(self):
         _, web2 = self.start_fleet(2)
         self.apply(job("true", QUICK))

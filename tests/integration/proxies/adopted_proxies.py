@@ -65,7 +65,7 @@ class Nginx(ApplicationsCase):
         return str(result["unproven"])
 
     def test_mistakes_stop_and_good_versions_pass(self):
-        for line in (*(f"verify asks https://{name}/" for name in NAMES), "not in verify: http://example/ answers 301",
+        for line in (*(f"verify asks https://{name}/" for name in NAMES), "verify asks http://example/",
                      "inner.example listens at 127.0.0.9:81", "others.conf: certbot edits it", "all.crt: a program such as certbot",
                      "modules-enabled/geoip: a package"):
             self.assertIn(line, self.said)

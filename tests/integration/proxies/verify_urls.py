@@ -3,6 +3,7 @@
 import contextlib
 import http.server
 import pathlib
+import re
 import socket
 import threading
 import time
@@ -14,7 +15,8 @@ from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 class Page(http.server.BaseHTTPRequestHandler):
-    """/NAME fails while NAME or HOST/NAME is down, or while the file of the asked host has the word breaks-NAME."""
+    """/NAME fails while NAME or HOST/NAME is down, or while the file of the asked host has the word breaks-NAME.
+    The word NAME=STATUS sets its status. /domain needs the asked name in the file."""
 
     def do_GET(self):  # noqa: N802
         name, host = self.path[1:], self.headers["Host"].split(":")[0]
@@ -25,8 +27,12 @@ class Page(http.server.BaseHTTPRequestHandler):
         time.sleep(0.9 if name == "slow" else 0)
         is_down = name in self.server.down or f"{host}/{name}" in self.server.down
         fails = is_down or (file.exists() and f"breaks-{name}" in file.read_text())
+        given = re.search(rf"{name}=(\d+)", file.read_text() if file.exists() else "")
+        status = int(given[1]) if given else 302 if name == "moved" else 200
+        if name == "domain" and not (file.exists() and host in file.read_text().split()):
+            status = 404
         with contextlib.suppress(OSError):
-            self.wfile.write(b"HTTP/1.0 %d X\r\nLocation: /down\r\n\r\nx" % (502 if fails else 302 if name == "moved" else 200))
+            self.wfile.write(b"HTTP/1.0 %d X\r\nLocation: /down\r\n\r\nx" % (502 if fails else status))
             while name == "endless":
                 self.wfile.write(bytes(999))
 
@@ -116,6 +122,67 @@ class Site(Case):
         lab.apply()
         lab.write({"web/conf.d/app.conf": self.service("app", "shop", "down")})
         self.assertIn("/down answers 502", lab.apply(code=REFUSED))
+
+    def test_a_status_is_the_only_one_that_passes(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda host: f"{lab.folder}/{host}/app")
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop", "api")})
+        lab.apply()
+        lab.write({"web/templates/app": "api=401 shop=301\n"})
+        self.assertIn("if this is meant, write 401 after the URL in verify", lab.apply(code=REFUSED))
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop", "api 401")})
+        self.assertIn("/shop answers 301, and answered 200 before", lab.apply("--strict"))
+        lab.write({"web/templates/app": "open\n"})
+        self.assertIn("/api answers 200 instead of 401", lab.apply(code=REFUSED))
+        lab.run("site", "revert", "1", "--yes")
+        self.assertEqual(lab.files(), ["v1 one"])
+
+    def with_domain(self, key, more=""):
+        url = f'http://{{{{ value "{key}" }}}}:{self.server.server_port}/domain'
+        return {"web/conf.d/app.conf": self.lab.service("app", more=f"verify = {url}\nverify_timeout = 2s\n{more}")}
+
+    def test_each_host_asks_for_its_own_domain(self):
+        lab = self.lab
+        lab.join("a", "b")
+        self.serve(lambda name: f"{lab.folder}/{'a' if name[0] == 'a' else 'b'}/app")
+        lab.write({**self.with_domain("/web/a"), "values.yaml": "web/a: a.example\n", "hosts/b.yaml": "web/a: b.example\n"})
+        lab.apply("--strict")
+        lab.write({"hosts/b.yaml": "web/a: 127.0.0.9\n"})  # nothing listens there
+        lab.apply()
+        lab.write({"hosts/b.yaml": "web/a: breaks-domain\n"})
+        self.assertNotIn("still down", lab.apply(code=REFUSED))
+        lab.run("put", "/web/a", "a2.example", "--wait")
+        lab.run("put", "/web/a", "a.breaks-domain", "--wait", code=REFUSED)
+        self.assertEqual(lab.files(), ["v1 a2.example", "v1 127.0.0.9"])
+
+    def test_a_value_that_only_verify_reads_is_tested_too(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda _: f"{lab.folder}/a/app")
+        lab.write({**self.with_domain("/page/name"), "values.yaml": "web/a: one\npage/name: one\n"})
+        lab.apply("--strict")
+        lab.write({"values.yaml": "web/a: one\npage/name: typo\n"})
+        self.assertRegex(lab.apply(code=REFUSED), r"http://typo:\d+/domain answers 404")
+        lab.write({"values.yaml": "web/a: one\npage/name: v1\n"})
+        lab.apply()
+        self.assertEqual(lab.files("app.seen"), ["v1 one"])
+
+    def test_a_url_takes_only_an_ordinary_host_name(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda _: f"{lab.folder}/a/app")
+        for more, files, cause in (("", {"values.yaml": "web/a: hidden/x\n"}, "no host name"),
+                                   ("live = /web", {"values.yaml": "web/a: hidden\n"}, "a live key"),
+                                   ("", {"site.conf": "unsigned = /web/\n"}, "an unsigned key")):
+            lab.write({**self.with_domain("/web/a", more), **files})
+            self.assertIn(cause, lab.run("site", "check", str(lab.site), code=2))
+        self.assertIn("an unsigned key", lab.apply(code=2))
+        lab.write({**self.with_domain("/web/a"), "values.yaml": """web/a: !template '{{value "/web/b"}}'\n""",
+                   "site.conf": "secret = /web/b\n", "../secrets/web/b": "hidden"})
+        said = lab.apply("--secrets", f"{lab.folder}/secrets", code=REFUSED)
+        self.assertIn("comes from a secret", said)
+        self.assertNotIn("hidden", said)
 
     def test_a_host_joins_during_an_outage(self):
         lab = self.lab

@@ -85,6 +85,30 @@ class Dependents(UnitCase):
         self.apply({})
 
 
+class Retries(UnitCase):
+    def database(self, word, delay_s=4):
+        return owned({"db.service": f"[Service]\nRuntimeDirectory=db\nExecStart=/bin/sh -c 'sleep {delay_s}; echo {word} >/run/db/state; exec sleep 900'\n{INSTALL}"},
+                     QUICK, "db")
+
+    def application(self, start, more=""):
+        return needs("db.service") + f"StartLimitIntervalSec=0\n[Service]\nRestart=always\nRestartSec=1\nExecStart=/bin/sh -c '{start} && exec sleep 900'\n{more}"
+
+    def test_exits_on_the_way_do_not_count(self):
+        ready = "grep good /run/db/state"
+        self.apply(self.database("good", 0))
+        self.apply(owned({"own.service": self.application(ready, INSTALL)}))
+        self.install({"slow.service": self.application(f"({ready} || ! sleep 2)"), "early.service": self.application("true", f"ExecStartPre={ready}\n")})
+        self.apply(self.database("good2"), "--bake 2s")
+        self.expect("active", "own", "slow", "early")
+
+    def test_a_loop_of_crashes_fails_the_version_with_its_journal(self):
+        self.apply(self.database("good", 0))
+        self.install({"shop.service": self.application("sleep 3; cat /run/db/state; grep -q good /run/db/state")})
+        said = self.apply(self.database("wrong-schema", 0), "--bake 6s", 6)
+        self.assertRegex(said, r"(?s)failed.*shop.service.*\]: wrong-schema")
+        wait(self.first, "systemctl is-active shop && grep good /run/db/state")
+
+
 class Daemons(UnitCase):
     def test_a_daemon_that_ends_or_is_skipped_fails_the_version(self):
         self.apply(owned({"app.service": sleeps(900)}, QUICK + "verify = true\n"))
@@ -188,6 +212,18 @@ class Commands(UnitCase):
         self.first.run("systemctl stop daemon1 daemon2 exporter; decree put /live/a two --wait")
         wait(self.first, "grep two /run/work1 && grep two /run/work2 && grep two /run/db")
         self.expect("inactive", "daemon1", "daemon2")
+
+    def test_a_script_is_verified_beside_its_stopped_exporter(self):
+        self.install({"exporter.service": sleeps(900, "ExecReload=/bin/true\n")})
+        for verb in "try-restart", "reload":
+            self.first.run("systemctl start exporter; decree put /live/a good")
+            self.apply(configured('{{value "/live/a"}}\n', "live = /live\nshell = yes\nverify = grep good /run/db\n"
+                                                           f"reload = cp /etc/db /run/db && systemctl {verb} exporter\n"))
+            self.first.run("systemctl stop exporter")
+            self.decree("put /live/a dead --wait", 6)
+            self.first.run("grep good /run/db && grep good /etc/db")
+            self.decree("put /live/a good2 --wait")
+            self.expect("inactive", "exporter")
 
     def test_systemd_says_whether_a_reload_is_a_restart(self):
         for more, restarts in ("", True), ("ExecReload=/bin/true\n", False):

@@ -12,7 +12,11 @@ TEST(pages, a_wrong_url_gets_its_cause)
         {"http:///a", "no valid URL"}, {"tcp://a:1", "no valid URL"},
         {"http://a:99999/", "no valid URL"}, {"http://a/ | grep ok", "'|' is no valid URL"},
         {"http://a/,http://b/", "put a blank"}, {"http://ann:secret@a/", "has a login"},
-        {"http://a/{{stamp}}", "no stamp"}, {"http://b\xc3\xbc/", "xn--"}};
+        {"http://a/ 99", "from 200 to 599"}, {"http://a/ 2xx", "from 200 to 599"},
+        {"http://a/ 200 301", "a single status"}, {"http://a/{{value \"/p\"}}", "in its host name"},
+        {"http://a:{{value \"/p\"}}", "in its host name"},
+        {"http://{{getv \"/p\"}}", "in its host name"}, {"http://a/{{stamp}}", "no stamp"},
+        {"http://b\xc3\xbc/", "xn--"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         _cleanup_err_ struct err e = {0};
@@ -29,8 +33,8 @@ TEST(pages, a_wrong_url_gets_its_cause)
 
 TEST(pages, any_spelling_of_a_list_gives_its_urls)
 {
-    static const char *const urls[] = {
-        "http://a", "https://a.example:8443/x?y=1,2&z=@", "http://[::1]/;"};
+    static const char *const urls[] = {"http://www.{{ value \"/a b\" }}",
+        "https://a.example:8443/x?y=1,2&z=@", "http://[::1]/; 401"};
     static const char *const quotes[] = {"", "\"", "'"}, *const gaps[] = {" ", ",\t", " ,  "};
     uint64_t seed = 1;
 
@@ -78,6 +82,12 @@ static void expect(const char *before, const char *now, bool ok, const char *cau
         &answers, before != NULL ? &baseline : NULL);
 
     assert_int_equal(v.ok, ok);
+    if (!ok && before != NULL && strcmp(before, "ee") != 0) {
+        char *advice = strstr(v.cause, "; if this is meant, remove the URL from verify");
+
+        assert_non_null(advice);
+        *advice = '\0';
+    }
     assert_string_equal(v.cause != NULL ? v.cause : "", cause);
     free(v.cause);
 }
@@ -105,7 +115,23 @@ TEST(pages, a_certificate_counts_if_it_was_valid)
         "b has an invalid certificate (self-signed), and had a valid one before");
 }
 
-TEST_MAIN(UNIT(pages, a_wrong_url_gets_its_cause),
+TEST(pages, a_page_keeps_its_ipv4)
+{
+    for (unsigned bits = 0; bits < 4; bits++) {
+        _cleanup_(pages_deinit) struct pages before = pages_of("u"), now = pages_of("u");
+        const bool had_ipv4 = (bits & 1) != 0, has_same_verify = (bits & 2) != 0;
+        struct pages_verdict v;
+
+        before.items[0].lacks_ipv4 = !had_ipv4;
+        now.items[0].lacks_ipv4 = true;
+        now.items[0].needs_ipv4 = has_same_verify;
+        v = pages_judge((char *[]){(char[]){"a"}, NULL}, &now, &before);
+        assert_int_equal(v.ok, !had_ipv4 || !has_same_verify);
+        free(v.cause);
+    }
+}
+
+TEST_MAIN(UNIT(pages, a_page_keeps_its_ipv4), UNIT(pages, a_wrong_url_gets_its_cause),
     UNIT(pages, any_spelling_of_a_list_gives_its_urls), UNIT(pages, only_an_excused_page_may_fail),
     UNIT(pages, a_service_is_broken_only_if_all_fail),
     UNIT(pages, a_certificate_counts_if_it_was_valid))
