@@ -53,6 +53,7 @@ class Exec(unittest.TestCase):
         pid = h.path("pid")
         h.service(shell="yes", reload=f"[ ! -e {pid} ] || kill -HUP $(cat {pid})", verify=f"kill -0 $(cat {pid})")
         self.begin("--exec-settle=2s")
+        h.wait_log("program pid=")
         h.write("pid", h.log().split("program pid=")[1].split()[0])
         os.replace(h.script("next", f"echo $$ >{pid}\n{PROGRAM}"), h.path("program"))
         h.put("/app/v", "bad")

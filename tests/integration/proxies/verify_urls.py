@@ -11,6 +11,7 @@ import unittest
 
 from agent_host import Host
 from cluster import until
+from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
@@ -246,6 +247,19 @@ class Site(Case):
         self.assertIn("app.conf:5: verify: 'htps://b/' is no valid URL", lab.run("site", "check", str(lab.site), code=2))
         lab.write({"web/conf.d/app.conf": "[service]\nreload = systemd:reload nginx\n[file a]\nsrc = app\ndest = /a\nkeys = /web\n"})
         self.assertRegex(lab.run("site", "check", "--strict", str(lab.site)), "note: web/conf.d/app.conf: .*verify = ")
+
+
+class SignedSite(Case):
+    def test_a_signed_value_names_the_page(self):
+        lab = self.enterContext(SignedLab())
+        self.serve(lambda name: f"{lab.folder}/{'h1' if name == 'mine' else 'h2'}/app")
+        url = f'http://{{{{value "/web/own"}}}}:{self.server.server_port}/domain'
+        lab.write({"web/conf.d/app.conf": lab.service("app", more=f"live = /web/up\nverify = {url}\nverify_timeout = 2s"),
+                   "hosts/h2.yaml": "web/own: yours\n"})
+        lab.begin("ann")
+        lab.write({"hosts/h2.yaml": "web/own: breaks-domain\n"})
+        self.assertIn("http://breaks-domain:", lab.apply(code=REFUSED))
+        lab.run("put", "/web/up/x", "breaks-domain", "--wait", code=REFUSED)
 
 
 if __name__ == "__main__":

@@ -242,6 +242,9 @@ class RandomUnits(FleetCase):
             if self.newest_version() > len(versions):
                 versions.append(tried)
                 strangers -= set(re.findall(r"(?m)^stop +(\S+)", said))
+            # The cut apply goes on without its command, until the next apply ends it.
+            if verb == "cut" and f"Version {len(versions) + 1} is written" in self.deploy(versions[-1]):
+                versions.append(versions[-1])
             note, after = f"seed {SEED}, step {step}: {verb}\n{said}", self.starts()
             self.assertNotRegex(said, "still down|fails too|files too", note)
             self.first.run("test ! -e /srv/runs")
