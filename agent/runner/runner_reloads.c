@@ -163,7 +163,7 @@ static void on_reload(struct service_command *c)
     }
     if (r->cycle.attempt.state == ATTEMPT_STARTING_UNITS) {
         log_info("%s service=%s", c->ok ? "its units run again" : c->error, r->s->name);
-    } else if (c->verdict == RELOAD_SPARED && !r->reloads.has_run) {
+    } else if (c->verdict == RELOAD_SPARED) {
         log_info("left its stopped unit alone service=%s", r->s->name);
     } else if (c->ok) {
         log_success(r, r->terms.policy.is_restart ? "restarted" : "reloaded", r->reloads.took_ms);
