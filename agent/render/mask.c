@@ -93,6 +93,27 @@ static bool is_comment(struct bytes line)
         bytes_starts_with(line, BYTES_LITERAL("-- "));
 }
 
+/* A comment may keep a password, as `# password = …` does. Prose rarely mixes letters and digits.
+ */
+static void add_passwords(struct mask *m, struct bytes comment)
+{
+    enum { WORD_BYTES_MIN = 8 };
+
+    while (comment.len > 0) {
+        bool has_letter = false, has_digit = false;
+        size_t n = 0;
+
+        for (; n < comment.len && strchr(" \t\"'=", comment.data[n]) == NULL; n++) {
+            has_letter = has_letter || isalpha(comment.data[n]);
+            has_digit = has_digit || isdigit(comment.data[n]);
+        }
+        if (has_letter && has_digit) {
+            add_lines(&m->comments, bytes_make(comment.data, n), WORD_BYTES_MIN);
+        }
+        comment = bytes_skip(comment, MIN(n + 1, comment.len));
+    }
+}
+
 /* Adds the comments of a text, and appends its other lines. A single line is no file. */
 static void take_comments(struct mask *m, struct bytes text, struct strbuf *ret_rest)
 {
@@ -105,6 +126,7 @@ static void take_comments(struct mask *m, struct bytes text, struct strbuf *ret_
         if (is_file && is_comment(trimmed(line))) {
             add_lines(&m->comments, line, MASK_BYTES_MIN);
             add_quoted(&m->comments, trimmed(line));
+            add_passwords(m, line);
         } else {
             strbuf_append_bytes(ret_rest, line);
             strbuf_append_str(ret_rest, rest.len > 0 ? "\n" : "");

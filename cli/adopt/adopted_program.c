@@ -93,7 +93,6 @@ static void choose_pages(
     }
 }
 
-/* The quote goes into the site, and so into git. */
 static void quote_output(const struct originals *o, struct bytes output, struct strbuf *out)
 {
     _cleanup_mask_ struct mask mask = {.marks = BYTES_LITERAL("/")};
@@ -117,20 +116,20 @@ static void quote_output(const struct originals *o, struct bytes output, struct 
     }
 }
 
-static const char *try_line(struct originals *o, const struct recipe_match *m, const char *line)
+static void try_step(struct originals *o, const struct recipe_match *m, struct adopted_step *step)
 {
-    _cleanup_strbuf_ struct strbuf output = {0}, text = {0};
-    _cleanup_free_ char *failure = line_trial_run(line, m->recipe->has_shell, &output);
+    _cleanup_strbuf_ struct strbuf output = {0}, quote = {0};
+    char *failure = line_trial_run(step->line, m->recipe->has_shell, &output);
 
     if (failure == NULL) {
-        return NULL;
+        return;
     }
-    strbuf_append_str(&text, failure);
+    step->failure = keep_line(&o->memory, failure);
     /* Otherwise the program may quote a private file outside the mask. */
     if (scope_covers(bytes_str(o->top), bytes_str(m->path))) {
-        quote_output(o, strbuf_bytes(&output), &text);
+        quote_output(o, strbuf_bytes(&output), &quote);
+        step->quote = keep_line(&o->memory, strbuf_take_cstr(&quote));
     }
-    return keep_line(&o->memory, strbuf_take_cstr(&text));
 }
 
 static struct adopted_program follow_recipe(struct originals *o, const struct recipe_match *m)
@@ -156,7 +155,7 @@ static struct adopted_program follow_recipe(struct originals *o, const struct re
             keep_line(&o->memory, text_replace(with_unit, "{arguments}", arguments_of(&proxy)));
         /* The agent is root, so a failure for another user says nothing. */
         if (i != RECIPE_RELOAD && geteuid() == 0) {
-            p.steps[i].failure = try_line(o, m, p.steps[i].line);
+            try_step(o, m, &p.steps[i]);
         }
     }
     return p;

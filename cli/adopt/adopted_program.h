@@ -11,6 +11,8 @@ struct adopted_program {
     struct adopted_step {
         const char *line;
         const char *failure; /* why the service has the line only as a comment */
+        const char
+            *quote; /* follows the failure, or is NULL. Not for git: it may have a password */
     } steps[RECIPE_STEPS];
     struct texts notes;
     bool has_shell;

@@ -12,6 +12,7 @@
 #include "encrypted.h"
 #include "link_mark.h"
 #include "place.h"
+#include "shell_word.h"
 #include "site.h"
 #include "site_undecided.h"
 #include "unit_file.h"
@@ -98,8 +99,9 @@ static char *name_of_id(const json_t *names, unsigned id)
 {
     _cleanup_free_ char *number = xasprintf("%u", id);
     const char *name = json_string_value(json_object_get(names, number));
+    _cleanup_free_ char *word = name != NULL ? shell_word(name) : NULL;
 
-    return name != NULL && can_quote(name) ? xstrdup(name) : TAKE_PTR(number);
+    return word != NULL && strcmp(word, name) == 0 ? xstrdup(name) : TAKE_PTR(number);
 }
 
 static void add_attrs(const struct drafting *d, struct strbuf *out, const char *prefix,

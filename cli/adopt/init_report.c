@@ -60,8 +60,11 @@ static void name_commands(const struct adopted_program *p, json_t *json, struct 
         const char *name = recipe_step_names[i];
 
         if (step->failure != NULL) {
-            strbuf_printf(text, "  %s is only a comment, since %s\n", name, step->failure);
-            field_set_text(failed, name, step->failure);
+            _cleanup_free_ char *cause =
+                xasprintf("%s%s", step->failure, step->quote != NULL ? step->quote : "");
+
+            strbuf_printf(text, "  %s is only a comment, since %s\n", name, cause);
+            field_set_text(failed, name, cause);
         } else if (step->line != NULL) {
             strbuf_printf(text, "  %-6s = %s\n", name, step->line);
             field_set_text(commands, name, step->line);

@@ -62,7 +62,8 @@ static json_t *write_program(const struct adopted_program *p)
     field_set_text(record, "recipe", p->recipe);
     for (size_t i = 0; i < RECIPE_STEPS; i++) {
         (void)json_object_set_new(record, recipe_step_names[i],
-            json_pack("{s:s*, s:s*}", "line", p->steps[i].line, "failure", p->steps[i].failure));
+            json_pack("{s:s*, s:s*, s:s*}", "line", p->steps[i].line, "failure",
+                p->steps[i].failure, "quote", p->steps[i].quote));
     }
     field_set_texts(record, "notes", p->notes);
     field_set_flag(record, "shell", p->has_shell);
@@ -141,8 +142,8 @@ static struct adopted_program read_program(struct arena *a, const json_t *record
     for (size_t i = 0; i < RECIPE_STEPS; i++) {
         const json_t *step = json_object_get(record, recipe_step_names[i]);
 
-        p.steps[i] =
-            (struct adopted_step){read_line(a, step, "line"), read_line(a, step, "failure")};
+        p.steps[i] = (struct adopted_step){
+            read_line(a, step, "line"), read_line(a, step, "failure"), read_line(a, step, "quote")};
     }
     return p;
 }

@@ -27,8 +27,10 @@ class OverSsh(FleetCase):
             self.type(f"ssh -oBatchMode=yes {name} true && ssh-keyscan -T 60 -t ed25519 {name} 2>&1 | grep adopted")
 
         web2.run("echo 'hunter22;' | install -m 600 /dev/stdin /etc/nginx/conf.d/bad.conf")
-        self.assertIn("check is only a comment", self.type("decree init --from web2:/etc/nginx"))
-        self.assertRegex(self.type("cat site/web/conf.d/nginx.conf"), r'unknown directive "\(secret\)".*\n# check  = nginx -t -q\nreload')
+        self.assertRegex(self.type("decree init --from web2:/etc/nginx"), r'check is only a comment.*unknown directive "\(secret\)"')
+        service = self.type("cat site/web/conf.d/nginx.conf")
+        self.assertIn("\n# check  = nginx -t -q\nreload", service)
+        self.assertNotIn("unknown directive", service)
 
         self.assertIn("web2: --from: cannot read /etc/none", self.type("decree init other --from web2:/etc/none", 2))
         web2.run("rm /usr/bin/decree")

@@ -39,6 +39,7 @@ TEST(mask, the_usual_forms_of_a_value_are_hidden)
             "unknown directive(secret)"},
         {"; pw \"old\"\r\n; pw \"old\" too\r\n", "+; pw \"old\"!\n'; pw \\\"old\\\" too'",
             "+(secret)!\n'(secret)'"},
+        {"a\n#define PASS \"hunter2x9\"", "define hunter2x9", "define (secret)"},
         {"#my long phrase\n", "a long phrase", "a(secret)"},
         {"ann\n#0123456789", "near 01234567", "near (secret)"},
         {"replication all", "authentication method", "authentication method"},
