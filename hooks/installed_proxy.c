@@ -7,7 +7,6 @@
 
 #include "file.h"
 #include "master.h"
-#include "scope.h"
 #include "shell_word.h"
 
 #define NGINX_DIRECTORY "/etc/nginx"
@@ -75,7 +74,7 @@ static struct installed_proxy describe_haproxy(void)
     const struct master m = find_haproxy();
     _cleanup_free_ char *path = xasprintf("/proc/%d/cmdline", (int)m.pid);
     _cleanup_strbuf_ struct strbuf words = {0}, arguments = {0}, config = {0};
-    struct installed_proxy p = {.program = "haproxy"};
+    struct installed_proxy p = {0};
 
     if (m.kind == MASTER_HAPROXY && file_read(path, TEXT_BYTES_MAX, &words, NULL) == 0) {
         (void)strbuf_cstr(&words);
@@ -84,20 +83,20 @@ static struct installed_proxy describe_haproxy(void)
     if (arguments.len == 0) {
         take_arguments(BYTES_LITERAL("-f\0" HAPROXY_DIRECTORY "/haproxy.cfg"), &arguments, &config);
     }
-    p.check = xasprintf("haproxy -c%s", strbuf_cstr(&arguments));
+    p.arguments = xstrdup(strbuf_cstr(&arguments) + strlen(" "));
     proxy_servers_read_haproxy(&p.servers, strbuf_bytes(&config));
     return p;
 }
 
-struct installed_proxy installed_proxy_find(const char *path)
+struct installed_proxy installed_proxy_find(const char *program)
 {
     struct installed_proxy p = {0};
 
-    if (scope_covers(BYTES_LITERAL(HAPROXY_DIRECTORY), bytes_str(path))) {
+    if (strcmp(program, "haproxy") == 0) {
         return describe_haproxy();
     }
-    if (scope_covers(BYTES_LITERAL(NGINX_DIRECTORY), bytes_str(path))) {
-        p = (struct installed_proxy){.program = "nginx", .check = xstrdup("nginx -t -q")};
+    p.arguments = xstrdup("");
+    if (strcmp(program, "nginx") == 0) {
         proxy_servers_read_nginx(&p.servers, BYTES_LITERAL("include nginx.conf;"), NGINX_DIRECTORY);
     }
     return p;
@@ -105,6 +104,6 @@ struct installed_proxy installed_proxy_find(const char *path)
 
 void installed_proxy_deinit(struct installed_proxy *p)
 {
-    free(p->check);
+    free(p->arguments);
     proxy_servers_deinit(&p->servers);
 }

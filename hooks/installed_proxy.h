@@ -5,13 +5,12 @@
 #include "proxy_servers.h"
 
 struct installed_proxy {
-    const char *program; /* also the name of its unit; NULL: there is none */
-    char *check;         /* owned; a command line */
+    char *arguments; /* owned; the words that name its files, or "" */
     struct proxy_servers servers;
 };
 
-/* The proxy to whose configuration this file or directory belongs. */
-struct installed_proxy installed_proxy_find(const char *path);
+/* Any other program than "nginx" and "haproxy" has no arguments and no servers. */
+struct installed_proxy installed_proxy_find(const char *program);
 void installed_proxy_deinit(struct installed_proxy *p);
 
 #endif

@@ -66,14 +66,6 @@ static char *find_unit(struct originals *o, const struct recipe_match *m, const 
     return shell_word(unit != NULL ? unit : names.items[0]);
 }
 
-/* The options -f and -C of HAProxy's master. */
-static const char *arguments_of(const struct installed_proxy *proxy)
-{
-    const char *flag = proxy->check != NULL ? strstr(proxy->check, " -c ") : NULL;
-
-    return flag != NULL ? flag + strlen(" -c ") : "";
-}
-
 static void choose_pages(
     struct adopted_program *p, struct arena *a, const struct proxy_servers *servers)
 {
@@ -136,7 +128,7 @@ static struct adopted_program follow_recipe(struct originals *o, const struct re
 {
     const struct recipe *r = m->recipe;
     struct adopted_program p = {.recipe = r->name, .notes = r->notes, .has_shell = r->has_shell};
-    _cleanup_(installed_proxy_deinit) struct installed_proxy proxy = installed_proxy_find(m->path);
+    _cleanup_(installed_proxy_deinit) struct installed_proxy proxy = installed_proxy_find(r->name);
     _cleanup_free_ char *unit = find_unit(o, m, &p.steps[RECIPE_RELOAD].failure);
 
     for (size_t i = 0; i < RECIPE_STEPS; i++) {
@@ -152,7 +144,7 @@ static struct adopted_program follow_recipe(struct originals *o, const struct re
         with_path = recipe_fill(m, r->steps[i]);
         with_unit = text_replace(with_path, "{unit}", unit);
         p.steps[i].line =
-            keep_line(&o->memory, text_replace(with_unit, "{arguments}", arguments_of(&proxy)));
+            keep_line(&o->memory, text_replace(with_unit, "{arguments}", proxy.arguments));
         /* The agent is root, so a failure for another user says nothing. */
         if (i != RECIPE_RELOAD && geteuid() == 0) {
             try_step(o, m, &p.steps[i]);
