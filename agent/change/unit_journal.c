@@ -75,7 +75,7 @@ static void on_helper(void *data, const struct hook_result *r)
 
     j->running = NULL;
     strbuf_append_bytes(&lines, state);
-    strbuf_append_str(&lines, state.len > 0 ? "\n" : "");
+    strbuf_append_char(&lines, '\n');
     /* A secret that is cut in two would pass the mask. */
     if (r->output_cut || r->outcome != HOOK_EXITED) {
         strbuf_append_str(&lines, "(too slow or too long to read; run journalctl on the host)\n");
@@ -162,7 +162,10 @@ void unit_journal_cancel(struct unit_journal *j)
 void unit_journal_append(struct mask *mask, struct bytes lines, struct strbuf *output)
 {
     _cleanup_strbuf_ struct strbuf masked = {0};
+    const struct bytes state = bytes_cut(&lines, '\n'); /* Decree's own sentence */
 
+    strbuf_append_bytes(&masked, state);
+    strbuf_append_str(&masked, state.len > 0 ? "\n" : "");
     mask_apply(mask, lines, &masked);
     masked.len = MIN(masked.len, (size_t)LINES_BYTES_MAX);
     output->len = MIN(output->len, WHY_OUTPUT_BYTES_MAX - masked.len - 2);
