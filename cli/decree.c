@@ -13,6 +13,7 @@
 #include "complete.h"
 #include "dispatch.h"
 #include "help.h"
+#include "hint.h"
 #include "log.h"
 #include "login.h"
 #include "login_reach.h"
@@ -238,6 +239,10 @@ int main(int argc, char **argv)
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
     command_advise(command, exit_code);
     login_advise(&cli, exit_code);
+    if (cli.last_line != NULL) {
+        hint_printf(stderr, "%s\n", cli.last_line);
+        free(cli.last_line);
+    }
     login_end(&cli);
     rpc_free(cli.rpc);
     this_host_free(cli.host);

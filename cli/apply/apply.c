@@ -143,6 +143,13 @@ void apply_find_user(struct apply *a)
     }
 }
 
+void apply_say_lost(struct apply *a, char *fate_consume)
+{
+    free(a->cli->last_line);
+    a->cli->last_line = xasprintf("This command cannot reach the store. %s.", fate_consume);
+    free(fate_consume);
+}
+
 bool apply_can_ask(const struct apply *a)
 {
     return isatty(STDIN_FILENO) == 1 && !a->result.is_json;

@@ -214,6 +214,8 @@ bool apply_group_has_hosts(const struct apply *a, const char *group);
 json_t *apply_redefined(const struct apply *a, const struct site_group *g);
 /* Fills record.user, unless it is known. */
 void apply_find_user(struct apply *a);
+/* Ends the output of a command that has lost the store, with the fate of the version. */
+void apply_say_lost(struct apply *a, char *fate_consume);
 bool apply_can_ask(const struct apply *a);
 /* Leaves the queue of applies, and waits for a yes. */
 int apply_confirm(struct apply *a, const char *question);

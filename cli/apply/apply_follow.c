@@ -222,8 +222,9 @@ struct followed apply_follow(struct apply *a)
     fleet_deinit(&a->fleet); /* the wait reads the records anew */
     code = arrival_wait(&arrival, a->cli, json);
     if (code == EXIT_UNREACHABLE) {
-        text_printf(stderr, "This command cannot reach the store. Version %" PRId64 " is %s.\n",
-            result->version, result->is_written ? "written" : "unchanged, and nothing is written");
+        apply_say_lost(a,
+            result->is_written ? xasprintf("Version %" PRId64 " is written", result->version)
+                               : xstrdup("Nothing is written"));
         return (struct followed){code, false};
     }
     apply_name_pins(a, unpinned);

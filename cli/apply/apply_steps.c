@@ -285,13 +285,14 @@ static int fail(struct apply *a, int r)
             " may be written or not; see "
             "decree site log",
             apply_number(a));
+        apply_say_lost(a, xasprintf("Version %" PRId64 " may be written or not", apply_number(a)));
     } else if (r == V3_UNREACHABLE) {
-        _cleanup_free_ char *cause = xstrdup(a->error.text);
-        const int code = a->error.cause;
-
-        (void)err_set(
-            &a->error, r, "%s\nThis command cannot reach the store. Nothing is written.", cause);
-        a->error.cause = code;
+        apply_say_lost(a, xstrdup("Nothing is written"));
+    } else if (r == RPC_INTERRUPTED && rpc_is_lost(a->cli->rpc) && a->plan.last_number != 0) {
+        r = err_set(&a->error, CMD_SAID_NO,
+            "interrupted before the write. The store does not know, so the hosts roll back only "
+            "within %d s; decree rollback ends that wait",
+            a->plan.lease_s);
     } else if (r == RPC_INTERRUPTED) {
         r = err_set(&a->error, CMD_SAID_NO, "interrupted before the write");
     } else if (r == V3_REFUSED &&
@@ -516,9 +517,11 @@ static int keep_services(struct apply *a)
         r = site_narrow_keys(&a->site, strbuf_bytes(&a->marks), &a->error);
     }
     apply_warn(a, strbuf_bytes(&warnings));
-    return r != 0
-        ? r
-        : check_faults(a, ". Services that have left the directory stay, unless you add --prune");
+    return r != 0 ? r
+                  : check_faults(a,
+                        ". Services that have left the directory stay, unless you add --prune, "
+                        "which deletes their files. If this is not the site's own directory, get "
+                        "it with decree site export");
 }
 
 /* A host has refused the current version after its write. */
@@ -552,9 +555,9 @@ static void go_back(struct apply *a)
     }
     apply_say(a, "\n");
     if (apply_run(a->cli, &options, &a->result.revert) == EXIT_UNREACHABLE) {
-        text_printf(stderr,
-            "Version %" PRId64 " is written, and may still be current; see decree site log.\n",
-            a->result.version);
+        apply_say_lost(a,
+            xasprintf(
+                "Version %" PRId64 " is written, and may still be current", a->result.version));
     }
 }
 

@@ -249,6 +249,7 @@ enum cli_standing {
 
 /* The context of each command. */
 struct cli {
+    char *last_line; /* owned, or NULL; follows all errors and advice on standard error */
     struct rpc *rpc;
     const char *endpoints; /* as given, or the default */
     bool endpoints_given;

@@ -218,7 +218,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
         after = "; decree status shows whether there is a leader";
     } else if (!reply->answered) {
         before = "no decreed answers at ";
-        after = tunnel_is_used() ? "" : "; is it running? Start decreed, name it with --endpoints, or run decree login";
+        after = tunnel_is_used() || a->was_reached ? "" : "; is it running? Start decreed, name it with --endpoints, or run decree login";
     }
     err_set(&a->error, (int)reply->outcome, "%s%s%s", before, reply->error, after);
     a->error.cause = reply->code;
@@ -255,7 +255,8 @@ void rpc_request_repeat(struct rpc_request *q)
     struct rpc *c = q->rpc;
 
     rpc_answer_deinit(&q->answer);
-    q->answer = (struct rpc_answer){.kind = q->answer.kind, .is_foreign = c->is_foreign};
+    q->answer = (struct rpc_answer){.kind = q->answer.kind, .is_foreign = c->is_foreign,
+        .was_reached = c->outlast_ms != 0};
     q->sent_ms = clock_boot_ms();
     q->attempt =
         v3_post(c->client, q->answer.kind, q->path, json_incref(q->body), on_reply, &q->answer);

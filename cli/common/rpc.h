@@ -76,6 +76,8 @@ void rpc_drop_ahead(struct rpc *c);
 
 /* From now on, a V3_READ outlasts so many seconds without the store, and says so on standard error. */
 void rpc_outlast(struct rpc *c, int seconds);
+/* Whether the last such call has got no answer. */
+bool rpc_is_lost(const struct rpc *c);
 /* Whether some of that time is left. */
 bool rpc_may_return(const struct rpc *c);
 

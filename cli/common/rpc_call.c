@@ -21,6 +21,11 @@ void rpc_outlast(struct rpc *c, int seconds)
     c->outlast_ms = (uint64_t)seconds * 1000;
 }
 
+bool rpc_is_lost(const struct rpc *c)
+{
+    return c->lost_ms != 0;
+}
+
 bool rpc_may_return(const struct rpc *c)
 {
     return c->outlast_ms != 0 && (c->lost_ms == 0 || clock_boot_ms() - c->lost_ms < c->outlast_ms);

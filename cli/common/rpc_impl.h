@@ -39,6 +39,7 @@ struct rpc_answer {
     struct err error;  /* its code is the outcome */
     enum v3_kind kind; /* of the request */
     bool is_foreign;   /* see rpc_set_foreign */
+    bool was_reached;  /* earlier in this command, so the endpoints are right */
     bool done, is_answered;
     bool is_lost; /* V3_UNREACHABLE, but a later try may work */
 };
