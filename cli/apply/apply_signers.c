@@ -36,14 +36,26 @@ static int check_checkout(struct apply *a)
         const struct version_record *v = &a->versions.all[i];
         const struct statement s = statement_read(&a->memory, bytes_str(v->statement));
 
-        if (pairs_have_same_keys(s.signers, a->signing.pinned) &&
-            checkout_is_older(a->options.directory, a->record.checkout, v->checkout)) {
+        if (!pairs_have_same_keys(s.signers, a->signing.pinned)) {
+            continue;
+        }
+        if (checkout_is_older(a->options.directory, a->record.checkout, v->checkout)) {
             return err_set(&a->error, CMD_SAID_NO,
                 "%s: its commit %.12s is older than %.12s of version %" PRId64
                 ", and has other signers. Run git pull first. "
                 "To apply this old commit, give it the current file " SITE_SIGNERS_FILE
                 ". Nothing is written",
                 a->options.directory, a->record.checkout.commit, v->checkout.commit, v->number);
+        }
+        if (!asks_person(a) &&
+            checkout_has_left_signers_alone(
+                a->options.directory, a->record.checkout, v->checkout)) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "%s: version %" PRId64
+                " has other signers, and this checkout lacks that change. Run git pull first, once "
+                "the change is committed and pushed. To undo the change, apply at a terminal, "
+                "without --yes. Nothing is written",
+                a->options.directory, v->number);
         }
     }
     return 0;
@@ -126,12 +138,35 @@ static int choose_keys(struct apply *a, const struct pin *now)
     return 0;
 }
 
+/* A word before a key, such as "revoked", is only its name. */
+static void warn_of_new_names(struct apply *a)
+{
+    const struct pairs after = a->signing.trust.signers;
+    struct pairs before = {0};
+
+    for (size_t i = 0; i < a->versions.n && before.keys.n == 0; i++) {
+        before = statement_read(&a->memory, bytes_str(a->versions.all[i].statement)).signers;
+    }
+    for (size_t i = 0; i < after.keys.n; i++) {
+        const char *former = pairs_get(before, after.keys.items[i]);
+
+        if (former != NULL && strcmp(former, after.values.items[i]) != 0) {
+            _cleanup_free_ char *text = xasprintf("the key of %s is now named %s, and can still "
+                                                  "sign. To remove a key, delete its line",
+                former, after.values.items[i]);
+
+            apply_warn(a, bytes_str(text));
+        }
+    }
+}
+
 int apply_check_signers(struct apply *a, const struct pin *now)
 {
     const bool is_forced = a->options.overwrites && asks_no_host(&a->options);
     int r = 0;
 
     a->signing.pinned = now->signers;
+    warn_of_new_names(a);
     if (changes_signers(&a->signing) && !is_forced) {
         r = check_checkout(a);
         r = r != 0 ? r : check_removed_keys(a, now);
@@ -172,14 +207,34 @@ static int confirm_keys(struct apply *a)
     return r;
 }
 
+/* Copied files are often binary, or hold private keys, so a warning must do for them. */
+static int check_all_is_shown(struct apply *a)
+{
+    v3_for_each (row, a->result.unverified) {
+        const char *path = v3_text(row, "path");
+        const bool is_copied = bytes_starts_with(
+            bytes_str(path + strcspn(path, "/")), BYTES_LITERAL("/" SITE_FILES_DIRECTORY "/"));
+
+        if (json_is_true(json_object_get(row, "hidden")) && path[0] != '\0' && !is_copied) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "%s cannot be shown in full, and only a former signer vouches for it. Apply that "
+                "version from git, with the current signers. Nothing is written",
+                path);
+        }
+    }
+    return 0;
+}
+
 /* Even a plan runs commands, so the question about a version comes before any signature. */
 int apply_confirm_signing(struct apply *a)
 {
     const bool must_vouch =
         a->signing.is_of_former_signer || (a->signing.has_unverified && asks_person(a));
-    const int r =
-        must_vouch ? apply_confirm(a, "Sign all of this difference with your own key") : 0;
+    int r = a->signing.is_of_former_signer ? check_all_is_shown(a) : 0;
 
+    if (r == 0 && must_vouch) {
+        r = apply_confirm(a, "Sign all of this difference with your own key");
+    }
     return r == 0 && changes_signers(&a->signing) && asks_person(a) ? confirm_keys(a) : r;
 }
 

@@ -134,10 +134,38 @@ static bool has_unverified_parts(const struct apply *a)
     return s->verified != NULL || s->pinned.keys.n > 0;
 }
 
+/* The store can mark a value that it has forged. So its marks count only in output that may reach a
+ * log, and hide nothing from a person who is asked. */
+static void choose_marks(const struct apply *a, struct strbuf *ret)
+{
+    const struct site *site = a->signing.verified != NULL ? a->signing.verified : &a->site;
+
+    strbuf_append_bytes(ret, strbuf_bytes(&site->marks));
+    if (!apply_can_ask(a) || a->options.has_consent || a->options.is_dry_run) {
+        strbuf_append_char(ret, '\n');
+        strbuf_append_bytes(ret, strbuf_bytes(&a->marks));
+    }
+}
+
+static void warn_of_hidden_rows(struct apply *a)
+{
+    v3_for_each (row, a->result.unverified) {
+        if (json_is_true(json_object_get(row, "hidden"))) {
+            _cleanup_free_ char *text =
+                xasprintf("you would sign %s%s without seeing all of it. Read it %s",
+                    v3_text(row, "path"), v3_text(row, "key"),
+                    a->options.is_revert ? "with decree site export" : "in the directory");
+
+            apply_warn(a, bytes_str(text));
+        }
+    }
+}
+
 void apply_show_unverified(struct apply *a)
 {
     const struct site *verified = a->signing.verified;
-    size_t n_hidden;
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    size_t n_secrets;
 
     if (!has_unverified_parts(a)) {
         return;
@@ -151,11 +179,13 @@ void apply_show_unverified(struct apply *a)
         apply_say(a, "The store has no version of a present signer, so you sign all of this:\n");
     }
     a->result.unverified = json_array();
-    n_hidden = site_diff_whole(verified != NULL ? verified : &(struct site){0}, &a->site,
-        strbuf_bytes(&a->marks), a->result.unverified, &a->result.text);
+    choose_marks(a, &marks);
+    n_secrets = site_diff_whole(verified != NULL ? verified : &(struct site){0}, &a->site,
+        strbuf_bytes(&marks), a->result.unverified, &a->result.text);
     apply_say(a, "%s\n", json_array_size(a->result.unverified) == 0 ? "Nothing differs.\n" : "");
     a->signing.has_unverified = json_array_size(a->result.unverified) > 0;
-    if (n_hidden > 0 && a->options.is_revert) {
+    warn_of_hidden_rows(a);
+    if (n_secrets > 0 && a->options.is_revert) {
         apply_warn(a,
             BYTES_LITERAL("you would sign secrets of a former signer without seeing them. To keep "
                           "the current secrets, add --keep-secrets"));

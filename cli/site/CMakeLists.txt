@@ -2,7 +2,7 @@
 target_sources(decree_cli PRIVATE
     adoption_pages.c
     checkout.c cmd_site.c cmd_site_check.c cmd_site_log.c
-    list_diff.c offline.c outcomes.c site.c
+    list_diff.c masked_diff.c offline.c outcomes.c site.c
     site_check.c site_conf.c site_derived.c site_diff.c site_directory.c site_freeze.c site_keep.c site_lint.c
     site_pack.c site_secrets.c site_values.c versions.c)
 target_sources(decree_cli PRIVATE

@@ -1,6 +1,6 @@
 /* A stale checkout has usually not fetched the applied commit, so git cannot compare the two. The
  * record of a version therefore lists the ancestors of its commit. A checkout with commits of its
- * own proves nothing: a merge may have squashed or rebased the applied commit. */
+ * own need not be older: a merge may have squashed or rebased the applied commit. */
 #include "checkout.h"
 
 #include <fcntl.h>
@@ -11,13 +11,15 @@
 #include "link_mark.h"
 
 #define ANCESTORS_MAX "100"
-enum { SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 16 << 20 };
+#define SIGNERS_PATHS "signers", "clusters/*.signers"
+enum { WORDS_MAX = 6, SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 16 << 20 };
 
 /* Returns whether git has succeeded. */
-static bool run_git(const char *directory, const char *const words[4], struct strbuf *ret_output)
+static bool run_git(
+    const char *directory, const char *const words[WORDS_MAX], struct strbuf *ret_output)
 {
     const char *const argv[] = {
-        "git", "-C", directory, words[0], words[1], words[2], words[3], NULL};
+        "git", "-C", directory, words[0], words[1], words[2], words[3], words[4], words[5], NULL};
     posix_spawn_file_actions_t files;
     int ends[2], status = 0, rc;
     pid_t pid;
@@ -48,10 +50,12 @@ static bool has_changes(const char *directory, const struct tree *files)
 {
     _cleanup_strbuf_ struct strbuf untracked = {0};
 
-    if (!run_git(directory, (const char *[]){"diff", "--quiet", "HEAD", "."}, &untracked)) {
+    if (!run_git(
+            directory, (const char *[WORDS_MAX]){"diff", "--quiet", "HEAD", "."}, &untracked)) {
         return true;
     }
-    (void)run_git(directory, (const char *[]){"ls-files", "--others", "-z", "."}, &untracked);
+    (void)run_git(
+        directory, (const char *[WORDS_MAX]){"ls-files", "--others", "-z", "."}, &untracked);
     for (struct bytes rest = strbuf_bytes(&untracked); rest.len > 0;) {
         const struct bytes path = bytes_cut(&rest, '\0');
         _cleanup_free_ char *link =
@@ -72,7 +76,8 @@ struct checkout checkout_read(struct arena *a, const char *directory, const stru
     struct bytes rest;
 
     if (!run_git(directory,
-            (const char *[]){"rev-list", "--max-count=" ANCESTORS_MAX, "HEAD", "--"}, &output)) {
+            (const char *[WORDS_MAX]){"rev-list", "--max-count=" ANCESTORS_MAX, "HEAD", "--"},
+            &output)) {
         return none;
     }
     head = xstrndup(strbuf_cstr(&output), strcspn(strbuf_cstr(&output), "\n"));
@@ -97,5 +102,62 @@ bool checkout_is_older(const char *directory, struct checkout own, struct checko
     }
     return strstr(applied.ancestors, word) != NULL ||
         run_git(directory,
-            (const char *[]){"merge-base", "--is-ancestor", own.commit, applied.commit}, &output);
+            (const char *[WORDS_MAX]){"merge-base", "--is-ancestor", own.commit, applied.commit},
+            &output);
+}
+
+/* The range of the commits after the newest shared commit; or NULL. The caller frees it. */
+static char *find_own_commits(struct checkout own, struct checkout applied)
+{
+    _cleanup_free_ char *ours = xasprintf("%.*s%s", SHORT_DIGITS, own.commit, own.ancestors);
+    _cleanup_free_ char *theirs =
+        xasprintf("%.*s%s", SHORT_DIGITS, applied.commit, applied.ancestors);
+
+    for (struct bytes rest = bytes_str(ours); rest.len > 0;) {
+        const struct bytes commit = bytes_cut(&rest, ' ');
+
+        if (bytes_find(bytes_str(theirs), commit, 0) < strlen(theirs)) {
+            return xasprintf("%.*s..HEAD", (int)commit.len, (const char *)commit.data);
+        }
+    }
+    return NULL;
+}
+
+static bool git_finds_nothing(const char *directory, const char *const words[WORDS_MAX])
+{
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    return run_git(directory, words, &output) && output.len == 0;
+}
+
+/* Behind a link or in a submodule, signers change without a commit to their path. */
+static bool tracks_signers(const char *directory)
+{
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    (void)run_git(directory,
+        (const char *[WORDS_MAX]){"ls-files", "--stage", "signers", "clusters"}, &output);
+    for (struct bytes rest = strbuf_bytes(&output); rest.len > 0;) {
+        const bool is_regular = bytes_starts_with(bytes_cut(&rest, '\n'), BYTES_LITERAL("100"));
+
+        if (!is_regular) {
+            return false;
+        }
+    }
+    return output.len > 0;
+}
+
+bool checkout_has_left_signers_alone(
+    const char *directory, struct checkout own, struct checkout applied)
+{
+    _cleanup_free_ char *range = find_own_commits(own, applied);
+    const char *const commits[WORDS_MAX] = {
+        "rev-list", "--full-history", range, "--", SIGNERS_PATHS};
+    const char *const edits[WORDS_MAX] = {
+        "status", "--porcelain", "--ignored", "-uall", SIGNERS_PATHS};
+
+    if (range == NULL || !git_finds_nothing(directory, commits)) {
+        return false;
+    }
+    return git_finds_nothing(directory, edits) && tracks_signers(directory);
 }

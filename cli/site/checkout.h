@@ -9,5 +9,9 @@
 struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files);
 /* Whether the checkout is provably older than the applied checkout. */
 bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied);
+/* Whether the checkout has provably not touched its signers since a commit that both checkouts
+ * have. */
+bool checkout_has_left_signers_alone(
+    const char *directory, struct checkout own, struct checkout applied);
 
 #endif

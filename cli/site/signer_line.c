@@ -6,6 +6,7 @@
  * if it is known to have no meaning for a signature. */
 #include "signer_line.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
 
@@ -133,10 +134,22 @@ static int check_options(struct bytes list, struct err *reterr)
 
 /* ---- the line ---- */
 
+/* Other formats begin a comment with such signs. A pattern of principals may begin with * or ?. */
+static bool looks_like_comment(struct bytes word)
+{
+    const struct bytes name = trim(word, "\"");
+
+    return name.len > 0 && ispunct(name.data[0]) && !is_among(name.data[0], "*?_@!");
+}
+
 int signer_line_parse(struct bytes line, struct signer_line *ret, struct err *reterr)
 {
     struct bytes before[2] = {0}, word = take_field(&line, BLANKS);
 
+    if (looks_like_comment(word) && bytes_find(line, BYTES_LITERAL(BASE64_START), 0) < line.len) {
+        return err_set(reterr, -EINVAL,
+            "only # begins a comment. To remove this key, delete the line, or begin it with #");
+    }
     for (size_t n = 0;
          !ssh_key_type_is_known(word) && !bytes_starts_with(line, BYTES_LITERAL(BASE64_START));
          n++) {

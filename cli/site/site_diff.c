@@ -7,6 +7,7 @@
 #include "diff.h"
 #include "ini_file.h"
 #include "link_mark.h"
+#include "masked_diff.h"
 #include "shape.h"
 #include "site_lists.h"
 #include "table.h"
@@ -53,13 +54,8 @@ static struct bytes value_of(const struct tree_entry *e)
 }
 
 /* Indented, so that no line can pose as a row. */
-void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *text)
+static void add_indented(struct bytes rest, struct strbuf *text)
 {
-    _cleanup_strbuf_ struct strbuf diff = {0};
-    struct bytes rest;
-
-    diff_unified((struct diff_side){"", before}, (struct diff_side){"", after}, &diff);
-    rest = strbuf_bytes(&diff);
     for (size_t i = 0; rest.len > 0; i++) {
         struct bytes line = bytes_cut(&rest, '\n');
 
@@ -70,22 +66,31 @@ void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *tex
     }
 }
 
-/* Returns false if the text must not or cannot be shown. */
-static bool add_lines(struct key_change k, struct strbuf *text)
+void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *text)
+{
+    _cleanup_strbuf_ struct strbuf diff = {0};
+
+    diff_unified((struct diff_side){"", before}, (struct diff_side){"", after}, &diff);
+    add_indented(strbuf_bytes(&diff), text);
+}
+
+static bool has_lines(struct bytes contents)
+{
+    return contents.len <= DIFF_BYTES_MAX &&
+        bytes_find(contents, bytes_make("", 1), 0) >= contents.len;
+}
+
+static void add_lines(struct key_change k, struct strbuf *text)
 {
     const struct bytes before = value_of(k.before), after = value_of(k.after);
 
     if (secret_has_private_key(before) || secret_has_private_key(after)) {
         strbuf_append_str(text, "  (a private key)");
-    } else if (MAX(before.len, after.len) > DIFF_BYTES_MAX ||
-        bytes_find(before, bytes_make("", 1), 0) < before.len ||
-        bytes_find(after, bytes_make("", 1), 0) < after.len) {
+    } else if (!has_lines(before) || !has_lines(after)) {
         strbuf_printf(text, "  (%s -> %s)", text_size(before.len).text, text_size(after.len).text);
     } else {
         site_diff_lines(before, after, text);
-        return true;
     }
-    return false;
 }
 
 static void add_commands(struct key_change k, struct strbuf *text)
@@ -163,7 +168,7 @@ static void add_file(struct key_change k, bool is_brief, json_t *rows, struct st
     if (k.before == NULL && is_brief && fnmatch("*/conf.d/*", path, FNM_PATHNAME) == 0) {
         add_commands(k, text);
     } else if (k.after != NULL && (k.before != NULL || !is_source)) {
-        (void)add_lines(k, text);
+        add_lines(k, text);
     }
     strbuf_append_char(text, '\n');
 }
@@ -213,7 +218,7 @@ void site_diff_value(
         add_short(k.after, text);
         strbuf_append_str(text, action == NULL ? "" : " in the site");
         if (action == NULL && MAX(k.before->value.len, k.after->value.len) > SHORT_VALUE_BYTES) {
-            (void)add_lines(k, text);
+            add_lines(k, text);
         }
     }
     strbuf_append_char(text, '\n');
@@ -221,12 +226,34 @@ void site_diff_value(
 
 /* ---- the whole difference ---- */
 
-/* A forged file can pose as a private key, or as binary data. */
-static void add_all_lines(struct key_change k, struct strbuf *text)
+/* Returns whether all new lines are shown. */
+static bool add_masked_lines(struct key_change k, struct strbuf *text)
 {
-    if (!add_lines(k, text)) {
+    const struct bytes before = value_of(k.before), after = value_of(k.after);
+    _cleanup_strbuf_ struct strbuf diff = {0};
+    bool is_whole;
+
+    if (!has_lines(before) || !has_lines(after)) {
+        add_lines(k, text);
+        return false;
+    }
+    is_whole = masked_diff(before, after, &diff);
+    add_indented(strbuf_bytes(&diff), text);
+    return is_whole;
+}
+
+static void flag_last_row(json_t *rows)
+{
+    json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "hidden", json_true());
+}
+
+/* A forged line can pose as a private key, and a forged file as binary data. */
+static void add_all_lines(struct key_change k, json_t *rows, struct strbuf *text)
+{
+    if (!add_masked_lines(k, text)) {
+        flag_last_row(rows);
         strbuf_append_str(
-            text, "  NOT SHOWN: read it in the directory, or with decree site export");
+            text, "\n    NOT SHOWN in full: read it in the directory, or with decree site export");
     }
 }
 
@@ -248,34 +275,33 @@ static void diff_whole_files(
         } else if (!site_is_values_file(path) && !site_is_list_file(path)) {
             add_row(c.list[i], NULL, "path", rows, text);
             if (c.list[i].after != NULL) {
-                add_all_lines(c.list[i], text);
+                add_all_lines(c.list[i], rows, text);
             }
             strbuf_append_char(text, '\n');
         }
     }
 }
 
-/* Returns the number of hidden new values. */
-static size_t diff_whole_values(const struct tree *before, const struct tree *after,
+static void diff_whole_values(const struct tree *before, const struct tree *after,
     struct bytes marks, json_t *rows, struct strbuf *text)
 {
     _cleanup_changes_ struct changes c = all_changes(before, after);
-    size_t n_hidden = 0;
 
     for (size_t i = 0; i < c.n; i++) {
         const struct key_change k = c.list[i];
-        const bool is_hidden = secret_is_marked(marks, k.key);
+        const struct bytes value = value_of(k.after);
 
-        n_hidden += is_hidden && k.after != NULL;
-        if (!is_hidden && value_of(k.after).len > SHORT_VALUE_BYTES) {
+        if (k.after != NULL && secret_is_marked(marks, k.key)) {
+            site_diff_value(k, NULL, marks, rows, text);
+            flag_last_row(rows);
+        } else if (value.len > SHORT_VALUE_BYTES || secret_has_private_key(value)) {
             add_row(k, NULL, "key", rows, text);
-            add_all_lines(k, text);
+            add_all_lines(k, rows, text);
             strbuf_append_char(text, '\n');
         } else {
             site_diff_value(k, NULL, marks, rows, text);
         }
     }
-    return n_hidden;
 }
 
 static void diff_types(
@@ -301,12 +327,16 @@ size_t site_diff_whole(const struct site *before, const struct site *after, stru
     json_t *rows, struct strbuf *text)
 {
     _cleanup_sealed_ struct sealed earlier = sealed_read(before), later = sealed_read(after);
-    size_t n_hidden;
+    _cleanup_changes_ struct changes secrets =
+        all_changes(&earlier.secrets.values, &later.secrets.values);
+    size_t n_new = 0;
 
     diff_whole_files(before, after, rows, text);
-    n_hidden = diff_whole_values(&before->values, &after->values, marks, rows, text);
+    diff_whole_values(&before->values, &after->values, marks, rows, text);
     diff_types(before, after, rows, text);
-    return n_hidden +
-        diff_whole_values(
-            &earlier.secrets.values, &later.secrets.values, BYTES_LITERAL("/"), rows, text);
+    for (size_t i = 0; i < secrets.n; i++) {
+        site_diff_value(secrets.list[i], NULL, BYTES_LITERAL("/"), rows, text);
+        n_new += secrets.list[i].after != NULL;
+    }
+    return n_new;
 }

@@ -16,7 +16,8 @@ void site_diff_value(
     struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);
 
 /* For a signer: files, values, types and secrets, with the whole text of new files and of long
- * values. Returns the number of new values that it hides. */
+ * values. The row of a file or value has "hidden" if new text is not shown. Returns the number of
+ * new secrets from --secrets. */
 size_t site_diff_whole(const struct site *before, const struct site *after, struct bytes marks,
     json_t *rows, struct strbuf *text);
 

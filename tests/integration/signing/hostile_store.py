@@ -236,6 +236,25 @@ class HostileStore(unittest.TestCase):
         self.assertIn({"action": "change", "key": "/web/a"}, json.loads(lab.run("plan", export, "-o", "json", by=None))["unverified"])
         self.assert_no_harm()
 
+    def test_the_forger_of_an_export_does_not_choose_what_is_hidden(self):
+        lab, export = self.lab, pathlib.Path(self.lab.folder, "export")
+        self.write_evil_version()
+        path = "web/conf.d/evil.conf"
+        lab.write({path: "# AGE-SECRET-KEY-1ABC\n" + (lab.site / path).read_text()})
+        lab.set_signers("ann", "eve")
+        lab.force(by="eve")
+        lab.run("site", "export", export)
+        lab.forge_keys({SITE_KEYS + b"secrets": b"/web/a\n"})
+        (export / "signers").write_text(lab.public_key("ann") + lab.public_key("bob"))
+        told = lab.answer("n", "apply", export, code=1)
+        self.assertRegex(told, '(?s)whole difference.*check = touch.*"one" -> "evil"')
+        self.assertIn(f"you would sign {path} without seeing", told)
+        self.assertNotIn("1ABC", told)
+        logged = lab.run("plan", export, by=None)
+        self.assertIn("you would sign /web/a without seeing", logged)
+        self.assertNotIn('"evil"', logged)
+        self.assert_no_harm()
+
     def test_the_name_of_a_group_is_no_path(self):
         self.lab.root("role", "add", "_group:web/files/etc")
         self.lab.set_value("two")

@@ -40,6 +40,50 @@ class Changes(unittest.TestCase):
         lab.apply(by="ci")
         lab.expect("three")
 
+    def test_only_a_checkout_that_has_touched_its_signers_changes_them(self):
+        lab = self.lab
+        self.git("init")
+        self.git("add", ".")
+        self.git("commit", "-m", "Begin")
+        lab.set_signers("ann", "bob", "ci")
+        lab.apply()
+        self.git("checkout", ".")
+        self.assertIn("lacks that change", lab.apply(code=1))
+        self.assertIn("Remove the signer ci", lab.answer("n", "apply", lab.site, code=1))
+        lab.set_signers("ann", "bob", "ci", "dan")
+        self.git("commit", "-am", "Add signers")
+        self.git("tag", "current")
+        lab.apply()
+        self.git("checkout", "HEAD~")
+        lab.set_value("two")
+        self.git("commit", "-am", "Change a value")
+        self.assertIn("lacks that change", lab.apply("--overwrite", code=1))
+        self.assert_signers("ann", "bob", "ci", "dan")
+        self.git("rebase", "current")
+        lab.set_signers("ann", "bob")
+        self.git("commit", "-am", "Remove signers")
+        lab.apply()
+        self.assert_signers("ann", "bob")
+
+    def test_a_key_that_looks_removed_does_not_stay_in_silence(self):
+        lab = self.lab
+        for sign in "; ", "// ", "-- ", ";", ";bob ", "% bob ":
+            lab.write({"signers": lab.public_key("ann") + sign + lab.public_key("bob")})
+            self.assertRegex(lab.apply(code=MISTAKE), "signers:2.*only # begins a comment")
+        lab.write({"signers": lab.public_key("ann") + "revoked " + lab.public_key("bob")})
+        self.assertIn("bob is now named revoked, and can still sign", lab.apply())
+        self.assertNotIn("now named", lab.apply())
+
+    def test_no_rollback_signs_a_hidden_line_of_a_former_signer(self):
+        lab, path = self.lab, "web/conf.d/app.conf"
+        honest = (lab.site / path).read_text()
+        lab.write({path: "# AGE-SECRET-KEY-1ABC\n" + honest})
+        lab.apply(by="bob")
+        lab.write({path: honest})
+        lab.set_signers("ann")
+        lab.apply()
+        self.assertIn(f"{path} cannot be shown in full", lab.answer("", "rollback", "2", code=1))
+
     def test_a_removed_key_returns_only_on_request(self):
         lab = self.lab
         lab.set_signers("ann", "ci")

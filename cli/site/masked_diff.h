@@ -1,0 +1,10 @@
+/* A diff for a signer, who must read all but the lines of private keys. */
+#ifndef DECREE_CLI_MASKED_DIFF_H
+#define DECREE_CLI_MASKED_DIFF_H
+
+#include "diff.h"
+
+/* Fills an empty buffer as diff_unified does. Returns whether all new lines are shown. */
+bool masked_diff(struct bytes before, struct bytes after, struct strbuf *ret);
+
+#endif
