@@ -80,7 +80,7 @@ struct apply_signing {
     bool is_of_former_signer;    /* the target of a revert; a person must vouch for it */
     bool has_unverified;         /* the usual diff does not show all that the statement covers */
     struct pairs pinned;         /* before an apply, the hosts should have these signers */
-    struct plan_lease *changing; /* of SIGNERS_CHANGING; or NULL */
+    struct plan_lease *changing; /* below SIGNERS_CHANGING; or NULL */
     json_t *stored_hosts;        /* as `hosts`, but also with groups that wait for `decree pin` */
     struct sealed sealed;        /* the secrets that may stay */
     bool has_stale_secrets;      /* a key that is no signer has changed them since the base */
@@ -271,6 +271,10 @@ int apply_check_signers(struct apply *a, const struct pin *now);
 int apply_confirm_signing(struct apply *a);
 /* Before a statement for an apply gets its serial. */
 int apply_hold_tokens(struct apply *a);
+/* Before the write: refuses if that hold has ended. */
+int apply_check_token_hold(struct apply *a);
+/* For an unchanged site: a command of 0.5.0 has not kept SIGNED_SCOPES up to date. */
+void apply_repair_scopes(struct apply *a);
 
 /* ---- apply_trust.c ---- */
 

@@ -397,6 +397,7 @@ int apply_commit(struct apply *a)
     r = r != 0 ? r : apply_write_parts(a, further);
     r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
+    r = r != 0 ? r : apply_check_token_hold(a);
     if (r == 0 && !a->result.is_written && !open_plan_defers_write(&a->plan)) {
         r = send_version(a, &v, further, &reply);
         a->commit.n_tries++;

@@ -240,12 +240,39 @@ int apply_confirm_signing(struct apply *a)
 
 /* ---- tokens ---- */
 
+/* Each apply has a key of its own. The caller frees it. */
+static char *hold_key(const struct apply_signing *s)
+{
+    return xasprintf(SIGNERS_CHANGING "/%" PRId64, s->changing->id);
+}
+
+int apply_check_token_hold(struct apply *a)
+{
+    _cleanup_free_ char *key = NULL;
+    json_auto_t *reply = NULL;
+    int r;
+
+    if (a->signing.changing == NULL || a->result.is_written) {
+        return 0;
+    }
+    key = hold_key(&a->signing);
+    r = rpc_call(a->cli->rpc, V3_READ, "/kv/range", v3_keys(bytes_str(key), (struct bytes){0}),
+        &reply, &a->error);
+    if (r == 0 && v3_int(reply, "count") == 0) {
+        return err_set(&a->error, CMD_SAID_NO,
+            "this apply has paused for too long, so a new token could miss its change of signers. "
+            "Nothing is written. Apply the site again");
+    }
+    return r;
+}
+
 /* No statement from before a token changes the token's signers (pin.h). So a token from between
  * this signature and its write would keep the former signers. */
 int apply_hold_tokens(struct apply *a)
 {
     enum { TTL_S = 180 }; /* no renewal runs while a person types a passphrase */
     struct apply_signing *s = &a->signing;
+    _cleanup_free_ char *key = NULL;
     int r;
 
     if (!changes_signers(s) || s->changing != NULL) {
@@ -255,8 +282,9 @@ int apply_hold_tokens(struct apply *a)
     if (r != 0) {
         return r;
     }
+    key = hold_key(s);
     return rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
         json_pack("{s:[o]}", "success",
-            v3_put_operation(BYTES_LITERAL(SIGNERS_CHANGING), BYTES_LITERAL(""), s->changing->id)),
+            v3_put_operation(bytes_str(key), BYTES_LITERAL(""), s->changing->id)),
         NULL, &a->error);
 }

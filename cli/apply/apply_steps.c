@@ -595,6 +595,7 @@ static int run_apply(struct run *run)
         go_back(a);
     } else if (code == EXIT_DONE && !a->result.is_changed && !a->options.is_dry_run) {
         unwritten_resolve(a->cli->rpc, a->head->number);
+        apply_repair_scopes(a);
     }
     return code;
 }

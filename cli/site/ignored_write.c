@@ -30,6 +30,13 @@ static void add_unless_free(
 
     if (!is_free(scopes, &write)) {
         tree_add(ret, write);
+    } else if (signed_scopes_is_mixed(scopes, write.key)) {
+        _cleanup_free_ char *name = text_escaped(write.key);
+
+        text_printf(stderr,
+            "warning: %s is live only in some services. The site is signed, so the other services "
+            "ignore this change\n",
+            name);
     }
 }
 
@@ -78,6 +85,12 @@ static int refuse(const struct signed_scopes *scopes, struct bytes key, struct e
         ? "The name and the value of a live key may have only letters, digits and ._:-[]"
         : "Change it in the site and run decree apply, for a secret with --secrets.";
 
+    if (site_is_derived(key)) {
+        return err_set(reterr, CMD_SAID_NO,
+            "the site is signed, and decree apply derives %s from it. Nothing is written.\n"
+            "Change the site and apply it. To write the key anyway, add --force",
+            name);
+    }
     return err_set(reterr, CMD_SAID_NO,
         "the site is signed, so pinned hosts would ignore this change of %s. Nothing is "
         "written.\n%s\n"

@@ -43,7 +43,8 @@ static int await_signers(struct rpc *rpc, int64_t *ret_time_ms, struct err *rete
 
         *ret_time_ms = (int64_t)clock_wall_ms();
         r = rpc_call(rpc, V3_READ, "/kv/range",
-            v3_keys(BYTES_LITERAL(SIGNERS_CHANGING), (struct bytes){0}), &reply, reterr);
+            v3_keys(BYTES_LITERAL(SIGNERS_CHANGING "/"), BYTES_LITERAL(SIGNERS_CHANGING "0")),
+            &reply, reterr);
         if (v3_int(reply, "count") == 0) {
             return r;
         }

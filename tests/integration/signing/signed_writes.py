@@ -5,7 +5,7 @@ import unittest
 
 from cluster import environment, until
 from secure_lab import flags
-from signed_lab import SignedLab
+from signed_lab import SITE_KEYS, SignedLab
 from site_lab import LIMIT_S, REFUSED
 
 
@@ -35,6 +35,29 @@ class Writes(unittest.TestCase):
         for words in (("put", "/other", "a b"), ("put", "/web/new", "x", "--force"), ("del", "/web/new"), ("del", "/web/a", "--force"),
                       ("put", "/web/a", "one"), ("put", "/web/key", "sesame")):
             lab.run(*words)
+
+    def test_the_advice_fits_the_key(self):
+        lab = self.lab
+        lab.write({"web/conf.d/other.conf": lab.service("other", keys="/web/up/x"), "web/templates/other": '{{getv "/web/up/x" ""}}'})
+        lab.set_signers("ann")
+        lab.apply()
+        self.assertIn("live only in some services", lab.run("put", "/web/up/x", "b1"))
+        self.assertEqual(lab.run("put", "/web/up/y", "b1"), "OK\n")
+        told = lab.run("put", "/_host/h1/.site/list", "x", code=1)
+        self.assertIn("decree apply derives", told)
+        self.assertNotIn("unsigned =", told)
+
+    def test_an_unchanged_apply_repairs_the_scopes(self):
+        lab = self.lab
+        lab.set_signers("ann")
+        lab.apply()
+        for stale in None, b"{}":
+            lab.forge_keys({SITE_KEYS + b"signed-scopes": stale})
+            lab.apply(by=None)
+            self.assertIn("would ignore", lab.run("put", "/web/a", "two", code=1))
+        revision = lab.revision()
+        lab.apply()
+        self.assertEqual(lab.revision(), revision)
 
     def test_an_unsigned_site_costs_no_request_and_no_denial(self):
         lab, hook = self.lab, self.add_hook()

@@ -134,6 +134,20 @@ class Changes(unittest.TestCase):
         lab.await_pins("ok", "ok", "ok")
         self.assert_signers("ann", "ci")
 
+    def test_no_signer_changes_after_the_hold_on_tokens_has_ended(self):
+        lab = self.lab
+        lab.set_signers("ann", "ci")
+        lab.set_value("two")
+        change = lab.apply_up_to_gate()
+        (key,) = lab.dump(SITE_KEYS + b"signers-changing/")
+        lab.store.call("/v3/lease/revoke", {"ID": key.decode().split("/")[-1]})
+        lab.open_gate()
+        self.assertEqual(change.wait(LIMIT_S), 1)
+        lab.apply()
+        lab.expect("two")
+        self.assert_signers("ann", "ci")
+        self.assertEqual(len(lab.dump(SITE_KEYS + b"versions/log/")), 2)
+
 
 class KeyTypes(unittest.TestCase):
     def setUp(self):
