@@ -26,13 +26,14 @@ static bool file_is_shrunk(
     const struct change *c, const struct change_file *f, const struct rendered_file *now)
 {
     const unsigned percent = c->s->shrink_max_percent;
-    const size_t before = MIN(f->lines_before, now->lines_by_template);
+    /* A template that misses its keys may have a typo, so its edit counts too. */
+    const bool misses_keys = now->has_empty_list || (now->n_found == 0 && now->n_missed > 0);
+    const size_t before = MIN(f->lines_before, misses_keys ? SIZE_MAX : now->lines_by_template);
     const size_t lost = before - MIN(before, f->lines);
 
     if (before > 0 && f->lines == 0) {
         return true;
     }
-    /* A template whose list finds no key at all may have a typo, so its edit counts too. */
     if (now->has_empty_list && now->n_found == 0) {
         return f->lines < f->lines_before && (f->lines == 0 || change_file_is_managed(c, f));
     }
@@ -41,10 +42,8 @@ static bool file_is_shrunk(
         return false;
     }
     /* A single line may depend on a key that comes and goes. */
-    if (now->has_empty_list || (now->n_found == 0 && now->n_missed > 0)) {
-        if (lost > 1 && lost * 100 > before * percent) {
-            return true;
-        }
+    if (misses_keys && lost > 1 && lost * 100 > before * percent) {
+        return true;
     }
     return shrinks(before, f->lines, percent);
 }
@@ -85,18 +84,38 @@ bool command_names_src(const struct command *c)
     return false;
 }
 
+static bool needs_check(const struct change *c, const struct change_file *f)
+{
+    if (f->kind != CHANGE_NONE) {
+        return true;
+    }
+    return c->has_new_check && !f->is_left_out && !f->is_absent;
+}
+
+/* Of files with the same check, the first changed file runs it, or else the first file. */
+static bool goes_first(const struct change_file *f, const struct change_file *other)
+{
+    const bool is_changed = f->kind != CHANGE_NONE;
+
+    return is_changed == (other->kind != CHANGE_NONE) ? f < other : is_changed;
+}
+
 const struct command *change_check_of(
     const struct change *change, const struct rendered *r, size_t index)
 {
     const struct rendered_file *files = r->files;
     const struct command *c = &files[index].file->check;
 
-    if (c->argv == NULL || (change->files[index].kind == CHANGE_NONE && !change->has_new_check)) {
+    if (c->argv == NULL || !needs_check(change, &change->files[index])) {
         return NULL;
     }
-    for (size_t i = 0; i < index && !command_names_src(c); i++) {
-        if (files[i].file->check.argv != NULL && change->files[i].kind != CHANGE_NONE &&
-            argv_equal(files[i].file->check.argv, c->argv)) {
+    for (size_t i = 0; i < r->n && !command_names_src(c); i++) {
+        const struct change_file *f = &change->files[i];
+
+        if (!needs_check(change, f) || !goes_first(f, &change->files[index])) {
+            continue;
+        }
+        if (files[i].file->check.argv != NULL && argv_equal(files[i].file->check.argv, c->argv)) {
             return NULL;
         }
     }

@@ -7,8 +7,10 @@
 #include "service_render.h"
 
 /* Sets lines_by_template in the files, if the definition is new. kept: the values of
- * the present files. Does nothing if kept or wanted is NULL. */
-void template_edits_measure(const struct service *s, struct rendered *files,
-    const struct inputs *kept, const struct inputs *wanted, struct lookups *lookups);
+ * the present files; previous: their definition, or NULL. Does nothing if kept or wanted is NULL.
+ */
+void template_edits_measure(const struct service *s, const struct service *previous,
+    struct rendered *files, const struct inputs *kept, const struct inputs *wanted,
+    struct lookups *lookups);
 
 #endif

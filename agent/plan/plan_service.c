@@ -424,7 +424,7 @@ static bool is_shrunk(struct plan_service *t)
     }
     kept = kept_values_load(t->env.dir, t->s->name);
     wanted = service_inputs(t->s, t->env.values, 1);
-    template_edits_measure(t->s, &t->rendered, kept, wanted, t->lookups);
+    template_edits_measure(t->s, t->present, &t->rendered, kept, wanted, t->lookups);
     return change_is_shrunk(&t->change, &t->rendered, &t->error);
 }
 

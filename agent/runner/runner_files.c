@@ -54,8 +54,8 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     r->job.is_guarded =
         a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, &r->renderer.files);
     if (r->job.is_guarded && !omits_shared(r->cycle.round.omits)) {
-        template_edits_measure(r->s, &r->renderer.files, r->cycle.values.kept, r->renderer.inputs,
-            r->renderer.lookups);
+        template_edits_measure(r->s, r->installed, &r->renderer.files, r->cycle.values.kept,
+            r->renderer.inputs, r->renderer.lookups);
     }
 }
 

@@ -2,6 +2,7 @@
 
 import unittest
 
+from signed_lab import SignedLab
 from site_lab import REFUSED, SiteLab
 
 
@@ -30,8 +31,8 @@ class HarmlessEdits(unittest.TestCase):
 
     def test_shrink_max_counts_only_the_lines_of_lost_values(self):
         def write(n_comments, n_values):
-            lab.write({"web/templates/app": "#\n" * n_comments + '{{range value "/web/list"}}{{.}}\n{{end}}',
-                       "values.yaml": f"web/list: {list(range(n_values))}\n"})
+            lab.write({"web/templates/app": "#\n" * n_comments + '{{value "/web/a"}}{{getv "/web/optional" ""}}{{range value "/web/list"}}{{.}}\n{{end}}',
+                       "values.yaml": f"web/a: one\nweb/list: {list(range(n_values))}\n"})
 
         lab = self.lab
         for n_comments, flags in (300, ()), (60, ("--write-first", "--no-plan")), (1, ()):
@@ -40,6 +41,27 @@ class HarmlessEdits(unittest.TestCase):
             self.assertEqual([text.count("#") for text in lab.files()], [n_comments] * 2)
         write(0, 2)
         self.assertIn("against shrink_max", lab.apply(code=REFUSED))
+
+    def test_a_mistyped_key_is_no_harmless_edit(self):
+        lab = self.lab
+        for opening in 'range gets "/web/list/*"', 'if exists "/web/list/x"':
+            text = '{{getv "/web/a"}}\n{{' + opening + "}}" + "line\n" * 20 + "{{end}}"
+            lab.write({"web/templates/app": text, "values.yaml": "web/a: one\nweb/list/x: two\n"})
+            lab.apply()
+            lab.write({"web/templates/app": text.replace("list", "lsit")})
+            self.assertIn("against shrink_max", lab.apply(code=REFUSED))
+
+
+class Overrides(unittest.TestCase):
+    def test_a_short_override_is_no_edit(self):
+        lab = self.enterContext(SignedLab())
+        text, long_value = '{{getv "/web/text"}}\n', "web/text: |\n" + "  line\n" * 20
+        lab.write({"web/templates/app": text, "values.yaml": "web/a: one\n" + long_value})
+        lab.begin("ann")
+        lab.write({"hosts/h1.yaml": "web/text: short\n", "values.yaml": "web/a: two\n" + long_value})
+        for edit in "", "# a comment\n":
+            lab.write({"web/templates/app": edit + text})
+            self.assertIn("against shrink_max", lab.apply(code=REFUSED))
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@
 
 #include "change_end.h"
 #include "change_swap.h"
+#include "change_tests.h"
 #include "file.h"
 
 /* A host: a directory with files, and the agent's state. */
@@ -545,7 +546,33 @@ TEST(change, secret_of_a_stranger_does_not_become_readable)
     assert_int_equal(st.st_mode & 07777, 0600);
 }
 
-TEST_MAIN(UNIT(change, accepted_files_are_the_new_ones_and_need_no_reload),
+/* A bit for each checked file. The first file is left out, and the second is absent. */
+static unsigned checked_files(char *check, bool changes_last)
+{
+    struct service_file section = {.check.argv = (char *[]){check, NULL}};
+    struct rendered_file rendered[] = {
+        {.file = &section}, {.file = &section}, {.file = &section}, {.file = &section}};
+    struct change_file files[] = {{.is_left_out = true}, {.is_absent = true}, {.kind = CHANGE_NONE},
+        {.kind = changes_last ? CHANGE_REPLACE : CHANGE_NONE}};
+    const struct change c = {.files = files, .n = 4, .has_new_check = true};
+    const struct rendered r = {.files = rendered, .n = c.n};
+    unsigned bits = 0;
+
+    for (size_t i = 0; i < c.n; i++) {
+        bits |= change_check_of(&c, &r, i) != NULL ? 1U << i : 0;
+    }
+    return bits;
+}
+
+TEST(checks, a_new_check_skips_missing_files_and_runs_once)
+{
+    assert_int_equal(checked_files((char[]){"{{.src}}"}, false), 1 << 2 | 1 << 3);
+    assert_int_equal(checked_files((char[]){"true"}, false), 1 << 2);
+    assert_int_equal(checked_files((char[]){"true"}, true), 1 << 3);
+}
+
+TEST_MAIN(UNIT(checks, a_new_check_skips_missing_files_and_runs_once),
+    UNIT(change, accepted_files_are_the_new_ones_and_need_no_reload),
     UNIT(change, new_mode_comes_and_goes_with_the_other_files_of_its_change),
     UNIT(change, files_that_are_right_at_the_first_look_need_no_reload),
     UNIT(change, restored_files_are_those_before_edits_by_hand_included),
