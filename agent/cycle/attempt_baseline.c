@@ -7,20 +7,36 @@
 
 /* A slow test has not failed, so it gets its whole timeout. But a test that keeps hanging must not
  * delay each change of backends. For URLs, the runner applies this rule to each page. */
-static bool is_known_to_hang(const struct attempt_step *s, enum sign_id id)
+static bool is_known_to_hang(const struct attempt_step *s, enum sign_id id, uint64_t at_ms)
 {
     if (id == SIGN_VERIFY && s->facts->has_pages) {
         return false;
     }
-    return s->monitor->judge.signs[id].is_hanging;
+    return at_ms < s->monitor->judge.signs[id].hangs_until_ms;
+}
+
+static bool is_cut_short(const struct attempt_step *s, enum sign_id id, uint64_t began_ms)
+{
+    const bool is_urgent = s->a->is_live_only || s->a->turn != TURN_GIVEN;
+
+    return is_urgent && is_known_to_hang(s, id, began_ms);
 }
 
 uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s, enum sign_id id)
 {
-    const bool is_urgent = s->a->is_live_only || s->a->turn != TURN_GIVEN;
     const uint64_t ms = attempt_verify_timeout_ms(s);
 
-    return is_urgent && is_known_to_hang(s, id) ? MIN(ms, (uint64_t)ATTEMPT_HANGING_TEST_MS) : ms;
+    return is_cut_short(s, id, s->facts->now_ms) ? MIN(ms, (uint64_t)ATTEMPT_HANGING_TEST_MS) : ms;
+}
+
+/* Only the whole timeout tells a hanging test from a slow test. */
+static void note_hang(const struct attempt_step *s, enum sign_id id)
+{
+    const bool timed_out = s->event->command.timed_out;
+
+    if (!timed_out || !is_cut_short(s, id, s->a->verify.run_began_ms)) {
+        monitor_take_baseline(s->monitor, id, timed_out, s->facts->now_ms);
+    }
 }
 
 static void swap(const struct attempt_step *s)
@@ -136,7 +152,7 @@ static bool needs_former(const struct attempt_step *s)
 
 void attempt_after_sample(const struct attempt_step *s)
 {
-    monitor_take_baseline(s->monitor, SIGN_INSTANCE, s->event->command.timed_out);
+    note_hang(s, SIGN_INSTANCE);
     s->a->needs_instance = s->event->ok || runs_untested_files(s);
     attempt_find_baseline(s);
 }
@@ -147,7 +163,7 @@ void attempt_after_baseline(const struct attempt_step *s)
     const struct cycle_event *e = s->event;
     const bool is_up = e->ok && !e->command.found_stopped;
 
-    monitor_take_baseline(s->monitor, SIGN_VERIFY, e->command.timed_out);
+    note_hang(s, SIGN_VERIFY);
     if (!e->ok && needs_former(s)) {
         a->asks_former = true;
         attempt_find_baseline(s);

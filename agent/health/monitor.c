@@ -336,9 +336,9 @@ void monitor_expect_reload(struct monitor *m, bool is_live_only)
     }
 }
 
-void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung)
+void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung, uint64_t now_ms)
 {
-    m->judge.signs[id].is_hanging = has_hung;
+    sign_note_hang(&m->judge.signs[id], has_hung, now_ms);
 }
 
 /* Live keys may change all the time, so the success of their change answers a question too. It
@@ -355,6 +355,7 @@ void monitor_take_run_of_change(
     if (run.ok) {
         w->is_asked = w->n_wanted > 0 && w->n_allowed > 0;
         w->n_allowed -= w->is_asked;
+        w->is_asked |= id == SIGN_VERIFY && m->watch.awaits_dependent;
         w->is_doubted = false;
     } else if (sign_has_lasted(&m->judge.signs[id], FAILING_MS)) {
         w->is_asked = w->is_doubted = true;

@@ -39,8 +39,9 @@ struct sign_watch {
 struct monitor_watch {
     struct sign_watch signs[SIGNS];
     enum baseline crashes;
-    unsigned crashes_max; /* 0: it does not judge yet */
-    bool is_untouched;    /* the version has run neither a reload nor its verify */
+    unsigned crashes_max;  /* 0: it does not judge yet */
+    bool is_untouched;     /* the version has run neither a reload nor its verify */
+    bool awaits_dependent; /* only the monitor tests it, so the verify of a change is no answer */
     struct finding failure;
 };
 
@@ -91,7 +92,7 @@ void monitor_void_run(struct monitor *m);
 /* The program gets other files, so it is judged afresh. Live keys alone erase no history. */
 void monitor_expect_reload(struct monitor *m, bool is_live_only);
 /* A run just before a change is no sample. */
-void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung);
+void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung, uint64_t now_ms);
 /* A change runs the signs itself, and hands in each run. */
 void monitor_take_run_of_change(
     struct monitor *m, enum sign_id id, struct sign_run run, const struct reason *why);

@@ -29,10 +29,15 @@ static void prolong(struct sign_outage *o, struct sign_run run)
     o->proven_ms = run.ended_ms - o->began_ms;
 }
 
+void sign_note_hang(struct sign *s, bool has_hung, uint64_t now_ms)
+{
+    s->hangs_until_ms = has_hung ? now_ms + SIGN_HANG_MEMORY_MS : 0;
+}
+
 void sign_take(struct sign *s, struct sign_run run)
 {
     decree_assert(run.began_ms <= run.ended_ms);
-    s->is_hanging = run.has_hung;
+    sign_note_hang(s, run.has_hung, run.ended_ms);
     if (s->has_passed) {
         count(s, run.ok);
     }

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { SIGN_SAMPLES = 20 };
+enum { SIGN_SAMPLES = 20, SIGN_HANG_MEMORY_MS = 90 * 1000 };
 
 struct sign_run {
     bool ok;
@@ -26,8 +26,8 @@ struct sign_outage {
 struct sign {
     unsigned failed_runs[SIGN_SAMPLES]; /* of each sample; a ring */
     uint64_t n_samples;
-    bool has_passed; /* since the last reload; earlier runs are no samples */
-    bool is_hanging; /* the last run was ended at its timeout */
+    bool has_passed;         /* since the last reload; earlier runs are no samples */
+    uint64_t hangs_until_ms; /* so long it is known to hang */
     struct sign_outage outage;
 };
 
@@ -35,6 +35,7 @@ struct sign_tally {
     unsigned n_samples, n_bad, n_runs, n_failed_runs;
 };
 
+void sign_note_hang(struct sign *s, bool has_hung, uint64_t now_ms);
 void sign_take(struct sign *s, struct sign_run run);
 /* The program is reloaded, and may fail until its first success. The samples stay. */
 void sign_expect_gap(struct sign *s);

@@ -114,6 +114,27 @@ static bool passes(const struct page *p, const struct page *before)
     return page_works(p) && (p->certificate_error == NULL || !had_valid_certificate(before));
 }
 
+void pages_recall_hangs(struct pages *all, const struct pages *latest, uint64_t now_ms)
+{
+    for (struct page *p = all->items; p < all->items + all->n; p++) {
+        const struct page *last = pages_find(latest, p->url);
+
+        p->hangs_until_ms = last != NULL ? last->hangs_until_ms : 0;
+        p->is_known_to_hang = now_ms < p->hangs_until_ms;
+    }
+}
+
+void pages_note_hangs(struct pages *all, uint64_t until_ms)
+{
+    for (struct page *p = all->items; p < all->items + all->n; p++) {
+        if (!p->has_hung) {
+            p->hangs_until_ms = 0;
+        } else if (!p->is_known_to_hang) {
+            p->hangs_until_ms = until_ms;
+        }
+    }
+}
+
 /* An excused page may hang, so it is asked only if no other page can pass. */
 struct pages pages_choose(char *const *urls, const struct pages *baseline)
 {

@@ -17,6 +17,7 @@ struct page {
     bool needs_ipv4;         /* given */
     bool checks_certificate; /* given */
     bool is_known_to_hang;   /* given */
+    uint64_t hangs_until_ms; /* so long it is known to hang */
     bool is_excused;         /* in a baseline */
 
     long status;             /* 0: no answer */
@@ -46,6 +47,11 @@ bool page_works(const struct page *p);
 char *page_describe(const struct page *p);
 /* The same for a page that passes with another status than before; else NULL. */
 char *page_describe_new_status(const struct page *p, const struct page *before);
+
+/* Sets is_known_to_hang, before the pages are asked. */
+void pages_recall_hangs(struct pages *all, const struct pages *latest, uint64_t now_ms);
+/* After the answers. Only a page that has hung for the whole timeout gets the new time. */
+void pages_note_hangs(struct pages *all, uint64_t until_ms);
 
 /* The pages that a change has to ask. Here and below, the URLs end with NULL. */
 struct pages pages_choose(char *const *urls, const struct pages *baseline);

@@ -124,7 +124,8 @@ static void mark_if_from_values(const struct url_list *list, struct page *page)
 static void choose_routes(struct runner *r, const struct service *s)
 {
     struct runner_pages *p = &r->pages;
-    const bool needs_ipv4 = is_verify_unchanged(r, s);
+    /* The target of a rollback cannot edit its verify to say that it means IPv6 alone. */
+    const bool needs_ipv4 = is_verify_unchanged(r, s) && !runner_excuses(r).unshared_pages;
 
     for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
         page->needs_ipv4 = needs_ipv4;
@@ -184,15 +185,6 @@ static bool is_excused(const struct runner *r, const struct page *page)
     return was_listed(r, page) && (!may_have_change || !has_working_page(&r->pages.answers));
 }
 
-static void mark_hanging_pages(struct runner_pages *p)
-{
-    for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
-        const struct page *last = pages_find(&p->latest, page->url);
-
-        page->is_known_to_hang = last != NULL && last->has_hung;
-    }
-}
-
 static bool surveys_for_apply(const struct runner *r)
 {
     if (r->pages.of_apply.n == 0 || watched_as(r) == BASELINE_UNKNOWN) {
@@ -208,6 +200,7 @@ static void keep_survey(struct runner *r)
     for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
         page->is_excused = is_excused(r, page);
     }
+    pages_note_hangs(&p->answers, uv_now(p->command->loop) + SIGN_HANG_MEMORY_MS);
     pages_copy(&p->latest, &p->answers);
     if (surveys_for_apply(r)) {
         pages_copy(&p->of_apply, &p->answers);
@@ -282,6 +275,24 @@ static char *const *urls_to_judge(const struct runner *r)
     return is_verify_unchanged(r, p->command->s) ? p->previous.words : p->urls.words;
 }
 
+/* Values can give the same verify other URLs, so that a rollback has no working page to keep. */
+static bool lacks_shared_test(const struct runner *r)
+{
+    const struct runner_pages *p = &r->pages;
+
+    if (p->is_survey || !runner_excuses(r).unshared_pages) {
+        return false;
+    }
+    for (char *const *url = p->urls.words; *url != NULL; url++) {
+        const struct page *before = pages_find(baseline_of_run(r), *url);
+
+        if (before == NULL || !before->is_excused) {
+            return false;
+        }
+    }
+    return is_verify_unchanged(r, p->command->s) && !argv_equal(p->urls.words, p->previous.words);
+}
+
 static void on_answers(void *data, bool is_canceled)
 {
     struct runner *r = data;
@@ -297,6 +308,7 @@ static void on_answers(void *data, bool is_canceled)
         keep_survey(r);
     }
     v = pages_judge(urls, &p->answers, baseline_of_run(r));
+    v.ok = v.ok || lacks_shared_test(r);
     if (v.ok && is_of_change(r) && !p->is_survey) {
         name_excused(r, urls);
     }
@@ -355,7 +367,7 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
         add_returning_pages(r, p->urls.words);
     }
     if (p->is_survey && is_of_change(r) && r->cycle.attempt.is_live_only) {
-        mark_hanging_pages(p);
+        pages_recall_hangs(&p->answers, &p->latest, uv_now(c->loop));
     }
     choose_routes(r, s);
     service_command_start_probe(c, s,

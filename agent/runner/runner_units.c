@@ -135,9 +135,16 @@ bool runner_take_retry(struct runner *r, const char *unit)
         log_info("waits for a dependent that has exited unit=%s service=%s", unit, r->s->name);
         str_list_put(&u->retries.exited, unit);
         u->retries.has_news = true;
+        r->cycle.monitor.watch.awaits_dependent = true;
         monitor_ask(&r->cycle.monitor);
     }
     return true;
+}
+
+static void forget_exits(struct runner *r)
+{
+    clear(&r->units.retries.exited);
+    r->cycle.monitor.watch.awaits_dependent = false;
 }
 
 /* The grace limits the wait for a dependent. */
@@ -166,7 +173,7 @@ void runner_end_unit_test(struct runner *r)
         str_list_put(&r->evidence.closed_gaps, strsep(&lines, "\n"));
     }
     if (r->signs.verify.ok && !r->units.retries.has_news) {
-        clear(&r->units.retries.exited);
+        forget_exits(r);
     }
 }
 
@@ -243,7 +250,7 @@ void runner_add_unit_steps(struct runner *r)
     struct reloads *all = &r->reloads;
 
     if (!r->terms.policy.is_live_only) {
-        clear(&u->retries.exited);
+        forget_exits(r);
     }
     str_list_deinit(&u->named);
     u->named = list_named(r);

@@ -126,16 +126,45 @@ void unit_judge_retries(const struct unit_host *h, const char *unit, struct unit
     }
 }
 
+/* Tells one run of a unit from the next. 0: it is not active. */
+static uint64_t run_of(struct unit u)
+{
+    return unit_is_active(u) ? unit_active_since_us(u) : 0;
+}
+
+/* A dependent that has passed may exit during the wait for another. The grace ends the passes. */
+static void judge_ended_runs(const struct unit_host *h, const struct str_list *units,
+    uint64_t *passed_runs, struct unit_grace grace)
+{
+    for (bool has_waited = true; has_waited;) {
+        has_waited = false;
+        for (size_t i = 0; i < units->n; i++) {
+            const struct unit u = {h->bus, units->items[i]};
+
+            if (passed_runs[i] != 0 && run_of(u) != passed_runs[i]) {
+                unit_judge_retries(h, u.name, grace);
+                passed_runs[i] = run_of(u);
+                has_waited = true;
+            }
+        }
+    }
+}
+
 void unit_judge_interrupted(const struct unit_host *h, struct unit_grace grace)
 {
     _cleanup_str_list_ struct str_list interrupted =
         unit_note_load(h->state_fd, NOTE_INTERRUPTED, h->service);
+    _cleanup_free_ uint64_t *passed_runs = xcalloc(interrupted.n + 1, sizeof(*passed_runs));
 
     for (size_t i = 0; i < interrupted.n; i++) {
-        if (!unit_stays_active((struct unit){h->bus, interrupted.items[i]})) {
-            unit_judge_retries(h, interrupted.items[i], grace);
+        const struct unit u = {h->bus, interrupted.items[i]};
+
+        if (!unit_stays_active(u)) {
+            unit_judge_retries(h, u.name, grace);
         }
+        passed_runs[i] = run_of(u);
     }
+    judge_ended_runs(h, &interrupted, passed_runs, grace);
 }
 
 void unit_judge_changed(const struct unit_host *h)

@@ -43,12 +43,19 @@ class Ipv6Server(http.server.ThreadingHTTPServer):
 
 
 class Case(unittest.TestCase):
-    def serve(self, file_of, address="127.0.0.1"):
-        self.server = (Ipv6Server if ":" in address else http.server.ThreadingHTTPServer)((address, 0), Page)
+    def serve(self, file_of, address="127.0.0.1", port=0):
+        self.server = (Ipv6Server if ":" in address else http.server.ThreadingHTTPServer)((address, port), Page)
         self.server.file_of, self.server.down, self.server.hanging = file_of, {"down"}, set()
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
         self.addCleanup(self.server.server_close)
         self.addCleanup(self.server.shutdown)
+
+    def need_ipv6(self):
+        with socket.socket(socket.AF_INET6) as probe:
+            try:
+                probe.bind(("::1", 0))
+            except OSError:
+                self.skipTest("needs ::1")
 
     def urls(self, *names):
         return " ".join(f"http://{{{{.host}}}}:{self.server.server_port}/{name}" for name in names)
@@ -99,11 +106,7 @@ class LocalService(Case):
         self.host.wait_file("one\n")
 
     def test_a_name_also_reaches_a_server_with_only_ipv6(self):
-        with socket.socket(socket.AF_INET6) as probe:
-            try:
-                probe.bind(("::1", 0))
-            except OSError:
-                self.skipTest("needs ::1")
+        self.need_ipv6()
         self.begin("shop", address="::1")
         self.refuses("shop", "one")
 
@@ -168,6 +171,38 @@ class Site(Case):
         lab.write({"values.yaml": "web/a: one\npage/name: v1\n"})
         lab.apply()
         self.assertEqual(lab.files("app.seen"), ["v1 one"])
+
+    def test_a_rollback_may_return_to_a_domain_that_fails(self):
+        lab = self.lab
+        lab.join("a")
+        self.serve(lambda _: f"{lab.folder}/a/app")
+        for name in "old", "new":
+            lab.write({**self.with_domain("/web/a"), "values.yaml": f"web/a: {name}\n"})
+            lab.apply()
+        self.server.down.add("old/domain")
+        self.assertIn("this does not stop a rollback", lab.run("site", "revert", "1", "--yes"))
+        self.assertEqual(lab.files(), ["v1 old"])
+
+    def test_a_rollback_may_return_to_ipv6_alone(self):
+        def close_ipv4_in_reload():
+            until(LIMIT_S, "the previous file is back", lambda: lab.files() == ["v1 one"])
+            self.server.shutdown()
+            self.server.server_close()
+            is_open.unlink()
+
+        self.need_ipv6()
+        lab, is_open = self.lab, pathlib.Path(self.lab.folder, "ipv4")
+        lab.join("a")
+        self.serve(lambda _: f"{lab.folder}/a/app", "::1")
+        lab.write({"web/conf.d/app.conf": self.service("app", "shop").replace("reload = ", f"reload = while test -e {is_open}; do sleep 0.1; done; ")})
+        lab.apply()
+        self.serve(self.server.file_of, port=self.server.server_port)
+        lab.write({"web/templates/app": "both\n"})
+        lab.apply()
+        is_open.touch()
+        threading.Thread(target=close_ipv4_in_reload, daemon=True).start()
+        lab.run("site", "revert", "1", "--yes")
+        self.assertEqual(lab.files(), ["v1 one"])
 
     def test_a_url_takes_only_an_ordinary_host_name(self):
         lab = self.lab

@@ -101,6 +101,17 @@ class Retries(UnitCase):
         self.apply(self.database("good2"), "--bake 2s")
         self.expect("active", "own", "slow", "early")
 
+    def test_a_dependent_that_dies_during_the_wait_for_another_fails_a_put(self):
+        self.first.write("/etc/db", "exec sleep 900 # good\n")
+        self.first.run("decree put /live/a good")
+        dies = "grep good /etc/db && exec sleep 900; sleep 3; touch /run/db/died; exit 1"
+        self.install({"db.service": SCRIPT + "RuntimeDirectory=db\n",
+                      "a.service": needs("db.service") + f"[Service]\nExecStart=/bin/sh -c '{dies}'\n",
+                      "b.service": self.application("(grep good /etc/db || test -e /run/db/died)")})
+        self.apply(configured('exec sleep 900 # {{getv "/live/a"}}\n'))
+        self.assertIn("a.service", self.first.run("! decree put /live/a wrong --wait 2>&1").stdout)
+        wait(self.first, "grep good /etc/db && systemctl is-active a")
+
     def test_a_loop_of_crashes_fails_the_version_with_its_journal(self):
         self.apply(self.database("good", 0))
         self.install({"shop.service": self.application("sleep 3; cat /run/db/state; grep -q good /run/db/state")})

@@ -86,6 +86,21 @@ TEST(judge, counts_an_outage_as_one_sample)
     expect(&b.m.watch.failure, "verify failed 7 of 10 times: 502");
 }
 
+TEST(judge, awaits_a_dependent_over_live_keys)
+{
+    for (unsigned has_exited = 0; has_exited < 2; has_exited++) {
+        _cleanup_bench_ struct bench b = in_bake(JUDGE_CRASHES);
+
+        b.m.watch.awaits_dependent = has_exited;
+        monitor_ask(&b.m);
+        assert_true(monitor_begin_run(&b.m, &b.f));
+        monitor_expect_reload(&b.m, true);
+        end_run(&b, 'x');
+        monitor_take_run_of_change(&b.m, SIGN_VERIFY, (struct sign_run){.ok = true}, NULL);
+        assert_int_equal(monitor_state(&b.m, &b.f), has_exited ? HEALTH_PENDING : HEALTH_WELL);
+    }
+}
+
 TEST(judge, bears_a_quarter_of_bad_samples)
 {
     _cleanup_bench_ struct bench b = in_bake(JUDGE_CRASHES);
@@ -193,6 +208,7 @@ TEST(odds, one_canary_catches_every_second_failure_in_five_minutes)
 
 TEST_MAIN(UNIT(judge, repeats_a_single_hanging_run), UNIT(judge, counts_an_outage_as_one_sample),
     UNIT(judge, bears_a_quarter_of_bad_samples), UNIT(judge, keeps_its_samples_over_live_keys),
+    UNIT(judge, awaits_a_dependent_over_live_keys),
     UNIT(judge, allows_one_crash_in_ten_minutes_and_none_on_a_canary),
     UNIT(judge, has_the_same_rules_at_rest_and_excuses_such_a_service),
     UNIT(odds, rare_failures_stop_at_most_one_of_1000_versions_on_100_hosts),

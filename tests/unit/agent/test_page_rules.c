@@ -131,7 +131,22 @@ TEST(pages, a_page_keeps_its_ipv4)
     }
 }
 
-TEST_MAIN(UNIT(pages, a_page_keeps_its_ipv4), UNIT(pages, a_wrong_url_gets_its_cause),
-    UNIT(pages, any_spelling_of_a_list_gives_its_urls), UNIT(pages, only_an_excused_page_may_fail),
-    UNIT(pages, a_service_is_broken_only_if_all_fail),
+TEST(pages, a_short_wait_does_not_renew_a_hang)
+{
+    _cleanup_(pages_deinit) struct pages latest = {0};
+
+    for (uint64_t now_ms = 0; now_ms < 7; now_ms++) {
+        _cleanup_(pages_deinit) struct pages now = pages_of("u");
+
+        pages_recall_hangs(&now, &latest, now_ms);
+        assert_int_equal(now.items[0].is_known_to_hang, now_ms % 3 != 0);
+        now.items[0].has_hung = true;
+        pages_note_hangs(&now, now_ms + 3);
+        pages_copy(&latest, &now);
+    }
+}
+
+TEST_MAIN(UNIT(pages, a_short_wait_does_not_renew_a_hang), UNIT(pages, a_page_keeps_its_ipv4),
+    UNIT(pages, a_wrong_url_gets_its_cause), UNIT(pages, any_spelling_of_a_list_gives_its_urls),
+    UNIT(pages, only_an_excused_page_may_fail), UNIT(pages, a_service_is_broken_only_if_all_fail),
     UNIT(pages, a_certificate_counts_if_it_was_valid))
