@@ -82,9 +82,9 @@ void grpc_channels_send(struct grpc_call *call _unused_, json_t *message _unused
 void grpc_channels_abort(struct grpc_call *call _unused_) {}
 
 struct grpc_call *grpc_channels_call(
-    struct grpc_channels *all _unused_, const struct grpc_spec *spec _unused_)
+    struct grpc_channels *all, const struct grpc_spec *spec _unused_)
 {
-    return NULL;
+    return (struct grpc_call *)all; /* any pointer but NULL */
 }
 
 /* Answers the request. Returns false when the agent has ended it meanwhile. */
