@@ -1,9 +1,9 @@
-/* Files and bundles go first, under their digests, where no host looks yet. Then a single txn
+/* Large files and bundles go first, under their digests. Then a single txn
  *
  *     if    the head is the version that was compared, nobody has put a changed key since, the
  *           plan is still open, and the command has seen all answers of the hosts
  *     then  values; SITE_CURRENT, proofs, serials and notices of the touched groups; the record;
- * the outcome of the version before; deletes unused parts
+ *           the outcome of the version before; small parts; deletes unused parts
  *
  * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
 #include <inttypes.h>

@@ -1,6 +1,6 @@
 /* The parts of a version are its packed files, its bundles, and with large_files their pieces. Each
- * lies under its digest, where no host looks before the version is current. So the command writes
- * only the missing parts, and the version's txn deletes the unused parts.
+ * lies under its digest, where no host looks unless a plan or a version names it. So the command
+ * writes only the missing parts, and the version's txn deletes the unused parts.
  *
  * The keys are listed once. Only the txn of a version deletes parts, and after a rival's txn the
  * command's own txn fails. */
