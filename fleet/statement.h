@@ -1,4 +1,4 @@
-/* A statement says which site a signer wants in which cluster (docs/reference/signing.md). In the
+/* A statement says which site a signer wants in which cluster (docs/behaviour/signing.md). In the
  * store, its SSH signature follows its text. The texts of a reader lie in its arena. */
 #ifndef DECREE_FLEET_STATEMENT_H
 #define DECREE_FLEET_STATEMENT_H

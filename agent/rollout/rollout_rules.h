@@ -12,7 +12,7 @@
  *
  * A host that refuses keeps its slot while it is sound, and so is the canary of the correction.
  * rollout_verdicts.c changes the record, and rollout_rules.c answers the wish.
- * docs/reference/rollouts.md has the promises, and tests/fleet judges them. */
+ * docs/behaviour/rollouts.md has the promises, and tests/fleet judges them. */
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 

@@ -1,5 +1,5 @@
 /* The keys through which `decree plan`, `decree apply` and the agents talk
- * (docs/reference/plans.md). Each has a lease.
+ * (docs/behaviour/plans.md). Each has a lease.
  *
  * The command writes a plan in a single transaction, whose revision is the plan's number:
  *

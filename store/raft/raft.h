@@ -18,7 +18,7 @@
  *                  (extended version, 2014)
  *     thesis       Ongaro: Consensus: Bridging Theory and Practice (2014)
  *     Ongaro 2015  "bug in single-server membership changes", raft-dev list, 10 July 2015
- * Numbers such as R8 or F12 name traps and faults in docs/internals/faults.md. */
+ * Numbers such as R8 or F12 name traps and faults in tests/faults.md. */
 #ifndef DECREE_STORE_RAFT_RAFT_H
 #define DECREE_STORE_RAFT_RAFT_H
 

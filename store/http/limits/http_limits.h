@@ -1,5 +1,5 @@
 /* The limits of the HTTP server: how much memory, time and work a client can cost. They answer the
- * threats T8 to T15 in docs/internals/faults.md. tests/integration/api/api_hostile.py and
+ * threats T8 to T15 in tests/faults.md. tests/integration/api/api_hostile.py and
  * api_budgets.py try them out. HTTP/2 figures without a reason are nghttp2's defaults. */
 #ifndef DECREE_STORE_HTTP_LIMITS_H
 #define DECREE_STORE_HTTP_LIMITS_H
