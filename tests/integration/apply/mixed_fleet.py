@@ -47,6 +47,17 @@ class MixedFleet(unittest.TestCase):
     def test_a_put_has_a_single_canary_with_a_released_member(self):
         self.run_on(released)
 
+    def test_a_status_or_a_value_in_verify_is_refused_for_a_released_host(self):
+        lab = self.enterContext(SiteLab())
+        lab.join("new")
+        with released():
+            lab.join("old")
+        lab.apply()
+        for kind, url in ("status", "http://127.0.0.1:1/ 401"), ("value", 'http://{{value "/web/a"}}:1/'):
+            lab.write({"web/conf.d/app.conf": lab.service("app", more=f"verify = {url}"), "web/templates/app": "v2"})
+            self.assertRegex(lab.apply(code=1), rf"too old for a {kind} in verify .* on old\.")
+            self.assertEqual(lab.files(), ["v1 one\n"] * 2)
+
 
 if __name__ == "__main__":
     unittest.main()
