@@ -1,5 +1,7 @@
 /* Prints the new service, the files in need of a decision, and the next command.
  * Each function adds its part to the text and to the JSON. */
+#include <unistd.h>
+
 #include "init_state.h"
 #include "shell_word.h"
 #include "site_place.h"
@@ -164,7 +166,9 @@ int init_report(struct cli *cli, struct init *x)
     if (clusters.n > 1) {
         strbuf_printf(&text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");
     }
-    if (a->secrets.n > 0) { /* the hosts need a permission for the time of the plan */
+    /* The secrets of an earlier adoption may not be in the store yet. With --yes, the hosts get a
+     * permission for the time of the plan. */
+    if (access(x->secrets, F_OK) == 0) {
         strbuf_printf(&text, " --yes --secrets %s", secrets);
     }
     return cmd_say(cli, json, "%s\n", strbuf_cstr(&text));

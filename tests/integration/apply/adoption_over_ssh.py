@@ -31,6 +31,7 @@ class OverSsh(FleetCase):
         service = self.type("cat site/web/conf.d/nginx.conf")
         self.assertIn("\n# check  = nginx -t -q\nreload", service)
         self.assertNotIn("unknown directive", service)
+        self.assertRegex(self.type("decree init --from web2:/etc/issue"), r"decree plan .*--secrets \S*site-secrets")
 
         self.assertIn("web2: --from: cannot read /etc/none", self.type("decree init other --from web2:/etc/none", 2))
         web2.run("rm /usr/bin/decree")
