@@ -156,16 +156,17 @@ endfunction()
 #   QUICK    already in `tests/run`         LONG     only in `tests/run --long`
 #   NEEDS    targets of this build          RELEASE  targets of the release build
 #   ALONE    judges a time, so nothing runs beside it
+#   CI       keeps a test with RELEASE in `tests/run --ci`; other such tests are long
 # A test that ends with 77 is skipped, and prints "skipped: REASON".
 function(decree_test name)
     if(NOT DECREE_TESTS)
         return()
     endif()
-    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;RELEASE;ENV;COMMAND")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;CI;LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;RELEASE;ENV;COMMAND")
     list(TRANSFORM arg_NEEDS PREPEND test:)
     list(TRANSFORM arg_RELEASE PREPEND release:)
     set(labels ${arg_NEEDS} ${arg_RELEASE})
-    if(arg_LONG OR arg_ALONE OR arg_RELEASE)
+    if(arg_LONG OR arg_ALONE OR (arg_RELEASE AND NOT arg_CI))
         list(APPEND labels long)
     elseif(arg_QUICK)
         list(APPEND labels quick)
