@@ -45,7 +45,15 @@ add_subdirectory(site)
 add_subdirectory(adopt)
 add_subdirectory(apply)
 add_subdirectory(install)
-decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)
+
+# `decree help site.conf` prints the page of the manual.
+set(site_conf_page ${CMAKE_SOURCE_DIR}/docs/reference/site-conf.md)
+set(site_conf_help ${CMAKE_CURRENT_BINARY_DIR}/help_site_conf.c)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+add_custom_command(OUTPUT ${site_conf_help} DEPENDS help-topic ${site_conf_page} VERBATIM
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/help-topic
+        ${site_conf_page} help_site_conf ${site_conf_help})
+decree_executable(decree SOURCES complete.c decree.c help.c ${site_conf_help} LIBS decree_cli)
 
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(job_years LIBS decree_cli)

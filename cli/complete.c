@@ -233,6 +233,9 @@ static void offer_help(struct typed t, int n, char *const *words)
             offer(t, row->topic, row->heading);
         }
     }
+    if (n == 0) {
+        offer(t, "site.conf", "The options of a site");
+    }
 }
 
 /* The name of an argument in the usage, the caller's. "" behind the last argument. */

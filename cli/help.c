@@ -7,8 +7,11 @@
 
 #include "alloc.h"
 #include "command_table.h"
+#include "site.h"
 
 #define HELP_ALL "all"
+
+extern const char help_site_conf[]; /* the build makes it from docs/reference/site-conf.md */
 
 static void print_flags(const char *title, const struct command *command, flag_set flags)
 {
@@ -37,11 +40,11 @@ static void print_daily_commands(void)
     (void)printf("decree: deploy configuration files to many hosts, with canaries and rollback\n\n"
                  "Daily commands:\n"
                  "  init            start a site; --from web1:/etc/nginx adopts a program\n"
-                 "  check, render   find its mistakes, or print its files, without a cluster\n"
+                 "  check, render   find its errors, or print its files, without a cluster\n"
                  "  plan            show what it would change on the hosts\n"
                  "  apply           test it on the hosts, and make it live on all or on none\n"
                  "  rollback        return to the last version that worked; see site log\n"
-                 "  status          show whether the store, the hosts and the jobs are well\n"
+                 "  status          show whether the store, the hosts and the jobs are healthy\n"
                  "  hosts           list the hosts with their states\n"
                  "  why             show why a host has refused a change\n"
                  "  jobs            show the last and the next run of each job\n\n"
@@ -51,6 +54,7 @@ static void print_daily_commands(void)
             (void)printf("  %-14s  %s\n", row->topic, row->heading);
         }
     }
+    (void)printf("  %-14s  The options of a site\n", SITE_CONF_FILE);
     (void)printf("  %-14s  All commands, their common flags, and the exit codes\n", HELP_ALL);
 }
 
@@ -89,9 +93,10 @@ static void print_program(void)
         "  3  no endpoint could serve the request: unreachable, timed out or without a leader\n"
         "  4  the store has rejected the request, as for a missing permission\n"
         "  5  a failure on this host\n"
-        "  6  a host has refused the change, before or after the write; or the change is held\n"
+        "  6  a host has refused the change, before or after the commit; or the change is held\n"
         "  7  the change is written, but has not reached all hosts in time\n"
         "\n"
+        "\"decree help site.conf\" lists the options of a site.\n"
         "\"decree help COMMAND\" explains a command. Begin with: decree init\n");
 }
 
@@ -157,6 +162,8 @@ int help_explain(int n, char *const *words)
         print_group(words[0]);
     } else if (n == 1 && strcmp(words[0], HELP_ALL) == 0) {
         print_program();
+    } else if (n == 1 && strcmp(words[0], SITE_CONF_FILE) == 0) {
+        (void)fputs(help_site_conf, stdout);
     } else if (n > 1 || !print_topic(words[0])) {
         (void)fprintf(stderr, "decree: there is no command \"%s\"; see decree help\n", words[0]);
         return EXIT_USAGE;

@@ -14,6 +14,7 @@ from cluster import TOP, Cluster, b64, decree, environment, program, until
 
 LIMIT_S = 60
 SCRIPTS = f"{TOP}/packaging/completions"
+SITE_OPTIONS = r'{"(\w+)", (?:set|add)_', "cli/site/site_conf.c"
 HOSTILE = ["$(touch ran)", "`touch ran`", ";touch ran;", "';touch ran;'", '";touch ran;"',
            "(touch ran)", " >ran", "a:b=c *!!{x,y}ü"]
 
@@ -44,11 +45,24 @@ class Pages(unittest.TestCase):
                 ("decree.1", "(-., )?--{}", r'X\(\w+, "([\w-]+)"', "cli/common/command_line.h"),
                 ("decreed.8", "--{}", options, "daemon/options/options.h"),
                 ("decree.conf.5", "{} =", '(?!X.CONFIG_FILE)' + options, "daemon/options/options.h"),
+                ("site.conf.5", "{}", *SITE_OPTIONS),
                 # The meanings of these names come from the tables of docs/reference/services.md.
                 ("decree-service.5", "{}", r'{"(\w+)", "[\d.]+", \w+, set_', "agent/config/service_ini_names.c")):
             missing = [name for name in in_sources(pattern, files)
                        if not re.search(rf"([\nA-Z]|\n   \S.*)\n +{form.format(name)}\s", pages[page])]
             self.assertEqual(missing, [], page)
+        self.assertEqual([name for name, text in pages.items() if re.search(r"]\([#.\w]", text)], [], "raw links")
+
+    def test_the_help_has_each_option_of_a_site_with_an_example_that_works(self):
+        text = decree("help", "site.conf").stdout
+        lines = re.findall(r"^  (\w+ = .*\n)", text, re.M)
+        self.assertCountEqual([line.split()[0] for line in lines], in_sources(*SITE_OPTIONS))
+        self.assertLessEqual(max(map(len, text.splitlines())), 80)
+        with tempfile.TemporaryDirectory() as site:
+            pathlib.Path(site, "values.yaml").write_text("a: 1\n")
+            pathlib.Path(site, "site.conf").write_text("".join(lines))
+            checked = decree("check", site)
+        self.assertEqual(checked.returncode, 0, checked.stderr)
 
 
 class Shell:
