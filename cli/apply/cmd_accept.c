@@ -1,4 +1,4 @@
-/* `decree backup accept` is a revert to the stored version, if the store has gone back. It has its
+/* `decree backup accept` is a rollback to the stored version, if the store has gone back. It has its
  * own JSON and exit codes: scripts learn from `decree hosts` what the hosts make of the version. */
 #include "apply.h"
 #include "arrival.h"
@@ -62,7 +62,7 @@ const struct command cmd_backup_accept = {
     .name = "backup accept",
     .summary = "after a restore, let hosts with a newer site go back to the backup's",
     .details = "Such hosts keep their files until this command or the next decree apply, also\n"
-               "after a disk snapshot or force-new-cluster. This is a revert to the version in\n"
+               "after a disk snapshot or force-new-cluster. This is a rollback to the version in\n"
                "the store, with plan and canaries. It does not ask, and removes the files that\n"
                "only the newer site has. Exits with 1 if a host refuses the version.\n",
     .run = run_accept,

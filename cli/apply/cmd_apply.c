@@ -74,7 +74,7 @@ const struct command cmd_apply = {
                "\n"
                "DIRECTORY has values.yaml, hosts/NAME.yaml, and for each group GROUP/conf.d,\n"
                "GROUP/templates, GROUP/files and GROUP/values.yaml. Exits with 0 when the version\n"
-               "is live, with 6 if a host fails it, and with 7 on a timeout after the write.\n"
+               "is live, with 6 if a host fails it, and with 7 on a timeout after the commit.\n"
                "Without DIRECTORY, the site is the current directory, or else ./site.\n",
     .flags = {APPLY_FLAGS, DIRECTORY_FLAGS},
     .traits = COMMAND_NEEDS_SITE | COMMAND_MULTIPLEXES,

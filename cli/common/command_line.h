@@ -80,9 +80,9 @@ enum exit_code {
         "run this shell command here after each canary and wave; if it fails, roll back")          \
     X(GATE_INTERVAL, "gate-interval", 0, "DURATION", "repeat the gate so often in a bake [30s]")   \
     X(WAVES, "waves", 0, "SIZES",                                                                  \
-        "in place of site.conf's: each wave goes up to a share of each group, as 10%,50%")         \
+        "overrides site.conf: each wave goes up to a percentage of each group, as 10%,50%")        \
     X(BAKE, "bake", 0, "DURATION",                                                                 \
-        "in place of site.conf's: the wait after the canaries, and after each wave")               \
+        "overrides site.conf: the wait after the canaries, and after each wave")               \
     X(REMOVE_NAME, "remove", 0, NULL, "take the name away")                                        \
     X(IGNORE_FREEZE, "ignore-freeze", 0, NULL, "apply although the site is frozen")                \
     X(REASON, "message", 'm', "REASON", "why; other operators see it")                             \
@@ -92,7 +92,7 @@ enum exit_code {
     X(MAX_FAILURES, "max-failures", 0, "N",                                                        \
         "write the version even if N hosts, or N%, fail after the canaries [0]")                   \
     X(REVERT_ON_REFUSAL, "revert-on-refusal", 0, NULL,                                             \
-        "roll back if a host refuses the version after the write")                                 \
+        "roll back if a host refuses the version after the commit")                                \
     X(KEEP_FILES, "keep-files", 0, NULL,                                                           \
         "leave the files of removed and moved sections on the hosts")                              \
     X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
@@ -100,7 +100,7 @@ enum exit_code {
     X(FORCE, "force", 0, NULL, "write it although the pinned hosts of a signed site ignore it")    \
     X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
-        "remove the files of lost and switched-off sections [remove_files in site.conf]")          \
+        "remove the files of deleted and switched-off sections [remove_files in site.conf]")       \
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \
@@ -118,11 +118,11 @@ enum exit_code {
     X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \
     X(ITS_LABELS, "labels", 0, "LABELS", "its labels, for hostLabel: zone=a,rack=7")               \
     X(HOSTS_FROM, "hosts", 0, "FILE", "the output of decree hosts -o json, for groupHosts")        \
-    X(OUT, "out", 0, "DIR", "write the files into this new or empty directory")                      \
+    X(OUT, "out", 0, "DIR", "write the files into this new or empty directory")                    \
     X(WAIT_HOSTS, "wait", 0, NULL,                                                                 \
         "wait until the hosts have the change; exit with 6 if refused, 7 on timeout")              \
     X(WAIT_TIMEOUT, "wait-timeout", 0, "DURATION",                                                 \
-        "how long to wait for the hosts after the write [5m]")                                     \
+        "how long to wait for the hosts after the commit [5m]")                                    \
     X(STRICT, "strict", 0, NULL, "wait for silent and broken hosts too")                           \
     X(WITH_SECRETS, "with-secrets", 0, NULL, "include secret keys, with their values unmasked")    \
     X(OF_PLAN, "plan", 0, NULL, "show the failed check of the last plan")                          \

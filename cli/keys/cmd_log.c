@@ -234,7 +234,7 @@ const struct command cmd_log = {
     .usage = "KEY [RANGE_END]",
     .summary = "show who changed a key, and when",
     .details =
-        "Reads the journal of a member, the newest records first. \"gap\" says that records\n"
+        "Reads the audit log of a member, the newest records first. \"gap\" says that records\n"
         "may be missing; another member may have them. Keys below _decree/ appear only if\n"
         "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
         "and values are in base64.\n",

@@ -49,7 +49,7 @@ const struct command cmd_secret_add = {
     .name = "secret add",
     .usage = "PREFIX",
     .summary = "mark the keys with a prefix as secret",
-    .details = "Mark first, then put the values. They stay out of the journal and of exports, and\n"
+    .details = "Mark first, then put the values. They stay out of the audit log and exports, and\n"
                "are masked in log, diff, plan and why. New files with them get the mode 0600.\n"
                "A mark encrypts nothing, and changes no permission: decree get shows values.\n",
     .run = run_add,
@@ -59,7 +59,7 @@ const struct command cmd_secret_remove = {
     .name = "secret remove",
     .usage = "PREFIX",
     .summary = "remove a mark; the keys stay",
-    .details = "The next change of such a key brings its old value into the journal.\n",
+    .details = "The next change of such a key brings its old value into the audit log.\n",
     .run = run_remove,
 };
 

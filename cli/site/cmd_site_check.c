@@ -241,10 +241,10 @@ const struct command cmd_site_check = {
     .alias = "site check",
     .usage = "[DIRECTORY]",
     .traits = COMMAND_NEEDS_SITE,
-    .summary = "find the mistakes in a site, without a cluster",
+    .summary = "find the errors in a site, without a cluster",
     .details =
         "Reads the site as decree apply does, and renders each service. Runs no command of a\n"
-        "service, and needs no login. Exits with 2 for a mistake; with --strict, with 1 for a\n"
+        "service, and needs no login. Exits with 2 for an error; with --strict, with 1 for a\n"
         "warning. It covers each cluster of site.conf, or only the cluster of --to.\n",
     .flags = {FLAG(NO_WARNINGS), FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_check,

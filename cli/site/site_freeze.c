@@ -88,7 +88,7 @@ const struct command cmd_site_freeze = {
     .name = "site freeze",
     .summary = "refuse each apply, as during an incident or a holiday",
     .details = "An apply then writes nothing, prints the reason and exits with 1, unless it has\n"
-               "--ignore-freeze. A running apply rolls back at once. Reverts, restarts\n"
+               "--ignore-freeze. A running apply rolls back at once. Rollbacks, restarts\n"
                "and puts pass.\n",
     .flags = {FLAG(REASON), FLAG(HOLD_FOR)},
     .run = run_freeze,

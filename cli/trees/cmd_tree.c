@@ -317,8 +317,8 @@ const struct command cmd_revert = {
     .summary = "bring back a key or a tree as it was at a revision",
     .details =
         "Writes the old values and deletes newer keys, in one transaction. To undo a change,\n"
-        "name the revision before it. A compacted revision comes from the journal, unless\n"
-        "the journal has a gap or has cut a needed value.\n",
+        "name the revision before it. A compacted revision comes from the audit log, unless\n"
+        "that log has a gap or has cut a needed value.\n",
     .flags = {FLAG(PREFIX), FLAG(REV), FLAG(DRY_RUN), FLAG(IN_PARTS), ARRIVAL_FLAGS},
     .run = run_revert,
 };

@@ -146,7 +146,7 @@ enum option_program {
         "HOURS|30m|N", 0, 0,                                                                       \
         "history to keep, within 3/4 of the free quota; 0 for all [1 hour, within 1/16]")          \
     X(JOURNAL_BYTES, "journal-bytes", FOR_STORE, BYTES, "64M", "BYTES", 0, 1 << 30,                \
-        "disk space for the journal of decree log, raised to 1M; 0 for no journal")                \
+        "disk space for the audit log of decree log, raised to 1M; 0 turns it off")                \
     X(WATCH_PROGRESS_NOTIFY_INTERVAL, "watch-progress-notify-interval", FOR_STORE, DURATION,       \
         "10m", "10m", 100, 86400000, "time between two progress messages of a quiet watch")        \
     X(AUTH_TOKEN, "auth-token", FOR_STORE, LIST, "simple", "simple|jwt,ttl=10m", 0, 0,             \
@@ -205,7 +205,7 @@ enum option_program {
     X(EXEC_SETTLE, "exec-settle", FOR_AGENT_TOOL, DURATION, "1s", "1s", 100, 3600000,              \
         "a program that ends so soon after a change gets its previous files back")                 \
     X(CHECK_CONFIG, "check-config", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                    \
-        "read conf.d and the templates, change nothing; exit 1 if they have a mistake")            \
+        "read conf.d and the templates, change nothing; exit 1 if they have an error")             \
     X(RENDER, "render", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                \
         "print all files as they would be, change nothing; exit 1 if a file would change")         \
     X(DIFF, "diff", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \
