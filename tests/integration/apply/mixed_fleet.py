@@ -56,7 +56,7 @@ class MixedFleet(unittest.TestCase):
         for kind, url in ("status", "http://127.0.0.1:1/ 401"), ("value", 'http://{{value "/web/a"}}:1/'):
             lab.write({"web/conf.d/app.conf": lab.service("app", more=f"verify = {url}"), "web/templates/app": "v2"})
             self.assertRegex(lab.apply(code=1), rf"too old for a {kind} in verify .* on old\.")
-            self.assertEqual(lab.files(), ["v1 one\n"] * 2)
+            self.assertEqual(lab.files(), ["v1 one"] * 2)
 
 
 if __name__ == "__main__":
