@@ -36,11 +36,17 @@ static bool has_odd_character(const char *url)
     return false;
 }
 
+static size_t scheme_length(const char *url)
+{
+    const char *slashes = strstr(url, "://");
+
+    return slashes != NULL ? (size_t)(slashes - url) + strlen("://") : 0;
+}
+
 static int check_url(const char *url, struct err *reterr)
 {
     _cleanup_health_url_ struct health_url parts = {0};
-    const char *slashes = strstr(url, "://");
-    const char *host = slashes != NULL ? slashes + strlen("://") : url;
+    const char *host = url + scheme_length(url);
     const size_t host_len = strcspn(host, "/?#");
 
     if (memchr(host, '@', host_len) != NULL) {
@@ -141,10 +147,9 @@ static bool is_name(struct strbuf *value)
     return strspn(strbuf_cstr(value), NAME_CHARACTERS) == value->len;
 }
 
-int page_url_fill(const char *url, page_value_fn *get, void *data, char **ret, struct err *reterr)
+char *page_url_fill(const char *url, page_value_fn *get, void *data, struct err *reterr)
 {
-    const char *slashes = strstr(url, "://");
-    const char *at = slashes != NULL ? slashes + strlen("://") : url;
+    const char *at = url + scheme_length(url);
     _cleanup_strbuf_ struct strbuf out = {0};
 
     strbuf_append(&out, url, (size_t)(at - url));
@@ -157,17 +162,17 @@ int page_url_fill(const char *url, page_value_fn *get, void *data, char **ret, s
             continue;
         }
         if (get(data, key, &value, reterr) < 0) {
-            return -EINVAL;
+            return NULL;
         }
         if (!is_name(&value)) {
-            return err_set(reterr, -EINVAL,
+            (void)err_set(reterr, -EINVAL,
                 "the value of %s is no host name; use only letters, digits and -_.", key);
+            return NULL;
         }
         strbuf_append_bytes(&out, strbuf_bytes(&value));
     }
     strbuf_append_str(&out, at);
-    *ret = strbuf_take_cstr(&out);
-    return 0;
+    return strbuf_take_cstr(&out);
 }
 
 static int get_example(
@@ -179,10 +184,9 @@ static int get_example(
 
 char *page_url_without_values(const char *url)
 {
-    char *example = NULL;
-    const int rc = page_url_fill(url, get_example, NULL, &example, NULL);
+    char *example = page_url_fill(url, get_example, NULL, NULL);
 
-    decree_assert(rc == 0);
+    decree_assert(example != NULL);
     return example;
 }
 

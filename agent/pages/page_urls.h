@@ -30,8 +30,8 @@ void page_url_list_keys(const char *url, struct str_list *keys);
 
 /* Appends the value of the key. Returns 0, or -errno with a text. */
 typedef int page_value_fn(void *data, const char *key, struct strbuf *out, struct err *reterr);
-/* Yields the URL with its values, the caller's. Fails unless they make a host name. No text quotes
- * a value. */
-int page_url_fill(const char *url, page_value_fn *get, void *data, char **ret, struct err *reterr);
+/* Returns the URL with its values, the caller's; or NULL unless they make a host name. No text
+ * quotes a value. */
+char *page_url_fill(const char *url, page_value_fn *get, void *data, struct err *reterr);
 
 #endif

@@ -43,7 +43,8 @@ int url_values_render(struct view given, struct err *reterr)
 
     given.shapes = &shapes;
     for (size_t i = 0; written[i] != NULL; i++) {
-        if (page_url_fill(written[i], get_value, &given, &urls[i], reterr) < 0) {
+        urls[i] = page_url_fill(written[i], get_value, &given, reterr);
+        if (urls[i] == NULL) {
             err_prefix(reterr, "%s: verify", given.s->name);
             (void)argv_free(urls);
             return -EINVAL;
