@@ -7,10 +7,13 @@
 
 #include "calendar.h"
 #include "clock.h"
+#include "job_path.h"
 #include "job_shell.h"
 #include "job_unit.h"
 #include "service_impl.h"
 #include "service_job.h"
+
+#define SYSTEMD_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 enum { USER_BYTES_MAX = 16 * 1024 };
 
@@ -79,10 +82,9 @@ int job_check_names(const struct change *c, struct err *reterr)
     return 0;
 }
 
-/* Fills only the ids of *ret. */
-static bool find_user(const char *user, struct passwd *ret)
+/* The texts of *ret lie in `memory`, which has USER_BYTES_MAX bytes. */
+static bool find_user(const char *user, char *memory, struct passwd *ret)
 {
-    _cleanup_free_ char *memory = xmalloc(USER_BYTES_MAX);
     struct passwd *found = NULL;
     unsigned id;
 
@@ -116,44 +118,80 @@ static bool is_program(const struct change *c, const char *path, uid_t user)
     return may_run((struct file_attrs){st.st_mode, st.st_uid, st.st_gid}, user);
 }
 
-static bool has_program(const struct change *c, const char *program, uid_t user)
+static bool has_program(
+    const struct change *c, const struct service_job *job, const char *program, uid_t user)
 {
-    static const char *const systemd_path[] = {
-        "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"};
+    const char *own_path = service_job_variable(job, "PATH");
+    struct bytes rest = bytes_str(own_path != NULL ? own_path : SYSTEMD_PATH);
 
     if (program[0] == '/') {
         return is_program(c, program, user);
     }
-    for (size_t i = 0; i < ARRAY_SIZE(systemd_path); i++) {
-        _cleanup_free_ char *path = xasprintf("%s/%s", systemd_path[i], program);
+    while (rest.len > 0) {
+        const struct bytes dir = bytes_cut(&rest, ':');
+        _cleanup_free_ char *path =
+            xasprintf("%.*s/%s", (int)dir.len, (const char *)dir.data, program);
 
-        if (is_program(c, path, user)) {
+        if (path[0] != '/' || is_program(c, path, user)) { /* a relative entry is not tested */
             return true;
         }
     }
     return false;
 }
 
+/* The change may create the directory. On NFS, root may see less than the user. */
+static bool lacks_directory(const struct change *c, const char *dir)
+{
+    _cleanup_free_ char *prefix = job_path_join(dir, "");
+    struct stat st;
+
+    for (size_t i = 0; i < c->n; i++) {
+        const struct change_file *own = &c->files[i];
+        _cleanup_free_ char *path = job_path_join(own->dest, ""); /* it may be a link */
+
+        if (!own->is_absent && !own->is_lost && strncmp(path, prefix, strlen(prefix)) == 0) {
+            return false;
+        }
+    }
+    return stat(prefix, &st) < 0 && errno != EACCES;
+}
+
+static int check_program(const struct change *c, const struct service_file *f, const char *program,
+    const struct passwd *user, struct err *reterr)
+{
+    if (has_program(c, f->job, program, user->pw_uid)) {
+        return 0;
+    }
+    return refuse(f, reterr,
+        "this host has no program '%s' that %s may run; install it first, or add it to this "
+        "service with mode = 0755",
+        program, user->pw_name);
+}
+
 static int check_command(const struct change *c, const struct service_file *f, struct err *reterr)
 {
-    const char *name = f->job->user != NULL ? f->job->user : "root";
-    _cleanup_free_ char *program = service_job_program(f->job);
+    const struct service_job *job = f->job;
+    const char *name = job->user != NULL ? job->user : "root";
+    _cleanup_free_ char *memory = xmalloc(USER_BYTES_MAX), *dir = NULL, *program = NULL;
     _cleanup_err_ struct err e = {0};
     struct passwd user;
 
-    if (f->job->has_shell && job_shell_check(JOB_SHELL, f->job->run, &e) == -EINVAL) {
-        return refuse(f, reterr, "%s", e.text);
-    }
-    if (!find_user(name, &user)) {
+    if (!find_user(name, memory, &user)) {
         return refuse(f, reterr, "this host has no user '%s'; create the user first", name);
     }
-    if (!has_program(c, program, user.pw_uid)) {
-        return refuse(f, reterr,
-            "this host has no program '%s' that %s may run; install it first, or add it to this "
-            "service with mode = 0755",
-            program, name);
+    if (job->shell != NULL && check_program(c, f, job->shell, &user, reterr) < 0) {
+        return -EINVAL;
     }
-    return 0;
+    if (job_shell_is_known(job->shell) && job_shell_check(job->shell, job->run, &e) == -EINVAL) {
+        return refuse(f, reterr, "%s", e.text);
+    }
+    dir = job->dir != NULL ? job_path_expand(job->dir, user.pw_dir) : NULL;
+    if (dir != NULL && lacks_directory(c, dir)) {
+        return refuse(
+            f, reterr, "this host has no directory '%s'; create it first, or change dir", dir);
+    }
+    program = service_job_program(job, dir);
+    return check_program(c, f, program, &user, reterr);
 }
 
 static void append_time(struct strbuf *note, int64_t time_ms)

@@ -7,6 +7,7 @@
 #include "calendar.h"
 #include "cron.h"
 #include "duration.h"
+#include "job_path.h"
 #include "job_record.h"
 #include "job_shell.h"
 #include "service_ini.h"
@@ -91,12 +92,12 @@ static bool is_quoted_whole(const char *line)
 
 static int wrap_in_shell(struct parser *p, struct service_job *job)
 {
-    static char shell[] = JOB_SHELL, option[] = "-c";
+    static char option[] = "-c";
 
     if (is_quoted_whole(job->run)) {
         return fail(p, "quotes make the whole command the name of a program; remove the quotes");
     }
-    job->argv = argv_copy((char *[]){shell, option, job->run, NULL});
+    job->argv = argv_copy((char *[]){job->shell, option, job->run, NULL});
     return 0;
 }
 
@@ -112,13 +113,81 @@ static int split_run(struct parser *p, struct service_job *job)
     if (program[0] != '/' && strchr(program, ' ') != NULL) {
         return fail(p, "quotes make the whole command the name of a program; remove the quotes");
     }
-    if (program[0] != '/' && strchr(program, '/') != NULL) {
+    if (program[0] == '~' && job->dir != NULL) {
+        return fail(p, "only a shell expands ~ in run; write a path from dir, or add shell = yes");
+    }
+    if (job->dir == NULL && job_path_is_relative(program)) {
         return fail(p,
             "run begins with the name or the absolute path of a program, unless the section has "
-            "shell = yes; this is '%s'",
+            "dir or shell = yes; this is '%s'",
             program);
     }
     return 0;
+}
+
+int service_ini_set_job_shell(struct parser *p, const char *value)
+{
+    const int meaning = ini_boolean(value);
+
+    if (meaning >= 0) {
+        p->file->job->shell = meaning == 1 ? xstrdup(JOB_SHELL) : NULL;
+        return 0;
+    }
+    if (value[0] != '/' || strpbrk(value, " \t") != NULL) {
+        return fail(p,
+            "shell is yes, no or a path such as /bin/bash, without options; this is '%s'", value);
+    }
+    service_ini_note_release(p, "a path for shell", "0.6.0");
+    p->file->job->shell = xstrdup(value);
+    return 0;
+}
+
+int service_ini_set_dir(struct parser *p, const char *value)
+{
+    if (strstr(value, "{{") != NULL) {
+        return fail(p, "dir is no template; write the path itself");
+    }
+    if (value[0] != '/' && !job_path_is_in_home(value)) {
+        return fail(p,
+            "dir is an absolute path, ~ for the home of the job's user, or ~/PATH; this is '%s'",
+            value);
+    }
+    p->file->job->dir = xstrdup(value);
+    return 0;
+}
+
+static int add_variable(struct parser *p, const char *word)
+{
+    struct service_job *job = p->file->job;
+    _cleanup_free_ char *name = xstrndup(word, strcspn(word, "="));
+
+    if (!job_shell_is_assignment(word)) {
+        return fail(p, "env takes words NAME=VALUE, as in: env = LANG=C TITLE='two words'");
+    }
+    if (service_job_variable(job, name) != NULL) {
+        return fail(p, "env sets %s a second time", name);
+    }
+    if (job->variables.n == SERVICE_JOB_VARIABLES_MAX) {
+        return fail(p, "a job has at most %d variables", SERVICE_JOB_VARIABLES_MAX);
+    }
+    str_list_put(&job->variables, word);
+    return 0;
+}
+
+int service_ini_set_env(struct parser *p, const char *value)
+{
+    _cleanup_err_ struct err e = {0};
+    char **words = NULL;
+    int r = 0;
+
+    if (argv_split_advising(value, "set the variable in run, with shell = yes", &words, &e) < 0) {
+        return fail(p, "env: %s", e.text);
+    }
+    for (char **word = words; *word != NULL && r == 0; word++) {
+        r = add_variable(p, *word);
+    }
+    argv_free(words);
+    return r;
 }
 
 int service_ini_set_user(struct parser *p, const char *value)
@@ -178,7 +247,7 @@ int service_ini_complete_timer(struct parser *p)
     struct service_job *job = p->file->job;
 
     p->line = job->run_line;
-    if (job->run != NULL && (job->has_shell ? wrap_in_shell : split_run)(p, job) < 0) {
+    if (job->run != NULL && (job->shell != NULL ? wrap_in_shell : split_run)(p, job) < 0) {
         return -EINVAL;
     }
     p->line = p->section_line;

@@ -337,11 +337,6 @@ static int set_yes(struct parser *p, const char *value)
     return take_yes(p, value, MEMBER(p, bool));
 }
 
-static int set_job_shell(struct parser *p, const char *value)
-{
-    return take_yes(p, value, &p->file->job->has_shell);
-}
-
 static int set_mkdir(struct parser *p, const char *value)
 {
     return take_yes(p, value, &p->file->makes_dir);
@@ -507,9 +502,11 @@ static const struct row rows[] = {
     {"run", "0.4.0", JOB, service_ini_set_run, 0},
     {"user", "0.4.0", JOB, service_ini_set_user, 0},
     {"timeout", "0.4.0", JOB, service_ini_set_job_timeout, 0},
-    {"shell", "0.5.0", JOB, set_job_shell, 0},
+    {"shell", "0.5.0", JOB, service_ini_set_job_shell, 0},
     {"retries", "0.5.0", JOB, service_ini_set_retries, 0},
     {"ttl", "0.5.0", JOB, service_ini_set_job_ttl, 0},
+    {"dir", "0.6.0", JOB, service_ini_set_dir, 0},
+    {"env", "0.6.0", JOB, service_ini_set_env, 0},
 };
 _Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
 
@@ -548,13 +545,26 @@ static bool takes_text(const struct row *row)
     return false;
 }
 
+static bool takes_words(const struct row *row)
+{
+    return row->set == set_command || row->set == service_ini_set_run ||
+        row->set == service_ini_set_env;
+}
+
+static bool may_repeat(const struct row *row)
+{
+    const bool lists_keys = row->set == set_keys || row->set == set_scopes;
+
+    return lists_keys || row->set == set_minimums || row->set == service_ini_set_env;
+}
+
 static int take_value(struct parser *p, struct ini *ini)
 {
     const bool is_text = takes_text(p->row);
     struct ini_value v = {0};
     _cleanup_free_ char *marked = NULL;
 
-    if (p->row->set == set_command || p->row->set == service_ini_set_run) {
+    if (takes_words(p->row)) {
         v.text = ini_command(ini);
     } else if (ini->raw[strspn(ini->raw, " \t")] == '[' && p->row->set != set_delimiters) {
         return fail(p, "remove the brackets around the value of '%s'", ini->name);
@@ -587,8 +597,7 @@ int service_ini_take_pair(struct parser *p, struct ini *ini)
     if (i == ARRAY_SIZE(rows)) {
         return fail_unknown(p, name);
     }
-    if ((p->seen & 1ull << i) != 0 && rows[i].set != set_keys && rows[i].set != set_scopes &&
-        rows[i].set != set_minimums) {
+    if ((p->seen & 1ull << i) != 0 && !may_repeat(&rows[i])) {
         return fail(p, "'%s' is given a second time", name);
     }
     p->seen |= 1ull << i;

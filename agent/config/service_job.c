@@ -8,6 +8,7 @@
 #include "argv.h"
 #include "calendar.h"
 #include "cron.h"
+#include "job_path.h"
 #include "job_record.h"
 #include "job_shell.h"
 #include "job_unit.h"
@@ -19,6 +20,9 @@ void service_job_unref(struct service_job *job)
         free(job->on);
         free(job->user);
         free(job->run);
+        free(job->shell);
+        free(job->dir);
+        str_list_deinit(&job->variables);
         argv_free(job->argv);
         free(job);
     }
@@ -93,6 +97,10 @@ static void append_service(struct strbuf *out, const struct service *s,
         strbuf_append_str(out, " --as");
         append_word(out, job->user);
     }
+    if (job->dir != NULL) {
+        strbuf_append_str(out, " --dir");
+        append_word(out, job->dir);
+    }
     if (job->n_retries != 0) {
         strbuf_printf(out, " --retries %u", job->n_retries);
     }
@@ -104,6 +112,10 @@ static void append_service(struct strbuf *out, const struct service *s,
      * `decree once` reads these words itself, and its earlier releases run them. */
     if (job->timeout_ms != 0) {
         strbuf_printf(out, " timeout -k 10 %" PRIu64, (job->timeout_ms + 999) / 1000);
+    }
+    /* With Environment=, PATH and LD_PRELOAD would also reach `decree once`, which runs as root. */
+    for (size_t i = 0; i < job->variables.n; i++) {
+        append_word(out, job->variables.items[i]);
     }
     for (char **word = job->argv; *word != NULL; word++) {
         append_word(out, *word);
@@ -138,9 +150,26 @@ int service_job_render(const struct service *s, const struct service_file *f,
     return 0;
 }
 
-char *service_job_program(const struct service_job *job)
+char *service_job_program(const struct service_job *job, const char *dir)
 {
-    _cleanup_free_ char *first = job->has_shell ? job_shell_program(job->run) : NULL;
+    const char *word = job->argv[0];
 
-    return xstrdup(first != NULL && first[0] == '/' ? first : job->argv[0]);
+    if (job_shell_is_known(job->shell)) {
+        _cleanup_free_ char *first = job_shell_program(job->run, dir);
+
+        return xstrdup(first != NULL && first[0] == '/' ? first : word);
+    }
+    return dir != NULL && job_path_is_relative(word) ? job_path_join(dir, word) : xstrdup(word);
+}
+
+const char *service_job_variable(const struct service_job *job, const char *name)
+{
+    for (size_t i = 0; i < job->variables.n; i++) {
+        struct bytes rest = bytes_str(job->variables.items[i]);
+
+        if (bytes_is(bytes_cut(&rest, '='), name)) {
+            return job->variables.items[i] + strlen(name) + 1;
+        }
+    }
+    return NULL;
 }

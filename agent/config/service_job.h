@@ -5,10 +5,13 @@
 #define DECREE_AGENT_SERVICE_JOB_H
 
 #include "service.h"
+#include "str_list.h"
 #include "unit_file.h"
 
 #define SERVICE_JOB_TIMER ".timer"
 #define SERVICE_JOB_SERVICE ".service"
+
+enum { SERVICE_JOB_VARIABLES_MAX = 100 };
 
 /* Owns all its members. */
 struct service_job {
@@ -17,7 +20,9 @@ struct service_job {
     char *user; /* or NULL */
     char *run;  /* as written */
     char **argv;
-    bool has_shell;
+    char *shell;               /* an absolute path, or NULL */
+    char *dir;                 /* begins with / or ~; or NULL */
+    struct str_list variables; /* NAME=VALUE */
     int on_line, run_line;
     unsigned n_retries;
     uint64_t ttl_ms;     /* 0: by the time between runs */
@@ -34,7 +39,10 @@ char *service_job_template(const struct service_file *f);
 int service_job_render(const struct service *s, const struct service_file *f,
     struct strbuf *contents, struct err *reterr);
 
-/* The program that each host needs, the caller's: a name or an absolute path. */
-char *service_job_program(const struct service_job *job);
+/* The program that each host needs, the caller's: a name or an absolute path. dir: the absolute
+ * directory of the job, or NULL if that is unknown; the result may then be a relative path. */
+char *service_job_program(const struct service_job *job, const char *dir);
+/* The value from the option env, borrowed; or NULL. */
+const char *service_job_variable(const struct service_job *job, const char *name);
 
 #endif

@@ -151,6 +151,7 @@ enum exit_code {
     X(EVERY, "every", 0, "DURATION", "the length of a slot, like 5m or 24h")                       \
     X(ON, "on", 0, "CALENDAR", "the due times, like 'Mon..Fri 03:30 Europe/Berlin'")               \
     X(RETRIES, "retries", 0, "N", "repeat a failed run up to N times, after growing pauses [0]")   \
+    X(RUN_DIR, "dir", 0, "DIR", "run the command in this directory; ~ is the home of its user")    \
     X(RUN_NOW, "run", 0, NULL, "run the job now on this host, through its unit")                   \
     X(RUN_AS, "as", 0, "USER", "run the command as this user of the host")                         \
     X(AGAIN, "again", 0, NULL, "run the command now, also if it is not due")                       \

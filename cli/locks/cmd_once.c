@@ -58,8 +58,9 @@ static int read_flags(
     if ((j->has_slots ? read_slots : read_calendar)(args, j, reterr) < 0) {
         return -EINVAL;
     }
-    j->lock.terms.user = args->values[FLAG_RUN_AS];
-    if (j->lock.terms.user != NULL && run_as_check(j->lock.terms.user, reterr) < 0) {
+    j->as.user = args_has(args, FLAG_RUN_AS) ? xstrdup(args->values[FLAG_RUN_AS]) : NULL;
+    j->as.dir = args_has(args, FLAG_RUN_DIR) ? xstrdup(args->values[FLAG_RUN_DIR]) : NULL;
+    if (j->as.user != NULL && run_as_check(j->as.user, reterr) < 0) {
         return -EINVAL;
     }
     if (args_int64(args, FLAG_RETRIES, &j->n_retries, reterr) < 0 || j->n_retries < 0 ||
@@ -116,6 +117,7 @@ static int run_once(struct cli *cli, const struct args *args)
             j.name);
     }
     lock_deinit(&j.lock);
+    run_as_deinit(&j.as);
     strbuf_deinit(&j.output);
     once_section_deinit(&j.section);
     free(j.calendar.on);
@@ -143,7 +145,7 @@ const struct command cmd_once = {
                "With --report-output, each reader of decree jobs sees the last lines of a failed\n"
                "run, and no secret in them is masked. The command then writes to pipes.\n",
     .flags = {FLAG(ON), FLAG(RUN_AS), FLAG(EVERY), FLAG(LOCK_TTL), FLAG(AGAIN), FLAG(MAX_MISSED),
-        FLAG(RETRIES), FLAG(REPORT_OUTPUT)},
+        FLAG(RUN_DIR), FLAG(RETRIES), FLAG(REPORT_OUTPUT)},
     .traits = COMMAND_TAKES_REST,
     .run = run_once,
 };

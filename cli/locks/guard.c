@@ -78,7 +78,7 @@ static void kill_descendants(struct guard *g)
 static _noreturn_ void become_command(char *const *argv, pid_t guard, const struct guard *g)
 {
     /* The user comes first: a change of ids clears PR_SET_PDEATHSIG. */
-    bool has_user = g->terms.user == NULL || run_as_become(g->terms.user);
+    bool has_user = g->terms.as == NULL || run_as_become(g->terms.as);
     int code = EXIT_CANNOT_RUN;
 
     if (has_user && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard) {
@@ -219,7 +219,6 @@ static _noreturn_ void become_guard(struct guard *g, char *const *argv)
         LIST_ADD(words, n) = xstrdup(*argv);
     }
     LIST_ADD(words, n) = NULL;
-    g->terms.user = g->terms.user != NULL ? xstrdup(g->terms.user) : NULL;
     rename_process("lock-guard");
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     if (clock_boot_ms() < g->deadline_ms) {

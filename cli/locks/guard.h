@@ -11,11 +11,12 @@
 #ifndef DECREE_CLI_GUARD_H
 #define DECREE_CLI_GUARD_H
 
+#include "run_as.h"
 #include "session.h"
 
 /* All members are optional, but background_ms needs on_background. Times are by clock_boot_ms. */
 struct guard_terms {
-    const char *user;
+    const struct run_as *as;
     uint64_t timeout_ms;        /* for the command and its background processes together */
     uint64_t background_ms;     /* for how long these may outlive the command */
     uint64_t background_end_ms; /* with background_ms: but not beyond this time */

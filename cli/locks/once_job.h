@@ -22,6 +22,7 @@ struct job {
     struct lock lock;
     const char *name;
     char *const *argv;
+    struct run_as as;
     int64_t every_ms, max_missed, n_retries;
     bool runs_again, reports_output;
     bool has_slots;

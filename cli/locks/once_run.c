@@ -153,9 +153,9 @@ static struct guard_terms terms_of(struct run *run)
     const uint64_t timeout_ms = j->section.timeout_ms;
 
     if (!job_is_section(j)) {
-        return (struct guard_terms){.user = j->lock.terms.user};
+        return (struct guard_terms){.as = &j->as};
     }
-    return (struct guard_terms){.user = j->lock.terms.user,
+    return (struct guard_terms){.as = &j->as,
         .timeout_ms = timeout_ms,
         .background_ms = timeout_ms != 0 ? timeout_ms : BACKGROUND_MS,
         .background_end_ms =
@@ -166,14 +166,28 @@ static struct guard_terms terms_of(struct run *run)
         .data = run};
 }
 
+/* bash would run such a script for the search too. */
+static bool has_startup_script(const struct job *j)
+{
+    for (size_t i = 0; i < j->as.variables.n; i++) {
+        if (bytes_starts_with(bytes_str(j->as.variables.items[i]), BYTES_LITERAL("BASH_ENV="))) {
+            return true;
+        }
+    }
+    return getenv("BASH_ENV") != NULL;
+}
+
 static char *program_behind_shell(const struct job *j)
 {
     char *const *argv = j->argv;
 
-    if (!job_is_section(j) || strcmp(argv[0], JOB_SHELL) != 0 || argv[1] == NULL) {
+    if (!job_is_section(j) || !job_shell_is_known(argv[0]) || argv[1] == NULL) {
         return NULL;
     }
-    return strcmp(argv[1], "-c") == 0 && argv[2] != NULL ? job_shell_program(argv[2]) : NULL;
+    if (strcmp(argv[1], "-c") != 0 || argv[2] == NULL) {
+        return NULL;
+    }
+    return job_shell_program(argv[2], j->as.dir != NULL ? "." : NULL);
 }
 
 /* The exit code 127 of a shell does not tell whether some work is done. So a shell with the user
@@ -183,7 +197,7 @@ static int start_command(struct job *j, struct guard_result *ret, struct err *re
     static char search[] = "command -v -- \"$0\" >/dev/null";
     _cleanup_free_ char *program = program_behind_shell(j);
 
-    if (program != NULL) {
+    if (program != NULL && !has_startup_script(j)) {
         const int r = lock_run(
             &j->lock, (char *[]){j->argv[0], j->argv[1], search, program, NULL}, ret, reterr);
 
@@ -227,7 +241,7 @@ static int try_command(struct run *run, struct guard_result *ret, struct err *re
 
     j->lock.terms = terms_of(run);
     r = (j->reports_output ? run_with_tail : start_command)(j, ret, reterr);
-    j->lock.terms = (struct guard_terms){.user = j->lock.terms.user};
+    j->lock.terms = (struct guard_terms){0};
     if (r == 0 && ret->has_timed_out) {
         text_printf(stderr, "decree: stopped %s after its timeout of %s\n", j->name,
             text_age((int64_t)j->section.timeout_ms).text);

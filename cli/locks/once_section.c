@@ -9,6 +9,7 @@
 #include "calendar.h"
 #include "file.h"
 #include "job_request.h"
+#include "job_shell.h"
 #include "job_unit.h"
 #include "once_job.h"
 #include "operator_hold.h"
@@ -51,6 +52,14 @@ static void take_timeout(struct job *j)
     }
 }
 
+static void take_variables(struct job *j)
+{
+    j->as.fills_variables = true;
+    for (; job_shell_is_assignment(j->argv[0]) && j->argv[1] != NULL; j->argv++) {
+        str_list_put(&j->as.variables, j->argv[0]);
+    }
+}
+
 void once_section_init(struct job *j, const struct cli *cli)
 {
     const int64_t ttl_ms = MIN(j->calendar.period_ms / 2, (int64_t)TTL_MS_MAX);
@@ -66,6 +75,7 @@ void once_section_init(struct job *j, const struct cli *cli)
         j->calendar.wait_ms += REQUEST_WAIT_MS;
     }
     take_timeout(j);
+    take_variables(j);
 }
 
 void once_section_deinit(struct job_section *s)

@@ -6,6 +6,7 @@
 #include <pwd.h>
 
 #include "escape.h"
+#include "job_path.h"
 #include "login_variable.h"
 #include "service_impl.h"
 
@@ -40,18 +41,53 @@ static bool take_ids(const struct passwd *entry)
     return setgid(entry->pw_gid) == 0 && setuid(entry->pw_uid) == 0;
 }
 
-bool run_as_become(const char *user)
+static void set_user_variables(const struct passwd *entry, bool overwrites)
 {
-    const struct passwd *entry = find_user(user);
+    (void)setenv("HOME", entry->pw_dir, overwrites);
+    (void)setenv("SHELL", entry->pw_shell, overwrites);
+    (void)setenv("USER", entry->pw_name, overwrites);
+    (void)setenv("LOGNAME", entry->pw_name, overwrites);
+}
 
-    if (entry == NULL || !take_ids(entry)) {
-        text_printf(stderr, "decree: cannot become the user %s: %s\n", user, strerror(errno));
+static bool enter_directory(const char *dir, const struct passwd *entry)
+{
+    _cleanup_free_ char *path = job_path_expand(dir, entry != NULL ? entry->pw_dir : "~");
+
+    if (chdir(path) < 0) {
+        text_printf(stderr, "decree: cannot enter the directory %s: %s\n", path, strerror(errno));
         return false;
     }
-    (void)setenv("HOME", entry->pw_dir, 1);
-    (void)setenv("SHELL", entry->pw_shell, 1);
-    (void)setenv("USER", entry->pw_name, 1);
-    (void)setenv("LOGNAME", entry->pw_name, 1);
-    (void)unsetenv(LOGIN_VARIABLE);
+    (void)unsetenv("PWD");
     return true;
+}
+
+bool run_as_become(const struct run_as *as)
+{
+    const struct passwd *entry = as->user != NULL ? find_user(as->user) : getpwuid(geteuid());
+
+    if (as->user != NULL) {
+        if (entry == NULL || !take_ids(entry)) {
+            text_printf(
+                stderr, "decree: cannot become the user %s: %s\n", as->user, strerror(errno));
+            return false;
+        }
+        set_user_variables(entry, true);
+        (void)unsetenv(LOGIN_VARIABLE);
+    } else if (as->fills_variables && entry != NULL) {
+        set_user_variables(entry, false);
+    }
+    for (size_t i = 0; i < as->variables.n; i++) {
+        const char *word = as->variables.items[i];
+        _cleanup_free_ char *name = xstrndup(word, strcspn(word, "="));
+
+        (void)setenv(name, word + strlen(name) + 1, 1);
+    }
+    return as->dir == NULL || enter_directory(as->dir, entry);
+}
+
+void run_as_deinit(struct run_as *as)
+{
+    free(as->user);
+    free(as->dir);
+    str_list_deinit(&as->variables);
 }

@@ -61,9 +61,9 @@ static int check_calendar(struct bytes timer, struct err *reterr)
 /* ---- the command ---- */
 
 /* On some hosts /bin/sh is bash, which accepts more. */
-static int check_shell_line(const char *line, struct err *reterr)
+static int check_shell_line(const char *shell, const char *line, struct err *reterr)
 {
-    if (job_shell_check(JOB_SHELL, line, reterr) != -EINVAL) {
+    if (!job_shell_is_known(shell) || job_shell_check(shell, line, reterr) != -EINVAL) {
         return 0;
     }
     return job_shell_check("bash", line, NULL) == 0 ? 0 : -EINVAL;
@@ -98,7 +98,8 @@ static int check_first_word(const char *word, struct err *reterr)
 static int check_command(
     const struct rendered *r, const struct service_job *job, struct err *reterr)
 {
-    _cleanup_free_ char *program = service_job_program(job);
+    const bool knows_dir = job->dir != NULL && job->dir[0] == '/';
+    _cleanup_free_ char *program = service_job_program(job, knows_dir ? job->dir : NULL);
 
     for (size_t i = 0; i < r->n; i++) {
         const bool may_run = (r->files[i].attrs.mode & (S_IXUSR | S_IXGRP | S_IXOTH)) != 0;
@@ -107,7 +108,10 @@ static int check_command(
             return err_set(reterr, -EINVAL, "%s is not executable; give it mode = 0755", program);
         }
     }
-    return job->has_shell ? check_shell_line(job->run, reterr) : check_first_word(program, reterr);
+    if (job->shell != NULL) {
+        return check_shell_line(job->shell, job->run, reterr);
+    }
+    return check_first_word(job->argv[0], reterr);
 }
 
 bool site_jobs_find_mistakes(const struct rendered *r, struct strbuf *ret)

@@ -90,7 +90,7 @@ static void lint_job(struct site *s, const struct service_file *f)
 {
     const struct service_job *job = f->job;
     _cleanup_free_ char *place = xasprintf("%s:%d", f->src, job->run_line);
-    const char *pattern = job->has_shell ? NULL : argv_find_pattern(job->run);
+    const char *pattern = job->shell != NULL ? NULL : argv_find_pattern(job->run);
 
     if (has_template(job->run)) {
         strbuf_printf(&s->warnings,

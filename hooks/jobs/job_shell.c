@@ -5,7 +5,26 @@
 #include <errno.h>
 
 #include "buf.h"
+#include "job_path.h"
 #include "subprocess.h"
+
+bool job_shell_is_known(const char *shell)
+{
+    static const char *const known[] = {
+        JOB_SHELL, "/bin/dash", "/bin/bash", "/usr/bin/sh", "/usr/bin/dash", "/usr/bin/bash"};
+
+    return shell != NULL && names_find(known, ARRAY_SIZE(known), shell) >= 0;
+}
+
+bool job_shell_is_assignment(const char *word)
+{
+    const char *end = word;
+
+    while (isalnum((unsigned char)*end) || *end == '_') {
+        end++;
+    }
+    return end > word && *end == '=' && !isdigit((unsigned char)word[0]);
+}
 
 static bool take_prefix(const char **rest, const char *prefix)
 {
@@ -37,10 +56,9 @@ static char *take_plain_word(const char **rest)
     return xstrndup(start, (size_t)(end - start));
 }
 
-char *job_shell_program(const char *line)
+char *job_shell_program(const char *line, const char *dir)
 {
     _cleanup_free_ char *directory = NULL, *program = NULL;
-    const char *relative;
 
     if (strchr(line, ';') != NULL || strstr(line, "||") != NULL) {
         return NULL;
@@ -50,20 +68,16 @@ char *job_shell_program(const char *line)
         if (directory == NULL || !take_prefix(&line, "&&")) {
             return NULL;
         }
+        dir = directory[0] == '/' ? directory : NULL;
     }
     program = take_plain_word(&line);
     if (program == NULL || take_prefix(&line, "(")) {
         return NULL;
     }
-    if (program[0] == '/' || strchr(program, '/') == NULL) {
+    if (!job_path_is_relative(program)) {
         return TAKE_PTR(program);
     }
-    if (directory == NULL || directory[0] != '/') {
-        return NULL;
-    }
-    relative = program;
-    (void)take_prefix(&relative, "./");
-    return xasprintf("%s%s%s", directory, strrchr(directory, '/')[1] == '\0' ? "" : "/", relative);
+    return dir != NULL ? job_path_join(dir, program) : NULL;
 }
 
 static void keep_first_line(void *data, const char *line)

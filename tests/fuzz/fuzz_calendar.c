@@ -9,7 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     _cleanup_free_ char *line = xstrndup(size > 0 ? (const char *)data : "", size);
-    _cleanup_free_ char *program = job_shell_program(line), *clean = NULL, *again = NULL;
+    _cleanup_free_ char *program = job_shell_program(line, NULL), *clean = NULL, *again = NULL;
     const char *pattern = argv_find_pattern(line);
 
     decree_assert(program == NULL || strpbrk(program, " $*'\"") == NULL);

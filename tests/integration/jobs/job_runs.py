@@ -44,6 +44,26 @@ class Runs(JobCase):
         self.assertIn("db.tick, web.tick", self.decree("jobs tick", 1))
         self.assertIn("no unit for the job", self.decree("jobs db.tick --run", 2))
 
+    def test_a_job_has_its_shell_its_directory_and_its_variables(self):
+        def site(**jobs):
+            return {"web/conf.d/a.conf": "".join(f"[job {name}]\non = {NEVER}\n{lines}\n" for name, lines in jobs.items())}
+
+        web, = self.start_fleet()
+        web.run("useradd -m bob; mkdir '/home/bob/5% $x'; cp /bin/pwd '/home/bob/5% $x/where'; mkdir -m 700 /srv/private")
+        for lines, words in (("dir = ~/no\nrun = true", "no directory '/root/no'"), ("shell = /bin/no\nrun = /bin/true", "no program '/bin/no'"),
+                             ("dir = ~\nshell = yes\nrun = bin/no", "no program '/root/bin/no'"), ("env = PATH=/srv\nrun = ls", "no program 'ls'")):
+            self.assertIn(words, self.apply(site(a=lines), code=6))
+        self.apply(site(a="shell = yes\nrun = pwd; cd ~ && echo $PWD $USER $LOGNAME",
+                        b="user = bob\ndir = ~/5% $x\nrun = ./where",
+                        c="shell = /bin/bash\ndir = /usr\nrun = bin/ls <(true) /no &>/dev/null",
+                        d="user = bob\ntimeout = 1m\nenv = HOME=/srv PATH=/no\nenv = A='$B  %h \\ \"#{{'\\''é' B=\nrun = /usr/bin/printenv HOME B PATH A",
+                        e="user = bob\ndir = /srv/private\nrun = true"), "--strict")
+        self.assertEqual(self.decree("jobs a --run"), "/\n/root root root\n")
+        self.assertEqual(self.decree("jobs b --run"), "/home/bob/5% $x\n")
+        self.assertEqual(self.decree("jobs c --run", 2), "decree: web.c has failed with 2\n")
+        self.assertEqual(self.decree("jobs d --run"), "/srv\n/no\n$B  %h \\ \"#{{'é\n")
+        self.assertIn("cannot enter the directory /srv/private", self.decree("jobs e --run", 126))
+
     def test_a_due_time_during_a_requested_run_has_its_own_run(self):
         self.start_fleet()
         due_s = int(time.time()) + 40

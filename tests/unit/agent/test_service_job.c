@@ -94,6 +94,13 @@ TEST(service_job, each_mistake_has_its_line)
         {JOB "run = a 'b\n", ":3: the command cannot be split"},
         {JOB "run = 'a b'\n", ":3: quotes make"},
         {JOB "usr = bob\n", ":3: unknown name 'usr', did you mean 'user'"},
+        {JOB "shell = /bin/bash -l\n", ":3: shell is yes, no or a path"},
+        {JOB "dir = ~bob\n", ":3: dir is an absolute path"},
+        {JOB "dir = /srv/{{.host}}\n", ":3: dir is no template"},
+        {JOB "dir = ~\nrun = ~/a\n", ":4: only a shell expands"},
+        {JOB "env = A=two words\n", ":3: env takes words"},
+        {JOB "env = PATH=$PATH:/opt\n", ":3: env: "},
+        {JOB "env = A=1\nenv = A=2\n", ":4: env sets A a second time"},
         {JOB "timeout = 5\n", ":3: timeout:"},
         {JOB "run = a\n" JOB, ":4: two sections"},
     };

@@ -12,7 +12,7 @@ TEST(job_shell, only_a_certain_program_is_named)
         {"f () (a) && f", ""}, {"", ""}};
 
     for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
-        _cleanup_free_ char *program = job_shell_program(pairs[i][0]);
+        _cleanup_free_ char *program = job_shell_program(pairs[i][0], NULL);
 
         assert_string_equal(program != NULL ? program : "", pairs[i][1]);
     }
