@@ -207,7 +207,7 @@ static void append_time(struct strbuf *note, int64_t time_ms)
 static void name_dropped_run(
     const char *timer, const char *calendar, int64_t next_ms, struct strbuf *note)
 {
-    _cleanup_free_ char *present = job_unit_read(timer, JOB_LINE_CALENDAR);
+    _cleanup_free_ char *present = job_unit_read_calendar(timer);
     int64_t present_ms = 0;
 
     if (present == NULL || strcmp(present, calendar) == 0) {
@@ -223,7 +223,7 @@ static void name_dropped_run(
 static int check_calendar(
     const struct service_file *f, struct bytes timer, struct strbuf *note, struct err *reterr)
 {
-    _cleanup_free_ char *calendar = job_unit_find(timer, JOB_LINE_CALENDAR);
+    _cleanup_free_ char *calendar = job_unit_find_calendar(timer);
     _cleanup_free_ char *cron = job_unit_find(timer, JOB_LINE_CRON);
     _cleanup_err_ struct err e = {0};
     int64_t next_ms = 0;

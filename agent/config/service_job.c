@@ -78,7 +78,12 @@ static void append_word(struct strbuf *out, const char *word)
 
 static void append_timer(struct strbuf *out, const char *calendar)
 {
-    strbuf_printf(out, "\n[Timer]\n" JOB_LINE_CALENDAR "%s\n", calendar);
+    _cleanup_free_ char *exact = calendar_for_systemd(calendar);
+
+    if (strcmp(exact, calendar) != 0) {
+        strbuf_printf(out, JOB_LINE_ON "%s\n", calendar);
+    }
+    strbuf_printf(out, "\n[Timer]\n" JOB_LINE_CALENDAR "%s\n", exact);
     strbuf_append_str(out, "AccuracySec=1ms\nPersistent=true\n");
     strbuf_append_str(out, "\n[Install]\nWantedBy=timers.target\n");
 }

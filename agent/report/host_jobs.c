@@ -52,7 +52,7 @@ static void find_timers(struct host_jobs *found)
 
         (void)file_read(paths.gl_pathv[i], SERVICE_TEXT_MAX, &text, NULL);
         name = job_unit_find(strbuf_bytes(&text), JOB_LINE_NAME);
-        on = job_unit_find(strbuf_bytes(&text), JOB_LINE_CALENDAR);
+        on = job_unit_find_calendar(strbuf_bytes(&text));
         if (name != NULL && on != NULL) {
             struct job_timer *timer = timer_of(found, name);
 

@@ -91,7 +91,7 @@ static int64_t installed_at_ms(const struct job *j)
 {
     _cleanup_free_ char *timer = job_unit_name(j->name, ".timer");
     _cleanup_free_ char *path = xasprintf(UNIT_FILE_DIRECTORY "%s", timer);
-    _cleanup_free_ char *on = job_unit_read(timer, JOB_LINE_CALENDAR);
+    _cleanup_free_ char *on = job_unit_read_calendar(timer);
     struct stat st;
 
     if (on == NULL || strcmp(on, j->calendar.on) != 0 || stat(path, &st) < 0) {

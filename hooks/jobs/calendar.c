@@ -73,6 +73,22 @@ int calendar_clean(struct bytes text, char **ret, struct err *reterr)
     return clean_words(strbuf_bytes(&translated), ret, reterr);
 }
 
+char *calendar_for_systemd(const char *calendar)
+{
+    /* All zones of tzdata with a name that is also an abbreviation in other zones. */
+    static const char *const zones[][2] = {{" CET", "Europe/Brussels"}, {" MET", "Europe/Brussels"},
+        {" EET", "Europe/Athens"}, {" WET", "Europe/Lisbon"}, {" GMT", "UTC"},
+        {" EST", "Etc/GMT+5"}, {" MST", "Etc/GMT+7"}, {" HST", "Etc/GMT+10"}};
+    const char *blank = strrchr(calendar, ' ');
+
+    for (size_t i = 0; blank != NULL && i < ARRAY_SIZE(zones); i++) {
+        if (strcmp(blank, zones[i][0]) == 0) {
+            return xasprintf("%.*s %s", (int)(blank - calendar), calendar, zones[i][1]);
+        }
+    }
+    return xstrdup(calendar);
+}
+
 static void on_line(void *ret_ms, const char *line)
 {
     struct tm time = {0};
@@ -87,8 +103,9 @@ static void on_line(void *ret_ms, const char *line)
 
 static int ask(const char *option, const char *calendar, int64_t *ret_ms, struct err *reterr)
 {
+    _cleanup_free_ char *exact = calendar_for_systemd(calendar);
     const char *const argv[] = {
-        "env", "TZ=UTC", "SYSTEMD_COLORS=0", ANALYZE, "calendar", option, "--", calendar, NULL};
+        "env", "TZ=UTC", "SYSTEMD_COLORS=0", ANALYZE, "calendar", option, "--", exact, NULL};
     int64_t next_ms = -1;
     const int status = subprocess_run(argv, on_line, &next_ms);
 

@@ -13,6 +13,10 @@ enum { CALENDAR_BYTES_MAX = 250 };
  * Returns -EINVAL with a message, which does not quote the text. */
 int calendar_clean(struct bytes text, char **ret, struct err *reterr);
 
+/* A clean calendar as systemd must get it, the caller's. systemd takes CET on a host in Berlin for
+ * "only in winter", so such a zone gets another name with the same times. */
+char *calendar_for_systemd(const char *calendar);
+
 /* systemd before version 245 ignores after_ms, and counts from the host's clock. */
 enum { CALENDAR_FROM_NOW = 1 };
 

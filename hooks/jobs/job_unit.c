@@ -31,3 +31,17 @@ char *job_unit_read(const char *unit, const char *start)
     (void)file_read(path, UNIT_FILE_BYTES_MAX, &text, NULL);
     return job_unit_find(strbuf_bytes(&text), start);
 }
+
+char *job_unit_find_calendar(struct bytes timer)
+{
+    char *on = job_unit_find(timer, JOB_LINE_ON);
+
+    return on != NULL ? on : job_unit_find(timer, JOB_LINE_CALENDAR);
+}
+
+char *job_unit_read_calendar(const char *timer)
+{
+    char *on = job_unit_read(timer, JOB_LINE_ON);
+
+    return on != NULL ? on : job_unit_read(timer, JOB_LINE_CALENDAR);
+}

@@ -6,6 +6,7 @@
 
 #define JOB_LINE_NAME "X-Decree-Job="
 #define JOB_LINE_CALENDAR "OnCalendar="
+#define JOB_LINE_ON "X-Decree-On="     /* only if OnCalendar= has another name for the zone */
 #define JOB_LINE_CRON "X-Decree-Cron=" /* only if the calendar is a translation */
 
 /* All results are the caller's. */
@@ -16,5 +17,9 @@ char *job_unit_name(const char *job, const char *kind);
 char *job_unit_find(struct bytes text, const char *start);
 /* The same for an installed unit. Blocks. */
 char *job_unit_read(const char *unit, const char *start);
+/* The calendar of a timer as the store knows it, or NULL. */
+char *job_unit_find_calendar(struct bytes timer);
+/* The same for an installed timer. Blocks. */
+char *job_unit_read_calendar(const char *timer);
 
 #endif

@@ -64,6 +64,16 @@ class Runs(JobCase):
         self.assertEqual(self.decree("jobs d --run"), "/srv\n/no\n$B  %h \\ \"#{{'é\n")
         self.assertIn("cannot enter the directory /srv/private", self.decree("jobs e --run", 126))
 
+    def test_an_abbreviation_means_its_zone_all_year_on_any_host(self):
+        zones = {"CET": ("Europe/Berlin", 11, 10), "MET": ("MET", 11, 10), "EET": ("Europe/Helsinki", 10, 9), "WET": ("Europe/Lisbon", 12, 11),
+                 "GMT": ("Europe/London", 12, 12), "EST": ("America/New_York", 17, 17), "MST": ("America/Denver", 19, 19), "HST": ("America/Adak", 22, 22)}
+        web, = self.start_fleet()
+        self.apply({"web/conf.d/a.conf": "".join(f"[job {zone}]\non = 2035-01,07-01 12:00 {zone}\nrun = true\n" for zone in zones)}, "--strict")
+        for zone, (own_zone, winter, summer) in zones.items():
+            said = web.run(f"TZ={own_zone} systemd-analyze calendar --iterations 2 \"$(systemctl cat {zone}.timer | sed -n s/^OnCalendar=//p)\"").stdout
+            self.assertRegex(said, f"(?s)2035-01-01 {winter:02}:00:00 (UTC|GMT|WET).*2035-07-01 {summer:02}:00:00 UTC")
+            wait(web, f"decree jobs {zone} | grep '12:00 {zone} .*2035-01-01T{winter}:00'")
+
     def test_a_due_time_during_a_requested_run_has_its_own_run(self):
         self.start_fleet()
         due_s = int(time.time()) + 40
