@@ -6,7 +6,7 @@ decree_library(hooks
         master.c master_log.c reload_guard.c stale_mount.c subprocess.c unit_bus.c
         haproxy/haproxy_answers.c haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
-        jobs/calendar.c jobs/cron.c jobs/job_path.c jobs/job_shell.c jobs/job_unit.c
+        jobs/calendar.c jobs/cron.c jobs/job_path.c jobs/job_shell.c jobs/job_unit.c jobs/shell_traps.c
         unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
         units/unit_dependents.c units/unit_jobs.c units/unit_notes.c units/unit_remarks.c units/unit_rules.c
         units/unit_swap.c units/unit_tasks.c units/job_judge.c units/job_results.c

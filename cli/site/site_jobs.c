@@ -7,8 +7,10 @@
 #include "argv.h"
 #include "calendar.h"
 #include "function.h"
+#include "job_shell.h"
 #include "service_job.h"
 #include "services_config.h"
+#include "shell_traps.h"
 
 /* All borrowed. */
 struct site_job {
@@ -86,6 +88,31 @@ static bool is_usual_name(const char *user)
     return true;
 }
 
+static void lint_shell_line(struct site *s, const struct service_file *f, const char *place)
+{
+    const struct service_job *job = f->job;
+    const struct shell_traps traps = shell_traps_find(job->run);
+    const bool is_bash = strstr(job->shell, "/bash") != NULL;
+
+    if (traps.redirects_both && !is_bash) {
+        strbuf_printf(&s->notes,
+            "%s: %s may read &> as & and >, so a failed command counts as ok; write shell = "
+            "/bin/bash, or >FILE 2>&1\n",
+            place, job->shell);
+    }
+    if (traps.calls_source && !is_bash) {
+        strbuf_printf(&s->notes,
+            "%s: %s may not know source; write shell = /bin/bash, or a dot in its place\n", place,
+            job->shell);
+    }
+    if (traps.relative.len > 0 && job->dir == NULL) {
+        strbuf_printf(&s->notes,
+            "%s: %.*s is a relative path, and a job starts in /. To start in the user's home, as "
+            "cron does, add dir = ~ to [%s]\n",
+            place, (int)traps.relative.len, (const char *)traps.relative.data, f->name);
+    }
+}
+
 static void lint_job(struct site *s, const struct service_file *f)
 {
     const struct service_job *job = f->job;
@@ -100,6 +127,9 @@ static void lint_job(struct site *s, const struct service_file *f)
     } else if (strstr(job->run, SERVICE_HOST_NAME) != NULL) {
         strbuf_printf(
             &s->notes, "%s: run is no template, so " SERVICE_HOST_NAME " stays text\n", place);
+    }
+    if (job_shell_is_known(job->shell)) {
+        lint_shell_line(s, f, place);
     }
     if (pattern != NULL) {
         strbuf_printf(&s->notes,

@@ -5,6 +5,7 @@
 #include "argv.h"
 #include "calendar.h"
 #include "job_shell.h"
+#include "shell_traps.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -13,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const char *pattern = argv_find_pattern(line);
 
     decree_assert(program == NULL || strpbrk(program, " $*'\"") == NULL);
+    decree_assert(shell_traps_find(line).relative.len <= size);
     decree_assert(pattern == NULL || strspn(pattern, "*?[~") > 0);
     if (calendar_clean(bytes_make(data, size), &clean, NULL) == 0) {
         decree_assert(strpbrk(clean, "\n\r\"'\\%$") == NULL);

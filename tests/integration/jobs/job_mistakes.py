@@ -52,6 +52,23 @@ class Check(unittest.TestCase):
         for run in 'a {{value "/at/good"}}', "a '{{ getv \"/a.b\" }}'\nshell = yes":
             self.expect(1, "warning: .*a.conf:3: run is no template", run)
 
+    def test_words_of_bash_get_a_note_under_sh(self):
+        for run in "a &>/dev/null", "a&>>/log", "source /env && a", "if a; then source ~/env; fi":
+            self.expect(0, "note: .*a.conf:3: .*shell = /bin/bash", f"{run}\nshell = yes")
+            self.expect(0, "^2 files checked", f"{run}\nshell = /bin/bash")
+        self.expect(0, "^2 files checked", "a source '&>' \"; source\" \\&>/log &&>/b\nshell = yes")
+
+    def test_a_relative_path_gets_a_note_without_a_directory(self):
+        for run, path in (("bin/a", "bin/a"), ("A=b/c nice ./a", "./a"), ("a 2>&1 | b >> a.log", "a.log"), ("a <in; cd /", "in"), ("2>/log b/a", "b/a")):
+            self.expect(0, f"note: .*a.conf:3: {path} is a relative path.*dir = ~", f"{run}\nshell = yes")
+            self.expect(0, "^2 files checked", f"{run}\nshell = yes\ndir = ~")
+            self.expect(0, "^2 files checked", f"cd /srv && {run}\nshell = yes")
+        for run in '~/a b/c >"$HOME/log" 2>&-', "[[ a > b ]] && ((2 > 1)) && a $((2>1)) <<<b > >(c) d/e", "$(dirname /a/b)/c":
+            self.expect(0, "^2 files checked", f"{run}\nshell = /bin/bash")
+
+    def test_an_unknown_shell_is_not_asked_about_the_line(self):
+        self.expect(0, "^2 files checked", "print(2 > 1)\nshell = /usr/bin/python3")
+
     def test_a_right_command_gets_no_advice(self):
         for run in "find -name '*.log' -o -name \\*~", "rm ~/*\nshell = yes", "docker ps --format '{{json .}} {{.ID}}'", "[ -e a ]":
             self.expect(0, "^2 files checked", run)
