@@ -2,7 +2,7 @@
 decree_library(fleet
     SOURCES amount.c apply_report.c arrivals.c backup_record.c fleet_json.c host_call.c host_record.c host_record_writer.c
         host_models.c host_summary.c
-        job_record.c job_schedule.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
+        job_host.c job_record.c job_schedule.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
         named_lines.c pin.c statement.c
         site_serial.c version_outcome.c version_proof.c version_record.c
         canary_choice.c coordinator.c coordinator_hosts.c participant.c turnout.c

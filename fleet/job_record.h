@@ -1,5 +1,6 @@
 /* The runs of a job of `decree once`, and their meaning. The status page has the same rules.
  *
+ *     JOB_KEYS NAME JOB_HOSTS HOST    with hosts = all: the record of a host (job_host.h)
  *     JOB_KEYS NAME JOB_NEXT          the schedule of a job with a calendar (job_schedule.h)
  *     JOB_KEYS NAME JOB_QUEUE/LEASE   the lock
  *     JOB_KEYS NAME JOB_RUNS          a JSON array, the newest run first
@@ -19,12 +20,15 @@
 
 #define JOB_KEYS "_decree/locks/jobs/"
 #define JOB_KEYS_END "_decree/locks/jobs0"
+#define JOB_HOSTS "/hosts/"
 #define JOB_NEXT "/next"
 #define JOB_QUEUE "/queue"
 #define JOB_RUNS "/runs"
 
 /* The unit of a section [job] sets this variable to the name of its job. */
 #define JOB_VARIABLE "DECREE_JOB"
+/* With hosts = all, it also sets this variable. */
+#define JOB_HOSTS_VARIABLE "DECREE_JOB_HOSTS"
 
 enum {
     JOB_RUNS_MAX = 20, /* kept for each job: about 4 KiB */

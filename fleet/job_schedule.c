@@ -12,10 +12,9 @@ enum {
 
 static const char *const mode_names[JOB_MODES] = {"", "active", "suspended", "removed"};
 
-struct job_schedule job_schedule_parse(struct bytes text)
+struct job_schedule job_schedule_of_json(const json_t *json)
 {
     _cleanup_arena_ struct arena memory = {0};
-    json_auto_t *json = json_of_text(text);
     const int mode = names_find(mode_names, JOB_MODES, field_text(&memory, json, "mode"));
     const char *on = field_text(&memory, json, "on");
     struct job_schedule s;
@@ -29,7 +28,14 @@ struct job_schedule job_schedule_parse(struct bytes text)
     return s;
 }
 
-char *job_schedule_format(const struct job_schedule *s)
+struct job_schedule job_schedule_parse(struct bytes text)
+{
+    json_auto_t *json = json_of_text(text);
+
+    return job_schedule_of_json(json);
+}
+
+json_t *job_schedule_json(const struct job_schedule *s)
 {
     json_t *json = json_object();
 
@@ -38,7 +44,12 @@ char *job_schedule_format(const struct job_schedule *s)
     field_set_count(json, "next_ms", s->next_ms);
     field_set_count(json, "since_ms", s->since_ms);
     field_set_count(json, "written_ms", s->written_ms);
-    return json_take_text(json);
+    return json;
+}
+
+char *job_schedule_format(const struct job_schedule *s)
+{
+    return json_take_text(job_schedule_json(s));
 }
 
 struct job_schedule job_schedule_begin(const char *on, int64_t now_ms, int64_t next_ms)

@@ -26,7 +26,9 @@ struct job_schedule {
 
 /* Takes any text. */
 struct job_schedule job_schedule_parse(struct bytes text);
-/* The caller's. */
+struct job_schedule job_schedule_of_json(const json_t *json);
+/* Both are the caller's. */
+json_t *job_schedule_json(const struct job_schedule *s);
 char *job_schedule_format(const struct job_schedule *s);
 /* An active schedule. */
 struct job_schedule job_schedule_begin(const char *on, int64_t now_ms, int64_t next_ms);

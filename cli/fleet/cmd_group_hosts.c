@@ -9,6 +9,7 @@
 #include "grant.h"
 #include "groups.h"
 #include "hint.h"
+#include "job_forget.h"
 #include "plan_ask.h"
 #include "secret_marks.h"
 #include "site_keys.h"
@@ -435,6 +436,9 @@ static int run_remove(struct cli *cli, const struct args *args)
     }
     if (c.calls.outcome != 0) {
         return cmd_fail(c.calls.outcome, &c.calls.err);
+    }
+    v3_for_each (name, left) {
+        job_forget_host(cli->rpc, group, json_string_value(name));
     }
     (void)fleet_read(cli, args->n_words == 2 ? args->words[1] : NULL, &fleet, NULL);
     warn_of_pins(&fleet, left, "it is held, and keeps its services");

@@ -8,6 +8,7 @@
 #include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "hint.h"
+#include "job_forget.h"
 #include "lasting_lock.h"
 #include "table.h"
 
@@ -148,6 +149,9 @@ static int forget_host(struct cli *cli, const char *name)
     if (r != 0) {
         err_prefix(&e, "%s keeps its locks", name);
         return cmd_fail(r, &e);
+    }
+    if (v3_bool(reply, "succeeded")) {
+        job_forget_host(cli->rpc, NULL, name);
     }
     deleted = json_object_get(
         json_array_get(json_object_get(reply, "responses"), 0), "response_delete_range");

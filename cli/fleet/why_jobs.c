@@ -70,6 +70,10 @@ static bool is_missed(const json_t *run)
 /* NULL if the host can be asked. */
 static const char *why_unasked(const json_t *run, const struct host_record *host, size_t n_asked)
 {
+    if (is_missed(run) && job_row_is_of_host(run)) {
+        return "the host has recorded no run; see systemctl list-timers and the job's journal "
+               "there";
+    }
     if (is_missed(run)) {
         return "no host has begun the run; see systemctl list-timers on its hosts";
     }
@@ -104,10 +108,11 @@ static char *cause_of(const json_t *run)
 static json_t *row_of(const json_t *run, const char *host)
 {
     _cleanup_free_ char *cause = cause_of(run), *title = xasprintf("job %s", v3_text(run, "job"));
+    const bool has_host = !is_missed(run) || job_row_is_of_host(run);
 
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "host", is_missed(run) ? "-" : host,
-        "service", title, "job", v3_text(run, "job"), "state", v3_text(run, "state"), "reason",
-        cause, "cause", cause);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "host", has_host ? host : "-", "service",
+        title, "job", v3_text(run, "job"), "state", v3_text(run, "state"), "reason", cause, "cause",
+        cause);
 }
 
 json_t *why_jobs(const struct cli *cli, const struct fleet *fleet, const struct args *args)

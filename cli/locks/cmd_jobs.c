@@ -89,6 +89,46 @@ static void print_table(const json_t *rows)
     table_print(t, stdout);
 }
 
+static bool may_fold(const json_t *row)
+{
+    const int state = names_find(job_state_names, JOB_STATES, v3_text(row, "state"));
+
+    if (!job_row_is_of_host(row)) {
+        return false;
+    }
+    return state == JOB_OK || state == JOB_RUNNING || state == JOB_SCHEDULED;
+}
+
+/* The healthy hosts of a job share a row if their results are equal. The caller's. */
+static json_t *fold_hosts(const json_t *rows)
+{
+    json_auto_t *shared_rows = json_object();
+    json_t *folded = json_array();
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        _cleanup_free_ char *result = result_of(row);
+        _cleanup_free_ char *kind =
+            xasprintf("%s/%s/%s", v3_text(row, "job"), v3_text(row, "on"), result);
+        json_t *shared = json_object_get(shared_rows, kind);
+        const int64_t n_hosts = field_count(shared, "n_hosts") + 1;
+
+        if (!may_fold(row)) {
+            (void)json_array_append(folded, row);
+            continue;
+        }
+        if (shared == NULL) {
+            shared = json_copy(row);
+            (void)json_array_append_new(folded, shared);
+            (void)json_object_set(shared_rows, kind, shared);
+        } else {
+            (void)json_object_set_new(shared, "host", json_sprintf("%" PRId64 " hosts", n_hosts));
+        }
+        field_set_count(shared, "n_hosts", n_hosts);
+    }
+    return folded;
+}
+
 static void print_runs(const json_t *rows)
 {
     print_table(rows);
@@ -114,7 +154,10 @@ static json_t *find_full_names(const struct cli *cli, const char *name)
 
     (void)job_rows_read(cli, &jobs, NULL);
     v3_for_each (job, jobs.all) {
-        if (job_has_name(v3_text(job, "job"), name)) {
+        const json_t *last = json_array_get(names, json_array_size(names) - 1);
+
+        if (job_has_name(v3_text(job, "job"), name) &&
+            !json_equal(last, json_object_get(job, "job"))) {
             (void)json_array_append(names, json_object_get(job, "job"));
         }
     }
@@ -146,7 +189,7 @@ static int read_runs(
         return r;
     }
     return err_set(reterr, CMD_SAID_NO,
-        "the job %s has never run; decree jobs lists the names, such as GROUP.NAME", name);
+        "no job has the name %s; decree jobs lists the names, such as GROUP.NAME", name);
 }
 
 /* name NULL: all jobs. */
@@ -164,7 +207,9 @@ static int show_jobs(const struct cli *cli, const char *name)
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(rows.all);
     } else {
-        print_runs(rows.all);
+        json_auto_t *shown = name != NULL ? json_incref(rows.all) : fold_hosts(rows.all);
+
+        print_runs(shown);
     }
     return rows.are_well ? EXIT_DONE : EXIT_SAID_NO;
 }
@@ -191,6 +236,8 @@ const struct command cmd_jobs = {
                "begun a minute after its due time. A job with --every may miss four slots; see\n"
                "decree once --max-missed. A joined host sees the jobs of its groups.\n"
                "NAME needs no group if only one group has such a job.\n"
+               "With hosts = all, a job has a row for each host in trouble, and NAME shows five\n"
+               "runs of each host.\n"
                "--run needs root on a host of the group. It waits for the job's lock, shows the\n"
                "output, and exits with the code of the run. The next due time stays.\n",
     .flags = {FLAG(RUN_NOW)},

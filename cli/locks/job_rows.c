@@ -1,8 +1,10 @@
-/* A row is the record of a run, with the name and the status of its job. */
+/* A row is the record of a run, with the name and the status of its job. A job with hosts = all has
+ * rows for each host. */
 #include "job_rows.h"
 
 #include "clock.h"
 #include "escape.h"
+#include "job_host.h"
 #include "lock.h"
 #include "selection.h"
 
@@ -11,8 +13,9 @@ enum listing { LIST_JOBS, LIST_TROUBLED_JOBS, LIST_RUNS };
 struct job {
     char *name; /* owned; with escapes */
     struct job_schedule schedule;
-    json_t *runs;   /* owned; or NULL */
-    int64_t holder; /* the lowest create revision in its queue, or 0 */
+    json_t *runs;     /* owned; or NULL */
+    int64_t holder;   /* the lowest create revision in its queue, or 0 */
+    json_t *host_kvs; /* owned: its keys below JOB_HOSTS */
 };
 
 static int read_prefix(const struct cli *cli, const char *prefix, json_t *kvs, struct err *reterr)
@@ -43,7 +46,7 @@ static int read_all(const struct cli *cli, json_t *kvs, struct err *reterr)
 }
 
 /* Returns false if the key belongs to the next job. */
-static bool add_key(struct job *job, const json_t *kv)
+static bool add_key(struct job *job, json_t *kv)
 {
     _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
     const int64_t created = v3_int(kv, "create_revision");
@@ -56,7 +59,9 @@ static bool add_key(struct job *job, const json_t *kv)
     } else if (strcmp(job->name, name) != 0) {
         return false;
     }
-    if (bytes_is(rest, JOB_NEXT)) {
+    if (job_host_of_key(rest).len > 0) {
+        (void)json_array_append(job->host_kvs, kv);
+    } else if (bytes_is(rest, JOB_NEXT)) {
         job->schedule = job_schedule_parse(v3_bytes(kv, "value", &value_memory));
     } else if (bytes_is(rest, JOB_RUNS) && job->runs == NULL) {
         job->runs = lock_value(kv);
@@ -123,22 +128,53 @@ static bool list_job(json_t *rows, const struct job *job, enum listing listing)
     return s.is_well;
 }
 
+/* Returns whether the job is well on this host. */
+static bool list_host(json_t *rows, char *name, const json_t *kv, enum listing listing)
+{
+    _cleanup_free_ char *key_memory = NULL, *value_memory = NULL, *host = NULL;
+    _cleanup_(job_host_deinit) struct job_host record =
+        job_host_parse(v3_bytes(kv, "value", &value_memory));
+    const struct job job = {name, record.schedule, record.runs, .holder = record.holder};
+    const size_t first = json_array_size(rows);
+    const bool is_well = list_job(rows, &job, listing);
+    struct bytes rest;
+
+    (void)job_key_split(v3_bytes(kv, "key", &key_memory), &rest);
+    host = text_escaped(job_host_of_key(rest));
+    for (size_t i = first; i < json_array_size(rows); i++) {
+        (void)json_object_update_new(json_array_get(rows, i),
+            json_pack("{s:s, s:s, s:s}", "hosts", "all", "host", host, "agent", host));
+    }
+    return is_well;
+}
+
 /* Returns whether all jobs are well. */
 static bool list_jobs(json_t *rows, const json_t *kvs, enum listing listing)
 {
     bool are_well = true;
 
     for (size_t i = 0; i < json_array_size(kvs);) {
-        struct job job = {0};
+        struct job job = {.host_kvs = json_array()};
 
         while (i < json_array_size(kvs) && add_key(&job, json_array_get(kvs, i))) {
             i++;
         }
-        are_well = list_job(rows, &job, listing) && are_well;
+        v3_for_each (kv, job.host_kvs) {
+            are_well = list_host(rows, job.name, kv, listing) && are_well;
+        }
+        if (json_array_size(job.host_kvs) == 0 || job.schedule.mode == JOB_MODE_ACTIVE) {
+            are_well = list_job(rows, &job, listing) && are_well;
+        }
+        json_decref(job.host_kvs);
         free(job.name);
         json_decref(job.runs);
     }
     return are_well;
+}
+
+bool job_row_is_of_host(const json_t *row)
+{
+    return json_object_get(row, "hosts") != NULL;
 }
 
 void job_rows_deinit(struct job_rows *rows)

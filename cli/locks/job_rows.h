@@ -9,6 +9,8 @@ struct job_rows {
     bool are_well;
 };
 
+/* Whether the job has hosts = all, so that the row is about a single host. */
+bool job_row_is_of_host(const json_t *row);
 void job_rows_deinit(struct job_rows *rows);
 /* The newest run of each job that the user may read. */
 int job_rows_read(const struct cli *cli, struct job_rows *ret, struct err *reterr);

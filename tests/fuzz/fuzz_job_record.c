@@ -2,7 +2,7 @@
 #include "fuzz.h"
 
 #include "backup_record.h"
-#include "job_record.h"
+#include "job_host.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -13,7 +13,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct backup_record backup = backup_record_parse(&memory, bytes_make(data, size));
     struct job_schedule schedule = job_schedule_parse(bytes_make(data, size));
     _cleanup_free_ char *text = job_schedule_format(&schedule);
+    _cleanup_(job_host_deinit) struct job_host host = job_host_parse(bytes_make(data, size));
+    _cleanup_free_ char *record = job_host_format(&host);
+    _cleanup_(job_host_deinit) struct job_host again = job_host_parse(bytes_str(record));
 
+    decree_assert(again.holder == host.holder && json_array_size(again.runs) <= JOB_HOST_RUNS_MAX);
     decree_assert(job_schedule_parse(bytes_str(text)).next_ms == schedule.next_ms);
     if (job_status_now(&schedule, NULL, 0, now_ms).state == JOB_MISSED) {
         decree_assert(job_schedule_is_due(&schedule, NULL, now_ms));

@@ -1,13 +1,13 @@
 /* Prometheus wants all series of a metric together, so the figures are collected first. The
  * schedule and the queue of a job sort before its runs. A schedule makes the series, and the runs
- * correct them. */
+ * correct them. A job with hosts = all gets the worst figures of its hosts. */
 #include "job_metrics.h"
 
 #include <inttypes.h>
 
 #include "crc32c.h"
 #include "escape.h"
-#include "job_record.h"
+#include "job_host.h"
 #include "json_scan.h"
 
 enum { RUNS_BYTES_MAX = 32 * 1024, RUNS_VALUES_MAX = 30 * JOB_RUNS_MAX };
@@ -43,28 +43,79 @@ static bool is_plain(struct bytes name)
         strpbrk(shown, "\"\\") == NULL;
 }
 
-/* Alert rules take each state but "ok" and "running" for a failure. */
-static void set_series(struct job_metrics *m, struct bytes name, const json_t *runs, int64_t now_ms)
+/* False if the job gets no series. Alert rules take each state but "ok" and "running" for a
+ * failure. */
+static bool make_series(
+    struct bytes name, const struct job_host *job, int64_t now_ms, struct job_series *ret)
 {
-    const json_t *run = json_array_get(runs, 0);
-    const struct job_status s = job_status_now(&m->schedule, run, m->holder, now_ms);
+    const json_t *run = json_array_get(job->runs, 0);
+    const struct job_status s = job_status_now(&job->schedule, run, job->holder, now_ms);
     const enum job_state state = s.state == JOB_SCHEDULED ? JOB_OK : s.state;
-    struct job_series *series;
 
     if (run == NULL && !s.has_calendar) {
-        return;
+        return false;
     }
     if (state == JOB_SUSPENDED || state == JOB_REMOVED || !is_plain(name)) {
+        return false;
+    }
+    *ret = (struct job_series){.state = (int)state,
+        .figures = {1, field_count(run, "every_ms") / 1000, job_success_ms(job->runs) / 1000,
+            s.n_missed, s.next_ms / 1000}};
+    memcpy(ret->name, name.data, name.len);
+    return true;
+}
+
+/* A host without a success or a due time does not hide the times of the other hosts. */
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a == 0 || b == 0 ? MAX(a, b) : MIN(a, b);
+}
+
+/* Adds the figures of the job's earlier hosts to *s, and gives it a place. */
+static void keep_series(struct job_metrics *m, struct job_series *s)
+{
+    const int64_t *known = m->of_hosts.figures;
+    struct job_series *place;
+
+    s->state = MAX(s->state, m->of_hosts.state);
+    s->figures[JOB_PERIOD] = MAX(s->figures[JOB_PERIOD], known[JOB_PERIOD]);
+    s->figures[JOB_MISSED_SLOTS] = MAX(s->figures[JOB_MISSED_SLOTS], known[JOB_MISSED_SLOTS]);
+    s->figures[JOB_LAST_SUCCESS] = earlier(s->figures[JOB_LAST_SUCCESS], known[JOB_LAST_SUCCESS]);
+    s->figures[JOB_NEXT_RUN] = earlier(s->figures[JOB_NEXT_RUN], known[JOB_NEXT_RUN]);
+    place = place_for(m, (enum job_state)s->state);
+    if (place != NULL) {
+        *place = *s;
+        m->place = (size_t)(place - m->jobs) + 1;
+    }
+}
+
+static void set_series(struct job_metrics *m, struct bytes name, json_t *runs, int64_t now_ms)
+{
+    struct job_series series;
+
+    if (make_series(name, &(struct job_host){m->schedule, runs, m->holder}, now_ms, &series)) {
+        keep_series(m, &series);
+    }
+}
+
+static void add_host(struct job_metrics *m, const struct kv *kv, int64_t now_ms)
+{
+    _cleanup_(job_host_deinit) struct job_host record = job_host_parse(kv->value);
+    struct bytes rest, name = job_key_split(kv->key, &rest), host = job_host_of_key(rest);
+    struct job_series series;
+
+    if (!make_series(name, &record, now_ms, &series)) {
         return;
     }
-    series = place_for(m, state);
-    if (series != NULL) {
-        *series = (struct job_series){.state = (int)state,
-            .figures = {1, field_count(run, "every_ms") / 1000, job_success_ms(runs) / 1000,
-                s.n_missed, s.next_ms / 1000}};
-        memcpy(series->name, name.data, name.len);
-        m->place = (size_t)(series - m->jobs) + 1;
+    if (series.state > JOB_RUNNING && m->n_hosts < JOB_METRICS_MAX && is_plain(host)) {
+        struct job_host_series *trouble = &m->hosts[m->n_hosts++];
+
+        memcpy(trouble->name, name.data, name.len);
+        memcpy(trouble->host, host.data, host.len);
+        trouble->state = series.state;
     }
+    keep_series(m, &series);
+    m->of_hosts = series;
 }
 
 void job_metrics_add(struct job_metrics *m, const struct kv *kv, int64_t now_ms)
@@ -76,10 +127,13 @@ void job_metrics_add(struct job_metrics *m, const struct kv *kv, int64_t now_ms)
         m->checksum = checksum;
         m->holder = 0;
         m->place = 0;
+        m->of_hosts = (struct job_series){0};
         m->schedule = (struct job_schedule){0};
     }
     if (bytes_starts_with(rest, BYTES_LITERAL(JOB_QUEUE "/"))) {
         m->holder = m->holder == 0 ? kv->create_revision : MIN(m->holder, kv->create_revision);
+    } else if (job_host_of_key(rest).len > 0 && is_small(kv->value)) {
+        add_host(m, kv, now_ms);
     } else if (bytes_is(rest, JOB_NEXT) && is_small(kv->value)) {
         m->schedule = job_schedule_parse(kv->value);
         set_series(m, name, NULL, now_ms);
@@ -87,6 +141,21 @@ void job_metrics_add(struct job_metrics *m, const struct kv *kv, int64_t now_ms)
         json_auto_t *runs = json_of_text(kv->value);
 
         set_series(m, name, runs, now_ms);
+    }
+}
+
+static void write_hosts(const struct job_metrics *m, struct strbuf *out)
+{
+    static const char name[] = "decree_job_host_state";
+
+    if (m->n_hosts > 0) {
+        strbuf_printf(out,
+            "# HELP %s 1, for a host in trouble with a job of all hosts.\n# TYPE %s gauge\n", name,
+            name);
+    }
+    for (const struct job_host_series *h = m->hosts; h < m->hosts + m->n_hosts; h++) {
+        strbuf_printf(out, "%s{name=\"%s\",host=\"%s\",state=\"%s\"} 1\n", name, h->name, h->host,
+            job_state_names[h->state]);
     }
 }
 
@@ -100,6 +169,7 @@ void job_metrics_write(const struct job_metrics *m, struct strbuf *out)
         {"decree_job_missed_slots", "Whole slots since the slot of its latest run."},
         {"decree_job_next_run_timestamp_seconds", "Its next due time, or 0 without a calendar."}};
 
+    write_hosts(m, out);
     for (size_t k = 0; k < JOB_FIGURES && m->n > 0; k++) {
         const char *name = metrics[k].name;
 

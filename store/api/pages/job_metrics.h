@@ -25,16 +25,25 @@ struct job_series {
     int64_t figures[JOB_FIGURES];
 };
 
+/* A host on which a job with hosts = all is not healthy. */
+struct job_host_series {
+    char name[JOB_METRICS_NAME_MAX + 1], host[JOB_METRICS_NAME_MAX + 1];
+    int state; /* enum job_state */
+};
+
 /* Begin with {0}. */
 struct job_metrics {
     struct job_series jobs[JOB_METRICS_MAX];
     size_t n;
+    struct job_host_series hosts[JOB_METRICS_MAX];
+    size_t n_hosts;
 
     /* Of the job of the last key. */
     uint32_t checksum; /* of its name */
     int64_t holder;    /* the lowest create revision in its queue */
     struct job_schedule schedule;
-    size_t place; /* its position in `jobs`, from 1; or 0 */
+    struct job_series of_hosts; /* the worst figures of its hosts; zeroed without hosts */
+    size_t place;               /* its position in `jobs`, from 1; or 0 */
 };
 
 /* Takes the keys below JOB_KEYS, in their order. */

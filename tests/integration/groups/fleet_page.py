@@ -69,7 +69,12 @@ class Page(unittest.TestCase):
         member.root("put", "_decree/locks/jobs/broken/runs", "[null]")
         member.root("put", "_decree/locks/jobs/new/next", '{"mode": "active", "next_ms": 4000000000000}')
         member.root("put", "_decree/locks/jobs/off/next", '{"mode": "suspended", "next_ms": 1}')
+        for host, code in ("web1", 0), ("web2", 7), ("web3", 0):
+            member.root("put", f"_decree/locks/jobs/tidy/hosts/{host}", f'{{"mode": "active", "runs": [{{"on": "daily", "exit_code": {code}}}]}}')
+        member.root("put", "_decree/locks/jobs/tidy/hosts/web4", '{"mode": "active", "next_ms": 1, "runs": 5}')
         log_in("bob")
+        for text in "on web2", "exit code 7", "on 2 hosts", "no run yet on web4":
+            browser.sees(text)
         for text in MARKUP, "exit code 1", "no room", "missed", "no run in the last", "scheduled", "next run due", "suspended":
             browser.sees(text)
         self.fits("jobs")

@@ -29,9 +29,26 @@ function jobStatus(schedule, run, isHeld, now) {
   return {...status, next, state: isOverdue && lateState ? lateState : status.state};
 }
 
-function jobRow({name, run, state, code, missed, next}) {
+const newestRun = runs => listOf(runs)[0] instanceof Object ? runs[0] : null;
+
+// The jobs with hosts = all (fleet/job_host.h). Healthy hosts in the same state share a row.
+function jobsOfHosts(values, now) {
+  const rows = new Map();
+  for (const [key, value] of values) {
+    const [name, kind, host] = key.split("/");
+    if (kind !== "hosts" || !host) continue;
+    const record = recordOf(value), run = newestRun(record.runs);
+    const status = jobStatus(record, run, record.holder > 0, now);
+    const id = JOB_TONES[status?.state] === "good" ? `${name}/${status.state}` : key;
+    const n = (rows.get(id)?.n ?? 0) + 1;
+    rows.set(id, {name, run, ...status, n, host: n > 1 ? count(n, "host") : keyText(host)});
+  }
+  return [...rows.values()];
+}
+
+function jobRow({name, run, host = textOf(run?.host), state, code, missed, next}) {
   return h("div.host", h("b", keyText(name)), h(`span.state.${JOB_TONES[state]}`, state), h("div.bar",
-    run ? `${time(integerOf(run.started_ms))} on ${clip(textOf(run.host))}` : "no run yet",
+    (run ? time(integerOf(run.started_ms)) : "no run yet") + (host && ` on ${clip(host)}`),
     code > 0 && h("small", `exit code ${code}`), next > 0 && h("small", `next run due ${time(next)}`),
     missed > 0 && h("small", `no run in the last ${count(missed, "slot")}`),
     textOf(run?.output) && h("pre.note.bad.wide", clip(textOf(run.output), 2 * LINE_BYTES_MAX))));
@@ -42,19 +59,20 @@ function jobsPanel() {
   if (!may("read", below(JOBS))) return "";
   let timer;
   return new Panel(below(JOBS), async panel => {
-    const {kvs} = await read(below(JOBS), {limit: JOB_KEYS_MAX});
+    const {kvs, more} = await read(below(JOBS), {limit: JOB_KEYS_MAX});
     const tokens = new Set(kvs.map(kv => Number(kv.create_revision)));
     const values = new Map(kvs.map(kv => [kv.key.slice(JOBS.length), kv.value]));
     const names = new Set([...values.keys()].map(key => key.split("/")[0]));
+    const ofHosts = jobsOfHosts(values, Date.now());
     const jobs = [...names].map(name => {
-      const newest = listOf(recordOf(values.get(`${name}/runs`) ?? ""))[0];
-      const run = newest instanceof Object ? newest : null;
+      const run = newestRun(recordOf(values.get(`${name}/runs`) ?? ""));
       const schedule = recordOf(values.get(`${name}/next`) ?? "");
+      if (schedule.mode !== "active" && ofHosts.some(job => job.name === name)) return {};
       return {name, run, ...jobStatus(schedule, run, tokens.has(run?.token), Date.now())};
-    }).filter(job => JOB_STATES.includes(job.state));
+    }).concat(ofHosts).filter(job => JOB_STATES.includes(job.state));
     clearTimeout(timer);
     timer = setTimeout(() => jobs.length && !document.hidden && panels.includes(panel) && panel.refresh(), JOBS_PAUSE_MS);
-    return jobs.length > 0 && [h("h2", "Jobs"),
+    return jobs.length > 0 && [h("h2", "Jobs"), more && h("p.note.warn", "The list is incomplete. For all jobs and hosts, run decree jobs."),
       card(firstOf(JOB_STATES.flatMap(state => jobs.filter(job => job.state === state)), ROWS, jobRow))];
   }).element;
 }

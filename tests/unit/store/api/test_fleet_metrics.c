@@ -123,7 +123,26 @@ TEST(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs)
     assert_null(strstr(strbuf_cstr(&out), "name=\"y"));
 }
 
-TEST_MAIN(UNIT(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs),
+TEST(fleet_metrics, a_job_of_all_hosts_has_its_worst_state_and_names_the_host)
+{
+    struct fleet_metrics m = {.now_ms = 100000};
+    _cleanup_strbuf_ struct strbuf out = {0};
+    const struct kv keys[] = {
+        pair("_decree/locks/jobs/a/hosts/web1", "{\"mode\":\"active\",\"next_ms\":1}"),
+        pair("_decree/locks/jobs/a/hosts/web2", "{\"mode\":\"active\",\"next_ms\":200000}"),
+        pair("_decree/locks/jobs/a/next", "{\"mode\":\"suspended\"}"),
+        pair("_decree/locks/jobs/b/hosts/web2", "{\"mode\":\"active\"}")};
+
+    fleet_metrics_add(&m, keys, ARRAY_SIZE(keys), &out);
+    fleet_metrics_write(&m, &out);
+    expect(&out, "\ndecree_job_host_state{name=\"a\",host=\"web1\",state=\"missed\"} 1\n#");
+    expect(&out,
+        "gauge\ndecree_job_state{name=\"a\",state=\"missed\"} 1\n"
+        "decree_job_state{name=\"b\",state=\"ok\"} 1\n#");
+}
+
+TEST_MAIN(UNIT(fleet_metrics, a_job_of_all_hosts_has_its_worst_state_and_names_the_host),
+    UNIT(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs),
 UNIT(fleet_metrics, a_line_with_too_many_values_hides_no_other_service),
     UNIT(fleet_metrics, hosts_and_services_are_counted),
     UNIT(fleet_metrics, a_host_cannot_spoil_the_page),
