@@ -9,7 +9,7 @@ decree_library(trial
 decree_library(pin_file SOURCES files/pin_file.c LIBS decree_fleet)
 # Reads services and templates. Also for the `decree` command.
 decree_library(services
-    SOURCES files/claims.c files/config_trust.c files/set_names.c
+    SOURCES files/claims.c files/config_trust.c files/local_job.c files/set_names.c
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
         config/host_facts.c config/command.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
@@ -55,7 +55,7 @@ decree_library(agent
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
         runner/runner_pages.c runner/runner_reloads.c runner/runner_units.c runner/runner_values.c runner/service_set.c
-        report/host_jobs.c report/host_status.c report/job_reporter.c report/pace.c report/reporter.c
+        report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c

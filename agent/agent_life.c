@@ -10,6 +10,7 @@
 #include "change_end.h"
 #include "host_pause.h"
 #include "host_status.h"
+#include "job_publisher.h"
 #include "job_reporter.h"
 #include "log.h"
 #include "notify.h"
@@ -40,6 +41,7 @@ struct agent {
     struct reporter *reporter;   /* NULL with --once, and without a store */
     struct plan_desk *plans;     /* likewise */
     struct job_reporter *jobs;   /* likewise, and from the stop on */
+    struct job_publisher *runs;  /* with `jobs` */
     int exit_code;
 };
 
@@ -81,6 +83,7 @@ static void stop(struct agent *a)
     host_pause_stop(&a->pause);
     announcer_end_drains(a->services.runners.announcer);
     a->jobs = job_reporter_free(a->jobs);
+    a->runs = job_publisher_free(a->runs);
     source_stop(a->source);
     plan_desk_stop(a->plans);
     service_set_stop(&a->services);
@@ -213,6 +216,7 @@ static void on_status(void *data, bool is_urgent)
     }
     if (a->jobs != NULL) {
         job_reporter_wake(a->jobs);
+        job_publisher_wake(a->runs);
     }
     look_later(a);
     stop_if_idle(a);
@@ -443,6 +447,7 @@ static void start_services(struct agent *a)
             .is_apart = is_ahead,
             .data = a->source});
         a->jobs = job_reporter_new(&a->services);
+        a->runs = job_publisher_new(&a->services, &a->dir, o->name);
         a->plans = plan_desk_new(&a->services, a->reporter);
     }
 }
@@ -550,6 +555,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
     a->jobs = job_reporter_free(a->jobs);
+    a->runs = job_publisher_free(a->runs);
     plan_desk_close(a->plans);
     service_set_deinit(&a->services);
     env->http = v3_http_free(env->http);

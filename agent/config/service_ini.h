@@ -99,6 +99,7 @@ int service_ini_set_run(struct parser *p, const char *value);
 int service_ini_set_job_shell(struct parser *p, const char *value);
 int service_ini_set_dir(struct parser *p, const char *value);
 int service_ini_set_env(struct parser *p, const char *value);
+int service_ini_set_hosts(struct parser *p, const char *value);
 int service_ini_set_user(struct parser *p, const char *value);
 int service_ini_set_job_timeout(struct parser *p, const char *value);
 int service_ini_set_retries(struct parser *p, const char *value);

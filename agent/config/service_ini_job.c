@@ -190,6 +190,15 @@ int service_ini_set_env(struct parser *p, const char *value)
     return r;
 }
 
+int service_ini_set_hosts(struct parser *p, const char *value)
+{
+    p->file->job->is_on_all_hosts = strcasecmp(value, "all") == 0;
+    if (!p->file->job->is_on_all_hosts && strcasecmp(value, "one") != 0) {
+        return fail(p, "hosts is one or all, and when chooses among them; this is '%s'", value);
+    }
+    return 0;
+}
+
 int service_ini_set_user(struct parser *p, const char *value)
 {
     p->file->job->user = xstrdup(value);
@@ -251,6 +260,9 @@ int service_ini_complete_timer(struct parser *p)
         return -EINVAL;
     }
     p->line = p->section_line;
+    if (job->is_on_all_hosts && job->ttl_ms != 0) {
+        return fail(p, "a job with hosts = all has no lock; remove ttl");
+    }
     if (job->on == NULL || job->argv == NULL) {
         return fail(
             p, "the section [%s] has no '%s'", p->file->name, job->on == NULL ? "on" : "run");

@@ -505,6 +505,7 @@ static const struct row rows[] = {
     {"shell", "0.5.0", JOB, service_ini_set_job_shell, 0},
     {"retries", "0.5.0", JOB, service_ini_set_retries, 0},
     {"ttl", "0.5.0", JOB, service_ini_set_job_ttl, 0},
+    {"hosts", "0.6.0", JOB, service_ini_set_hosts, 0},
     {"dir", "0.6.0", JOB, service_ini_set_dir, 0},
     {"env", "0.6.0", JOB, service_ini_set_env, 0},
 };

@@ -92,10 +92,14 @@ static void append_service(struct strbuf *out, const struct service *s,
     const struct service_job *job, const char *calendar)
 {
     strbuf_append_str(out, "Wants=network-online.target\n");
-    strbuf_append_str(out, "After=network-online.target decreed.service\n");
+    strbuf_append_str(out, "After=network-online.target");
+    strbuf_append_str(out, job->is_on_all_hosts ? "\n" : " decreed.service\n");
     strbuf_append_str(out, "StartLimitIntervalSec=0\n");
     strbuf_append_str(out, "\n[Service]\nType=oneshot\n");
     strbuf_printf(out, "Environment=" JOB_VARIABLE "=%s\n", job->name);
+    if (job->is_on_all_hosts) {
+        strbuf_append_str(out, "Environment=" JOB_HOSTS_VARIABLE "=all\n");
+    }
     strbuf_printf(out, "ExecStart=decree once %s --on", job->name);
     append_word(out, calendar);
     if (job->user != NULL) {
@@ -146,6 +150,7 @@ int service_job_render(const struct service *s, const struct service_file *f,
     strbuf_clear(contents);
     strbuf_printf(
         contents, "[Unit]\nDescription=Job %s\n" JOB_LINE_NAME "%s\n", job->name, job->name);
+    strbuf_append_str(contents, job->is_on_all_hosts ? JOB_LINE_HOSTS "all\n" : "");
     if (service_job_is_timer(f)) {
         strbuf_append_str(contents, is_cron ? JOB_LINE_CRON "yes\n" : "");
         append_timer(contents, calendar);

@@ -23,6 +23,7 @@ struct service_job {
     char *shell;               /* an absolute path, or NULL */
     char *dir;                 /* begins with / or ~; or NULL */
     struct str_list variables; /* NAME=VALUE */
+    bool is_on_all_hosts;
     int on_line, run_line;
     unsigned n_retries;
     uint64_t ttl_ms;     /* 0: by the time between runs */

@@ -1,6 +1,7 @@
 /* A job with a timer is active. Without a timer it is suspended while a service has its section,
  * and else removed. The files decide, since they outlive the agent, and since a refused version
- * leaves the previous timer in place. */
+ * leaves the previous timer in place. A timer with hosts = all does not count: it never serves the
+ * shared schedule. */
 #include "host_jobs.h"
 
 #include <glob.h>
@@ -48,12 +49,13 @@ static void find_timers(struct host_jobs *found)
     (void)glob(UNIT_FILE_DIRECTORY "*" SERVICE_JOB_TIMER, 0, NULL, &paths);
     for (size_t i = 0; i < paths.gl_pathc; i++) {
         _cleanup_strbuf_ struct strbuf text = {0};
-        _cleanup_free_ char *name = NULL, *on = NULL;
+        _cleanup_free_ char *name = NULL, *on = NULL, *hosts = NULL;
 
         (void)file_read(paths.gl_pathv[i], SERVICE_TEXT_MAX, &text, NULL);
         name = job_unit_find(strbuf_bytes(&text), JOB_LINE_NAME);
         on = job_unit_find_calendar(strbuf_bytes(&text));
-        if (name != NULL && on != NULL) {
+        hosts = job_unit_find(strbuf_bytes(&text), JOB_LINE_HOSTS);
+        if (name != NULL && on != NULL && hosts == NULL) {
             struct job_timer *timer = timer_of(found, name);
 
             timer->mode = JOB_MODE_ACTIVE;

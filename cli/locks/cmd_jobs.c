@@ -189,7 +189,9 @@ static int read_runs(
         return r;
     }
     return err_set(reterr, CMD_SAID_NO,
-        "no job has the name %s; decree jobs lists the names, such as GROUP.NAME", name);
+        "no job has the name %s, or its decree once has never run; decree jobs lists the names, "
+        "such as GROUP.NAME",
+        name);
 }
 
 /* name NULL: all jobs. */

@@ -99,7 +99,7 @@ static int run_once(struct cli *cli, const struct args *args)
     int r = read_flags(cli, args, &j, &e);
 
     if (r == 0 && job_is_section(&j)) {
-        r = once_section_run(&j, &result, &e);
+        r = (j.section.is_local ? once_local_run : once_section_run)(&j, &result, &e);
     } else if (r == 0) {
         r = once_take_turn(&j, &e);
         r = r != 0 ? r : once_run(&j, &result, &e);

@@ -280,11 +280,16 @@ static bool read_answer(int fd, struct answer *ret)
     return n == sizeof(*ret);
 }
 
+static uint64_t deadline_of(const struct session *session)
+{
+    return session != NULL ? session_deadline_ms(session) : UINT64_MAX;
+}
+
 /* Sends the next signal or a new deadline to the guard. */
 static void send_order(
     struct guard *g, int fd, const struct session *session, struct guard_result *result)
 {
-    const struct order order = {session_deadline_ms(session), take_signal(g->signal_fd, result)};
+    const struct order order = {deadline_of(session), take_signal(g->signal_fd, result)};
 
     if (order.deadline_ms != g->deadline_ms || order.signal != 0) {
         g->deadline_ms = order.deadline_ms;
@@ -306,8 +311,8 @@ int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
         .terms = *terms,
         .failure_fd = failure_fd,
         .signal_fd = signal_fd,
-        .deadline_ms = session_deadline_ms(session),
-        .grace_ms = session_grace_ms(session),
+        .deadline_ms = deadline_of(session),
+        .grace_ms = session != NULL ? session_grace_ms(session) : LIMIT_GRACE_MS,
         .exit_code = STOPPED};
     struct answer answer = {0};
     int ends[2];
@@ -353,7 +358,7 @@ int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
     ret->cannot_start = eventfd_read(failure_fd, &(eventfd_t){0}) == 0;
     if (ret->exit_code == STOPPED) {
         return err_set(reterr, SESSION_LOST, "stopped %s, since the lock is lost: %s", argv[0],
-            session_trouble(session));
+            session != NULL ? session_trouble(session) : "its guard gets no orders");
     }
     return 0;
 }

@@ -36,7 +36,8 @@ struct guard_result {
 };
 
 /* Returns when the command and all its descendants have ended: 0; or SESSION_LOST if the command
- * was stopped; or -errno. Passes signals on to the command, and leaves them blocked. */
+ * was stopped; or -errno. Passes signals on to the command, and leaves them blocked. Without a session, the
+ * command has no deadline. */
 int guard_run(struct rpc *rpc, const struct session *session, char *const *argv,
     const struct guard_terms *terms, struct guard_result *ret, struct err *reterr);
 /* Blocks SIGCHLD and the signals for a command. Returns a signalfd for them, or -1. */

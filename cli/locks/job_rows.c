@@ -129,23 +129,37 @@ static bool list_job(json_t *rows, const struct job *job, enum listing listing)
 }
 
 /* Returns whether the job is well on this host. */
-static bool list_host(json_t *rows, char *name, const json_t *kv, enum listing listing)
+static bool list_record(json_t *rows, const char *name, const struct job_host *record,
+    const char *host, enum listing listing)
 {
-    _cleanup_free_ char *key_memory = NULL, *value_memory = NULL, *host = NULL;
-    _cleanup_(job_host_deinit) struct job_host record =
-        job_host_parse(v3_bytes(kv, "value", &value_memory));
-    const struct job job = {name, record.schedule, record.runs, .holder = record.holder};
+    _cleanup_free_ char *own_name = xstrdup(name);
+    const struct job job = {own_name, record->schedule, record->runs, .holder = record->holder};
     const size_t first = json_array_size(rows);
     const bool is_well = list_job(rows, &job, listing);
-    struct bytes rest;
 
-    (void)job_key_split(v3_bytes(kv, "key", &key_memory), &rest);
-    host = text_escaped(job_host_of_key(rest));
     for (size_t i = first; i < json_array_size(rows); i++) {
         (void)json_object_update_new(json_array_get(rows, i),
             json_pack("{s:s, s:s, s:s}", "hosts", "all", "host", host, "agent", host));
     }
     return is_well;
+}
+
+static bool list_host(json_t *rows, const char *name, const json_t *kv, enum listing listing)
+{
+    _cleanup_free_ char *key_memory = NULL, *value_memory = NULL, *host = NULL;
+    _cleanup_(job_host_deinit) struct job_host record =
+        job_host_parse(v3_bytes(kv, "value", &value_memory));
+    struct bytes rest;
+
+    (void)job_key_split(v3_bytes(kv, "key", &key_memory), &rest);
+    host = text_escaped(job_host_of_key(rest));
+    return list_record(rows, name, &record, host, listing);
+}
+
+void job_rows_add_host(
+    json_t *rows, const char *name, const struct job_host *record, const char *host)
+{
+    (void)list_record(rows, name, record, host, LIST_RUNS);
 }
 
 /* Returns whether all jobs are well. */

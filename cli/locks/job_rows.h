@@ -3,6 +3,7 @@
 #define DECREE_CLI_JOB_ROWS_H
 
 #include "commands.h"
+#include "job_host.h"
 
 struct job_rows {
     json_t *all; /* owned */
@@ -19,5 +20,8 @@ struct job_rows job_rows_troubled(const struct cli *cli);
 /* The runs of the job with exactly this name, the newest first. */
 int job_rows_read_runs(
     const struct cli *cli, const char *name, struct job_rows *ret, struct err *reterr);
+/* Appends such rows for the record of a host. */
+void job_rows_add_host(
+    json_t *rows, const char *name, const struct job_host *record, const char *host);
 
 #endif

@@ -8,21 +8,24 @@
 #include <signal.h>
 #include <sys/wait.h>
 
+#include "calendar.h"
 #include "clock.h"
 #include "job_request.h"
 #include "job_rows.h"
 #include "job_unit.h"
+#include "local_job.h"
 #include "lock.h"
 #include "subprocess.h"
 #include "table.h"
 #include "this_host.h"
 
-enum { LOOK_MS = 300 };
+enum { LOOK_MS = 300, REPORT_WAIT_MS = 3000 };
 
 struct start {
     const struct cli *cli;
     const char *name, *unit;
     int64_t request;
+    bool is_local;  /* hosts = all: the run is on the disk, and works without the store */
     char *position; /* owned: the option of journalctl for the lines that are not shown yet */
 };
 
@@ -99,13 +102,48 @@ static int run_unit(struct start *s, struct err *reterr)
 }
 
 /* *ret stays NULL while no run has served the request. */
-static int read_run(const struct start *s, json_t **ret, struct err *reterr)
+static int read_stored_run(const struct start *s, json_t **ret, struct err *reterr)
 {
     _cleanup_(job_rows_deinit) struct job_rows runs = {0};
     const int r = job_rows_read_runs(s->cli, s->name, &runs, reterr);
 
     *ret = json_incref(job_find_request(runs.all, s->request));
     return r;
+}
+
+static int read_run(const struct start *s, json_t **ret, struct err *reterr)
+{
+    const struct local_job job = {this_host_setting(s->cli->host, HOST_STATE_DIR), s->name};
+    _cleanup_(job_host_deinit) struct job_host record = {0};
+    json_auto_t *rows = json_array();
+    _cleanup_free_ char *host = NULL;
+
+    if (!s->is_local) {
+        return read_stored_run(s, ret, reterr);
+    }
+    host = lock_host_name(s->cli);
+    record = local_job_read(job, (int64_t)clock_wall_ms());
+    if (record.schedule.mode != JOB_MODE_NONE) {
+        (void)calendar_next(
+            record.schedule.on, record.schedule.since_ms, &record.schedule.next_ms, NULL);
+    }
+    job_rows_add_host(rows, s->name, &record, host);
+    *ret = json_incref(job_find_request(rows, s->request));
+    return 0;
+}
+
+/* Gives the agent a moment, so that the next `decree jobs` shows the result. */
+static void await_report(const struct start *s)
+{
+    const uint64_t end_ms = clock_boot_ms() + REPORT_WAIT_MS;
+
+    do {
+        json_auto_t *run = NULL;
+
+        if (read_stored_run(s, &run, NULL) != 0 || json_object_get(run, "took_ms") != NULL) {
+            return;
+        }
+    } while (clock_boot_ms() < end_ms && rpc_pause(s->cli->rpc, LOOK_MS) == 0);
 }
 
 /* A start joins a call that is under way, and that call may be older than the request. */
@@ -179,6 +217,7 @@ int job_start_now(const struct cli *cli, const char *name)
 {
     _cleanup_free_ char *unit = job_unit_name(name, ".service");
     _cleanup_free_ char *full_name = job_unit_read(unit, JOB_LINE_NAME);
+    _cleanup_free_ char *hosts = job_unit_read(unit, JOB_LINE_HOSTS);
     const int64_t now_ms = (int64_t)clock_wall_ms();
     /* Two hosts may ask in the same millisecond. */
     struct start s = {
@@ -193,7 +232,11 @@ int job_start_now(const struct cli *cli, const char *name)
     }
     rpc_catch_interrupts(cli->rpc);
     s.position = xasprintf("--since=@%" PRId64 ".%03d", now_ms / 1000, (int)(now_ms % 1000));
+    s.is_local = hosts != NULL;
     r = await_run(&s, &run, &e);
+    if (r == 0 && s.is_local) {
+        await_report(&s);
+    }
     free(s.position);
     return r != 0 ? lock_exit_code(r, &(struct guard_result){0}, &e) : finish(&s, run);
 }

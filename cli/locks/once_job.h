@@ -13,6 +13,8 @@ struct job_section {
     char *agent; /* owned: the name in `decree hosts` */
     const char *state_dir;
     bool is_paused;
+    bool is_local;    /* hosts = all: the call needs no lock and no store */
+    bool had_timer;   /* at the start of the call */
     int64_t request;  /* of `decree jobs --run`, or 0 */
     int64_t moved_ms; /* a due time that came before its calendar was live, or 0 */
     uint64_t timeout_ms;
@@ -60,8 +62,15 @@ int once_update_run(struct job *j, json_t *run, struct err *reterr);
 
 /* ---- once_run.c ---- */
 
+/* Writes the runs of a job with hosts = all to the disk, or prints a warning. */
+void once_save_runs(const struct job *j);
 /* Runs the command with its retries, and records the result. */
 int once_run(struct job *j, struct guard_result *ret, struct err *reterr);
+
+/* ---- once_local.c ---- */
+
+/* once_section_run for a job with hosts = all. */
+int once_local_run(struct job *j, struct guard_result *ret, struct err *reterr);
 
 /* ---- once_section.c ---- */
 

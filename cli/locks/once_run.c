@@ -8,6 +8,7 @@
 
 #include "job_results.h"
 #include "job_shell.h"
+#include "local_job.h"
 #include "once_job.h"
 #include "output_tail.h"
 #include "subprocess.h"
@@ -47,11 +48,25 @@ static bool host_stays_up(void)
     return is_up;
 }
 
+/* A full disk must not stop the job, which may be there to clean it. */
+void once_save_runs(const struct job *j)
+{
+    const int r = local_job_save((struct local_job){j->section.state_dir, j->name}, j->runs);
+
+    if (r < 0) {
+        text_printf(stderr,
+            "decree: cannot record this run in %s, so %s may count as missed or lost: %s\n",
+            j->section.state_dir, j->name, strerror(-r));
+    }
+}
+
 static void store(const struct run *run)
 {
     _cleanup_err_ struct err e = {0};
 
-    if (once_update_run(run->job, run->record, &e) != 0) {
+    if (run->job->section.is_local) {
+        once_save_runs(run->job);
+    } else if (once_update_run(run->job, run->record, &e) != 0) {
         (void)fprintf(stderr, "decree: the result is not confirmed, so %s may run again: %s\n",
             run->job->name, e.text);
     }
@@ -197,6 +212,9 @@ static int start_command(struct job *j, struct guard_result *ret, struct err *re
     static char search[] = "command -v -- \"$0\" >/dev/null";
     _cleanup_free_ char *program = program_behind_shell(j);
 
+    if (j->section.is_local) { /* no other host could take over */
+        return guard_run(j->lock.rpc, NULL, j->argv, &j->lock.terms, ret, reterr);
+    }
     if (program != NULL && !has_startup_script(j)) {
         const int r = lock_run(
             &j->lock, (char *[]){j->argv[0], j->argv[1], search, program, NULL}, ret, reterr);

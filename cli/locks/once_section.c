@@ -66,6 +66,8 @@ void once_section_init(struct job *j, const struct cli *cli)
     struct job_section *s = &j->section;
 
     s->unit = job_unit_name(j->name, ".service");
+    s->is_local = getenv(JOB_HOSTS_VARIABLE) != NULL;
+    s->had_timer = job_unit_has_timer(j->name);
     s->agent = lock_host_name(cli);
     s->state_dir = this_host_setting(cli->host, HOST_STATE_DIR);
     s->request = job_request_read(s->state_dir, s->unit);

@@ -3,6 +3,7 @@
  * schedule. So the hosts behind the runner are its substitutes. */
 #include <errno.h>
 
+#include "job_unit.h"
 #include "once_job.h"
 #include "table.h"
 
@@ -167,6 +168,10 @@ static bool is_due(const struct job *j)
     const struct job_schedule *schedule = &j->calendar.schedule;
     const json_t *run = json_array_get(j->runs, 0);
 
+    /* The job may have left this host while the call waited for the store or the lock. */
+    if (j->section.had_timer && !job_unit_has_timer(j->name)) {
+        return false;
+    }
     if (is_forced(j)) {
         return true;
     }

@@ -200,7 +200,7 @@ void site_jobs_find_renamed(const struct site *last, const struct site *s, struc
     for (size_t i = 0; i < before.n; i++) {
         const char *old_name = before.all[i].job->name;
 
-        if (has_name(&after, old_name)) {
+        if (has_name(&after, old_name) || before.all[i].job->is_on_all_hosts) {
             continue;
         }
         for (size_t k = 0; k < after.n; k++) {

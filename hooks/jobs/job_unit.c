@@ -11,6 +11,13 @@ char *job_unit_name(const char *job, const char *kind)
     return xasprintf("%s%s", dot != NULL ? dot + 1 : job, kind);
 }
 
+bool job_unit_has_timer(const char *job)
+{
+    _cleanup_free_ char *timer = job_unit_name(job, ".timer");
+
+    return file_exists(UNIT_FILE_DIRECTORY, timer);
+}
+
 char *job_unit_find(struct bytes text, const char *start)
 {
     while (text.len > 0) {

@@ -3,3 +3,5 @@ decree_integration_test(job_mistakes)
 decree_integration_test(job_runs NEEDS decreed-trial)
 decree_integration_test(job_bakes LONG NEEDS decreed-trial TIMEOUT 1200)
 decree_integration_test(job_outages LONG NEEDS decreed-trial TIMEOUT 2400) # builds the previous release
+decree_integration_test(job_hosts NEEDS decreed-trial)
+decree_integration_test(job_host_changes LONG NEEDS decreed-trial TIMEOUT 1200)

@@ -7,6 +7,7 @@ from cluster import until
 from systemd_fleet import FleetCase
 
 NEVER = "2090-01-01"
+ALL = "hosts = all\n"
 
 
 def clock(time_s):
@@ -32,6 +33,15 @@ class JobCase(FleetCase):
         found = []
         until(wait_s, f"the newest run has {fields}", newest, 0.3)
         return found[0]
+
+    def states(self):
+        return {row["host"]: row["state"] for row in json.loads(self.first.run("decree jobs -o json", check=False).stdout or "[]")}
+
+    def await_states(self, **states):
+        deadline = time.monotonic() + 150
+        while (found := self.states()) != states and time.monotonic() < deadline:
+            time.sleep(0.3)
+        self.assertEqual(found, states)
 
     def make_due(self):
         """Moves the stored due time into the past. No timer fires."""

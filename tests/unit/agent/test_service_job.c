@@ -101,6 +101,8 @@ TEST(service_job, each_mistake_has_its_line)
         {JOB "env = A=two words\n", ":3: env takes words"},
         {JOB "env = PATH=$PATH:/opt\n", ":3: env: "},
         {JOB "env = A=1\nenv = A=2\n", ":4: env sets A a second time"},
+        {JOB "hosts = web1\n", ":3: hosts is one or all"},
+        {JOB "hosts = all\nttl = 1m\nrun = a\n", ":1: a job with hosts = all has no lock"},
         {JOB "timeout = 5\n", ":3: timeout:"},
         {JOB "run = a\n" JOB, ":4: two sections"},
     };
