@@ -1,6 +1,7 @@
-"""Jobs on three hosts with a single member: outages, kills, partitions, and hosts of the previous release."""
+"""Jobs on three hosts with a single member: outages, kills, partitions, and hosts of earlier releases."""
 
 import itertools
+import json
 import os
 import pathlib
 import random
@@ -8,8 +9,8 @@ import time
 import unittest
 
 from cluster import until
-from job_fleet import JobCase, clock, job
-from releases import SIXTH, programs_of
+from job_fleet import ALL, JobCase, clock, job
+from releases import PREVIOUS, SIXTH, programs_of
 from shipped_units import copy_programs, wait
 
 SEED = int(os.environ.get("DECREE_SEED", "1"))
@@ -44,9 +45,11 @@ class Outages(JobCase):
         self.assertEqual([run["state"] for run in self.runs()], ["ok", "lost"])
 
 
-class PreviousRelease(JobCase):
+class UpgradeCase(JobCase):
+    release = None
+
     def setUp(self):
-        programs = pathlib.Path(programs_of(SIXTH))
+        programs = pathlib.Path(programs_of(self.release))
         self.start_fleet(3, programs=programs, source=programs.parents[2])
 
     def upgrade(self, *hosts):
@@ -54,6 +57,36 @@ class PreviousRelease(JobCase):
             copy_programs(host)
             host.run("systemctl daemon-reload; systemctl try-restart decreed decreed-agent")
             wait(self.first, f"decree hosts | grep \"{host.name} .* ok .*$(decree version | grep -o '[0-9][0-9.]*' | head -1)\"")
+
+
+class PreviousRelease(UpgradeCase):
+    release = PREVIOUS
+
+    def test_an_upgrade_keeps_records_and_due_times_and_starts_no_run(self):
+        def state():
+            units = "stat -c %z /etc/systemd/system/tick.*; systemctl show -p InactiveExitTimestamp tick tick.timer zone"
+            return (self.decree("get --prefix _decree/locks/jobs/"), json.loads(self.decree("jobs -o json", 1)), self.log(),
+                    [host.run(units).stdout for host in self.hosts])
+
+        zone = f"[job zone]\non = {clock(time.time() - 3600)} CET\nrun = /srv/tick; false\nshell = yes\n"
+        site = job("echo ran >>/srv/log", f"timeout = 1h\nretries = 2\nshell = yes\n{zone}", clock(time.time() + 3600))
+        self.apply(site)
+        self.make_due()
+        self.hosts[1].run("systemctl start tick; ! decree jobs zone --run")
+        before = state()
+        self.upgrade(*self.hosts[:2])
+        for option in ALL, "dir = ~\n", "shell = /bin/bash\n", "env = A=b\n":
+            self.assertRegex(self.apply(job("", option), code=1), f"too old for .*{option.split()[0]} .* on web3. Nothing")
+        self.upgrade(self.hosts[2])
+        for host in self.hosts:
+            wait(host, "systemctl show -p TimersCalendar zone.timer | grep Europe/ && systemctl is-active zone.timer")
+        self.assertIn("is unchanged", self.apply(site, "--strict"))
+        self.assertEqual(state(), before)
+        self.assertEqual(self.log(), [[], ["ran", "ran"], []])
+
+
+class FirstReleaseWithJobs(UpgradeCase):
+    release = SIXTH
 
     def test_an_upgrade_keeps_records_and_due_times_and_starts_no_run(self):
         def state():
