@@ -11,9 +11,10 @@ file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2
 
 target_sources(decree_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/recipe_texts.c
     adopted_program.c adoption.c adoption_name.c cmd_site_init.c init_from.c init_report.c line_trial.c originals.c
-    cron_clock.c cron_section.c cron_survey.c crontab.c crontab_rules.c
+    cron_clock.c cron_move.c cron_section.c cron_survey.c crontab.c crontab_rules.c
     own_names.c packages.c recipe.c server_survey.c survey_record.c survey_remote.c unit_search.c)
 
 decree_unit_test(recipe LIBS decree_cli)
 decree_unit_test(crontab LIBS decree_cli)
+decree_fuzzer(crontab LIBS decree_cli)
 decree_fuzzer(survey LIBS decree_cli)

@@ -327,13 +327,12 @@ static void add_commands(const struct adopted_program *p, struct strbuf *out)
     }
 }
 
-int adoption_make(
-    struct adoption *a, struct server_survey *s, const char *group, struct err *reterr)
+int adoption_add_files(struct adoption *a, struct originals *o, const char *group,
+    struct strbuf *out, struct err *reterr)
 {
-    struct originals *o = &s->originals;
     json_auto_t *names = json_object();
     struct drafting d = {.a = a, .o = o, .group = group, .usual = usual_attrs(o), .names = names};
-    _cleanup_strbuf_ struct strbuf conf = {0}, sections = {0};
+    _cleanup_strbuf_ struct strbuf sections = {0};
 
     if (!can_quote(o->top)) {
         return err_set(
@@ -349,14 +348,26 @@ int adoption_make(
         return err_set(reterr, -EINVAL,
             "%s has no further file that a site can hold; name another path", o->top);
     }
+    if (d.has_tree) {
+        add_tree(&d, out);
+    }
+    strbuf_append_bytes(out, strbuf_bytes(&sections));
+    return 0;
+}
+
+int adoption_make(
+    struct adoption *a, struct server_survey *s, const char *group, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf conf = {0}, sections = {0};
+
+    if (adoption_add_files(a, &s->originals, group, &sections, reterr) < 0) {
+        return -EINVAL;
+    }
     strbuf_append_str(&conf, "[service]\n");
     if (a->has_units) {
         strbuf_append_str(&conf, VERIFY_HINT);
     } else {
         add_commands(&s->program, &conf);
-    }
-    if (d.has_tree) {
-        add_tree(&d, &conf);
     }
     strbuf_append_bytes(&conf, strbuf_bytes(&sections));
     add_entry(&a->files, xstrdup(a->conf_path), strbuf_bytes(&conf));

@@ -19,6 +19,10 @@ struct adoption {
 /* Needs a->service. May leave further files out. Returns 0, or -EINVAL with a text. */
 int adoption_make(
     struct adoption *a, struct server_survey *s, const char *group, struct err *reterr);
+/* The part of adoption_make for a caller that writes the service file itself: appends the sections.
+ */
+int adoption_add_files(struct adoption *a, struct originals *o, const char *group,
+    struct strbuf *out, struct err *reterr);
 void adoption_deinit(struct adoption *a);
 
 #endif

@@ -102,3 +102,15 @@ char *adoption_choose_name(const struct originals *o, const char *directory,
     }
     return TAKE_PTR(name);
 }
+
+char *adoption_choose_cron_name(const char *path, const char *directory)
+{
+    _cleanup_free_ char *plain = adoption_plain_name(bytes_str(place_name(path)));
+    char *name = xasprintf("cron-%s", plain);
+
+    for (int n = 2; has_service(directory, name) || has_copies(directory, name); n++) {
+        free(name);
+        name = xasprintf("cron-%s-%d", plain, n);
+    }
+    return name;
+}

@@ -11,5 +11,7 @@ char *adoption_plain_name(struct bytes text);
  * NULL with a text if the group has adopted this path already. */
 char *adoption_choose_name(const struct originals *o, const char *directory,
     const struct site_group *g, struct err *reterr);
+/* Likewise for the jobs of the crontab at this path: cron-NAME. */
+char *adoption_choose_cron_name(const char *path, const char *directory);
 
 #endif

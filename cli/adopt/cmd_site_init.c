@@ -13,7 +13,6 @@
 #include "site.h"
 #include "site_check.h"
 #include "site_place.h"
-#include "this_host.h"
 
 static const struct {
     const char *path, *text;
@@ -93,8 +92,7 @@ static int answer_survey(const struct cli *cli)
     if (cmd_read_input("-", &request, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    answer =
-        server_survey_answer(strbuf_bytes(&request), this_host_setting(cli->host, HOST_STATE_DIR));
+    answer = server_survey_answer(strbuf_bytes(&request), cli->host);
     (void)fputs(answer, stdout);
     return EXIT_DONE;
 }
@@ -104,8 +102,8 @@ static int write_into_site(struct cli *cli, const struct args *args)
     const char *group = args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : "web";
     /* A script that names the directory may add its own line. */
     _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
-    const struct init_request request = {
-        site_place_of(args), args->values[FLAG_COPY_FROM], group, line};
+    const struct init_request request = {site_place_of(args), args->values[FLAG_COPY_FROM], group,
+        line, args_has(args, FLAG_AS_JOBS)};
     _cleanup_err_ struct err e = {0};
 
     if (args_has(args, FLAG_COPY_FROM)) {
@@ -113,6 +111,9 @@ static int write_into_site(struct cli *cli, const struct args *args)
     }
     if (args_has(args, FLAG_FOR_GROUP)) {
         return cmd_fail(err_set(&e, -EINVAL, "--group needs --from PATH"), &e);
+    }
+    if (request.wants_jobs) {
+        return cmd_fail(err_set(&e, -EINVAL, "--jobs needs --from CRONTAB"), &e);
     }
     return write_example(cli, request);
 }
@@ -134,7 +135,11 @@ const struct command cmd_site_init = {
         "--from instead adds a service with the files, links, owners and modes of PATH to\n"
         "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n"
         "HOST:PATH is read with your ssh and sudo. For a known program, the service gets\n"
-        "check, reload and verify. The command runs check and verify once on that server.\n",
-    .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(SURVEY)},
+        "check, reload and verify. The command runs check and verify once on that server.\n"
+        "\n"
+        "With --jobs, PATH is /var/spool/cron/crontabs/USER, /etc/cron.d/NAME or\n"
+        "/etc/crontab. Its lines become jobs of that host, and comments in the crontab.\n"
+        "A line stays in cron if it cannot move exactly, or may hold a password.\n",
+    .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(AS_JOBS), FLAG(SURVEY)},
     .run = run_init,
 };

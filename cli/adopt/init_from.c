@@ -18,7 +18,6 @@
 #include "set_names.h"
 #include "site.h"
 #include "site_check.h"
-#include "this_host.h"
 
 #define SECRETS_ENDING "-secrets"
 
@@ -105,17 +104,23 @@ static int take_survey(const struct cli *cli, struct init *x)
     if (server_survey_is_remote(x->request.from)) {
         return server_survey_fetch(&x->survey, x->request.from, &x->error);
     }
-    return server_survey_take(
-        &x->survey, x->request.from, this_host_setting(cli->host, HOST_STATE_DIR), &x->error);
+    return server_survey_take(&x->survey, x->request.from, cli->host, &x->error);
 }
 
-static int choose_name(struct init *x)
+static int draft_service(struct init *x)
 {
     _cleanup_free_ char *directory = xasprintf("%s/%s", x->site, x->request.group);
 
+    if (x->request.wants_jobs) {
+        x->adoption.service = adoption_choose_cron_name(x->survey.originals.top, directory);
+        return cron_move_make(&x->adoption, &x->survey, x->request.group, &x->move, &x->error);
+    }
     x->adoption.service = adoption_choose_name(
         &x->survey.originals, directory, site_find_group(&x->whole, x->request.group), &x->error);
-    return x->adoption.service != NULL ? 0 : -EINVAL;
+    if (x->adoption.service == NULL) {
+        return -EINVAL;
+    }
+    return adoption_make(&x->adoption, &x->survey, x->request.group, &x->error);
 }
 
 /* Files that nobody manages may match such a dest too, so the operator must decide. */
@@ -295,20 +300,21 @@ static void remove_written(const struct init *x)
 
 int init_from_run(struct cli *cli, struct init_request request)
 {
-    _cleanup_(init_deinit) struct init x = {.request = request};
+    _cleanup_(init_deinit) struct init x = {
+        .request = request, .survey.is_for_jobs = request.wants_jobs};
     int rc = groups_check_name(request.group, &x.error);
 
     rc = rc != 0 ? rc : find_places(&x);
     rc = rc != 0 ? rc : read_site(&x);
     rc = rc != 0 ? rc : take_survey(cli, &x);
-    rc = rc != 0 ? rc : choose_name(&x);
-    rc = rc != 0 ? rc : adoption_make(&x.adoption, &x.survey, request.group, &x.error);
+    rc = rc != 0 ? rc : draft_service(&x);
     rc = rc != 0 ? rc : check_is_new(&x, x.adoption.conf_path);
     rc = rc != 0 ? rc : check_is_new(&x, x.adoption.source_path);
     rc = rc != 0 ? rc : check_whole_site(&x);
     rc = rc != 0 ? rc : write_all(&x);
     if (rc != 0) {
         remove_written(&x);
+        init_report_staying_lines(&x.move);
         err_prefix(&x.error, "nothing is written");
         return cmd_fail(rc, &x.error);
     }

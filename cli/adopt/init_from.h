@@ -7,6 +7,7 @@
 struct init_request {
     const char *directory, *from, *group;
     const char *conf_line; /* for a new site.conf */
+    bool wants_jobs;
 };
 
 /* Returns the exit code. */

@@ -130,6 +130,70 @@ static void warn_of_second_site(const struct init *x, struct strbuf *text)
     }
 }
 
+static json_t *list_staying_lines(const struct cron_move *move, struct strbuf *text)
+{
+    json_t *list = json_array();
+
+    for (const struct moved_line *l = move->lines; l < move->lines + move->n; l++) {
+        if (l->job == NULL) {
+            strbuf_printf(text, "line %zu stays in cron: %s\n", l->number, l->why_stays);
+            json_array_append_new(list,
+                json_pack("{s:I, s:s}", "line", (json_int_t)l->number, "reason", l->why_stays));
+        }
+    }
+    return list;
+}
+
+void init_report_staying_lines(const struct cron_move *move)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    if (move->n > 0 && move->n_jobs == 0) {
+        json_decref(list_staying_lines(move, &text));
+        (void)fputs(strbuf_cstr(&text), stderr);
+    }
+}
+
+static void name_jobs(const struct init *x, json_t *json, struct strbuf *text)
+{
+    const struct cron_move *move = &x->move;
+    const struct cron_survey *cron = &x->survey.cron;
+    json_t *jobs = json_array();
+
+    for (const struct moved_line *l = move->lines; l < move->lines + move->n; l++) {
+        if (l->job != NULL) {
+            strbuf_printf(text, "line %zu becomes the job %s\n", l->number, l->job);
+            json_array_append_new(
+                jobs, json_pack("{s:I, s:s}", "line", (json_int_t)l->number, "name", l->job));
+        }
+    }
+    (void)json_object_set_new(json, "jobs", jobs);
+    (void)json_object_set_new(json, "in_cron", list_staying_lines(move, text));
+    (void)json_object_set_new(json, "warnings", list_lines(move->warnings, "warning:", text));
+    field_set_text(json, "host", cron->host);
+    field_set_text(json, "zone", cron->zone);
+    strbuf_printf(text,
+        "The service %s has %zu job%s, only for the host %s, in the time zone %s.\n",
+        x->adoption.conf_path, move->n_jobs, move->n_jobs == 1 ? "" : "s", cron->host, cron->zone);
+    strbuf_append_str(text,
+        "It replaces the crontab by a copy in which the moved lines are comments.\n"
+        "Jobs send no mail: the journal has their output, and decree jobs shows their failures.\n");
+}
+
+static void name_service(const struct init *x, json_t *json, struct strbuf *text)
+{
+    const struct adoption *a = &x->adoption;
+
+    if (x->survey.program.is_proxy) {
+        name_pages(&x->survey.program, json, text);
+    }
+    strbuf_printf(text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
+        a->n_files == 1 ? "" : "s");
+    if (!a->has_units) {
+        name_commands(&x->survey.program, json, text);
+    }
+}
+
 int init_report(struct cli *cli, struct init *x)
 {
     const struct adoption *a = &x->adoption;
@@ -144,13 +208,10 @@ int init_report(struct cli *cli, struct init *x)
     name_files_of_others(&x->adoption, json, &text);
     name_files_of_host(&x->survey, json, &text);
     name_real_path(x, json, &text);
-    if (x->survey.program.is_proxy) {
-        name_pages(&x->survey.program, json, &text);
-    }
-    strbuf_printf(&text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
-        a->n_files == 1 ? "" : "s");
-    if (!a->has_units) {
-        name_commands(&x->survey.program, json, &text);
+    if (x->request.wants_jobs) {
+        name_jobs(x, json, &text);
+    } else {
+        name_service(x, json, &text);
     }
     if (a->secrets.n > 0) {
         field_set_text(json, "secrets", x->secrets);

@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_INIT_STATE_H
 #define DECREE_CLI_INIT_STATE_H
 
-#include "adoption.h"
+#include "cron_move.h"
 #include "init_from.h"
 #include "site.h"
 
@@ -14,6 +14,7 @@ struct init {
     bool is_new_site;
     struct server_survey survey;
     struct adoption adoption;
+    struct cron_move move;    /* with --jobs */
     struct strbuf conf_lines; /* for the end of site.conf */
     struct tree written;      /* each path, with the directory that it was written into */
     struct err error;
@@ -21,5 +22,7 @@ struct init {
 
 /* Returns the exit code. */
 int init_report(struct cli *cli, struct init *x);
+/* Explains a failure of --jobs on standard error. */
+void init_report_staying_lines(const struct cron_move *move);
 
 #endif

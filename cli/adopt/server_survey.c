@@ -4,6 +4,10 @@
 
 #include <errno.h>
 
+#include "address.h"
+#include "agent_identity.h"
+#include "crontab.h"
+#include "joining.h"
 #include "own_names.h"
 #include "site_serial.h"
 #include "state_dir.h"
@@ -73,8 +77,18 @@ static bool runs_a_site(const char *state_dir)
     return false;
 }
 
+static const char *name_of_agent(struct arena *a, const struct this_host *host)
+{
+    _cleanup_free_ char *credentials =
+        xasprintf("%s/" CREDENTIALS_DIR, this_host_setting(host, HOST_STATE_DIR));
+    _cleanup_free_ char *joined = agent_identity_name(credentials);
+    const char *name = joined != NULL ? joined : this_host_setting(host, HOST_NAME);
+
+    return text_keep(a, name != NULL ? name : address_host_name());
+}
+
 int server_survey_take(
-    struct server_survey *s, const char *path, const char *state_dir, struct err *reterr)
+    struct server_survey *s, const char *path, const struct this_host *host, struct err *reterr)
 {
     _cleanup_free_ char *top = realpath(path, NULL);
     struct originals *o = &s->originals;
@@ -82,13 +96,20 @@ int server_survey_take(
     if (top == NULL) {
         return err_set(reterr, -EINVAL, "--from: cannot read %s: %s", path, strerror(errno));
     }
+    if (s->is_for_jobs && crontab_check_path(top, reterr) < 0) {
+        return -EINVAL;
+    }
     o->recipes = recipes_built_in(&o->memory);
     if (originals_read(o, text_keep(&o->memory, top), reterr) < 0) {
         return -EINVAL;
     }
+    s->private_parent = find_private_parent(o);
+    s->runs_a_site = runs_a_site(this_host_setting(host, HOST_STATE_DIR));
+    if (s->is_for_jobs) {
+        s->cron.host = name_of_agent(&o->memory, host);
+        return cron_survey_take(&s->cron, o, reterr);
+    }
     s->program = adopted_program_find(o);
     look_at_files(s);
-    s->private_parent = find_private_parent(o);
-    s->runs_a_site = runs_a_site(state_dir);
     return 0;
 }

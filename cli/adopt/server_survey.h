@@ -4,8 +4,11 @@
 #define DECREE_CLI_SERVER_SURVEY_H
 
 #include "adopted_program.h"
+#include "cron_survey.h"
+#include "this_host.h"
 
-/* Begin with {0}, and set originals.managed. The texts lie in the arena of the originals. */
+/* Begin with {0}, and set originals.managed and is_for_jobs. The texts lie in the arena of the
+ * originals. */
 struct server_survey {
     struct originals originals;
     struct adopted_program program;
@@ -13,13 +16,15 @@ struct server_survey {
     struct tree foreign;        /* the files that the program does not read, likewise */
     const char *private_parent; /* closed to other users; or NULL */
     bool runs_a_site;
+    bool is_for_jobs; /* then the path is a crontab, and `cron` replaces `program` */
+    struct cron_survey cron;
 };
 
 void server_survey_deinit(struct server_survey *s);
 
-/* Surveys this machine. state_dir: of its agent. Blocks. */
+/* Surveys this machine. Blocks. */
 int server_survey_take(
-    struct server_survey *s, const char *path, const char *state_dir, struct err *reterr);
+    struct server_survey *s, const char *path, const struct this_host *host, struct err *reterr);
 
 /* ---- survey_record.c ---- */
 
@@ -37,6 +42,6 @@ bool server_survey_is_remote(const char *from);
 int server_survey_fetch(struct server_survey *s, const char *from, struct err *reterr);
 /* The server's side: returns the line that answers the request, also with an error. The caller's.
  */
-char *server_survey_answer(struct bytes request, const char *state_dir);
+char *server_survey_answer(struct bytes request, const struct this_host *host);
 
 #endif

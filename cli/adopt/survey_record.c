@@ -73,6 +73,24 @@ static json_t *write_program(const struct adopted_program *p)
     return record;
 }
 
+static json_t *write_cron(const struct cron_survey *c)
+{
+    json_t *lines = json_array(), *record = json_pack("{s:o}", "lines", lines);
+
+    for (size_t i = 0; i < c->n_lines; i++) {
+        json_t *line = json_object();
+
+        field_set_text(line, "obstacle", c->lines[i].obstacle);
+        field_set_text(line, "directory", c->lines[i].directory);
+        json_array_append_new(lines, line);
+    }
+    field_set_text(record, "host", c->host);
+    field_set_text(record, "zone", c->zone);
+    field_set_texts(record, "variables", c->variables);
+    field_set_texts(record, "warnings", c->warnings);
+    return record;
+}
+
 json_t *server_survey_write(const struct server_survey *s)
 {
     const struct originals *o = &s->originals;
@@ -85,6 +103,7 @@ json_t *server_survey_write(const struct server_survey *s)
     (void)json_object_set_new(record, "of_host", write_reasons(&s->of_host));
     (void)json_object_set_new(record, "foreign", write_reasons(&s->foreign));
     (void)json_object_set_new(record, "program", write_program(&s->program));
+    (void)json_object_set_new(record, "cron", write_cron(&s->cron));
     field_set_text(record, "private_parent", s->private_parent);
     field_set_flag(record, "runs_a_site", s->runs_a_site);
     return record;
@@ -146,6 +165,23 @@ static struct adopted_program read_program(struct arena *a, const json_t *record
             read_line(a, step, "line"), read_line(a, step, "failure"), read_line(a, step, "quote")};
     }
     return p;
+}
+
+/* The variables must stay exact, so crontab_judge checks their bytes instead. */
+static struct cron_survey read_cron(struct arena *a, const json_t *record)
+{
+    const json_t *lines = json_object_get(record, "lines");
+    struct cron_survey c = {.host = read_line(a, record, "host"),
+        .zone = read_line(a, record, "zone"),
+        .variables = field_texts(a, record, "variables"),
+        .warnings = read_lines(a, record, "warnings"),
+        .lines = arena_calloc(a, json_array_size(lines) + 1, sizeof(*c.lines))};
+
+    v3_for_each (line, lines) {
+        c.lines[c.n_lines++] =
+            (struct surveyed_line){read_line(a, line, "obstacle"), read_line(a, line, "directory")};
+    }
+    return c;
 }
 
 /* ---- reading the tree ---- */
@@ -275,6 +311,7 @@ int server_survey_read(struct server_survey *s, const json_t *record, struct err
     read_reasons(&o->memory, json_object_get(record, "of_host"), &s->of_host);
     read_reasons(&o->memory, json_object_get(record, "foreign"), &s->foreign);
     s->program = read_program(&o->memory, json_object_get(record, "program"));
+    s->cron = read_cron(&o->memory, json_object_get(record, "cron"));
     s->private_parent = read_line(&o->memory, record, "private_parent");
     s->runs_a_site = field_flag(record, "runs_a_site");
     return read_tree(o, record, reterr);

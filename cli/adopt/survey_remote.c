@@ -19,13 +19,14 @@ enum { UNKNOWN_FLAG = 2, NO_SUCH_COMMAND = 127 }; /* exit codes */
 
 /* ---- the server ---- */
 
-char *server_survey_answer(struct bytes request, const char *state_dir)
+char *server_survey_answer(struct bytes request, const struct this_host *host)
 {
     json_auto_t *asked = json_of_text(request);
     _cleanup_(server_survey_deinit) struct server_survey s = {
-        .originals.managed = json_incref(json_object_get(asked, "managed"))};
+        .originals.managed = json_incref(json_object_get(asked, "managed")),
+        .is_for_jobs = field_flag(asked, "jobs")};
     _cleanup_err_ struct err e = {0};
-    const int rc = server_survey_take(&s, v3_text(asked, "path"), state_dir, &e);
+    const int rc = server_survey_take(&s, v3_text(asked, "path"), host, &e);
     _cleanup_free_ char *text = json_take_text(
         rc == 0 ? server_survey_write(&s) : json_pack("{s:o}", "error", text_json(e.text)));
 
@@ -102,8 +103,8 @@ static int take_answer(struct server_survey *s, struct bytes text, struct err *r
 
 static int ask(struct server_survey *s, const char *host, const char *path, struct err *reterr)
 {
-    _cleanup_free_ char *request = json_take_text(
-        json_pack("{s:o, s:O*}", "path", text_json(path), "managed", s->originals.managed));
+    _cleanup_free_ char *request = json_take_text(json_pack("{s:o, s:O*, s:b}", "path",
+        text_json(path), "managed", s->originals.managed, "jobs", s->is_for_jobs));
     _cleanup_free_ char *word = shell_word(request), *script = xasprintf(SCRIPT, word);
     _cleanup_strbuf_ struct strbuf output = {0};
     const int code = run_as_root(host, script, &output, reterr);

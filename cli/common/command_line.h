@@ -113,6 +113,7 @@ enum exit_code {
     X(COPY_FROM, "from", 0, "[HOST:]PATH", "copy this directory or file into the site") \
     X(SURVEY, "survey", 0, NULL, "internal: --from HOST:PATH runs this on the host") \
     X(FOR_GROUP, "group", 0, "NAME", "with --from: the group of the new service [web]") \
+    X(AS_JOBS, "jobs", 0, NULL, "with --from: turn the lines of a crontab into jobs") \
     X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
     X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \
     X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \

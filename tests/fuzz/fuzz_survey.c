@@ -4,7 +4,7 @@
 
 #include <fnmatch.h>
 
-#include "adoption.h"
+#include "cron_move.h"
 
 static void check_paths(const struct tree *files, const char *pattern, const char *exception)
 {
@@ -13,8 +13,16 @@ static void check_paths(const struct tree *files, const char *pattern, const cha
 
         decree_assert(strstr(path, "/../") == NULL);
         decree_assert(fnmatch(pattern, path, FNM_PATHNAME | FNM_LEADING_DIR) == 0 ||
-            strcmp(path, exception) == 0);
+            fnmatch(exception, path, FNM_PATHNAME) == 0);
     }
+}
+
+static int draft(struct adoption *a, struct server_survey *s)
+{
+    struct cron_move move;
+
+    return s->cron.host != NULL ? cron_move_make(a, s, "web", &move, NULL)
+                                : adoption_make(a, s, "web", NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -25,8 +33,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct recipe r;
 
     (void)recipe_parse(&s.originals.memory, "recipe", bytes_make(data, size), &r, NULL);
-    if (server_survey_read(&s, record, NULL) == 0 && adoption_make(&a, &s, "web", NULL) == 0) {
-        check_paths(&a.files, "web/*/new/?*", a.conf_path);
+    if (server_survey_read(&s, record, NULL) == 0 && draft(&a, &s) == 0) {
+        check_paths(&a.files, "web/*/new/?*", "web/*.d/new.????");
         check_paths(&a.secrets, "private/web/new/?*", "");
     }
     return 0;
