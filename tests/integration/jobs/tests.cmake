@@ -1,3 +1,5 @@
+decree_integration_test(crontab_files)
+decree_integration_test(moved_crontabs LONG NEEDS decreed-trial TIMEOUT 2400)
 decree_integration_test(cron_schedules)
 decree_integration_test(job_mistakes)
 decree_integration_test(job_runs NEEDS decreed-trial)

@@ -1,0 +1,79 @@
+"""init --from CRONTAB --jobs without a cluster: files as people save them, lines that stay, and refusals."""
+
+import json
+import shutil
+import socket
+import unittest
+
+from site_folder import MISTAKE, SiteFolder, write_files
+
+TEXT = "SHELL=/bin/bash\nTITLE = 'grüne Liste'\n\n# Tidies up.\n15 6 * * mon-fri root cd /tmp && nice tidy.sh $(date +\\%F) &>>log\n"
+
+
+class Files(unittest.TestCase):
+    def setUp(self):
+        self.lab = SiteFolder(self)
+
+    def adopt(self, text, *words, path="cron.d/shop", code=0):
+        shutil.rmtree(self.lab.site, ignore_errors=True)
+        write_files(self.lab.folder, {path: text})
+        return self.lab.run("init", "--from", self.lab.folder / path, "--jobs", *words, code=code)
+
+    def site(self):
+        return {str(p.relative_to(self.lab.site)): p.read_bytes() for p in self.lab.site.rglob("*") if p.is_file()}
+
+    def test_only_the_host_of_the_crontab_gets_the_jobs_and_the_copy(self):
+        self.assertIn("Jobs send no mail", self.adopt(TEXT))
+        self.lab.run("check", "--strict")
+        service = self.site()["web/conf.d/cron-shop.conf"].decode()
+        self.assertIn("# Tidies up.\n[job cron-shop-tidy]\non    = 15 6 * * mon-fri ", service)
+        self.assertIn("env   = TITLE='grüne Liste'\nshell = /bin/bash\nrun   = cd /tmp && nice tidy.sh $(date +%F) &>>log\n", service)
+        self.lab.render(host=socket.gethostname())
+        self.assertEqual(next(self.lab.out.rglob("shop")).read_text(), TEXT.replace("15 6", "# Decree runs this as the job cron-shop-tidy: 15 6"))
+        self.lab.render(host="another")
+        self.assertEqual(list(self.lab.out.rglob("*shop*")), [])
+        self.assertIn("already", self.lab.run("init", "--from", self.lab.folder / "cron.d/shop", "--jobs", code=MISTAKE))
+
+    def test_each_way_of_saving_gives_the_same_site_with_a_warning(self):
+        self.assertNotIn("misread", self.adopt(TEXT))
+        expected = self.site()
+        for saved in TEXT.replace("\n", "\r\n"), TEXT.replace("\n", "\r"), TEXT[:-1], "\ufeff" + TEXT, TEXT.encode("utf-16"):
+            self.assertIn("misread", self.adopt(saved))
+            self.assertEqual(self.site(), expected)
+        self.adopt(b"# gr\xfcn\n@hourly root true\n")
+        self.assertIn(b"# gr\xfcn\n", self.site()["web/files/cron-shop/shop"])
+        self.lab.run("check", "--strict")
+
+    def test_a_line_that_would_fail_the_plan_stays(self):
+        reasons = {"root echo $(date +%F)": "first %", "root /no/such": "program is missing", "no-such-user true": "user is missing"}
+        report = json.loads(self.adopt("".join(f"@hourly {line}\n" for line in [*reasons, "root true", "root true"]), "-o", "json"))
+        self.assertEqual(report["jobs"], [{"line": 4, "name": "cron-shop-true"}, {"line": 5, "name": "cron-shop-true-2"}])
+        for line, reason in zip(report["in_cron"], reasons.values(), strict=True):
+            self.assertIn(reason, line["reason"])
+        self.assertIn("unknown user in line 3", report["warnings"][-1])
+
+    def test_a_guarded_line_is_named_after_its_work_and_gets_a_warning(self):
+        said = self.adopt("@hourly root [ -d /mnt/disk ] && backup\n@hourly root test -e /run/done || report\n")
+        self.assertRegex(said, "(?s)cron-shop-backup.*cron-shop-report.*warning: line 1 may exit with 1")
+        self.assertNotIn("line 2 may", said)
+
+    def test_a_password_reaches_only_the_secrets(self):
+        secrets = self.lab.folder / "site-secrets"
+        for line in "@hourly mysql -phunter2", "# @hourly mysql -phunter2", "DB_PASS=hunter2":
+            said = self.adopt(f"@hourly true\n{line}\n@hourly false\n", path="crontabs/root")
+            self.assertNotIn("hunter2", said + str(self.site()))
+            self.assertIn(f"\n{line}\n", (secrets / "private/web/cron-root/root").read_text())
+            self.lab.run("check", "--strict", "--secrets", secrets)
+            shutil.rmtree(secrets)
+
+    def test_a_refusal_names_its_cause_and_writes_nothing(self):
+        for text, cause in (("", "no line"), ("@reboot root true\n", "line 1 stays in cron: @reboot"), ("# a\n\0\n", "shop:2: this is not a text"),
+                            ("@hourly root true\n" * 1001, "split it"), ("\n" * 10001, "split it"), ("#" * 600_000, "512 KiB")):
+            self.assertIn(cause, self.adopt(text, code=MISTAKE))
+            self.assertFalse(self.lab.site.exists())
+        self.assertIn("would run twice", self.adopt(TEXT, path="copy.txt", code=MISTAKE))
+        self.assertIn("--jobs needs --from", self.lab.run("init", "--jobs", code=MISTAKE))
+
+
+if __name__ == "__main__":
+    unittest.main()
