@@ -59,7 +59,8 @@ def files_of(name, unit):
     return {
         "service": {f"{name}.service": needs + daemon + slow + wanted},
         "oneshot": {f"{name}.service": f"{needs}{once}RemainAfterExit=yes\n{slow}{wanted}"},
-        "job": {name: f"on = {number % 60} 0 29 2 */7\nshell = yes\nrun = echo {number} >>/srv/runs{'; false' * ('fault' in unit)}\n"},
+        "job": {name: f"on = {number % 60} 0 29 2 */7\nshell = yes\nrun = echo {number} >>/srv/runs{'; false' * ('fault' in unit)}\n"
+                      + "hosts = all\ndir = ~\n" * (number % 2)},
         "loader": {f"{name}.service": once + wanted},
         "timer": {f"{name}.timer": f"{head}[Timer]\nOnCalendar=2090-01-01\nPersistent=true\n{wanted}", f"{name}.service": daemon},
         "socket": {f"{name}.socket": f"[Socket]\nListenStream=127.0.0.1:{number}\n{wanted}",
@@ -180,6 +181,14 @@ class RandomUnits(FleetCase):
         self.first.sync()
         return tried, said
 
+    def expect_records_of_hosts(self, live, note):
+        def recorded():
+            rows = json.loads(self.first.run("decree jobs -o json", check=False).stdout or "[]")
+            return {(row["job"], row["host"]) for row in rows if "hosts" in row}
+
+        wanted = {(f"web.{name}", "web1") for name, unit in live.items() if unit["is_on"] and "hosts = all" in files_of(name, unit).get(name, "")}
+        until(120, f"only {wanted} have records; {note}", lambda: recorded() == wanted, 0.3)
+
     def describe(self, host):
         return sorted(host.run(DESCRIBE).stdout.splitlines())
 
@@ -251,6 +260,7 @@ class RandomUnits(FleetCase):
             if not has_booted:
                 self.assertLessEqual(strangers, self.running_strangers(), note)
             self.expect_state_of_new_host(f"new{step}", note, has_booted)
+            self.expect_records_of_hosts(versions[-1], note)
             for unit in before if not has_booted else ():
                 name, _, instance = unit.partition(".")[0].partition("@")
                 if is_untouched(name, live, tried) and instance in ("", *tried[name]["instances"]):
