@@ -148,9 +148,10 @@ class Fleet(unittest.TestCase):
             self.store.write(f"/srv/site/{path}", text)
         for host in self.webs:
             host.write("/srv/billing/invoices", f'#!/bin/sh\n{PROGRAM} "$API_TOKEN"\n')
-            host.run("chmod 755 /srv/billing/invoices; mkdir /var/cache/shop; touch -d -9days /var/cache/shop/old")
+            host.write("/home/shop/bin/tidy", '#!/bin/sh\necho $(id -un) $PWD "$@"\n')
+            host.run("useradd shop; chmod 755 /srv/billing/invoices /home/shop/bin/tidy")
         self.store.run("decree site check /srv/site --strict; decree apply /srv/site --yes --strict")
-        web.run("systemctl is-active tidy.timer; systemctl start tidy; rmdir /var/cache/shop")
+        self.assertEqual(web.run("decree jobs tidy --run").stdout, "shop /home/shop --days 7\n")
         self.await_job(state="scheduled")
         web.run("for name in /usr/local/bin/report /tmp/migrate /tmp/backup /tmp/serve; do cp /bin/true $name; done")
         lines = re.findall(r"(?m)^    [$0* ]*(decree (?!apply|why|observe|role|lock --group).*)", jobs + locks)
