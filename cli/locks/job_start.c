@@ -161,8 +161,8 @@ static int await_run(struct start *s, json_t **ret, struct err *reterr)
         r = r != 0 ? r : read_run(s, ret, reterr);
     }
     if (r == 0 && *ret == NULL) {
-        return err_set(
-            reterr, CMD_SAID_NO, "%s has not run; see systemctl status %s", s->name, s->unit);
+        return err_set(reterr, CMD_SAID_NO, "%s has %s; see systemctl status %s", s->name,
+            s->is_local ? "recorded no run" : "not run", s->unit);
     }
     return r;
 }
