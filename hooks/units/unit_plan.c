@@ -111,7 +111,7 @@ static struct unit_task load_undo(
 static void save_undo(const struct unit_plan *p, const struct unit_edit *edit, const char *unit,
     struct unit_task undo)
 {
-    if (p->saves_undo) {
+    if (p->saves_undo && unit_plan_has_facts(p)) {
         unit_undo_save(p->host.state_fd, unit, digest_of(edit->path, &edit->before), undo);
     }
 }
@@ -294,6 +294,11 @@ void unit_plan_deinit(struct unit_plan *p)
 bool unit_plan_is_possible(void)
 {
     return sd_booted() > 0 && geteuid() == 0;
+}
+
+bool unit_plan_has_facts(const struct unit_plan *p)
+{
+    return sd_bus_is_open(p->host.bus) > 0;
 }
 
 bool unit_plan_make(struct unit_plan *p)

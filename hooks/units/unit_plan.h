@@ -37,6 +37,9 @@ struct unit_plan {
 bool unit_plan_is_possible(void);
 /* Returns false if it cannot. */
 bool unit_plan_make(struct unit_plan *p);
+/* False if systemd has closed the connection, as daemon-reexec and a shutdown do. Each unit then
+ * looks disabled. */
+bool unit_plan_has_facts(const struct unit_plan *p);
 void unit_plan_deinit(struct unit_plan *p);
 
 /* The unit of an owned file, or its instances. None if the file is absent. */

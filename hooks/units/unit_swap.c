@@ -2,6 +2,7 @@
  * first, so that a crash leaves no unit stopped for good. */
 #include "unit_swap.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <systemd/sd-daemon.h>
 
@@ -158,6 +159,10 @@ int unit_change_begin(const struct unit_change *c, struct err *reterr)
 
     if (c->n == 0 || !unit_plan_make(&p)) {
         return 0;
+    }
+    if (c->direction != UNITS_ROLLBACK && !unit_plan_has_facts(&p)) {
+        return err_set(reterr, -ECONNRESET,
+            "systemd has closed the connection before the units were read; try again");
     }
     p.pending.needs_daemon_reload = true;
     for (size_t i = 0; i < p.tasks.n; i++) {
