@@ -1,3 +1,4 @@
+decree_integration_test(lost_bus)
 decree_integration_test(owned_units)
 decree_integration_test(random_units)
 decree_integration_test(running_units)
