@@ -17,11 +17,15 @@
 
 #define HEAD                                                                                       \
     "# Only the host %s has this service, since its crontab had these jobs.\n"                     \
+    "# If this host gets another name, change it in values.d too, or the jobs stop.\n"             \
     "# To run a job on all hosts of the group, move its section into a service file without "      \
     "`when`.\n"                                                                                    \
     "# To run it on any one host, also delete its line `hosts = all`.\n"                           \
     "[service]\n"                                                                                  \
     "when = /crontabs/%s/{{.host}}\n"
+
+#define COPY_NOTICE                                                                                \
+    "# Decree writes this file. Change it in the site, and not here or with crontab.\n"
 
 /* The agent stops all leaving units before it restores a file. */
 static const char handover_unit[] =
@@ -197,6 +201,7 @@ static void replace_original(struct moving *m)
 {
     struct original *f = m->o->files;
 
+    strbuf_append_str(&m->copy, COPY_NOTICE); /* at the end, so that the lines keep their numbers */
     f->contents = arena_copy(&m->o->memory, strbuf_bytes(&m->copy));
     f->is_secret = secret_has_private_key(f->contents);
     for (size_t i = 0; i < m->tab.n; i++) {

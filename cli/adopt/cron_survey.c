@@ -157,16 +157,25 @@ static struct surveyed_line survey_command(struct cron_survey *s, struct arena *
 
 /* ---- the file ---- */
 
-static bool is_read_by_cron(const struct original *f)
+/* Otherwise a user could write a job for another user. */
+static bool has_right_owner_and_mode(const struct original *f)
 {
-    if (crontab_is_of_user(f->path)) {
-        return fnmatch(SPOOL "/*", f->path, 0) == 0 && f->attrs.mode == 0600;
+    const struct passwd *user;
+
+    if (!crontab_is_of_user(f->path)) {
+        return f->attrs.uid == 0 && (f->attrs.mode & (S_IWGRP | S_IWOTH)) == 0;
     }
-    if (f->attrs.uid != 0 || (f->attrs.mode & (S_IWGRP | S_IWOTH)) != 0) {
+    if (f->attrs.mode != 0600) {
         return false;
     }
-    return fnmatch("/etc/cron*", f->path, 0) == 0 &&
-        fnmatch("*[!a-zA-Z0-9_-]*", place_name(f->path), 0) != 0;
+    user = getpwnam(place_name(f->path));
+    return f->attrs.uid == 0 || (user != NULL && user->pw_uid == f->attrs.uid);
+}
+
+/* As for shop.dpkg-old. */
+static bool has_ignored_name(const char *path)
+{
+    return !crontab_is_of_user(path) && fnmatch("*[!a-zA-Z0-9_-]*", place_name(path), 0) == 0;
 }
 
 int cron_survey_take(struct cron_survey *s, struct originals *o, struct err *reterr)
@@ -178,6 +187,12 @@ int cron_survey_take(struct cron_survey *s, struct originals *o, struct err *ret
     if (o->top_dir != NULL || o->n != 1) {
         return err_set(
             reterr, -EINVAL, "%s is no regular file; --jobs takes a single crontab", o->top);
+    }
+    if (!has_right_owner_and_mode(o->files)) {
+        return err_set(reterr, -EINVAL,
+            "cron ignores %s for its owner or mode. If you trust its lines, give it to %s, and try "
+            "again",
+            o->top, crontab_is_of_user(o->top) ? "its user with mode 600" : "root with mode 644");
     }
     if (crontab_read(a, o->top, o->files->contents, &tab, reterr) < 0) {
         return -EINVAL;
@@ -197,9 +212,8 @@ int cron_survey_take(struct cron_survey *s, struct originals *o, struct err *ret
         texts_add(a, &s->warnings,
             "the jobs follow Debian's cron, but this host has crond; check their PATH and their "
             "backslashes");
-    } else if (!is_read_by_cron(o->files)) {
-        texts_add(a, &s->warnings,
-            "cron ignores a file with this path, owner or mode, but the jobs will run");
+    } else if (has_ignored_name(o->top)) {
+        texts_add(a, &s->warnings, "cron ignores a file with this name, but the jobs will run");
     }
     skipped = cron_clock_find_skipped(s->zone, time(NULL));
     s->lines = arena_calloc(a, tab.n + 1, sizeof(*s->lines));

@@ -7,7 +7,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fnmatch.h>
 
 #include "fleet_json.h"
 #include "saved_text.h"
@@ -181,22 +180,22 @@ static enum crontab_kind read_line(struct arena *a, struct crontab_line *line)
     return read_command(a, start, line) ? CRONTAB_COMMAND : CRONTAB_INVALID;
 }
 
-static bool lies_in(const char *path, const char *pattern)
+static bool lies_in(const char *path, const char *wanted)
 {
     _cleanup_free_ char *directory = xstrndup(path, (size_t)(strrchr(path, '/') - path));
 
-    return fnmatch(pattern, directory, 0) == 0;
+    return strcmp(directory, wanted) == 0;
 }
 
 bool crontab_is_of_user(const char *path)
 {
-    return lies_in(path, "*/crontabs") || lies_in(path, "*/spool/cron");
+    return lies_in(path, "/var/spool/cron/crontabs") || lies_in(path, "/var/spool/cron");
 }
 
 int crontab_check_path(const char *path, struct err *reterr)
 {
-    if (crontab_is_of_user(path) || lies_in(path, "*/cron.d") ||
-        fnmatch("*/etc/crontab", path, 0) == 0) {
+    if (crontab_is_of_user(path) || lies_in(path, "/etc/cron.d") ||
+        strcmp(path, "/etc/crontab") == 0) {
         return 0;
     }
     return err_set(reterr, -EINVAL,

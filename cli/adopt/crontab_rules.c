@@ -13,29 +13,32 @@
 
 #define SECRET_NAME "(pass(wd|word|phrase)?|pwd?|secret|token|key|auth(orization)?|credentials?)"
 #define PROGRAM(names) "(^|[ \t;&|(]|bin/)(" names ")($|[ \t;&|)])"
-#define FLAG_OF(programs, flag) "(" programs ")([^;&|]*)[ \t]" flag
+#define FLAG_OF(programs, flag) "(" programs ")([^;&|]|\"[^\"]*\"|'[^']*')*[ \t]" flag
 
-enum pattern { PASSWORD, BACKGROUND, BASH_REDIRECTION, SHUTDOWN, ONCE, PATTERNS };
+enum pattern { PASSWORD, BACKGROUND, BASH_REDIRECTION, OUTPUT_BY_NAME, SHUTDOWN, ONCE, PATTERNS };
 
-enum { TOKEN_BYTES_MIN = 20 };
+enum { TOKEN_BYTES_MIN = 20, CASE_CHANGES_MIN = 4 };
 
 static const char *const pattern_texts[PATTERNS] = {
     [PASSWORD] = SECRET_NAME
     "(_base|_?[0-9]+)?[\"']?[ \t]*(=|:[ \t\"'])"
     "|(pass(word)?|-token|-key|authorization):"
-    "|(password|secret|token)_[a-z_]*[ \t]*=[ \t\"']*[^ \t\"'/]"
+    "|(pass(wd|word)?|pwd|key|secret|token)_[a-z_]*[ \t]*=[ \t\"']*[^ \t\"'/]"
     "|[ \t]-[-a-z]*" SECRET_NAME "[ \t]+[^-/>]"
     "|://[^/ \t]*:[^ \t]*@"
-    "|[ \t](-[a-z]*u|--user)[ \t=]*[^ \t:,+]+[:,%][^/ \t]"
+    "|[ \t](-[a-z]*u|--user)[ \t=]*[^ \t:,+][^ \t:,]*[:,%][^/ \t]"
     "|bearer[ \t]|identified by|password[ \t]+(is|['\"])|chpasswd|sshpass|-stdin|passphrase-fd"
+    "|\\|[ \t]*sudo[ \t]+-s|%user[ \t]"
     "|[0-9a-f]{8}(-[0-9a-f]{4}){3}-"
-    "|" FLAG_OF("mysql|maria", "-p[^ \t]") "|" FLAG_OF(
-        "mongo|login|ipmitool|sqlcmd|7z|\\<zip|mosquitto", "-p") "|" FLAG_OF("redis-cli|valkey-cli",
-        "-a") "|" FLAG_OF("ldap", "-w") "|" FLAG_OF("openssl",
-        "-k[ \t]") "|(sqlplus|expdp)[ \t].*/.*@",
-    [BACKGROUND] = "[^&<>|\\]&($|[ \t)])|" PROGRAM(
-        "setsid|screen|tmux|start-stop-daemon|daemonize|pm2|--daemon(ize)?"),
+    "|" FLAG_OF("mysql|maria|xtrabackup", "-p[^ \t]") "|" FLAG_OF(
+        "mydumper|ncftp|\\<rar|mongo|login|ipmitool|sqlcmd|7z|\\<zip|mosquitto",
+        "-h?p") "|" FLAG_OF("redis-cli|valkey-cli", "-a") "|" FLAG_OF("ldap",
+        "-w") "|" FLAG_OF("openssl", "-k[ \t]") "|(sqlplus|expdp)[ \t].*[a-z0-9]/",
+    [BACKGROUND] =
+        "[^&<>|\\]&($|[ \t)\"']|disown)|(pgrep|pidof)[ \t].*\\|\\||ssh[ \t]+-[a-z]*f[a-z]|" PROGRAM(
+            "autossh|setsid|screen|tmux|start-stop-daemon|daemonize|pm2|--daemon(ize)?"),
     [BASH_REDIRECTION] = "[^&]&>",
+    [OUTPUT_BY_NAME] = "/dev/(stdout|stderr|fd/[12])",
     [SHUTDOWN] = PROGRAM("reboot|shutdown|poweroff|halt"),
     [ONCE] = PROGRAM("decree[ \t]+once"),
 };
@@ -83,11 +86,31 @@ static bool has_random_word(const char *text)
     return false;
 }
 
+/* A token in base64url also has - and _. Unlike a file name, it often changes its case. */
+static bool has_base64_word(const char *text)
+{
+    size_t len = 0, n_changes = 0;
+
+    for (const unsigned char *c = (const unsigned char *)text; *c != '\0'; c++) {
+        if (!isalnum(*c) && strchr("-_", *c) == NULL) {
+            len = n_changes = 0;
+            continue;
+        }
+        n_changes += islower(c[0]) && isupper(c[1]);
+        if (++len >= TOKEN_BYTES_MIN && n_changes >= CASE_CHANGES_MIN) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The time of a search grows with the square of the length, so a huge line is not searched. */
 static bool may_have_password(const struct judging *j, const char *text)
 {
-    return strlen(text) / 2 > CRONTAB_TEXT_MAX || has_random_word(text) ||
-        matches(j, PASSWORD, text);
+    if (strlen(text) / 2 > CRONTAB_TEXT_MAX) {
+        return true;
+    }
+    return has_random_word(text) || has_base64_word(text) || matches(j, PASSWORD, text);
 }
 
 /* ---- variables ---- */
@@ -169,6 +192,9 @@ static const char *why_command_stays(const struct judging *j, const struct cront
     }
     if (matches(j, BACKGROUND, line->command)) {
         return "it may leave a background process, which a job would stop; a daemon needs a [unit]";
+    }
+    if (matches(j, OUTPUT_BY_NAME, line->command)) {
+        return "a job writes to a socket, which /dev/stdout and /dev/stderr cannot open; write >&2";
     }
     if (matches(j, SHUTDOWN, line->command)) {
         return "it may shut the host down, which would cut its job off";

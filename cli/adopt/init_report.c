@@ -177,7 +177,9 @@ static void name_jobs(const struct init *x, json_t *json, struct strbuf *text)
         x->adoption.conf_path, move->n_jobs, move->n_jobs == 1 ? "" : "s", cron->host, cron->zone);
     strbuf_append_str(text,
         "It replaces the crontab by a copy in which the moved lines are comments.\n"
-        "Jobs send no mail: the journal has their output, and decree jobs shows their failures.\n");
+        "Jobs send no mail: the journal has their output, and decree jobs shows their failures.\n"
+        "Decree only guesses what a password looks like, so read the jobs before you commit "
+        "them.\n");
 }
 
 static void name_service(const struct init *x, json_t *json, struct strbuf *text)

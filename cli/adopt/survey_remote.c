@@ -120,6 +120,12 @@ static int ask(struct server_survey *s, const char *host, const char *path, stru
         err_prefix(reterr, "%s", host);
         return -EINVAL;
     }
+    /* The path of a crontab decides on the user of its jobs. */
+    if (s->is_for_jobs && strcmp(s->originals.top, path) != 0) {
+        return err_set(reterr, -EINVAL,
+            "%s has answered with another file than %s; name the crontab by its real path", host,
+            path);
+    }
     return 0;
 }
 

@@ -11,10 +11,10 @@ static void check_copy(struct originals *o, const struct crontab *tab, const str
     struct crontab copy;
 
     if (crontab_read(&o->memory, o->top, o->files->contents, &copy, NULL) < 0) {
-        decree_assert(o->files->contents.len > CRONTAB_BYTES_MAX);
+        decree_assert(o->files->contents.len > CRONTAB_BYTES_MAX || tab->n == CRONTAB_LINES_MAX);
         return;
     }
-    decree_assert(copy.n == tab->n);
+    decree_assert(copy.n == tab->n + 1); /* with the notice */
     for (const struct moved_line *l = move->lines; l < move->lines + move->n; l++) {
         const struct crontab_line *now = &copy.lines[l->number - 1];
 

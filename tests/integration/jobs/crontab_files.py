@@ -5,19 +5,30 @@ import shutil
 import socket
 import unittest
 
+import machine
 from site_folder import MISTAKE, SiteFolder, write_files
 
 TEXT = "SHELL=/bin/bash\nTITLE = 'grüne Liste'\n\n# Tidies up.\n15 6 * * mon-fri root cd /tmp && nice tidy.sh $(date +\\%F) &>>log\n"
+PLACES = {"cron.d": "/etc/cron.d", "crontabs": "/var/spool/cron/crontabs"}
 
 
+@machine.needs("root", "mounts")
 class Files(unittest.TestCase):
     def setUp(self):
-        self.lab = SiteFolder(self)
+        """Only the command sees the test's directories in the places of cron."""
+        lab = self.lab = SiteFolder(self)
+        mounts = "".join(f"mkdir -p {lab.folder / name}; mount --bind {lab.folder / name} {place}\n" for name, place in PLACES.items())
+        write_files(lab.folder, {"wrapper": f'#!/usr/bin/env -S unshare --mount sh -e\n{mounts}exec {lab.program} "$@"\n'})
+        lab.program = lab.folder / "wrapper"
+        lab.program.chmod(0o755)
 
-    def adopt(self, text, *words, path="cron.d/shop", code=0):
+    def adopt(self, text, *words, path="cron.d/shop", mode=0o600, owner="root", code=0):
         shutil.rmtree(self.lab.site, ignore_errors=True)
         write_files(self.lab.folder, {path: text})
-        return self.lab.run("init", "--from", self.lab.folder / path, "--jobs", *words, code=code)
+        file = self.lab.folder / path
+        file.chmod(mode)
+        shutil.chown(file, owner)
+        return self.lab.run("init", "--from", f"{PLACES[file.parent.name]}/{file.name}", "--jobs", *words, code=code)
 
     def site(self):
         return {str(p.relative_to(self.lab.site)): p.read_bytes() for p in self.lab.site.rglob("*") if p.is_file()}
@@ -29,10 +40,11 @@ class Files(unittest.TestCase):
         self.assertIn("# Tidies up.\n[job cron-shop-tidy]\non    = 15 6 * * mon-fri ", service)
         self.assertIn("env   = TITLE='grüne Liste'\nshell = /bin/bash\nrun   = cd /tmp && nice tidy.sh $(date +%F) &>>log\n", service)
         self.lab.render(host=socket.gethostname())
-        self.assertEqual(next(self.lab.out.rglob("shop")).read_text(), TEXT.replace("15 6", "# Decree runs this as the job cron-shop-tidy: 15 6"))
+        copy, _ = next(self.lab.out.rglob("shop")).read_text().split("# Decree writes this file.")
+        self.assertEqual(copy, TEXT.replace("15 6", "# Decree runs this as the job cron-shop-tidy: 15 6"))
         self.lab.render(host="another")
         self.assertEqual(list(self.lab.out.rglob("*shop*")), [])
-        self.assertIn("already", self.lab.run("init", "--from", self.lab.folder / "cron.d/shop", "--jobs", code=MISTAKE))
+        self.assertIn("already", self.lab.run("init", "--from", "/etc/cron.d/shop", "--jobs", code=MISTAKE))
 
     def test_each_way_of_saving_gives_the_same_site_with_a_warning(self):
         self.assertNotIn("misread", self.adopt(TEXT))
@@ -71,7 +83,9 @@ class Files(unittest.TestCase):
                             ("@hourly root true\n" * 1001, "split it"), ("\n" * 10001, "split it"), ("#" * 600_000, "512 KiB")):
             self.assertIn(cause, self.adopt(text, code=MISTAKE))
             self.assertFalse(self.lab.site.exists())
-        self.assertIn("would run twice", self.adopt(TEXT, path="copy.txt", code=MISTAKE))
+        self.assertIn("would run twice", self.lab.run("init", "--from", self.lab.folder / "cron.d/shop", "--jobs", code=MISTAKE))
+        for wrong in {"owner": "nobody"}, {"mode": 0o666}, {"path": "crontabs/root", "owner": "nobody"}:
+            self.assertIn("for its owner or mode", self.adopt(TEXT, code=MISTAKE, **wrong))
         self.assertIn("--jobs needs --from", self.lab.run("init", "--jobs", code=MISTAKE))
 
 

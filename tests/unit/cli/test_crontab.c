@@ -92,7 +92,9 @@ TEST(crontab, a_password_is_noticed_also_in_a_comment)
         "wget ftp://ann:abc@x/", "curl 'x/?token=abc'", "curl -H 'Authorization: Basic abc' x",
         "redis-cli -a abc save", "sshpass -p abc ssh x", "mongodump -p abc",
         "curl x/hooks/aB3dE5gH7jK9mN1pQ3sT5vW7", "openssl enc -pass pass:abc", "lftp -u ann,abc x",
-        "TOKEN_OF_SHOP=abc sync"};
+        "TOKEN_OF_SHOP=abc sync", "mysql -e 'call tidy();' -pabc", "DB_PASS_PROD=abc sync",
+        "curl x/cron/Ab3dEf_9hIjKlMn-0pQr", "curl -u bob+ci@x:abc x", "echo abc | sudo -S a",
+        "mydumper -p abc", "rar a -hpabc x", "sqlplus scott/abc", "ftp -n x%user bob abc"};
 
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         _cleanup_arena_ struct arena a = {0};
@@ -130,7 +132,9 @@ TEST(crontab, a_line_that_would_change_stays_with_its_reason)
     } rows[] = {{"@reboot a", "no time", false}, {"0 0 1 * mon a", "either day", false},
         {"61 * * * * a", "minute", true}, {"* * * *", "neither", true},
         {"* * * * * * a", "neither", true}, {"A=", "neither", true}, {"A='b' c", "neither", true},
-        {"@daily pgrep a || a &", "background", false}, {"@daily a &>log", "bash", false},
+        {"@daily pgrep a || a &", "background", false}, {"@daily sh -c 'a &'", "background", false},
+        {"@daily pidof a || a", "background", false}, {"@daily ssh -fN a", "background", false},
+        {"@daily a 2>/dev/stdout", "socket", false}, {"@daily a &>log", "bash", false},
         {"@daily /sbin/reboot", "shut", false}, {"@daily decree once a -- b", "already", false},
         {"@daily caf\xe9", "UTF-8", false}, {"@daily -n a", "option", false},
         {"\nAPI_KEY = abc\nA=1\n@daily a", "line 2 may hold a password", false},
