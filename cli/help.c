@@ -93,7 +93,7 @@ static void print_program(void)
         "  3  no endpoint could serve the request: unreachable, timed out or without a leader\n"
         "  4  the store has rejected the request, as for a missing permission\n"
         "  5  a failure on this host\n"
-        "  6  a host has refused the change, before or after the commit; or the change is held\n"
+        "  6  a host has refused the change, whether or not it is written; or the change is held\n"
         "  7  the change is written, but has not reached all hosts in time\n"
         "\n"
         "\"decree help site.conf\" lists the options of a site.\n"
