@@ -408,6 +408,8 @@ void mask_apply(struct mask *m, struct bytes text, struct strbuf *out)
     flag_each(&m->comments, text, true, is_hidden);
     /* A text may pass several masks. */
     add_lines(&m->names, BYTES_LITERAL(SECRET_MASK "\n" HIDDEN_LINES_NOTE), 1);
+    /* Private files such as pg_hba.conf have this address, and so do many errors. */
+    add_lines(&m->names, BYTES_LITERAL("127.0.0.1"), 1);
     flag_each(&m->names, text, false, is_hidden);
     for (size_t i = 0; i < text.len; i++) {
         const bool is_first = i == 0 || !is_hidden[i - 1];

@@ -45,6 +45,7 @@ TEST(mask, the_usual_forms_of_a_value_are_hidden)
         {"replication all", "authentication method", "authentication method"},
         {"replication all\ncation", "authentication method", "authenti(secret) method"},
         {"secret", "(secret) secret", "(secret) (secret)"},
+        {"host all 127.0.0.1/32", "to 127.0.0.1 port 80", "to 127.0.0.1 port 80"},
         {"", "text", "text"},
     };
 
