@@ -19,8 +19,6 @@
 #include "site.h"
 #include "site_check.h"
 
-#define SECRETS_ENDING "-secrets"
-
 enum { FILE_MODE = 0644 };
 
 static void init_deinit(struct init *x)
@@ -70,7 +68,7 @@ static int find_places(struct init *x)
         return err_set(&x->error, -EINVAL, "cannot make the directory %s: %s", x->request.directory,
             strerror(errno));
     }
-    x->secrets = xasprintf("%s" SECRETS_ENDING, x->site);
+    x->secrets = xasprintf("%s" SITE_SECRETS_ENDING, x->site);
     if (source != NULL && overlaps(x, bytes_str(source))) {
         return err_set(&x->error, -EINVAL,
             "the site %s overlaps with %s; name a directory elsewhere", x->site, source);

@@ -4,6 +4,7 @@
  * A secret stays unless the apply supplies it, supplies the list around it, prunes it, or reverts
  * the version that has added it. */
 #include <errno.h>
+#include <unistd.h>
 
 #include "apply.h"
 #include "secret_marks.h"
@@ -321,6 +322,21 @@ static void warn_of_restore(struct apply *a)
     }
 }
 
+/* An adopted file such as pg_hba.conf is edited there. */
+static void note_unread_directory(struct apply *a)
+{
+    _cleanup_free_ char *site = NULL, *secrets = NULL;
+
+    if (a->options.secrets_path != NULL || a->options.directory == NULL) {
+        return;
+    }
+    site = realpath(a->options.directory, NULL);
+    secrets = site != NULL ? xasprintf("%s" SITE_SECRETS_ENDING, site) : NULL;
+    if (secrets != NULL && access(secrets, F_OK) == 0) {
+        apply_say(a, "note: changes in %s are deployed only with --secrets\n", secrets);
+    }
+}
+
 int apply_read_secrets(struct apply *a)
 {
     _cleanup_shaped_ struct shaped all = {0};
@@ -337,6 +353,7 @@ int apply_read_secrets(struct apply *a)
     site_set_secrets(&a->site, &all);
     warn_of_restore(a);
     if (!a->options.is_revert) {
+        note_unread_directory(a);
         site_lint_secrets(&a->site, &a->secrets.supplied.values, &warnings);
         apply_warn(a, strbuf_bytes(&warnings));
     }

@@ -21,7 +21,8 @@
 #define SITE_FILES_DIRECTORY "files"
 #define SITE_CONF_FILE "site.conf"
 #define SITE_SIGNERS_FILE "signers"
-#define SITE_SEALED_FILE ".sealed" /* of a version: site_lists.h */
+#define SITE_SECRETS_ENDING "-secrets" /* of the directory that adoption makes beside a site */
+#define SITE_SEALED_FILE ".sealed"     /* of a version: site_lists.h */
 #define SITE_CLUSTERS_DIRECTORY "clusters"
 #define SITE_HOSTS_DIRECTORY "hosts"
 /* The loader needs the valid name of a host. */
