@@ -84,7 +84,9 @@ static void show_given_up(struct apply *a, const struct site_group *g)
 
     if (last != NULL && !same_value(last, base)) {
         strbuf_printf(&a->result.text,
-            "adopt    group %s: the store's list of files that have left the site", g->name);
+            "adopt    group %s: the store's rules for removing files; off means: only where its "
+            "`when` is false",
+            g->name);
         site_diff_lines(
             base != NULL ? base->value : (struct bytes){0}, last->value, &a->result.text);
         strbuf_append_char(&a->result.text, '\n');

@@ -130,7 +130,8 @@ static void find_base(struct apply *a)
     s->trusts_last = s->base == &a->last;
     if (!s->trusts_last && a->head->number != 0 && s->store.history.n > 0) {
         apply_say(a,
-            "No present signer has signed version %" PRId64 ", which is the current version.\n",
+            "None of the signers whom you trust has signed version %" PRId64
+            ", which is the current version.\n",
             a->head->number);
     }
     s->sealed = secrets_of(a, s->base != NULL ? s->base : &(struct site){0});
@@ -148,7 +149,7 @@ static int begin_unsigned(struct apply *a)
     }
     return err_set(&a->error, CMD_SAID_NO,
         "the site in this cluster is signed, and %s has no file " SITE_SIGNERS_FILE
-        ". Run git pull first, or "
+        ". Run git pull first, copy that file into an export, or "
         "switch signing off with decree site unsign. If no host is pinned, add --overwrite. "
         "Nothing is written",
         a->options.directory);
