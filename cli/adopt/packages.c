@@ -85,7 +85,7 @@ static void on_owners(void *owners, const char *line)
 
 static bool has_dpkg(void)
 {
-    return file_exists("/var/lib/dpkg", "status");
+    return file_exists("/usr/bin", "dpkg-query");
 }
 
 static struct str_list list_owners(const char *path)
