@@ -81,7 +81,7 @@ host_facts() {
     [ ! -d /run/systemd/system ] || echo systemd=yes
     [ ! -e $unpacked ] || echo unfinished=yes
     [ ! -e /var/lib/decree-agent/pin ] || echo pinned=yes
-    if [ -e /usr/sbin/decreed ] || [ -e /var/lib/dpkg/info/decreed.postrm ]; then echo packaged=yes; fi
+    if [ -e /usr/sbin/decreed ] || dpkg-query --control-show decreed postrm >/dev/null 2>&1; then echo packaged=yes; fi
     ! ss -Hltnp '( sport = :2379 or sport = :2380 )' 2>/dev/null | grep -qv 'decreed\|systemd' || echo taken=yes
     role=$(find_role)
     echo "role=$role"
