@@ -1,5 +1,6 @@
-/* `decree backup accept` is a rollback to the stored version, if the store has gone back. It has its
- * own JSON and exit codes: scripts learn from `decree hosts` what the hosts make of the version. */
+/* `decree backup accept` is a rollback to the stored version, if the store has gone back. It has
+ * its own JSON and exit codes: scripts learn from `decree hosts` what the hosts make of the
+ * version. */
 #include "apply.h"
 #include "arrival.h"
 #include "fleet_pages.h"
