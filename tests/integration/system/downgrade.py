@@ -1,0 +1,59 @@
+"""The manual's steps for a downgrade, under the shipped units, with a signed site and a real nginx."""
+
+import pathlib
+import unittest
+
+from job_fleet import ALL, JobCase, job
+from releases import PREVIOUS, programs_of
+from shipped_units import copy_programs, wait
+
+NGINX = """[service]
+reload = systemctl reload nginx
+verify = http://localhost:8080/ {more}
+[file shop]
+copy = shop
+dest = /etc/nginx/conf.d/shop.conf
+"""
+
+
+def page(text):
+    return {"web/files/shop": f"server {{ listen 8080; location / {{ return 200 {text}; }} location /api {{ return 401; }} }}\n"}
+
+
+class Downgrade(JobCase):
+    def make_key(self, kind):
+        return self.first.run(f"mkdir -p /root/.ssh; cd /root/.ssh; ssh-keygen -q -t {kind} -N '' -C {kind} -f id_{kind}; cat id_{kind}.pub").stdout
+
+    def expect_page(self, text):
+        self.assertEqual([host.run("curl -s http://localhost:8080/").stdout for host in self.hosts], [text, text])
+
+    def test_the_previous_release_takes_over_a_site_that_had_the_new_features(self):
+        programs = pathlib.Path(programs_of(PREVIOUS))
+        for host in self.start_fleet(2):
+            host.run("systemctl start nginx")
+        self.decree("site cluster production")
+        ecdsa, ed25519 = self.make_key("ecdsa"), self.make_key("ed25519")
+        self.apply({**page("one"), **job("echo ran", ALL + "dir = ~\nshell = /bin/bash\nenv = A=b\n"),
+                    "web/conf.d/shop.conf": NGINX.format(more="http://localhost:8080/api 401"),
+                    "signers": ecdsa, "site.conf": "clusters = production\n"})
+        self.decree("jobs tick --run")
+
+        self.apply({"signers": ecdsa + ed25519})
+        self.apply({**page("two"), **job("echo ran"), "web/conf.d/shop.conf": NGINX.format(more=""), "signers": ed25519})
+        for host in self.hosts:
+            copy_programs(host, programs, programs.parents[2])
+            host.run("systemctl daemon-reload; systemctl try-restart decreed decreed-agent")
+            release = host.run("decreed --version").stdout.split()[1]
+            wait(self.first, f"decree hosts | grep '{host.name} .* ok .*{release}'")
+        self.expect_page("two")
+
+        self.assertIn("live on 2 of 2 hosts", self.apply(page("three"), "--strict"))
+        self.expect_page("three")
+        self.decree("rollback --yes")
+        self.expect_page("two")
+        self.assertEqual(self.decree("jobs tick --run"), "ran\n")
+        self.assertEqual(self.states(), {"web1": "ok"})
+
+
+if __name__ == "__main__":
+    unittest.main()
