@@ -36,6 +36,12 @@ class AllHosts(JobCase):
         web1.run("! decree jobs tick --run")
         wait(web1, "decree jobs")
 
+    def test_a_new_job_without_files_is_untested(self):
+        self.start_fleet(2)
+        for name in "tick", "tock":
+            said = self.apply({f"web/conf.d/{name}.conf": f"[job {name}]\non = @yearly\nrun = /bin/true\n{ALL}"}, "--strict")
+            self.assertRegex(said, f"untested .*{name}.service has had no successful run")
+
     def test_each_host_runs_without_the_store_and_reports_later(self):
         web1, web2 = self.start_fleet(2)
         self.apply(job(SCRIPT, ALL, "*:*:0/3"))
