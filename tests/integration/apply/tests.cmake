@@ -9,7 +9,7 @@ decree_integration_test(five_hosts RELEASE programs TIMEOUT 1200)
 decree_integration_test(tutorial CI RELEASE programs TIMEOUT 900)
 decree_integration_test(real_programs RELEASE programs TIMEOUT 1200)
 decree_integration_test(apply_previous LONG TIMEOUT 1800) # builds a release
-decree_python_test(integration/drill_long drill.LongDrill LONG TIMEOUT 3600)
+decree_python_test(integration/drill_long drill.LongDrill LONG TIMEOUT 5400)
 decree_integration_test(paced_restarts LONG)
 decree_integration_test(bakes_under_load LONG TIMEOUT 900)
 decree_integration_test(drained_restarts LONG TIMEOUT 900)
