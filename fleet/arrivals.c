@@ -328,6 +328,18 @@ static bool needs_rollback(const struct arrivals *a, const struct arrival_host *
     return h->record != NULL && h->record->head.takes_site && !h->record->head.pause.is_set;
 }
 
+/* Such a service has got its files before the edit. */
+static bool is_broken_by_edit(const struct arrival_host *h)
+{
+    const struct service_line *line;
+
+    if (h->verdict.state != ARRIVAL_BROKEN || h->verdict.service == NULL) {
+        return false;
+    }
+    line = host_record_service(h->record, h->verdict.service);
+    return line != NULL && line->state == SERVICE_EDITED;
+}
+
 /* An apply passes broken and stalled hosts over. A rollback must reach at least one host. */
 static bool misses_all_hosts(const struct arrivals *a)
 {
@@ -337,7 +349,7 @@ static bool misses_all_hosts(const struct arrivals *a)
         if (!needs_rollback(a, a->hosts[i])) {
             continue;
         }
-        if (has_arrived(a->hosts[i])) {
+        if (has_arrived(a->hosts[i]) || is_broken_by_edit(a->hosts[i])) {
             return false;
         }
         is_needed = true;
