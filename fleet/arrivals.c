@@ -328,20 +328,28 @@ static bool needs_rollback(const struct arrivals *a, const struct arrival_host *
     return h->record != NULL && h->record->head.takes_site && !h->record->head.pause.is_set;
 }
 
-/* Such a service has got its files before the edit. */
-static bool is_broken_by_edit(const struct arrival_host *h)
+/* An edit by hand or a skipped file makes a host broken, although its service runs the version. */
+static bool runs_version(struct arrivals *a, const struct arrival_host *h)
 {
-    const struct service_line *line;
+    const struct verdict_host host = to_judge(a, h);
+    const bool has_broken_service =
+        h->verdict.state == ARRIVAL_BROKEN && h->verdict.service != NULL;
 
-    if (h->verdict.state != ARRIVAL_BROKEN || h->verdict.service == NULL) {
-        return false;
+    if (!has_broken_service) {
+        return has_arrived(h);
     }
-    line = host_record_service(h->record, h->verdict.service);
-    return line != NULL && line->state == SERVICE_EDITED;
+    host_record_for_each (line, h->record) {
+        const struct service_verdict v = verdict_on_service(a->change, &host, line);
+
+        if (v.state != ARRIVAL_ARRIVED && !service_state_has(line->state, TRAIT_WORKS)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* An apply passes broken and stalled hosts over. A rollback must reach at least one host. */
-static bool misses_all_hosts(const struct arrivals *a)
+static bool misses_all_hosts(struct arrivals *a)
 {
     bool is_needed = false;
 
@@ -349,7 +357,7 @@ static bool misses_all_hosts(const struct arrivals *a)
         if (!needs_rollback(a, a->hosts[i])) {
             continue;
         }
-        if (has_arrived(a->hosts[i]) || is_broken_by_edit(a->hosts[i])) {
+        if (runs_version(a, a->hosts[i])) {
             return false;
         }
         is_needed = true;

@@ -82,6 +82,18 @@ class Hosts(Rollbacks):
             self.lab.cleanups.callback(agent.process.send_signal, signal.SIGCONT)
         self.assertIn("No running host has got its files", self.lab.run("rollback", code=REFUSED))
 
+    def test_a_file_that_a_set_has_skipped_before_does_not_fail_it(self):
+        dest = f"{self.top}/{{{{.host}}}}/{{{{.name}}}}"
+        self.lab.write({"web/conf.d/app.conf": f"[files all]\neach = /web/ports\nsrc = app\ndest = {dest}\non_error = skip\n",
+                        "web/templates/app": "{{atoi .value}}\n"})
+        for port in 1, 2:
+            self.lab.write({"values.yaml": f"web/ports/app: {port}"})
+            self.lab.apply()
+        self.lab.run("put", "/web/ports/other", "text", "--wait", code=REFUSED)
+        until(LIMIT_S, "both hosts skip the file", lambda: all("left out" in agent.log() for agent in self.lab.agents))
+        self.lab.run("rollback")
+        self.assertEqual(self.lab.files(), ["1"] * 2)
+
     def test_the_advice_brings_a_later_host_that_has_refused(self):
         for text in "old", "new":
             self.version(text, "test {{.host}} = a || " + self.fails_if_dead)

@@ -30,7 +30,7 @@ struct row {
     const char *a, *before;
     enum arrival_state verdict;
     const char *b; /* NULL: there is no such host. It was ok at the write */
-    bool is_strict, is_silent;
+    bool is_strict, is_silent, is_rollback;
 };
 
 static const struct row rows[] = {
@@ -176,6 +176,29 @@ static const struct row rows[] = {
         WAS_SET(FIELDS "['old'],'left_out_cut':true"),
         ARRIVAL_REFUSED},
 
+    {.name = "a rollback finds an edit",
+        OUTCOME_ARRIVED,
+        SAME_SITE,
+        WEB("edited", TAKEN),
+        WAS_OK,
+        ARRIVAL_BROKEN,
+        .is_rollback = true},
+    {.name = "a rollback finds an old name left out",
+        OUTCOME_ARRIVED,
+        SITE,
+        SET(FIELDS "['old']"),
+        WAS_SET(FIELDS "['old']"),
+        ARRIVAL_BROKEN,
+        .is_rollback = true},
+    {.name = "a rollback finds a full disk behind an edit",
+        OUTCOME_REFUSED,
+        SAME_SITE,
+        MAIL("edited", TAKEN) FULL_DISK,
+        WAS_OK,
+        ARRIVAL_BROKEN,
+        OK MAIL("write-failed", TRIED ",'host_defect':true"),
+        .is_rollback = true},
+
     {.name = "released: an old name",
         OUTCOME_ARRIVED,
         PUT,
@@ -236,8 +259,9 @@ static void add_host(struct arrivals *a, const char *name, const char *lines, bo
 
 static void play(struct row row)
 {
-    _cleanup_(written_change_deinit) struct written_change change = {
-        .revision = 10, .needs_all_services = row.kind == SAME_SITE};
+    _cleanup_(written_change_deinit) struct written_change change = {.revision = 10,
+        .needs_all_services = row.kind == SAME_SITE,
+        .is_rollback = row.is_rollback};
     _cleanup_(arrivals_deinit) struct arrivals a = {
         .change = &change, .is_strict = row.is_strict, .read_before = read_before, .data = &row};
     enum outcome outcome;
