@@ -10,10 +10,10 @@ static struct rollback_facts rollback_by_store(const struct runner *r)
     const struct attempt *a = &r->cycle.attempt;
 
     if (proof == NULL || a->staged.revision == 0 || a->is_live_only) {
-        return (struct rollback_facts){ROLLBACK_NONE};
+        return (struct rollback_facts){.kind = ROLLBACK_NONE};
     }
     if (a->staged.revision >= proof->revision || r->put_revision > proof->revision) {
-        return (struct rollback_facts){ROLLBACK_NONE};
+        return (struct rollback_facts){.kind = ROLLBACK_NONE};
     }
     return (struct rollback_facts){rollback_kind_of(proof->is_revert, proof->is_forced),
         .was_up = !a->staged.needs_reload && !finding_is_set(&r->cycle.monitor.unhealthy),
