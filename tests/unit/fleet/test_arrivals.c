@@ -196,7 +196,7 @@ static const struct row rows[] = {
         MAIL("edited", TAKEN) FULL_DISK,
         WAS_OK,
         ARRIVAL_BROKEN,
-        OK MAIL("write-failed", TRIED ",'host_defect':true"),
+        OK MAIL("write-failed", TRIED ",'cause':'no space','host_defect':true"),
         .is_rollback = true},
 
     {.name = "released: an old name",
