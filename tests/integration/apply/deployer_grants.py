@@ -8,7 +8,7 @@ import ssl
 import unittest
 
 from cluster import decree, etcdctl, until
-from releases import PREVIOUS, release
+from releases import SEVENTH, release
 from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -130,7 +130,7 @@ class Grants(Team):
 
 class OlderMembers(Team):
     def setUp(self):
-        with release(PREVIOUS):
+        with release(SEVENTH):
             lab = self.enterContext(SiteLab())
         self.begin(lab)
 

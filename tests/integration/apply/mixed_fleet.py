@@ -6,12 +6,12 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import PREVIOUS, programs_of
+from releases import SEVENTH, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 def released():
-    return mock.patch.dict(os.environ, DECREE_BIN=programs_of(PREVIOUS))
+    return mock.patch.dict(os.environ, DECREE_BIN=programs_of(SEVENTH))
 
 
 class MixedFleet(unittest.TestCase):

@@ -10,7 +10,7 @@ import unittest
 
 from cluster import until
 from job_fleet import ALL, JobCase, clock, job
-from releases import PREVIOUS, SIXTH, programs_of
+from releases import SEVENTH, SIXTH, programs_of
 from shipped_units import copy_programs, wait
 
 SEED = int(os.environ.get("DECREE_SEED", "1"))
@@ -59,8 +59,8 @@ class UpgradeCase(JobCase):
             wait(self.first, f"decree hosts | grep \"{host.name} .* ok .*$(decree version | grep -o '[0-9][0-9.]*' | head -1)\"")
 
 
-class PreviousRelease(UpgradeCase):
-    release = PREVIOUS
+class ReleaseWithoutJobsOfEachHost(UpgradeCase):
+    release = SEVENTH
 
     def test_an_upgrade_keeps_records_and_due_times_and_starts_no_run(self):
         def state():

@@ -8,7 +8,8 @@ from unittest import mock
 
 from cluster import TOP
 
-FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, PREVIOUS = "de43acf", "74807ed4", "dd19cff9", "4748dcbf", "4f68c7d0", "461bdd25", "3775ea3d"
+FIRST, SECOND, THIRD, FOURTH = "de43acf", "74807ed4", "dd19cff9", "4748dcbf"
+FIFTH, SIXTH, SEVENTH, PREVIOUS = "4f68c7d0", "461bdd25", "3775ea3d", "ad99772f"
 
 
 def release(name):

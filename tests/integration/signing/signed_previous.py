@@ -4,7 +4,7 @@ import collections
 import re
 import unittest
 
-from releases import PREVIOUS, SIXTH, release
+from releases import SEVENTH, SIXTH, release
 from signed_lab import SignedLab, make_key
 from site_lab import LIMIT_S, REFUSED
 
@@ -57,7 +57,7 @@ class PreviousRelease(unittest.TestCase):
 
     def test_the_first_pins_and_versions_keep_working(self):
         lab = self.lab
-        with release(PREVIOUS):
+        with release(SEVENTH):
             lab.begin()
         lab.set_value("two")
         lab.apply("--strict")
@@ -76,7 +76,7 @@ class PreviousRelease(unittest.TestCase):
     def test_a_put_works_after_the_old_command_has_ended_signing(self):
         lab = self.lab.begin()
         lab.write({"signers": None})
-        with release(PREVIOUS):
+        with release(SEVENTH):
             lab.run("site", "unsign", "--to", "production")
             lab.apply()
         lab.run("put", "/web/a", "put", "--wait")
