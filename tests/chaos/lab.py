@@ -11,6 +11,7 @@ import glob
 import os
 import random
 import shutil
+import ssl
 import sys
 import tempfile
 
@@ -20,7 +21,8 @@ os.environ.setdefault("DECREE_BIN", os.path.join(TOP, "build", "release", "bin")
 
 import disk  # noqa: E402  pylint: disable=wrong-import-position
 import net  # noqa: E402  pylint: disable=wrong-import-position
-from cluster import Cluster, program  # noqa: E402  pylint: disable=wrong-import-position
+from certificates import Authority  # noqa: E402  pylint: disable=wrong-import-position
+from cluster import Cluster, Member, program  # noqa: E402  pylint: disable=wrong-import-position
 
 
 def options(doc):
@@ -47,13 +49,34 @@ def folder(prefix, parent):
             shutil.rmtree(Folder.path, ignore_errors=True)
 
 
-def cluster_on(network, options_, parent):
+class TlsMember(Member):
+    """Speaks TLS to clients and to the other members."""
+
+    url = property(lambda self: f"https://{self.host}:{self.client_port}")
+    peer_url = property(lambda self: f"https://{self.host}:{self.peer_port}")
+
+    def certify(self, ca):
+        own = ca.issue(self.name, f"IP:{self.host}")
+        self.client_tls = ssl.create_default_context(cafile=f"{ca.path}.crt")
+        self.tls_options = [f"--cert-file={own}.crt", f"--key-file={own}.key", f"--peer-cert-file={own}.crt",
+                            f"--peer-key-file={own}.key", f"--peer-trusted-ca-file={ca.path}.crt"]
+
+    def arguments(self):
+        return [*super().arguments(), *self.tls_options]
+
+
+def cluster_on(network, options_, parent, tls=False):
     """A cluster with a member on each host named m1, m2 and so on."""
     hosts = [h for h in network.hosts if h.name.startswith("m")]
-    cluster = Cluster(len(hosts), options_, parent)
+    cluster = Cluster(len(hosts), options_, parent, TlsMember if tls else Member)
     for member, host in zip(cluster.members, hosts):
         member.host_of_lab, member.host, member.prefix = host, host.address, host.prefix
         member.client_port, member.peer_port = net.CLIENT_PORT, net.PEER_PORT
+    if tls:
+        ca = Authority(parent, "ca")
+        os.environ["CHAOS_CA"] = f"{ca.path}.crt"  # for load.py
+        for member in cluster.members:
+            member.certify(ca)
     return cluster
 
 

@@ -12,6 +12,7 @@ import json
 import http.client
 import os
 import random
+import ssl
 import sys
 import threading
 import time
@@ -19,7 +20,8 @@ import time
 from history import FAILED, OK, UNKNOWN, Part, change_of, now, text_of
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration", "lib"))
-from cluster import Client, Refused, b64  # noqa: E402  pylint: disable=wrong-import-position
+from cluster import Client, Refused, b64, connect  # noqa: E402  pylint: disable=wrong-import-position
+from hasty_caller import HastyCalls  # noqa: E402  pylint: disable=wrong-import-position
 
 KEYS = [f"k{i:02}" for i in range(24)]
 PATIENCE_S = 2.5  # a caller gives up a call; the store itself gives up after 7 s
@@ -33,13 +35,22 @@ KINDS, WEIGHTS = zip(("put", 28), ("get", 26), ("get_stale", 8), ("delete", 7), 
                      ("grant", 2), ("put_leased", 4), ("keepalive", 5), ("revoke", 2))
 
 
+def tls(protocol="http/1.1"):
+    """The context for the members' certificates, or None in a run without TLS."""
+    if not os.environ.get("CHAOS_CA"):
+        return None
+    context = ssl.create_default_context(cafile=os.environ["CHAOS_CA"])
+    context.set_alpn_protocols([protocol])
+    return context
+
+
 class Caller(threading.Thread):
     def __init__(self, name, hosts, home, part, seed):
         super().__init__(daemon=True)
         self.name, self.hosts, self.part = name, hosts, part
         self.rng = random.Random(f"{seed}/{name}")
         self.home = home if home is not None else self.rng.randrange(len(hosts))
-        self.clients = [Client(2379, PATIENCE_S, h) for h in hosts]
+        self.clients = [Client(2379, PATIENCE_S, h, tls()) for h in hosts]
         self.at, self.count, self.sent, self.stopping = self.home, 0, 0, False
         self.begun, self.ended = None, 0  # the present call
         self.seen = {}                    # key -> last known mod_revision
@@ -62,6 +73,8 @@ class Caller(threading.Thread):
         self.begun = {"op": "begin", "call": f"{self.name}:{self.sent}", "time": now(),
                       "kind": kind, **asked}
         self.sent += 1
+        is_hasty = kind in ("put", "delete", "cas") and self.rng.random() < 0.1
+        client.headers = {"Grpc-Timeout": f"{int(self.short_timeout_s() * 1e6)}u"} if is_hasty else {}
         reply, outcome = self.exchange(client, path, body)
         self.ended = now()
         if reply is None:
@@ -69,6 +82,10 @@ class Caller(threading.Thread):
                 self.at = (self.at + 1 + self.rng.randrange(len(self.hosts))) % len(self.hosts)
             self.record({"outcome": outcome})
         return reply
+
+    def short_timeout_s(self):
+        """From 0.5 to 100 ms, so that some deadlines pass also without a fault."""
+        return 0.0005 * 200 ** self.rng.random()
 
     def record(self, end):
         self.part.write(self.begun, {"op": "end", "call": self.begun["call"], "time": self.ended,
@@ -81,8 +98,7 @@ class Caller(threading.Thread):
     def exchange(client, path, body):
         try:
             if client.connection is None:
-                client.connection = http.client.HTTPConnection(client.host, client.port,
-                                                               timeout=PATIENCE_S)
+                client.connection = connect(client.host, client.port, PATIENCE_S, client.tls)
                 client.connection.connect()
         except OSError:
             client.close()
@@ -188,6 +204,10 @@ class Caller(threading.Thread):
             self.answered(reply)
 
 
+class HastyCaller(HastyCalls, Caller):
+    keys, may_still_happen, tls = KEYS, MAY_STILL_HAPPEN, staticmethod(tls)
+
+
 def may_still_happen(refused):
     try:
         return json.loads(refused.body).get("code", 2) in MAY_STILL_HAPPEN
@@ -220,7 +240,7 @@ class Watcher(threading.Thread):
     def learn_revision(self, host):
         """Reads the key first, and watches from the next revision. The watch may go to a member
         behind it."""
-        client = Client(2379, SILENCE_S, host)
+        client = Client(2379, SILENCE_S, host, tls())
         try:
             reply = client.range(self.key)
             self.start_revision = int(reply["header"]["revision"]) + 1
@@ -241,7 +261,7 @@ class Watcher(threading.Thread):
         self.done.set()
 
     def follow(self, host, watch):
-        connection = http.client.HTTPConnection(host, 2379, timeout=SILENCE_S)
+        connection = connect(host, 2379, SILENCE_S, tls())
         try:
             connection.connect()
             begin = now()
@@ -339,6 +359,7 @@ def main():
     hosts, part = args.hosts.split(","), Part(args.part)
     callers = [Caller(f"{args.name}.{i}", hosts, args.home, part, args.seed)
                for i in range(args.callers)]
+    callers.append(HastyCaller(f"{args.name}.hasty", hosts, args.home, part, args.seed))
     watchers = make_watchers(args, hosts, part)
     for thread in [*callers, *watchers]:
         thread.start()

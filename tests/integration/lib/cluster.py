@@ -158,7 +158,7 @@ class Client:
 
     def __init__(self, port, timeout_s=10, host="127.0.0.1", tls=None):
         self.host, self.port, self.timeout_s, self.connection = host, port, timeout_s, None
-        self.tls = tls
+        self.tls, self.headers = tls, {}
 
     def __enter__(self):
         return self
@@ -172,7 +172,7 @@ class Client:
             self.connection = connect(self.host, self.port, self.timeout_s, self.tls)
         try:
             self.connection.request("POST", path, json.dumps(body),
-                                    {"Content-Type": "application/json"})
+                                    {"Content-Type": "application/json", **self.headers})
             response = self.connection.getresponse()
             text = response.read()
         except (OSError, http.client.HTTPException):
