@@ -52,7 +52,8 @@ static void keep_valid(struct local_check *c, uint64_t ms_max)
 
     c->valid_until_ms = clock_wall_ms() + ms;
     if (v3_int(d, "ttl_ms") != 0) {
-        (void)uv_timer_start(&c->ttl, on_ttl, ms, 0);
+        uv_update_time(c->ttl.loop);
+        (void)uv_timer_start(&c->ttl, on_ttl, ms + 1, 0); /* the loop's clock cuts off fractions */
         saver_wake(c->all->saver);
     }
 }

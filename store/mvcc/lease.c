@@ -257,12 +257,18 @@ uint64_t mvcc_lease_count(const struct mvcc *m)
 
 /* ---- deadlines ---- */
 
+/* The clock cuts off fractions, so a TTL may have begun almost 1 ms after the time that it read. */
+static bool has_passed(uint64_t deadline_ms, uint64_t now_ms)
+{
+    return deadline_ms < now_ms;
+}
+
 bool mvcc_lease_is_due(const struct mvcc *m, int64_t id, uint64_t now_ms)
 {
     const struct lease *l = lease_find(&m->leases, id);
 
     decree_assert(m->leases.leading || m->leases.unarmed == NULL);
-    return l != NULL && is_armed(&m->leases, l) && l->deadline_ms <= now_ms;
+    return l != NULL && is_armed(&m->leases, l) && has_passed(l->deadline_ms, now_ms);
 }
 
 int mvcc_lease_renew(struct mvcc *m, int64_t id, uint64_t now_ms, int64_t *ret_ttl)
@@ -278,7 +284,7 @@ int mvcc_lease_renew(struct mvcc *m, int64_t id, uint64_t now_ms, int64_t *ret_t
     }
     if (!is_armed(t, l)) {
         arm(t, l, now_ms + lease_ttl_ms(l));
-    } else if (l->deadline_ms <= now_ms) {
+    } else if (has_passed(l->deadline_ms, now_ms)) {
         return DECREE_ELEASE_NOT_FOUND;
     }
     l->deadline_ms = now_ms + lease_ttl_ms(l);
@@ -341,10 +347,10 @@ size_t mvcc_lease_expired(
     size_t n = 0, renewed = 0;
 
     decree_assert(t->leading || t->n_heap == 0);
-    while (renewed < RENEWED_MAX && t->n_heap > 0 && t->heap[0]->timer_ms <= now_ms) {
+    while (renewed < RENEWED_MAX && t->n_heap > 0 && has_passed(t->heap[0]->timer_ms, now_ms)) {
         struct lease *l = t->heap[0];
 
-        if (l->deadline_ms > now_ms) {
+        if (!has_passed(l->deadline_ms, now_ms)) {
             set_timer(t, l, l->deadline_ms);
             renewed++;
             continue;
@@ -353,7 +359,7 @@ size_t mvcc_lease_expired(
             break;
         }
         ids[n++] = l->id;
-        set_timer(t, l, now_ms + MAX(retry_ms, (uint64_t)1));
+        set_timer(t, l, now_ms + MAX(retry_ms, (uint64_t)1) - 1);
     }
     return n;
 }
@@ -361,5 +367,5 @@ size_t mvcc_lease_expired(
 uint64_t mvcc_lease_next_ms(const struct mvcc *m)
 {
     decree_assert(m->leases.n_heap == 0 || m->leases.heap[0]->heap_at == 0);
-    return m->leases.n_heap > 0 ? m->leases.heap[0]->timer_ms : UINT64_MAX;
+    return m->leases.n_heap > 0 ? m->leases.heap[0]->timer_ms + 1 : UINT64_MAX;
 }

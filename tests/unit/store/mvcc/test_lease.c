@@ -267,7 +267,7 @@ TEST(lease, time_left_is_truncated_to_seconds)
     assert_int_equal(left(&f, 1, 99999), 10);
 }
 
-TEST(lease, is_due_at_its_deadline_and_reported_until_revoked)
+TEST(lease, is_due_after_its_deadline_and_reported_until_revoked)
 {
     _fixture_ f = setup();
     int64_t ids[4];
@@ -275,15 +275,15 @@ TEST(lease, is_due_at_its_deadline_and_reported_until_revoked)
     assert_true(mvcc_lease_next_ms(f.m) == UINT64_MAX);
     assert_int_equal(mvcc_lease_grant(f.m, 7, 2, 0), 0);
     assert_int_equal(mvcc_lease_grant(f.m, 8, 5, 0), 0);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 2000);
-    assert_int_equal(expired(&f, 1999, ids, 4), 0);
-    assert_int_equal(expired(&f, 2000, ids, 4), 1);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 2001);
+    assert_int_equal(expired(&f, 2000, ids, 4), 0);
+    assert_int_equal(expired(&f, 2001, ids, 4), 1);
     assert_int_equal(ids[0], 7);
-    assert_int_equal(expired(&f, 2500, ids, 4), 0);
-    assert_int_equal(expired(&f, 3000, ids, 4), 1);
+    assert_int_equal(expired(&f, 2501, ids, 4), 0);
+    assert_int_equal(expired(&f, 3001, ids, 4), 1);
     assert_int_equal(whole_revoke(f.m, 7, true), 0);
-    assert_int_equal(expired(&f, 4500, ids, 4), 0);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 5000);
+    assert_int_equal(expired(&f, 4501, ids, 4), 0);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 5001);
 }
 
 TEST(lease, at_most_max_ids_come_at_once)
@@ -294,9 +294,9 @@ TEST(lease, at_most_max_ids_come_at_once)
     for (int64_t id = 1; id <= 6; id++) {
         assert_int_equal(mvcc_lease_grant(f.m, id, 1, 0), 0);
     }
-    assert_int_equal(expired(&f, 1000, ids, 4), 4);
-    assert_int_equal(expired(&f, 1000, ids, 4), 2);
-    assert_int_equal(expired(&f, 1000, ids, 4), 0);
+    assert_int_equal(expired(&f, 1001, ids, 4), 4);
+    assert_int_equal(expired(&f, 1001, ids, 4), 2);
+    assert_int_equal(expired(&f, 1001, ids, 4), 0);
 }
 
 TEST(lease, renewal_gives_a_full_ttl)
@@ -307,10 +307,10 @@ TEST(lease, renewal_gives_a_full_ttl)
     assert_int_equal(mvcc_lease_grant(f.m, 1, 2, 0), 0);
     assert_int_equal(mvcc_lease_renew(f.m, 1, 1500, &ttl), 0);
     assert_int_equal(ttl, 2);
-    assert_int_equal(expired(&f, 2000, ids, 4), 0);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 3500);
-    assert_int_equal(expired(&f, 3499, ids, 4), 0);
-    assert_int_equal(expired(&f, 3500, ids, 4), 1);
+    assert_int_equal(expired(&f, 2001, ids, 4), 0);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 3501);
+    assert_int_equal(expired(&f, 3500, ids, 4), 0);
+    assert_int_equal(expired(&f, 3501, ids, 4), 1);
     assert_int_equal(mvcc_lease_renew(f.m, 2, 0, &ttl), DECREE_ELEASE_NOT_FOUND);
 }
 
@@ -321,8 +321,8 @@ TEST(lease, a_due_lease_cannot_be_renewed)
     int64_t ttl = 0;
 
     assert_int_equal(mvcc_lease_grant(f.m, 1, 2, 0), 0);
-    assert_int_equal(mvcc_lease_renew(f.m, 1, 2000, &ttl), DECREE_ELEASE_NOT_FOUND);
-    assert_int_equal(mvcc_lease_renew(f.m, 1, 1999, &ttl), 0);
+    assert_int_equal(mvcc_lease_renew(f.m, 1, 2001, &ttl), DECREE_ELEASE_NOT_FOUND);
+    assert_int_equal(mvcc_lease_renew(f.m, 1, 2000, &ttl), 0);
 }
 
 TEST(lease, only_a_leader_renews_and_expires)
@@ -348,13 +348,13 @@ TEST(lease, a_new_leader_gives_every_lease_its_ttl_and_an_extension)
     assert_int_equal(mvcc_lease_grant(f.m, 2, 9, 0), 0);
     mvcc_lease_demote(f.m);
     whole_promote(f.m, 50000, 1000);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 53000);
-    assert_int_equal(expired(&f, 52999, ids, 4), 0);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 53001);
+    assert_int_equal(expired(&f, 53000, ids, 4), 0);
     /* A renewal counts from now, without the extra time. */
     assert_int_equal(mvcc_lease_renew(f.m, 1, 50500, &ttl), 0);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 52500);
-    assert_int_equal(expired(&f, 52500, ids, 4), 1);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 53500);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 52501);
+    assert_int_equal(expired(&f, 52501, ids, 4), 1);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 53501);
 }
 
 TEST(lease, leases_are_granted_renewed_and_revoked_while_a_new_leader_arms_them)
@@ -375,7 +375,7 @@ TEST(lease, leases_are_granted_renewed_and_revoked_while_a_new_leader_arms_them)
     assert_int_equal(mvcc_lease_grant(f.m, 4, 20, 55000), 0);
     assert_false(mvcc_lease_arm(f.m, 100));
     assert_true(left(&f, 1, 55000) == 7 && left(&f, 2, 55000) == 10 && left(&f, 4, 55000) == 20);
-    assert_int_equal(expired(&f, 75000, ids, 4), 3);
+    assert_int_equal(expired(&f, 75001, ids, 4), 3);
     mvcc_lease_promote(f.m, 80000, 0); /* the keyspace is freed with unarmed leases */
 }
 
@@ -390,8 +390,8 @@ TEST(lease, a_new_leader_spreads_deadlines)
         assert_int_equal(mvcc_lease_grant(f.m, id, 10, 0), 0);
     }
     whole_promote(f.m, 0, 0);
-    assert_int_equal(expired(&f, 9999, ids, LEASES), 0);
-    for (uint64_t now = 10000; now < 14000; now += 1000) {
+    assert_int_equal(expired(&f, 10000, ids, LEASES), 0);
+    for (uint64_t now = 10001; now < 14000; now += 1000) {
         size_t n = expired(&f, now, ids, LEASES);
 
         assert_int_equal(n, 750);
@@ -416,10 +416,10 @@ TEST(lease, renewals_leave_the_heap_alone_until_the_timer_fires)
         for (int64_t id = 1; id <= 100; id++) {
             assert_int_equal(mvcc_lease_renew(f.m, id, now, &ttl), 0);
         }
-        assert_int_equal(mvcc_lease_next_ms(f.m), 10000);
+        assert_int_equal(mvcc_lease_next_ms(f.m), 10001);
     }
-    assert_int_equal(expired(&f, 10000, ids, 1), 0);
-    assert_int_equal(mvcc_lease_next_ms(f.m), 18500);
+    assert_int_equal(expired(&f, 10001, ids, 1), 0);
+    assert_int_equal(mvcc_lease_next_ms(f.m), 18501);
 }
 
 TEST(lease, many_keys_stay_in_order_while_they_come_and_go)
@@ -463,7 +463,7 @@ TEST_MAIN(UNIT(lease, the_search_for_expired_leases_pauses_among_renewed_leases)
     UNIT(lease, a_put_with_an_unknown_lease_is_refused),
     UNIT(lease, revoke_deletes_its_keys_in_order_in_one_revision),
     UNIT(lease, time_left_is_truncated_to_seconds),
-    UNIT(lease, is_due_at_its_deadline_and_reported_until_revoked),
+    UNIT(lease, is_due_after_its_deadline_and_reported_until_revoked),
     UNIT(lease, at_most_max_ids_come_at_once), UNIT(lease, renewal_gives_a_full_ttl),
     UNIT(lease, a_due_lease_cannot_be_renewed), UNIT(lease, only_a_leader_renews_and_expires),
     UNIT(lease, a_new_leader_gives_every_lease_its_ttl_and_an_extension),
