@@ -414,6 +414,9 @@ static enum verdict judge(
     if (strcmp(exact, err_text(DECREE_ENO_LEADER)) == 0) {
         return NOTHING_DONE;
     }
+    if (strcmp(exact, err_text(DECREE_EREPLY_DROPPED)) == 0) {
+        return UNSURE;
+    }
     return *ret_code == GRPC_UNAVAILABLE || *ret_code == GRPC_DEADLINE_EXCEEDED ? UNSURE : REFUSED;
 }
 

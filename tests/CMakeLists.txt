@@ -75,6 +75,7 @@ endforeach()
 foreach(name as_in_etcd program_logins relay_faults)
     decree_integration_test(${name} LONG)
 endforeach()
+decree_integration_test(write_once)
 decree_integration_test(builds LONG NEEDS ${gateways})
 decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
 decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
@@ -129,6 +130,8 @@ set(sanitized LONG NEEDS ${programs} history_check ENV DECREE_BIN=${CMAKE_BINARY
 set(released RELEASE ${programs} decree-bench ENV DECREE_BIN=${release_bin} COMMAND ${python})
 
 decree_test(integration/chaos ${sanitized} ${here}/chaos/chaos --minutes 1.1 --callers 2 --shortest 0.6
+    --longest 2 --options "--snapshot-count=500 --heartbeat-interval=30 --election-timeout=300")
+decree_test(integration/chaos_tls ${sanitized} ${here}/chaos/chaos --tls --minutes 1.1 --callers 2 --shortest 0.6
     --longest 2 --options "--snapshot-count=500 --heartbeat-interval=30 --election-timeout=300")
 decree_test(integration/power_cuts ${sanitized} ${here}/chaos/power_cuts --cuts 30 --of-three 4)
 decree_test(integration/bit_flips ${sanitized} ${here}/chaos/bit_flips --flips 60 --of-three 12

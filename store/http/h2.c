@@ -351,6 +351,12 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
+    /* The GOAWAY tells the client to send this request elsewhere. nghttp2 would accept the request
+     * until that frame has left its queue. */
+    if (h->draining) {
+        reset(h, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
+        return 0;
+    }
     ex = exchange_new(h->conn, &transport);
     if (++h->n_streams > h->n_streams_peak) { /* counts until the connection ends */
         h->n_streams_peak++;

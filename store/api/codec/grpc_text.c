@@ -9,13 +9,13 @@
 
 enum { TIMEOUT_DIGITS_MAX = 8 /* according to gRPC's specification */ };
 
-int64_t grpc_timeout_ms(struct bytes text)
+int64_t grpc_timeout_us(struct bytes text)
 {
     static const struct {
         uint8_t letter;
-        int64_t ms, count; /* `count` units last `ms` */
-    } units[] = {{'H', 3600 * 1000, 1}, {'M', 60 * 1000, 1}, {'S', 1000, 1}, {'m', 1, 1},
-        {'u', 1, 1000}, {'n', 1, 1000 * 1000}};
+        int64_t us, count; /* `count` units last `us` */
+    } units[] = {{'H', INT64_C(3600000000), 1}, {'M', 60000000, 1}, {'S', 1000000, 1},
+        {'m', 1000, 1}, {'u', 1, 1}, {'n', 1, 1000}};
     int64_t n = 0;
 
     if (text.len < 2 || text.len > TIMEOUT_DIGITS_MAX + 1) {
@@ -29,7 +29,7 @@ int64_t grpc_timeout_ms(struct bytes text)
     }
     for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
         if (text.data[text.len - 1] == units[i].letter) {
-            return MAX((n * units[i].ms + units[i].count - 1) / units[i].count, (int64_t)1);
+            return (n * units[i].us + units[i].count - 1) / units[i].count;
         }
     }
     return -EINVAL;

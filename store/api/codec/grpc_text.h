@@ -4,9 +4,8 @@
 
 #include "buf.h"
 
-/* Parses the header grpc-timeout, such as "250m". Returns milliseconds, rounded up and at least 1,
- * or -EINVAL. */
-int64_t grpc_timeout_ms(struct bytes text);
+/* Parses the header grpc-timeout, such as "250m". Returns microseconds, rounded up, or -EINVAL. */
+int64_t grpc_timeout_us(struct bytes text);
 /* Appends text for the header grpc-message: all bytes except printable ASCII, and "%", become %XX.
  */
 void grpc_percent_encode(struct strbuf *out, struct bytes text);

@@ -182,6 +182,8 @@ void v2_fail(struct v2_request *r, int code)
         v2_error(r, V2_INVALID_FORM,
             BYTES_LITERAL(
                 "request is too large: a value has less than 1.5 MiB, and a form 2.6 MiB"));
+    } else if (is_for_keys(r) && code == DECREE_EREPLY_DROPPED) {
+        v2_error(r, V2_NO_REPLY, bytes_str(text));
     } else if (is_for_keys(r)) {
         v2_error(r, is_denied ? V2_UNAUTHORIZED : V2_INTERNAL, bytes_str(text));
     } else {

@@ -47,6 +47,7 @@ enum {
     X(REFRESH_TTL, 212, 400, "A TTL must be provided on refresh")                                  \
     X(INTERNAL, 300, 500, "Raft Internal Error")                                                   \
     X(NO_SPACE, 300, 507, "Raft Internal Error") /* with 500, etcdctl reports a lost leader */     \
+    X(NO_REPLY, 300, 409, "Raft Internal Error") /* after 5xx, Go's client repeats the write */    \
     X(INDEX_CLEARED, 401, 400, "The event in requested index is outdated and cleared")
 
 enum v2_error {

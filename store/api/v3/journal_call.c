@@ -123,7 +123,7 @@ void journal_call_search(struct exchange *ex)
 
 static void begin_search(struct exchange *ex)
 {
-    if (rpc_of(ex)->end_ms == 0) {
+    if (rpc_of(ex)->end_us == 0) {
         deadline_set(&ex->server->deadlines, &ex->deadline, SEARCH_TIMEOUT_MS);
     }
     journal_call_search(ex);

@@ -23,6 +23,10 @@
 #include "trust_calls.h"
 #include "watch_stream.h"
 
+/* The client's own timer ends its call. The member waits so much longer, and only frees the calls
+ * of silent clients. The margin also covers the cached and rounded clock of the member's timer. */
+enum { DEADLINE_MARGIN_MS = 250 };
+
 static void answer_health(struct exchange *ex, const ProtobufCMessage *m)
 {
     const Grpc__Health__V1__HealthCheckRequest *request =
@@ -263,13 +267,21 @@ static enum next next_message(struct exchange *ex, size_t from, struct bytes *re
 /* No byte of a request is missing. Until the next only the client's own timeout limits the call. */
 static void arm_timeout(struct exchange *ex)
 {
-    uint64_t now = uv_now(ex->server->loop), end = rpc_of(ex)->end_ms;
+    const uint64_t end_us = rpc_of(ex)->end_us;
 
     rpc_of(ex)->half_message = false;
     deadline_drop(&ex->deadline);
-    if (end != 0) {
-        deadline_set(&ex->server->deadlines, &ex->deadline, end > now ? end - now : 0);
+    if (end_us != 0) {
+        const uint64_t now_ms = uv_now(ex->server->loop), end_ms = end_us / 1000;
+
+        deadline_set(&ex->server->deadlines, &ex->deadline,
+            MAX(end_ms, now_ms) - now_ms + DEADLINE_MARGIN_MS);
     }
+}
+
+static bool has_time_left(const struct exchange *ex)
+{
+    return rpc_of(ex)->end_us == 0 || uv_hrtime() / 1000 < rpc_of(ex)->end_us;
 }
 
 /* Single bytes must not extend the time for a message, so only its first byte sets the deadline. */
@@ -294,7 +306,7 @@ static void run_decoded(struct exchange *ex, void *decoding)
         return;
     }
     exchange_take(ex, ex->in.len);
-    err = login_check(ex, method_right(rpc_of(ex)->method));
+    err = has_time_left(ex) ? login_check(ex, method_right(rpc_of(ex)->method)) : DECREE_EDEADLINE;
     if (err < 0) {
         rpc_fail(ex, err);
     } else if (rpc_of(ex)->method->kind == METHOD_HEALTH) {
@@ -564,7 +576,7 @@ static void rpc_start(struct exchange *ex)
 {
     struct rpc *rpc = rpc_of(ex);
     struct bytes timeout = exchange_kept_header(ex, "grpc-timeout");
-    int64_t timeout_ms;
+    int64_t timeout_us;
     bool lacks_leader;
 
     rpc->ex = ex;
@@ -589,12 +601,12 @@ static void rpc_start(struct exchange *ex)
     if (!check_encoding(ex)) {
         return;
     }
-    timeout_ms = timeout.len != 0 ? grpc_timeout_ms(timeout) : 0;
-    if (timeout_ms < 0) {
+    timeout_us = timeout.len != 0 ? grpc_timeout_us(timeout) : 0;
+    if (timeout_us < 0) {
         refuse(ex, GRPC_INTERNAL, "malformed grpc-timeout");
         return;
     }
-    rpc->end_ms = timeout_ms != 0 ? uv_now(ex->server->loop) + (uint64_t)timeout_ms : 0;
+    rpc->end_us = timeout.len != 0 ? ex->begun_ns / 1000 + (uint64_t)timeout_us : 0;
     if (method_is_stream(rpc->method) && store_is_learner(api_store(ex))) {
         refuse(ex, err_grpc_status(DECREE_ELEARNER), err_text(DECREE_ELEARNER));
         return;
@@ -676,11 +688,7 @@ static void rpc_overloaded(struct exchange *ex)
         rpc_end(ex, rpc_of(ex)->refusal, rpc_of(ex)->refusal_text);
     } else {
         /* If more bytes arrive behind a write in the store, the write may have happened. */
-        rpc_fail(ex,
-            (rpc_of(ex)->lock != NULL && !ex->is_watch) ||
-                    (ex->intake.phase == PHASE_CALLING && !api_call_is_read(&rpc_of(ex)->call))
-                ? DECREE_EREPLY_DROPPED
-                : DECREE_ETOO_MANY_REQUESTS);
+        rpc_fail(ex, rpc_may_have_written(ex) ? DECREE_EREPLY_DROPPED : DECREE_ETOO_MANY_REQUESTS);
     }
 }
 

@@ -41,7 +41,7 @@ struct rpc {
     unsigned tries;                /* submissions that met new users or rights */
     ProtobufCMessage *request;     /* of a call with several steps, in the exchange's arena */
     const struct trust_work *work; /* the last of trust_calls.c, in the same arena; or NULL */
-    uint64_t end_ms;               /* end of the client's own timeout, in uv_now; 0: none */
+    uint64_t end_us;               /* end of the client's own timeout, by uv_hrtime; 0: none */
     bool half_message;             /* a stream: exchange.deadline is for the rest of a message */
     bool awaits_rights;            /* service.rights_changed goes on with the request */
     int refusal; /* PHASE_REFUSED: gRPC status and text, in the exchange's arena */
@@ -93,6 +93,8 @@ void rpc_submit(struct exchange *ex);
 
 /* Frees everything which works for the call: the store call, watches, a snapshot, waiting parts. */
 void rpc_release(struct exchange *ex);
+/* Whether the store may have taken a write of this call, which is still under way. */
+bool rpc_may_have_written(const struct exchange *ex);
 /* Counts the end of the call with this gRPC status, for /metrics. */
 void rpc_count_end(struct exchange *ex, int status);
 

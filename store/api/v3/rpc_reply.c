@@ -124,6 +124,24 @@ void rpc_end(struct exchange *ex, int grpc_status, const char *text)
     end(ex, grpc_status, text, "");
 }
 
+bool rpc_may_have_written(const struct exchange *ex)
+{
+    if (rpc_of(ex)->lock != NULL) {
+        return !ex->is_watch;
+    }
+    return ex->intake.phase == PHASE_CALLING && !api_call_is_read(&rpc_of(ex)->call);
+}
+
+/* etcd's client for Go repeats any call after DEADLINE_EXCEEDED, and jetcd before 0.8.5 after
+ * UNAVAILABLE. Neither repeats after UNKNOWN. The store's own timeouts keep etcd's status. */
+static int status_of(const struct exchange *ex, int code)
+{
+    const bool is_write_in_doubt =
+        code == DECREE_EREPLY_DROPPED || (code == DECREE_EDEADLINE && rpc_may_have_written(ex));
+
+    return is_write_in_doubt && !rpc_of(ex)->json ? GRPC_UNKNOWN : err_grpc_status(code);
+}
+
 /* gRPC clients get no advice: those in Go recognize an error only by etcd's exact text. */
 void rpc_fail(struct exchange *ex, int code)
 {
@@ -142,7 +160,7 @@ void rpc_fail(struct exchange *ex, int code)
         (void)snprintf(advice, sizeof(advice),
             "; this member may lack data: ask another one, or wait until it has a leader");
     }
-    end(ex, err_grpc_status(code), err_text(code), advice);
+    end(ex, status_of(ex, code), err_text(code), advice);
 }
 
 void rpc_fail_silent(struct exchange *ex, struct bytes silent)

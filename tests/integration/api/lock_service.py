@@ -182,7 +182,7 @@ class Waiters(Calls):
         wait_for_queue(m, "q", 2)
         answer = self.call(m, LOCK + "Lock", frame(field(1, b"q") + field(2, grant(m))),
                            "-H", "grpc-timeout: 100m", seconds=60)
-        self.assertEqual(answer.status, "4")
+        self.assertEqual((answer.status, answer.message), ("2", "context deadline exceeded"))
         wait_for_queue(m, "q", 2)
         wait_for_watchers(m, 1)
         self.unlock(m, holder)

@@ -472,19 +472,19 @@ TEST(method, every_row_is_complete_and_found_by_its_paths)
 
 TEST(grpc_text, timeouts_are_rounded_up)
 {
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("1H")), 3600000);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("2M")), 120000);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("3S")), 3000);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("250m")), 250);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("4999875u")), 5000);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("1n")), 1);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("0m")), 1);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("99999999H")), INT64_C(359999996400000));
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("100000000m")), -EINVAL);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("m")), -EINVAL);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("5")), -EINVAL);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("-5m")), -EINVAL);
-    assert_int_equal(grpc_timeout_ms(BYTES_LITERAL("5x")), -EINVAL);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("1H")), 3600000000);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("2M")), 120000000);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("3S")), 3000000);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("250m")), 250000);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("4999875u")), 4999875);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("1n")), 1);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("0m")), 0);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("99999999H")), INT64_C(359999996400000000));
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("100000000m")), -EINVAL);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("m")), -EINVAL);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("5")), -EINVAL);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("-5m")), -EINVAL);
+    assert_int_equal(grpc_timeout_us(BYTES_LITERAL("5x")), -EINVAL);
 }
 
 TEST(grpc_text, messages_are_percent_encoded)
