@@ -18,15 +18,14 @@ PROGRESS = re.compile(r'"success":\[\{"request_put":\{"key":"' + base64.b64encod
 
 
 def round_trips(debug_output):
-    """Requests without a reply between them travel together. Timers cause renewals, repeated looks and reports of progress."""
-    n, seen, has_reply = HANDSHAKE, set(), True
-    for url, body in re.findall(r"^> POST (\S+).*\n> (.*)|^< ", debug_output, re.M):
-        is_timed = url.endswith("/keepalive") or (url, body) in seen or (body.startswith('{"compare"') and PROGRESS.search(body))
+    """Requests without a reply between them travel together. Timers cause renewals, reports of progress, and looks for an incident."""
+    n, has_reply = HANDSHAKE, True
+    for url, body in re.findall(r"^> POST (\S+).*\n(?:> (?!POST)(.*))?|^< ", debug_output, re.M):
+        is_timed = url.endswith("/keepalive") or (body.startswith('{"compare"') and PROGRESS.search(body))
         if not url:
             has_reply = True
         elif not is_timed:
             n, has_reply = n + has_reply, False
-            seen.add((url, body))
     return n
 
 

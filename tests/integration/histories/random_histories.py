@@ -6,6 +6,7 @@
     random_histories.py 1-9 --team     runs seeds in which three users apply and roll back; --signed-team signs their site
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
+    random_histories.py FILE --record DIR   writes the output and the writes of each command to DIR; compare two builds with diff -r
 
 DECREE_PATIENCE is the number of seconds after which a wrong file counts as a fault."""
 
@@ -23,6 +24,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 import machine
+from history_record import recording
 from history_run import Run
 from history_signed import SignedRun
 from history_signed_team import SignedTeamRun, signed_team_history_of
@@ -33,7 +35,7 @@ from signed_lab import SignedLab
 from site_lab import SiteLab
 
 
-def failure_of(history, shows_logs=False):
+def failure_of(history, shows_logs=False, record=None):
     """The steps up to the fault, and the fault; or None."""
     run = None
     make_lab, alone, as_team = (SignedLab, SignedRun, SignedTeamRun) if "signed" in history else (SiteLab, Run, TeamRun)
@@ -41,7 +43,8 @@ def failure_of(history, shows_logs=False):
     try:
         with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
             run = make_run(lab)
-            run.play(history)
+            with recording(lab, record) if record else contextlib.nullcontext():
+                run.play(history)
     except AssertionError as fault:
         return run.done if run else [], str(fault)
     except subprocess.TimeoutExpired as fault:
@@ -49,10 +52,11 @@ def failure_of(history, shows_logs=False):
     return None
 
 
-def judge(name, shrinks=False, shows_logs=False, generate=history_of):
+def judge(name, shrinks=False, shows_logs=False, generate=history_of, records=None):
     """Returns the report of a failure, or an empty text."""
     history = generate(name) if isinstance(name, int) else pathlib.Path(name).read_text().strip().splitlines()
-    failure = failure_of([step.strip() for step in history if not step.startswith("#")], shows_logs)
+    record = records and records / pathlib.Path(str(name)).name
+    failure = failure_of([step.strip() for step in history if not step.startswith("#")], shows_logs, record)
     if failure and shrinks:
         failure = failure_of(shrink([step for step in failure[0] if step != "finish"], failure_of)) or failure
     return "\n    ".join([f"history {name}:", *failure[0]]) + f"\n{failure[1]}\n" if failure else ""
@@ -93,12 +97,15 @@ def main():
     parser.add_argument("-j", type=int, default=1)
     parser.add_argument("--shrink", action="store_true")
     parser.add_argument("--logs", action="store_true")
+    parser.add_argument("--record", type=pathlib.Path)
     parser.add_argument("--signed", dest="generate", action="store_const", const=signed_history_of, default=history_of)
     parser.add_argument("--team", dest="generate", action="store_const", const=team_history_of)
     parser.add_argument("--signed-team", dest="generate", action="store_const", const=signed_team_history_of)
     args = parser.parse_args()
+    if args.record:
+        args.record.mkdir(parents=True, exist_ok=True)
     with concurrent.futures.ProcessPoolExecutor(args.j) as pool:
-        runs = [pool.submit(judge, name, args.shrink, args.logs, args.generate) for word in args.histories for name in expand(word)]
+        runs = [pool.submit(judge, name, args.shrink, args.logs, args.generate, args.record) for word in args.histories for name in expand(word)]
         for run in concurrent.futures.as_completed(runs):
             print(run.result(), end="", flush=True)
     n_failed = sum(bool(run.result()) for run in runs)
