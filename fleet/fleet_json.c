@@ -155,3 +155,30 @@ json_t *bytes_json(struct bytes bytes)
     base64_encode(&text, bytes);
     return json_string_nocheck(strbuf_cstr(&text));
 }
+
+char *names_brief(const json_t *names)
+{
+    enum { NAMES_BYTES_MAX = 30 };
+    const size_t n = json_array_size(names);
+    struct strbuf text = {0};
+    size_t i = 0;
+
+    for (; i < n && (text.len < NAMES_BYTES_MAX / 2 || (i == n - 1 && text.len < NAMES_BYTES_MAX));
+         i++) {
+        strbuf_printf(
+            &text, "%s%s", i > 0 ? ", " : "", json_string_value(json_array_get(names, i)));
+    }
+    if (i < n) {
+        strbuf_printf(&text, " and %zu more", n - i);
+    }
+    return strbuf_take_cstr(&text);
+}
+
+char *texts_brief(struct texts names)
+{
+    json_t *list = texts_json(names);
+    char *text = names_brief(list);
+
+    json_decref(list);
+    return text;
+}

@@ -42,4 +42,8 @@ void field_set_flag(json_t *object, const char *name, bool flag);
 /* The compact text, the caller's. */
 char *json_take_text(json_t *json_consume);
 
+/* "web1, web2", or "web1, web2 and 48 more"; the caller's. names: an array, or NULL. */
+char *names_brief(const json_t *names);
+char *texts_brief(struct texts names);
+
 #endif

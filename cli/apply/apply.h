@@ -8,10 +8,11 @@
 #include "apply_result.h"
 #include "cluster_name.h"
 #include "commands.h"
+#include "key_change.h"
 #include "open_plan.h"
 #include "plan_answers.h"
 #include "progress.h"
-#include "signed_store.h"
+#include "signed_store_calls.h"
 #include "site_lists.h"
 #include "site_serial.h"
 #include "versions.h"
@@ -178,15 +179,6 @@ static inline bool apply_concerns_all(const struct apply *a)
 static inline bool apply_signs_secret(const struct apply *a, struct bytes key)
 {
     return a->signing.is_on && !site_is_unsigned_key(&a->site, key);
-}
-
-/* NULL stands for an absent key. */
-static inline bool same_value(const struct tree_entry *a, const struct tree_entry *b)
-{
-    if (a == NULL || b == NULL) {
-        return a == b;
-    }
-    return bytes_eq(a->value, b->value);
 }
 
 static inline bool apply_is_forced(const struct apply *a)

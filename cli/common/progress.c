@@ -6,7 +6,7 @@
 #include "command_line.h"
 #include "escape.h"
 
-enum { COLUMNS_MAX = 79, NAMES_BYTES_MAX = 30 };
+enum { COLUMNS_MAX = 79 };
 
 struct progress progress_of(const struct cli *cli, int64_t version)
 {
@@ -46,23 +46,6 @@ void progress_clear(const struct progress *p)
     if (p != NULL && p->is_shown) {
         (void)fputs("\r\033[K", stderr);
     }
-}
-
-char *names_brief(const json_t *names)
-{
-    const size_t n = json_array_size(names);
-    struct strbuf text = {0};
-    size_t i = 0;
-
-    for (; i < n && (text.len < NAMES_BYTES_MAX / 2 || (i == n - 1 && text.len < NAMES_BYTES_MAX));
-         i++) {
-        strbuf_printf(
-            &text, "%s%s", i > 0 ? ", " : "", json_string_value(json_array_get(names, i)));
-    }
-    if (i < n) {
-        strbuf_printf(&text, " and %zu more", n - i);
-    }
-    return strbuf_take_cstr(&text);
 }
 
 void names_add(json_t *lists, const char *id, const char *name)

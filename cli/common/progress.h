@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "fleet_json.h"
 #include "macros.h"
 
 struct cli;
@@ -21,8 +22,6 @@ _printf_(2, 3) void progress_show(const struct progress *p, const char *format, 
 /* Before any other output. */
 void progress_clear(const struct progress *p);
 
-/* "web1, web2", or "web1, web2 and 48 more"; the caller's. names: an array, or NULL. */
-char *names_brief(const json_t *names);
 /* Appends the name to the array with this id in an object. */
 void names_add(json_t *lists, const char *id, const char *name);
 

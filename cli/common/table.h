@@ -1,4 +1,4 @@
-/* Output for people: aligned tables, sizes, ages, and bytes made safe for a terminal. */
+/* Output for people: aligned tables, and bytes made safe for a terminal. */
 #ifndef DECREE_CLI_TABLE_H
 #define DECREE_CLI_TABLE_H
 
@@ -9,6 +9,7 @@
 #include "buf.h"
 #include "err.h"
 #include "escape.h"
+#include "quantity.h"
 
 struct table;
 
@@ -28,15 +29,6 @@ void table_print_pair(const char *label, const char *text);
 
 /* Sets the error `"KEY": why`, with the key escaped. Returns -EINVAL. */
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
-struct quantity {
-    char text[32];
-};
-/* "17 B", "4.2 KiB", "1.5 GiB" */
-struct quantity text_size(uint64_t bytes);
-/* "0.3 s", "12 s", "5 min", "3 h", "9 d" */
-struct quantity text_age(int64_t ms);
-/* "2026-01-31T23:59:59Z", or "-" for 0 */
-struct quantity text_time(uint64_t time_ms);
 /* Columns of the terminal, 80 when unknown. */
 size_t text_terminal_width(void);
 

@@ -29,16 +29,6 @@ void values_txn_add(json_t *list, const struct tree_entry *e)
                             "value", v3_from_bytes(e->value)));
 }
 
-size_t values_txn_bytes(const struct tree *writes)
-{
-    size_t bytes = 0;
-
-    for (size_t i = 0; i < writes->n; i++) {
-        bytes += writes->entries[i].key.len + writes->entries[i].value.len + VALUES_TXN_FRAME_BYTES;
-    }
-    return bytes;
-}
-
 int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_consume, json_t **ret,
     struct err *reterr)
 {

@@ -1,5 +1,7 @@
 #include "fleet.h"
 
+#include "command_line.h"
+
 #include <stdio.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
 #ifndef DECREE_CLI_FLEET_H
 #define DECREE_CLI_FLEET_H
 
-#include "command_line.h"
 #include "host_record.h"
 
 struct fleet {

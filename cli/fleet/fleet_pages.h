@@ -3,6 +3,7 @@
 #define DECREE_CLI_FLEET_PAGES_H
 
 #include "brief_hosts.h"
+#include "command_line.h"
 #include "fleet.h"
 #include "key_pages.h"
 

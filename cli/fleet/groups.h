@@ -3,6 +3,7 @@
 #ifndef DECREE_CLI_GROUPS_H
 #define DECREE_CLI_GROUPS_H
 
+#include "group_overlap.h"
 #include "rpc.h"
 #include "tree.h"
 
@@ -26,10 +27,6 @@ int groups_read_hosts(struct rpc *rpc, json_t **ret, struct err *reterr);
 /* Reads {GROUP: the value of its SITE_CURRENT}, the caller's. Groups without this key are absent.
  */
 int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr);
-
-/* Takes objects of the two forms above. Returns 0, or CMD_SAID_NO with a text if two groups of a
- * host have the same service or dest. */
-int groups_check_overlap(const json_t *hosts, const json_t *current, struct err *reterr);
 
 /* The index of a name in an array of names, or -1. */
 int groups_index(const json_t *names, const char *name);

@@ -2,6 +2,8 @@
  * then compared with its namesakes. A silent host is no canary, and does not count. */
 #include "lone_hosts.h"
 
+#include "v3.h"
+
 #include "scope.h"
 
 enum { NAMESAKES_MAX = 100 }; /* bounds the work that a single record can cause */

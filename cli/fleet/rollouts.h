@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_ROLLOUTS_H
 #define DECREE_CLI_ROLLOUTS_H
 
+#include "command_line.h"
 #include "fleet.h"
 #include "rollout_record.h"
 

@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_WHY_JOBS_H
 #define DECREE_CLI_WHY_JOBS_H
 
+#include "command_line.h"
 #include "fleet.h"
 
 /* Returns a row for each troubled job, with the journal of its run; the caller's. With arguments,

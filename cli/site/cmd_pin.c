@@ -7,7 +7,7 @@
 #include "file.h"
 #include "groups.h"
 #include "pin_file.h"
-#include "signed_store.h"
+#include "signed_store_calls.h"
 #include "state_dir.h"
 #include "table.h"
 #include "this_host.h"

@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 
+#include "changes.h"
 #include "cluster_name.h"
 #include "cmd_site.h"
 #include "colour.h"
@@ -11,7 +12,7 @@
 #include "link_mark.h"
 #include "place.h"
 #include "secret_marks.h"
-#include "signed_store.h"
+#include "signed_store_calls.h"
 #include "site_check.h"
 #include "site_diff.h"
 #include "table.h"

@@ -9,7 +9,7 @@
 #include "fleet_pages.h"
 #include "groups.h"
 #include "progress.h"
-#include "signed_store.h"
+#include "signed_store_calls.h"
 #include "signing_key.h"
 #include "table.h"
 #include "values_txn.h"

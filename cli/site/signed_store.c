@@ -5,8 +5,7 @@
 #include <inttypes.h>
 
 #include "clock.h"
-#include "put_batch.h"
-#include "selection.h"
+#include "site_keys.h"
 
 void signed_store_deinit(struct signed_store *s)
 {
@@ -25,69 +24,50 @@ static const char *name_in_group(struct bytes key)
     return strchrnul((const char *)key.data + MIN(key.len, strlen(SITE_GROUPS)), '/');
 }
 
-static void note_key(struct signed_store *s, struct bytes key, json_t *seen, struct tree *wanted)
+static bool is_entry(struct bytes key)
 {
-    const char *name = name_in_group(key);
-    const bool is_entry = bytes_starts_with(bytes_str(name), BYTES_LITERAL(SITE_SIGNERS));
-    _cleanup_free_ char *start =
-        xstrndup((const char *)key.data, (size_t)(name - (const char *)key.data));
-
-    if (!is_entry && strcmp(name, SITE_SIGNED) != 0) {
-        return;
-    }
-    str_list_put(&s->groups, start + strlen(SITE_GROUPS));
-    tree_add(&s->keys, (struct tree_entry){.key = key});
-    if (!is_entry || json_object_get(seen, name) == NULL) {
-        (void)json_object_set_new_nocheck(seen, name, json_true());
-        tree_add(wanted, (struct tree_entry){.key = key});
-    }
+    return bytes_starts_with(bytes_str(name_in_group(key)), BYTES_LITERAL(SITE_SIGNERS));
 }
 
-static int list_keys(struct signed_store *s, struct rpc *rpc, const char *group,
-    struct tree *wanted, struct err *reterr)
+static bool has_statement(struct bytes key)
 {
-    _cleanup_free_ char *prefix =
-        group != NULL ? xasprintf(SITE_GROUPS "%s/", group) : xstrdup(SITE_GROUPS);
-    json_t *range = selection_keys((struct selection){prefix, true});
-    json_auto_t *reply = NULL, *seen = json_object();
-    int r;
+    return is_entry(key) || strcmp(name_in_group(key), SITE_SIGNED) == 0;
+}
 
-    (void)json_object_set_new(range, "keys_only", json_true());
-    r = rpc_call(rpc, V3_READ, "/kv/range", range, &reply, reterr);
-    v3_for_each (kv, json_object_get(reply, "kvs")) {
-        _cleanup_free_ char *memory = NULL;
-        const struct bytes key = v3_bytes(kv, "key", &memory);
+void signed_store_choose_keys(const struct tree *listed, struct tree *ret)
+{
+    json_t *seen = json_object();
 
-        if (bytes_starts_with(key, bytes_str(prefix))) {
-            note_key(s, key, seen, wanted);
+    for (const struct tree_entry *e = listed->entries; e < listed->entries + listed->n; e++) {
+        const char *name = name_in_group(e->key);
+        const bool is_copy = is_entry(e->key) && json_object_get(seen, name) != NULL;
+
+        if (has_statement(e->key) && !is_copy) {
+            (void)json_object_set_new_nocheck(seen, name, json_true());
+            tree_add(ret, (struct tree_entry){.key = e->key});
         }
     }
-    return r;
+    json_decref(seen);
 }
 
-int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr)
+void signed_store_take(struct signed_store *s, const struct tree *listed, const struct tree *found)
 {
-    _cleanup_(signed_store_deinit) struct signed_store unused = {0};
-    const int r = list_keys(&unused, rpc, NULL, keys, reterr);
+    for (const struct tree_entry *e = listed->entries; e < listed->entries + listed->n; e++) {
+        const char *start = (const char *)e->key.data + strlen(SITE_GROUPS);
+        const struct tree_entry *value = tree_find(found, e->key);
+        _cleanup_free_ char *group = NULL;
 
-    (void)tree_sort(keys);
-    return r;
-}
-
-int signed_store_read(
-    struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr)
-{
-    _cleanup_tree_ struct tree wanted = {0}, found = {0};
-    int r = list_keys(s, rpc, group, &wanted, reterr);
-
-    r = r != 0 ? r : values_read(rpc, &wanted, &found, reterr);
-    for (size_t i = 0; i < found.n; i++) {
-        const bool is_current = strcmp(name_in_group(found.entries[i].key), SITE_SIGNED) == 0;
-
-        statements_add(&s->memory, is_current ? &s->written : &s->history, found.entries[i].value);
+        if (!has_statement(e->key)) {
+            continue;
+        }
+        group = xstrndup(start, strcspn(start, "/"));
+        str_list_put(&s->groups, group);
+        tree_add(&s->keys, value != NULL ? *value : *e);
+        if (value != NULL) {
+            statements_add(&s->memory, is_entry(e->key) ? &s->history : &s->written, value->value);
+        }
     }
-    tree_add_all(&s->keys, &found);
-    return r;
+    (void)tree_sort(&s->keys);
 }
 
 /* ---- writing ---- */
@@ -104,7 +84,7 @@ static void add_entry(const struct signed_store *s, const struct statement *entr
     }
 }
 
-static struct tree list_missing_entries(const struct signed_store *s)
+struct tree signed_store_list_missing(const struct signed_store *s)
 {
     struct tree missing = {0};
 
@@ -117,7 +97,7 @@ static struct tree list_missing_entries(const struct signed_store *s)
 
 bool signed_store_is_whole(const struct signed_store *s, struct bytes statement)
 {
-    _cleanup_tree_ struct tree missing = list_missing_entries(s);
+    _cleanup_tree_ struct tree missing = signed_store_list_missing(s);
 
     for (size_t i = 0; i < s->groups.n; i++) {
         _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s" SITE_SIGNED, s->groups.items[i]);
@@ -130,15 +110,8 @@ bool signed_store_is_whole(const struct signed_store *s, struct bytes statement)
     return missing.n == 0;
 }
 
-int signed_store_copy_history(const struct signed_store *s, struct rpc *rpc, struct err *reterr)
-{
-    _cleanup_tree_ struct tree missing = list_missing_entries(s);
-
-    return put_batch_send((struct put_batch){.rpc = rpc}, &missing, reterr);
-}
-
 void signed_store_list_writes(const struct signed_store *s, const struct statement *statement,
-    bool is_entry, struct tree *ret)
+    bool joins_history, struct tree *ret)
 {
     const bool is_current = statement->purpose == STATEMENT_FOR_APPLY;
 
@@ -149,7 +122,7 @@ void signed_store_list_writes(const struct signed_store *s, const struct stateme
             (struct tree_entry){
                 .key = bytes_str(key), .value = statement->stored, .is_deleted = !is_current});
     }
-    if (is_entry) {
+    if (joins_history) {
         add_entry(s, statement, ret);
     }
 }

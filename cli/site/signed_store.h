@@ -3,7 +3,8 @@
 #define DECREE_CLI_SIGNED_STORE_H
 
 #include "pin.h"
-#include "versions.h"
+#include "site.h"
+#include "version_record.h"
 
 /* All owned. Begin with {0}. */
 struct signed_store {
@@ -16,16 +17,16 @@ struct signed_store {
 void signed_store_deinit(struct signed_store *s);
 #define _cleanup_signed_store_ _cleanup_(signed_store_deinit)
 
-/* Adds the keys of a group; NULL: of all groups. Outcomes as rpc_call. */
-int signed_store_read(
-    struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr);
+/* listed: keys below SITE_GROUPS. Adds the keys whose values signed_store_take needs, unsorted. */
+void signed_store_choose_keys(const struct tree *listed, struct tree *ret);
+void signed_store_take(struct signed_store *s, const struct tree *listed, const struct tree *found);
 /* Whether each group has this statement and the whole history. */
 bool signed_store_is_whole(const struct signed_store *s, struct bytes statement);
-/* Gives each group the entries that it lacks. Outcomes as rpc_call. */
-int signed_store_copy_history(const struct signed_store *s, struct rpc *rpc, struct err *reterr);
-/* Adds the writes that bring a statement to each group; with is_entry also to its history. */
+/* The entries of the history that some group lacks, the caller's. */
+struct tree signed_store_list_missing(const struct signed_store *s);
+/* Adds the writes that bring a statement to each group; with joins_history also to its history. */
 void signed_store_list_writes(const struct signed_store *s, const struct statement *statement,
-    bool is_entry, struct tree *ret);
+    bool joins_history, struct tree *ret);
 
 /* What a command knows without the store. */
 struct trust {
@@ -50,7 +51,5 @@ const struct version_record *signed_store_base(
     struct signed_store *s, struct trust t, const struct versions *all, struct statement *ret);
 /* For the next statement: the time, or more if a trusted statement has used it. */
 int64_t signed_store_serial(const struct signed_store *s, struct trust t, int64_t time_ms);
-/* Adds the keys that signed_store_read needs for all groups, and sorts the tree. */
-int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include <fnmatch.h>
 
+#include "changes.h"
 #include "diff.h"
 #include "ini_file.h"
 #include "link_mark.h"

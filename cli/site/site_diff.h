@@ -3,8 +3,8 @@
 #ifndef DECREE_CLI_SITE_DIFF_H
 #define DECREE_CLI_SITE_DIFF_H
 
-#include "changes.h"
 #include "fleet_json.h"
+#include "key_change.h"
 #include "site.h"
 
 /* All files but those of values. A row has "path". */

@@ -8,7 +8,7 @@
 #include "clock.h"
 #include "cluster_name.h"
 #include "hint.h"
-#include "signed_store.h"
+#include "signed_store_calls.h"
 #include "signing_keys.h"
 #include "table.h"
 

@@ -3,16 +3,10 @@
 #define DECREE_CLI_VERSIONS_H
 
 #include "rpc.h"
-#include "site.h"
-#include "version_keys.h"
-#include "version_record.h"
+#include "version_lookup.h"
 
 /* Reads the records without their outcomes. *ret is the caller's in each case. */
 int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
-/* Finds the version that a user has named. word NULL: so many versions before the present version.
- * Returns 0, -EINVAL or CMD_SAID_NO. */
-int versions_find(const struct versions *v, const char *word, size_t back,
-    const struct version_record **ret, struct err *reterr);
 /* Adds the range of versions_read_packed. record may be NULL. */
 void versions_want_files(struct read_list *reads, const struct version_record *record);
 /* Appends the version's packed files, as far as the store has them. */
@@ -22,11 +16,6 @@ int versions_read_packed(
  * `known` are not fetched; it may be NULL. */
 int versions_load(struct rpc *rpc, const struct version_record *record, const struct site *known,
     struct site *ret, struct err *reterr);
-/* The keys of its secrets with their revisions, their digests as values, and their shapes.
- * is_skipped stands for has_left. */
-void version_read_secrets(const struct version_record *record, struct shaped *ret);
-/* Whether two entries of version_read_secrets stand for the same value. Each may be NULL. */
-bool version_secrets_equal(const struct tree_entry *a, const struct tree_entry *b);
 
 /* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
 int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);

@@ -3,15 +3,9 @@
 #define DECREE_CLI_CHANGES_H
 
 #include "arrival.h"
+#include "key_change.h"
 #include "selection.h"
 #include "tree_secrets.h"
-
-struct key_change {
-    struct bytes key;                /* in the trees */
-    const struct tree_entry *before; /* NULL: the key is added */
-    const struct tree_entry *after;  /* NULL: the key is deleted */
-    int64_t written;                 /* the revision, after changes_commit */
-};
 
 struct changes {
     struct selection where;  /* of the first tree */

@@ -1,0 +1,25 @@
+/* The limits of the txn with the changed values of a version (cli/common/values_txn.h). */
+#ifndef DECREE_FLEET_VALUES_SIZE_H
+#define DECREE_FLEET_VALUES_SIZE_H
+
+#include "tree.h"
+
+enum {
+    /* In a plan, a value has five of the 16,384 fields of a usual request. */
+    VALUES_TXN_USUAL_MAX = 3100,
+    VALUES_TXN_FRAME_BYTES = 48, /* of a value, beside its key and its bytes */
+    /* An entry of the log has 10 MiB, and the version's other writes need room too. */
+    VALUES_TXN_BYTES_MAX = 9728 * 1024,
+};
+
+static inline size_t values_txn_bytes(const struct tree *writes)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < writes->n; i++) {
+        bytes += writes->entries[i].key.len + writes->entries[i].value.len + VALUES_TXN_FRAME_BYTES;
+    }
+    return bytes;
+}
+
+#endif
