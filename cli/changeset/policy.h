@@ -1,0 +1,45 @@
+/* How the commands that go through the hosts differ. No other code asks which command runs. */
+#ifndef DECREE_CLI_POLICY_H
+#define DECREE_CLI_POLICY_H
+
+#include "apply_options.h"
+
+/* clang-format off */
+#define POLICY_RULES(X)                                                                            \
+    /*                    apply  plan  rollback  forced  restart */                                \
+    /* The site comes from a directory, whose commit counts. Only such a site changes signers. */  \
+    X(reads_directory,    1,     1,    0,        0,      0)                                        \
+    /* The site is a kept version. Its secrets and files return, and later additions go. */        \
+    X(goes_back,          0,     0,    1,        1,      0)                                        \
+    X(writes,             1,     0,    1,        1,      0)                                        \
+    /* Hosts take the change before it is written: first canaries, and then waves. */              \
+    X(has_turns,          1,     0,    1,        0,      1)                                        \
+    /* The waves and the bake of site.conf count. */                                               \
+    X(has_waves,          1,     1,    0,        0,      1)                                        \
+    /* A host refuses the change only if it gets worse, and broken hosts stop nothing. */          \
+    X(is_lenient,         0,     0,    1,        1,      0)                                        \
+    /* Only a host's own check or reload can refuse the change. */                                 \
+    X(is_forced,          0,     0,    0,        1,      0)                                        \
+    /* It needs --yes or a person's yes. */                                                        \
+    X(needs_consent,      1,     1,    0,        0,      0)                                        \
+    X(heeds_freeze,       1,     1,    0,        0,      0)                                        \
+    /* It fails while an agent is too old for the site. Otherwise it only warns. */                \
+    X(awaits_upgrades,    1,     1,    0,        0,      0)                                        \
+    /* It ends a running apply in place of waiting for it. */                                      \
+    X(overtakes,          0,     0,    1,        1,      0)                                        \
+    /* A script may answer its failure with a rollback, which must then change nothing. */         \
+    X(notes_failure,      1,     0,    0,        0,      0)                                        \
+    /* Services that have refused an earlier version try it again. */                              \
+    X(retries_services,   1,     1,    0,        0,      0)
+/* clang-format on */
+
+struct policy {
+#define X(name, ...) bool name;
+    POLICY_RULES(X)
+#undef X
+};
+
+/* The column of the command, narrowed by --dry-run and --write-first. */
+struct policy policy_of(const struct apply_options *options);
+
+#endif

@@ -1,0 +1,151 @@
+/* What a command has read of the store, as types. cli/snapshot/ fills it, and the change set only
+ * reads it. The first part is always there. The second part grows with the needs (needs.h). */
+#ifndef DECREE_CLI_SNAPSHOT_H
+#define DECREE_CLI_SNAPSHOT_H
+
+#include "fleet.h"
+#include "site_serial.h"
+#include "version_lookup.h"
+
+/* Of the role of a group. */
+struct permission {
+    struct bytes key, range_end;
+    bool reads, writes;
+};
+
+struct group_state {
+    const char *name;
+    bool is_listed; /* the user sees it. Only root sees a group without hosts and services */
+    bool has_hosts;
+    json_t *current;    /* owned: its SITE_CURRENT; NULL if the current version lacks the group */
+    int64_t changed_at; /* the revision of its last version */
+    bool is_outdated;   /* the store has gone back, and its hosts may have a newer site */
+    bool is_marked;     /* it has SITE_RESTORED */
+    bool has_role;
+    const struct permission *permissions;
+    size_t n_permissions;
+};
+
+struct membership {
+    const char *host;
+    struct texts groups;
+    struct texts stored_groups; /* also the groups that wait for `decree pin` on the host */
+};
+
+enum version_fact {
+    VERSION_FILES,
+    VERSION_ORDER,   /* of its commit and the user's checkout */
+    VERSION_SIGNERS, /* whether that checkout has changed the signers since */
+    VERSION_FACTS
+};
+
+struct kept_version {
+    bool knows[VERSION_FACTS];
+    struct tree files;
+    struct err problem; /* why the files cannot be read */
+    bool is_newer_than_checkout;
+    bool checkout_leaves_signers;
+};
+
+/* All sorted. */
+struct snapshot_keys {
+    struct tree values;       /* of the keys that were read and exist */
+    struct tree read, denied; /* only keys */
+    struct tree past;         /* snapshot_past_value */
+    struct tree permissions;  /* is_skipped: the user may not read the key */
+};
+
+/* The hosts and groups whose state differs from that of the store. */
+struct snapshot_reach {
+    struct texts failed;       /* these hosts still have the files of an earlier version */
+    struct texts unpinned;     /* these hosts have groups that wait for `decree pin` */
+    struct site_serial serial; /* the newest in the store */
+    int64_t held_serial;       /* the newest on the hosts that are ahead of the store */
+    bool has_gone_back;        /* some group is outdated */
+};
+
+/* All owned. Begin with snapshot_init. */
+struct snapshot {
+    const char *cluster; /* its name, or "" */
+    const char *user;    /* of the command; "" if the member does not tell */
+    struct bytes marks, freeze;
+    bool is_busy; /* a plan is open, or a command waits for its turn */
+
+    struct versions versions;
+    struct kept_version *kept;         /* one for each of `versions` */
+    const struct version_record *head; /* before the first version, it is all zero */
+    struct site last;                  /* of the head */
+    struct versions unwritten;         /* the newest first */
+
+    struct group_state *groups; /* sorted by name, as are the hosts */
+    size_t n_groups;
+    struct membership *hosts;
+    size_t n_hosts;
+    struct fleet fleet;
+    struct snapshot_reach reach;
+    bool is_signed;           /* some group has SITE_SIGNED */
+    struct tree listed;       /* without values: the keys of groups, and the parts of versions */
+    struct tree group_values; /* of the small keys among them */
+    bool has_roles;
+    uint64_t auth_revision; /* of the roles; 0: unknown */
+
+    struct snapshot_keys keys;
+    struct arena memory;
+};
+
+#define snapshot_for_each_group(g, s)                                                              \
+    for (const struct group_state *g = (s)->groups; g < (s)->groups + (s)->n_groups; g++)
+#define snapshot_for_each_host(h, s)                                                               \
+    for (const struct membership *h = (s)->hosts; h < (s)->hosts + (s)->n_hosts; h++)
+
+void snapshot_init(struct snapshot *s);
+void snapshot_deinit(struct snapshot *s);
+
+/* ---- groups and hosts ---- */
+
+/* An unknown group has a state that is all zero. */
+const struct group_state *snapshot_group(const struct snapshot *s, const char *name);
+/* NULL for an unknown host. */
+const struct membership *snapshot_host(const struct snapshot *s, struct bytes name);
+/* Empty for an unknown host. */
+struct texts snapshot_groups_of(const struct snapshot *s, const char *host);
+/* The revision of the last version for any of these groups; 0: none. */
+int64_t snapshot_changed_at(const struct snapshot *s, struct texts groups);
+/* Whether a failed host of an earlier version still waits for another try. */
+bool snapshot_has_failed_hosts(const struct snapshot *s);
+
+/* ---- the answers to needs ---- */
+
+/* NULL if the key is absent. */
+const struct tree_entry *snapshot_value(const struct snapshot *s, struct bytes key);
+
+struct past_value {
+    enum past_state { PAST_UNREAD, PAST_FOUND, PAST_ABSENT, PAST_GONE } state;
+    struct bytes value;
+};
+
+struct past_value snapshot_past_value(const struct snapshot *s, struct bytes key, int64_t revision);
+bool snapshot_may_read(const struct snapshot *s, const char *key);
+const struct kept_version *snapshot_version(
+    const struct snapshot *s, const struct version_record *record);
+/* Parses the files of a version. The error names the version. */
+int snapshot_load_site(const struct snapshot *s, const struct version_record *record,
+    struct site *ret, struct err *reterr);
+
+/* ---- filling it, in this order (snapshot_build.c) ---- */
+
+/* keys: the log of versions, their outcomes, the memberships, the marks and the freeze. `listed`
+ * must be complete. */
+void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys);
+/* Adds the keys that `group_values` must have, and sorts. */
+void snapshot_choose_group_keys(const struct snapshot *s, struct tree *ret);
+/* Once `group_values` and `fleet` are complete. roles: the groups that have a role; NULL if the
+ * user may not list them. Also settles the outcome of the current version. */
+void snapshot_take_groups(struct snapshot *s, const struct texts *roles);
+/* Leaves `keys.past` unsorted. */
+void snapshot_add_past_value(
+    struct snapshot *s, struct bytes key, int64_t revision, struct past_value past);
+/* A host that has joined meanwhile. */
+void snapshot_add_host(struct snapshot *s, const char *name, struct texts groups);
+
+#endif
