@@ -1,0 +1,228 @@
+/* The order of the decisions. The table at the end has it on one screen: first the site is made
+ * whole, then it is compared with the store, and last come the refusals that need the difference.
+ */
+#include "group_overlap.h"
+#include "site_pack.h"
+#include "stages.h"
+
+void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const struct snapshot *s)
+{
+    struct wanted *w = wanted_consume;
+
+    *c = (struct changeset){.store = s,
+        .options = w->options,
+        .cluster = w->cluster,
+        .can_ask = w->can_ask,
+        .policy = policy_of(w->options),
+        .site = w->site,
+        .record.checkout = w->checkout,
+        .secrets.supplied = w->secrets};
+    *w = (struct wanted){0};
+}
+
+void changeset_deinit(struct changeset *c)
+{
+    struct tree *trees[] = {&c->derived, &c->back.unwanted_secrets, &c->back.lost_secrets,
+        &c->secrets.staying, &c->secrets.skipped, &c->writes};
+
+    for (size_t i = 0; i < ARRAY_SIZE(trees); i++) {
+        tree_deinit(trees[i]);
+    }
+    needs_deinit(&c->needs);
+    err_clear(&c->refusal);
+    free(c->notices);
+    site_deinit(&c->site);
+    strbuf_deinit(&c->packed);
+    strbuf_deinit(&c->marks);
+    free(c->record.secrets);
+    shaped_deinit(&c->secrets.supplied);
+    signed_store_deinit(&c->signing.store);
+    site_deinit(&c->signing.older);
+    sealed_deinit(&c->signing.sealed);
+    site_difference_deinit(&c->signing.unverified);
+    free(c->files);
+    free(c->values);
+    arena_deinit(&c->memory);
+}
+
+/* ---- the site ---- */
+
+static int check_overlap(struct changeset *c)
+{
+    json_auto_t *hosts = json_object(), *current = site_currents(&c->site);
+    int r;
+
+    snapshot_for_each_host (h, c->store) {
+        (void)json_object_set_new(hosts, h->host, texts_json(h->stored_groups));
+    }
+    r = groups_check_overlap(hosts, current, &c->refusal);
+    if (r != 0 && c->kept_services.n > 0) {
+        err_prefix(&c->refusal, "a service that has moved stays in its old group without --prune");
+    }
+    return r;
+}
+
+/* ---- the comparison ---- */
+
+static void comparison_need(struct changeset *c)
+{
+    values_need(c);
+    changeset_need_roles(c, &c->needs);
+    returns_need(c);
+}
+
+static bool changes_any_group(const struct changeset *c)
+{
+    for (size_t i = 0; i < c->site.n_groups; i++) {
+        if (changeset_changes_group(c, &c->site.groups[i])) {
+            return true;
+        }
+    }
+    snapshot_for_each_group (g, c->store) {
+        if (g->current != NULL && site_find_group(&c->site, g->name) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool differs(struct changeset *c)
+{
+    if (c->writes.n > 0 || c->roles.needs_root) {
+        return true;
+    }
+    if (c->secrets.new_marks.n > 0 || c->secrets.needs_record || changes_any_group(c)) {
+        return true;
+    }
+    return strcmp(site_digest(strbuf_bytes(&c->packed)).text, c->store->head->digest) != 0;
+}
+
+static int compare(struct changeset *c)
+{
+    const int r = values_compare(c);
+
+    if (r != 0) {
+        return r;
+    }
+    c->roles = changeset_compare_roles(c, &c->memory);
+    site_pack(&c->site, &c->packed);
+    c->differs = differs(c);
+    c->is_changed = c->differs || changeset_concerns_all(c);
+    c->is_compared = true;
+    returns_find(c);
+    signing_review(c);
+    signers_list_questions(c);
+    return 0;
+}
+
+/* ---- the last refusals ---- */
+
+static bool heeds_checkout(const struct changeset *c)
+{
+    return c->is_changed && c->policy.reads_directory && c->store->head->number != 0;
+}
+
+static void checkout_need(struct changeset *c)
+{
+    if (heeds_checkout(c)) {
+        need_version(&c->needs, c->store, c->store->head, VERSION_ORDER);
+    }
+}
+
+static int check_checkout(struct changeset *c)
+{
+    const struct version_record *head = c->store->head;
+    _cleanup_free_ char *text = NULL;
+
+    if (!heeds_checkout(c) || !snapshot_version(c->store, head)->is_newer_than_checkout) {
+        return 0;
+    }
+    text = xasprintf(
+        "%s: its commit %.12s is older than %.12s, from which %s has applied version %" PRId64
+        ", so this apply would undo newer work. Run git pull first",
+        c->options->directory, c->record.checkout.commit, head->checkout.commit, head->author,
+        head->number);
+    if ((c->site.refuses_stale || c->store->last.refuses_stale) && !c->options->overwrites) {
+        return refuse(c, "%s, or add --overwrite. Nothing is written", text);
+    }
+    notice_warning(c, "%s", text);
+    return 0;
+}
+
+static int check_conflicts(struct changeset *c)
+{
+    if (c->n_conflicts > 0 && c->policy.goes_back) {
+        _cleanup_free_ char *command =
+            rollback_command(c->options, c->back.target->number, "--overwrite");
+
+        return refuse(c,
+            "somebody has changed the keys in conflict since the last version. Nothing is "
+            "written.\nTo roll them back too: %s",
+            command);
+    }
+    if (c->n_conflicts > 0) {
+        return refuse(c,
+            "both the site and somebody else have changed the keys in conflict. Nothing is "
+            "written: take the values of the store into the site, or add --overwrite");
+    }
+    if (c->signing.n_ignored > 0) {
+        return refuse(c,
+            "signing begins for the keys that are marked 'keep', so the hosts would ignore their "
+            "values in the store. Nothing is written: take these values into the site, declare "
+            "them unsigned in " SITE_CONF_FILE ", or add --overwrite");
+    }
+    return 0;
+}
+
+/* ---- the order ---- */
+
+static int begin(struct changeset *c)
+{
+    strbuf_append_bytes(&c->marks, c->store->marks);
+    return 0;
+}
+
+static const struct stage {
+    void (*need)(struct changeset *c); /* may be NULL */
+    int (*decide)(struct changeset *c);
+} stages[] = {
+    {NULL, begin},
+    {target_need, target_load},
+    {NULL, trust_begin},
+    {trust_need, trust_find_base},
+    {signers_need, signers_check},
+    {NULL, target_keep_services},
+    {NULL, target_narrow_keys},
+    {restore_need, restore_secrets},
+    {NULL, target_announce},
+    {NULL, files_give_up},
+    {NULL, check_overlap},
+    {NULL, secrets_check_supplied},
+    {secrets_need, secrets_decide},
+    {NULL, signing_complete_site},
+    {comparison_need, compare},
+    {checkout_need, check_checkout},
+    {NULL, old_agents_check},
+    {NULL, check_conflicts},
+};
+
+int changeset_decide(struct changeset *c)
+{
+    for (; c->n_stages < ARRAY_SIZE(stages); c->n_stages++) {
+        const struct stage *stage = &stages[c->n_stages];
+        int r;
+
+        needs_deinit(&c->needs);
+        if (stage->need != NULL) {
+            stage->need(c);
+        }
+        if (!needs_are_met(&c->needs)) {
+            return CHANGESET_LACKS_READS;
+        }
+        r = stage->decide(c);
+        if (r != 0) {
+            return r < 0 ? r : CHANGESET_REFUSED;
+        }
+    }
+    return 0;
+}

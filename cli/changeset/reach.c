@@ -1,0 +1,97 @@
+/* Which groups a version concerns. The hosts of all other groups have no work with it. */
+#include "stages.h"
+
+bool changeset_changes_group(const struct changeset *c, const struct site_group *g)
+{
+    return !json_equal(snapshot_group(c->store, g->name)->current, g->current);
+}
+
+bool changeset_concerns_all(const struct changeset *c)
+{
+    return c->store->reach.has_gone_back || c->signing.renews;
+}
+
+static bool sees_key(const struct changeset *c, const struct site_group *g, struct bytes key)
+{
+    const struct layered_key k = layered_key_parse(key);
+
+    if (k.host.len > 0) {
+        const struct membership *h = snapshot_host(c->store, k.host);
+
+        return h != NULL && texts_have(h->groups, g->name);
+    }
+    return k.group.len > 0 ? bytes_is(k.group, g->name) : site_group_reader(g, key) != NULL;
+}
+
+bool changeset_concerns_group(const struct changeset *c, const struct site_group *g)
+{
+    if (changeset_changes_group(c, g) || role_changes_find(c->roles, g->name).grants.n > 0) {
+        return true;
+    }
+    for (size_t i = 0; i < c->writes.n; i++) {
+        if (sees_key(c, g, c->writes.entries[i].key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A command of 0.2.0 waits until each host has read the newest version. */
+static bool has_old_programs(const struct snapshot *s)
+{
+    for (size_t i = 0; i < s->versions.n; i++) {
+        if (s->versions.all[i].release[0] == '\0') {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < s->fleet.n; i++) {
+        if (host_head_is_old(&s->fleet.hosts[i]->head)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct texts changeset_touched(const struct changeset *c, bool asks_all, struct arena *memory)
+{
+    const bool touches_all = asks_all || c->secrets.new_marks.n > 0 || has_old_programs(c->store);
+    struct texts touched = {0};
+
+    for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {
+        if (touches_all || changeset_concerns_group(c, g)) {
+            texts_add(memory, &touched, g->name);
+        }
+    }
+    snapshot_for_each_group (g, c->store) {
+        const bool is_removed = g->current != NULL && site_find_group(&c->site, g->name) == NULL;
+        const bool must_read = g->is_listed && changeset_concerns_all(c);
+
+        if ((is_removed || must_read) && !texts_have(touched, g->name)) {
+            texts_add(memory, &touched, g->name);
+        }
+    }
+    return touched;
+}
+
+struct texts changeset_redefined(
+    const struct changeset *c, const struct site_group *g, struct arena *memory)
+{
+    const struct site_group *last = site_find_group(&c->store->last, g->name);
+    json_t *before = last != NULL ? last->digests : NULL, *digest;
+    struct texts services = {0};
+    const char *service;
+
+    json_object_foreach(g->digests, service, digest)
+    {
+        if (!json_equal(json_object_get(before, service), digest)) {
+            texts_add(memory, &services, service);
+        }
+    }
+    json_object_foreach(before, service, digest)
+    {
+        if (json_object_get(g->digests, service) == NULL) {
+            texts_add(memory, &services, service);
+        }
+    }
+    return services;
+}

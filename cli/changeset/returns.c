@@ -1,0 +1,79 @@
+/* Finds out whether the new version brings back a version that a rollback has undone. That happens
+ * when a directory still has the bad change. Several rollbacks in a row have each left a version.
+ */
+#include "stages.h"
+
+/* The differences between the reverted version and the current version. */
+struct undone {
+    size_t n, n_repeated;
+};
+
+/* Each of the three trees has the files of a site, or each has the values. */
+struct three_trees {
+    const struct tree *left, *current, *wanted;
+};
+
+static void count_undone(struct three_trees t, const struct tree *keys, struct undone *undone)
+{
+    for (size_t i = 0; i < keys->n; i++) {
+        const struct bytes key = keys->entries[i].key;
+        const char *path = (const char *)key.data;
+        const bool is_file = path[0] != '/';
+        const struct tree_entry *left = tree_find(t.left, key);
+
+        if (is_file && (site_is_own_file(path) || site_is_values_file(path))) {
+            continue;
+        }
+        if (!same_value(left, tree_find(t.current, key))) {
+            undone->n++;
+            undone->n_repeated += same_value(left, tree_find(t.wanted, key));
+        }
+    }
+}
+
+/* Further changes do not count: a colleague's checkout may have the fault and something new. */
+static bool repeats_all_changes(struct changeset *c, const struct version_record *reverted)
+{
+    _cleanup_site_ struct site left = {0};
+    const struct three_trees files = {&left.files, &c->store->last.files, &c->site.files};
+    const struct three_trees values = {&left.values, &c->store->last.values, &c->site.values};
+    struct undone undone = {0};
+
+    if (snapshot_load_site(c->store, reverted, &left, NULL) != 0) {
+        return false;
+    }
+    count_undone(files, files.left, &undone);
+    count_undone(files, files.current, &undone);
+    count_undone(values, values.left, &undone);
+    count_undone(values, values.current, &undone);
+    return undone.n > 0 && undone.n_repeated == undone.n;
+}
+
+/* The version that this rollback has left; or NULL. */
+static const struct version_record *left_by(
+    const struct changeset *c, const struct version_record *rollback)
+{
+    return rollback->left < rollback->number ? versions_get(&c->store->versions, rollback->left)
+                                             : NULL;
+}
+
+void returns_need(struct changeset *c)
+{
+    const struct version_record *left = left_by(c, c->store->head);
+
+    for (; left != NULL && left != c->back.target; left = left_by(c, left)) {
+        need_version(&c->needs, c->store, left, VERSION_FILES);
+    }
+}
+
+void returns_find(struct changeset *c)
+{
+    const struct version_record *rollback = c->store->head, *left = left_by(c, rollback);
+
+    while (left != NULL && left != c->back.target && !repeats_all_changes(c, left)) {
+        rollback = left;
+        left = left_by(c, rollback);
+    }
+    c->back.returning = left;
+    c->back.undone_by = left != NULL ? rollback : NULL;
+}

@@ -1,0 +1,112 @@
+/* The stages of changeset.c, and what they share. A function `…_need` adds to c->needs, and is
+ * called until it adds nothing. Then its stage decides, and returns 0, -EINVAL or a positive code
+ * for a refusal. */
+#ifndef DECREE_CLI_STAGES_H
+#define DECREE_CLI_STAGES_H
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "changeset.h"
+
+/* ---- notices.c ---- */
+
+_printf_(2, 3) void notice_news(struct changeset *c, const char *format, ...);
+/* The text may have several lines, or none. */
+_printf_(2, 3) void notice_warning(struct changeset *c, const char *format, ...);
+
+#define refuse(c, ...) err_set(&(c)->refusal, CHANGESET_REFUSED, __VA_ARGS__)
+
+/* Copies the key. The result is valid until the next call. */
+struct value_change *note_value(struct changeset *c, enum value_action action, struct key_change k);
+
+static inline bool is_secret(const struct changeset *c, struct bytes key)
+{
+    return secret_is_marked(bytes_make(c->marks.data, c->marks.len), key);
+}
+
+/* Whether hosts take this secret only with a signed digest. */
+static inline bool signs_secret(const struct changeset *c, struct bytes key)
+{
+    return c->signing.is_on && !site_is_unsigned_key(&c->site, key);
+}
+
+/* A person will answer the questions. */
+static inline bool asks_person(const struct changeset *c)
+{
+    return c->can_ask && !c->options->has_consent && !c->options->is_dry_run;
+}
+
+/* ---- target.c ---- */
+
+void target_need(struct changeset *c);
+int target_load(struct changeset *c);
+/* For an apply: keeps the services that have left the directory. */
+int target_keep_services(struct changeset *c);
+/* For a rollback: a secret may have been marked since its target. */
+int target_narrow_keys(struct changeset *c);
+/* For a rollback, after its secrets. */
+int target_announce(struct changeset *c);
+
+/* ---- trust.c ---- */
+
+int trust_begin(struct changeset *c);
+void trust_need(struct changeset *c);
+int trust_find_base(struct changeset *c);
+/* Whether a value from the store's history may be the secret of the target. */
+bool trust_accepts_restored(const struct changeset *c, struct bytes key, struct bytes value);
+/* A rollback keeps lost secrets, and all secrets with --keep-secrets, as the current version has
+ * signed them. */
+void trust_current_secrets(struct changeset *c);
+
+/* ---- signers.c ---- */
+
+void signers_need(struct changeset *c);
+/* Refuses a change of signers by mistake, and fills `usable`. */
+int signers_check(struct changeset *c);
+/* After signing_review: fills `objection` and `questions`. */
+void signers_list_questions(struct changeset *c);
+
+/* ---- restore.c ---- */
+
+void restore_need(struct changeset *c);
+int restore_secrets(struct changeset *c);
+
+/* ---- returns.c ---- */
+
+void returns_need(struct changeset *c);
+void returns_find(struct changeset *c);
+
+/* ---- given_up_files.c ---- */
+
+/* Adds the lists of given-up files to the site (agent/config/given_up.h). */
+int files_give_up(struct changeset *c);
+
+/* ---- secrets.c ---- */
+
+/* Fills `marks`, and checks --secrets. */
+int secrets_check_supplied(struct changeset *c);
+void secrets_need(struct changeset *c);
+/* Fills `secrets`, and tells the site its secrets. */
+int secrets_decide(struct changeset *c);
+/* Whether a supplied list takes the place of this key. */
+bool secrets_replace_list(const struct changeset *c, struct bytes key);
+
+/* ---- signing.c ---- */
+
+/* Adds the derived keys, and the lists of a signed site. */
+int signing_complete_site(struct changeset *c);
+/* After the comparison: finds what a signer must read beside the usual diff. */
+void signing_review(struct changeset *c);
+
+/* ---- values.c ---- */
+
+void values_need(struct changeset *c);
+int values_compare(struct changeset *c);
+
+/* ---- old_agents.c ---- */
+
+/* Fails while a running agent is too old for something in the site. */
+int old_agents_check(struct changeset *c);
+
+#endif
