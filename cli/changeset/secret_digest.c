@@ -1,0 +1,37 @@
+/* PBKDF2 (RFC 8018) makes guesses dearer for a reader of the versions. Only root and deployers are
+ * such readers. An apply pays for the changed secrets alone. */
+#include "secret_digest.h"
+
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+
+#include "digest.h"
+#include "macros.h"
+
+enum { SALT_DIGITS = 8, ROUNDS = 1000 };
+
+struct secret_digest secret_digest_make(struct bytes value, struct bytes earlier)
+{
+    struct secret_digest ret = {""};
+    struct digest hash = {0};
+
+    if (earlier.len == sizeof(ret.text) - 1) {
+        memcpy(ret.text, earlier.data, SALT_DIGITS);
+    } else if (RAND_bytes(hash.data, sizeof(hash.data)) == 1) {
+        memcpy(ret.text, digest_id(&hash).text, SALT_DIGITS);
+    } else {
+        return ret;
+    }
+    if (PKCS5_PBKDF2_HMAC(value.len > 0 ? (const char *)value.data : "", (int)value.len,
+            (const uint8_t *)ret.text, SALT_DIGITS, ROUNDS, EVP_sha256(), sizeof(hash.data),
+            hash.data) != 1) {
+        return (struct secret_digest){""}; /* as in the records of release 0.2.0 */
+    }
+    memcpy(ret.text + SALT_DIGITS, digest_id(&hash).text, sizeof(ret.text) - SALT_DIGITS);
+    return ret;
+}
+
+bool secret_digest_matches(struct bytes digest, struct bytes value)
+{
+    return digest.len > 0 && bytes_is(digest, secret_digest_make(value, digest).text);
+}

@@ -1,0 +1,17 @@
+/* A version holds no secret, but an apply must know whether --secrets has changed since the last
+ * version, also after a put and after the history is gone. So the record has a salted digest. */
+#ifndef DECREE_CLI_SECRET_DIGEST_H
+#define DECREE_CLI_SECRET_DIGEST_H
+
+#include "bytes.h"
+
+struct secret_digest {
+    char text[25]; /* in hex digits: the salt, and then the hash */
+};
+
+/* Takes the salt of an earlier digest of the same key, so equal values keep equal digests.
+ * `earlier` may be empty. */
+struct secret_digest secret_digest_make(struct bytes value, struct bytes earlier);
+bool secret_digest_matches(struct bytes digest, struct bytes value);
+
+#endif

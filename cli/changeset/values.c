@@ -1,0 +1,248 @@
+/* Compares three states of each key: in the last version, in the store, and in the new version.
+ *
+ *     the store is as the last version has left it    the new version counts
+ *     else, the new version has a new value           a conflict: nothing is written
+ *     else                                            the store counts
+ *
+ * With --overwrite the new version always counts. A key of neither version is never touched, and a
+ * key with a lease is never deleted. Versions hold no value from --secrets, only its revision and
+ * its digest. Derived keys belong to the command, so the new version always counts for them. So it
+ * does for signed keys, since no pinned host has taken a put. */
+
+#include "quantity.h"
+#include "secret_record.h"
+#include "shape.h"
+#include "site_derived.h"
+#include "values_size.h"
+
+static void add_keys(struct tree *keys, const struct tree *t)
+{
+    for (size_t i = 0; i < t->n; i++) {
+        tree_add(keys, (struct tree_entry){.key = t->entries[i].key});
+    }
+}
+
+static void add_write(struct changeset *c, struct key_change k)
+{
+    tree_add(&c->writes,
+        k.after != NULL ? *k.after : (struct tree_entry){.key = k.key, .is_deleted = true});
+}
+
+/* The last version counts even if its signer leaves now. If the store has forged that version, the
+ * directory only wins more often. */
+static bool was_signed(const struct changeset *c, struct bytes key)
+{
+    if (c->signing.is_on && c->store->is_signed && site_signs_key(&c->store->last, key)) {
+        return true;
+    }
+    return c->signing.base != NULL && site_signs_key(c->signing.base, key);
+}
+
+/* Returns whether the key is written. */
+static bool decide(struct changeset *c, struct states s)
+{
+    const bool may_write = s.is_untouched || c->options->overwrites || was_signed(c, s.k.key);
+
+    if (same_value(s.k.before, s.k.after)) {
+        return false;
+    }
+    if (may_write && (s.k.after != NULL || !s.k.before->is_leased)) {
+        add_write(c, s.k);
+        note_value(c, VALUE_WRITTEN, s.k);
+        return true;
+    }
+    note_value(c, s.has_new_value ? VALUE_CONFLICT : VALUE_KEPT, s.k);
+    c->n_conflicts += s.has_new_value;
+    c->signing.n_ignored += !may_write && c->signing.is_on && site_signs_key(&c->site, s.k.key);
+    return false;
+}
+
+/* The hosts of a group rest on the store's word, so a signer sees each difference from the last
+ * signed list. */
+static void compare_roster(struct changeset *c, struct key_change k)
+{
+    const struct site *trusted =
+        c->signing.verified != NULL ? c->signing.verified : c->signing.base;
+    _cleanup_strbuf_ struct strbuf earlier = {0};
+
+    if (trusted != NULL) {
+        site_listed_value(trusted, k.key, &earlier);
+    } else if (k.before != NULL && !c->signing.is_on) {
+        strbuf_append_bytes(&earlier, k.before->value);
+    }
+    if (k.before == NULL || !bytes_eq(strbuf_bytes(&earlier), k.after->value)) {
+        note_value(c, VALUE_ROSTER, k)->earlier = arena_copy(&c->memory, strbuf_bytes(&earlier));
+    }
+}
+
+static void compare_derived(struct changeset *c, struct bytes key)
+{
+    const struct key_change k = {
+        .key = key, .before = snapshot_value(c->store, key), .after = tree_find(&c->derived, key)};
+    const bool is_roster =
+        bytes_starts_with(layered_key_parse(key).setting, BYTES_LITERAL(SITE_ROSTERS));
+
+    if (is_roster && k.after != NULL) {
+        compare_roster(c, k);
+    }
+    if (same_value(k.before, k.after)) {
+        return;
+    }
+    add_write(c, k);
+    if (!is_roster) {
+        note_value(c, VALUE_DERIVED, k);
+    }
+}
+
+/* A version may name a key that was there already, with the same value. Its rollback must leave it.
+ */
+static bool is_from_version(const struct changeset *c, const struct tree_entry *now)
+{
+    for (size_t i = 0; i < c->store->versions.n; i++) {
+        if (c->store->versions.all[i].revision == now->revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct states states_of(struct changeset *c, struct bytes key)
+{
+    const struct tree_entry *last = tree_find(&c->store->last.values, key);
+    const struct tree_entry *now = snapshot_value(c->store, key);
+    const struct tree_entry *wanted = tree_find(&c->site.values, key);
+    const struct tree_entry *secret = tree_find(&c->secrets.supplied.values, key);
+    const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
+    const bool is_foreign =
+        c->policy.goes_back && wanted == NULL && now != NULL && !is_from_version(c, now);
+    struct states s = {.k = {.key = key, .before = now, .after = secret != NULL ? secret : wanted}};
+
+    s.is_untouched = recorded != NULL ? secret_record_matches(c, recorded, now)
+                                      : same_value(now, last) && !is_foreign;
+    if (secret != NULL) {
+        s.has_new_value = secret_record_is_new(c, recorded, s.k);
+    } else if (wanted != NULL) {
+        s.has_new_value = !same_value(last, wanted);
+    } else { /* a kept key would become a field of another item */
+        s.has_new_value = secrets_replace_list(c, key);
+    }
+    return s;
+}
+
+/* A rollback may also bring back a secret that has been deleted, or that has given way to a
+ * default.
+ */
+static bool may_be_older_secret(const struct changeset *c, struct key_change k)
+{
+    if (k.after == NULL || !is_secret(c, k.key)) {
+        return false;
+    }
+    if (c->policy.goes_back && !site_is_default(k.after)) {
+        return true;
+    }
+    return k.before != NULL && !site_is_default(tree_find(&c->store->last.values, k.key));
+}
+
+/* The same bytes mean something else with quotes around them. */
+static void find_new_type(struct changeset *c, struct key_change k)
+{
+    const bool was_boolean = shapes_find(&c->store->last.secrets.shapes, k.key).kind == SHAPE_BOOL;
+    const bool is_boolean = shapes_find(&c->site.secrets.shapes, k.key).kind == SHAPE_BOOL;
+
+    if (was_boolean == is_boolean || tree_find(&c->store->last.secrets.values, k.key) == NULL) {
+        return;
+    }
+    if (same_value(k.before, k.after)) {
+        note_value(c, VALUE_SECRET_RETYPED, k);
+    }
+}
+
+static void compare_key(struct changeset *c, struct bytes key)
+{
+    const struct states s = states_of(c, key);
+    const bool is_written = decide(c, s);
+
+    if (tree_find(&c->secrets.supplied.values, key) != NULL) {
+        secret_record_add(c, s, is_written);
+        find_new_type(c, s.k);
+    }
+    if (is_written && may_be_older_secret(c, s.k)) {
+        secret_record_warn_of_older(c, s);
+    }
+}
+
+static bool is_left_alone(const struct changeset *c, struct bytes key)
+{
+    return tree_find(&c->secrets.staying, key) != NULL ||
+        tree_find(&c->secrets.skipped, key) != NULL;
+}
+
+/* At most: each group gets the statement, and perhaps the same as an entry of its history. */
+static size_t statement_bytes(const struct changeset *c)
+{
+    enum { LINE_BYTES_MAX = 140, SIGNATURE_BYTES_MAX = 6 * 1024 };
+    const size_t n_lines = c->site.n_groups + c->signing.trust.signers.keys.n;
+    const size_t n_copies = c->signing.store.groups.n * (c->signing.renews ? 2 : 1);
+
+    return n_copies * (n_lines * LINE_BYTES_MAX + SIGNATURE_BYTES_MAX);
+}
+
+static int check_size(struct changeset *c)
+{
+    const size_t bytes = values_txn_bytes(&c->writes) + statement_bytes(c);
+
+    if (bytes <= VALUES_TXN_BYTES_MAX) {
+        return 0;
+    }
+    return err_set(&c->refusal, -EINVAL,
+        "%zu values with %s would change, and a version changes at most %s. Nothing is written: "
+        "apply the change in several steps, or move bulk data into files",
+        c->writes.n, text_size(bytes).text, text_size(VALUES_TXN_BYTES_MAX).text);
+}
+
+static void list_keys(const struct changeset *c, struct tree *ret)
+{
+    const struct site *last = &c->store->last;
+
+    site_derive(last, &(struct tree){0}, ret);
+    site_name_host_lists(last, ret);
+    add_keys(ret, &c->secrets.staying);
+    add_keys(ret, &c->derived);
+    add_keys(ret, &last->values);
+    add_keys(ret, &c->site.values);
+    add_keys(ret, &c->secrets.supplied.values);
+    add_keys(ret, &last->secrets.values);
+    (void)tree_sort(ret);
+}
+
+void values_need(struct changeset *c)
+{
+    _cleanup_tree_ struct tree keys = {0};
+
+    list_keys(c, &keys);
+    for (const struct tree_entry *e = keys.entries; e < keys.entries + keys.n; e++) {
+        if (site_is_derived(e->key) || !is_left_alone(c, e->key)) {
+            need_value(&c->needs, c->store, e->key);
+            secret_record_need(c, tree_find(&c->store->last.secrets.values, e->key));
+        }
+    }
+}
+
+int values_compare(struct changeset *c)
+{
+    _cleanup_tree_ struct tree keys = {0};
+
+    list_keys(c, &keys);
+    for (size_t i = 0; i < keys.n; i++) {
+        const struct bytes key = keys.entries[i].key;
+
+        if (site_is_derived(key)) {
+            compare_derived(c, key);
+        } else if (tree_find(&c->secrets.staying, key) != NULL) {
+            secret_record_keep(c, key);
+        } else if (!is_left_alone(c, key)) {
+            compare_key(c, key);
+        }
+    }
+    return check_size(c);
+}
