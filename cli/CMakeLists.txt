@@ -1,4 +1,4 @@
-set(layers ssh common wait keys trees locks catalog fleet site adopt apply cluster install .)
+set(layers ssh common wait keys trees locks catalog fleet site changeset snapshot adopt apply cluster install .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -8,7 +8,7 @@ decree_library(cli
         common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
         common/child.c common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
-        common/login_reach.c common/login_variable.c common/read_ahead.c common/rpc_call.c
+        common/login_reach.c common/login_variable.c common/read_ahead.c common/rpc_batch.c common/rpc_call.c
         common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
         wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
@@ -42,6 +42,8 @@ decree_library(cli
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
         PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
+add_subdirectory(changeset)
+add_subdirectory(snapshot)
 add_subdirectory(adopt)
 add_subdirectory(apply)
 add_subdirectory(install)

@@ -57,6 +57,11 @@ struct version_record version_record_parse(struct arena *a, struct bytes text);
 char *version_record_format(const struct version_record *v);
 /* The revision at which the store got this secret of the version. */
 int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s);
+/* As whom the store has authenticated the author, or else the author's own name. */
+static inline const char *version_record_user(const struct version_record *v)
+{
+    return v->user[0] != '\0' ? v->user : v->author;
+}
 /* For `decree site log`. */
 json_t *version_record_json(const struct version_record *v);
 

@@ -36,7 +36,12 @@
 
 enum { VERSIONS_KEPT = 20 }; /* in each list */
 
-/* The caller's. */
+/* Both are the caller's. */
+static inline char *version_key(const char *prefix, int64_t number)
+{
+    return xasprintf("%s%010" PRId64, prefix, number);
+}
+
 static inline char *report_key(int64_t time_ms, const char *part)
 {
     return xasprintf(VERSIONS_REPORTS "%013" PRId64 "%s", time_ms, part);

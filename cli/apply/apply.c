@@ -7,9 +7,7 @@
 #include "clock.h"
 #include "outcomes.h"
 #include "release.h"
-
-static const struct version_record no_version = {
-    .digest = "", .statement = "", .author = "", .checkout = {"", "", false}};
+#include "snapshot_fetch.h"
 
 /* Cuts a long message between two characters. */
 static const char *keep_message(struct apply *a, const char *text)
@@ -27,15 +25,12 @@ static const char *keep_message(struct apply *a, const char *text)
     return text_keep(&a->memory, strbuf_cstr(&kept));
 }
 
-static enum plan_manner manner_of(const struct apply_options *o)
+static enum plan_manner manner_of(const struct apply *a)
 {
-    if (o->is_dry_run) {
+    if (a->options.is_dry_run) {
         return PLAN_WAITS_BRIEFLY;
     }
-    if (o->accepts_store) {
-        return PLAN_WAITS_FOR_APPLY;
-    }
-    return o->is_revert && o->own_version == 0 ? PLAN_ENDS_APPLY : PLAN_WAITS_FOR_APPLY;
+    return a->policy.overtakes ? PLAN_ENDS_APPLY : PLAN_WAITS_FOR_APPLY;
 }
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options)
@@ -44,94 +39,51 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
 
     *a = (struct apply){.cli = cli,
         .options = *options,
+        .policy = policy_of(options),
         .result = apply_result_make(cli->format == OUTPUT_JSON),
-        .head = &no_version,
-        .used_groups = json_object(),
-        .reach = {.changed_at = json_object(),
-            .touched = json_object(),
-            .outdated = json_object(),
-            .marked = json_object()},
         .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
-        .new_marks = json_array(),
-        .rights = {.grants = json_object(),
-            .revocations = json_object(),
-            .leaks = json_object(),
-            .granted = json_object(),
-            .revoked = json_object(),
-            .foreign = json_object()},
-        .plan = {.rpc = cli->rpc, .queue.manner = manner_of(options), .progress = &a->progress},
+        .plan = {.rpc = cli->rpc, .progress = &a->progress},
+        .uploaded = json_object(),
         .positions = json_object(),
         .unproven = json_object()};
+    snapshot_init(&a->store);
+    a->plan.queue.manner = manner_of(a);
     a->record.author = text_keep(&a->memory, author);
     a->record.message = keep_message(a, options->message);
 }
 
 void apply_deinit(struct apply *a)
 {
-    json_t *all[] = {a->groups, a->hosts, a->current, a->used_groups, a->reach.changed_at,
-        a->reach.touched, a->reach.outdated, a->reach.marked, a->rights.grants,
-        a->rights.revocations, a->rights.leaks, a->rights.granted, a->rights.revoked,
-        a->rights.foreign, a->new_marks, a->positions, a->unproven, a->stored_parts,
-        a->rights.roles, a->signing.stored_hosts};
-    struct tree *trees[] = {&a->derived, &a->revert.unwanted_secrets, &a->revert.lost_secrets,
-        &a->now, &a->writes, &a->bundles};
-
-    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
-        json_decref(all[i]);
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(trees); i++) {
-        tree_deinit(trees[i]);
-    }
     rpc_drop_ahead(a->cli->rpc);
     rpc_request_free(a->publisher.request);
     open_plan_end(&a->plan);
     plan_queue_leave(&a->plan.queue);
-    (void)plan_lease_revoke(a->signing.changing);
+    (void)plan_lease_revoke(a->signature.changing);
     coordinator_deinit(&a->turns);
     free(a->turns.all.hosts);
-    free(a->record.secrets);
+    json_decref(a->uploaded);
+    json_decref(a->positions);
+    json_decref(a->unproven);
+    tree_deinit(&a->bundles);
+    role_edits_deinit(&a->grants.edits);
+    plan_answers_deinit(&a->answers);
     apply_result_deinit(&a->result);
     err_clear(&a->error);
-    strbuf_deinit(&a->packed);
-    strbuf_deinit(&a->marks);
-    shaped_deinit(&a->secrets.supplied);
-    tree_deinit(&a->secrets.staying);
-    tree_deinit(&a->secrets.skipped);
-    site_deinit(&a->site);
-    site_deinit(&a->last);
-    site_deinit(&a->signing.older);
-    sealed_deinit(&a->signing.sealed);
-    signed_store_deinit(&a->signing.store);
-    versions_deinit(&a->versions);
-    fleet_deinit(&a->fleet);
-    plan_answers_deinit(&a->answers);
+    changeset_deinit(&a->change);
+    snapshot_deinit(&a->store);
+    first_round_deinit(&a->first_round);
     arena_deinit(&a->memory);
 }
 
-bool apply_group_has_hosts(const struct apply *a, const char *group)
+int apply_fetch(struct apply *a, struct needs *needs)
 {
-    return json_object_get(a->used_groups, group) != NULL;
-}
+    const struct fetcher fetcher = {.rpc = a->cli->rpc,
+        .to = &a->store,
+        .known = a->policy.reads_directory ? &a->change.site : &a->store.last,
+        .directory = a->options.directory,
+        .checkout = a->change.record.checkout};
 
-json_t *apply_redefined(const struct apply *a, const struct site_group *g)
-{
-    const struct site_group *last = site_find_group(&a->last, g->name);
-    json_t *ret = json_array(), *before = last != NULL ? last->digests : NULL, *digest;
-    const char *service;
-
-    json_object_foreach(g->digests, service, digest)
-    {
-        if (!json_equal(json_object_get(before, service), digest)) {
-            json_array_append_new(ret, json_string(service));
-        }
-    }
-    json_object_foreach(before, service, digest)
-    {
-        if (json_object_get(g->digests, service) == NULL) {
-            json_array_append_new(ret, json_string(service));
-        }
-    }
-    return ret;
+    return snapshot_fetch(&fetcher, needs, &a->error);
 }
 
 void apply_find_user(struct apply *a)
@@ -155,6 +107,11 @@ bool apply_can_ask(const struct apply *a)
     return isatty(STDIN_FILENO) == 1 && !a->result.is_json;
 }
 
+bool apply_asks_person(const struct apply *a)
+{
+    return apply_can_ask(a) && !a->options.has_consent;
+}
+
 int apply_confirm(struct apply *a, const char *question)
 {
     enum { PROMPT_LOOK_MS = 100 };
@@ -166,8 +123,8 @@ int apply_confirm(struct apply *a, const char *question)
     }
     plan_queue_leave(&a->plan.queue);
     rpc_drop_ahead(a->cli->rpc);
-    (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->cluster.text[0] != '\0' ? " in " : "",
-        a->cluster.text);
+    (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->store.cluster[0] != '\0' ? " in " : "",
+        a->store.cluster);
     while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
     if (input.revents != 0 && cmd_read_yes()) {
         return 0;

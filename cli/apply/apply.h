@@ -1,94 +1,39 @@
-/* The state of `decree apply` and `decree site revert`. apply_steps.c has the order of the steps,
- * and each file below uses only the files before it. Each step returns 0, -EINVAL, CMD_SAID_NO or
- * an outcome of rpc_call, with a text in `error`. */
+/* The state of `decree apply`, `decree rollback` and `decree restart`. The command reads a
+ * snapshot, cli/changeset decides, and the files here carry the change set out; apply_run.c has the
+ * order. Each file below uses only the files before it. Each step returns 0, -EINVAL, CMD_SAID_NO
+ * or an outcome of rpc_call, with a text in `error`. */
 #ifndef DECREE_CLI_APPLY_H
 #define DECREE_CLI_APPLY_H
 
-#include "apply_options.h"
+#include "apply_flags.h"
 #include "apply_result.h"
-#include "cluster_name.h"
+#include "changeset.h"
 #include "commands.h"
-#include "key_change.h"
 #include "open_plan.h"
 #include "plan_answers.h"
 #include "progress.h"
-#include "signed_store_calls.h"
-#include "site_lists.h"
-#include "site_serial.h"
+#include "role_edits.h"
+#include "snapshot_read.h"
 #include "versions.h"
 
-/* The changes to the roles of groups. apply_rights.c finds them, and apply_grants.c makes them. */
-struct apply_rights {
-    json_t *grants, *revocations; /* {GROUP: {KEY: true}}; a prefix ends with a slash */
-    json_t *leaks;                /* the revocations that must precede a secret */
-    json_t *granted, *revoked;    /* by this command, before the write */
-    json_t *foreign;              /* {KEY: true}: this user may not read it, and so not grant it */
-    json_t *roles;                /* {GROUP: its permissions}, as the store had them ... */
-    uint64_t auth_revision;       /* ... at this revision; 0: unknown */
+/* Of apply_grants.c. */
+struct apply_grants {
+    struct role_edits edits; /* before the write */
     bool needs_root;
     bool is_prepared; /* for the plan */
+    bool has_marked;  /* the new secrets */
+};
+
+/* Of apply_signature.c. */
+struct apply_signature {
+    struct statement statement;
+    struct plan_lease *changing; /* below SIGNERS_CHANGING; or NULL */
 };
 
 /* Of apply_order.c. */
 struct apply_order {
     struct plan_lease *lease; /* or NULL */
     const char *released;
-};
-
-/* apply_revert.c fills it. */
-struct apply_revert {
-    const struct version_record *target; /* borrowed; NULL in an apply */
-    struct tree unwanted_secrets;        /* added by the reverted versions */
-    struct tree lost_secrets;            /* their earlier values are gone */
-    int64_t revision;                    /* of the target; 0 in an apply */
-    bool is_for_edits; /* the target equals the current version, as after --repair */
-    bool is_confirmed; /* a person has agreed to this very target */
-    struct apply_order order;
-};
-
-/* apply_secrets.c fills it. A key of neither `staying` nor `skipped` is compared as any value. */
-struct apply_secrets {
-    struct shaped supplied; /* by --secrets, or from the history for a revert */
-    struct tree staying;    /* left alone, and named in the record */
-    struct tree skipped;    /* left alone in silence */
-    bool needs_record;      /* no key changes, but the record of the secrets does */
-};
-
-/* apply_groups.c fills it. */
-struct apply_groups {
-    json_t *changed_at;  /* {GROUP: the revision of its last version} */
-    json_t *touched;     /* {GROUP: true}: its hosts must read this version */
-    struct texts failed; /* these hosts still have the files of an earlier version */
-    json_t
-        *outdated; /* {GROUP: true}: the store has gone back, and its hosts may have a newer site */
-    json_t *marked;            /* {GROUP: true}: it has SITE_RESTORED */
-    struct site_serial serial; /* the newest in the store */
-    int64_t held_serial;       /* the newest on the hosts that are ahead of the store */
-    bool is_signed;            /* some group has SITE_SIGNED */
-};
-
-/* apply_trust.c fills it, but for the statement. */
-struct apply_signing {
-    bool is_on;
-    struct trust trust;
-    struct pairs usable; /* the signers whose keys the hosts know */
-    struct texts from;   /* of a revert */
-    struct signed_store store;
-    const struct site *base; /* borrowed: `older`, the last site or the target; or NULL */
-    struct site older;
-    const struct site *verified; /* borrowed: the newest version of a present signer; or NULL */
-    int64_t verified_number;
-    bool is_of_former_signer;    /* the target of a revert; a person must vouch for it */
-    bool has_unverified;         /* the usual diff does not show all that the statement covers */
-    struct pairs pinned;         /* before an apply, the hosts should have these signers */
-    struct plan_lease *changing; /* below SIGNERS_CHANGING; or NULL */
-    json_t *stored_hosts;        /* as `hosts`, but also with groups that wait for `decree pin` */
-    struct sealed sealed;        /* the secrets that may stay */
-    bool has_stale_secrets;      /* a key that is no signer has changed them since the base */
-    size_t n_ignored;            /* kept keys, for which signing begins */
-    bool trusts_last;
-    bool renews; /* all hosts must see the new statement, even if nothing else changes */
-    struct statement statement;
 };
 
 /* The write of the version. apply_commit.c fills it. */
@@ -106,52 +51,44 @@ struct apply_publisher {
     int64_t boot_time_ms;        /* plus clock_boot_ms: the time since 1970 */
 };
 
-/* All owned, but for cli and head. */
+/* How a run has ended before the write, apart from errors. */
+enum apply_verdict { APPLY_IS_ON, APPLY_IS_REFUSED, APPLY_IS_OVERTAKEN };
+
+/* All owned, but for cli. */
 struct apply {
     struct cli *cli;
     struct apply_options options;
+    struct policy policy;
     struct apply_result result;
     struct err error;
     struct progress progress;
     struct apply_publisher publisher;
     struct arena memory;
 
-    /* wanted */
-    struct site site;
-    struct strbuf packed; /* its files */
-    struct apply_secrets secrets;
-    struct tree derived; /* site_derived.h */
-    struct strbuf marks; /* of the store and of the site */
-    struct apply_revert revert;
-    struct apply_signing signing;
+    /* Read and decided. */
+    struct first_round first_round;
+    struct snapshot store; /* its fleet lasts until apply_follow */
+    struct changeset change;
+    bool is_confirmed; /* a person has agreed to this very target */
+    bool retries;      /* the site is unchanged, and its failed hosts try again */
+    bool is_for_edits; /* the target equals the current version, as after --repair */
 
-    /* in the store */
-    struct cluster_name cluster;
-    struct versions versions;
-    const struct version_record *head; /* before the first version, it is all zero */
-    struct site last;
-    json_t *groups, *hosts, *current; /* see groups.h */
-    json_t *used_groups;              /* {GROUP: true}: it has hosts */
-    struct fleet fleet;               /* until apply_follow */
-    struct tree now;                  /* the keys of both sites, and the secrets */
-    struct apply_groups reach;
-    json_t *stored_parts; /* {KEY: its revision}; NULL until apply_list_parts */
-
-    /* to do */
-    struct version_record record; /* of this apply; its time names it until it is written */
-    struct tree writes;           /* values in order; is_deleted: a deletion */
-    size_t n_conflicts;
-    json_t *new_marks;
-    struct apply_rights rights;
-    bool retries; /* the site is unchanged, and its failed hosts try again */
-
-    /* on the hosts */
+    /* On the hosts. */
     struct open_plan plan;
     struct tree bundles; /* the proposals, by their keys without the lease */
     struct plan_answers answers;
     struct coordinator turns;
     json_t *positions; /* in turns.all, by the names of the hosts */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
+    enum apply_verdict verdict;
+
+    /* In the store. */
+    struct version_record record; /* of this apply; its time names it until it is written */
+    struct texts touched;         /* the hosts of these groups must read this version */
+    json_t *uploaded;             /* {KEY: true} for the parts that this command has written */
+    struct apply_grants grants;
+    struct apply_signature signature;
+    struct apply_order order;
     struct apply_commit commit;
     bool is_noted; /* among the unwritten applies */
 };
@@ -159,41 +96,19 @@ struct apply {
 #define apply_say(a, ...) apply_result_say(&(a)->result, __VA_ARGS__)
 #define apply_warn(a, lines) apply_result_warn(&(a)->result, lines)
 
-static inline bool apply_changes_group(const struct apply *a, const struct site_group *g)
+static inline bool apply_has_consent(const struct apply *a)
 {
-    return !json_equal(json_object_get(a->current, g->name), g->current);
-}
-
-/* Then even an equal site is tested and written, for all groups. */
-static inline bool apply_store_went_back(const struct apply *a)
-{
-    return json_object_size(a->reach.outdated) > 0;
-}
-
-static inline bool apply_concerns_all(const struct apply *a)
-{
-    return apply_store_went_back(a) || a->signing.renews;
-}
-
-/* Whether hosts take this secret only with a signed digest. */
-static inline bool apply_signs_secret(const struct apply *a, struct bytes key)
-{
-    return a->signing.is_on && !site_is_unsigned_key(&a->site, key);
-}
-
-static inline bool apply_is_forced(const struct apply *a)
-{
-    return a->options.is_revert && a->options.writes_first;
+    return !a->policy.needs_consent || a->options.has_consent;
 }
 
 static inline bool apply_heeds_freeze(const struct apply *a)
 {
-    return !a->options.is_revert && a->options.restarted == NULL && !a->options.ignores_freeze;
+    return a->policy.heeds_freeze && !a->options.ignores_freeze;
 }
 
 static inline int64_t apply_number(const struct apply *a)
 {
-    return a->head->number + 1;
+    return a->store.head->number + 1;
 }
 
 /* ---- apply.c ---- */
@@ -201,38 +116,28 @@ static inline int64_t apply_number(const struct apply *a)
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
-bool apply_group_has_hosts(const struct apply *a, const char *group);
-/* The names of the new, changed and removed services of a group, the caller's. */
-json_t *apply_redefined(const struct apply *a, const struct site_group *g);
+/* Adds the answers to the snapshot. */
+int apply_fetch(struct apply *a, struct needs *needs);
 /* Fills record.user, unless it is known. */
 void apply_find_user(struct apply *a);
 /* Ends the output of a command that has lost the store, with the fate of the version. */
 void apply_say_lost(struct apply *a, char *fate_consume);
 bool apply_can_ask(const struct apply *a);
+/* The same without --yes. */
+bool apply_asks_person(const struct apply *a);
 /* Leaves the queue of applies, and waits for a yes. */
 int apply_confirm(struct apply *a, const char *question);
-
-/* ---- apply_reads.c ---- */
-
-/* Sends the first reads of apply_read_store, for a step that needs some of them earlier. */
-void apply_read_ahead(struct apply *a);
-/* Fails if `decree site freeze` forbids this apply. */
-int apply_check_freeze(struct apply *a);
-/* Fills the part "in the store", but for `now` and `reach`. */
-int apply_read_store(struct apply *a);
 
 /* ---- apply_rollback.c ---- */
 
 enum { ROLLBACK_STAYS = CMD_SAID_NO + 1 }; /* there is nothing to roll back, and the user knows */
 
-/* A mistyped number must end no running apply, and the script of a failed apply no rollback. */
+/* Both act only in a rollback that a user has asked for. Before the queue: a mistyped number must
+ * end no running apply, and the script of a failed apply no rollback. */
 int rollback_check_start(struct apply *a);
-/* After apply_read_groups. */
 int rollback_heed_failures(struct apply *a);
-/* The command for this version, with the user's flags; the caller's. further_flag may be NULL. */
-char *rollback_command(const struct apply *a, int64_t version, const char *further_flag);
-/* After hosts have refused the rollback. */
-void rollback_advise_force(struct apply *a);
+/* Prints the last lines. Returns the exit code. */
+int rollback_end(struct apply *a, int code);
 
 /* ---- apply_order.c ---- */
 
@@ -240,95 +145,24 @@ void rollback_advise_force(struct apply *a);
 int apply_order_begin(struct apply *a);
 void apply_order_finish(struct apply *a);
 
-/* ---- apply_groups.c ---- */
+/* ---- apply_signature.c ---- */
 
-/* Also settles the outcome of the current version. */
-int apply_read_groups(struct apply *a);
-/* Whether the files or the values of this group change. */
-bool apply_concerns_group(const struct apply *a, const struct site_group *g);
-/* After the plan. */
-void apply_find_touched(struct apply *a);
-bool apply_touches(const struct apply *a, const char *group);
-/* The revision of the last version for any of these groups; 0: none. */
-int64_t apply_changed_at(const struct apply *a, const json_t *groups);
-/* Whether a failed host of an earlier version still waits for another try. */
-bool apply_has_failed_hosts(const struct apply *a);
-
-/* ---- apply_signers.c ---- */
-
-/* Refuses a change of signers by mistake, and fills `usable`. now: of signed_store_signers. */
-int apply_check_signers(struct apply *a, const struct pin *now);
-/* Before the first signature: asks about keys that come or go, and about a former signer's version.
- */
-int apply_confirm_signing(struct apply *a);
-/* Before a statement for an apply gets its serial. */
-int apply_hold_tokens(struct apply *a);
-/* Before the write: refuses if that hold has ended. */
+/* May also return -ENOKEY. */
+int apply_sign(struct apply *a, enum statement_purpose purpose);
+/* Before the write: refuses if the hold on new tokens has ended. */
 int apply_check_token_hold(struct apply *a);
 /* For an unchanged site: a command of 0.5.0 has not kept SIGNED_SCOPES up to date. */
 void apply_repair_scopes(struct apply *a);
-
-/* ---- apply_trust.c ---- */
-
-/* After apply_read_groups, for an apply. */
-int apply_trust_directory(struct apply *a);
-/* The same for a revert, once its target is loaded. */
-int apply_trust_target(struct apply *a);
-/* Whether pinned hosts would take a revert to this version. True for an unsigned site. */
-bool apply_trusts_version(struct apply *a, const struct version_record *v);
-/* Whether a value from the store's history may be the secret of the target. */
-bool apply_trusts_restored(const struct apply *a, struct bytes key, struct bytes value);
-/* A revert keeps lost secrets, and all secrets with --keep-secrets, as the current version has
- * signed them. */
-void apply_trust_current_secrets(struct apply *a);
-
-/* ---- apply_signing.c ---- */
-
-/* After apply_read_secrets: a group with only secrets needs a bundle for their digests. */
-int apply_add_groups_of_secrets(struct apply *a);
-/* After apply_add_lists: shows the whole difference from the verified version, unless the usual
- * diff does. */
-void apply_show_unverified(struct apply *a);
-/* For a signed site, once its secrets and derived keys are known. */
-int apply_add_lists(struct apply *a);
-void apply_warn_of_first_signature(struct apply *a);
-/* May also return -ENOKEY. */
-int apply_sign(struct apply *a, enum statement_purpose purpose);
 /* The hosts of a signed site that had no pin at the start; the caller's. */
 json_t *apply_list_unpinned(const struct apply *a);
 void apply_name_pins(struct apply *a, const json_t *unpinned);
 
-/* ---- apply_secrets.c ---- */
-
-/* Reads --secrets, fills `marks` and `secrets`, and tells the site its secrets. */
-int apply_read_secrets(struct apply *a);
-/* Whether a supplied list takes the place of this key. */
-bool apply_replaces_list(const struct apply *a, struct bytes key);
-
-/* ---- apply_values.c ---- */
-
-int apply_compare_values(struct apply *a);
-
-/* ---- apply_files.c ---- */
-
-/* Adds the lists of given-up files to the site (agent/config/given_up.h), and appends the news. */
-int apply_give_up_files(struct apply *a, struct strbuf *text);
-
-/* ---- apply_rights.c ---- */
-
-bool right_is_prefix(const char *key);
-/* The keys of a request, the caller's. */
-json_t *right_range(const char *key);
-/* all: {GROUP: {KEY: true}} */
-void rights_add(json_t *all, const char *group, const char *key);
-int apply_compare_rights(struct apply *a);
-/* Finds the permissions that are missing by now, and renews rights.leaks. */
-int apply_renew_rights(struct apply *a, json_t *ret_grants);
-/* Refuses a user who could not grant the new rights. */
-int apply_check_user(struct apply *a);
-
 /* ---- apply_grants.c ---- */
 
+/* Compares the roles of the snapshot with the site, and reads what that needs. */
+int apply_compare_roles(struct apply *a, struct role_changes *ret);
+/* Refuses a user who could not grant the new permissions. */
+int apply_check_user(struct apply *a);
 /* Whether a plan would show a secret to a group whose services do not name it. */
 bool apply_would_leak(const struct apply *a);
 /* Whether this group has hosts, which cannot test the version before apply_grant_early. */
@@ -338,20 +172,12 @@ int apply_grant_early(struct apply *a);
 int apply_mark_secrets(struct apply *a);
 /* Makes groups, rights and marks. */
 int apply_grant(struct apply *a);
-/* Revokes the unused rights; or restores the roles, if nothing is written. */
-int apply_revoke(struct apply *a, bool is_written);
-
-/* ---- apply_large.c ---- */
-
-/* Fails while a running agent is too old for large_files. Names the option if the site needs it. */
-int apply_check_large_files(struct apply *a);
-/* The same for the other things in the site that agents of release 0.2.0 do not know. */
-int apply_check_news(struct apply *a);
+/* Revokes the unused permissions; or restores the roles, if nothing is written. Adds the edits. */
+int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 
 /* ---- apply_parts.c ---- */
 
-int apply_list_parts(struct apply *a);
-/* After apply_list_parts: writes new pieces of large files, for the plan and for the version. */
+/* Writes new pieces of large files, for the plan and for the version. */
 int apply_upload_pieces(struct apply *a);
 /* Then: proposes the pieces still missing in the store. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
@@ -368,31 +194,31 @@ void apply_keep_diff(struct apply *a);
 /* Before the first write of the record: finds record.user, and returns the put of the diff, the
  * caller's. Later calls return NULL. */
 json_t *apply_publish_begin(struct apply *a);
+/* Lists this apply among those that have written nothing. */
+void apply_note_unwritten(struct apply *a, enum version_outcome outcome);
 /* Writes the results so far, if that is due and they have changed. */
 void apply_publish_progress(struct apply *a);
 /* Writes the results, if apply_publish_begin has run. further: an operation, or NULL. */
 void apply_publish_end(struct apply *a, json_t *further_consume);
 
+/* ---- apply_report.c ---- */
+
+/* Shows as much as the change set has decided. */
+void apply_report_changes(struct apply *a);
+
 /* ---- apply_compare.c ---- */
 
-/* Fills the part "to do", and shows it. */
-int apply_compare(struct apply *a);
-
-/* ---- apply_revert.c ---- */
-
-/* The secrets that differ in the target. The other secrets need no permission. */
-void apply_list_changed_secrets(const struct apply *a, struct tree *ret);
-/* Chooses the target, and loads its site and its secrets. */
-int apply_load_target(struct apply *a);
-/* Warns if this version brings the reverted version back. Returns whether it has. */
-bool apply_warn_of_return(struct apply *a);
+/* Reads the wanted site, waits for its turn, and fills the first part of the snapshot. */
+int apply_read(struct apply *a);
+/* Completes the change set, and shows it. May also return ROLLBACK_STAYS. */
+int apply_decide(struct apply *a);
 
 /* ---- apply_denied.c ---- */
 
 /* Adds the commands that grant all missing permissions to the error. */
 void apply_explain_denial(struct apply *a);
 /* After a failure of apply_revoke: prints the commands that finish its work. */
-void apply_explain_leftovers(struct apply *a, bool is_written);
+void apply_explain_leftovers(struct apply *a, const struct role_edits *edits);
 
 /* ---- apply_waves.c ---- */
 
@@ -421,7 +247,7 @@ void apply_find_hosts(struct apply *a);
 struct apply_host *apply_host_named(const struct apply *a, const char *name);
 /* Adds a host that has missed the plan, if this answer has a changed service. Moves all hosts. */
 void apply_add_newcomer(
-    struct apply *a, const char *name, json_t *groups, const struct plan_answer *answer);
+    struct apply *a, const char *name, struct texts groups, const struct plan_answer *answer);
 
 /* ---- apply_newcomers.c ---- */
 
@@ -486,7 +312,12 @@ void apply_sweep_rollouts(struct apply *a);
 
 /* ---- apply_steps.c ---- */
 
-/* Runs an apply or a revert. Returns the exit code. ret_json NULL: prints the result. */
+/* Tests the change set on the hosts, and writes it. Without a failure, see `verdict`. */
+int apply_act(struct apply *a);
+
+/* ---- apply_run.c ---- */
+
+/* Runs an apply or a rollback. Returns the exit code. ret_json NULL: prints the result. */
 int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json);
 /* Ends a command with wrong flags like any other failed apply. Returns the exit code. */
 int apply_refuse_options(struct cli *cli, const struct apply_options *options, const char *error);

@@ -19,8 +19,8 @@ struct calls_txn {
 
 static bool has_old_agents(const struct apply *a)
 {
-    for (size_t i = 0; i < a->fleet.n; i++) {
-        if (a->fleet.hosts[i]->is_alive && host_head_is_old(&a->fleet.hosts[i]->head)) {
+    for (size_t i = 0; i < a->store.fleet.n; i++) {
+        if (a->store.fleet.hosts[i]->is_alive && host_head_is_old(&a->store.fleet.hosts[i]->head)) {
             return true;
         }
     }
@@ -36,7 +36,7 @@ static struct plan_question running_question(const struct apply *a)
 {
     return (struct plan_question){.number = a->plan.number,
         .running = {.version = apply_number(a), .author = a->record.author},
-        .is_revert = a->options.is_revert,
+        .is_revert = a->policy.is_lenient,
         .takes_why = !has_old_agents(a)};
 }
 
@@ -83,10 +83,10 @@ static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct 
 
     call.plan = a->plan.number;
     call.has_site = a->bundles.n > 0;
-    call.is_revert = a->options.is_revert;
-    call.reverts_to = a->revert.revision;
+    call.is_revert = a->policy.is_lenient;
+    call.reverts_to = a->change.back.revision;
     call.repairs = a->options.repairs;
-    call.marks = strbuf_cstr(&a->marks);
+    call.marks = strbuf_cstr(&a->change.marks);
     call.seal_key = bytes_make(c->keys.public_key, SEAL_KEY_BYTES);
     text = host_call_format(&call);
     add_put(c, txn, key, text);
@@ -189,13 +189,13 @@ int apply_calls_begin(struct apply_calls *c)
         return 0;
     }
     c->is_running = true;
-    r = open_plan_begin(&a->plan, (struct plan_contents){&question, &a->writes, &a->bundles},
+    r = open_plan_begin(&a->plan, (struct plan_contents){&question, &a->change.writes, &a->bundles},
         PLAN_WAIT_MS, &a->error);
     if (r != 0) {
         return r;
     }
     read_list_add(&reads, VERSIONS_LOG);
     rpc_read_ahead(a->cli->rpc, &reads);
-    values_read_ahead(a->cli->rpc, &a->writes);
+    values_read_ahead(a->cli->rpc, &a->change.writes);
     return apply_check_unchanged(a);
 }

@@ -13,6 +13,8 @@
 #include "plan_keys.h"
 #include "request_limits.h"
 #include "signed_scopes.h"
+#include "signed_store_calls.h"
+#include "site_freeze.h"
 #include "values_txn.h"
 
 enum {
@@ -26,7 +28,7 @@ struct version {
     const struct site *site;
     const struct tree *writes;
     const struct version_record *record;
-    json_t *current_before; /* as groups_read_current */
+    const struct snapshot *before;
     int64_t head_revision, values_revision;
     const json_t *further_guards;
 };
@@ -49,7 +51,7 @@ static void add_group(
 {
     _cleanup_free_ char *text = json_dumps(current, JSON_COMPACT);
 
-    if (!json_equal(json_object_get(v->current_before, name), current)) {
+    if (!json_equal(snapshot_group(v->before, name)->current, current)) {
         add_text(list, xasprintf(SITE_GROUPS "%s" SITE_CURRENT, name), text);
     }
     if (current == NULL) {
@@ -96,8 +98,6 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     const int64_t number = v->record->number;
     _cleanup_free_ char *head = xasprintf("%" PRId64, number);
     _cleanup_free_ char *record = version_record_format(v->record);
-    const json_t *unused;
-    const char *name;
 
     for (size_t i = 0; i < v->writes->n; i++) {
         values_txn_add(list_consume, &v->writes->entries[i]);
@@ -105,10 +105,9 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     for (size_t i = 0; i < v->site->n_groups; i++) {
         add_group(list_consume, v, v->site->groups[i].name, v->site->groups[i].current);
     }
-    json_object_foreach(v->current_before, name, unused)
-    {
-        if (site_find_group(v->site, name) == NULL) {
-            add_group(list_consume, v, name, NULL);
+    snapshot_for_each_group (g, v->before) {
+        if (g->current != NULL && site_find_group(v->site, g->name) == NULL) {
+            add_group(list_consume, v, g->name, NULL);
         }
     }
     add_text(list_consume, xstrdup(VERSIONS_HEAD), head);
@@ -158,16 +157,16 @@ int apply_is_overtaken(struct apply *a, bool *ret)
     if (is_own && a->commit.is_unsure) {
         set_written(a, next->revision);
     }
-    *ret = r == 0 && (now.n > 0 ? now.all[0].revision : 0) != a->head->revision;
+    *ret = r == 0 && (now.n > 0 ? now.all[0].revision : 0) != a->store.head->revision;
     return r;
 }
 
 static int check_revisions(struct apply *a, const struct tree *now)
 {
-    for (size_t i = 0; i < a->writes.n; i++) {
-        struct bytes key = a->writes.entries[i].key;
+    for (size_t i = 0; i < a->change.writes.n; i++) {
+        struct bytes key = a->change.writes.entries[i].key;
 
-        if (revision_in(now, key) != revision_in(&a->now, key)) {
+        if (revision_in(now, key) != revision_in(&a->store.keys.values, key)) {
             return err_set(&a->error, CMD_SAID_NO,
                 "somebody has just changed %s, so this version is not written; run the command "
                 "again",
@@ -175,6 +174,11 @@ static int check_revisions(struct apply *a, const struct tree *now)
         }
     }
     return 0;
+}
+
+static int check_freeze(struct apply *a)
+{
+    return apply_heeds_freeze(a) ? site_freeze_check(a->cli->rpc, &a->error) : 0;
 }
 
 int apply_check_incident(struct apply *a)
@@ -185,9 +189,9 @@ int apply_check_incident(struct apply *a)
 
     read_list_add(&reads, SITE_FREEZE);
     rpc_read_ahead(a->cli->rpc, &reads);
-    values_read_ahead(a->cli->rpc, &a->writes);
-    r = apply_check_freeze(a);
-    r = r != 0 ? r : values_read(a->cli->rpc, &a->writes, &now, &a->error);
+    values_read_ahead(a->cli->rpc, &a->change.writes);
+    r = check_freeze(a);
+    r = r != 0 ? r : values_read(a->cli->rpc, &a->change.writes, &now, &a->error);
     rpc_drop_ahead(a->cli->rpc);
     return r != 0 ? r : check_revisions(a, &now);
 }
@@ -197,20 +201,21 @@ json_t *apply_guard_incident(const struct apply *a)
 {
     json_t *list;
 
-    if (a->writes.n > INCIDENT_GUARDS_MAX) {
+    if (a->change.writes.n > INCIDENT_GUARDS_MAX) {
         return NULL;
     }
     list = json_array();
     if (apply_heeds_freeze(a)) {
         json_array_append_new(list,
             v3_compare_mod(v3_keys(BYTES_LITERAL(SITE_FREEZE), (struct bytes){0}), "LESS",
-                a->head->revision + 1));
+                a->store.head->revision + 1));
     }
-    for (size_t i = 0; i < a->writes.n; i++) {
-        const struct bytes key = a->writes.entries[i].key;
+    for (size_t i = 0; i < a->change.writes.n; i++) {
+        const struct bytes key = a->change.writes.entries[i].key;
 
         json_array_append_new(list,
-            v3_compare_mod(v3_keys(key, (struct bytes){0}), "EQUAL", revision_in(&a->now, key)));
+            v3_compare_mod(
+                v3_keys(key, (struct bytes){0}), "EQUAL", revision_in(&a->store.keys.values, key)));
     }
     return list;
 }
@@ -220,7 +225,7 @@ static int check_unchanged(struct apply *a, int64_t *ret_revision)
 {
     _cleanup_tree_ struct tree now = {0};
     bool is_overtaken = false;
-    int r = values_read(a->cli->rpc, &a->writes, &now, &a->error);
+    int r = values_read(a->cli->rpc, &a->change.writes, &now, &a->error);
 
     r = r != 0 ? r : apply_is_overtaken(a, &is_overtaken);
     if (r != 0 || a->result.is_written) {
@@ -245,9 +250,10 @@ int apply_check_unchanged(struct apply *a)
 
 static bool changes_secret(const struct apply *a)
 {
-    for (const struct tree_entry *e = a->writes.entries; e < a->writes.entries + a->writes.n; e++) {
-        if (tree_find(&a->last.secrets.values, e->key) != NULL ||
-            tree_find(&a->secrets.supplied.values, e->key) != NULL) {
+    for (const struct tree_entry *e = a->change.writes.entries;
+         e < a->change.writes.entries + a->change.writes.n; e++) {
+        if (tree_find(&a->store.last.secrets.values, e->key) != NULL ||
+            tree_find(&a->change.secrets.supplied.values, e->key) != NULL) {
             return true;
         }
     }
@@ -257,22 +263,24 @@ static bool changes_secret(const struct apply *a)
 static void add_findings(const struct apply *a, json_t *list)
 {
     const struct version_record *oldest =
-        versions_get(&a->versions, apply_number(a) - VERSIONS_KEPT);
+        versions_get(&a->store.versions, apply_number(a) - VERSIONS_KEPT);
 
     if (oldest != NULL) {
         json_array_append_new(list, report_deletion(oldest->time_ms));
     }
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        _cleanup_free_ char *proof = apply_touches(a, g->name) ? apply_proof(a, g) : NULL;
+    for (const struct site_group *g = a->change.site.groups;
+         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        _cleanup_free_ char *proof = texts_have(a->touched, g->name) ? apply_proof(a, g) : NULL;
 
         if (proof != NULL) {
             add_text(list, xasprintf(SITE_GROUPS "%s" SITE_PROOF, g->name), proof);
         }
     }
-    if (a->head->number != 0) {
-        add_text(list, outcome_key(a->head->number), version_outcome_names[a->head->outcome]);
+    if (a->store.head->number != 0) {
+        add_text(list, outcome_key(a->store.head->number),
+            version_outcome_names[a->store.head->outcome]);
     }
-    if (a->head->number != 0 && changes_secret(a)) {
+    if (a->store.head->number != 0 && changes_secret(a)) {
         add_text(list, xstrdup(VERSIONS_SECRETS), "");
     }
     add_text(list, unwritten_key(a->record.time_ms), NULL);
@@ -282,20 +290,20 @@ static void add_findings(const struct apply *a, json_t *list)
 static void add_notices(const struct apply *a, json_t *list)
 {
     const struct site_serial next =
-        site_serial_next(a->reach.serial, a->reach.held_serial, a->record.time_ms);
+        site_serial_next(a->store.reach.serial, a->store.reach.held_serial, a->record.time_ms);
     _cleanup_free_ char *serial = json_take_text(site_serial_json(next));
     _cleanup_free_ char *number = xasprintf("%" PRId64, apply_number(a));
-    const json_t *unused;
-    const char *group;
 
-    json_object_foreach(a->reach.touched, group, unused)
-    {
+    for (size_t i = 0; i < a->touched.n; i++) {
+        const char *group = a->touched.items[i];
+
         add_text(list, xasprintf(SITE_GROUP_VALUES "%s" SITE_NOTICE, group), number);
         add_text(list, xasprintf(SITE_GROUPS "%s" SITE_SERIAL, group), serial);
     }
-    json_object_foreach(a->reach.marked, group, unused)
-    {
-        add_text(list, xasprintf(SITE_GROUPS "%s" SITE_RESTORED, group), NULL);
+    snapshot_for_each_group (g, &a->store) {
+        if (g->is_marked) {
+            add_text(list, xasprintf(SITE_GROUPS "%s" SITE_RESTORED, g->name), NULL);
+        }
     }
 }
 
@@ -304,7 +312,8 @@ static void add_notices(const struct apply *a, json_t *list)
 static void guard_holding_hosts(const struct apply *a, json_t *guards)
 {
     host_table_for_each (h, a->turns.all) {
-        if (h->turn.state == TURN_HOLDING && json_array_size(guards) + a->writes.n < GUARDS_MAX) {
+        if (h->turn.state == TURN_HOLDING &&
+            json_array_size(guards) + a->change.writes.n < GUARDS_MAX) {
             _cleanup_free_ char *key = xasprintf(PLAN_ANSWERS "%s", h->candidate.host);
 
             json_array_append_new(
@@ -330,18 +339,19 @@ static json_t *plan_guards(const struct apply *a)
 /* An unsigned version deletes the statement of a signed version before it. */
 static int send_version(struct apply *a, const struct version *v, json_t *further, json_t **ret)
 {
-    const struct apply_signing *s = &a->signing;
+    const struct signing *s = &a->change.signing;
+    const struct statement *statement = &a->signature.statement;
     _cleanup_tree_ struct tree all = {0};
 
-    decree_assert(s->is_on == (s->statement.purpose == STATEMENT_FOR_APPLY));
-    signed_store_list_writes(&s->store, &s->statement, s->renews && !a->options.is_revert, &all);
+    decree_assert(s->is_on == (statement->purpose == STATEMENT_FOR_APPLY));
+    signed_store_list_writes(&s->store, statement, s->renews && a->policy.reads_directory, &all);
     for (size_t i = 0; i < all.n; i++) {
         values_txn_add(further, &all.entries[i]);
     }
-    for (size_t i = 0; i < a->writes.n && all.n > 0; i++) { /* their size chooses the call */
-        tree_add(&all, a->writes.entries[i]);
+    for (size_t i = 0; i < a->change.writes.n && all.n > 0; i++) { /* their size chooses the call */
+        tree_add(&all, a->change.writes.entries[i]);
     }
-    return values_txn_send(a->cli->rpc, all.n > 0 ? &all : &a->writes,
+    return values_txn_send(a->cli->rpc, all.n > 0 ? &all : &a->change.writes,
         transaction(v, json_incref(further)), ret, &a->error);
 }
 
@@ -360,15 +370,16 @@ static void read_before_write(struct apply *a)
     apply_want_parts(a, &reads);
     rpc_read_ahead(a->cli->rpc, &reads);
     rpc_call_ahead(a->cli->rpc, "/auth/status", json_object());
-    values_read_ahead(a->cli->rpc, &a->writes);
+    values_read_ahead(a->cli->rpc, &a->change.writes);
 }
 
 int apply_commit(struct apply *a)
 {
-    const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
+    const struct digest_id digest = site_digest(strbuf_bytes(&a->change.packed));
     json_auto_t *further = json_array(), *guards = plan_guards(a), *reply = NULL;
     struct version_record record = a->record;
-    struct version v = {&a->site, &a->writes, &record, a->current, a->head->revision, 0, guards};
+    struct version v = {
+        &a->change.site, &a->change.writes, &record, &a->store, a->store.head->revision, 0, guards};
     int r;
 
     if (a->commit.n_tries == TRIES_MAX && a->commit.is_unsure) {
@@ -383,19 +394,19 @@ int apply_commit(struct apply *a)
     }
     record.number = apply_number(a);
     record.digest = digest.text;
-    record.has_pieces = a->site.has_large_files;
+    record.has_pieces = a->change.site.has_large_files;
     add_findings(a, further);
     add_notices(a, further);
-    signed_scopes_write(&a->site, a->signing.is_on, further);
+    signed_scopes_write(&a->change.site, a->change.signing.is_on, further);
     read_before_write(a);
     r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
     if (r != 0 || a->result.is_written) {
         return r;
     }
-    r = apply_check_freeze(a);
+    r = check_freeze(a);
     r = r != 0 ? r : apply_grant(a);
     r = r != 0 ? r : apply_write_parts(a, further);
-    r = r != 0 ? r : signed_store_copy_history(&a->signing.store, a->cli->rpc, &a->error);
+    r = r != 0 ? r : signed_store_copy_history(&a->change.signing.store, a->cli->rpc, &a->error);
     r = r != 0 ? r : check_unchanged(a, &v.values_revision);
     r = r != 0 ? r : apply_check_token_hold(a);
     if (r == 0 && !a->result.is_written && !open_plan_defers_write(&a->plan)) {

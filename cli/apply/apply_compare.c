@@ -1,216 +1,286 @@
-/* Finds what the wanted site would change in the store, and shows it. */
+/* Reads the wanted site and the store, and decides what would change. Nothing is written here. The
+ * table at the end has the order. */
+#include <errno.h>
 #include <inttypes.h>
 
 #include "apply.h"
+#include "arrival.h"
 #include "checkout.h"
-#include "groups.h"
-#include "site_derived.h"
-#include "site_diff.h"
-#include "site_jobs.h"
-#include "site_pack.h"
-#include "site_undecided.h"
+#include "plan_keys.h"
+#include "site_freeze.h"
+#include "site_place.h"
 
-static void advise_on_jobs(struct apply *a)
+static int read_first_round(struct apply *a)
 {
-    _cleanup_strbuf_ struct strbuf renamed = {0};
-
-    site_jobs_find_renamed(&a->last, &a->site, &renamed);
-    apply_warn(a, strbuf_bytes(&renamed));
+    return snapshot_read_site(&a->store, a->cli->rpc, &a->first_round, &a->error);
 }
 
-/* Before the question, and also in a dry run. It fails no --strict. */
-static void name_undecided(struct apply *a)
+/* ---- the wanted site ---- */
+
+/* `decree secret add` may have marked more than site.conf does, which changes the inferred keys. */
+static int heed_stored_marks(struct apply *a, struct site *site)
 {
-    json_auto_t *all = site_find_undecided_changes(&a->site, &a->last, &a->writes);
-    const char *service;
-    json_t *why;
+    int r;
 
-    json_object_foreach(all, service, why)
-    {
-        json_array_append_new(a->result.unproven,
-            json_pack("{s:[], s:[s], s:O}", "hosts", "services", service, "reason", why));
-        apply_say(a, "untested %s: %s\n", service, json_string_value(why));
-    }
-}
-
-/* Their names may be misspelt, so this comes before the question. */
-static void name_parts_without_hosts(struct apply *a)
-{
-    struct bytes previous = {0};
-
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        if (!apply_group_has_hosts(a, g->name)) {
-            apply_say(a, "The group %s has no host yet: decree token create --agent --group %s\n",
-                g->name, g->name);
-        }
-    }
-    if (a->site.first != NULL && !apply_group_has_hosts(a, a->site.first)) {
-        apply_say(a, "The group %s has no host, so 'first' in " SITE_CONF_FILE " has no effect.\n",
-            a->site.first);
-    }
-    for (size_t i = 0; i < a->site.values.n; i++) {
-        struct bytes host = layered_key_parse(a->site.values.entries[i].key).host;
-
-        if (host.len > 0 && !bytes_eq(host, previous) &&
-            json_array_size(json_object_getn(a->hosts, (const char *)host.data, host.len)) == 0) {
-            apply_say(a, "No group has a host %.*s yet, so its values are unused.\n", (int)host.len,
-                host.data);
-        }
-        previous = host;
-    }
-}
-
-/* A silent host stays in the list: its record outlives its agent. */
-static void derive(struct apply *a)
-{
-    _cleanup_tree_ struct tree roster = {0};
-    const json_t *value;
-    bool is_listed = false;
-    const char *name;
-
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        json_object_foreach(g->listed, name, value)
-        {
-            is_listed = true;
-            if (!apply_group_has_hosts(a, name)) {
-                strbuf_printf(&a->result.text,
-                    "The group %s has no host, so groupHosts lists none for %s.\n", name, g->name);
-            }
-        }
-    }
-    json_object_foreach(is_listed ? a->signing.stored_hosts : NULL, name, value)
-    {
-        const struct host_record *record = fleet_find(&a->fleet, name);
-        const struct roster_host host = record != NULL
-            ? (struct roster_host){name, record->head.address, record->head.labels}
-            : (struct roster_host){name, "", ""};
-
-        v3_for_each (group, value) {
-            roster_add(&roster, json_string_value(group), host);
-        }
-    }
-    (void)tree_sort(&roster);
-    site_derive(&a->site, &roster, &a->derived);
-}
-
-static int check_checkout(struct apply *a)
-{
-    _cleanup_free_ char *text = NULL;
-
-    if (a->options.is_revert ||
-        !checkout_is_older(a->options.directory, a->record.checkout, a->head->checkout)) {
+    if (site->without_keys.n == 0 || site->faults.len > 0) {
         return 0;
     }
-    text = xasprintf(
-        "%s: its commit %.12s is older than %.12s, from which %s has applied version %" PRId64
-        ", so this apply would undo newer work. Run git pull first",
-        a->options.directory, a->record.checkout.commit, a->head->checkout.commit, a->head->author,
-        a->head->number);
-    if ((a->site.refuses_stale || a->last.refuses_stale) && !a->options.overwrites) {
-        return err_set(&a->error, CMD_SAID_NO, "%s, or add --overwrite. Nothing is written", text);
+    r = read_first_round(a);
+    return r != 0 || a->store.marks.len == 0 ? r : site_infer_keys(site, a->store.marks, &a->error);
+}
+
+static int read_directory(struct apply *a, struct wanted *w)
+{
+    int r = site_load(&w->site, a->options.directory, a->cli->cluster, &a->error);
+
+    r = r != 0 ? r : heed_stored_marks(a, &w->site);
+    r = r != 0 ? r : site_check_sizes(&w->site, &a->error);
+    if (r == 0) {
+        site_lint(&w->site);
+        w->checkout = checkout_read(&a->memory, a->options.directory, &w->site.files);
+        a->record.checkout = w->checkout;
     }
-    apply_warn(a, bytes_str(text));
+    apply_warn(a, strbuf_bytes(&w->site.warnings));
+    for (struct bytes rest = strbuf_bytes(&w->site.notes); rest.len > 0 && !a->result.is_json;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        text_printf(stderr, "note: %.*s\n", (int)line.len, (const char *)line.data);
+    }
+    if (r == 0 && w->site.faults.len > 0) {
+        return err_set(&a->error, -EINVAL, "%sNothing is written.", strbuf_cstr(&w->site.faults));
+    }
+    return r;
+}
+
+/* An empty file is an error, since a decryption may have failed. But `decree del` cannot end the
+ * last secret of a signed site. */
+static int read_secrets(struct apply *a, struct wanted *w)
+{
+    const char *path = a->options.secrets_path;
+
+    if (path == NULL || (site_is_signed(&w->site) && strcmp(path, "/dev/null") == 0)) {
+        return 0;
+    }
+    return site_secrets_read(&w->secrets, path, &a->error);
+}
+
+static int read_wanted(struct apply *a)
+{
+    struct wanted w = {&a->options, a->cli->cluster, .can_ask = apply_can_ask(a)};
+    int r = 0;
+
+    if (a->policy.reads_directory) {
+        r = read_directory(a, &w);
+        r = r != 0 ? r : read_secrets(a, &w);
+    }
+    changeset_begin(&a->change, &w, &a->store);
+    return r;
+}
+
+/* ---- the store ---- */
+
+static int begin_reading(struct apply *a)
+{
+    return a->first_round.is_done ? 0 : read_first_round(a);
+}
+
+/* A rollback or a restart brings no new site, so it goes to any cluster. */
+static int check_store(struct apply *a)
+{
+    const char *cluster = a->store.cluster;
+
+    if (a->first_round.unfit.code != 0) {
+        return err_copy(&a->error, &a->first_round.unfit);
+    }
+    /* Only now, so a store that is away from the start is reported at once. */
+    rpc_outlast(a->cli->rpc, APPLY_TTL_S);
+    if (a->policy.reads_directory && site_check_cluster(&a->change.site, cluster, &a->error) != 0) {
+        return a->error.code;
+    }
+    if (cluster[0] != '\0') {
+        apply_say(a, "Cluster: %s\n\n", cluster);
+    }
     return 0;
 }
 
-static bool has_changes(const struct apply *a)
+static int make_way(struct apply *a)
 {
-    json_auto_t *current = site_currents(&a->site);
+    int r = a->store.is_busy ? open_plan_make_way(&a->plan, &a->error) : 0;
 
-    if (a->writes.n > 0 || a->rights.needs_root || json_array_size(a->new_marks) > 0) {
-        return true;
+    if (r == 0 && (a->store.is_busy || a->plan.queue.arrived_at != 0)) {
+        r = read_first_round(a);
     }
-    return a->secrets.needs_record || !json_equal(current, a->current) ||
-        strcmp(site_digest(strbuf_bytes(&a->packed)).text, a->head->digest) != 0;
+    if (r == 0 && a->first_round.denial.code != 0) {
+        return err_copy(&a->error, &a->first_round.denial);
+    }
+    a->progress = progress_of(a->cli, apply_number(a));
+    return r;
 }
 
-/* For the log: names only, never values. */
-static void list_changes(struct apply *a)
+/* A rollback has no directory. But a site at the usual place has most pieces of large files, and
+ * their digests tell which. */
+static const struct site *find_known_site(struct apply *a, struct site *nearby)
 {
-    enum { CHANGES_MAX = 20 };
-    struct texts *list = &a->record.changes;
-    size_t n = site_diff_summarize(a->result.files, CHANGES_MAX, &a->memory, list);
+    const char *cluster = a->store.cluster[0] != '\0' ? a->store.cluster : NULL;
+    _cleanup_err_ struct err unused = {0};
 
-    n += site_diff_summarize(a->result.values, CHANGES_MAX, &a->memory, list);
-    if (n > CHANGES_MAX) {
-        _cleanup_free_ char *rest = xasprintf("and %zu more", n - CHANGES_MAX);
-
-        texts_add(&a->memory, list, rest);
+    if (a->policy.reads_directory || !a->store.head->has_pieces) {
+        return &a->change.site;
     }
+    return site_load(nearby, site_place_of(&(struct args){0}), cluster, &unused) == 0 ? nearby
+                                                                                      : NULL;
 }
 
-int apply_compare(struct apply *a)
+static int read_groups(struct apply *a)
 {
-    _cleanup_strbuf_ struct strbuf given_up = {0};
-    int r = apply_give_up_files(a, &given_up);
-    json_auto_t *current = site_currents(&a->site);
+    _cleanup_site_ struct site nearby = {0};
+    const int r = snapshot_read_groups(
+        &a->store, a->cli->rpc, &a->first_round, find_known_site(a, &nearby), &a->error);
 
-    r = r != 0 ? r : groups_check_overlap(a->signing.stored_hosts, current, &a->error);
-    if (r != 0 && json_array_size(a->result.kept_services) > 0) {
-        err_prefix(&a->error, "a service that has moved stays in its old group without --prune");
+    if (r == V3_REFUSED && a->first_round.hosts == NULL) {
+        (void)arrival_try(a->cli, &a->error); /* names the missing permission */
     }
-    r = r != 0 ? r : apply_read_secrets(a);
-    r = r != 0 ? r : apply_add_groups_of_secrets(a);
-    derive(a);
-    r = r == 0 && a->signing.is_on ? apply_add_lists(a) : r;
-    site_diff_files(&a->last, &a->site, true, a->result.files, &a->result.text);
-    site_name_inferred(&a->site, &a->last, &a->result.text);
-    strbuf_append_bytes(&a->result.text, strbuf_bytes(&given_up));
-    v3_for_each (name, a->result.kept_services) {
-        strbuf_printf(&a->result.text,
-            "keep     service %s, with its values: it has left the directory, and --prune removes "
-            "it\n",
-            json_string_value(name));
+    if (a->store.user[0] != '\0') {
+        a->record.user = text_keep(&a->memory, a->store.user);
     }
-    r = r != 0 ? r : apply_compare_values(a);
-    r = r != 0 ? r : apply_compare_rights(a);
-    if (r != 0) {
+    if (a->store.reach.unpinned.n > 0) {
+        _cleanup_free_ char *names = texts_brief(a->store.reach.unpinned);
+        _cleanup_free_ char *text = xasprintf("new groups wait for sudo decree pin on: %s", names);
+
+        apply_warn(a, bytes_str(text));
+    }
+    return r;
+}
+
+/* ---- what has happened meanwhile ---- */
+
+/* The directory still has the change that was rolled back. */
+static int check_rollbacks(struct apply *a)
+{
+    const int64_t arrived_at = a->policy.reads_directory ? a->plan.queue.arrived_at : 0;
+
+    for (size_t i = 0; i < a->store.versions.n && arrived_at != 0; i++) {
+        const struct version_record *v = &a->store.versions.all[i];
+
+        if (v->left != 0 && v->revision > arrived_at) {
+            return err_set(&a->error, CMD_SAID_NO,
+                "%s has reverted version %" PRId64 " while this apply was waiting, and it would "
+                "undo that, so nothing is written; see decree site log, and apply again if the "
+                "directory is right",
+                v->author, v->left);
+        }
+    }
+    return 0;
+}
+
+/* An automatic rollback leaves no other version than that of its own apply. */
+static int check_own_version(struct apply *a)
+{
+    const struct version_record *head = a->store.head;
+
+    if (a->options.own_version == 0 || a->options.own_version == head->number) {
+        return 0;
+    }
+    return err_set(&a->error, CMD_SAID_NO,
+        "%s has written version %" PRId64 " meanwhile, so nothing is rolled back; see decree "
+        "site log",
+        head->author, head->number);
+}
+
+/* A dry run may serve a pull request, which the freeze does not concern. */
+static int check_freeze(struct apply *a)
+{
+    const int r = apply_heeds_freeze(a) ? site_freeze_judge(a->store.freeze, &a->error) : 0;
+
+    if (r == 0 || a->policy.writes) {
         return r;
     }
-    apply_keep_diff(a);
-    apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
-    apply_show_unverified(a);
-    name_parts_without_hosts(a);
-    name_undecided(a);
-    advise_on_jobs(a);
-    site_pack(&a->site, &a->packed);
-    a->result.is_changed = has_changes(a) || apply_concerns_all(a);
-    if (apply_store_went_back(a)) {
-        apply_say(
-            a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
-    } else if (a->signing.renews && !has_changes(a)) {
-        apply_say(a, "The site is unchanged, but hosts need a new signature for it.\n");
-    }
-    apply_warn_of_first_signature(a);
-    list_changes(a);
-    if (a->result.is_changed) {
-        r = check_checkout(a);
-        r = r != 0 ? r : apply_check_large_files(a);
-        r = r != 0 ? r : apply_check_news(a);
-        r = r != 0 ? r : apply_list_parts(a);
-    }
-    if (r != 0) {
-        return r;
-    }
-    if (a->signing.n_ignored > 0 && a->n_conflicts == 0) {
-        return err_set(&a->error, CMD_SAID_NO,
-            "signing begins for the keys that are marked 'keep', so the hosts would ignore their "
-            "values in the "
-            "store. Nothing is written: take these values into the site, declare them unsigned "
-            "in " SITE_CONF_FILE ", or add --overwrite");
-    }
-    if (a->n_conflicts > 0 && a->options.is_revert) {
-        _cleanup_free_ char *command = rollback_command(a, a->revert.target->number, "--overwrite");
+    apply_warn(a, bytes_make(a->error.text, strcspn(a->error.text, "\n")));
+    return 0;
+}
 
-        return err_set(&a->error, CMD_SAID_NO,
-            "somebody has changed the keys in conflict since the last version. Nothing is "
-            "written.\n"
-            "To roll them back too: %s",
-            command);
+/* ---- the change set ---- */
+
+static int complete_changeset(struct apply *a)
+{
+    struct changeset *c = &a->change;
+    int r;
+
+    while ((r = changeset_decide(c)) == CHANGESET_LACKS_READS) {
+        r = apply_fetch(a, &c->needs);
+        if (r != 0) {
+            return r;
+        }
     }
-    return a->n_conflicts == 0
-        ? apply_check_user(a)
-        : err_set(&a->error, CMD_SAID_NO,
-              "both the site and somebody else have changed the keys in conflict. Nothing is "
-              "written: take the values of the store into the site, or add --overwrite");
+    if (r == 0) {
+        return 0;
+    }
+    return err_set(&a->error, r == CHANGESET_REFUSED ? CMD_SAID_NO : r, "%s", c->refusal.text);
+}
+
+static void take_record(struct apply *a)
+{
+    const struct changeset *c = &a->change;
+
+    if (c->back.target != NULL) {
+        _cleanup_free_ char *message =
+            xasprintf("back to version %" PRId64, c->back.target->number);
+
+        a->record.message = text_keep(&a->memory, message);
+    }
+    a->record.checkout = c->record.checkout;
+    a->record.left = c->record.left;
+    a->record.secrets = c->record.secrets;
+    a->record.n_secrets = c->record.n_secrets;
+    a->record.secret_shapes = c->record.secret_shapes;
+}
+
+static int decide(struct apply *a)
+{
+    const int r = complete_changeset(a);
+
+    take_record(a);
+    a->result.is_changed = a->change.is_changed;
+    apply_report_changes(a);
+    return r;
+}
+
+/* ---- the order ---- */
+
+static int (*const reading[])(struct apply *a) = {
+    read_wanted,
+    begin_reading,
+    rollback_check_start,
+    check_store,
+    make_way,
+    read_groups,
+};
+
+static int (*const deciding[])(struct apply *a) = {
+    check_rollbacks,
+    check_own_version,
+    check_freeze,
+    rollback_heed_failures,
+    decide,
+    apply_check_user,
+};
+
+int apply_read(struct apply *a)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(reading) && r == 0; i++) {
+        r = reading[i](a);
+    }
+    return r;
+}
+
+int apply_decide(struct apply *a)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(deciding) && r == 0; i++) {
+        r = deciding[i](a);
+    }
+    return r;
 }

@@ -69,7 +69,7 @@ static char *part_of(const struct parts *parts, const char *key)
             return xstrndup(key, len);
         }
     }
-    return right_is_prefix(key) ? NULL : xstrdup(key);
+    return permission_is_prefix(key) ? NULL : xstrdup(key);
 }
 
 /* The role for deployers covers the layers. */
@@ -80,22 +80,20 @@ static void add_key(struct parts *parts, const char *key)
     _cleanup_free_ char *part = is_shared ? part_of(parts, key) : NULL;
 
     if (part != NULL && json_object_size(json_object_get(parts->all, part)) < TESTED_KEYS_MAX) {
-        rights_add(parts->all, part, key);
+        json_auto_t *added = json_pack("{s:{s:b}}", part, key, true);
+
+        (void)json_object_update_recursive(parts->all, added);
     }
 }
 
-/* The denial may have come before the apply has read its secrets. */
 static void list_needed_secrets(struct apply *a, struct tree *ret)
 {
-    if (a->options.secrets_path != NULL && a->secrets.supplied.values.n == 0) {
-        (void)site_secrets_read(&a->secrets.supplied, a->options.secrets_path, NULL);
-    }
-    if (a->options.is_revert && !a->options.keeps_secrets) {
-        apply_list_changed_secrets(a, ret);
+    if (a->policy.goes_back && !a->options.keeps_secrets) {
+        changeset_list_changed_secrets(&a->change, ret);
     } else if (a->options.secrets_path != NULL && a->options.prunes) {
-        tree_add_all(ret, &a->last.secrets.values);
+        tree_add_all(ret, &a->store.last.secrets.values);
     }
-    tree_add_all(ret, &a->secrets.supplied.values);
+    tree_add_all(ret, &a->change.secrets.supplied.values);
 }
 
 /* An unchanged secret in the directory needs no permission. */
@@ -125,29 +123,31 @@ static json_t *list_parts(struct apply *a)
     _cleanup_strbuf_ struct strbuf marks = {0};
 
     (void)secret_marks_read(a->cli->rpc, &marks, NULL);
-    strbuf_printf(&marks, "\n%s", strbuf_cstr(&a->site.marks));
+    strbuf_printf(&marks, "\n%s", strbuf_cstr(&a->change.site.marks));
     list_needed_secrets(a, &needed);
-    list_needed_values(&a->site.values, &a->last.values, strbuf_bytes(&marks), &needed);
-    list_needed_values(&a->last.values, &a->site.values, strbuf_bytes(&marks), &needed);
+    list_needed_values(
+        &a->change.site.values, &a->store.last.values, strbuf_bytes(&marks), &needed);
+    list_needed_values(
+        &a->store.last.values, &a->change.site.values, strbuf_bytes(&marks), &needed);
     (void)tree_sort(&needed);
     for (struct bytes rest = strbuf_bytes(&marks); rest.len > 0;) {
         hide_unless_needed(&parts, bytes_cut(&rest, '\n'), &needed);
     }
-    for (size_t i = 0; i < a->last.secrets.values.n; i++) {
-        hide_unless_needed(&parts, a->last.secrets.values.entries[i].key, &needed);
+    for (size_t i = 0; i < a->store.last.secrets.values.n; i++) {
+        hide_unless_needed(&parts, a->store.last.secrets.values.entries[i].key, &needed);
     }
     for (size_t i = 0; i < needed.n; i++) {
         add_key(&parts, (const char *)needed.entries[i].key.data);
     }
     /* A group reads the keys below a value too, and a value at the top has its shape there. */
-    tree_add_all(&needed, &a->site.shapes);
+    tree_add_all(&needed, &a->change.site.shapes);
     for (size_t i = 0; i < needed.n; i++) {
         _cleanup_free_ char *below = xasprintf("%s/", (const char *)needed.entries[i].key.data);
 
         add_key(&parts, below);
     }
-    for (size_t i = 0; i < a->derived.n; i++) {
-        add_key(&parts, (const char *)a->derived.entries[i].key.data);
+    for (size_t i = 0; i < a->change.derived.n; i++) {
+        add_key(&parts, (const char *)a->change.derived.entries[i].key.data);
     }
     tree_deinit(&parts.hidden);
     return parts.all;
@@ -163,22 +163,17 @@ static void add_command(struct strbuf *out, const char *role, const char *right,
     } else {
         strbuf_printf(out, "\n  decree role revoke-permission %s", role);
     }
-    strbuf_printf(out, " %s%s", right_is_prefix(key) ? "--prefix " : "", word);
+    strbuf_printf(out, " %s%s", permission_is_prefix(key) ? "--prefix " : "", word);
 }
 
-/* all: {GROUP: {KEY: true}} */
-static void add_group_commands(struct strbuf *out, json_t *all, const char *right)
+/* For the edits that are not done. */
+static void add_group_commands(struct strbuf *out, const struct role_edits *edits)
 {
-    const char *group, *key;
-    json_t *keys, *unused;
+    for (const struct role_edit *e = edits->all; e < edits->all + edits->n; e++) {
+        _cleanup_free_ char *role = xasprintf(SITE_GROUP_ROLE "%s", e->group);
 
-    json_object_foreach(all, group, keys)
-    {
-        _cleanup_free_ char *role = xasprintf(SITE_GROUP_ROLE "%s", group);
-
-        json_object_foreach(keys, key, unused)
-        {
-            add_command(out, role, right, key);
+        if (e->state != EDIT_DONE) {
+            add_command(out, role, e->revokes ? NULL : "read", e->key);
         }
     }
 }
@@ -209,25 +204,30 @@ static void add_user_grants(struct apply *a, const char *user, struct strbuf *ou
 
 static void add_group_grants(struct apply *a, struct strbuf *out)
 {
-    if (json_object_size(a->rights.grants) == 0 &&
-        (json_array_size(a->groups) == 0 || apply_compare_rights(a) != 0)) {
+    _cleanup_role_edits_ struct role_edits edits = {0};
+    struct role_changes changes = a->change.roles;
+
+    if (!a->change.is_compared &&
+        (a->store.n_groups == 0 || apply_compare_roles(a, &changes) != 0)) {
         return;
     }
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        if (json_object_get(a->rights.roles, g->name) == NULL) {
-            strbuf_printf(out, "\n  decree token create --agent --group %s", g->name);
+    for (const struct role_change *c = changes.all; c < changes.all + changes.n; c++) {
+        if (!snapshot_group(&a->store, c->group)->has_role) {
+            strbuf_printf(out, "\n  decree token create --agent --group %s", c->group);
         }
+        role_edits_add(&edits, c->group, c->grants, false);
     }
-    add_group_commands(out, a->rights.grants, "read");
-    add_group_commands(out, a->rights.leaks, NULL);
+    for (const struct role_change *c = changes.all; c < changes.all + changes.n; c++) {
+        role_edits_add(&edits, c->group, c->leaks, true);
+    }
+    add_group_commands(out, &edits);
 }
 
-void apply_explain_leftovers(struct apply *a, bool is_written)
+void apply_explain_leftovers(struct apply *a, const struct role_edits *edits)
 {
     _cleanup_strbuf_ struct strbuf commands = {0};
 
-    add_group_commands(&commands, is_written ? NULL : a->rights.revoked, "read");
-    add_group_commands(&commands, is_written ? a->rights.revocations : a->rights.granted, NULL);
+    add_group_commands(&commands, edits);
     hint_printf(stderr,
         "decree: the unused permissions stay until root applies the site, or runs these commands "
         "(%s):\n%s\n",
@@ -238,12 +238,12 @@ static void add_way_around_secrets(const struct apply *a, struct strbuf *out)
 {
     _cleanup_tree_ struct tree secrets = {0};
 
-    if (a->revert.target != NULL && !a->options.keeps_secrets) {
-        apply_list_changed_secrets(a, &secrets);
+    if (a->change.back.target != NULL && !a->options.keeps_secrets) {
+        changeset_list_changed_secrets(&a->change, &secrets);
     }
     if (secrets.n > 0 && out->len > 0) {
         _cleanup_free_ char *command =
-            rollback_command(a, a->revert.target->number, "--keep-secrets");
+            rollback_command(&a->options, a->change.back.target->number, "--keep-secrets");
 
         strbuf_printf(out, "\n\nTo roll back all but the secrets: %s", command);
     }

@@ -13,22 +13,23 @@ enum { REPORT_MS = 5000, BRIEF_REPORT_MS = 500 };
 
 /* ---- the hosts ---- */
 
-static bool is_in_site(const struct apply *a, const json_t *groups)
+static bool is_in_site(const struct apply *a, struct texts groups)
 {
-    v3_for_each (group, groups) {
-        const char *name = json_string_value(group);
+    for (size_t i = 0; i < groups.n; i++) {
+        const char *name = groups.items[i];
 
-        if (site_find_group(&a->site, name) != NULL || json_object_get(a->current, name) != NULL) {
+        if (site_find_group(&a->change.site, name) != NULL ||
+            snapshot_group(&a->store, name)->current != NULL) {
             return true;
         }
     }
     return false;
 }
 
-static bool is_touched(const struct apply *a, const json_t *groups)
+static bool is_touched(const struct apply *a, struct texts groups)
 {
-    v3_for_each (group, groups) {
-        if (a->result.is_written && apply_touches(a, json_string_value(group))) {
+    for (size_t i = 0; i < groups.n; i++) {
+        if (a->result.is_written && texts_have(a->touched, groups.items[i])) {
             return true;
         }
     }
@@ -63,7 +64,7 @@ static struct texts refused_services(struct apply *a, const struct host_record *
     return names;
 }
 
-static struct site_host site_host_of(struct apply *a, const char *name, const json_t *groups)
+static struct site_host site_host_of(struct apply *a, const char *name, struct texts groups)
 {
     const struct apply_host *called = apply_host_named(a, name);
     const bool has_failed = called != NULL && called->turn.state == TURN_FAILED;
@@ -73,14 +74,14 @@ static struct site_host site_host_of(struct apply *a, const char *name, const js
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
     struct site_host host = {.name = name,
         .is_unchanged = a->answers.n > 0 && (asked == NULL || asked->answer.n_lines == 0),
-        .revision = is_concerned ? a->result.revision : apply_changed_at(a, groups),
+        .revision = is_concerned ? a->result.revision : snapshot_changed_at(&a->store, groups),
         .is_excused = !a->options.is_strict && (is_left_alone || is_mute(a, name, called))};
 
     if (called != NULL && called->turn.state != TURN_HOLDING) {
         host.broken = called->health.failing;
     }
-    if (is_left_alone && texts_have(a->reach.failed, name)) {
-        host.broken = refused_services(a, fleet_find(&a->fleet, name));
+    if (is_left_alone && texts_have(a->store.reach.failed, name)) {
+        host.broken = refused_services(a, fleet_find(&a->store.fleet, name));
     }
     if (failure != NULL) {
         host.service = failure->service;
@@ -93,13 +94,10 @@ static struct site_host site_host_of(struct apply *a, const char *name, const js
 static struct site_host *list_hosts(struct apply *a, size_t *ret_n)
 {
     struct site_host *hosts = NULL;
-    const json_t *groups;
-    const char *name;
 
-    json_object_foreach(a->hosts, name, groups)
-    {
-        if (is_in_site(a, groups)) {
-            LIST_ADD(hosts, *ret_n) = site_host_of(a, name, groups);
+    snapshot_for_each_host (h, &a->store) {
+        if (is_in_site(a, h->groups)) {
+            LIST_ADD(hosts, *ret_n) = site_host_of(a, h->host, h->groups);
         }
     }
     return hosts;
@@ -116,11 +114,13 @@ static void add_service(struct tree *services, const char *group, const char *se
 
 static void list_redefined(const struct apply *a, struct tree *ret)
 {
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
-        json_auto_t *services = apply_redefined(a, g);
+    for (const struct site_group *g = a->change.site.groups;
+         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        _cleanup_arena_ struct arena memory = {0};
+        const struct texts services = changeset_redefined(&a->change, g, &memory);
 
-        v3_for_each (service, services) {
-            add_service(ret, g->name, json_string_value(service));
+        for (size_t i = 0; i < services.n; i++) {
+            add_service(ret, g->name, services.items[i]);
         }
     }
     /* Derived keys and repairs change a service too. */
@@ -137,8 +137,9 @@ static void list_redefined(const struct apply *a, struct tree *ret)
 /* The site is unchanged, and with --write-first the plan does not name these services. */
 static void list_retried(const struct apply *a, struct tree *ret)
 {
-    for (size_t i = 0; i < a->reach.failed.n && a->retries; i++) {
-        const struct host_record *record = fleet_find(&a->fleet, a->reach.failed.items[i]);
+    for (size_t i = 0; i < a->store.reach.failed.n && a->retries; i++) {
+        const struct host_record *record =
+            fleet_find(&a->store.fleet, a->store.reach.failed.items[i]);
 
         host_record_for_each (s, record) {
             if (s->from[0] != '\0' && service_state_has(s->state, TRAIT_REFUSAL)) {
@@ -154,14 +155,15 @@ static void describe_change(const struct apply *a, struct arrival *arrival)
 
     arrival->change.revision = a->result.revision;
     arrival->change.needs_all_services = !is_written;
-    arrival->change.is_rollback = a->options.is_revert && !a->options.is_strict;
+    arrival->change.is_rollback = a->policy.is_lenient && !a->options.is_strict;
     list_retried(a, &arrival->change.redefined);
     list_redefined(a, &arrival->change.redefined);
-    for (size_t i = 0; i < a->writes.n; i++) {
-        arrival_add_changed(arrival, a->writes.entries[i].key, a->result.revision);
+    for (size_t i = 0; i < a->change.writes.n; i++) {
+        arrival_add_changed(arrival, a->change.writes.entries[i].key, a->result.revision);
     }
-    for (size_t i = 0; i < a->now.n && !is_written; i++) {
-        arrival_add_unchanged(arrival, a->now.entries[i].key, a->now.entries[i].revision);
+    for (size_t i = 0; i < a->store.keys.values.n && !is_written; i++) {
+        arrival_add_unchanged(
+            arrival, a->store.keys.values.entries[i].key, a->store.keys.values.entries[i].revision);
     }
 }
 
@@ -208,8 +210,8 @@ struct followed apply_follow(struct apply *a)
     int code;
 
     if (!result->is_written) {
-        result->version = a->head->number;
-        result->revision = a->head->revision;
+        result->version = a->store.head->number;
+        result->revision = a->store.head->revision;
     }
     apply_say(a, "Version %" PRId64 " is %s.\n", result->version,
         result->is_written ? "written" : "unchanged");
@@ -219,7 +221,7 @@ struct followed apply_follow(struct apply *a)
     arrival.signer = result->is_written ? a->record.signer : NULL;
     result->signer = arrival.signer;
     describe_change(a, &arrival);
-    fleet_deinit(&a->fleet); /* the wait reads the records anew */
+    fleet_deinit(&a->store.fleet); /* the wait reads the records anew */
     code = arrival_wait(&arrival, a->cli, json);
     if (code == EXIT_UNREACHABLE) {
         apply_say_lost(a,

@@ -1,4 +1,4 @@
-/* Changes the roles of groups, as apply_rights.c has found it necessary. Permissions are no keys,
+/* Changes the roles of groups, as the change set has found it necessary. Permissions are no keys,
  * so they cannot change in the txn of a version:
  *
  *     before the plan    grant, so that the hosts can test the version
@@ -10,95 +10,26 @@
 #include "apply.h"
 #include "groups.h"
 #include "secret_marks.h"
+#include "snapshot_roles.h"
 
-enum direction { GRANT, REVOKE };
-
-static int send_change(struct apply *a, enum direction d, const char *group, const char *key)
+/* is_early: only the groups with hosts get their permissions. */
+static int prepare_roles(struct apply *a, struct role_changes changes, bool is_early)
 {
-    json_t *range = right_range(key);
+    struct role_edits *edits = &a->grants.edits;
     int r;
 
-    if (d == GRANT) {
-        return rpc_call(a->cli->rpc, V3_READ, "/auth/role/grant",
-            json_pack("{s:s+, s:o}", "name", SITE_GROUP_ROLE, group, "perm", range), NULL,
-            &a->error);
-    }
-    json_object_set_new(range, "role", json_sprintf(SITE_GROUP_ROLE "%s", group));
-    r = rpc_call(a->cli->rpc, V3_READ, "/auth/role/revoke", range, NULL, &a->error);
-    return r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_NOT_GRANTED ? 0 : r;
-}
-
-/* A host that may read "/a/" alone takes the key "/a" for missing. So the permission for the key
- * comes first, and goes last. The caller's. */
-static json_t *in_order(json_t *keys, enum direction d)
-{
-    json_t *list = json_array();
-    const json_t *unused;
-    const char *key;
-
-    json_object_foreach(keys, key, unused)
-    {
-        const bool is_first = right_is_prefix(key) == (d == REVOKE);
-
-        json_array_insert_new(list, is_first ? 0 : json_array_size(list), json_string(key));
-    }
-    return list;
-}
-
-/* A denial stops no other change. `done` gets the changes that may have happened. If it is NULL,
- * they leave `keys` instead. */
-static int change_role(
-    struct apply *a, enum direction d, const char *group, json_t *keys, json_t *done)
-{
-    json_auto_t *list = in_order(keys, d);
-    int outcome = 0;
-
-    v3_for_each (key, list) {
-        const int r = send_change(a, d, group, json_string_value(key));
-
-        if (r == V3_REFUSED) {
-            outcome = r;
-            continue;
-        }
-        if (done != NULL) {
-            rights_add(done, group, json_string_value(key));
-        }
-        if (r != 0) {
-            return r;
-        }
-        if (done == NULL) {
-            json_object_del(keys, json_string_value(key));
+    for (const struct role_change *c = changes.all; c < changes.all + changes.n; c++) {
+        if (!is_early || snapshot_group(&a->store, c->group)->has_hosts) {
+            role_edits_add(edits, c->group, c->grants, false);
         }
     }
-    return outcome;
-}
-
-static int change_roles(struct apply *a, enum direction d, json_t *all, json_t *done)
-{
-    const char *group;
-    json_t *keys;
-    int outcome = 0;
-
-    json_object_foreach(all, group, keys)
-    {
-        const int r = change_role(a, d, group, keys, done);
-
-        if (r != 0 && r != V3_REFUSED) {
-            return r;
-        }
-        outcome = r != 0 ? r : outcome;
+    r = role_edits_send(edits, a->cli->rpc, &a->error);
+    for (const struct role_change *c = changes.all; c < changes.all + changes.n && r == 0; c++) {
+        role_edits_add(edits, c->group, c->leaks, true);
     }
-    return outcome;
-}
-
-static int prepare_roles(struct apply *a, json_t *grants)
-{
-    struct apply_rights *rights = &a->rights;
-    int r = change_roles(a, GRANT, grants, rights->granted);
-
-    r = r != 0 ? r : change_roles(a, REVOKE, rights->leaks, rights->revoked);
+    r = r != 0 ? r : role_edits_send(edits, a->cli->rpc, &a->error);
     if (r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
-        rights->needs_root = true;
+        a->grants.needs_root = true;
         return err_set(&a->error, r,
             "this version changes the permissions of groups, and the store lets only root do that, "
             "as before release 0.6.0. Nothing is written");
@@ -106,84 +37,133 @@ static int prepare_roles(struct apply *a, json_t *grants)
     return r;
 }
 
+int apply_compare_roles(struct apply *a, struct role_changes *ret)
+{
+    for (;;) {
+        _cleanup_(needs_deinit) struct needs needs = {0};
+        int r;
+
+        changeset_need_roles(&a->change, &needs);
+        if (needs_are_met(&needs)) {
+            *ret = changeset_compare_roles(&a->change, &a->memory);
+            return 0;
+        }
+        r = apply_fetch(a, &needs);
+        if (r != 0) {
+            return r;
+        }
+    }
+}
+
+/* Only root may look at another user. */
+int apply_check_user(struct apply *a)
+{
+    int r;
+
+    a->grants.needs_root = a->change.roles.needs_root;
+    if (!a->grants.needs_root) {
+        return 0;
+    }
+    r = rpc_call(a->cli->rpc, V3_READ, "/auth/user/get", json_pack("{s:s}", "name", "root"), NULL,
+        &a->error);
+    if (r != V3_REFUSED) {
+        return r;
+    }
+    return err_set(&a->error, r,
+        "this version has new groups, or permissions for keys that you may not read, and only root "
+        "may grant them. Nothing is written");
+}
+
 /* ---- before the plan ---- */
 
 bool apply_would_leak(const struct apply *a)
 {
-    return !a->rights.is_prepared && json_object_size(a->rights.leaks) > 0;
+    for (size_t i = 0; i < a->change.roles.n && !a->grants.is_prepared; i++) {
+        if (a->change.roles.all[i].leaks.n > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool apply_awaits_grant(const struct apply *a, const char *group)
 {
-    if (a->rights.is_prepared || !apply_group_has_hosts(a, group)) {
+    if (a->grants.is_prepared || !snapshot_group(&a->store, group)->has_hosts) {
         return false;
     }
-    return json_object_get(a->rights.grants, group) != NULL;
+    return role_changes_find(a->change.roles, group).grants.n > 0;
 }
 
 int apply_grant_early(struct apply *a)
 {
-    json_auto_t *grants = json_object();
-    const char *group;
-    json_t *keys;
-
-    json_object_foreach(a->rights.grants, group, keys)
-    {
-        if (apply_group_has_hosts(a, group)) {
-            json_object_set(grants, group, keys);
-        }
-    }
-    a->rights.is_prepared = true;
-    return prepare_roles(a, grants);
+    a->grants.is_prepared = true;
+    return prepare_roles(a, a->change.roles, true);
 }
 
 /* ---- before the write ---- */
 
 int apply_mark_secrets(struct apply *a)
 {
+    const struct texts marks = a->change.secrets.new_marks;
     int r = 0;
 
-    v3_for_each (mark, a->new_marks) {
-        r = r != 0 ? r : secret_marks_add(a->cli->rpc, json_string_value(mark), &a->error);
+    for (size_t i = 0; i < marks.n && r == 0 && !a->grants.has_marked; i++) {
+        r = secret_marks_add(a->cli->rpc, marks.items[i], &a->error);
     }
-    return r != 0 ? r : json_array_clear(a->new_marks);
+    a->grants.has_marked = r == 0;
+    return r;
 }
 
 /* A group with missing permissions may be the half-made group of an interrupted apply. Only root
  * can complete it. */
+static bool may_be_incomplete(const struct apply *a, const char *group)
+{
+    return !snapshot_group(&a->store, group)->has_role ||
+        role_changes_find(a->change.roles, group).grants.n > 0;
+}
+
 static int ensure_group(struct apply *a, const char *group)
 {
-    const bool is_new = json_object_get(a->rights.roles, group) == NULL;
-    int r;
+    const int r = may_be_incomplete(a, group) ? groups_ensure(a->cli->rpc, group, &a->error) : 0;
 
-    if (!is_new && json_object_get(a->rights.grants, group) == NULL) {
-        return 0;
+    return r == V3_REFUSED && snapshot_group(&a->store, group)->has_role ? 0 : r;
+}
+
+/* Another apply may have lent a permission for its plan, and taken it back since. */
+static int renew_roles(struct apply *a, struct role_changes *ret)
+{
+    json_auto_t *status = NULL;
+    int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &status, &a->error);
+
+    if (r == 0 && v3_uint(status, "authRevision") != a->store.auth_revision) {
+        r = snapshot_read_roles(&a->store, a->cli->rpc, &a->error);
     }
-    r = groups_ensure(a->cli->rpc, group, &a->error);
-    return r == V3_REFUSED && !is_new ? 0 : r;
+    r = r != 0 ? r : apply_compare_roles(a, ret);
+    a->grants.needs_root |= ret->needs_root;
+    return r;
 }
 
 int apply_grant(struct apply *a)
 {
-    json_auto_t *grants = json_object();
-    int r = apply_renew_rights(a, grants);
+    struct role_changes changes = {0};
+    int r = renew_roles(a, &changes);
 
-    for (size_t i = 0; i < a->site.n_groups && r == 0; i++) {
-        r = ensure_group(a, a->site.groups[i].name);
+    for (size_t i = 0; i < a->change.site.n_groups && r == 0; i++) {
+        r = ensure_group(a, a->change.site.groups[i].name);
     }
     r = r != 0 ? r : apply_mark_secrets(a);
-    return r != 0 ? r : prepare_roles(a, grants);
+    return r != 0 ? r : prepare_roles(a, changes, false);
 }
 
 /* ---- afterwards ---- */
 
 /* A later version may need the roles as they are. */
-static int settle_roles(struct apply *a, int64_t revision, json_t *grants, json_t *revocations)
+static int settle_roles(struct apply *a, int64_t revision, struct role_edits *edits)
 {
     json_auto_t *reply = NULL;
     int r;
 
-    if (json_object_size(grants) + json_object_size(revocations) == 0) {
+    if (edits->n == 0) {
         return 0;
     }
     r = rpc_call(a->cli->rpc, V3_READ, "/kv/range",
@@ -191,21 +171,22 @@ static int settle_roles(struct apply *a, int64_t revision, json_t *grants, json_
     if (v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") != revision) {
         return r;
     }
-    r = r != 0 ? r : change_roles(a, GRANT, grants, NULL);
-    return r != 0 ? r : change_roles(a, REVOKE, revocations, NULL);
+    return r != 0 ? r : role_edits_send(edits, a->cli->rpc, &a->error);
 }
 
-int apply_revoke(struct apply *a, bool is_written)
+int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret)
 {
-    const struct apply_rights *rights = &a->rights;
+    const struct role_changes changes = a->change.roles;
     int r;
 
-    rpc_defer_interrupts(a->cli->rpc, true);
-    if (is_written) {
-        r = settle_roles(a, a->result.revision, NULL, rights->revocations);
-    } else {
-        r = settle_roles(a, a->head->revision, rights->revoked, rights->granted);
+    for (size_t i = 0; i < changes.n && is_current; i++) {
+        role_edits_add(ret, changes.all[i].group, changes.all[i].revocations, true);
     }
+    if (!is_current) {
+        role_edits_add_undo(ret, &a->grants.edits);
+    }
+    rpc_defer_interrupts(a->cli->rpc, true);
+    r = settle_roles(a, is_current ? a->result.revision : a->store.head->revision, ret);
     rpc_defer_interrupts(a->cli->rpc, false);
     return r;
 }

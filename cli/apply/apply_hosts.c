@@ -5,8 +5,6 @@
  * the same ways through their templates. A host with a changed value of its own is a kind by
  * itself. */
 #include "apply.h"
-#include "groups.h"
-#include "outcomes.h"
 #include "splitmix.h"
 
 enum { SETTLE_MS_MAX = 24 * 3600 * 1000 };
@@ -52,7 +50,7 @@ static bool is_stuck(const struct service_line *s, const struct plan_line *line)
 
 static void add_health(struct apply *a, struct apply_host *h, const struct plan_line *line)
 {
-    const struct host_record *record = fleet_find(&a->fleet, h->candidate.host);
+    const struct host_record *record = fleet_find(&a->store.fleet, h->candidate.host);
     const struct service_line *s = host_record_service_if_troubled(record, line->service);
     const bool has_refused = s != NULL && service_state_has(s->state, TRAIT_REFUSAL);
 
@@ -160,31 +158,28 @@ static bool can_be_witness(const struct host_record *record, const struct plan_h
     return asked == NULL || !asked->is_awaited;
 }
 
-static struct apply_host host_of(struct apply *a, const char *name, json_t *groups)
+static struct apply_host host_of(struct apply *a, const char *name, struct texts groups)
 {
-    _cleanup_free_ char *groups_text = json_dumps(groups, JSON_COMPACT);
-    struct apply_host h = {
-        .candidate = {.host = name,
-            .is_first = a->site.first != NULL && groups_index(groups, a->site.first) >= 0,
-            .order = "",
-            .groups = text_keep(&a->memory, groups_text),
-            .state = CANDIDATE_HEALTHY},
-        .zone = ""};
+    _cleanup_free_ char *groups_text = json_take_text(texts_json(groups));
+    const char *first = a->change.site.first;
 
-    v3_for_each (group, groups) {
-        texts_add(&a->memory, &h.groups, json_string_value(group));
-    }
-    return h;
+    return (struct apply_host){.candidate = {.host = name,
+                                   .is_first = first != NULL && texts_have(groups, first),
+                                   .order = "",
+                                   .groups = text_keep(&a->memory, groups_text),
+                                   .state = CANDIDATE_HEALTHY},
+        .groups = groups,
+        .zone = ""};
 }
 
-static void add_host(struct apply *a, const char *name, json_t *groups, struct texts failed)
+static void add_host(struct apply *a, const char *name, struct texts groups, struct texts failed)
 {
-    const struct host_record *record = fleet_find(&a->fleet, name);
+    const struct host_record *record = fleet_find(&a->store.fleet, name);
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
     const struct wave_rules waves = apply_wave_rules(a);
     struct apply_host h = host_of(a, name, groups);
 
-    h.has_failed_before = texts_have(failed, name) || texts_have(a->reach.failed, name);
+    h.has_failed_before = texts_have(failed, name) || texts_have(a->store.reach.failed, name);
     if (asked != NULL) {
         add_answer(a, &h, &asked->answer);
     }
@@ -204,14 +199,16 @@ static void add_host(struct apply *a, const char *name, json_t *groups, struct t
 }
 
 /* Of the newest apply since the current version in which any host has failed. */
-static struct texts failed_hosts(const struct apply *a, const struct versions *unwritten)
+static struct texts failed_hosts(const struct apply *a)
 {
-    for (size_t i = 0; i < unwritten->n && unwritten->all[i].after == a->head->number; i++) {
+    const struct versions *unwritten = &a->store.unwritten;
+
+    for (size_t i = 0; i < unwritten->n && unwritten->all[i].after == a->store.head->number; i++) {
         if (unwritten->all[i].failed.n > 0) {
             return unwritten->all[i].failed;
         }
     }
-    return a->head->failed;
+    return a->store.head->failed;
 }
 
 static void count_asked_hosts(struct apply *a, const char *group)
@@ -219,7 +216,7 @@ static void count_asked_hosts(struct apply *a, const char *group)
     for (size_t i = 0; i < a->answers.n; i++) {
         const struct plan_host *h = &a->answers.hosts[i];
 
-        if (h->is_needed && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
+        if (h->is_needed && texts_have(snapshot_groups_of(&a->store, h->name), group)) {
             turnout_add_asked(&a->turns.turnout, group, plan_host_is_absent(h));
         }
     }
@@ -227,24 +224,18 @@ static void count_asked_hosts(struct apply *a, const char *group)
 
 void apply_find_hosts(struct apply *a)
 {
-    _cleanup_versions_ struct versions unwritten = {0};
-    const char *name;
-    json_t *groups;
-
-    (void)unwritten_read(a->cli->rpc, &unwritten, NULL); /* it only orders the hosts */
-    json_object_foreach(a->hosts, name, groups)
-    {
-        add_host(a, name, groups, failed_hosts(a, &unwritten));
+    snapshot_for_each_host (h, &a->store) {
+        add_host(a, h->host, h->groups, failed_hosts(a));
     }
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        if (apply_concerns_group(a, &a->site.groups[i])) {
-            count_asked_hosts(a, a->site.groups[i].name);
+    for (size_t i = 0; i < a->change.site.n_groups; i++) {
+        if (changeset_concerns_group(&a->change, &a->change.site.groups[i])) {
+            count_asked_hosts(a, a->change.site.groups[i].name);
         }
     }
 }
 
 void apply_add_newcomer(
-    struct apply *a, const char *name, json_t *groups, const struct plan_answer *answer)
+    struct apply *a, const char *name, struct texts groups, const struct plan_answer *answer)
 {
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
     const struct host_table before = a->turns.all;

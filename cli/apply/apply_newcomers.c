@@ -35,20 +35,21 @@ static void add_line(
 
 /* A service too many does no harm: its files just stay the same. */
 static struct plan_answer guess_answer(
-    struct apply *a, const struct host_record *record, const json_t *groups)
+    struct apply *a, const struct host_record *record, struct texts groups)
 {
     struct plan_answer answer = {0};
 
-    v3_for_each (group, groups) {
-        const struct site_group *g = site_find_group(&a->site, json_string_value(group));
-        json_auto_t *redefined = g != NULL ? apply_redefined(a, g) : NULL;
+    for (size_t i = 0; i < groups.n; i++) {
+        const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
+        const struct texts services =
+            g != NULL ? changeset_redefined(&a->change, g, &answer.memory) : (struct texts){0};
 
-        v3_for_each (service, redefined) {
-            add_line(a, &answer, g->name, json_string_value(service));
+        for (size_t k = 0; k < services.n; k++) {
+            add_line(a, &answer, g->name, services.items[k]);
         }
     }
     host_record_for_each (s, record) {
-        if (s->from[0] != '\0' && plan_concerns_service(&a->writes, s)) {
+        if (s->from[0] != '\0' && plan_concerns_service(&a->change.writes, s)) {
             add_line(a, &answer, s->from, s->name);
         }
     }
@@ -57,6 +58,11 @@ static struct plan_answer guess_answer(
 
 /* ---- the hosts ---- */
 
+static bool is_known(const struct apply *a, const char *name)
+{
+    return snapshot_host(&a->store, bytes_str(name)) != NULL;
+}
+
 static bool was_absent(const struct apply *a, const char *name)
 {
     const struct apply_host *h = apply_host_named(a, name);
@@ -64,14 +70,14 @@ static bool was_absent(const struct apply *a, const char *name)
     if (h != NULL) {
         return h->has_dropped_out;
     }
-    return json_object_get(a->hosts, name) == NULL || fleet_find(&a->fleet, name) == NULL ||
+    return !is_known(a, name) || fleet_find(&a->store.fleet, name) == NULL ||
         json_is_true(json_object_get(a->unproven, name));
 }
 
 static bool is_concerned(const struct apply *a, const json_t *groups)
 {
     v3_for_each (group, groups) {
-        if (apply_touches(a, json_string_value(group))) {
+        if (texts_have(a->touched, json_string_value(group))) {
             return true;
         }
     }
@@ -97,7 +103,7 @@ static bool can_be_called(const struct host_record *record)
     return !host_head_is_old(&record->head) && has_working_files(record);
 }
 
-static void admit(struct apply *a, const struct host_record *record, json_t *groups)
+static void admit(struct apply *a, const struct host_record *record, struct texts groups)
 {
     _cleanup_(plan_answer_deinit) struct plan_answer answer = {0};
     struct apply_host *known = apply_host_named(a, record->head.name);
@@ -119,10 +125,9 @@ static int admit_running(struct apply *a, const char *pattern, json_t *absent)
 
     for (size_t i = 0; i < now.n && r == 0; i++) {
         const char *name = now.hosts[i]->head.name;
-        json_t *groups = json_object_get(absent, name);
 
-        if (groups != NULL && can_be_called(now.hosts[i])) {
-            admit(a, now.hosts[i], groups);
+        if (json_object_get(absent, name) != NULL && can_be_called(now.hosts[i])) {
+            admit(a, now.hosts[i], field_texts(&a->memory, absent, name));
         }
     }
     return r;
@@ -158,18 +163,16 @@ json_t *apply_settle_newcomers(struct apply *a)
     const char *name;
 
     host_table_for_each (h, a->turns.all) {
-        if (h->is_newcomer && h->turn.state != TURN_SKIPPED &&
-            json_object_get(a->hosts, h->candidate.host) == NULL) {
-            (void)json_object_set_new(a->hosts, h->candidate.host, texts_json(h->groups));
+        if (h->is_newcomer && h->turn.state != TURN_SKIPPED && !is_known(a, h->candidate.host)) {
+            snapshot_add_host(&a->store, h->candidate.host, h->groups);
         }
     }
     (void)groups_read_hosts(a->cli->rpc, &all, NULL); /* it only informs */
     json_object_foreach(all, name, groups)
     {
-        const bool is_known =
-            json_object_get(a->hosts, name) != NULL || apply_host_named(a, name) != NULL;
+        const bool is_new = !is_known(a, name) && apply_host_named(a, name) == NULL;
 
-        if (!is_known && is_concerned(a, groups)) {
+        if (is_new && is_concerned(a, groups)) {
             json_array_append_new(uncalled, text_json(name));
         }
     }

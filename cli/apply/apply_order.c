@@ -39,12 +39,12 @@ static int release(struct apply *a, const char *label)
 {
     json_t *puts = json_array();
 
-    a->revert.order.released = label;
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        _cleanup_free_ char *key = late_key(&a->site.groups[i], FLEET_LATE_ORDER);
+    a->order.released = label;
+    for (size_t i = 0; i < a->change.site.n_groups; i++) {
+        _cleanup_free_ char *key = late_key(&a->change.site.groups[i], FLEET_LATE_ORDER);
 
         json_array_append_new(
-            puts, v3_put_operation(bytes_str(key), bytes_str(label), a->revert.order.lease->id));
+            puts, v3_put_operation(bytes_str(key), bytes_str(label), a->order.lease->id));
     }
     return rpc_call(
         a->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts), NULL, &a->error);
@@ -55,7 +55,7 @@ static void count_host(struct apply *a, const json_t *kv, struct lines *lines)
     _cleanup_free_ char *label = NULL;
 
     (void)v3_bytes(kv, "value", &label);
-    if (strcmp(label, a->revert.order.released) <= 0) {
+    if (strcmp(label, a->order.released) <= 0) {
         lines->n_released++;
     } else if (earlier_label(lines->next, label) == label) {
         lines->next = text_keep(&a->memory, label);
@@ -68,8 +68,8 @@ static int read_lines(struct apply *a, struct lines *ret)
     json_t *reads = json_array();
     int r;
 
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        _cleanup_free_ char *prefix = late_key(&a->site.groups[i], FLEET_LATE_HOSTS);
+    for (size_t i = 0; i < a->change.site.n_groups; i++) {
+        _cleanup_free_ char *prefix = late_key(&a->change.site.groups[i], FLEET_LATE_HOSTS);
 
         json_array_append_new(reads,
             json_pack("{s:o}", "request_range", selection_keys((struct selection){prefix, true})));
@@ -86,13 +86,14 @@ static int read_lines(struct apply *a, struct lines *ret)
 
 int apply_order_begin(struct apply *a)
 {
-    const char *first = earlier_label(site_first_order(&a->last), site_first_order(&a->site));
+    const char *first =
+        earlier_label(site_first_order(&a->store.last), site_first_order(&a->change.site));
     int r;
 
-    if (first == NULL || !apply_is_forced(a)) {
+    if (first == NULL || !a->policy.is_forced) {
         return 0;
     }
-    r = plan_lease_grant(a->cli->rpc, LEASE_S, &a->revert.order.lease, &a->error);
+    r = plan_lease_grant(a->cli->rpc, LEASE_S, &a->order.lease, &a->error);
     return r != 0 ? r : release(a, first);
 }
 
@@ -121,12 +122,12 @@ static const char *await_released(struct apply *a)
 
 void apply_order_finish(struct apply *a)
 {
-    if (a->revert.order.lease != NULL && a->result.is_written) {
+    if (a->order.lease != NULL && a->result.is_written) {
         const char *next;
 
         apply_say(a, "The hosts take the version in the order of their services.\n");
         (void)rpc_idle(a->cli->rpc, GATHER_MS);
         while ((next = await_released(a)) != NULL && release(a, next) == 0) {}
     }
-    a->revert.order.lease = plan_lease_revoke(a->revert.order.lease);
+    a->order.lease = plan_lease_revoke(a->order.lease);
 }

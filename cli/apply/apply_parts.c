@@ -7,10 +7,8 @@
 #include <fnmatch.h>
 
 #include "apply.h"
-#include "groups.h"
 #include "piece_keys.h"
 #include "put_batch.h"
-#include "selection.h"
 #include "site_pack.h"
 #include "values_txn.h"
 
@@ -35,53 +33,31 @@ static bool is_part(const char *key)
         fnmatch(VERSIONS_PARTS "*", key, 0) == 0;
 }
 
-static json_t *list_operation(const char *prefix)
+static bool is_stored(const struct apply *a, const char *key)
 {
-    json_t *range = selection_keys((struct selection){prefix, true});
-
-    json_object_set_new(range, "keys_only", json_true());
-    return json_pack("{s:o}", "request_range", range);
-}
-
-int apply_list_parts(struct apply *a)
-{
-    json_auto_t *reply = NULL;
-    int r;
-
-    if (a->stored_parts != NULL) {
-        return 0;
-    }
-    r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
-        json_pack("{s:[o, o, o]}", "success", list_operation(SITE_GROUPS),
-            list_operation(VERSIONS_PARTS), list_operation(SITE_VERSIONS_PIECES)),
-        &reply, &a->error);
-    if (r != 0) {
-        return r;
-    }
-    a->stored_parts = json_object();
-    v3_for_each (response, json_object_get(reply, "responses")) {
-        v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
-            _cleanup_free_ char *key = NULL;
-
-            if (v3_bytes(kv, "key", &key).len > 0 && is_part(key)) {
-                json_object_set_new(a->stored_parts, key, json_integer(v3_int(kv, "mod_revision")));
-            }
-        }
-    }
-    return 0;
+    return tree_find(&a->store.listed, bytes_str(key)) != NULL ||
+        json_object_get(a->uploaded, key) != NULL;
 }
 
 /* ---- the parts of the new version ---- */
 
 struct parts {
-    json_t *stored;      /* borrowed */
-    json_t *unused;      /* the stored parts that no step has named yet */
+    const struct apply *a;
+    json_t *unused;      /* {KEY: its revision}: the stored parts that no step has named yet */
     struct tree missing; /* in the store */
 };
 
 static struct parts parts_begin(const struct apply *a)
 {
-    return (struct parts){.stored = a->stored_parts, .unused = json_copy(a->stored_parts)};
+    const struct tree *listed = &a->store.listed;
+    const struct parts p = {.a = a, .unused = json_object()};
+
+    for (const struct tree_entry *e = listed->entries; e < listed->entries + listed->n; e++) {
+        if (is_part((const char *)e->key.data)) {
+            json_object_set_new(p.unused, (const char *)e->key.data, json_integer(e->revision));
+        }
+    }
+    return p;
 }
 
 static void parts_deinit(struct parts *p)
@@ -95,7 +71,7 @@ static void use_part(struct parts *p, char *key_consume, struct bytes value)
     _cleanup_free_ char *key = key_consume;
 
     (void)json_object_del(p->unused, key);
-    if (json_object_get(p->stored, key) == NULL) {
+    if (!is_stored(p->a, key)) {
         tree_add(&p->missing, (struct tree_entry){.key = bytes_str(key), .value = value});
     }
 }
@@ -124,16 +100,18 @@ static void use_group(struct parts *p, const struct site_group *g)
 
 static struct parts parts_of_version(const struct apply *a)
 {
-    const struct digest_id digest = site_digest(strbuf_bytes(&a->packed));
+    const struct digest_id digest =
+        site_digest(bytes_make(a->change.packed.data, a->change.packed.len));
     struct parts p = parts_begin(a);
 
-    for (size_t at = 0; at < a->packed.len; at += SITE_PART_BYTES_MAX) {
+    for (size_t at = 0; at < a->change.packed.len; at += SITE_PART_BYTES_MAX) {
         use_part(&p, xasprintf(VERSIONS_PARTS "%s/%03zu", digest.text, at / SITE_PART_BYTES_MAX),
-            bytes_make(a->packed.data + at, MIN(a->packed.len - at, (size_t)SITE_PART_BYTES_MAX)));
+            bytes_make(a->change.packed.data + at,
+                MIN(a->change.packed.len - at, (size_t)SITE_PART_BYTES_MAX)));
     }
-    use_pieces(&p, NULL, &a->site.rest.pieces);
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        use_group(&p, &a->site.groups[i]);
+    use_pieces(&p, NULL, &a->change.site.rest.pieces);
+    for (size_t i = 0; i < a->change.site.n_groups; i++) {
+        use_group(&p, &a->change.site.groups[i]);
     }
     (void)tree_sort(&p.missing); /* equal files share a piece */
     return p;
@@ -148,8 +126,7 @@ static int upload(struct apply *a, const struct tree *parts)
         err_prefix(&a->error, "only the roles root and " SITE_DEPLOY_ROLE " may write services");
     }
     for (size_t i = 0; i < parts->n && r == 0; i++) {
-        json_object_set_new(
-            a->stored_parts, (const char *)parts->entries[i].key.data, json_integer(0));
+        json_object_set_new(a->uploaded, (const char *)parts->entries[i].key.data, json_true());
     }
     return r;
 }
@@ -166,22 +143,19 @@ static size_t count_leftovers(const struct apply *a)
 
     json_object_foreach(p.unused, key, revision)
     {
-        n += json_integer_value(revision) > a->head->revision;
+        n += json_integer_value(revision) > a->store.head->revision;
     }
     return n;
 }
 
 int apply_upload_pieces(struct apply *a)
 {
-    _cleanup_(parts_deinit) struct parts p = {0};
+    _cleanup_(parts_deinit) struct parts p = parts_begin(a);
 
-    if (a->stored_parts == NULL) {
-        return 0;
-    }
-    p = parts_begin(a);
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+    for (const struct site_group *g = a->change.site.groups;
+         g < a->change.site.groups + a->change.site.n_groups; g++) {
         /* Setting up the first group deletes all keys of the site. */
-        if (groups_index(a->groups, g->name) >= 0) {
+        if (snapshot_group(&a->store, g->name)->is_listed) {
             use_pieces(&p, g->name, &g->bundle.pieces);
         }
     }
@@ -197,7 +171,7 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g)
         _cleanup_free_ char *key = piece_key(g->name, piece);
         _cleanup_free_ char *proposed = piece_proposed_key(g->name, piece);
 
-        if (!piece->is_in_list && json_object_get(a->stored_parts, key) == NULL) {
+        if (!piece->is_in_list && !is_stored(a, key)) {
             tree_add(&a->bundles,
                 (struct tree_entry){.key = bytes_str(proposed), .value = piece->bytes});
         }
@@ -209,7 +183,7 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g)
 /* The new version pushes the oldest version out. */
 static size_t count_kept(const struct apply *a)
 {
-    return MIN(a->versions.n, (size_t)VERSIONS_KEPT - 1);
+    return MIN(a->store.versions.n, (size_t)VERSIONS_KEPT - 1);
 }
 
 static bool names_pieces(json_t *keys)
@@ -245,7 +219,7 @@ static void keep_listed_pieces(const struct tree *lists, json_t *unused)
 static int keep_pieces_of_versions(struct apply *a, json_t *unused)
 {
     for (size_t i = 0; i < count_kept(a) && names_pieces(unused); i++) {
-        const struct version_record *version = &a->versions.all[i];
+        const struct version_record *version = &a->store.versions.all[i];
         _cleanup_strbuf_ struct strbuf packed = {0};
         _cleanup_tree_ struct tree lists = {0};
         int r;
@@ -270,12 +244,12 @@ static bool is_kept(const struct apply *a, const char *key)
         return false;
     }
     for (size_t i = 0; i < count_kept(a); i++) {
-        if (strstr(key, a->versions.all[i].digest) != NULL) {
+        if (strstr(key, a->store.versions.all[i].digest) != NULL) {
             return true;
         }
     }
-    for (size_t i = 0; i < a->last.n_groups; i++) {
-        if (strstr(key, v3_text(a->last.groups[i].current, "bundle")) != NULL) {
+    for (size_t i = 0; i < a->store.last.n_groups; i++) {
+        if (strstr(key, v3_text(a->store.last.groups[i].current, "bundle")) != NULL) {
             return true;
         }
     }
@@ -289,8 +263,8 @@ void apply_want_parts(const struct apply *a, struct read_list *reads)
     _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
 
     for (size_t i = 0; i < count_kept(a) && names_pieces(p.unused); i++) {
-        if (a->versions.all[i].has_pieces) {
-            versions_want_files(reads, &a->versions.all[i]);
+        if (a->store.versions.all[i].has_pieces) {
+            versions_want_files(reads, &a->store.versions.all[i]);
         }
     }
 }
@@ -299,7 +273,7 @@ void apply_want_parts(const struct apply *a, struct read_list *reads)
  * rest. */
 static void add_deletions(const struct apply *a, json_t *unused, json_t *operations)
 {
-    const size_t n_values = MIN(a->writes.n, (size_t)VALUES_TXN_USUAL_MAX);
+    const size_t n_values = MIN(a->change.writes.n, (size_t)VALUES_TXN_USUAL_MAX);
     size_t n_left = DELETIONS_MIN + (VALUES_TXN_USUAL_MAX - n_values) / 2;
     const json_t *revision;
     const char *key;
@@ -316,19 +290,14 @@ static void add_deletions(const struct apply *a, json_t *unused, json_t *operati
 
 int apply_write_parts(struct apply *a, json_t *operations)
 {
-    _cleanup_(parts_deinit) struct parts p = {0};
-    int r = apply_list_parts(a);
+    _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
+    const int r = keep_pieces_of_versions(a, p.unused);
 
     if (r != 0) {
         return r;
     }
-    p = parts_of_version(a);
-    r = keep_pieces_of_versions(a, p.unused);
-    if (r != 0) {
-        return r;
-    }
     add_deletions(a, p.unused, operations);
-    if (values_txn_bytes(&p.missing) + values_txn_bytes(&a->writes) > PUT_BATCH_BYTES / 2) {
+    if (values_txn_bytes(&p.missing) + values_txn_bytes(&a->change.writes) > PUT_BATCH_BYTES / 2) {
         return upload(a, &p.missing);
     }
     for (size_t i = 0; i < p.missing.n; i++) {

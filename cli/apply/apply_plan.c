@@ -11,7 +11,6 @@
 #include "apply.h"
 #include "colour.h"
 #include "failed_checks.h"
-#include "groups.h"
 #include "participant.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
@@ -21,10 +20,10 @@
 
 static bool is_proposed(const struct apply *a, const struct site_group *g)
 {
-    if (g == NULL || groups_index(a->groups, g->name) < 0) {
+    if (g == NULL || !snapshot_group(&a->store, g->name)->is_listed) {
         return false;
     }
-    return apply_changes_group(a, g) || apply_concerns_all(a);
+    return changeset_changes_group(&a->change, g) || changeset_concerns_all(&a->change);
 }
 
 /* ---- the question ---- */
@@ -36,10 +35,10 @@ static void propose_group(
     _cleanup_free_ char *signed_key =
         xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_SIGNED, name);
 
-    if (a->signing.is_on) {
+    if (a->change.signing.is_on) {
         tree_add(&a->bundles,
             (struct tree_entry){
-                .key = bytes_str(signed_key), .value = a->signing.statement.stored});
+                .key = bytes_str(signed_key), .value = a->signature.statement.stored});
     }
     tree_add(&a->bundles, (struct tree_entry){.key = bytes_str(key), .value = bundle});
     texts_add(&a->memory, names, name);
@@ -50,20 +49,18 @@ static struct texts propose_groups(struct apply *a)
 {
     struct texts names = {0};
     _cleanup_strbuf_ struct strbuf empty = {0};
-    const json_t *unused;
-    const char *name;
 
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+    for (const struct site_group *g = a->change.site.groups;
+         g < a->change.site.groups + a->change.site.n_groups; g++) {
         if (is_proposed(a, g) && !apply_awaits_grant(a, g->name)) {
             propose_group(a, g->name, packed_stored(&g->bundle), &names);
             apply_propose_pieces(a, g);
         }
     }
     tree_pack(&(struct tree){0}, &empty);
-    json_object_foreach(a->current, name, unused)
-    {
-        if (site_find_group(&a->site, name) == NULL) {
-            propose_group(a, name, strbuf_bytes(&empty), &names);
+    snapshot_for_each_group (g, &a->store) {
+        if (g->current != NULL && site_find_group(&a->change.site, g->name) == NULL) {
+            propose_group(a, g->name, strbuf_bytes(&empty), &names);
         }
     }
     return names;
@@ -72,8 +69,8 @@ static struct texts propose_groups(struct apply *a)
 /* Names the changed services of the group. The caller's. */
 static char *describe_lack(const struct apply *a, const struct site_group *g)
 {
-    json_auto_t *services = apply_redefined(a, g);
-    _cleanup_free_ char *names = names_brief(services);
+    _cleanup_arena_ struct arena memory = {0};
+    _cleanup_free_ char *names = texts_brief(changeset_redefined(&a->change, g, &memory));
 
     return xasprintf(
         "cannot test %s, since the group %s needs new permissions. With --yes they are "
@@ -84,7 +81,7 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
 /* A normal apply needs no answer from the hosts that it leaves alone. */
 static bool wants_edits(const struct apply *a)
 {
-    return a->options.repairs || a->options.is_dry_run || a->revert.is_for_edits;
+    return a->options.repairs || a->options.is_dry_run || a->is_for_edits;
 }
 
 static bool is_running(const struct host_record *record)
@@ -93,20 +90,21 @@ static bool is_running(const struct host_record *record)
 }
 
 /* Apart from the hosts that read a changed key. */
-static bool is_asked(const struct apply *a, const char *host, const json_t *groups)
+static bool is_asked(const struct apply *a, const char *host, struct texts groups)
 {
-    const struct host_record *record = fleet_find(&a->fleet, host);
-    const bool is_new = plan_answers_find(&a->answers, host) == NULL && json_array_size(groups) > 0;
+    const struct host_record *record = fleet_find(&a->store.fleet, host);
+    const bool is_new = plan_answers_find(&a->answers, host) == NULL && groups.n > 0;
     /* Such a host reports no service that reads the values, but will get them later. */
-    const bool ignores_values = record != NULL && !record->head.takes_site && a->writes.n > 0;
+    const bool ignores_values =
+        record != NULL && !record->head.takes_site && a->change.writes.n > 0;
 
     if (is_new && is_running(record)) {
-        if (wants_edits(a) || (a->retries && texts_have(a->reach.failed, host))) {
+        if (wants_edits(a) || (a->retries && texts_have(a->store.reach.failed, host))) {
             return true;
         }
     }
-    v3_for_each (group, groups) {
-        const struct site_group *g = site_find_group(&a->site, json_string_value(group));
+    for (size_t i = 0; i < groups.n; i++) {
+        const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
 
         if (is_proposed(a, g) || (g != NULL && ignores_values)) {
             return true;
@@ -116,10 +114,10 @@ static bool is_asked(const struct apply *a, const char *host, const json_t *grou
 }
 
 /* NULL if no group of these awaits a permission. */
-static const struct site_group *lacking_group(const struct apply *a, const json_t *groups)
+static const struct site_group *lacking_group(const struct apply *a, struct texts groups)
 {
-    v3_for_each (group, groups) {
-        const struct site_group *g = site_find_group(&a->site, json_string_value(group));
+    for (size_t i = 0; i < groups.n; i++) {
+        const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
 
         if (g != NULL && apply_awaits_grant(a, g->name)) {
             return g;
@@ -130,19 +128,16 @@ static const struct site_group *lacking_group(const struct apply *a, const json_
 
 static void expect_members(struct apply *a)
 {
-    const json_t *groups;
-    const char *host;
-
-    json_object_foreach(a->hosts, host, groups)
-    {
-        const struct site_group *lacking = lacking_group(a, groups);
+    snapshot_for_each_host (h, &a->store) {
+        const struct site_group *lacking = lacking_group(a, h->groups);
+        const char *host = h->host;
 
         if (lacking != NULL) {
             _cleanup_free_ char *lack = describe_lack(a, lacking);
 
             plan_answers_pass_over(&a->answers, host, lack);
-        } else if (is_asked(a, host, groups)) {
-            plan_answers_expect_site(&a->answers, host, fleet_find(&a->fleet, host));
+        } else if (is_asked(a, host, h->groups)) {
+            plan_answers_expect_site(&a->answers, host, fleet_find(&a->store.fleet, host));
         }
     }
 }
@@ -150,7 +145,7 @@ static void expect_members(struct apply *a)
 /* The operator has stopped the previous apply, which may well have the same change. */
 static bool was_paused_meanwhile(const struct apply *a, const char *host)
 {
-    const struct host_record *record = fleet_find(&a->fleet, host);
+    const struct host_record *record = fleet_find(&a->store.fleet, host);
 
     if (a->plan.queue.arrived_at == 0 || record == NULL) {
         return false;
@@ -164,7 +159,7 @@ static void need_hosts_of(struct apply *a, const char *group)
         struct plan_host *h = &a->answers.hosts[i];
         const bool was_running = h->is_awaited || was_paused_meanwhile(a, h->name);
 
-        if (was_running && groups_index(json_object_get(a->hosts, h->name), group) >= 0) {
+        if (was_running && texts_have(snapshot_groups_of(&a->store, h->name), group)) {
             h->is_needed = true;
         }
     }
@@ -172,10 +167,7 @@ static void need_hosts_of(struct apply *a, const char *group)
 
 static bool has_calls(const struct apply *a)
 {
-    if (a->options.is_dry_run || a->options.writes_first) {
-        return false;
-    }
-    return a->result.is_changed || a->options.restarted != NULL;
+    return a->policy.has_turns && (a->result.is_changed || a->options.restarted != NULL);
 }
 
 static struct plan_question question_of(struct apply *a)
@@ -187,15 +179,15 @@ static struct plan_question question_of(struct apply *a)
         .wants_edits = wants_edits(a),
         .retries = a->retries,
         .diff_host = o->skips_checks ? NULL : o->diff_host,
-        .marks = strbuf_cstr(&a->marks),
+        .marks = strbuf_cstr(&a->change.marks),
         .wants_control = true,
         .wants_progress = true,
         .has_calls = has_calls(a),
         .tries_refused = !o->writes_first,
-        .is_revert = o->is_revert,
-        .reverts_to = a->revert.revision,
+        .is_revert = a->policy.is_lenient,
+        .reverts_to = a->change.back.revision,
         .is_unchecked = o->skips_checks,
-        .may_ignore_keys = o->overwrites || o->is_revert,
+        .may_ignore_keys = o->overwrites || a->policy.is_lenient,
         .repairs = o->repairs,
         .running.author = a->record.author};
 }
@@ -203,7 +195,7 @@ static struct plan_question question_of(struct apply *a)
 void apply_set_lease(struct apply *a)
 {
     /* No timer runs while the command builds a huge transaction, which takes seconds. */
-    const bool is_huge = a->writes.n > VALUES_TXN_USUAL_MAX;
+    const bool is_huge = a->change.writes.n > VALUES_TXN_USUAL_MAX;
 
     /* A rollback ends only a plan with calls, and has to wait for any other. */
     if (!has_calls(a)) {
@@ -217,28 +209,29 @@ void apply_set_lease(struct apply *a)
 int apply_plan(struct apply *a, struct strbuf *ret_diffs)
 {
     const struct apply_options *o = &a->options;
-    struct plan_request request = {.proposal = &a->writes,
+    struct plan_request request = {.proposal = &a->change.writes,
         .bundles = &a->bundles,
         .wait_ms = MIN(o->timeout_ms, (uint64_t)PLAN_WAIT_MS),
-        .is_urgent = o->is_revert && !o->is_strict,
+        .is_urgent = a->policy.is_lenient && !o->is_strict,
         .shows_private = o->shows_secrets,
         .progress = &a->progress};
 
     apply_set_lease(a);
-    a->answers = plan_answers_expect(&a->fleet, &a->writes, NULL);
+    a->answers = plan_answers_expect(&a->store.fleet, &a->change.writes, NULL);
     expect_members(a);
-    for (size_t i = 0; i < a->site.n_groups && !o->is_revert; i++) {
-        if (apply_concerns_group(a, &a->site.groups[i])) {
-            need_hosts_of(a, a->site.groups[i].name);
+    for (size_t i = 0; i < a->change.site.n_groups && !a->policy.is_lenient; i++) {
+        if (changeset_concerns_group(&a->change, &a->change.site.groups[i])) {
+            need_hosts_of(a, a->change.site.groups[i].name);
         }
     }
     if (o->diff_host != NULL && !o->skips_checks) {
-        if (fleet_find(&a->fleet, o->diff_host) == NULL) {
+        const struct texts groups = snapshot_groups_of(&a->store, o->diff_host);
+
+        if (fleet_find(&a->store.fleet, o->diff_host) == NULL) {
             return err_set(&a->error, -EINVAL, "--diff: there is no host \"%s\"; see decree hosts",
                 o->diff_host);
         }
-        request.reader_group =
-            json_string_value(json_array_get(json_object_get(a->hosts, o->diff_host), 0));
+        request.reader_group = groups.n > 0 ? groups.items[0] : NULL;
     }
     if (a->answers.n_awaited == 0 || apply_would_leak(a)) {
         return 0;
@@ -277,7 +270,7 @@ static bool fails_anyway(
     if (before == NULL || service_state_coarse(before->state) != HOST_REFUSED) {
         return false;
     }
-    if (a->options.is_revert) {
+    if (a->policy.is_lenient) {
         return true;
     }
     return before->rendered_revision == 0 && !before->is_of_first_release;
@@ -292,11 +285,13 @@ static bool is_refusal_of_pin(const struct plan_line *line)
 
 static bool has_accepted_statement(const struct apply *a, const struct plan_host *h)
 {
+    const struct texts groups = snapshot_groups_of(&a->store, h->name);
+
     if (h->answer.number == 0 || (h->answer.n_lines > 0 && is_refusal_of_pin(h->answer.lines))) {
         return false;
     }
-    v3_for_each (group, json_object_get(a->hosts, h->name)) {
-        if (is_proposed(a, site_find_group(&a->site, json_string_value(group)))) {
+    for (size_t i = 0; i < groups.n; i++) {
+        if (is_proposed(a, site_find_group(&a->change.site, groups.items[i]))) {
             return true;
         }
     }
@@ -306,14 +301,14 @@ static bool has_accepted_statement(const struct apply *a, const struct plan_host
 /* Before the first signature, no host has a pin. */
 static bool is_signature_accepted(const struct apply *a)
 {
-    for (size_t i = 0; i < a->answers.n && a->signing.is_on; i++) {
-        const struct host_record *host = fleet_find(&a->fleet, a->answers.hosts[i].name);
+    for (size_t i = 0; i < a->answers.n && a->change.signing.is_on; i++) {
+        const struct host_record *host = fleet_find(&a->store.fleet, a->answers.hosts[i].name);
 
         if (host == NULL || !has_accepted_statement(a, &a->answers.hosts[i])) {
             continue;
         }
         if (host->head.pin != PIN_UNPINNED ||
-            (!a->reach.is_signed && host_head_knows_pins(&host->head))) {
+            (!a->store.is_signed && host_head_knows_pins(&host->head))) {
             return true;
         }
     }
@@ -327,14 +322,14 @@ static void correct_results(struct apply *a)
     const bool excuses_pins = is_signature_accepted(a);
 
     for (struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        const struct host_record *record = fleet_find(&a->fleet, h->name);
+        const struct host_record *record = fleet_find(&a->store.fleet, h->name);
 
         for (size_t i = 0; i < h->answer.n_lines; i++) {
             struct plan_line *line = &h->answer.lines[i];
             const struct service_line *before =
                 host_record_service_if_troubled(record, line->service);
-            const bool is_excused = a->options.is_revert || field_flag(passed, line->service);
-            const bool checks_names = !a->options.is_revert && !a->options.skips_checks;
+            const bool is_excused = a->policy.is_lenient || field_flag(passed, line->service);
+            const bool checks_names = !a->policy.is_lenient && !a->options.skips_checks;
 
             if (is_refusal_of_pin(line)) {
                 line->result = excuses_pins && line->control == PLAN_CONTROL_FAILED ? PLAN_BROKEN
@@ -346,7 +341,8 @@ static void correct_results(struct apply *a)
             } else if (line->result == PLAN_REFUSED && is_excused &&
                 fails_anyway(a, line, before)) {
                 line->result = PLAN_BROKEN;
-            } else if (checks_names && verdict_blames_left_out(&a->writes, before, &line->reason)) {
+            } else if (checks_names &&
+                verdict_blames_left_out(&a->change.writes, before, &line->reason)) {
                 line->result = PLAN_REFUSED;
             }
         }
@@ -395,7 +391,7 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
     for (struct bytes rest = bytes_str(strbuf_cstr(&warnings)); rest.len > 0;) {
         const struct bytes line = bytes_cut(&rest, '\n');
 
-        if (!site_has_warning_at(&a->site, (const char *)line.data)) {
+        if (!site_has_warning_at(&a->change.site, (const char *)line.data)) {
             apply_warn(a, line);
         }
     }
@@ -439,7 +435,7 @@ static void show_failed_checks(struct apply *a)
     if (a->options.is_dry_run) {
         failed_checks_note_dry_run(a->cli->rpc, rows);
     }
-    failed_checks_fetch(a->cli->rpc, &a->fleet, rows);
+    failed_checks_fetch(a->cli->rpc, &a->store.fleet, rows);
     (void)json_object_set(a->result.plan, "outputs", rows);
     if (!a->result.is_json) {
         failed_checks_print(rows);

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 #include "apply.h"
-#include "groups.h"
 #include "site_derived.h"
 #include "version_proof.h"
 
@@ -36,9 +35,9 @@ static void name_kind(struct apply *a, const struct host_kind *k)
 /* The groups are all we know of the kind of an older agent. */
 static bool has_passed_with_groups_of(const struct apply *a, const char *host, const char *service)
 {
-    _cleanup_free_ char *groups = json_dumps(json_object_get(a->hosts, host), JSON_COMPACT);
+    _cleanup_free_ char *groups = json_take_text(texts_json(snapshot_groups_of(&a->store, host)));
 
-    for (size_t i = 0; i < a->turns.choice.n_kinds && groups != NULL; i++) {
+    for (size_t i = 0; i < a->turns.choice.n_kinds; i++) {
         const struct host_kind *k = &a->turns.choice.kinds[i];
         const bool is_alike =
             strcmp(k->hosts[0]->groups, groups) == 0 && texts_have(k->hosts[0]->services, service);
@@ -67,7 +66,7 @@ static const char *why_untested(
     if (line->service[0] == '\0' || (line->is_compared && line->n_files == 0)) {
         return NULL;
     }
-    s = host_record_service(fleet_find(&a->fleet, host), line->service);
+    s = host_record_service(fleet_find(&a->store.fleet, host), line->service);
     name = xasprintf("%s/%s", s != NULL ? s->from : "", line->service);
     if (s != NULL && (s->from[0] == '\0' || has_passed_with_groups_of(a, host, name))) {
         return NULL;
@@ -198,7 +197,7 @@ void apply_name_untested(struct apply *a)
     name_services(a);
     apply_result_name_gaps(&a->result);
     name_silent_hosts(a);
-    if (a->answers.n == 0 && a->site.n_groups > 0 && json_object_size(a->hosts) == 0) {
+    if (a->answers.n == 0 && a->change.site.n_groups > 0 && a->store.n_hosts == 0) {
         apply_result_add_untested(&a->result, json_array(), json_array(),
             "all: no host runs, so nobody has tested this version");
     }
@@ -211,7 +210,7 @@ static bool is_proven(const struct apply *a, const char *group, const char *serv
 {
     _cleanup_free_ char *name = xasprintf("%s/%s", group, service);
 
-    if (a->options.is_revert && plan_answers_find_change(&a->answers, group, service) != NULL) {
+    if (a->policy.is_lenient && plan_answers_find_change(&a->answers, group, service) != NULL) {
         return true;
     }
     return json_object_get(a->turns.choice.passed, name) != NULL;
@@ -222,8 +221,8 @@ static bool is_settled(const struct apply *a, const char *group, const char *ser
 {
     bool works = false;
 
-    for (size_t i = 0; i < a->fleet.n; i++) {
-        const struct host_record *r = a->fleet.hosts[i];
+    for (size_t i = 0; i < a->store.fleet.n; i++) {
+        const struct host_record *r = a->store.fleet.hosts[i];
         const struct service_line *s;
 
         if (!r->is_alive || r->head.has_failed_version || !texts_have(r->head.groups, group)) {
@@ -241,13 +240,10 @@ static bool is_settled(const struct apply *a, const char *group, const char *ser
 
 static int64_t count_hosts(const struct apply *a, const char *group)
 {
-    const json_t *groups;
-    const char *name;
     int64_t n = 0;
 
-    json_object_foreach(a->hosts, name, groups)
-    {
-        n += groups_index(groups, group) >= 0;
+    snapshot_for_each_host (h, &a->store) {
+        n += texts_have(h->groups, group);
     }
     return n;
 }
@@ -260,7 +256,7 @@ static void list_hosts(
 
     json_object_foreach(a->unproven, name, is_absent)
     {
-        if (groups_index(json_object_get(a->hosts, name), group) < 0) {
+        if (!texts_have(snapshot_groups_of(&a->store, name), group)) {
             continue;
         }
         texts_add(memory, &p->except, name);
@@ -286,17 +282,17 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ int64_t *deleted = NULL;
     struct version_proof p = {.plan = a->options.writes_first ? 0 : a->plan.last_number,
-        .is_revert = a->options.is_revert,
-        .is_forced = apply_is_forced(a),
-        .reverts_to = a->revert.revision,
+        .is_revert = a->policy.is_lenient,
+        .is_forced = a->policy.is_forced,
+        .reverts_to = a->change.back.revision,
         .repairs = a->options.repairs,
         .n_hosts = count_hosts(a, g->name)};
     const json_t *unused;
     const char *service;
 
     list_hosts(a, g->name, &memory, &p);
-    for (size_t i = 0; i < a->versions.n && p.is_forced; i++) {
-        _cleanup_free_ char *revision = xasprintf("%" PRId64, a->versions.all[i].revision);
+    for (size_t i = 0; i < a->store.versions.n && p.is_forced; i++) {
+        _cleanup_free_ char *revision = xasprintf("%" PRId64, a->store.versions.all[i].revision);
 
         texts_add(&memory, &p.versions, revision);
     }
@@ -311,9 +307,10 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
             texts_add(&memory, &p.settled, service);
         }
     }
-    for (size_t i = 0; i < a->writes.n && (p.is_forced || p.services.n + p.settled.n > 0); i++) {
-        const struct bytes key = a->writes.entries[i].key;
-        const bool is_deleted = a->writes.entries[i].is_deleted;
+    for (size_t i = 0; i < a->change.writes.n && (p.is_forced || p.services.n + p.settled.n > 0);
+         i++) {
+        const struct bytes key = a->change.writes.entries[i].key;
+        const bool is_deleted = a->change.writes.entries[i].is_deleted;
 
         if (is_deleted && (site_is_derived(key) || site_group_reader(g, key) != NULL)) {
             LIST_ADD(deleted, p.n_deleted) = version_proof_id(key);

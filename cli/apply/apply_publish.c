@@ -255,6 +255,17 @@ json_t *apply_publish_begin(struct apply *a)
         a->record.time_ms, VERSIONS_REPORT_DIFF, p->diff != NULL ? p->diff : "");
 }
 
+void apply_note_unwritten(struct apply *a, enum version_outcome outcome)
+{
+    json_t *diff = apply_publish_begin(a);
+    struct version_record record = a->record;
+
+    record.outcome = outcome;
+    record.is_spent = !a->policy.notes_failure;
+    unwritten_write(a->cli->rpc, record, diff);
+    a->is_noted = true;
+}
+
 /* Nobody waits for this write. Its guard keeps it from replacing the last report. */
 void apply_publish_progress(struct apply *a)
 {

@@ -18,7 +18,7 @@ struct apply_result {
     char *error;
     const char *signer; /* borrowed; of the written version, or NULL */
 
-    /* Only for the output; nothing decides by them. */
+    /* Only for the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
     json_t *unproven;   /* an array like `untested` */

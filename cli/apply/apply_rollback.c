@@ -12,53 +12,23 @@
 
 #include "apply.h"
 #include "outcomes.h"
-#include "shell_word.h"
-
-#define FORCE_FLAG "--write-first"
 
 /* Of the failed applies, only the last of each user counts. Both records may be NULL. */
 struct failures {
-    struct versions all;
     const struct version_record *own, *other;
 };
 
-static void failures_deinit(struct failures *f)
+static bool is_asked_for(const struct apply *a)
 {
-    versions_deinit(&f->all);
+    return a->policy.goes_back && a->options.own_version == 0 && !a->options.accepts_store;
 }
 
-/* ---- advice ---- */
+/* ---- the last lines ---- */
 
-char *rollback_command(const struct apply *a, int64_t version, const char *further_flag)
+static void advise_force(struct apply *a)
 {
-    const struct apply_options *o = &a->options;
-    const bool forces = further_flag != NULL && strcmp(further_flag, FORCE_FLAG) == 0;
-    const struct {
-        bool is_given;
-        const char *flag;
-    } flags[] = {{o->is_dry_run, "--dry-run"}, {o->is_strict && !forces, "--strict"},
-        {o->keeps_files, "--keep-files"}, {o->keeps_secrets, "--keep-secrets"},
-        {o->repairs, "--repair"}, {o->overwrites, "--overwrite"}, {o->writes_first, FORCE_FLAG},
-        {further_flag != NULL, further_flag}};
-    struct strbuf text = {0};
-
-    strbuf_printf(&text, "decree rollback %" PRId64, version);
-    for (size_t i = 0; i < ARRAY_SIZE(flags); i++) {
-        if (flags[i].is_given) {
-            strbuf_printf(&text, " %s", flags[i].flag);
-        }
-    }
-    if (o->gate != NULL && !forces) {
-        _cleanup_free_ char *gate = shell_word(o->gate);
-
-        strbuf_printf(&text, " --gate %s", gate);
-    }
-    return strbuf_take_cstr(&text);
-}
-
-void rollback_advise_force(struct apply *a)
-{
-    _cleanup_free_ char *command = rollback_command(a, a->revert.target->number, FORCE_FLAG);
+    _cleanup_free_ char *command =
+        rollback_command(&a->options, a->change.back.target->number, ROLLBACK_FORCE_FLAG);
     const bool is_current = a->result.is_written || !a->result.is_changed;
 
     if (is_current && a->turns.counts[TURN_FAILED] == 0) {
@@ -68,6 +38,27 @@ void rollback_advise_force(struct apply *a)
     } else if (!a->options.writes_first && !a->options.is_dry_run) {
         apply_say(a, "To roll back each host whose own check and reload pass: %s\n", command);
     }
+}
+
+int rollback_end(struct apply *a, int code)
+{
+    if (a->result.is_written && !a->options.accepts_store) {
+        apply_say(a,
+            "Your directory is unchanged, so its next apply, as after a merge, would undo this "
+            "rollback.\n"
+            "To stop applies until you have fixed it: decree site freeze -m 'rolled back'\n");
+    }
+    if (code == EXIT_HOST_REFUSED) {
+        advise_force(a);
+    }
+    if (code != EXIT_DONE || a->change.back.lost_secrets.n == 0) {
+        return code;
+    }
+    apply_result_set_error(&a->result, "some secrets cannot come back");
+    text_printf(stderr,
+        "decree: the history no longer has the secrets that are marked 'lost'. "
+        "Apply their earlier values with --secrets\n");
+    return EXIT_SAID_NO;
 }
 
 /* ---- failed applies ---- */
@@ -104,86 +95,82 @@ static bool has_given_way(const struct version_record *failure, const struct ver
         failure->outcome == VERSION_INTERRUPTED;
 }
 
-static int read_failures(struct apply *a, const struct version_record *head, struct failures *ret)
+static struct failures find_failures(struct apply *a)
 {
-    const int r = unwritten_read(a->cli->rpc, &ret->all, &a->error);
+    const struct version_record *head = a->store.head;
+    const struct versions *all = &a->store.unwritten;
+    struct failures found = {0};
 
-    for (size_t i = 0; i < ret->all.n && !ret->all.all[i].is_resolved; i++) {
-        const struct version_record *failure = &ret->all.all[i];
+    for (size_t i = 0; i < all->n && !all->all[i].is_resolved; i++) {
+        const struct version_record *failure = &all->all[i];
         const bool is_recent = failure->after == head->number;
 
-        if (failure->is_spent || !is_last_of_its_user(&ret->all, failure)) {
+        if (failure->is_spent || !is_last_of_its_user(all, failure)) {
             continue;
         }
         if ((is_recent || has_given_way(failure, head)) && is_own(a, failure)) {
-            ret->own = failure;
-        } else if (is_recent && ret->other == NULL) {
-            ret->other = failure;
+            found.own = failure;
+        } else if (is_recent && found.other == NULL) {
+            found.other = failure;
         }
     }
-    if (ret->own != NULL && !a->options.is_dry_run) {
-        unwritten_spend(a->cli->rpc, ret->own);
+    if (found.own != NULL && a->policy.writes) {
+        unwritten_spend(a->cli->rpc, found.own);
     }
-    return r;
+    return found;
 }
 
 static int stay(struct apply *a, const struct version_record *target)
 {
-    a->result.version = a->head->number;
+    a->result.version = a->store.head->number;
     if (a->plan.queue.has_ended_apply) {
         apply_say(a, "Its hosts now return to version %" PRId64 "; decree hosts shows them.\n",
-            a->head->number);
+            a->store.head->number);
     } else {
         apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
     }
-    if (target != NULL && target->number == a->head->left) {
+    if (target != NULL && target->number == a->store.head->left) {
         apply_say(a, "Version %" PRId64 " is a rollback itself, from version %" PRId64 ".\n",
-            a->head->number, a->head->left);
+            a->store.head->number, a->store.head->left);
     }
     if (target != NULL) {
-        _cleanup_free_ char *command = rollback_command(a, target->number, NULL);
+        _cleanup_free_ char *command = rollback_command(&a->options, target->number, NULL);
 
-        apply_say(a, "To roll back from version %" PRId64 ": %s\n", a->head->number, command);
+        apply_say(a, "To roll back from version %" PRId64 ": %s\n", a->store.head->number, command);
     }
     return ROLLBACK_STAYS;
 }
 
-static bool may_ask(const struct apply *a)
-{
-    return apply_can_ask(a) && !a->options.has_consent;
-}
-
 static int doubt(struct apply *a, const struct version_record *failure, int64_t target)
 {
-    _cleanup_free_ char *command = rollback_command(a, target, NULL);
+    _cleanup_free_ char *command = rollback_command(&a->options, target, NULL);
     _cleanup_free_ char *question = xasprintf("Roll back further, to version %" PRId64, target);
     _cleanup_free_ char *news = xasprintf(
         "an apply of %s has failed and written nothing, so the hosts still have version %" PRId64,
-        failure->user[0] != '\0' ? failure->user : failure->author, a->head->number);
+        version_record_user(failure), a->store.head->number);
 
-    if (!may_ask(a)) {
+    if (!apply_asks_person(a)) {
         return err_set(&a->error, CMD_SAID_NO,
             "%s. Nothing is rolled back.\nIf that version is the bad one: %s", news, command);
     }
     text_printf(stderr, "decree: %s\n", news);
-    a->revert.is_confirmed = true;
+    a->is_confirmed = true;
     return apply_confirm(a, question);
 }
 
 int rollback_heed_failures(struct apply *a)
 {
-    const struct version_record *target = versions_revert_target(&a->versions);
-    _cleanup_(failures_deinit) struct failures f = {0};
-    const int r = read_failures(a, a->head, &f);
+    const struct version_record *target = versions_revert_target(&a->store.versions);
+    const struct failures f = is_asked_for(a) ? find_failures(a) : (struct failures){0};
     const struct version_record *failure = f.own != NULL ? f.own : f.other;
 
-    if (r != 0 || a->options.target != NULL) {
-        return r;
+    if (!is_asked_for(a) || a->options.target != NULL) {
+        return 0;
     }
     if (a->plan.queue.has_ended_checks || (a->plan.queue.has_ended_apply && failure != NULL)) {
         return stay(a, target);
     }
-    if (f.own != NULL && (target == NULL || !may_ask(a))) {
+    if (f.own != NULL && (target == NULL || !apply_asks_person(a))) {
         return stay(a, target);
     }
     return failure != NULL && target != NULL ? doubt(a, failure, target->number) : 0;
@@ -191,26 +178,25 @@ int rollback_heed_failures(struct apply *a)
 
 /* ---- before it ends a running command ---- */
 
+static bool meets_rollback(struct apply *a)
+{
+    return a->store.is_busy && !apply_asks_person(a) && plan_queue_has_revert(a->cli->rpc);
+}
+
 int rollback_check_start(struct apply *a)
 {
-    _cleanup_versions_ struct versions all = {0};
-    _cleanup_(failures_deinit) struct failures f = {0};
     const struct version_record *unused;
-    int r;
 
-    if (a->options.target == NULL && (may_ask(a) || !plan_queue_has_revert(a->cli->rpc))) {
+    if (!is_asked_for(a) || a->first_round.denial.code != 0) {
         return 0;
     }
-    r = versions_read(a->cli->rpc, &all, &a->error);
-    r = r != 0 ? r : versions_find(&all, a->options.target, 0, &unused, &a->error);
-    if (r != 0 || a->options.target != NULL) {
-        return r;
+    if (a->options.target != NULL) {
+        return versions_find(&a->store.versions, a->options.target, 0, &unused, &a->error);
     }
-    r = read_failures(a, &all.all[0], &f);
-    if (f.own == NULL) {
-        return r;
+    if (!meets_rollback(a) || find_failures(a).own == NULL) {
+        return 0;
     }
-    a->result.version = all.all[0].number;
+    a->result.version = a->store.head->number;
     apply_say(a,
         "Your last apply has written nothing, and another rollback is running, so there is "
         "nothing to roll back.\n");

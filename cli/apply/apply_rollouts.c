@@ -21,8 +21,8 @@ static bool is_stuck(const struct service_line *s)
 
 bool apply_has_stuck_services(const struct apply *a)
 {
-    for (size_t i = 0; i < a->fleet.n; i++) {
-        const struct host_record *host = a->fleet.hosts[i];
+    for (size_t i = 0; i < a->store.fleet.n; i++) {
+        const struct host_record *host = a->store.fleet.hosts[i];
 
         if (!host->is_alive || host_record_is_ok(host)) {
             continue;
@@ -38,8 +38,8 @@ bool apply_has_stuck_services(const struct apply *a)
 
 static bool is_version(const struct apply *a, int64_t revision)
 {
-    for (size_t i = 0; i < a->versions.n; i++) {
-        if (a->versions.all[i].revision == revision) {
+    for (size_t i = 0; i < a->store.versions.n; i++) {
+        if (a->store.versions.all[i].revision == revision) {
             return true;
         }
     }
@@ -173,7 +173,7 @@ static bool loses_services(const struct apply *a, const struct site_group *last)
 
     json_object_foreach(last->keys, service, unused)
     {
-        if (!has_service(&a->site, last->name, service)) {
+        if (!has_service(&a->change.site, last->name, service)) {
             return true;
         }
     }
@@ -200,7 +200,7 @@ static void sweep_group(struct apply *a, const char *group)
             continue;
         }
         service = xstrndup(name, (size_t)(at - name));
-        if (!has_service(&a->site, group, service)) {
+        if (!has_service(&a->change.site, group, service)) {
             (void)rpc_call(a->cli->rpc, V3_WRITE, "/kv/deleterange",
                 v3_keys(key, (struct bytes){0}), &unused, NULL);
         }
@@ -209,9 +209,9 @@ static void sweep_group(struct apply *a, const char *group)
 
 void apply_sweep_rollouts(struct apply *a)
 {
-    for (size_t i = 0; i < a->last.n_groups; i++) {
-        if (loses_services(a, &a->last.groups[i])) {
-            sweep_group(a, a->last.groups[i].name);
+    for (size_t i = 0; i < a->store.last.n_groups; i++) {
+        if (loses_services(a, &a->store.last.groups[i])) {
+            sweep_group(a, a->store.last.groups[i].name);
         }
     }
 }

@@ -29,7 +29,7 @@ static bool starts_units(const struct apply *a, const char *host, const char *se
 static bool may_need_files_first(
     const struct apply *a, const struct apply_host *h, const struct turn_row *failure)
 {
-    const struct host_record *record = fleet_find(&a->fleet, h->candidate.host);
+    const struct host_record *record = fleet_find(&a->store.fleet, h->candidate.host);
     const bool is_new = host_record_service(record, failure->service) == NULL;
 
     if (starts_units(a, h->candidate.host, failure->service)) {
@@ -57,7 +57,7 @@ static void explain_canary(struct apply *a)
     const struct turn_row *failure = turn_rows_failure(&a->result.turns, h->candidate.host);
 
     apply_say(a, "A canary has failed. Nothing is written.\n");
-    if (a->options.is_revert) {
+    if (a->policy.is_lenient) {
         return;
     }
     if (!a->retries && may_need_files_first(a, h, failure)) {

@@ -188,7 +188,8 @@ static void name_lack_of_first(struct shell *s)
     if (a->turns.lacks_first && !s->has_named_first) {
         s->has_named_first = true;
         progress_clear(&a->progress);
-        apply_say(a, "first    no host of the group %s is fit to be a canary\n", a->site.first);
+        apply_say(
+            a, "first    no host of the group %s is fit to be a canary\n", a->change.site.first);
     }
 }
 
@@ -566,19 +567,19 @@ static void run(struct shell *s)
 static struct coordinator_rules rules_of(struct apply *a)
 {
     const struct apply_options *o = &a->options;
-    struct coordinator_rules rules = {.is_revert = o->is_revert,
+    struct coordinator_rules rules = {.is_revert = a->policy.is_lenient,
         .is_restart = o->restarted != NULL,
         .is_strict = o->is_strict,
         .has_gate = o->gate != NULL,
         .gate_interval_ms = o->gate_interval_ms,
         .waves = apply_wave_rules(a),
-        .max_failures = o->has_max_failures ? o->max_failures : a->site.max_failures,
+        .max_failures = o->has_max_failures ? o->max_failures : a->change.site.max_failures,
         .result_ms = MAX(o->timeout_ms, (uint64_t)RESULT_MS),
         .waves_ms = o->has_timeout ? o->timeout_ms : 0};
 
-    for (size_t i = 0; i < a->site.n_groups; i++) {
-        if (site_group_verifies(&a->site.groups[i])) {
-            texts_add(&a->memory, &rules.verified_groups, a->site.groups[i].name);
+    for (size_t i = 0; i < a->change.site.n_groups; i++) {
+        if (site_group_verifies(&a->change.site.groups[i])) {
+            texts_add(&a->memory, &rules.verified_groups, a->change.site.groups[i].name);
         }
     }
     return rules;
@@ -603,12 +604,12 @@ int apply_take_turns(struct apply *a)
     struct credentials_renewer *renewer;
 
     c->rules = rules_of(a);
-    s.gate.version = c->rules.is_restart ? a->head->number : apply_number(a);
+    s.gate.version = c->rules.is_restart ? a->store.head->number : apply_number(a);
     c->on_result = on_result;
     c->data = &s;
     coordinator_init(c);
     /* The proof of a revert needs a plan, even if no host can take it now. */
-    if (c->choice.n > 0 || (a->options.is_revert && a->answers.n > 0)) {
+    if (c->choice.n > 0 || (a->policy.is_lenient && a->answers.n > 0)) {
         const int r = apply_calls_begin(&s.calls);
 
         if (r != 0) {

@@ -7,9 +7,9 @@ enum { WAVES_SHOWN_MAX = 30 }; /* -o json has all */
 struct wave_rules apply_wave_rules(const struct apply *a)
 {
     const struct apply_options *o = &a->options;
-    struct wave_rules rules = a->site.waves;
+    struct wave_rules rules = a->change.site.waves;
 
-    if (o->is_revert || o->writes_first) {
+    if (!a->policy.has_waves) {
         return (struct wave_rules){0};
     }
     rules.sizes = o->waves.n > 0 ? o->waves : rules.sizes;

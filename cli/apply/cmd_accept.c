@@ -3,35 +3,36 @@
  * version. */
 #include "apply.h"
 #include "arrival.h"
-#include "fleet_pages.h"
-#include "groups.h"
 
 /* Appends the groups whose hosts may have a newer site. */
 static int find_waiting_groups(struct cli *cli, json_t *ret_groups)
 {
-    _cleanup_apply_ struct apply a;
-    const json_t *unused;
-    const char *group;
+    _cleanup_(snapshot_deinit) struct snapshot s;
+    _cleanup_(first_round_deinit) struct first_round first = {0};
+    _cleanup_err_ struct err e = {0};
     int r;
 
-    apply_init(&a, cli, &(struct apply_options){.is_revert = true});
-    r = groups_read_names(cli->rpc, &a.groups, &a.error);
-    if (r == 0 && json_array_size(a.groups) > 0) {
-        r = groups_read_hosts(cli->rpc, &a.hosts, &a.error);
-        r = r != 0 ? r : groups_read_current(cli->rpc, &a.current, &a.error);
-        r = r != 0 ? r : fleet_read_brief(cli->rpc, &a.fleet, &a.error);
-        r = r != 0 ? r : apply_read_groups(&a);
+    snapshot_init(&s);
+    r = snapshot_read_site(&s, cli->rpc, &first, &e);
+    if (r == 0 && first.lists_roles && first.roles.n == 0) {
+        return EXIT_DONE;
     }
-    json_object_foreach(a.reach.outdated, group, unused)
-    {
-        (void)json_array_append_new(ret_groups, json_string(group));
+    if (r == 0 && first.denial.code != 0) {
+        r = err_copy(&e, &first.denial);
     }
-    return r != 0 ? cmd_fail(r, &a.error) : EXIT_DONE;
+    r = r != 0 ? r : snapshot_read_groups(&s, cli->rpc, &first, NULL, &e);
+    snapshot_for_each_group (g, &s) {
+        if (g->is_outdated) {
+            (void)json_array_append_new(ret_groups, json_string(g->name));
+        }
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
 
 static int run_accept(struct cli *cli, const struct args *args)
 {
-    struct apply_options options = {.is_revert = true, .accepts_store = true, .has_consent = true};
+    struct apply_options options = {
+        .kind = APPLY_REVERTS, .accepts_store = true, .has_consent = true};
     json_auto_t *groups = json_array(), *result = NULL;
     int code = find_waiting_groups(cli, groups);
 

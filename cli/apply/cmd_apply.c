@@ -1,4 +1,4 @@
-/* The commands `apply`, `plan` and `rollback`. apply_steps.c runs them. */
+/* The commands `apply`, `plan` and `rollback`. apply_run.c runs them. */
 #include "apply.h"
 #include "chosen_cluster.h"
 
@@ -10,7 +10,7 @@ static int run(struct cli *cli, const struct args *args, enum apply_kind kind)
     if (apply_options_read(args, kind, &options, &e) != 0) {
         return apply_refuse_options(cli, &options, e.text);
     }
-    if (chosen_cluster_confirm(cli, args, options.is_revert ? "Roll back" : "Go on with", &e) !=
+    if (chosen_cluster_confirm(cli, args, kind == APPLY_REVERTS ? "Roll back" : "Go on with", &e) !=
         0) {
         return cmd_fail(CMD_SAID_NO, &e);
     }

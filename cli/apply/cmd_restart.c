@@ -5,7 +5,6 @@
 
 #include "apply.h"
 #include "chosen_cluster.h"
-#include "groups.h"
 #include "outcomes.h"
 #include "plan_ask.h"
 
@@ -16,7 +15,8 @@ static int find_groups(struct apply *a, struct texts *ret)
 {
     const char *name = a->options.restarted;
 
-    for (const struct site_group *g = a->site.groups; g < a->site.groups + a->site.n_groups; g++) {
+    for (const struct site_group *g = a->change.site.groups;
+         g < a->change.site.groups + a->change.site.n_groups; g++) {
         if (json_object_get(g->digests, name) != NULL) {
             texts_add(&a->memory, ret, g->name);
         }
@@ -25,7 +25,7 @@ static int find_groups(struct apply *a, struct texts *ret)
         return err_set(&a->error, -EINVAL,
             "the site has no service \"%s\"; decree agent status lists the services", name);
     }
-    if (a->options.group != NULL && !apply_group_has_hosts(a, a->options.group)) {
+    if (a->options.group != NULL && !snapshot_group(&a->store, a->options.group)->has_hosts) {
         return err_set(&a->error, -EINVAL,
             "--group: no host is in the group \"%s\"; see decree group", a->options.group);
     }
@@ -35,11 +35,11 @@ static int find_groups(struct apply *a, struct texts *ret)
 /* The group from which the host runs the service; NULL if the host is not meant. */
 static const char *origin_on(const struct apply *a, const char *host, struct texts defining)
 {
-    const json_t *groups = json_object_get(a->hosts, host);
-    const struct host_record *record = fleet_find(&a->fleet, host);
+    const struct texts groups = snapshot_groups_of(&a->store, host);
+    const struct host_record *record = fleet_find(&a->store.fleet, host);
     const struct service_line *line = host_record_service(record, a->options.restarted);
 
-    if (a->options.group != NULL && groups_index(groups, a->options.group) < 0) {
+    if (a->options.group != NULL && !texts_have(groups, a->options.group)) {
         return NULL;
     }
     return line != NULL && texts_have(defining, line->from) ? line->from : NULL;
@@ -47,10 +47,10 @@ static const char *origin_on(const struct apply *a, const char *host, struct tex
 
 static int expect_host(struct apply *a, const char *host, const char *group)
 {
-    const struct host_record *record = fleet_find(&a->fleet, host);
+    const struct host_record *record = fleet_find(&a->store.fleet, host);
     const char *name = a->options.restarted;
 
-    if (!site_group_can_restart(site_find_group(&a->site, group), name)) {
+    if (!site_group_can_restart(site_find_group(&a->change.site, group), name)) {
         return err_set(&a->error, -EINVAL,
             "the service %s has no command for this: add restart = COMMAND to %s/conf.d/%s.conf, "
             "and apply the site",
@@ -67,14 +67,10 @@ static int expect_host(struct apply *a, const char *host, const char *group)
 
 static int expect_hosts(struct apply *a, struct texts defining)
 {
-    const json_t *unused;
-    const char *host;
-
-    a->answers = plan_answers_expect(&a->fleet, &a->writes, NULL);
-    json_object_foreach(a->hosts, host, unused)
-    {
-        const char *group = origin_on(a, host, defining);
-        const int r = group != NULL ? expect_host(a, host, group) : 0;
+    a->answers = plan_answers_expect(&a->store.fleet, &a->change.writes, NULL);
+    snapshot_for_each_host (h, &a->store) {
+        const char *group = origin_on(a, h->host, defining);
+        const int r = group != NULL ? expect_host(a, h->host, group) : 0;
 
         if (r != 0) {
             return r;
@@ -95,9 +91,9 @@ static int ask_hosts(struct apply *a, struct texts defining)
                                        .names_groups = true,
                                        .wants_progress = true,
                                        .has_calls = !o->is_dry_run,
-                                       .marks = strbuf_cstr(&a->marks),
+                                       .marks = strbuf_cstr(&a->change.marks),
                                        .running.author = a->record.author},
-        .proposal = &a->writes,
+        .proposal = &a->change.writes,
         .wait_ms = PLAN_WAIT_MS,
         .progress = &a->progress};
 
@@ -151,12 +147,11 @@ static int conclude(struct apply *a)
 
 static int read_site(struct apply *a)
 {
-    const int r = apply_read_store(a);
+    const int r = apply_read(a);
 
-    rpc_drop_ahead(a->cli->rpc);
-    site_deinit(&a->site);
-    a->site = a->last;
-    a->last = (struct site){0};
+    strbuf_append_bytes(&a->change.marks, a->store.marks);
+    a->change.site = a->store.last;
+    a->store.last = (struct site){0};
     a->progress.version = 0;
     if (r == V3_REFUSED) {
         err_prefix(&a->error, "a restart needs the role root or " SITE_DEPLOY_ROLE);

@@ -32,21 +32,33 @@ int cluster_name_check(const char *name, struct err *reterr)
     return 0;
 }
 
-int cluster_name_read(struct rpc *rpc, struct cluster_name *ret, struct err *reterr)
+json_t *cluster_name_request(void)
 {
     json_t *request = v3_keys(BYTES_LITERAL(CLUSTER_NAME_KEY), (struct bytes){0});
-    json_auto_t *reply = NULL;
-    _cleanup_free_ char *memory = NULL;
-    struct bytes value;
-    int r;
 
     (void)json_object_set_new(request, "serializable", json_true());
-    r = rpc_call(rpc, V3_READ, "/kv/range", request, &reply, reterr);
-    value = v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &memory);
-    *ret = (struct cluster_name){0};
+    return request;
+}
+
+struct cluster_name cluster_name_of(const json_t *reply)
+{
+    _cleanup_free_ char *memory = NULL;
+    const struct bytes value =
+        v3_bytes(json_array_get(json_object_get(reply, "kvs"), 0), "value", &memory);
+    struct cluster_name name = {0};
+
     for (size_t i = 0; i < value.len && i < CLUSTER_NAME_BYTES_MAX; i++) {
-        ret->text[i] = (char)(is_name_byte(value.data[i]) ? value.data[i] : '?');
+        name.text[i] = (char)(is_name_byte(value.data[i]) ? value.data[i] : '?');
     }
+    return name;
+}
+
+int cluster_name_read(struct rpc *rpc, struct cluster_name *ret, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(rpc, V3_READ, "/kv/range", cluster_name_request(), &reply, reterr);
+
+    *ret = cluster_name_of(reply);
     return r;
 }
 

@@ -183,7 +183,8 @@ static int read_brief(struct fleet_pages *p, struct err *reterr)
     int r;
 
     if (p->brief.rpc == NULL) {
-        p->brief = (struct brief_hosts){p->records.rpc, .is_serializable = true, add_host, p};
+        p->brief = (struct brief_hosts){
+            p->records.rpc, .is_serializable = true, add_host, p, p->brief.first_reply};
     }
     r = brief_hosts_next(&p->brief, reterr);
     p->is_done = p->brief.is_done;
@@ -223,11 +224,18 @@ struct fleet_pages fleet_pages_begin_brief(struct rpc *rpc)
     return (struct fleet_pages){.is_brief = true, .has_majority = true, .records.rpc = rpc};
 }
 
-int fleet_read_brief(struct rpc *rpc, struct fleet *ret, struct err *reterr)
+int fleet_read_brief_from(
+    struct rpc *rpc, json_t *first_reply, struct fleet *ret, struct err *reterr)
 {
     _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin_brief(rpc);
 
+    pages.brief.first_reply = first_reply;
     return read_all(&pages, ret, reterr);
+}
+
+int fleet_read_brief(struct rpc *rpc, struct fleet *ret, struct err *reterr)
+{
+    return fleet_read_brief_from(rpc, NULL, ret, reterr);
 }
 
 json_t *fleet_read_denied(struct cli *cli, const char *pattern)

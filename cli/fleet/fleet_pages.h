@@ -35,6 +35,9 @@ void fleet_pages_deinit(struct fleet_pages *p);
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr);
 /* The same with fleet_pages_begin_brief. */
 int fleet_read_brief(struct rpc *rpc, struct fleet *ret, struct err *reterr);
+/* The same, for a caller that has sent brief_hosts_request. first_reply may be NULL. */
+int fleet_read_brief_from(
+    struct rpc *rpc, json_t *first_reply, struct fleet *ret, struct err *reterr);
 /* Returns {NAME: ADDRESS} of the hosts below FLEET_DENIED that match the pattern, the caller's. It
  * is empty without the right to read them. */
 json_t *fleet_read_denied(struct cli *cli, const char *pattern);

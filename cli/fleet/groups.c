@@ -227,7 +227,7 @@ static void read_currents(struct grant *g, json_t *reads, json_t *ret)
     (void)json_array_clear(reads);
 }
 
-int groups_list_state(struct rpc *rpc, struct tree *ret, struct err *reterr)
+static int list_state(struct rpc *rpc, struct tree *ret, struct err *reterr)
 {
     static const char *const names[] = {
         SITE_CURRENT, SITE_PROOF, SITE_RESTORED, SITE_SERIAL, SITE_SIGNED};
@@ -255,7 +255,7 @@ int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr)
     json_auto_t *reads = json_array();
 
     *ret = json_object();
-    g.outcome = groups_list_state(rpc, &keys, &g.err);
+    g.outcome = list_state(rpc, &keys, &g.err);
     for (size_t i = 0; i < keys.n; i++) {
         const char *key = (const char *)keys.entries[i].key.data;
 

@@ -32,7 +32,5 @@ int groups_read_current(struct rpc *rpc, json_t **ret, struct err *reterr);
 int groups_index(const json_t *names, const char *name);
 /* The group of a role, or of a token's prefix; "" if it has none. */
 const char *groups_of_role(const json_t *role);
-/* Adds the small keys that describe the version of each group, as far as they exist. */
-int groups_list_state(struct rpc *rpc, struct tree *ret, struct err *reterr);
 
 #endif

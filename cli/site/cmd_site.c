@@ -29,6 +29,16 @@ static bool is_directory(const char *word)
     return word != NULL && number_parse(word, 10, &(int64_t){0}) < 0;
 }
 
+/* Infers `keys` again, since `decree secret add` may have marked more than site.conf does. */
+static int heed_stored_marks(struct site *s, struct rpc *rpc, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf marks = {0};
+    const int r =
+        s->without_keys.n > 0 && s->faults.len == 0 ? secret_marks_read(rpc, &marks, reterr) : 0;
+
+    return marks.len > 0 ? site_infer_keys(s, strbuf_bytes(&marks), reterr) : r;
+}
+
 /* word: a version, a directory, or NULL. */
 static int read_side(struct cli *cli, const struct versions *records, const char *word, size_t back,
     struct site *ret, struct err *reterr)
@@ -41,7 +51,7 @@ static int read_side(struct cli *cli, const struct versions *records, const char
 
         r = cluster_name_read(cli->rpc, &name, reterr);
         r = r != 0 ? r : site_load_older(ret, word, name.text, reterr);
-        return r != 0 ? r : site_heed_stored_marks(ret, cli->rpc, reterr);
+        return r != 0 ? r : heed_stored_marks(ret, cli->rpc, reterr);
     }
     r = word == NULL && back == records->n ? 0
                                            : versions_find(records, word, back, &record, reterr);

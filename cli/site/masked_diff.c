@@ -4,6 +4,14 @@
 #include "mask.h"
 #include "secret_keys.h"
 
+enum { DIFF_BYTES_MAX = 1 << 20 };
+
+bool diff_has_lines(struct bytes contents)
+{
+    return contents.len <= DIFF_BYTES_MAX &&
+        bytes_find(contents, bytes_make("", 1), 0) >= contents.len;
+}
+
 bool masked_diff(struct bytes before, struct bytes after, struct strbuf *ret)
 {
     _cleanup_strbuf_ struct strbuf diff = {0};

@@ -53,7 +53,7 @@ char *report_find_own_user(struct rpc *rpc, int64_t time_ms)
 
 char *outcome_key(int64_t version)
 {
-    return xasprintf(VERSIONS_OUTCOMES "%010" PRId64, version);
+    return version_key(VERSIONS_OUTCOMES, version);
 }
 
 int outcomes_read(struct rpc *rpc, struct versions *v, struct err *reterr)
@@ -123,17 +123,6 @@ static struct version_record record_of(struct arena *a, const json_t *kv)
     return version_record_parse(a, v3_bytes(kv, "value", &memory));
 }
 
-static int read_list(struct rpc *rpc, const char *prefix, struct versions *ret, struct err *reterr)
-{
-    json_auto_t *pairs = NULL;
-    int r = read_pairs(rpc, prefix, &pairs, reterr);
-
-    v3_for_each (kv, pairs) {
-        LIST_ADD(ret->all, ret->n) = record_of(&ret->memory, kv);
-    }
-    return r;
-}
-
 static void forget(struct rpc *rpc, const json_t *kv)
 {
     _cleanup_arena_ struct arena memory = {0};
@@ -171,15 +160,16 @@ static void add_to_list(
     }
 }
 
-void unwritten_want(struct read_list *reads)
+json_t *unwritten_request(void)
 {
-    read_list_add_range(reads, newest_first(VERSIONS_UNWRITTEN));
-    read_list_add(reads, VERSIONS_HEAD);
+    return newest_first(VERSIONS_UNWRITTEN);
 }
 
-int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
+void unwritten_take(struct versions *ret, const json_t *pairs)
 {
-    return read_list(rpc, VERSIONS_UNWRITTEN, ret, reterr);
+    v3_for_each (kv, pairs) {
+        LIST_ADD(ret->all, ret->n) = record_of(&ret->memory, kv);
+    }
 }
 
 void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume)

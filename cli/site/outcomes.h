@@ -17,10 +17,10 @@ int outcomes_read(struct rpc *rpc, struct versions *v, struct err *reterr);
 /* For notes_write, the caller's. */
 json_t *outcome_operation(int64_t version, enum version_outcome outcome);
 
-/* Adds the reads of the next two functions. */
-void unwritten_want(struct read_list *reads);
-/* The newest first. *ret is the caller's in each case. */
-int unwritten_read(struct rpc *rpc, struct versions *ret, struct err *reterr);
+/* The range of these applies, the newest first; the caller's. */
+json_t *unwritten_request(void);
+/* pairs: the "kvs" of its reply. */
+void unwritten_take(struct versions *ret, const json_t *pairs);
 /* Fills in `after`. Keeps the last VERSIONS_KEPT entries. further: an operation, or NULL. */
 void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
 /* The same for a restart. */

@@ -25,16 +25,6 @@ static int list_keys(struct rpc *rpc, const char *group, struct tree *ret, struc
     return r;
 }
 
-int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr)
-{
-    _cleanup_tree_ struct tree listed = {0};
-    const int r = list_keys(rpc, NULL, &listed, reterr);
-
-    signed_store_choose_keys(&listed, keys);
-    (void)tree_sort(keys);
-    return r;
-}
-
 int signed_store_read(
     struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr)
 {

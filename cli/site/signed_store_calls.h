@@ -10,7 +10,5 @@ int signed_store_read(
     struct signed_store *s, struct rpc *rpc, const char *group, struct err *reterr);
 /* Gives each group the entries of the history that it lacks. */
 int signed_store_copy_history(const struct signed_store *s, struct rpc *rpc, struct err *reterr);
-/* Adds the keys that signed_store_read needs for all groups, and sorts the tree. */
-int signed_store_list_keys(struct rpc *rpc, struct tree *keys, struct err *reterr);
 
 #endif

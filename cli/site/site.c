@@ -99,6 +99,11 @@ void site_drop_own_files(struct site *s)
     (void)tree_sort(&s->files);
 }
 
+bool site_is_group_name(const char *name)
+{
+    return groups_check_name(name, NULL) == 0;
+}
+
 const struct site_group *site_find_group(const struct site *s, const char *name)
 {
     for (size_t i = 0; i < s->n_groups; i++) {

@@ -132,6 +132,7 @@ bool site_is_own_file(const char *path);
 bool site_is_list_file(const char *path);
 /* The meaning of the site stays as it is, until the next site_parse. */
 void site_drop_own_files(struct site *s);
+bool site_is_group_name(const char *name);
 const struct site_group *site_find_group(const struct site *s, const char *name);
 /* Whether any service of the group has a verify command, or announces a check. */
 bool site_group_verifies(const struct site_group *g);
@@ -186,9 +187,9 @@ struct site_news {
     bool is_misread;     /* such an agent would not keep its files, but write wrong files */
 };
 
-/* For a host with this name and release in these groups, which are an array. */
+/* For a host with this name and release in these groups. */
 struct site_news site_find_news(
-    const struct site *s, const char *host, const char *release, const json_t *groups);
+    const struct site *s, const char *host, const char *release, struct texts groups);
 
 /* ---- site_references.c ---- */
 

@@ -9,11 +9,9 @@
 #include "ini_file.h"
 #include "link_mark.h"
 #include "masked_diff.h"
-#include "shape.h"
-#include "site_lists.h"
 #include "table.h"
 
-enum { SHORT_VALUE_BYTES = 60, DIFF_BYTES_MAX = 1 << 20, TREE_FILES_MIN = 4 };
+enum { TREE_FILES_MIN = 4 };
 
 static void add_row(
     struct key_change k, const char *action, const char *field, json_t *rows, struct strbuf *text)
@@ -75,19 +73,13 @@ void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *tex
     add_indented(strbuf_bytes(&diff), text);
 }
 
-static bool has_lines(struct bytes contents)
-{
-    return contents.len <= DIFF_BYTES_MAX &&
-        bytes_find(contents, bytes_make("", 1), 0) >= contents.len;
-}
-
 static void add_lines(struct key_change k, struct strbuf *text)
 {
     const struct bytes before = value_of(k.before), after = value_of(k.after);
 
     if (secret_has_private_key(before) || secret_has_private_key(after)) {
         strbuf_append_str(text, "  (a private key)");
-    } else if (!has_lines(before) || !has_lines(after)) {
+    } else if (!diff_has_lines(before) || !diff_has_lines(after)) {
         strbuf_printf(text, "  (%s -> %s)", text_size(before.len).text, text_size(after.len).text);
     } else {
         site_diff_lines(before, after, text);
@@ -195,7 +187,7 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
 
 static void add_short(const struct tree_entry *e, struct strbuf *text)
 {
-    if (e == NULL || e->value.len > SHORT_VALUE_BYTES || secret_has_private_key(e->value)) {
+    if (e == NULL || e->value.len > DIFF_SHORT_VALUE_BYTES || secret_has_private_key(e->value)) {
         strbuf_printf(text, "(%s)", e == NULL ? "absent" : text_size(e->value.len).text);
     } else {
         strbuf_append_char(text, '"');
@@ -218,7 +210,8 @@ void site_diff_value(
         strbuf_append_str(text, action == NULL ? " -> " : " in the store, ");
         add_short(k.after, text);
         strbuf_append_str(text, action == NULL ? "" : " in the site");
-        if (action == NULL && MAX(k.before->value.len, k.after->value.len) > SHORT_VALUE_BYTES) {
+        if (action == NULL &&
+            MAX(k.before->value.len, k.after->value.len) > DIFF_SHORT_VALUE_BYTES) {
             add_lines(k, text);
         }
     }
@@ -227,117 +220,50 @@ void site_diff_value(
 
 /* ---- the whole difference ---- */
 
-/* Returns whether all new lines are shown. */
-static bool add_masked_lines(struct key_change k, struct strbuf *text)
+static void add_all_lines(const struct difference *d, struct strbuf *text)
 {
-    const struct bytes before = value_of(k.before), after = value_of(k.after);
+    const struct bytes before = value_of(d->k.before), after = value_of(d->k.after);
     _cleanup_strbuf_ struct strbuf diff = {0};
-    bool is_whole;
 
-    if (!has_lines(before) || !has_lines(after)) {
-        add_lines(k, text);
-        return false;
+    if (d->k.after != NULL && diff_has_lines(before) && diff_has_lines(after)) {
+        (void)masked_diff(before, after, &diff);
+        add_indented(strbuf_bytes(&diff), text);
+    } else if (d->k.after != NULL) {
+        add_lines(d->k, text);
     }
-    is_whole = masked_diff(before, after, &diff);
-    add_indented(strbuf_bytes(&diff), text);
-    return is_whole;
-}
-
-static void flag_last_row(json_t *rows)
-{
-    json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "hidden", json_true());
-}
-
-/* A forged line can pose as a private key, and a forged file as binary data. */
-static void add_all_lines(struct key_change k, json_t *rows, struct strbuf *text)
-{
-    if (!add_masked_lines(k, text)) {
-        flag_last_row(rows);
+    if (d->is_hidden) {
         strbuf_append_str(
             text, "\n    NOT SHOWN in full: read it in the directory, or with decree site export");
     }
+    strbuf_append_char(text, '\n');
 }
 
-static struct changes all_changes(const struct tree *before, const struct tree *after)
+static void add_difference(const struct difference *d, json_t *rows, struct strbuf *text)
 {
-    return changes_between((struct selection){"", true}, before, after, true);
-}
-
-static void diff_whole_files(
-    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
-{
-    _cleanup_changes_ struct changes c = all_changes(&before->files, &after->files);
-
-    for (size_t i = 0; i < c.n; i++) {
-        const char *path = (const char *)c.list[i].key.data;
-
-        if (path_has_link_mark(path)) {
-            add_link(c.list[i], rows, text);
-        } else if (!site_is_values_file(path) && !site_is_list_file(path)) {
-            add_row(c.list[i], NULL, "path", rows, text);
-            if (c.list[i].after != NULL) {
-                add_all_lines(c.list[i], rows, text);
-            }
-            strbuf_append_char(text, '\n');
-        }
+    switch (d->kind) {
+    case DIFFERENCE_LINK:
+        add_link(d->k, rows, text);
+        break;
+    case DIFFERENCE_FILE:
+    case DIFFERENCE_LONG_VALUE:
+        add_row(d->k, NULL, d->kind == DIFFERENCE_FILE ? "path" : "key", rows, text);
+        add_all_lines(d, text);
+        break;
+    case DIFFERENCE_TYPE:
+    case DIFFERENCE_TEMPLATE:
+        add_row(d->k, "change", "key", rows, text);
+        strbuf_append_str(
+            text, d->kind == DIFFERENCE_TEMPLATE ? "  (it is a !template)\n" : "  (its type)\n");
+        break;
+    default:
+        site_diff_value(d->k, NULL, bytes_str(d->is_masked ? "/" : ""), rows, text);
     }
 }
 
-static void diff_whole_values(const struct tree *before, const struct tree *after,
-    struct bytes marks, json_t *rows, struct strbuf *text)
+void site_diff_whole(const struct site_difference *all, json_t *rows, struct strbuf *text)
 {
-    _cleanup_changes_ struct changes c = all_changes(before, after);
-
-    for (size_t i = 0; i < c.n; i++) {
-        const struct key_change k = c.list[i];
-        const struct bytes value = value_of(k.after);
-
-        if (k.after != NULL && secret_is_marked(marks, k.key)) {
-            site_diff_value(k, NULL, marks, rows, text);
-            flag_last_row(rows);
-        } else if (value.len > SHORT_VALUE_BYTES || secret_has_private_key(value)) {
-            add_row(k, NULL, "key", rows, text);
-            add_all_lines(k, rows, text);
-            strbuf_append_char(text, '\n');
-        } else {
-            site_diff_value(k, NULL, marks, rows, text);
-        }
+    for (const struct difference *d = all->all; d < all->all + all->n; d++) {
+        add_difference(d, rows, text);
+        field_set_flag(json_array_get(rows, json_array_size(rows) - 1), "hidden", d->is_hidden);
     }
-}
-
-static void diff_types(
-    const struct site *before, const struct site *after, json_t *rows, struct strbuf *text)
-{
-    _cleanup_changes_ struct changes c = all_changes(&before->shapes, &after->shapes);
-
-    for (size_t i = 0; i < c.n; i++) {
-        const struct key_change k = c.list[i];
-        const struct shape shape = shapes_find(&after->shapes, k.key);
-        const bool is_in_both =
-            tree_find(&before->values, k.key) != NULL && tree_find(&after->values, k.key) != NULL;
-
-        if (is_in_both || shape.kind == SHAPE_TEMPLATE || shape_is_keyless(shape)) {
-            add_row(k, "change", "key", rows, text);
-            strbuf_append_str(
-                text, shape.kind == SHAPE_TEMPLATE ? "  (it is a !template)\n" : "  (its type)\n");
-        }
-    }
-}
-
-size_t site_diff_whole(const struct site *before, const struct site *after, struct bytes marks,
-    json_t *rows, struct strbuf *text)
-{
-    _cleanup_sealed_ struct sealed earlier = sealed_read(before), later = sealed_read(after);
-    _cleanup_changes_ struct changes secrets =
-        all_changes(&earlier.secrets.values, &later.secrets.values);
-    size_t n_new = 0;
-
-    diff_whole_files(before, after, rows, text);
-    diff_whole_values(&before->values, &after->values, marks, rows, text);
-    diff_types(before, after, rows, text);
-    for (size_t i = 0; i < secrets.n; i++) {
-        site_diff_value(secrets.list[i], NULL, BYTES_LITERAL("/"), rows, text);
-        n_new += secrets.list[i].after != NULL;
-    }
-    return n_new;
 }

@@ -4,8 +4,7 @@
 #define DECREE_CLI_SITE_DIFF_H
 
 #include "fleet_json.h"
-#include "key_change.h"
-#include "site.h"
+#include "site_difference.h"
 
 /* All files but those of values. A row has "path". */
 /* is_brief: of a new service, only its commands and its files. */
@@ -15,11 +14,9 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
 void site_diff_value(
     struct key_change k, const char *action, struct bytes marks, json_t *rows, struct strbuf *text);
 
-/* For a signer: files, values, types and secrets, with the whole text of new files and of long
- * values. The row of a file or value has "hidden" if new text is not shown. Returns the number of
- * new secrets from --secrets. */
-size_t site_diff_whole(const struct site *before, const struct site *after, struct bytes marks,
-    json_t *rows, struct strbuf *text);
+/* For a signer, with the whole text of new files and of long values. The row of a file or value has
+ * "hidden" if new text is not shown. */
+void site_diff_whole(const struct site_difference *all, json_t *rows, struct strbuf *text);
 
 /* Adds "ACTION NAME" for each row that changes something, until the list has n_max texts. Returns
  * the number of such rows. */

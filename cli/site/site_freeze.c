@@ -13,24 +13,14 @@ static json_t *freeze_key(void)
     return v3_keys(BYTES_LITERAL(SITE_FREEZE), (struct bytes){0});
 }
 
-static struct operator_hold order_of(struct arena *memory, const json_t *kv)
-{
-    _cleanup_free_ char *text = NULL;
-
-    return operator_hold_parse(memory, v3_bytes(kv, "value", &text));
-}
-
-int site_freeze_check(struct rpc *rpc, struct err *reterr)
+int site_freeze_judge(struct bytes stored, struct err *reterr)
 {
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ char *sentence = NULL, *shown = NULL;
-    json_auto_t *reply = NULL;
-    const int r = rpc_call(rpc, V3_READ, "/kv/range", freeze_key(), &reply, reterr);
-    const struct operator_hold order =
-        order_of(&memory, json_array_get(json_object_get(reply, "kvs"), 0));
+    const struct operator_hold order = operator_hold_parse(&memory, stored);
 
-    if (r != 0 || !operator_hold_is_active(&order, (int64_t)clock_wall_ms())) {
-        return r;
+    if (!operator_hold_is_active(&order, (int64_t)clock_wall_ms())) {
+        return 0;
     }
     sentence = operator_hold_sentence(&order);
     shown = text_escaped(bytes_str(sentence));
@@ -38,6 +28,16 @@ int site_freeze_check(struct rpc *rpc, struct err *reterr)
         "the site is frozen %s\nNothing is written. Add --ignore-freeze, or run: decree site "
         "unfreeze",
         shown);
+}
+
+int site_freeze_check(struct rpc *rpc, struct err *reterr)
+{
+    _cleanup_free_ char *text = NULL;
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(rpc, V3_READ, "/kv/range", freeze_key(), &reply, reterr);
+    const json_t *kv = json_array_get(json_object_get(reply, "kvs"), 0);
+
+    return r != 0 ? r : site_freeze_judge(v3_bytes(kv, "value", &text), reterr);
 }
 
 static int change(

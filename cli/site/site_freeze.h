@@ -7,5 +7,7 @@
 
 /* Returns CMD_SAID_NO with the reason while the site is frozen; else as rpc_call. */
 int site_freeze_check(struct rpc *rpc, struct err *reterr);
+/* The same for a value of SITE_FREEZE, which may be empty. */
+int site_freeze_judge(struct bytes stored, struct err *reterr);
 
 #endif

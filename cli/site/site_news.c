@@ -62,12 +62,12 @@ static void note_services(struct site_news *news, const struct site_group *g)
     }
 }
 
-static bool is_in_layers(struct bytes key, const char *host, const json_t *groups)
+static bool is_in_layers(struct bytes key, const char *host, struct texts groups)
 {
     const struct layered_key k = layered_key_parse(key);
 
-    v3_for_each (group, groups) {
-        if (bytes_is(k.group, json_string_value(group))) {
+    for (size_t i = 0; i < groups.n; i++) {
+        if (bytes_is(k.group, groups.items[i])) {
             return true;
         }
     }
@@ -75,7 +75,7 @@ static bool is_in_layers(struct bytes key, const char *host, const json_t *group
 }
 
 static void note_references(struct site_news *news, const struct site *s,
-    const struct site_group *g, const char *host, const json_t *groups)
+    const struct site_group *g, const char *host, struct texts groups)
 {
     for (size_t i = 0; i < s->n_references && !news->is_misread; i++) {
         const struct bytes key = bytes_str(s->references[i].key);
@@ -134,7 +134,7 @@ static void note_0_4(struct site_news *news, const struct service *s)
 }
 
 static void note_references_of_0_4(struct site_news *news, const struct site *s,
-    const struct site_group *g, const char *host, const json_t *groups)
+    const struct site_group *g, const char *host, struct texts groups)
 {
     for (size_t i = 0; i < s->n_references && news->text == NULL; i++) {
         const struct site_reference *value = &s->references[i];
@@ -174,7 +174,7 @@ static bool is_schedule_key(const struct site_group *g, struct bytes setting)
 }
 
 static void note_cron_values(struct site_news *news, const struct site *s,
-    const struct site_group *g, const char *host, const json_t *groups)
+    const struct site_group *g, const char *host, struct texts groups)
 {
     for (size_t i = 0; i < s->values.n && news->text == NULL; i++) {
         const struct tree_entry *e = &s->values.entries[i];
@@ -188,13 +188,13 @@ static void note_cron_values(struct site_news *news, const struct site *s,
 }
 
 struct site_news site_find_news(
-    const struct site *s, const char *host, const char *release, const json_t *groups)
+    const struct site *s, const char *host, const char *release, struct texts groups)
 {
     struct site_news news =
-        json_array_size(groups) > 0 ? site_signers_find_news(s, release) : (struct site_news){0};
+        groups.n > 0 ? site_signers_find_news(s, release) : (struct site_news){0};
 
-    v3_for_each (name, groups) {
-        const struct site_group *g = site_find_group(s, json_string_value(name));
+    for (size_t k = 0; k < groups.n; k++) {
+        const struct site_group *g = site_find_group(s, groups.items[k]);
 
         for (size_t i = 0; g != NULL && i < g->config->n; i++) {
             note_options(&news, g->config->services[i], release);

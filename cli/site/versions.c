@@ -5,12 +5,9 @@
 
 #include "commands.h"
 #include "piece_keys.h"
-#include "request_limits.h"
-#include "secret_marks.h"
 #include "site_pack.h"
 #include "tree_pack.h"
 #include "tree_store.h"
-#include "values_txn.h"
 
 int versions_read(struct rpc *rpc, struct versions *ret, struct err *reterr)
 {
@@ -113,15 +110,25 @@ static int load_list(struct rpc *rpc, const struct tree_entry *list, const struc
     return 0;
 }
 
-static int load_files(struct rpc *rpc, const struct version_record *record,
+json_t *versions_parts_request(const struct version_record *record)
+{
+    _cleanup_free_ char *prefix = xasprintf(VERSIONS_PARTS "%s/", record->digest);
+
+    return selection_keys((struct selection){prefix, true});
+}
+
+int versions_load_files(struct rpc *rpc, const struct version_record *record, const json_t *parts,
     const struct site *known, struct tree *ret, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf packed = {0};
     _cleanup_tree_ struct tree lists = {0};
-    int r = versions_read_packed(rpc, record, &packed, reterr);
+    int r = parts == NULL ? versions_read_packed(rpc, record, &packed, reterr) : 0;
 
     if (r != 0) {
         return r;
+    }
+    v3_for_each (kv, json_object_get(parts, "kvs")) {
+        (void)v3_append_bytes(kv, "value", &packed);
     }
     if (strcmp(site_digest(strbuf_bytes(&packed)).text, record->digest) != 0) {
         return say_unreadable(reterr);
@@ -144,140 +151,10 @@ int versions_load(struct rpc *rpc, const struct version_record *record, const st
         return 0;
     }
     version_read_secrets(record, &ret->secrets);
-    r = load_files(rpc, record, known, &ret->files, reterr);
+    r = versions_load_files(rpc, record, NULL, known, &ret->files, reterr);
     r = r != 0 ? r : site_parse(ret, reterr);
     if (r != 0) {
         err_prefix(reterr, "version %" PRId64, record->number);
-    }
-    return r;
-}
-
-static void add_found(struct tree *t, const json_t *response)
-{
-    v3_for_each (kv, json_object_get(json_object_get(response, "response_range"), "kvs")) {
-        _cleanup_free_ char *key = NULL, *value = NULL;
-
-        tree_add(t,
-            (struct tree_entry){.key = v3_bytes(kv, "key", &key),
-                .value = v3_bytes(kv, "value", &value),
-                .revision = v3_int(kv, "mod_revision"),
-                .is_leased = v3_uint(kv, "lease") != 0});
-    }
-}
-
-/* The store does not say which key of a txn it denies. */
-static void name_denied_key(struct rpc *rpc, const json_t *reads, struct err *reterr)
-{
-    v3_for_each (operation, reads) {
-        json_t *range = json_object_get(operation, "request_range");
-        _cleanup_free_ char *key = NULL;
-
-        if (rpc_call(rpc, V3_READ, "/kv/range", json_incref(range), NULL, NULL) != 0) {
-            (void)v3_bytes(range, "key", &key);
-            err_prefix(reterr, "%s", key);
-            return;
-        }
-    }
-}
-
-/* Takes reads from keys[*at] on. Nested txns let a request have more than TXN_OPS_MAX. */
-static json_t *next_reads(const struct tree *keys, size_t *at)
-{
-    enum { READS_MAX = 1024, KEY_BYTES_SUM_MAX = 256 * 1024 };
-    json_t *reads = json_array();
-    size_t bytes = 0;
-
-    while (*at < keys->n && json_array_size(reads) < READS_MAX && bytes < KEY_BYTES_SUM_MAX) {
-        const struct bytes key = keys->entries[(*at)++].key;
-
-        json_array_append_new(
-            reads, json_pack("{s:{s:o}}", "request_range", "key", v3_from_bytes(key)));
-        bytes += key.len;
-    }
-    return reads;
-}
-
-static json_t *txn_of(json_t *reads)
-{
-    return json_pack("{s:o}", "success", txn_nest(json_incref(reads)));
-}
-
-void values_read_ahead(struct rpc *rpc, const struct tree *keys)
-{
-    size_t first = 0;
-    json_auto_t *reads = next_reads(keys, &first);
-
-    if (keys->n > 0) {
-        rpc_call_ahead(rpc, "/kv/txn", txn_of(reads));
-    }
-}
-
-/* Key by key: a range around them may hold millions of keys, and need further rights. */
-static int read_keys(struct rpc *rpc, const struct tree *keys, bool names_denied, struct tree *ret,
-    struct err *reterr)
-{
-    for (size_t i = 0; i < keys->n;) {
-        json_auto_t *reply = NULL;
-        json_auto_t *reads = next_reads(keys, &i);
-        int r = rpc_call(rpc, V3_READ, "/kv/txn", txn_of(reads), &reply, reterr);
-
-        if (r == V3_REFUSED && names_denied) {
-            name_denied_key(rpc, reads, reterr);
-        }
-        if (r != 0) {
-            err_prefix(reterr,
-                "cannot read the values of the site (it needs permission to read and write their "
-                "keys; see decree role grant-permission)");
-            return r;
-        }
-        ret->revision = ret->revision != 0 ? ret->revision : v3_revision(reply);
-        v3_for_each (nested, json_object_get(reply, "responses")) {
-            v3_for_each (
-                response, json_object_get(json_object_get(nested, "response_txn"), "responses")) {
-                add_found(ret, response);
-            }
-        }
-    }
-    return 0;
-}
-
-int site_heed_stored_marks(struct site *s, struct rpc *rpc, struct err *reterr)
-{
-    _cleanup_strbuf_ struct strbuf marks = {0};
-    const int r =
-        s->without_keys.n > 0 && s->faults.len == 0 ? secret_marks_read(rpc, &marks, reterr) : 0;
-
-    return marks.len > 0 ? site_infer_keys(s, strbuf_bytes(&marks), reterr) : r;
-}
-
-int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr)
-{
-    const int r = read_keys(rpc, keys, true, ret, reterr);
-
-    (void)tree_sort(ret);
-    return r;
-}
-
-int values_read_permitted(struct rpc *rpc, const struct tree *keys, struct tree *ret,
-    struct tree *ret_denied, struct err *reterr)
-{
-    int r = read_keys(rpc, keys, false, ret, reterr);
-
-    for (size_t i = 0; r == V3_REFUSED && i < keys->n; i++) {
-        const struct tree single = {.entries = &keys->entries[i], .n = 1};
-        const int outcome = read_keys(rpc, &single, false, ret, reterr);
-
-        if (outcome == V3_REFUSED) {
-            tree_add(ret_denied, keys->entries[i]);
-        } else if (outcome != 0) {
-            r = outcome;
-        }
-    }
-    (void)tree_sort(ret);
-    (void)tree_sort(ret_denied);
-    if (r == V3_REFUSED) {
-        err_clear(reterr);
-        return 0;
     }
     return r;
 }

@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_VERSIONS_H
 #define DECREE_CLI_VERSIONS_H
 
-#include "rpc.h"
+#include "value_reads.h"
 #include "version_lookup.h"
 
 /* Reads the records without their outcomes. *ret is the caller's in each case. */
@@ -17,14 +17,10 @@ int versions_read_packed(
 int versions_load(struct rpc *rpc, const struct version_record *record, const struct site *known,
     struct site *ret, struct err *reterr);
 
-/* Reads the keys of the entries, as far as they exist. No value is older than ret->revision. */
-int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, struct err *reterr);
-/* Sends the first request of values_read, as rpc_call_ahead. */
-void values_read_ahead(struct rpc *rpc, const struct tree *keys);
-/* As values_read, but a key without permission is no error: it is added to ret_denied. */
-int values_read_permitted(struct rpc *rpc, const struct tree *keys, struct tree *ret,
-    struct tree *ret_denied, struct err *reterr);
-/* Infers `keys` again, since `decree secret add` may have marked more than site.conf does. */
-int site_heed_stored_marks(struct site *s, struct rpc *rpc, struct err *reterr);
+/* The range with the parts of a version, the caller's. */
+json_t *versions_parts_request(const struct version_record *record);
+/* As versions_load, but only the files. parts: the reply to that range; NULL: reads them. */
+int versions_load_files(struct rpc *rpc, const struct version_record *record, const json_t *parts,
+    const struct site *known, struct tree *ret, struct err *reterr);
 
 #endif

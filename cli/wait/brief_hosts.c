@@ -114,6 +114,11 @@ static json_t *list_operations(const struct brief_hosts *b)
         list_operation(b, FLEET_ALIVE, FLEET_ALIVE_END, false), first);
 }
 
+json_t *brief_hosts_request(void)
+{
+    return json_pack("{s:o}", "success", list_operations(&(struct brief_hosts){0}));
+}
+
 void brief_hosts_want(struct read_list *reads)
 {
     json_auto_t *operations = list_operations(&(struct brief_hosts){0});
@@ -135,8 +140,8 @@ static void take_record(struct brief_hosts *b, struct listed_host *host, const j
 
 static int read_list(struct brief_hosts *b, struct page *p, struct err *reterr)
 {
-    json_auto_t *reply = NULL;
-    const int r = send_reads(b, list_operations(b), &reply, reterr);
+    json_auto_t *reply = b->n_pages == 1 ? json_incref(b->first_reply) : NULL;
+    const int r = reply == NULL ? send_reads(b, list_operations(b), &reply, reterr) : 0;
     const json_t *records = response_at(reply, 0, "response_range");
     const json_t *signs = response_at(reply, 1, "response_range");
     _cleanup_free_ char *previous = TAKE_PTR(b->last);

@@ -13,6 +13,7 @@ struct brief_hosts {
     /* record_consume is NULL if the key has no record. */
     void (*on_host)(void *data, const char *name, struct host_record *record_consume);
     void *data;
+    json_t *first_reply; /* borrowed; to brief_hosts_request, or NULL */
 
     size_t n_pages;
     int64_t revision; /* of the first page */
@@ -23,6 +24,8 @@ struct brief_hosts {
 
 /* Reads the next page, and sets is_done after the last. Outcomes as rpc_call. */
 int brief_hosts_next(struct brief_hosts *b, struct err *reterr);
+/* The txn of the first page, the caller's. */
+json_t *brief_hosts_request(void);
 /* Adds the reads of the first page. */
 void brief_hosts_want(struct read_list *reads);
 void brief_hosts_deinit(struct brief_hosts *b);

@@ -1,6 +1,6 @@
 /* Only this file reads the command line. The automatic revert gets its options from its apply, so a
  * new option needs a decision in apply_options_for_revert. */
-#include "apply_options.h"
+#include "apply_flags.h"
 
 #include <errno.h>
 
@@ -53,7 +53,7 @@ int apply_options_read(
     const char *max_failures = args->values[FLAG_MAX_FAILURES];
     int r;
 
-    *ret = (struct apply_options){.is_revert = kind == APPLY_REVERTS,
+    *ret = (struct apply_options){.kind = kind,
         .group = args->values[FLAG_ONLY_GROUP],
         .message = args->values[FLAG_MESSAGE],
         .secrets_path = args->values[FLAG_SECRETS_FROM],
@@ -99,7 +99,7 @@ int apply_options_read(
 /* A gate or a silent host must not keep a refused version in the store. */
 struct apply_options apply_options_for_revert(const struct apply_options *apply, int64_t version)
 {
-    return (struct apply_options){.is_revert = true,
+    return (struct apply_options){.kind = APPLY_REVERTS,
         .own_version = version,
         .overwrites = apply->overwrites,
         .keeps_files = apply->keeps_files,

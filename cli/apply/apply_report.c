@@ -1,0 +1,186 @@
+/* Shows a change set: its first notices, its rows, the advice that follows from them, and its last
+ * notices. It decides nothing. */
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "apply.h"
+#include "change_rows.h"
+#include "site_diff.h"
+#include "site_jobs.h"
+#include "site_undecided.h"
+
+static void show_notices(struct apply *a, bool are_late)
+{
+    const struct changeset *c = &a->change;
+
+    for (const struct notice *n = c->notices; n < c->notices + c->n_notices; n++) {
+        if (n->is_late == are_late && n->is_warning) {
+            apply_warn(a, bytes_str(n->text));
+        } else if (n->is_late == are_late) {
+            apply_say(a, "%s", n->text);
+        }
+    }
+}
+
+/* An adopted file such as pg_hba.conf is edited there. */
+static void note_unread_directory(struct apply *a)
+{
+    _cleanup_free_ char *site = NULL, *secrets = NULL;
+
+    if (a->options.secrets_path != NULL || !a->policy.reads_directory) {
+        return;
+    }
+    site = realpath(a->options.directory, NULL);
+    secrets = site != NULL ? xasprintf("%s" SITE_SECRETS_ENDING, site) : NULL;
+    if (secrets != NULL && access(secrets, F_OK) == 0) {
+        apply_say(a, "note: changes in %s are deployed only with --secrets\n", secrets);
+    }
+}
+
+/* ---- signing ---- */
+
+static void warn_of_hidden_parts(struct apply *a)
+{
+    const struct site_difference *all = &a->change.signing.unverified;
+
+    for (const struct difference *d = all->all; d < all->all + all->n; d++) {
+        if (d->is_hidden) {
+            _cleanup_free_ char *name = text_escaped(d->k.key);
+            _cleanup_free_ char *text =
+                xasprintf("you would sign %s without seeing all of it. Read it %s", name,
+                    a->policy.reads_directory ? "in the directory" : "with decree site export");
+
+            apply_warn(a, bytes_str(text));
+        }
+    }
+    if (all->n_new_secrets > 0 && a->policy.goes_back) {
+        apply_warn(a,
+            BYTES_LITERAL("you would sign secrets of a former signer without seeing them. To keep "
+                          "the current secrets, add --keep-secrets"));
+    }
+}
+
+static void show_unverified(struct apply *a)
+{
+    const struct signing *s = &a->change.signing;
+
+    if (s->verified != NULL) {
+        apply_say(a,
+            "You sign this whole difference from version %" PRId64
+            ", the last version of a present signer:\n",
+            s->verified_number);
+    } else {
+        apply_say(a, "The store has no version of a present signer, so you sign all of this:\n");
+    }
+    a->result.unverified = json_array();
+    site_diff_whole(&s->unverified, a->result.unverified, &a->result.text);
+    apply_say(a, "%s\n", s->unverified.n == 0 ? "Nothing differs.\n" : "");
+    warn_of_hidden_parts(a);
+}
+
+/* ---- advice ---- */
+
+/* Their names may be misspelt, so this comes before the question. */
+static void name_parts_without_hosts(struct apply *a)
+{
+    const struct site *site = &a->change.site;
+    struct bytes previous = {0};
+
+    for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
+        if (!snapshot_group(&a->store, g->name)->has_hosts) {
+            apply_say(a, "The group %s has no host yet: decree token create --agent --group %s\n",
+                g->name, g->name);
+        }
+    }
+    if (site->first != NULL && !snapshot_group(&a->store, site->first)->has_hosts) {
+        apply_say(a, "The group %s has no host, so 'first' in " SITE_CONF_FILE " has no effect.\n",
+            site->first);
+    }
+    for (size_t i = 0; i < site->values.n; i++) {
+        const struct bytes name = layered_key_parse(site->values.entries[i].key).host;
+        const bool is_next = name.len > 0 && !bytes_eq(name, previous);
+        const struct membership *host = is_next ? snapshot_host(&a->store, name) : NULL;
+
+        if (is_next && (host == NULL || host->groups.n == 0)) {
+            apply_say(a, "No group has a host %.*s yet, so its values are unused.\n", (int)name.len,
+                name.data);
+        }
+        previous = name;
+    }
+}
+
+/* Before the question, and also in a dry run. It fails no --strict. */
+static void name_undecided(struct apply *a)
+{
+    json_auto_t *all =
+        site_find_undecided_changes(&a->change.site, &a->store.last, &a->change.writes);
+    const char *service;
+    json_t *why;
+
+    json_object_foreach(all, service, why)
+    {
+        json_array_append_new(a->result.unproven,
+            json_pack("{s:[], s:[s], s:O}", "hosts", "services", service, "reason", why));
+        apply_say(a, "untested %s: %s\n", service, json_string_value(why));
+    }
+}
+
+static void advise(struct apply *a)
+{
+    const struct changeset *c = &a->change;
+    _cleanup_strbuf_ struct strbuf renamed = {0};
+
+    name_parts_without_hosts(a);
+    name_undecided(a);
+    site_jobs_find_renamed(&a->store.last, &c->site, &renamed);
+    apply_warn(a, strbuf_bytes(&renamed));
+    if (a->store.reach.has_gone_back) {
+        apply_say(
+            a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
+    } else if (c->signing.renews && !c->differs) {
+        apply_say(a, "The site is unchanged, but hosts need a new signature for it.\n");
+    }
+    if (c->signing.is_irreversible) {
+        apply_warn(a,
+            BYTES_LITERAL(
+                "no present signer has signed an earlier version, so decree rollback cannot "
+                "undo these changes. It is safer to apply the change of " SITE_SIGNERS_FILE
+                " alone first"));
+    }
+}
+
+/* For the log: names only, never values. */
+static void summarize(struct apply *a)
+{
+    enum { CHANGES_MAX = 20 };
+    struct texts *list = &a->record.changes;
+    size_t n = site_diff_summarize(a->result.files, CHANGES_MAX, &a->memory, list);
+
+    n += site_diff_summarize(a->result.values, CHANGES_MAX, &a->memory, list);
+    if (n > CHANGES_MAX) {
+        _cleanup_free_ char *rest = xasprintf("and %zu more", n - CHANGES_MAX);
+
+        texts_add(&a->memory, list, rest);
+    }
+}
+
+void apply_report_changes(struct apply *a)
+{
+    show_notices(a, false);
+    if (a->change.has_site) {
+        note_unread_directory(a);
+    }
+    change_rows_add(&a->change, &a->result);
+    if (!a->change.is_compared) {
+        strbuf_clear(&a->result.text); /* half a list would mislead */
+        return;
+    }
+    apply_keep_diff(a);
+    apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
+    if (a->change.signing.shows_unverified) {
+        show_unverified(a);
+    }
+    advise(a);
+    summarize(a);
+    show_notices(a, true);
+}

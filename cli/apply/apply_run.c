@@ -1,0 +1,276 @@
+/* An apply or a rollback from its start to its exit code:
+ *
+ *     read -> decide -> act -> follow
+ *
+ * An unchanged site skips the acts, but still asks the hosts: a repeated command must not succeed
+ * while they refuse the version. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "apply.h"
+#include "outcomes.h"
+
+/* An unchanged site is applied again for edited files, and for hosts that have failed it. */
+static void find_work_on_hosts(struct apply *a)
+{
+    const struct apply_options *o = &a->options;
+    const bool may_retry = !o->writes_first || a->policy.is_forced;
+
+    a->is_for_edits = a->record.left != 0 && !o->writes_first;
+    if (o->repairs || a->is_for_edits || (o->is_dry_run && !o->skips_checks)) {
+        a->result.is_changed = apply_find_edits(a) > 0;
+    }
+    a->retries = may_retry && snapshot_has_failed_hosts(&a->store);
+    if (a->retries) {
+        a->result.is_changed = true;
+        apply_say(a, "The site is unchanged. The hosts that have failed it try again.\n");
+    }
+}
+
+/* ---- the end of the steps ---- */
+
+static bool grants_again(const struct role_edits *edits)
+{
+    for (size_t i = 0; i < edits->n; i++) {
+        if (!edits->all[i].revokes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void revoke_rights(struct apply *a, bool is_current)
+{
+    _cleanup_role_edits_ struct role_edits edits = {0};
+
+    if (apply_revoke(a, is_current, &edits) != 0) {
+        apply_explain_leftovers(a, &edits);
+    } else if (grants_again(&edits)) {
+        apply_warn(a,
+            BYTES_LITERAL(
+                "the groups have their wider permissions again, and the history of the store "
+                "has the secrets of this plan. A successful apply hides them"));
+    }
+}
+
+static int fail(struct apply *a, int r)
+{
+    if (a->commit.is_unsure && (r == RPC_INTERRUPTED || r == V3_UNREACHABLE)) {
+        r = err_set(&a->error, V3_UNREACHABLE,
+            "the store has not answered the write, so version %" PRId64
+            " may be written or not; see "
+            "decree site log",
+            apply_number(a));
+        apply_say_lost(a, xasprintf("Version %" PRId64 " may be written or not", apply_number(a)));
+    } else if (r == V3_UNREACHABLE) {
+        apply_say_lost(a, xstrdup("Nothing is written"));
+    } else if (r == RPC_INTERRUPTED && rpc_is_lost(a->cli->rpc) && a->plan.last_number != 0) {
+        r = err_set(&a->error, CMD_SAID_NO,
+            "interrupted before the write. The store does not know, so the hosts roll back only "
+            "within %d s; decree rollback ends that wait",
+            a->plan.lease_s);
+    } else if (r == RPC_INTERRUPTED) {
+        r = err_set(&a->error, CMD_SAID_NO, "interrupted before the write");
+    } else if (r == V3_REFUSED &&
+        (a->error.cause == DECREE_EPERMISSION_DENIED || a->grants.needs_root)) {
+        apply_explain_denial(a);
+    }
+    apply_result_set_error(&a->result, a->error.text);
+    return cmd_fail(r, &a->error);
+}
+
+/* A retry must not change the verdict on a new version, and so comes after it. */
+static struct followed follow(struct apply *a)
+{
+    const bool retries = a->policy.retries_services && apply_has_stuck_services(a);
+    struct followed followed;
+
+    if (retries && !a->result.is_written && !a->options.writes_first) {
+        apply_retry_versions(a);
+    }
+    followed = apply_follow(a);
+    if (followed.code == EXIT_DONE) {
+        revoke_rights(a, true);
+    }
+    if (followed.code == EXIT_DONE || followed.code == EXIT_HOST_REFUSED) {
+        apply_sweep_rollouts(a);
+    }
+    if (retries && a->result.is_written && followed.code == EXIT_DONE) {
+        apply_retry_versions(a);
+    }
+    return followed;
+}
+
+static void end_dry_run(struct apply *a)
+{
+    if (a->result.is_changed) {
+        apply_say(a, "A dry run: nothing is written.\n");
+        return;
+    }
+    apply_say(a, "Nothing would change.\n");
+    if (a->policy.retries_services && !a->options.writes_first && apply_has_stuck_services(a)) {
+        apply_retry_versions(a);
+    }
+}
+
+/* Undoes what the steps have done for a version that is not written. r: their outcome. Returns the
+ * exit code. */
+static int wind_up(struct apply *a, int r)
+{
+    int code = EXIT_DONE;
+
+    if (r != 0) {
+        code = fail(a, r);
+    } else if (a->verdict != APPLY_IS_ON) {
+        code = EXIT_HOST_REFUSED;
+    } else {
+        end_dry_run(a);
+    }
+    if (a->verdict == APPLY_IS_REFUSED && a->policy.writes) {
+        apply_note_unwritten(a, VERSION_REFUSED);
+    }
+    if (code != EXIT_UNREACHABLE) {
+        apply_publish_end(a, NULL);
+    }
+    revoke_rights(a, false);
+    return code;
+}
+
+static struct followed run_steps(struct apply *a)
+{
+    int r = apply_read(a);
+
+    r = r != 0 ? r : apply_decide(a);
+    if (r == ROLLBACK_STAYS) {
+        return (struct followed){EXIT_DONE, false};
+    }
+    rpc_catch_interrupts(a->cli->rpc);
+    if (r == 0 && !a->result.is_changed) {
+        find_work_on_hosts(a);
+    }
+    if (r == 0 && a->result.is_changed) {
+        r = apply_act(a);
+    }
+    open_plan_end(&a->plan);
+    if (a->verdict != APPLY_IS_OVERTAKEN) {
+        plan_queue_leave(&a->plan.queue);
+    }
+    if (r == 0 && a->verdict == APPLY_IS_ON && a->policy.writes) {
+        return follow(a);
+    }
+    return (struct followed){wind_up(a, r), false};
+}
+
+/* ---- the last words of an apply ---- */
+
+/* A host has refused the current version after its write. */
+static void go_back(struct apply *a)
+{
+    const bool is_written = a->result.is_written;
+    const struct version_record *good = is_written ? versions_last_good(&a->store.versions, 0)
+                                                   : versions_revert_target(&a->store.versions);
+    const struct apply_options options = apply_options_for_revert(&a->options, a->result.version);
+
+    if (good == NULL) {
+        return;
+    }
+    if (!changeset_trusts_version(&a->change, good)) {
+        apply_say(a,
+            "No rollback is possible, since no present signer has signed version %" PRId64 ".\n",
+            good->number);
+        return;
+    }
+    if (a->store.reach.held_serial != 0) {
+        apply_say(a,
+            "Nothing is rolled back, since the hosts had a newer site than version %" PRId64 ".\n"
+            "Fix your site and apply it, or go back to the older site: decree rollback %" PRId64
+            "\n",
+            good->number, good->number);
+        return;
+    }
+    if (!a->options.reverts_on_refusal || !is_written) {
+        apply_say(a, "To roll back: decree rollback %" PRId64 "\n", good->number);
+        return;
+    }
+    apply_say(a, "\n");
+    if (apply_run(a->cli, &options, &a->result.revert) == EXIT_UNREACHABLE) {
+        apply_say_lost(a,
+            xasprintf(
+                "Version %" PRId64 " is written, and may still be current", a->result.version));
+    }
+}
+
+/* After a failure, a script may go on with a rollback, which then must know of it. A person's no is
+ * not a failure. */
+static bool has_unnoted_failure(const struct apply *a, int code)
+{
+    if (code == EXIT_DONE || code == EXIT_UNREACHABLE || a->is_noted) {
+        return false;
+    }
+    if (!a->policy.notes_failure || a->result.version != 0) {
+        return false;
+    }
+    return apply_has_consent(a) || !apply_can_ask(a);
+}
+
+static int end_apply(struct apply *a, struct followed end)
+{
+    if (has_unnoted_failure(a, end.code)) {
+        apply_note_unwritten(a, VERSION_FAILED);
+        apply_publish_end(a, NULL);
+    } else if (end.wants_revert) {
+        go_back(a);
+    } else if (end.code == EXIT_DONE && !a->result.is_changed && a->policy.writes) {
+        unwritten_resolve(a->cli->rpc, a->store.head->number);
+        apply_repair_scopes(a);
+    }
+    return end.code;
+}
+
+/* Two commands may begin at the same moment. The later command then begins again, as if it had
+ * waited from the start. */
+int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json)
+{
+    struct plan_queue place = {0};
+
+    for (;;) {
+        _cleanup_apply_ struct apply a;
+        struct followed end;
+        int code;
+
+        apply_init(&a, cli, options);
+        if (place.arrived_at != 0) {
+            a.plan.queue = place;
+        }
+        end = run_steps(&a);
+        if (a.verdict == APPLY_IS_OVERTAKEN) {
+            apply_say(&a, "Another apply came first, so this one begins again.\n\n");
+            place = a.plan.queue;
+            a.plan.queue = (struct plan_queue){0};
+            continue;
+        }
+        code = a.policy.goes_back ? rollback_end(&a, end.code) : end_apply(&a, end);
+        if (ret_json != NULL) {
+            *ret_json = apply_result_json(&a.result);
+        } else {
+            apply_result_finish(&a.result);
+        }
+        return code;
+    }
+}
+
+int apply_refuse_options(struct cli *cli, const struct apply_options *options, const char *error)
+{
+    _cleanup_apply_ struct apply a;
+    int code;
+
+    apply_init(&a, cli, options);
+    code = fail(&a, err_set(&a.error, -EINVAL, "%s", error));
+    if (has_unnoted_failure(&a, code)) {
+        a.record.message = "";
+        apply_note_unwritten(&a, VERSION_FAILED);
+        apply_publish_end(&a, NULL);
+    }
+    apply_result_finish(&a.result);
+    return code;
+}

@@ -1,0 +1,13 @@
+/* The rows of a change set: lines for people, and the arrays of -o json. */
+#ifndef DECREE_CLI_CHANGE_ROWS_H
+#define DECREE_CLI_CHANGE_ROWS_H
+
+#include "apply_result.h"
+#include "changeset.h"
+
+/* Appends as much as the change set has decided. Prints nothing. */
+void change_rows_add(const struct changeset *c, struct apply_result *to);
+/* Appends a sentence for each permission that the group needs. */
+void change_rows_explain_grants(const struct role_change *change, struct strbuf *text);
+
+#endif

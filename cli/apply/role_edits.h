@@ -1,0 +1,29 @@
+/* Grants and revokes what groups read. */
+#ifndef DECREE_CLI_ROLE_EDITS_H
+#define DECREE_CLI_ROLE_EDITS_H
+
+#include "fleet_json.h"
+#include "rpc.h"
+
+struct role_edit {
+    const char *group, *key; /* borrowed; a prefix ends with a slash */
+    bool revokes;
+    enum edit_state { EDIT_OPEN, EDIT_DENIED, EDIT_UNSURE, EDIT_DONE } state;
+};
+
+/* Begin with {0}. */
+struct role_edits {
+    struct role_edit *all; /* owned */
+    size_t n;
+};
+
+void role_edits_deinit(struct role_edits *e);
+#define _cleanup_role_edits_ _cleanup_(role_edits_deinit)
+
+void role_edits_add(struct role_edits *e, const char *group, struct texts keys, bool revokes);
+/* Adds the opposite of each edit that may have happened, the last edit first. */
+void role_edits_add_undo(struct role_edits *e, const struct role_edits *done);
+/* Sends the open edits in their order. A denial stops no other edit. Outcomes as rpc_call. */
+int role_edits_send(struct role_edits *e, struct rpc *rpc, struct err *reterr);
+
+#endif
