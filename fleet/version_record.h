@@ -11,7 +11,7 @@ struct version_secret {
     struct bytes key;
     int64_t revision;   /* 0: the revision of the version */
     bool has_left;      /* the site has had the value before, and no longer gives it */
-    const char *digest; /* of the supplied value (cli/apply/secret_digest.h); "" before 0.3.0 */
+    const char *digest; /* of the supplied value (cli/changeset/secret_digest.h); "" before 0.3.0 */
 };
 
 /* The commit of git from which a site is applied. */

@@ -114,19 +114,26 @@ int apply_mark_secrets(struct apply *a)
     return r;
 }
 
-/* A group with missing permissions may be the half-made group of an interrupted apply. Only root
- * can complete it. */
-static bool may_be_incomplete(const struct apply *a, const char *group)
+/* An interrupted apply may leave a half-made group, which only root can complete. The permission
+ * for its services is the last one that groups_ensure grants. */
+static bool is_complete(const struct group_state *g)
 {
-    return !snapshot_group(&a->store, group)->has_role ||
-        role_changes_find(a->change.roles, group).grants.n > 0;
+    _cleanup_free_ char *services = xasprintf(SITE_GROUPS "%s/", g->has_role ? g->name : "");
+
+    for (size_t i = 0; i < g->n_permissions; i++) {
+        if (bytes_eq(g->permissions[i].key, bytes_str(services))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int ensure_group(struct apply *a, const char *group)
 {
-    const int r = may_be_incomplete(a, group) ? groups_ensure(a->cli->rpc, group, &a->error) : 0;
+    const struct group_state *g = snapshot_group(&a->store, group);
+    const int r = is_complete(g) ? 0 : groups_ensure(a->cli->rpc, group, &a->error);
 
-    return r == V3_REFUSED && snapshot_group(&a->store, group)->has_role ? 0 : r;
+    return r == V3_REFUSED && g->has_role ? 0 : r;
 }
 
 /* Another apply may have lent a permission for its plan, and taken it back since. */

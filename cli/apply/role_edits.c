@@ -1,9 +1,11 @@
-/* Each edit is a call of etcd's. They cannot travel together, since each change of a role makes the
- * store reject the calls that are under way. */
+/* A member takes many edits in one call (site.proto). etcd's calls for a single edit tell why one
+ * has failed, and serve members before release 0.7.0. */
 #include "role_edits.h"
 
 #include "changeset.h"
 #include "scope.h"
+
+enum { EDITS_PER_CALL = 100 };
 
 void role_edits_deinit(struct role_edits *e)
 {
@@ -54,38 +56,76 @@ static json_t *range_of(const char *key)
     return v3_keys(bytes_str(key), strbuf_bytes(&end));
 }
 
-static int send_one(const struct role_edit *edit, struct rpc *rpc, struct err *reterr)
+/* The caller's. */
+static json_t *request_of(const struct role_edit *edit)
 {
     json_t *range = range_of(edit->key);
-    int r;
 
     if (!edit->revokes) {
-        return rpc_call(rpc, V3_READ, "/auth/role/grant",
-            json_pack("{s:s+, s:o}", "name", SITE_GROUP_ROLE, edit->group, "perm", range), NULL,
-            reterr);
+        return json_pack("{s:s+, s:o}", "name", SITE_GROUP_ROLE, edit->group, "perm", range);
     }
     json_object_set_new(range, "role", json_sprintf(SITE_GROUP_ROLE "%s", edit->group));
-    r = rpc_call(rpc, V3_READ, "/auth/role/revoke", range, NULL, reterr);
-    return r == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_NOT_GRANTED ? 0 : r;
+    return range;
+}
+
+static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
+{
+    const char *path = edit->revokes ? "/auth/role/revoke" : "/auth/role/grant";
+    const int r = rpc_call(rpc, V3_READ, path, request_of(edit), NULL, reterr);
+
+    if (r == 0 || (r == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_NOT_GRANTED)) {
+        edit->state = EDIT_DONE;
+        return 0;
+    }
+    edit->state = r == V3_REFUSED ? EDIT_DENIED : EDIT_UNSURE;
+    return r;
+}
+
+/* The edits that the member has not reached stay open. */
+static int send_many(struct role_edit *edits, size_t n, struct rpc *rpc, struct err *reterr)
+{
+    json_auto_t *list = json_array(), *reply = NULL;
+    int r;
+
+    for (size_t i = 0; i < n; i++) {
+        const char *verb = edits[i].revokes ? "revoke" : "grant";
+
+        json_array_append_new(list, json_pack("{s:o}", verb, request_of(&edits[i])));
+    }
+    r = rpc_call(
+        rpc, V3_READ, "/site/edit-roles", json_pack("{s:O}", "edits", list), &reply, reterr);
+    for (size_t i = 0; i < n && r != V3_REFUSED; i++) {
+        if (r != 0) {
+            edits[i].state = EDIT_UNSURE;
+        } else if (i < v3_uint(reply, "done")) {
+            edits[i].state = EDIT_DONE;
+        }
+    }
+    return r;
 }
 
 int role_edits_send(struct role_edits *e, struct rpc *rpc, struct err *reterr)
 {
+    bool sends_many = true;
     int outcome = 0;
 
-    for (struct role_edit *edit = e->all; edit < e->all + e->n; edit++) {
-        int r;
+    /* The open edits are the last ones. */
+    for (size_t i = 0; i < e->n; i++) {
+        _cleanup_err_ struct err err = {0};
+        struct role_edit *edit = &e->all[i];
+        int r = 0;
 
-        if (edit->state != EDIT_OPEN) {
-            continue;
+        if (edit->state == EDIT_OPEN && sends_many) {
+            r = send_many(edit, MIN(e->n - i, (size_t)EDITS_PER_CALL), rpc, &err);
+            sends_many = r == 0;
         }
-        r = send_one(edit, rpc, reterr);
+        if (edit->state == EDIT_OPEN) {
+            r = send_one(edit, rpc, &err);
+        }
+        outcome = r != 0 ? err_copy(reterr, &err) : outcome;
         if (r != 0 && r != V3_REFUSED) {
-            edit->state = EDIT_UNSURE;
             return r;
         }
-        edit->state = r == 0 ? EDIT_DONE : EDIT_DENIED;
-        outcome = r != 0 ? r : outcome;
     }
     return outcome;
 }

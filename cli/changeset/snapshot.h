@@ -94,9 +94,9 @@ struct snapshot {
 };
 
 #define snapshot_for_each_group(g, s)                                                              \
-    for (const struct group_state *g = (s)->groups; g < (s)->groups + (s)->n_groups; g++)
+    for (const struct group_state *(g) = (s)->groups; (g) < (s)->groups + (s)->n_groups; (g)++)
 #define snapshot_for_each_host(h, s)                                                               \
-    for (const struct membership *h = (s)->hosts; h < (s)->hosts + (s)->n_hosts; h++)
+    for (const struct membership *(h) = (s)->hosts; (h) < (s)->hosts + (s)->n_hosts; (h)++)
 
 void snapshot_init(struct snapshot *s);
 void snapshot_deinit(struct snapshot *s);

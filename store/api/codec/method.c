@@ -110,6 +110,8 @@ const struct method methods[METHOD_COUNT] = {
         .call = STORE_TXN, .takes_values = true, .takes_version = true},
     {PATHS("decreepb.Site", "Roles"), .json_path = "/site/roles", .kind = METHOD_ROLES,
         TYPES(decreepb__roles)},
+    {PATHS("decreepb.Site", "EditRoles"), .json_path = "/site/edit-roles", .kind = METHOD_EDITS,
+        TYPES(decreepb__edit_roles)},
 };
 
 static bool is(struct bytes b, const char *s)

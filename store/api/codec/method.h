@@ -20,6 +20,7 @@
     X(JOIN, NONE)     /* trust_calls.c asks for a token or a registered key */                     \
     X(TRUST, ROOT)    /* the other calls of trust_calls.c */                                       \
     X(ROLES, USER)    /* of groups, for deployers (site_calls.c) */                                 \
+    X(EDITS, USER)    /* of their permissions (role_edits_call.c) */                               \
     X(PASSWORD, RULE) /* as STORE, with a password to hash (password_calls.c) */
 
 enum method_kind {
@@ -52,7 +53,7 @@ struct method {
     bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 59 };
+enum { METHOD_COUNT = 60 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);

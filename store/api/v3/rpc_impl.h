@@ -40,6 +40,7 @@ struct rpc {
     struct store_call *put_aside;
     unsigned tries;                /* submissions that met new users or rights */
     ProtobufCMessage *request;     /* of a call with several steps, in the exchange's arena */
+    size_t n_steps;                /* of role_edits_call.c: so many are done */
     const struct trust_work *work; /* the last of trust_calls.c, in the same arena; or NULL */
     uint64_t end_us;               /* end of the client's own timeout, by uv_hrtime; 0: none */
     bool half_message;             /* a stream: exchange.deadline is for the rest of a message */

@@ -10,5 +10,7 @@
 bool site_caller_deploys(struct exchange *ex);
 /* Answers a RolesRequest, which must live as long as ex. */
 void site_roles_call(struct exchange *ex, ProtobufCMessage *request);
+/* The same for an EditRolesRequest (role_edits_call.c). */
+void role_edits_call(struct exchange *ex, ProtobufCMessage *request);
 
 #endif

@@ -62,6 +62,26 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.expect_at_most(5, "hosts")
         self.expect_at_most(5, "why", "a")
 
+    def test_30_permissions_and_30_secrets(self):
+        self.lab.write({"site.conf": "secret = /db/password\nsecret = /certs/\n"})
+        self.lab.apply()
+        service = f"[service]\n[file more]\nsrc = more\ndest = {self.lab.folder}/{{{{.host}}}}/more\n"
+        self.lab.write({"web/conf.d/more.conf": service, "values.d/db.yaml": "".join(f"db/k{i}: v\n" for i in range(30)),
+                        "web/templates/more": "".join(f'{{{{value "/db/k{i}"}}}}' for i in range(30))})
+        self.expect_at_most(12, "plan")
+        self.expect_at_most(24, "apply", "--yes")
+        self.assertEqual(self.lab.files("more"), ["v" * 30] * 3)
+        self.expect_at_most(24, "rollback")
+
+        secrets = self.lab.site.parent / "secrets.yaml"
+        self.lab.write({"web/templates/more": '{{range gets "/certs/*"}}{{.Value}}{{end}}'})
+        for age in "old", "new":
+            secrets.write_text("".join(f"certs/c{i}: {age}\n" for i in range(30)))
+            self.expect_at_most(12, "plan", "--secrets", secrets)
+            self.expect_at_most(24, "apply", "--yes", "--secrets", secrets)
+        self.expect_at_most(24, "rollback")
+        self.assertEqual(self.lab.files("more"), ["old" * 30] * 3)
+
     def test_files_go_up_once_also_after_a_failure_and_do_not_come_down(self):
         self.write_tree(20)
         self.lab.write({"values.yaml": "web/a: bad"})
