@@ -8,3 +8,12 @@ target_sources(decree_cli PRIVATE ${sources})
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set_source_files_properties(${sources} TARGET_DIRECTORY decree_cli PROPERTIES
     INCLUDE_DIRECTORIES "${here};${here}/../site;${here}/../fleet" COMPILE_OPTIONS "-include;${here}/pure.h")
+
+if(DECREE_TESTS)
+    set(model ${CMAKE_SOURCE_DIR}/tests/support/cli)
+    add_library(decree_model_team STATIC EXCLUDE_FROM_ALL ${model}/model_store.c ${model}/model_team.c)
+    target_compile_options(decree_model_team PRIVATE ${warnings})
+    target_link_libraries(decree_model_team PUBLIC decree_cli)
+endif()
+decree_unit_test(scenarios LIBS decree_model_team)
+decree_unit_test(undo LIBS decree_model_team)

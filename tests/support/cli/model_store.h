@@ -1,0 +1,31 @@
+/* A store in memory, which answers the reads of a change set and takes its writes. It has no hosts,
+ * so each version counts as a success. */
+#ifndef DECREE_TESTS_MODEL_STORE_H
+#define DECREE_TESTS_MODEL_STORE_H
+
+#include "changeset.h"
+
+/* All owned. Begin with {0}. */
+struct model_store {
+    struct tree history; /* unsorted: each put and deletion, the oldest first */
+    int64_t revision, compacted;
+    struct tree *files; /* of each version */
+    size_t n_versions;
+    json_t *roles;      /* {GROUP: {KEY: true}} */
+    const char *denied; /* borrowed: the user may not read this prefix; or NULL */
+};
+
+void model_store_deinit(struct model_store *m);
+
+/* A put or a deletion, in a revision of its own. */
+void model_store_put(struct model_store *m, struct tree_entry e);
+/* The keys with this prefix, as they are now. */
+void model_store_list(const struct model_store *m, const char *prefix, struct tree *ret);
+
+/* The first part of a snapshot. */
+void model_store_read(const struct model_store *m, struct snapshot *ret);
+/* As changeset_decide, but answers the needs. A denied value is a refusal. */
+int model_store_decide(const struct model_store *m, struct snapshot *s, struct changeset *c);
+void model_store_commit(struct model_store *m, const struct changeset *c);
+
+#endif

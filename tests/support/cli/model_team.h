@@ -1,0 +1,29 @@
+/* A directory and a store, and the commands that a team runs on them, as lines of text:
+ *
+ *     file PATH [TEXT]     writes a file of the directory, or removes it; \n is a line break
+ *     put KEY VALUE        also `lease KEY VALUE` and `del KEY`
+ *     compact
+ *     deny PREFIX          from now on, the user may not read these keys
+ *     apply [FLAG…] [KEY=SECRET…]
+ *     rollback [VERSION] [FLAG…]
+ *     values               shows the store
+ *
+ * At the start, version 1 has the group web. Its service reads /web, and /web/a is "one". */
+#ifndef DECREE_TESTS_MODEL_TEAM_H
+#define DECREE_TESTS_MODEL_TEAM_H
+
+#include "model_store.h"
+
+/* All owned. */
+struct model_team {
+    struct model_store store;
+    struct tree directory;
+    struct arena memory;
+};
+
+void model_team_begin(struct model_team *t);
+void model_team_deinit(struct model_team *t);
+/* Appends a line for each decision. */
+void model_team_run(struct model_team *t, struct bytes command, struct strbuf *out);
+
+#endif
