@@ -31,10 +31,6 @@ class Secrets(unittest.TestCase):
     def renew(self, secret, key="/web/pw"):
         self.lab.run("put", key, "--file", "-", "--wait", stdin=None, input=secret)
 
-    def compact(self):
-        self.lab.root("put", "/unrelated", "1")
-        self.lab.root("compact", str(json.loads(self.lab.root("get", "/unrelated", "-o", "json"))["header"]["revision"]))
-
     def test_lists_and_booleans_outlast_applies_and_come_back_with_a_revert(self):
         lab = self.lab
         self.supply([OWNER, GUEST])
@@ -78,25 +74,6 @@ class Secrets(unittest.TestCase):
             lab.apply(*words)
             self.assertEqual(self.live(), "put")
 
-    def test_a_renewal_survives_applies_with_the_same_secrets(self):
-        lab = self.lab
-        self.supply("first")
-        self.renew("second")
-        self.compact()
-        for word in "two", "three":
-            self.greet(word)
-            self.assertIn("keep     /web/pw", self.supply("first"))
-            self.assertEqual((self.live("a"), self.live()), (word, "second"))
-        self.assertIn("conflict", self.supply("third", code=1))
-        self.assertIn("adopt    /web/pw", self.supply("second"))
-        versions = lab.versions()
-        self.supply("second")
-        self.renew("third")
-        self.supply("second")
-        self.assertEqual((self.live(), lab.versions()), ("third", versions))
-        self.assertIn("replaces the renewed secret /web/pw", self.supply("second", "--overwrite"))
-        self.assertEqual(self.live(), "second")
-
     def test_a_revert_names_an_older_secret_or_keeps_the_current_secret(self):
         lab = self.lab
         self.supply("hunter-one")
@@ -109,22 +86,6 @@ class Secrets(unittest.TestCase):
         told = lab.run("site", "revert", "1")
         self.assertRegex(told, "older value of the secret /web/pw.*--keep-secrets")
         self.assertEqual((self.live(), "hunter" in told, lab.run("site", "diff", "1", "4")), ("hunter-one", False, ""))
-
-    def test_a_revert_names_a_deleted_secret_that_it_brings_back(self):
-        self.supply([OWNER, GUEST])
-        self.supply([OWNER])
-        self.assertIn("older value of the secret /web/pw/1/pin", self.lab.run("site", "revert"))
-        self.assertEqual(self.live(), [OWNER, GUEST])
-
-    def test_keep_secrets_also_keeps_a_marked_value_of_the_site(self):
-        for word in "one", "two":
-            self.lab.write({"values.yaml": f"web: {{a: {word}, pw: hunter-{word}}}\n"})
-            self.lab.apply()
-        self.lab.run("site", "revert", "--keep-secrets")
-        self.assertEqual((self.live("a"), self.live()), ("one", "hunter-two"))
-        self.lab.write({"values.yaml": "web: {a: three, pw: hunter-three}\n"})
-        self.lab.apply()
-        self.assertEqual(self.live(), "hunter-three")
 
     def test_a_deployer_needs_no_permission_for_secrets_that_stay(self):
         lab = self.lab

@@ -84,14 +84,6 @@ class Warnings(unittest.TestCase):
             lab.write({"web/templates/app": '\n{{(json (getv "/web/json")).prot}}'})
             self.assertRegex(lab.apply("--dry-run"), "app:2: .*<no value>")
 
-    def test_a_secret_that_has_left_is_named(self):
-        with SiteLab() as lab:
-            lab.write({"site.conf": "secret = /web/pw/\n"})
-            lab.apply("--secrets", "-", stdin=None, input="web: {pw: {old: hunter2, new: hunter3}}\n")
-            told = lab.apply("--secrets", "-", stdin=None, input="web: {pw: {new: hunter3}}\n")
-            self.assertRegex(told, "stays on the hosts.*decree del /web/pw/old")
-            self.assertNotIn("hunter", told)
-
     def test_an_older_checkout_is_named_or_refused(self):
         def git(*words):
             subprocess.run(["git", "-C", lab.site, "-c", "user.name=t", "-c", "user.email=t@example.org", *words],

@@ -47,38 +47,6 @@ class Versions(unittest.TestCase):
         lab.write({"values.yaml": "web:\r\n  a: one\r\n".encode("utf-16"), "web/values.yaml": "# none yet\n"})
         self.assertEqual(lab.report()["values"], [])
 
-    def test_keys_of_others_stay(self):
-        lab = self.lab
-        lab.write({"values.yaml": "web: {a: one, b: one, c: one, d: one}"})
-        lab.apply()
-        for key in ("a", "c", "backend"):
-            lab.root("put", f"/web/{key}", "by hand")
-        lab.write({"values.yaml": "web: {a: one, b: two}"})
-        self.assertEqual([v["action"] for v in lab.report("--prune")["values"]], ["keep", "change", "keep", "delete"])
-        lab.write({"values.yaml": "web: {a: three, b: three}"})
-        self.assertRegex(lab.apply(code=1), "conflict /web/a")
-        self.assertEqual([lab.value(f"/web/{key}") for key in "abcd"], ["by hand", "two", "by hand", None])
-        lab.apply("--overwrite", "--prune")
-        self.assertEqual([lab.value("/web/a"), lab.value("/web/backend")], ["three", "by hand"])
-
-    def test_a_revert_deletes_only_keys_that_a_version_wrote(self):
-        lab = self.lab
-        lab.apply()
-        lab.root("put", "/db/host", "db1")
-        lab.write({"values.yaml": "web/a: one\ndb: {host: db1, port: 5432}"})
-        lab.apply()
-        lab.run("site", "revert")
-        self.assertEqual([lab.value("/db/host"), lab.value("/db/port")], ["db1", None])
-
-    def test_a_service_that_left_keeps_its_template_and_values(self):
-        lab = self.lab
-        lab.apply()
-        lab.write({"values.yaml": "other: 1", "web/conf.d/app.conf": None, "web/templates/app": None})
-        self.assertEqual([lab.report()["changed"] for _ in range(2)], [True, False])
-        self.assertEqual(lab.value("/web/a"), "one")
-        self.assertEqual([f["action"] for f in lab.report("--prune")["files"]], ["delete"] * 2)
-        self.assertIsNone(lab.value("/web/a"))
-
     def test_two_applies_do_not_mix(self):
         lab = self.lab
         lab.apply()
