@@ -7,11 +7,27 @@
 /* A tree may share its directory with a cache or with uploads, and the plan must not wait. */
 enum { VISITS_MAX = 2 * SERVICE_FILES_MAX };
 
-void other_dests_add(struct other_dests *o, const struct service *s)
+/* A set may have any name. */
+static bool may_lie_in_tree(const char *dest, const struct service *s)
 {
+    const char *name = strstr(dest, SERVICE_SET_NAME);
+    const size_t n_fixed = name != NULL ? (size_t)(name - dest) : SIZE_MAX;
+
     for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        tree_add(
-            f->each != NULL ? &o->sets : &o->files, (struct tree_entry){.key = bytes_str(f->dest)});
+        if (f->tree != NULL && strncmp(dest, f->dest, MIN(f->dirs.from, n_fixed)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void other_dests_add(struct other_dests *o, const struct service *s, const struct service *other)
+{
+    for (const struct service_file *f = other->files; f < other->files + other->n_files; f++) {
+        if (may_lie_in_tree(f->dest, s)) {
+            tree_add(f->each != NULL ? &o->sets : &o->files,
+                (struct tree_entry){.key = bytes_str(f->dest)});
+        }
     }
 }
 

@@ -9,7 +9,8 @@ struct other_dests {
     struct tree files, sets;
 };
 
-void other_dests_add(struct other_dests *o, const struct service *s);
+/* Adds the dests of `other`, as far as they concern the trees of s. */
+void other_dests_add(struct other_dests *o, const struct service *s, const struct service *other);
 void other_dests_deinit(struct other_dests *o);
 
 bool service_has_tree(const struct service *s);

@@ -225,12 +225,12 @@ static void list_other_dests(const struct planner *p, const struct service *s, s
 
     for (size_t i = 0; i < x->n; i++) {
         if (x->services[i].s != s) {
-            other_dests_add(ret, x->services[i].s);
+            other_dests_add(ret, s, x->services[i].s);
         }
     }
     service_set_for_each (e, p->env.set) {
         if (strcmp(e->feed->s->name, s->name) != 0) {
-            other_dests_add(ret, e->feed->s);
+            other_dests_add(ret, s, e->feed->s);
         }
     }
 }
