@@ -112,7 +112,10 @@ enum health_state host_tests_step(struct host_tests *t)
 void host_tests_ask(struct host_tests *t, unsigned parts)
 {
     service_set_for_each_with_guests (e, t->env.set) {
-        if ((parts & (e->feed->is_held ? TEST_CHANGED : TEST_UNCHANGED)) != 0) {
+        const bool is_named = (parts & (e->feed->is_held ? TEST_CHANGED : TEST_UNCHANGED)) != 0;
+        const bool is_running = runner_monitor(e->runner)->run.is_asked;
+
+        if (is_named && !(is_running && (parts & TEST_UNLESS_RUNNING) != 0)) {
             e->is_test_due = true;
         }
     }
@@ -162,7 +165,12 @@ static enum baseline baseline_of(const struct service_entry *e, const struct hos
         return baseline_by_call(e, call);
     }
     if (!e->feed->is_held) {
-        return has_verify && is_stuck(e) ? BASELINE_FAILS : BASELINE_UNKNOWN;
+        if (has_verify && is_stuck(e)) {
+            return BASELINE_FAILS;
+        }
+        return call != NULL && e->passed_plan != 0 && e->passed_plan == call->plan
+            ? BASELINE_PASSES
+            : BASELINE_UNKNOWN;
     }
     /* For a service that is about to change, the state counts only if nothing can test it. */
     return !has_verify && runner_status(e->runner).state == SERVICE_DOWN ? BASELINE_FAILS
@@ -238,6 +246,13 @@ struct host_health host_tests_baseline(const struct host_tests *t, struct arena 
         health.n_failing_pages += runner_count_excused_pages(e->runner);
     }
     return health;
+}
+
+void host_tests_remember(const struct host_tests *t, int64_t plan)
+{
+    service_set_for_each (e, t->env.set) {
+        e->passed_plan = monitor_was_broken(runner_monitor(e->runner)) ? 0 : plan;
+    }
 }
 
 struct texts host_tests_recovered(const struct host_tests *t, struct arena *a)

@@ -21,6 +21,7 @@ enum host_test_part {
     TEST_CHANGED = 1 << 1,
     TEST_CONNECTION = 1 << 2,
     TEST_ALL = TEST_UNCHANGED | TEST_CHANGED | TEST_CONNECTION,
+    TEST_UNLESS_RUNNING = 1 << 3, /* a running test gives the answer */
 };
 
 /* Begins to find the baselines that the call does not bring. */
@@ -37,6 +38,8 @@ enum health_state host_tests_step(struct host_tests *t);
 
 /* After the tests have found it. The names lie in the arena, here and in the next function. */
 struct host_health host_tests_baseline(const struct host_tests *t, struct arena *a);
+/* At the end of a plan: in its turn, the unchanged services need no second baseline. */
+void host_tests_remember(const struct host_tests *t, int64_t plan);
 /* The doubted services of the call that work again. */
 struct texts host_tests_recovered(const struct host_tests *t, struct arena *a);
 /* There are signs of services, and each has failed its baseline. */

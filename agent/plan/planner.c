@@ -345,6 +345,7 @@ static void conclude(struct planner *p, const char *host)
 
     if (r->tests != NULL) {
         r->answer.health = host_tests_baseline(r->tests, &r->memory);
+        host_tests_remember(r->tests, p->number);
         r->tests = host_tests_free(r->tests);
         p->kept = TAKE_PTR(r->proposal);
     }

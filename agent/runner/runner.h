@@ -97,7 +97,7 @@ void runner_forgive(struct runner *r);
 void runner_unwatch(struct runner *r);
 /* An apply begins, and the next answers of the pages become its baseline. */
 void runner_forget_pages(struct runner *r);
-/* The pages of that baseline that cannot test the apply. */
+/* The pages of this baseline which cannot test the apply. */
 int64_t runner_count_excused_pages(const struct runner *r);
 
 /* ---- questions ---- */

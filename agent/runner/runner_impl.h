@@ -50,7 +50,7 @@ struct runner_updates {
     char *why_reloaded; /* owned, or NULL */
 };
 
-/* The dependents that exit after a change, and that systemd starts again. */
+/* The dependents which exit after a change, and which systemd starts again. */
 struct runner_retries {
     struct unit_grace grace;
     struct str_list exited;

@@ -31,6 +31,7 @@ struct service_entry {
     bool was_off;     /* when its hold began */
 
     bool is_test_due;        /* see host_tests.c */
+    int64_t passed_plan;     /* likewise: the last plan in which its tests have passed */
     int64_t waived_revision; /* see late_host.c */
 };
 

@@ -167,9 +167,10 @@ static void prepare(struct turn_shell *t)
 static void test(struct turn_shell *t, bool is_first)
 {
     const bool is_fresh = is_first && holds_settle_ms(&t->holds) == 0;
+    const unsigned parts = is_fresh ? TEST_UNCHANGED | TEST_CONNECTION : TEST_ALL;
 
     host_tests_judge(t->now.tests);
-    host_tests_ask(t->now.tests, is_fresh ? TEST_UNCHANGED | TEST_CONNECTION : TEST_ALL);
+    host_tests_ask(t->now.tests, is_first ? parts : parts | TEST_UNLESS_RUNNING);
     if (is_first) {
         holds_announce(&t->holds);
     }
@@ -290,7 +291,7 @@ static void work(struct turn_shell *t, enum participant_work what, enum particip
         test(t, before == PARTICIPANT_SETTLING);
         break;
     case PARTICIPANT_SWEEP:
-        host_tests_ask(t->now.tests, TEST_UNCHANGED | TEST_CHANGED);
+        host_tests_ask(t->now.tests, TEST_UNCHANGED | TEST_CHANGED | TEST_UNLESS_RUNNING);
         break;
     case PARTICIPANT_ANSWER:
         answer(t);
