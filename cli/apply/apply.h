@@ -159,7 +159,7 @@ void apply_name_pins(struct apply *a, const json_t *unpinned);
 
 /* ---- apply_grants.c ---- */
 
-/* Compares the roles of the snapshot with the site, and reads what that needs. */
+/* Compares the roles of the snapshot with the site, with further reads if necessary. */
 int apply_compare_roles(struct apply *a, struct role_changes *ret);
 /* Refuses a user who could not grant the new permissions. */
 int apply_check_user(struct apply *a);
@@ -194,7 +194,7 @@ void apply_keep_diff(struct apply *a);
 /* Before the first write of the record: finds record.user, and returns the put of the diff, the
  * caller's. Later calls return NULL. */
 json_t *apply_publish_begin(struct apply *a);
-/* Lists this apply among those that have written nothing. */
+/* Lists this apply among the applies without a write. */
 void apply_note_unwritten(struct apply *a, enum version_outcome outcome);
 /* Writes the results so far, if that is due and they have changed. */
 void apply_publish_progress(struct apply *a);

@@ -3,7 +3,7 @@
 #include "scope.h"
 #include "stages.h"
 
-/* Of one group. Both are sets that keep the order of the services: {KEY: true}. */
+/* Of a group. Both sets keep the order of the services: {KEY: true}. */
 struct gap {
     json_t *missing, *surplus;
 };

@@ -55,7 +55,7 @@ struct snapshot_keys {
     struct tree permissions;  /* is_skipped: the user may not read the key */
 };
 
-/* The hosts and groups whose state differs from that of the store. */
+/* Where hosts and groups differ from the store. */
 struct snapshot_reach {
     struct texts failed;       /* these hosts still have the files of an earlier version */
     struct texts unpinned;     /* these hosts have groups that wait for `decree pin` */

@@ -8,7 +8,7 @@
 #include "snapshot.h"
 #include "version_proof.h"
 
-/* The entries whose keys begin with a prefix that ends with a slash. */
+/* The prefix ends with a slash. */
 static struct tree_span below(const struct tree *t, const char *prefix)
 {
     return tree_below(t, bytes_make(prefix, strlen(prefix) - 1));

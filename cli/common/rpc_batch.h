@@ -1,4 +1,4 @@
-/* Reads that travel together, so that they take a single round trip. */
+/* Sends many reads in a single round trip. */
 #ifndef DECREE_CLI_RPC_BATCH_H
 #define DECREE_CLI_RPC_BATCH_H
 

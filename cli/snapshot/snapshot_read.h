@@ -11,7 +11,7 @@ struct first_round {
     struct err unfit;  /* the store cannot have a site, or has not accepted the user */
     struct err denial; /* of the keys of the site */
     bool lists_roles;
-    struct texts roles; /* the groups that have one, in the snapshot's arena */
+    struct texts roles; /* the groups with a role, in the snapshot's arena */
     json_t *hosts;      /* the first page of their records, or NULL */
 };
 

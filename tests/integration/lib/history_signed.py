@@ -80,7 +80,7 @@ class SignedRun(Run):
         """A removed key comes back only on request."""
         removed = {name for team in self.teams for name in team} - {*self.teams[-1]}
         if removed & {*self.signers}:
-            flags += ("--restore-signer", ",".join(removed))
+            flags += ("--restore-signer", ",".join(sorted(removed)))
         if self.signers != self.teams[-1]:
             self.teams.append(self.signers)
         super().apply_site(site, *flags)

@@ -5,8 +5,8 @@
 #include <glob.h>
 #include <stdio.h>
 
-#include "cli/model_team.h"
 #include "file.h"
+#include "model_team.h"
 
 static void replay(struct bytes text, struct strbuf *out)
 {

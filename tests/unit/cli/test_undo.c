@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cli/model_team.h"
+#include "model_team.h"
 
 enum { SEEDS = 50, STEPS = 6, N_KEYS = 4, N_VALUES = 3 };
 
