@@ -1,4 +1,4 @@
-/* A decision that the user should know of leaves a notice. No decision reads one. */
+/* Decisions leave notices for the user, and never read them. */
 #include <stdarg.h>
 
 #include "stages.h"
