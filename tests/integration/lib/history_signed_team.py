@@ -50,9 +50,9 @@ class SignedTeamRun(TeamRun):
         expect(lambda: [f"{host.name} trusts {pinned_signers(host)}, not {self.signers()}"
                         for host in self.running() if self.versions and pinned_signers(host) != self.signers()])
 
-    def take_version(self, site):
+    def take_version(self, site, fix):
         self.teams[self.lab.versions()[0]] = self.signers()
-        super().take_version(site)
+        super().take_version(site, fix)
 
     def write(self, site, poison=""):
         words = super().write(site, poison)
@@ -68,6 +68,15 @@ class SignedTeamRun(TeamRun):
         except UnsignedTarget as target:
             self.check()
             self.apply_site(self.versions[target.args[0]], "root")
+
+    def fix(self, edits, who):
+        need(not self.is_signed)
+        super().fix(edits, who)
+
+    def undo(self, who):
+        """Only present signers vouch for a merge."""
+        need(all(team == self.signers() for team in list(self.teams.values())[-6:]))
+        super().undo(who)
 
     # ---- further steps ----
 

@@ -1,8 +1,10 @@
 """Runs a history in which root, a deployer and a CI job take turns, and any of them may roll back.
 
-A rollback gives visitors the pages of its target, or fails and advises one command that does. No host can ever read a secret
-that its services do not name."""
+A rollback gives visitors the pages of its target, or fails and advises one command that does. The store is compacted before
+each. No host can ever read a secret that its services do not name."""
 
+import dataclasses
+import json
 import pathlib
 import re
 import shlex
@@ -40,6 +42,8 @@ class TeamRun:
         self.lab, self.done, self.has_urls, self.is_frozen = lab, [], True, False
         self.versions, self.failed = {}, set()  # the sites by their numbers; the users whose last apply has failed
         self.is_forced = False
+        self.fixes, self.copied = {}, []  # the directory's value of `fix`, by version; (version, value, the put in its place)
+        self.applied = set()  # the versions that are no rollbacks
         self.link = FlakyLink(lab.store.client_port)  # of the CI job
         lab.cleanups.callback(self.link.close)
         self.start_front()
@@ -104,8 +108,11 @@ class TeamRun:
                 done = decree("get", SECRET, *flags(self.hosts[name].agent.credentials), endpoints=self.lab.store.url)
                 assert "permission denied" in done.stderr, f"{name} may read {SECRET}: {done.stdout}{done.stderr}"
 
-    def take_version(self, site):
-        self.versions[self.lab.versions()[0]] = site
+    def take_version(self, site, fix):
+        number, last = self.lab.versions()[0], self.fixes.get(max(self.versions, default=0), self.site.fix)
+        if self.site.fix != last and (fix, site.fix) != (last, self.site.fix):
+            self.copied.append((number, last, self.site.fix))
+        self.versions[number], self.fixes[number] = site, fix
         self.check()
         self.check_secret()
 
@@ -146,7 +153,19 @@ class TeamRun:
         self.await_end_of("down")
         self.must(0, who, *self.write(site), "--ignore-freeze")
         self.failed, self.is_forced = set(), False
-        self.take_version(site)
+        self.take_version(site, site.fix)
+        self.applied.add(max(self.versions))
+
+    def fix(self, edits, who):
+        """An emergency put is copied into the site, together with another change."""
+        need(self.versions and not self.is_frozen)
+        self.start_applications(self.site)
+        self.await_end_of("down")
+        self.versions[max(self.versions)] = self.site.edited(edits[:1])
+        self.must(0, who, "put", "/page/fix", self.site.fix)
+        self.check()
+        self.await_end_of("behind")
+        self.apply(edits[1:], who)
 
     def bad_apply(self, who):
         need(self.versions)
@@ -181,6 +200,41 @@ class TeamRun:
         assert len(commands) == 1, f"no single command is advised:\n{said}"
         return commands[0].split()
 
+    def compact(self):
+        revision = json.loads(self.lab.root("put", "/elsewhere", "", "-o", "json"))["header"]["revision"]
+        self.lab.root("compact", str(revision))
+
+    def has_put(self):
+        return self.site.fix != self.fixes[max(self.versions)]
+
+    def as_it_ran(self, number):
+        """A put that has stood in place of its value returns, or stays."""
+        own = self.fixes[number]
+        puts = [put for version, value, put in self.copied if version > number and value == own]
+        standing = self.site.fix if own == self.fixes[max(self.versions)] else own
+        return dataclasses.replace(self.versions[number], fix=puts[0] if puts else standing)
+
+    def changes_of(self, number):
+        before, after = (dataclasses.replace(self.versions[n], fix=self.fixes[n]) for n in (number - 1, number))
+        old, new = ({**site.files("", 0, True), SECRET: site.password} for site in (before, after))
+        return {path for path in old.keys() | new.keys() if old.get(path) != new.get(path)}
+
+    def undo(self, who):
+        """Undoes the last change of the shop, and keeps all later changes."""
+        head = max(self.versions, default=0)
+        number = max((n for n in self.versions if n - 1 in self.versions and self.versions[n].shop != self.versions[n - 1].shop), default=0)
+        need(number in self.applied and number > head - 10)
+        site = self.site.without(self.versions[number - 1], self.versions[number])
+        self.start_applications(site)
+        self.compact()
+        done = self.run(who, "rollback", "--only", str(number))
+        if done.returncode == 1 and any(self.changes_of(number) & self.changes_of(n) for n in range(number + 1, head + 1)):
+            assert self.advice(done.stdout)[:2] == ["rollback", str(number - 1)], done.stdout
+            return
+        assert done.returncode == 0, f"it exits with {done.returncode}:\n{done.stdout}"
+        self.failed, self.is_forced = set(), False
+        self.take_version(site, self.fixes[number - 1 if self.fixes[number] != self.fixes[number - 1] else head])
+
     def rollback(self, who, distance=None):
         earlier = [number for number in sorted(self.versions) if self.versions[number] != self.site]
         need(len(earlier) >= int(distance or 1))
@@ -190,16 +244,19 @@ class TeamRun:
             words = self.advice(self.stay(who) if who in self.failed else self.must(1, who, "rollback"))
         else:
             words = ["rollback"]
+        self.compact()
         done = self.run(who, *words)
+        if done.returncode == 1 and self.has_put() and "conflict /page/fix" in done.stdout:
+            done = self.run(who, *self.advice(done.stdout))
         named = re.search(r"Rolling back to version (\d+)", done.stdout)
         assert named and (distance or int(named[1]) >= earlier[-1]), f"the target is not version {earlier[-1]}:\n{done.stdout}"
-        target, before = self.versions[int(named[1])], max(self.versions)
+        target, before = self.as_it_ran(int(named[1])), max(self.versions)
         self.is_forced = self.harms(self.site, target)
         assert done.returncode == (REFUSED if self.is_forced else 0), f"it exits with {done.returncode}:\n{done.stdout}"
         if self.is_forced:
             assert "A canary has failed" in done.stdout, done.stdout
             self.must(0, who, *self.advice(done.stdout))
-        self.take_version(target)
+        self.take_version(target, self.fixes[int(named[1])])
         self.failed = set() if max(self.versions) != before else self.failed - {who}
 
     # ---- applications and hosts ----
@@ -213,8 +270,10 @@ class TeamRun:
             if path.name not in self.site.backends().values():
                 path.unlink()
 
-    def outage(self):
-        (self.apps / self.site.shop).unlink(missing_ok=True)
+    def outage(self, backend=None):
+        need(self.versions and backend in (None, *self.site.backends().values()))
+        (self.apps / (backend or self.site.shop)).unlink(missing_ok=True)
+        until(LIMIT_S, "the hosts see the outage", lambda: self.reports()["h1"]["state"] == "down")
 
     def stop(self, name):
         need(self.versions and not self.hosts[name].absence)

@@ -3,7 +3,6 @@
 The group web is a proxy for a shop and for further applications, which come and retire. The group db has only a page."""
 
 import dataclasses
-import json
 import random
 
 from history_site import line_of, need
@@ -38,6 +37,7 @@ class TeamSite:
     reads: frozenset = frozenset([("web", "/db/host"), ("db", "/db/host")])
     password: str = ""
     own_values: tuple = ()
+    fix: str = "f0"  # changes only by a put, which the next version copies into the site
 
     def edited(self, edits):
         site = self
@@ -52,13 +52,20 @@ class TeamSite:
             need(second != SECRET or self.password)
             return {"reads": self.reads ^ {(first, second)}}
         if verb == "own":
-            return {"own_values": tuple({**dict(self.own_values), first: second}.items())}
+            return {"own_values": tuple(sorted({**dict(self.own_values), first: second}.items()))}
         if verb == "password":
             return {"password": first, "reads": self.reads | {("db", SECRET)}}
         return {verb: first}
 
+    def without(self, before, after):
+        """Undoes the change from one site to the next. A first password stays, since the site before could not read it."""
+        own_values = {*self.own_values} ^ {*before.own_values} ^ {*after.own_values}
+        changed = [name for name in ("text", "shop", "password") if getattr(before, name) not in ("", getattr(after, name))]
+        return dataclasses.replace(self, apps=self.apps ^ before.apps ^ after.apps, reads=self.reads ^ before.reads ^ after.reads,
+                                   own_values=tuple(sorted(own_values)), **{name: getattr(before, name) for name in changed})
+
     def keys_of(self, group):
-        return ["/page/text", "/page/zone", *sorted(key for reader, key in self.reads if reader == group)]
+        return ["/page/text", "/page/zone", "/page/fix", *sorted(key for reader, key in self.reads if reader == group)]
 
     def backends(self):
         """{page: its application}"""
@@ -68,13 +75,14 @@ class TeamSite:
         return {page for page, backend in self.backends().items() if backend in running}
 
     def headers(self, host):
-        values = {"/page/text": self.text, "/page/zone": dict(self.own_values).get(host, "z"), "/db/host": "db1", SECRET: self.password}
+        values = {"/page/text": self.text, "/page/zone": dict(self.own_values).get(host, "z"), "/page/fix": self.fix,
+                  "/db/host": "db1", SECRET: self.password}
         words = {"web": list(self.backends().values()), "db": []}
         return sorted(" ".join([group, *words[group], *map(values.get, self.keys_of(group))]) for group in HOSTS[host])
 
     def files(self, folder, port, has_urls):
         files = {"site.conf": f"secret = {SECRET}\n" if self.password else "",
-                 "values.yaml": json.dumps({"page": {"text": self.text, "zone": "z"}, "db": {"host": "db1"}}),
+                 "values.yaml": f"page:\n  text: {self.text}\n  zone: z\n  fix: {self.fix}\ndb:\n  host: db1\n",
                  **{f"hosts/{host}.yaml": f"page: {{zone: {zone}}}\n" for host, zone in self.own_values}}
         for group, backends in ("web", self.backends()), ("db", {}):
             urls = [f"http://{{{{.host}}}}:{port}/{page}" for page in backends or [""]]
@@ -109,7 +117,7 @@ def team_history_of(seed, length=12):
                 "own": f"own {chance.choice(list(HOSTS))} z{n}", "password": f"password horse-battery-{n}"}[kind]
 
     def step(n):
-        weights = {"apply": 45, "bad_apply": 12, "script": 6, "freeze": 6, "retire": 18, "outage": 4, "absence": 12}
+        weights = {"apply": 45, "bad_apply": 12, "script": 6, "freeze": 6, "retire": 18, "outage": 8, "absence": 12, "fix": 10}
         kind, who = chance.choices(list(weights), weights.values())[0], chance.choice(TEAM)
         if kind == "absence":
             host = chance.choice(FICKLE_HOSTS)
@@ -117,11 +125,25 @@ def team_history_of(seed, length=12):
             return f"{'stop' if host in away else 'start'} {host}"
         if kind == "apply":
             return f"apply {who}: {edit(n)}, {edit(n)}"
+        if kind == "fix":
+            return f"fix {who}: fix f{n}, text t{n}"
         return kind if kind in ("retire", "outage") else f"{kind} {who}"
+
+    def late_fault(n):
+        """It shows only after the work of colleagues."""
+        later = [f"text u{n}", f"password rotated-{n}", f"own {chance.choice(list(HOSTS))} u{n}", edit(n)]
+        return [f"apply {chance.choice(TEAM)}: shop late{n}, {edit(n)}",
+                *(f"apply {chance.choice(TEAM)}: {change}" for change in chance.sample(later, chance.choice([1, 2]))),
+                "outage", f"undo {chance.choice(TEAM)}"]
+
+    def dead_page(n):
+        """One page fails, and the shop's earlier application is gone."""
+        return [f"apply {chance.choice(TEAM)}: shop moved{n}", "retire", "outage app0", f"rollback {chance.choice(TEAM)} 1"]
 
     steps = ["team", *["commands"] * (seed % 3 == 0), "apply root: text t0", f"apply {chance.choice(TEAM)}: text t1, {edit(1)}"]
     for n in range(2, length):
-        steps.append(step(n))
+        story = chance.choices([None, late_fault, dead_page], [85, 10, 5])[0]
+        steps += story(n) if story else [step(n)]
         if chance.random() < 0.45:
             steps.append(f"rollback {chance.choice(TEAM)} {chance.choice(['', '', '', '1', '2', '4'])}".strip())
     for position in reversed([i for i, text in enumerate(steps) if " ci" in text and not text.startswith("freeze")]):
