@@ -45,10 +45,13 @@ static void on_timer(uv_timer_t *timer);
 
 static bool take_properties(struct watched_unit *u, sd_bus_message *m)
 {
-    const bool was_running = u->known.is_running;
+    const bool was_running = u->known.is_running, was_starting = u->known.is_starting;
 
     unit_properties_read(&u->known, m);
     if (!was_running || u->known.is_running || !u->known.has_failed) {
+        return false;
+    }
+    if (u->known.has_timed_out && !was_starting) { /* its only timer is RuntimeMaxSec= */
         return false;
     }
     u->n_crashes++;

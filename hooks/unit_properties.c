@@ -52,8 +52,10 @@ static void take_text(struct unit_properties *p, const char *name, const char *t
         p->id = xstrdup(text);
     } else if (strcmp(name, "SubState") == 0) {
         p->is_running = matches(text, "@(start*|running|reload*)");
+        p->is_starting = matches(text, "start*");
     } else if (strcmp(name, "Result") == 0) {
         p->has_failed = strcmp(text, "success") != 0;
+        p->has_timed_out = strcmp(text, "timeout") == 0;
     }
 }
 

@@ -8,7 +8,8 @@
 struct unit_properties {
     char *id;        /* owned; its main name, or NULL */
     bool is_running; /* it starts, runs or reloads */
-    bool has_failed, cannot_reload;
+    bool is_starting;
+    bool has_failed, has_timed_out, cannot_reload;
     bool is_job; /* a timer starts it */
     bool takes_lock, has_code_of_lost_lock;
 };
