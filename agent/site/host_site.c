@@ -86,11 +86,17 @@ struct version_place host_site_version_place(
         .reverts_to = p->repairs ? 0 : p->reverts_to};
 }
 
-bool host_site_has_services(const struct host_site *s, const char *group)
+bool host_site_had_version(const struct host_site *s, const char *group)
 {
-    const int i = names_find((const char *const *)s->groups, s->n, group);
-
-    return i >= 0 && s->bundles[i] != NULL;
+    if (names_find((const char *const *)s->groups, s->n, group) < 0) {
+        return false;
+    }
+    for (size_t i = 0; i < s->n; i++) {
+        if (s->bundles[i] != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int64_t host_site_written_at(const struct host_site *s, int64_t plan)

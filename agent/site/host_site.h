@@ -30,7 +30,8 @@ void host_site_deinit(struct host_site *s);
 void host_site_share(struct host_site *to, const struct host_site *from);
 /* The same groups with the same bundles? */
 bool host_site_equal(const struct host_site *a, const struct host_site *b);
-bool host_site_has_services(const struct host_site *s, const char *group);
+/* The host is in this group, and any of its groups has services. */
+bool host_site_had_version(const struct host_site *s, const char *group);
 /* NULL unless the host is in this group, which may be NULL. */
 const struct version_proof *host_site_group_proof(const struct host_site *s, const char *group);
 /* The proof that spares this service a further canary, or NULL. */

@@ -1,5 +1,5 @@
 /* A service awaits a version if the proof vouches for it, its files are older, and the host has had
- * an earlier version of that group. So a new host waits for nobody. A service whose files do not
+ * an earlier version in this group. So a new host waits for nobody. A service whose files do not
  * change passes by itself, since its kept values get the new revision.
  *
  * A host passed over by max_failures is late, and has failed already. */
@@ -127,7 +127,7 @@ static int64_t missed_revision(const struct late_gate *g, const struct service *
         return g->is_saved ? g->record.revision : 0;
     }
     if (!texts_have(p->failed, host) &&
-        (base->written_revision >= p->revision || !host_site_has_services(base, s->group))) {
+        (base->written_revision >= p->revision || !host_site_had_version(base, s->group))) {
         return 0;
     }
     return version_proof_vouches(p, s->name, host) ? p->revision : 0;
