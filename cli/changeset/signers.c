@@ -22,11 +22,26 @@ static bool asks_no_host(const struct apply_options *o)
 
 /* ---- mistakes ---- */
 
+static bool is_forced(const struct changeset *c)
+{
+    return c->options->overwrites && asks_no_host(c->options);
+}
+
 static bool guards_signers(const struct changeset *c)
 {
-    const bool is_forced = c->options->overwrites && asks_no_host(c->options);
+    return changeset_changes_signers(c) && !is_forced(c);
+}
 
-    return changeset_changes_signers(c) && !is_forced;
+/* Also while signing is off. */
+static struct pairs last_signers(const struct changeset *c)
+{
+    const struct statements *history = &c->signing.store.history;
+    struct pairs signers = c->signing.pinned;
+
+    for (size_t i = history->n; i > 0 && signers.keys.n == 0; i--) {
+        signers = history->items[i - 1].signers;
+    }
+    return signers;
 }
 
 static bool has_pinned_signers(const struct changeset *c, const struct version_record *v)
@@ -101,19 +116,21 @@ static bool has_lost_all_keys(const struct signing *s)
 
 static int check_removed_keys(struct changeset *c, const struct pin *now)
 {
-    const struct pairs wanted = c->signing.trust.signers;
+    const struct pairs wanted = c->signing.trust.signers, last = last_signers(c);
+    const bool is_anew = asks_no_host(c->options) && has_lost_all_keys(&c->signing);
     _cleanup_free_ char *word = NULL;
     _cleanup_strbuf_ struct strbuf names = {0};
+    const int64_t until = now->state == PIN_SET ? now->serial : INT64_MAX;
     bool is_meant = true;
 
-    if (asks_person(c) || (asks_no_host(c->options) && has_lost_all_keys(&c->signing))) {
+    if (asks_person(c) || is_anew) {
         return 0;
     }
     for (size_t i = 0; i < wanted.keys.n; i++) {
         const char *key = wanted.keys.items[i], *name = wanted.values.items[i];
 
-        if (pairs_get(now->signers, key) == NULL &&
-            signed_store_former_name(&c->signing.store, key, now->serial) != NULL) {
+        if (pairs_get(last, key) == NULL &&
+            signed_store_former_name(&c->signing.store, key, until) != NULL) {
             strbuf_printf(&names, "%s%s", names.len > 0 ? "," : "", name);
             is_meant = is_meant && is_restored(c->options, name);
         }
@@ -188,7 +205,9 @@ int signers_check(struct changeset *c)
     warn_of_new_names(c);
     if (guards_signers(c)) {
         r = check_checkout(c);
-        r = r != 0 ? r : check_removed_keys(c, &now);
+    }
+    if (r == 0 && !is_forced(c)) {
+        r = check_removed_keys(c, &now);
     }
     return r != 0 ? r : choose_keys(c, &now);
 }
@@ -206,7 +225,7 @@ static void ask_about_key(struct changeset *c, const char *deed, struct pairs ke
 
 static void ask_about_keys(struct changeset *c)
 {
-    const struct pairs before = c->signing.pinned, after = c->signing.trust.signers;
+    const struct pairs before = last_signers(c), after = c->signing.trust.signers;
 
     for (size_t i = 0; i < after.keys.n; i++) {
         const bool returns =
@@ -263,7 +282,7 @@ void signers_list_questions(struct changeset *c)
     if (s->is_of_former_signer || (s->unverified.n > 0 && asks_person(c))) {
         texts_add(&c->memory, &s->questions, "Sign all of this difference with your own key");
     }
-    if (changeset_changes_signers(c) && asks_person(c)) {
+    if (s->is_on && c->policy.reads_directory && last_signers(c).keys.n > 0 && asks_person(c)) {
         ask_about_keys(c);
     }
 }
