@@ -127,8 +127,10 @@ size_t canary_choice_next(struct canary_choice *c, struct candidate *ret[CANARY_
     for (struct host_kind *k = c->kinds; k < c->kinds + c->n_kinds && n == 0; k++) {
         struct candidate *h = best_of(k);
 
-        if (!k->has_passed && !c->spares_failing && h->state == CANDIDATE_FAILING &&
-            has_untested_service(c, h)) {
+        if (k->has_passed || h->state != CANDIDATE_FAILING) {
+            continue;
+        }
+        if ((h->serves || !c->spares_failing) && has_untested_service(c, h)) {
             ret[n++] = h;
         }
     }

@@ -29,6 +29,7 @@ struct candidate {
     uint64_t kind;         /* within the stage */
     struct texts services; /* "GROUP/NAME" */
     enum candidate_state state;
+    bool serves; /* a URL of a changed service works, so a failing host has something to lose */
     unsigned drawback; /* among hosts in the same state, the lowest number is the canary */
     size_t kind_index; /* found */
 };
@@ -43,7 +44,7 @@ struct host_kind {
 struct canary_choice {
     struct candidate **hosts; /* the list is owned, the hosts are borrowed */
     size_t n;
-    bool spares_failing; /* for a revert: failing hosts need no canary */
+    bool spares_failing; /* for a revert: failing hosts need no canary, unless they serve */
 
     struct host_kind *kinds; /* owned; an empty kind follows them, for hosts that come later */
     size_t n_kinds;

@@ -480,7 +480,9 @@ uint64_t coordinator_foresee(struct coordinator *c)
  * the host of a member tests no network. */
 static unsigned drawback_of(const struct apply_host *h)
 {
-    const unsigned n_failing_pages = (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX);
+    const bool is_dead = h->candidate.state == CANDIDATE_FAILING && !h->candidate.serves;
+    const unsigned n_failing_pages =
+        is_dead ? UINT16_MAX : (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX - 1);
 
     return 8U * n_failing_pages + 4U * h->has_failed_before + 2U * h->is_old + h->is_beside_member;
 }

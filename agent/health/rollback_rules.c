@@ -26,8 +26,9 @@ struct excuses rollback_excuses(const struct rollback_facts *f)
     if (f->kind == ROLLBACK_NONE) {
         return (struct excuses){0};
     }
-    if (is_forced || !f->was_up) {
-        ret.verify = ret.crashes = true;
+    ret.crashes = is_forced || !f->was_up;
+    if (is_forced || !(f->was_up || f->had_page)) {
+        ret.verify = true;
     } else if (f->verify == NULL) {
         ret.verify = f->target_verify != NULL;
     } else {

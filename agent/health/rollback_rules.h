@@ -14,6 +14,7 @@ enum rollback_kind { ROLLBACK_NONE, ROLLBACK_TESTED, ROLLBACK_FORCED };
 struct rollback_facts {
     enum rollback_kind kind;
     bool was_up;                /* false for a service that only the target has */
+    bool had_page;              /* a URL of its verify has worked, even if the service was down */
     bool had_instance;          /* its announced check has passed */
     char *const *verify;        /* the words in the current version; or NULL */
     char *const *target_verify; /* likewise */

@@ -99,6 +99,8 @@ void runner_unwatch(struct runner *r);
 void runner_forget_pages(struct runner *r);
 /* The pages of this baseline which cannot test the apply. */
 int64_t runner_count_excused_pages(const struct runner *r);
+/* By the last survey; during a turn, by the survey before its change. */
+bool runner_has_working_page(const struct runner *r);
 
 /* ---- questions ---- */
 

@@ -29,6 +29,7 @@ struct excuses runner_excuses(const struct runner *r)
     if (!runner_has_terms(r)) {
         f = rollback_by_store(r);
     }
+    f.had_page = r->s->verify.has_urls && runner_has_working_page(r);
     f.verify = r->installed != NULL ? r->installed->verify.argv : NULL;
     f.target_verify = r->s->verify.argv;
     return rollback_excuses(&f);

@@ -222,6 +222,16 @@ int64_t runner_count_excused_pages(const struct runner *r)
     return n;
 }
 
+bool runner_has_working_page(const struct runner *r)
+{
+    const struct service *s = r->installed;
+
+    if (s == NULL || s->is_off || !s->verify.has_urls) {
+        return false;
+    }
+    return has_working_page(runner_has_terms(r) ? &r->pages.of_apply : &r->pages.latest);
+}
+
 /* ---- runs ---- */
 
 static void name_excused(struct runner *r, char *const *urls)

@@ -131,6 +131,7 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
             paces[h->services.n] = line->canary.pace;
             add_service(a, h, line);
             add_health(a, h, line);
+            h->candidate.serves |= texts_have(answer->health.serving, line->service);
         } else if (is_unproven(line)) {
             json_object_set_new(a->unproven, h->candidate.host, json_boolean(is_absent(line)));
         }

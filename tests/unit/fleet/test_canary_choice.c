@@ -83,6 +83,15 @@ TEST(choice, a_failing_host_goes_last_and_only_for_an_untested_service)
     }
 }
 
+TEST(choice, a_rollback_tests_a_failing_host_that_still_serves)
+{
+    struct canary_choice c = {.spares_failing = true};
+
+    add(&c, "a", 1, FAILING(.serves = true));
+    add(&c, "b", 1, FAILING(.serves = true));
+    expect_turns(&c, "a");
+}
+
 TEST(choice, many_kinds_go_in_growing_batches)
 {
     static char names[23][2];
@@ -120,5 +129,6 @@ TEST(proof, covers_only_what_the_canaries_have_seen)
 TEST_MAIN(UNIT(choice, first_goes_before_order_and_order_before_names),
     UNIT(choice, a_kind_takes_its_best_host_that_answers),
     UNIT(choice, a_failing_host_goes_last_and_only_for_an_untested_service),
+    UNIT(choice, a_rollback_tests_a_failing_host_that_still_serves),
     UNIT(choice, many_kinds_go_in_growing_batches),
     UNIT(proof, covers_only_what_the_canaries_have_seen))
