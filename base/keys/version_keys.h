@@ -4,11 +4,13 @@
  *     VERSIONS_LOG NUMBER        the record of each kept version
  *     VERSIONS_PARTS DIGEST/N    its packed files (cli/site/site_pack.h), written before it
  *     VERSIONS_OUTCOMES NUMBER   the name of its outcome (fleet/version_outcome.h)
+ *     VERSIONS_REPLACED NUMBER   the secrets and puts that it has replaced, as a packed tree. Each
+ *                                value is sealed for the members (store/api/v3/seal_calls.c)
  *     VERSIONS_UNWRITTEN TIME    the record of an apply that has written nothing, or still runs
  *     VERSIONS_RESTARTS TIME     the same for `decree restart`
  *     VERSIONS_REPORTS TIME …    the diff of each record, and its results (fleet/apply_report.h)
- *     VERSIONS_SECRETS           empty; written with each version that changes a secret. A revert
- *                                needs the history before it, so compaction for bytes spares it
+ *     VERSIONS_SECRETS           empty; written with a version that changes a secret and has no
+ *                                VERSIONS_REPLACED. Compaction for bytes spares the history before
  *     VERSIONS_UNDO              the page of release 0.2.0 reverts with this transaction
  *
  * Earlier releases take the newest entry of VERSIONS_LOG for the present version, so all other
@@ -25,6 +27,7 @@
 #define VERSIONS_LOG SITE_VERSIONS "log/"
 #define VERSIONS_PARTS SITE_VERSIONS "parts/"
 #define VERSIONS_OUTCOMES SITE_VERSIONS "outcomes/"
+#define VERSIONS_REPLACED SITE_VERSIONS "replaced/"
 #define VERSIONS_UNWRITTEN SITE_VERSIONS "unwritten/"
 #define VERSIONS_RESTARTS SITE_VERSIONS "restarts/"
 #define VERSIONS_DRY_RUN SITE_VERSIONS "dry-run" /* the hosts and services of its failed checks */
@@ -34,7 +37,12 @@
 #define VERSIONS_SECRETS SITE_VERSIONS "secrets"
 #define VERSIONS_UNDO SITE_VERSIONS "undo"
 
-enum { VERSIONS_KEPT = 20 }; /* in each list */
+#define VERSIONS_SEAL_USER "_old_secrets"
+
+enum {
+    VERSIONS_KEPT = 20,       /* in each list */
+    VERSIONS_UNSEAL_MAX = 32, /* values in a call, since the member's loop opens them */
+};
 
 /* Both are the caller's. */
 static inline char *version_key(const char *prefix, int64_t number)

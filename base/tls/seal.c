@@ -11,15 +11,25 @@
 
 enum { TAG_BYTES = 16, NONCE_BYTES = 12 };
 
-bool seal_keys_make(struct seal_keys *ret)
+static bool take_key(EVP_PKEY *key, struct seal_keys *ret)
 {
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "X25519");
     size_t n = SEAL_KEY_BYTES;
     bool ok = key != NULL && EVP_PKEY_get_raw_private_key(key, ret->secret, &n) == 1 &&
         EVP_PKEY_get_raw_public_key(key, ret->public_key, &n) == 1;
 
     EVP_PKEY_free(key);
     return ok;
+}
+
+bool seal_keys_make(struct seal_keys *ret)
+{
+    return take_key(EVP_PKEY_Q_keygen(NULL, NULL, "X25519"), ret);
+}
+
+bool seal_keys_from(const uint8_t secret[SEAL_KEY_BYTES], struct seal_keys *ret)
+{
+    return take_key(
+        EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, secret, SEAL_KEY_BYTES), ret);
 }
 
 /* Returns a cipher that is ready for the message, the caller's; or NULL. */

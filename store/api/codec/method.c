@@ -112,6 +112,10 @@ const struct method methods[METHOD_COUNT] = {
         TYPES(decreepb__roles)},
     {PATHS("decreepb.Site", "EditRoles"), .json_path = "/site/edit-roles", .kind = METHOD_EDITS,
         TYPES(decreepb__edit_roles)},
+    {PATHS("decreepb.Site", "SealKey"), .json_path = "/site/seal-key", .kind = METHOD_SEALS,
+        TYPES(decreepb__seal_key)},
+    {PATHS("decreepb.Site", "Unseal"), .json_path = "/site/unseal", .kind = METHOD_SEALS,
+        TYPES(decreepb__unseal), .takes_values = true, .takes_version = true},
 };
 
 static bool is(struct bytes b, const char *s)

@@ -21,6 +21,7 @@
     X(TRUST, ROOT)    /* the other calls of trust_calls.c */                                       \
     X(ROLES, USER)    /* of groups, for deployers (site_calls.c) */                                 \
     X(EDITS, USER)    /* of their permissions (role_edits_call.c) */                               \
+    X(SEALS, USER)    /* of the values that versions have replaced (seal_calls.c) */               \
     X(PASSWORD, RULE) /* as STORE, with a password to hash (password_calls.c) */
 
 enum method_kind {
@@ -53,7 +54,7 @@ struct method {
     bool takes_values;     /* requests of other methods have SMALL_MESSAGE_BYTES_MAX */
 };
 
-enum { METHOD_COUNT = 60 };
+enum { METHOD_COUNT = 62 };
 extern const struct method methods[METHOD_COUNT];
 
 const struct method *method_by_grpc_path(struct bytes path);

@@ -319,6 +319,8 @@ static void run_decoded(struct exchange *ex, void *decoding)
         site_roles_call(ex, m);
     } else if (rpc_of(ex)->method->kind == METHOD_EDITS) {
         role_edits_call(ex, m);
+    } else if (rpc_of(ex)->method->kind == METHOD_SEALS) {
+        seal_call(ex, m);
     } else if (rpc_of(ex)->method->kind == METHOD_LOCK) {
         lock_call_start(ex, m, bytes);
     } else if (rpc_of(ex)->method->kind == METHOD_SNAPSHOT) {

@@ -12,5 +12,7 @@ bool site_caller_deploys(struct exchange *ex);
 void site_roles_call(struct exchange *ex, ProtobufCMessage *request);
 /* The same for an EditRolesRequest (role_edits_call.c). */
 void role_edits_call(struct exchange *ex, ProtobufCMessage *request);
+/* The same for a SealKeyRequest or an UnsealRequest (seal_calls.c). */
+void seal_call(struct exchange *ex, ProtobufCMessage *request);
 
 #endif
