@@ -177,21 +177,74 @@ static void print_hunks(struct strbuf *out, const struct side *a, const struct s
     }
 }
 
+static void compare(struct side *a, struct side *b, struct bytes before, struct bytes after)
+{
+    _cleanup_numbering_ struct numbering numbers = {0};
+
+    split(a, before, &numbers);
+    split(b, after, &numbers);
+    find_shared(a, b, numbers.n);
+    find_shared(b, a, numbers.n);
+    for (struct point p = {0}; p.x < a->n_shared && p.y < b->n_shared;) {
+        p = search(a, b, p);
+    }
+}
+
 void diff_unified(struct diff_side before, struct diff_side after, struct strbuf *out)
 {
     _cleanup_(side_deinit) struct side a = {0}, b = {0};
-    _cleanup_numbering_ struct numbering numbers = {0};
 
     if (bytes_eq(before.text, after.text)) {
         return;
     }
-    split(&a, before.text, &numbers);
-    split(&b, after.text, &numbers);
-    find_shared(&a, &b, numbers.n);
-    find_shared(&b, &a, numbers.n);
-    for (struct point p = {0}; p.x < a.n_shared && p.y < b.n_shared;) {
-        p = search(&a, &b, p);
-    }
+    compare(&a, &b, before.text, after.text);
     strbuf_printf(out, "--- %s\n+++ %s\n", before.label, after.label);
     print_hunks(out, &a, &b);
+}
+
+/* ---- changes ---- */
+
+/* An added block may begin at several places, if its first line equals the line after it. It takes
+ * the last place, as in git, so that the changes of two texts agree. */
+static void slide_down(struct side *s)
+{
+    for (size_t from = 0; from < s->n;) {
+        size_t to = skip_changed(s, from);
+
+        while (to > from && to < s->n && s->lines[from].number == s->lines[to].number) {
+            s->lines[from++].is_kept = true;
+            s->lines[to].is_kept = false;
+            to = skip_changed(s, to);
+        }
+        from = to + 1;
+    }
+}
+
+static struct bytes lines_between(const struct side *s, struct bytes text, size_t from, size_t to)
+{
+    const uint8_t *end = text.data + text.len;
+    const uint8_t *first = from < s->n ? s->lines[from].text.data : end;
+
+    return bytes_make(first, (size_t)((to < s->n ? s->lines[to].text.data : end) - first));
+}
+
+struct diff_change *diff_changes(struct bytes before, struct bytes after, size_t *ret_n)
+{
+    _cleanup_(side_deinit) struct side a = {0}, b = {0};
+    struct diff_change *all = NULL;
+    struct point p = {0};
+
+    decree_assert(before.data != NULL && after.data != NULL);
+    compare(&a, &b, before, after);
+    slide_down(&a);
+    slide_down(&b);
+    *ret_n = 0;
+    for ((void)skip_kept(&a, &b, &p); p.x < a.n || p.y < b.n; (void)skip_kept(&a, &b, &p)) {
+        const struct point end = {skip_changed(&a, p.x), skip_changed(&b, p.y)};
+
+        LIST_ADD(all, *ret_n) = (struct diff_change){
+            lines_between(&a, before, p.x, end.x), lines_between(&b, after, p.y, end.y)};
+        p = end;
+    }
+    return all;
 }

@@ -13,4 +13,12 @@ struct diff_side {
 /* Appends it in the form of `diff -u`; nothing for equal texts. */
 void diff_unified(struct diff_side before, struct diff_side after, struct strbuf *out);
 
+/* Whole lines of both texts. An empty part still points to its place. */
+struct diff_change {
+    struct bytes before, after;
+};
+
+/* The caller's, in the order of the texts. Equal lines separate them. */
+struct diff_change *diff_changes(struct bytes before, struct bytes after, size_t *ret_n);
+
 #endif
