@@ -19,7 +19,7 @@
 
 #define HASH_START "$2a$10$"
 
-enum { HASH_DIGITS = 53 };
+enum { HASH_DIGITS = 53, TRIES_MAX = 5 };
 
 static bool find_keys(struct exchange *ex, struct seal_keys *ret)
 {
@@ -91,7 +91,9 @@ static void on_added(struct store_call *call, int status, const struct store_rep
     struct exchange *ex = rpc_exchange(call);
 
     intake_set_phase(ex, PHASE_REPLYING);
-    if (!send_key(ex)) {
+    if (status == DECREE_EAUTH_OLD_REVISION && ++rpc_of(ex)->tries < TRIES_MAX) {
+        seal_call(ex, rpc_of(ex)->request);
+    } else if (!send_key(ex)) {
         rpc_fail(ex, status < 0 ? status : DECREE_EUSER_NOT_FOUND);
     }
 }
@@ -122,8 +124,9 @@ static void add_user(struct exchange *ex)
     }
     rpc_of(ex)->call = (struct store_call){.kind = STORE_AUTH,
         .auth = {.action = AUTH_USER_ADD, .name = VERSIONS_SEAL_USER, .hash = hash},
-        .by.is_member = true,
         .cb = on_added};
+    (void)login_identify(ex, &rpc_of(ex)->call.by);
+    rpc_of(ex)->call.by.is_checked = true;
     api_call_submit(ex, &rpc_of(ex)->call);
 }
 
