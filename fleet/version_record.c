@@ -28,6 +28,9 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .number = field_count(json, "version"),
         .digest = field_text(a, json, "digest"),
         .has_pieces = field_flag(json, "pieces"),
+        .has_replaced = field_flag(json, "replaced"),
+        .services = field_texts(a, json, "services"),
+        .names_services = json_object_get(json, "services") != NULL,
         .secret_shapes = field_bytes(a, json, "secret_shapes"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors"),
             field_flag(json, "uncommitted")},
@@ -91,6 +94,8 @@ char *version_record_format(const struct version_record *v)
     if (v->number != 0) {
         (void)json_object_set_new(json, "secrets", secrets_json(v));
         field_set_flag(json, "pieces", v->has_pieces);
+        (void)json_object_set_new(json, "services", texts_json(v->services));
+        field_set_flag(json, "replaced", v->has_replaced);
         field_set_text(json, "statement", v->statement);
         field_set_text(json, "ancestors", v->checkout.ancestors);
     }

@@ -6,7 +6,7 @@
 
 #include "version_outcome.h"
 
-/* A value from --secrets. Only the history of the store has its text. */
+/* A value from --secrets, without its text. */
 struct version_secret {
     struct bytes key;
     int64_t revision;   /* 0: the revision of the version */
@@ -35,7 +35,10 @@ struct version_record {
     int64_t number;
     int64_t revision; /* found by the reader */
     const char *digest;
-    bool has_pieces; /* it has large_files */
+    bool has_pieces;       /* it has large_files */
+    bool has_replaced;     /* it has VERSIONS_REPLACED */
+    struct texts services; /* the changed services as GROUP/NAME, or "*" */
+    bool names_services;   /* found by the reader: false before 0.7.0 */
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */

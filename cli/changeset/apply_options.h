@@ -12,6 +12,7 @@ struct apply_options {
     enum apply_kind kind;
     const char *directory;         /* of an apply */
     const char *target;            /* of a rollback: the version that the user has named */
+    bool undoes_alone;             /* --only: `target` is the version to undo */
     bool accepts_store;            /* of a rollback: its target is the current version */
     int64_t own_version;           /* of the automatic rollback: it leaves no other version */
     const char *restarted, *group; /* of a restart: the service, and the group of its hosts */

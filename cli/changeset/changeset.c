@@ -22,8 +22,9 @@ void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const s
 
 void changeset_deinit(struct changeset *c)
 {
-    struct tree *trees[] = {&c->derived, &c->back.unwanted_secrets, &c->back.lost_secrets,
-        &c->secrets.staying, &c->secrets.skipped, &c->writes};
+    struct tree *trees[] = {&c->derived, &c->back.secrets, &c->back.changed_secrets,
+        &c->back.unwanted_secrets, &c->back.present_secrets, &c->back.puts, &c->secrets.staying,
+        &c->secrets.skipped, &c->writes, &c->replaced};
 
     for (size_t i = 0; i < ARRAY_SIZE(trees); i++) {
         tree_deinit(trees[i]);
@@ -32,6 +33,8 @@ void changeset_deinit(struct changeset *c)
     err_clear(&c->refusal);
     free(c->notices);
     site_deinit(&c->site);
+    site_deinit(&c->back.before);
+    site_deinit(&c->back.after);
     strbuf_deinit(&c->packed);
     strbuf_deinit(&c->marks);
     free(c->record.secrets);
@@ -109,7 +112,9 @@ static int compare(struct changeset *c)
     c->differs = differs(c);
     c->is_changed = c->differs || changeset_concerns_all(c);
     c->is_compared = true;
+    c->record.services = changeset_changed_services(c, &c->memory);
     returns_find(c);
+    doubts_find(c);
     signing_review(c);
     signers_list_questions(c);
     return 0;
@@ -152,8 +157,7 @@ static int check_checkout(struct changeset *c)
 static int check_conflicts(struct changeset *c)
 {
     if (c->n_conflicts > 0 && c->policy.goes_back) {
-        _cleanup_free_ char *command =
-            rollback_command(c->options, c->back.target->number, "--overwrite");
+        _cleanup_free_ char *command = rollback_same_command(c, "--overwrite");
 
         return refuse(c,
             "somebody has changed the keys in conflict since the last version. Nothing is "
@@ -187,14 +191,14 @@ static const struct stage {
     int (*decide)(struct changeset *c);
 } stages[] = {
     {NULL, begin},
-    {target_need, target_load},
+    {way_back_need, way_back_load},
     {NULL, trust_begin},
     {trust_need, trust_find_base},
     {signers_need, signers_check},
     {NULL, target_keep_services},
     {NULL, target_narrow_keys},
-    {restore_need, restore_secrets},
     {NULL, target_announce},
+    {restore_need, restore_values},
     {NULL, files_give_up},
     {NULL, check_overlap},
     {NULL, secrets_check_supplied},
@@ -202,6 +206,7 @@ static const struct stage {
     {NULL, signing_complete_site},
     {comparison_need, compare},
     {checkout_need, check_checkout},
+    {NULL, returns_check},
     {NULL, old_agents_check},
     {NULL, check_conflicts},
 };

@@ -42,7 +42,6 @@ enum value_action {
     VALUE_CONFLICT, /* both the site and somebody else have changed it */
     VALUE_KEPT,     /* the value in the store stays, although the site has another */
     VALUE_SECRET_KEPT,
-    VALUE_SECRET_LOST,    /* its earlier value is gone */
     VALUE_SECRET_ADOPTED, /* the store has the supplied secret already */
     VALUE_SECRET_RETYPED, /* a text becomes a boolean, or the reverse */
     VALUE_ROSTER,         /* the hosts of a group differ from the trusted list */
@@ -74,11 +73,17 @@ struct role_changes {
     bool needs_root;
 };
 
+/* A rollback undoes the versions after `target`, up to `undone`. */
 struct way_back {
-    const struct version_record *target; /* NULL in an apply */
-    int64_t revision;                    /* of the target; 0 in an apply */
-    struct tree unwanted_secrets;        /* added by the undone versions */
-    struct tree lost_secrets;            /* their earlier values are gone */
+    const struct version_record *target, *undone; /* NULL in an apply */
+    int64_t revision;             /* hosts return to their files of this time; 0 in an apply */
+    struct site before, after;    /* of a merge: the sites of `target` and `undone` */
+    struct tree secrets;          /* of the target, as version_read_secrets has them */
+    struct tree changed_secrets;  /* by the undone versions; only keys, as in the next two */
+    struct tree unwanted_secrets; /* they are deleted */
+    struct tree present_secrets;  /* they stay as the current version has them */
+    struct tree puts;             /* in place of the site's values; is_skipped: a deletion */
+    bool is_doubtful;             /* a person should look at the notices first */
     /* The new version brings back a version that a rollback has undone. Both may be NULL. */
     const struct version_record *returning, *undone_by;
 };
@@ -139,7 +144,7 @@ struct changeset {
     struct strbuf packed;         /* its files */
     struct tree derived;          /* site_derived.h */
     struct strbuf marks;          /* of the store and of the site */
-    struct version_record record; /* only its checkout, `left` and the secrets */
+    struct version_record record; /* only its checkout, `left`, `services` and the secrets */
     struct way_back back;
     struct secret_changes secrets;
     struct signing signing;
@@ -150,7 +155,8 @@ struct changeset {
     size_t n_files;
     struct value_change *values;
     size_t n_values, n_conflicts;
-    struct tree writes; /* values in order; is_deleted: a deletion */
+    struct tree writes;   /* values in order; is_deleted: a deletion */
+    struct tree replaced; /* the version keeps these for a rollback; see replaced.c */
     struct role_changes roles;
     bool has_site;    /* `site` is complete */
     bool is_compared; /* so is the difference */
@@ -179,6 +185,8 @@ struct texts changeset_touched(const struct changeset *c, bool asks_all, struct 
 /* The new, changed and removed services of a group. */
 struct texts changeset_redefined(
     const struct changeset *c, const struct site_group *g, struct arena *memory);
+/* For the record: the services whose files or values change. */
+struct texts changeset_changed_services(const struct changeset *c, struct arena *memory);
 
 /* ---- permissions (roles.c) ---- */
 
@@ -199,13 +207,19 @@ struct role_change role_changes_find(struct role_changes changes, const char *gr
 bool changeset_trusts_version(const struct changeset *c, const struct version_record *v);
 bool changeset_changes_signers(const struct changeset *c);
 
-/* ---- rollbacks (target.c, restore.c) ---- */
+/* ---- rollbacks (way_back.c) ---- */
 
 #define ROLLBACK_FORCE_FLAG "--write-first"
 
-/* The command for this version, with the user's flags; the caller's. further_flag may be NULL. */
+/* Fills `target` and `undone` of ret, by the options. */
+int rollback_find_versions(const struct snapshot *s, const struct apply_options *o,
+    struct way_back *ret, struct err *reterr);
+/* The command that returns to this version, with the user's flags; the caller's. further_flag may
+ * be NULL. */
 char *rollback_command(const struct apply_options *o, int64_t version, const char *further_flag);
-/* The secrets that differ in the target. The other secrets need no permission. */
-void changeset_list_changed_secrets(const struct changeset *c, struct tree *ret);
+/* The same for the user's own command, with its version. */
+char *rollback_same_command(const struct changeset *c, const char *further_flag);
+/* The undone versions that have changed anything. */
+size_t rollback_count_undone(const struct changeset *c);
 
 #endif

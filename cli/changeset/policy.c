@@ -1,12 +1,22 @@
 /* Picks a column of the table in policy.h. */
 #include "policy.h"
 
-enum column { COLUMN_APPLY, COLUMN_PLAN, COLUMN_ROLLBACK, COLUMN_FORCED, COLUMN_RESTART };
+enum column {
+    COLUMN_APPLY,
+    COLUMN_PLAN,
+    COLUMN_ROLLBACK,
+    COLUMN_FORCED,
+    COLUMN_ONLY,
+    COLUMN_RESTART
+};
 
 static enum column column_of(const struct apply_options *o)
 {
     switch (o->kind) {
     case APPLY_REVERTS:
+        if (o->undoes_alone) {
+            return COLUMN_ONLY;
+        }
         return o->writes_first ? COLUMN_FORCED : COLUMN_ROLLBACK;
     case APPLY_RESTARTS:
         return COLUMN_RESTART;

@@ -6,31 +6,34 @@
 
 /* clang-format off */
 #define POLICY_RULES(X)                                                                            \
-    /*                    apply  plan  rollback  forced  restart */                                \
+    /*                    apply  plan  rollback  forced  only  restart */                          \
     /* The site comes from a directory, whose commit counts. Only such a site changes signers. */  \
-    X(reads_directory,    1,     1,    0,        0,      0)                                        \
+    X(reads_directory,  1,     1,    0,        0,      0,    0)                                    \
     /* The site is a kept version. Its secrets and files return, and later additions go. */        \
-    X(goes_back,          0,     0,    1,        1,      0)                                        \
-    X(writes,             1,     0,    1,        1,      0)                                        \
+    X(goes_back,        0,     0,    1,        1,      1,    0)                                    \
+    /* It undoes a single version, so its site is a merge, and has never run. */                   \
+    X(merges,           0,     0,    0,        0,      1,    0)                                    \
+    X(writes,           1,     0,    1,        1,      1,    0)                                    \
     /* Hosts take the change before it is written: first canaries, and then waves. */              \
-    X(has_turns,          1,     0,    1,        0,      1)                                        \
+    X(has_turns,        1,     0,    1,        0,      1,    1)                                    \
     /* The waves and the bake of site.conf count. */                                               \
-    X(has_waves,          1,     1,    0,        0,      1)                                        \
+    X(has_waves,        1,     1,    0,        0,      1,    1)                                    \
+    X(has_bakes,        1,     1,    0,        0,      0,    1)                                    \
     /* A host refuses the change only if it gets worse, and broken hosts stop nothing. */          \
-    X(is_lenient,         0,     0,    1,        1,      0)                                        \
+    X(is_lenient,       0,     0,    1,        1,      0,    0)                                    \
     /* Only a host's own check or reload can refuse the change. */                                 \
-    X(is_forced,          0,     0,    0,        1,      0)                                        \
+    X(is_forced,        0,     0,    0,        1,      0,    0)                                    \
     /* It needs --yes or a person's yes. */                                                        \
-    X(needs_consent,      1,     1,    0,        0,      0)                                        \
-    X(heeds_freeze,       1,     1,    0,        0,      0)                                        \
+    X(needs_consent,    1,     1,    0,        0,      0,    0)                                    \
+    X(heeds_freeze,     1,     1,    0,        0,      0,    0)                                    \
     /* It fails while an agent is too old for the site. Otherwise it only warns. */                \
-    X(awaits_upgrades,    1,     1,    0,        0,      0)                                        \
+    X(awaits_upgrades,  1,     1,    0,        0,      0,    0)                                    \
     /* It ends a running apply in place of waiting for it. */                                      \
-    X(overtakes,          0,     0,    1,        1,      0)                                        \
+    X(overtakes,        0,     0,    1,        1,      1,    0)                                    \
     /* A script may answer its failure with a rollback, which must then change nothing. */         \
-    X(notes_failure,      1,     0,    0,        0,      0)                                        \
+    X(notes_failure,    1,     0,    0,        0,      0,    0)                                    \
     /* Services that have refused an earlier version try it again. */                              \
-    X(retries_services,   1,     1,    0,        0,      0)
+    X(retries_services, 1,     1,    0,        0,      0,    0)
 /* clang-format on */
 
 struct policy {

@@ -95,3 +95,46 @@ struct texts changeset_redefined(
     }
     return services;
 }
+
+static bool reads_written_key(const struct changeset *c, const char *group, const json_t *scopes)
+{
+    for (const struct tree_entry *e = c->writes.entries; e < c->writes.entries + c->writes.n; e++) {
+        const struct bytes layer = layered_key_parse(e->key).group;
+
+        if (layer.len > 0 && !bytes_is(layer, group)) {
+            continue;
+        }
+        v3_for_each (scope, scopes) {
+            if (site_scope_covers(json_string_value(scope), e->key)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct texts changeset_changed_services(const struct changeset *c, struct arena *memory)
+{
+    enum { SERVICES_MAX = 100 }; /* each command reads all records */
+    struct texts names = {0}, all = {0};
+
+    for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {
+        const struct texts redefined = changeset_redefined(c, g, memory);
+        const char *service;
+        json_t *scopes;
+
+        json_object_foreach(g->keys, service, scopes)
+        {
+            _cleanup_free_ char *name = xasprintf("%s/%s", g->name, service);
+
+            if (names.n > SERVICES_MAX) {
+                texts_add(memory, &all, "*");
+                return all;
+            }
+            if (texts_have(redefined, service) || reads_written_key(c, g->name, scopes)) {
+                texts_add(memory, &names, name);
+            }
+        }
+    }
+    return names;
+}

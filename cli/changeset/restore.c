@@ -1,109 +1,255 @@
-/* The secrets of a rollback. Versions hold no secret from --secrets, so the secrets of the target
- * come from the history of the store. */
+/* Puts back what the undone versions have replaced (replaced.c). If they have not kept a secret, it
+ * comes from the history of the store. If that is compacted, the rollback stops here.
+ *
+ * A secret stays if somebody has put it since the last version, or if the target cannot read it. */
+#include "secret_digest.h"
+#include "site_derived.h"
 #include "stages.h"
 
-/* The store had the target's secrets just before the next version. */
-static int64_t last_revision_of_target(const struct changeset *c)
+static const struct site *target_of(const struct changeset *c)
 {
-    decree_assert(c->back.target != c->store->head);
-    return c->back.target[-1].revision - 1;
+    return c->policy.merges ? &c->back.before : &c->site;
 }
 
-static bool is_of_later_version(const struct changeset *c, int64_t revision)
+/* ---- secrets ---- */
+
+static bool target_may_read(const struct changeset *c, struct bytes key)
 {
-    for (const struct version_record *v = c->store->head; v < c->back.target; v++) {
-        if (v->revision == revision) {
+    const struct site *site = target_of(c);
+    const struct bytes layer = layered_key_parse(key).group;
+
+    for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
+        if ((layer.len == 0 || bytes_is(layer, g->name)) && site_group_reader(g, key) != NULL) {
             return true;
         }
     }
     return false;
 }
 
-void changeset_list_changed_secrets(const struct changeset *c, struct tree *ret)
+static bool is_written_by_version(const struct changeset *c, const struct tree_entry *now)
 {
-    const struct tree *head = &c->store->last.secrets.values, *target = &c->site.secrets.values;
+    const struct versions *all = &c->store->versions;
 
-    tree_add_all(ret, head);
-    tree_add_all(ret, target);
-    for (size_t i = 0; i < ret->n; i++) {
-        struct tree_entry *e = &ret->entries[i];
-        const struct tree_entry *of_head = tree_find(head, e->key);
-
-        e->is_deleted = of_head != NULL && tree_find(target, e->key) != NULL &&
-            of_head->revision == e->revision;
+    for (size_t i = 0; i < all->n && all->all[i].number > c->back.target->number; i++) {
+        if (all->all[i].revision == now->revision) {
+            return true;
+        }
     }
-    (void)tree_sort(ret);
+    return false;
 }
 
-/* A secret that somebody has put or deleted since stays, as any other value does. */
+/* If a version has adopted a put, only its kept entry tells what came before. */
 static bool is_of_versions(const struct changeset *c, struct bytes key)
 {
     const struct tree_entry *now = snapshot_value(c->store, key);
+    const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
 
     if (now == NULL) {
-        return tree_find(&c->store->last.secrets.values, key) == NULL;
+        return recorded == NULL;
     }
-    return is_of_later_version(c, now->revision);
+    if (recorded != NULL && now->revision == recorded->revision &&
+        replaced_find(c, key).state != PAST_UNREAD) {
+        return true;
+    }
+    return is_written_by_version(c, now);
 }
 
-static void list_restored(const struct changeset *c, struct tree *ret)
+/* The hosts of a signed site have ignored each put. */
+static bool is_restored(const struct changeset *c, struct bytes key)
 {
-    if (c->policy.goes_back && !c->options->keeps_secrets) {
-        changeset_list_changed_secrets(c, ret);
+    if (c->options->keeps_secrets || site_find_given(&c->site, key) != NULL) {
+        return false;
     }
+    return is_of_versions(c, key) || (c->signing.is_on && site_signs_key(&c->store->last, key));
+}
+
+/* Where the history may have the target's secret, the better place first. 0: nowhere. Just before
+ * the next version, the key has any renewal too. */
+static void list_revisions(const struct changeset *c, struct bytes key, int64_t ret[2])
+{
+    const struct tree_entry *recorded = tree_find(&c->back.secrets, key);
+    const enum past_state kept = replaced_find(c, key).state;
+    const struct version_record *next =
+        versions_get(&c->store->versions, c->back.target->number + 1);
+
+    ret[0] = kept == PAST_UNREAD && next != NULL ? next->revision - 1 : 0;
+    ret[1] =
+        (kept == PAST_UNREAD || kept == PAST_GONE) && recorded != NULL ? recorded->revision : 0;
 }
 
 void restore_need(struct changeset *c)
 {
-    _cleanup_tree_ struct tree all = {0};
+    const struct tree *all = &c->back.changed_secrets;
 
-    list_restored(c, &all);
-    for (size_t i = 0; i < all.n; i++) {
-        need_value(&c->needs, c->store, all.entries[i].key);
+    for (size_t i = 0; i < all->n && !c->options->keeps_secrets; i++) {
+        need_value(&c->needs, c->store, all->entries[i].key);
     }
-    for (size_t i = 0; i < all.n && c->needs.values.n == 0; i++) {
-        const struct bytes key = all.entries[i].key;
+    for (size_t i = 0; i < all->n && c->needs.values.n == 0; i++) {
+        const struct bytes key = all->entries[i].key;
+        int64_t revisions[2] = {0};
 
-        if (is_of_versions(c, key) && tree_find(&c->site.values, key) == NULL) {
-            need_past_value(&c->needs, c->store, key, last_revision_of_target(c));
+        if (is_restored(c, key)) {
+            list_revisions(c, key, revisions);
+        }
+        for (size_t k = 0; k < ARRAY_SIZE(revisions); k++) {
+            if (revisions[k] != 0) {
+                need_past_value(&c->needs, c->store, key, revisions[k]);
+            }
         }
     }
 }
 
-static void restore_secret(struct changeset *c, struct bytes key)
+static bool is_acceptable(const struct changeset *c, struct bytes key, struct past_value past)
 {
-    const struct past_value past = snapshot_past_value(c->store, key, last_revision_of_target(c));
+    if (past.state == PAST_FOUND) {
+        return trust_accepts_restored(c, key, past.value);
+    }
+    return past.state == PAST_ABSENT && !signs_secret(c, key);
+}
+
+static struct past_value find_secret(const struct changeset *c, struct bytes key)
+{
+    const struct tree_entry *recorded = tree_find(&c->back.secrets, key);
+    const struct tree_entry *now = snapshot_value(c->store, key);
+    struct past_value past = replaced_find(c, key);
+    int64_t revisions[2];
+
+    list_revisions(c, key, revisions);
+    for (size_t i = 0; i < ARRAY_SIZE(revisions) && !is_acceptable(c, key, past); i++) {
+        if (revisions[i] != 0) {
+            past = snapshot_past_value(c->store, key, revisions[i]);
+        }
+    }
+    if (is_acceptable(c, key, past)) {
+        return past;
+    }
+    if (recorded == NULL) {
+        return (struct past_value){.state = PAST_ABSENT};
+    }
+    /* The undone versions may have changed it back. */
+    if (now != NULL && secret_digest_matches(recorded->value, now->value)) {
+        past = (struct past_value){PAST_FOUND, now->value};
+    }
+    return is_acceptable(c, key, past) ? past : (struct past_value){.state = PAST_GONE};
+}
+
+static void restore_secret(struct changeset *c, struct bytes key, struct texts *lost)
+{
+    const struct past_value past = find_secret(c, key);
+    const struct tree_entry *fallback = tree_find(&c->site.values, key);
     const struct tree_entry e = {.key = key, .value = past.value};
+    const bool is_default = fallback != NULL && bytes_eq(fallback->value, past.value);
+    _cleanup_free_ char *name = text_escaped(key);
 
-    if (past.state == PAST_ABSENT) {
-        tree_add(&c->back.unwanted_secrets, e);
-    } else if (past.state == PAST_FOUND && trust_accepts_restored(c, key, past.value)) {
+    if (past.state == PAST_FOUND && !is_default) {
         tree_add(&c->secrets.supplied.values, e);
+    } else if (!target_may_read(c, key)) {
+        tree_add(&c->back.present_secrets, e);
+    } else if (past.state != PAST_GONE) {
+        tree_add(&c->back.unwanted_secrets, e);
     } else {
-        tree_add(&c->back.lost_secrets, (struct tree_entry){.key = key});
-        note_value(c, VALUE_SECRET_LOST, (struct key_change){.key = key});
+        texts_add(&c->memory, lost, name);
     }
 }
 
-int restore_secrets(struct changeset *c)
+static int refuse_lost(struct changeset *c, struct texts lost)
 {
-    _cleanup_tree_ struct tree all = {0};
+    _cleanup_free_ char *names = texts_brief(lost);
+    _cleanup_free_ char *command = rollback_same_command(c, "--keep-secrets");
 
-    if (!c->policy.goes_back) {
-        return 0;
-    }
-    list_restored(c, &all);
-    for (const struct tree_entry *e = all.entries; e < all.entries + all.n; e++) {
-        const struct tree_entry *wanted = tree_find(&c->site.values, e->key);
+    return refuse(c,
+        "version %" PRId64 " needs secrets that the store no longer has: %s. Nothing is written.\n"
+        "Apply that version with its secrets, or roll back all but the secrets: %s",
+        c->back.target->number, names, command);
+}
 
-        if (is_of_versions(c, e->key) && wanted == NULL) {
-            restore_secret(c, e->key);
-        } else if (is_of_versions(c, e->key) && site_is_default(wanted)) {
-            tree_add(&c->back.unwanted_secrets, *e);
+/* A merge leaves the secrets of all other versions as they are. */
+static void keep_other_secrets(struct changeset *c, const struct tree *secrets)
+{
+    for (const struct tree_entry *e = secrets->entries; e < secrets->entries + secrets->n; e++) {
+        if (tree_find(&c->back.changed_secrets, e->key) == NULL) {
+            tree_add(&c->back.present_secrets, *e);
         }
+    }
+}
+
+static int restore_secrets(struct changeset *c)
+{
+    const struct tree *all = &c->back.changed_secrets;
+    struct texts lost = {0};
+
+    for (size_t i = 0; i < all->n; i++) {
+        if (is_restored(c, all->entries[i].key)) {
+            restore_secret(c, all->entries[i].key, &lost);
+        }
+    }
+    if (c->policy.merges) {
+        keep_other_secrets(c, &c->store->last.secrets.values);
+        keep_other_secrets(c, &c->back.secrets);
     }
     (void)tree_sort(&c->secrets.supplied.values);
     (void)tree_sort(&c->back.unwanted_secrets);
+    (void)tree_sort(&c->back.present_secrets);
     trust_current_secrets(c);
-    return 0;
+    return lost.n > 0 ? refuse_lost(c, lost) : 0;
+}
+
+/* ---- puts ---- */
+
+/* The store may have forged an entry, so it must name a key that any put could set. */
+static bool may_return(const struct changeset *c, struct bytes key)
+{
+    const bool is_recorded = tree_find(&c->back.secrets, key) != NULL ||
+        tree_find(&c->store->last.secrets.values, key) != NULL;
+
+    if (!bytes_starts_with(key, BYTES_LITERAL("/")) || site_is_derived(key)) {
+        return false;
+    }
+    if (c->signing.is_on && site_signs_key(&c->site, key)) {
+        return false;
+    }
+    if (is_recorded && site_find_given(&c->site, key) == NULL) {
+        return false;
+    }
+    return same_value(tree_find(&target_of(c)->values, key), tree_find(&c->site.values, key));
+}
+
+static void restore_put(struct changeset *c, const struct version_record *v, struct tree_entry kept)
+{
+    const struct past_value past = replaced_find(c, kept.key);
+    _cleanup_free_ char *name = text_escaped(kept.key);
+
+    if (past.state == PAST_FOUND || past.state == PAST_ABSENT) {
+        tree_add(&c->back.puts,
+            (struct tree_entry){kept.key, past.value, .is_skipped = past.state == PAST_ABSENT});
+    } else if (kept.value.len == 0 && !secret_is_marked(c->store->marks, kept.key)) {
+        notice_warning(c,
+            "version %" PRId64 " has replaced a put of %s, which this member cannot open for you. "
+            "The key gets the value of the site",
+            v->number, name);
+    }
+}
+
+static void restore_puts(struct changeset *c)
+{
+    for_each_undone(v, c)
+    {
+        const struct tree *kept = &snapshot_version(c->store, v)->replaced;
+
+        for (size_t i = 0; i < kept->n; i++) {
+            if (may_return(c, kept->entries[i].key)) {
+                restore_put(c, v, kept->entries[i]);
+            }
+        }
+    }
+    (void)tree_sort(&c->back.puts);
+}
+
+int restore_values(struct changeset *c)
+{
+    if (!c->policy.goes_back) {
+        return 0;
+    }
+    restore_puts(c);
+    return restore_secrets(c);
 }

@@ -1,6 +1,7 @@
 /* Finds out whether the new version brings back a version that a rollback has undone. That happens
  * when a directory still has the bad change. Several rollbacks in a row have each left a version.
  */
+#include "secret_digest.h"
 #include "stages.h"
 
 /* The differences between the reverted version and the current version. */
@@ -31,6 +32,20 @@ static void count_undone(struct three_trees t, const struct tree *keys, struct u
     }
 }
 
+/* A secret counts only if the command supplies it. */
+static void count_secrets(const struct changeset *c, const struct tree *left, struct undone *undone)
+{
+    for (const struct tree_entry *e = left->entries; e < left->entries + left->n; e++) {
+        const struct tree_entry *supplied = tree_find(&c->secrets.supplied.values, e->key);
+        const struct tree_entry *current = tree_find(&c->store->last.secrets.values, e->key);
+
+        if (supplied != NULL && !version_secrets_equal(e, current)) {
+            undone->n++;
+            undone->n_repeated += secret_digest_matches(e->value, supplied->value);
+        }
+    }
+}
+
 /* Further changes do not count: a colleague's checkout may have the fault and something new. */
 static bool repeats_all_changes(struct changeset *c, const struct version_record *reverted)
 {
@@ -46,6 +61,7 @@ static bool repeats_all_changes(struct changeset *c, const struct version_record
     count_undone(files, files.current, &undone);
     count_undone(values, values.left, &undone);
     count_undone(values, values.current, &undone);
+    count_secrets(c, &left.secrets.values, &undone);
     return undone.n > 0 && undone.n_repeated == undone.n;
 }
 
@@ -76,4 +92,21 @@ void returns_find(struct changeset *c)
     }
     c->back.returning = left;
     c->back.undone_by = left != NULL ? rollback : NULL;
+    c->back.is_doubtful = left != NULL;
+}
+
+int returns_check(struct changeset *c)
+{
+    const bool is_forbidden = c->site.refuses_returns || c->store->last.refuses_returns;
+
+    if (c->back.returning == NULL || c->policy.goes_back || !is_forbidden || asks_person(c)) {
+        return 0;
+    }
+    return refuse(c,
+        "this brings back version %" PRId64 ", which %s has rolled back, and " SITE_CONF_FILE
+        " has after_rollback = error. Nothing is written.\n"
+        "Undo or fix that change in the directory. To bring it back on purpose, apply at a "
+        "terminal without --yes, or run: decree rollback %" PRId64,
+        c->back.returning->number, version_record_user(c->back.undone_by),
+        c->back.returning->number);
 }

@@ -43,7 +43,8 @@ void secret_record_keep(struct changeset *c, struct bytes key)
     secret = recorded != NULL ? as_recorded(recorded) : secret;
     secret.has_left = !c->policy.goes_back && (recorded == NULL || recorded->is_skipped);
     note_secret(c, secret);
-    if (recorded == NULL || has_secrets || c->options->keeps_secrets) {
+    if (recorded == NULL || has_secrets || c->options->keeps_secrets ||
+        tree_find(&c->back.changed_secrets, key) != NULL) {
         note_value(c, VALUE_SECRET_KEPT, (struct key_change){.key = key});
     }
     if (secret.has_left) {
@@ -117,7 +118,7 @@ void secret_record_warn_of_older(struct changeset *c, struct states s)
 
     if (c->policy.goes_back) {
         notice_warning(c,
-            "this revert restores an older value of the secret %s, which may have "
+            "this rollback restores an older value of the secret %s, which may have "
             "expired or leaked; --keep-secrets leaves the secrets alone",
             name);
     } else if (site_is_default(s.k.after)) {

@@ -93,7 +93,8 @@ static bool has_list_with_secrets(const struct changeset *c, struct bytes key)
 
 static bool is_dropped(const struct changeset *c, const struct secret *s)
 {
-    if (tree_find(&c->back.unwanted_secrets, s->key) != NULL) {
+    if (tree_find(&c->back.unwanted_secrets, s->key) != NULL ||
+        tree_find(&c->back.puts, s->key) != NULL) {
         return true;
     }
     if (prunes_secrets(c) || secrets_replace_list(c, s->key)) {
@@ -235,7 +236,7 @@ static bool restores_shapes(const struct changeset *c)
     if (!c->policy.goes_back || c->options->keeps_secrets) {
         return false;
     }
-    return c->signing.is_on || c->back.target->release[0] != '\0';
+    return c->signing.is_on || c->policy.merges || c->back.target->release[0] != '\0';
 }
 
 static bool keeps_empty_list(const struct changeset *c, struct bytes key)

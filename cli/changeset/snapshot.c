@@ -4,12 +4,12 @@
 
 #include <inttypes.h>
 
-static const struct version_record no_version = {
-    .digest = "", .statement = "", .author = "", .checkout = {"", "", false}};
+const struct version_record snapshot_no_version = {
+    .digest = "", .release = "", .statement = "", .author = "", .checkout = {"", "", false}};
 
 void snapshot_init(struct snapshot *s)
 {
-    *s = (struct snapshot){.cluster = "", .user = "", .head = &no_version};
+    *s = (struct snapshot){.cluster = "", .user = "", .head = &snapshot_no_version};
 }
 
 void snapshot_deinit(struct snapshot *s)
@@ -22,6 +22,7 @@ void snapshot_deinit(struct snapshot *s)
     }
     for (size_t i = 0; i < s->versions.n; i++) {
         tree_deinit(&s->kept[i].files);
+        tree_deinit(&s->kept[i].replaced);
         err_clear(&s->kept[i].problem);
     }
     for (size_t i = 0; i < s->n_groups; i++) {

@@ -34,6 +34,7 @@ struct membership {
 
 enum version_fact {
     VERSION_FILES,
+    VERSION_REPLACED,
     VERSION_ORDER,   /* of its commit and the user's checkout */
     VERSION_SIGNERS, /* whether that checkout has changed the signers since */
     VERSION_FACTS
@@ -42,7 +43,8 @@ enum version_fact {
 struct kept_version {
     bool knows[VERSION_FACTS];
     struct tree files;
-    struct err problem; /* why the files cannot be read */
+    struct err problem;   /* why the files cannot be read */
+    struct tree replaced; /* sorted; a value is empty if no member has opened it */
     bool is_newer_than_checkout;
     bool checkout_leaves_signers;
 };
@@ -97,6 +99,9 @@ struct snapshot {
     for (const struct group_state *(g) = (s)->groups; (g) < (s)->groups + (s)->n_groups; (g)++)
 #define snapshot_for_each_host(h, s)                                                               \
     for (const struct membership *(h) = (s)->hosts; (h) < (s)->hosts + (s)->n_hosts; (h)++)
+
+/* Version 0: the state before the first apply. */
+extern const struct version_record snapshot_no_version;
 
 void snapshot_init(struct snapshot *s);
 void snapshot_deinit(struct snapshot *s);

@@ -37,15 +37,27 @@ static inline bool asks_person(const struct changeset *c)
     return c->can_ask && !c->options->has_consent && !c->options->is_dry_run;
 }
 
+/* ---- way_back.c ---- */
+
+void way_back_need(struct changeset *c);
+/* Makes the site of a rollback. */
+int way_back_load(struct changeset *c);
+/* Makes `now` without the change from `before` to `after`, entry by entry. */
+void tree_undo(
+    const struct tree *before, const struct tree *after, const struct tree *now, struct tree *ret);
+
+#define for_each_undone(v, c)                                                                      \
+    for (const struct version_record *(v) = (c)->back.undone;                                      \
+         (v) < (c)->store->versions.all + (c)->store->versions.n &&                                \
+         (v)->number > (c)->back.target->number;                                                   \
+         (v)++)
+
 /* ---- target.c ---- */
 
-void target_need(struct changeset *c);
-int target_load(struct changeset *c);
 /* For an apply: keeps the services that have left the directory. */
 int target_keep_services(struct changeset *c);
 /* For a rollback: a secret may have been marked since its target. */
 int target_narrow_keys(struct changeset *c);
-/* For a rollback, after its secrets. */
 int target_announce(struct changeset *c);
 
 /* ---- trust.c ---- */
@@ -53,10 +65,10 @@ int target_announce(struct changeset *c);
 int trust_begin(struct changeset *c);
 void trust_need(struct changeset *c);
 int trust_find_base(struct changeset *c);
-/* Whether a value from the store's history may be the secret of the target. */
+/* Whether a value from the store may be the secret of the target. */
 bool trust_accepts_restored(const struct changeset *c, struct bytes key, struct bytes value);
-/* A rollback keeps lost secrets, and all secrets with --keep-secrets, as the current version has
- * signed them. */
+/* A rollback keeps `present_secrets`, and all secrets with --keep-secrets, as the current version
+ * has signed them. */
 void trust_current_secrets(struct changeset *c);
 
 /* ---- signers.c ---- */
@@ -67,15 +79,34 @@ int signers_check(struct changeset *c);
 /* After signing_review: fills `objection` and `questions`. */
 void signers_list_questions(struct changeset *c);
 
+/* ---- replaced.c ---- */
+
+struct states;
+
+void replaced_need(struct changeset *c, struct bytes key);
+/* After the decision on this key: adds its present value to `replaced`, if a rollback needs it. */
+void replaced_note(struct changeset *c, const struct states *s, bool is_written);
+/* For a rollback: what the hosts had in place of the target's value. PAST_UNREAD: no undone version
+ * has kept anything. PAST_GONE: only the store's history may have the target's secret. */
+struct past_value replaced_find(const struct changeset *c, struct bytes key);
+
 /* ---- restore.c ---- */
 
 void restore_need(struct changeset *c);
-int restore_secrets(struct changeset *c);
+/* Fills the supplied secrets, and the rest of `back`. */
+int restore_values(struct changeset *c);
+
+/* ---- doubts.c ---- */
+
+/* After the comparison. */
+void doubts_find(struct changeset *c);
 
 /* ---- returns.c ---- */
 
 void returns_need(struct changeset *c);
 void returns_find(struct changeset *c);
+/* Heeds after_rollback. */
+int returns_check(struct changeset *c);
 
 /* ---- given_up_files.c ---- */
 

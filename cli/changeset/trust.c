@@ -5,6 +5,7 @@
  *     an apply   the newest version that the directory's signers have signed
  *     a rollback   its target. Without a directory, the hosts must judge its key, which is in
  * `from`
+ *     a merge, or version 0   each version that it reads. All must be of present signers
  *
  * A former signer and the store can forge a target together. So a person reads its whole difference
  * from the newest version of a present signer, and the hosts judge the key of that version.
@@ -279,6 +280,12 @@ static int take_former_version(struct changeset *c, const struct statement *targ
     return 0;
 }
 
+static int ask_for_cluster(struct changeset *c)
+{
+    return err_set(&c->refusal, -EINVAL,
+        "this site is signed, and is for several clusters; choose with --to NAME");
+}
+
 static int check_target(struct changeset *c, const struct statement *target)
 {
     const struct trust *t = &c->signing.trust;
@@ -293,8 +300,7 @@ static int check_target(struct changeset *c, const struct statement *target)
         return refuse_target(c);
     }
     if (t->cluster[0] == '\0') {
-        return err_set(&c->refusal, -EINVAL,
-            "this site is signed, and is for several clusters; choose with --to NAME");
+        return ask_for_cluster(c);
     }
     if (strcmp(t->cluster, c->store->cluster) != 0 || strcmp(t->cluster, target->cluster) != 0) {
         return refuse_target(c);
@@ -330,9 +336,69 @@ static void take_target(struct changeset *c, const struct statement *target)
     tree_add_all(&c->site.secrets.shapes, &s->sealed.secrets.shapes);
 }
 
+/* ---- a merge, and version 0 ---- */
+
+/* No stored version has this site. */
+static bool is_derived(const struct changeset *c)
+{
+    return c->policy.merges || c->back.target->number == 0;
+}
+
+static int take_source(struct changeset *c, const struct version_record *v, const struct site *site)
+{
+    const struct statement s = statement_read(&c->memory, bytes_str(v->statement));
+    const struct trust t = c->signing.trust;
+
+    if (t.cluster[0] == '\0') {
+        return ask_for_cluster(c);
+    }
+    if (strcmp(t.cluster, c->store->cluster) != 0 || !is_site_of(c, &s, site) ||
+        !trust_accepts(t, &s)) {
+        return refuse(c,
+            "the site is signed, and this rollback would take parts of version %" PRId64
+            ", which no present signer has signed. Nothing is written. Undo the change in the "
+            "directory, and apply that",
+            v->number);
+    }
+    add_source(c, v, &s);
+    return 0;
+}
+
+static int take_sources(struct changeset *c)
+{
+    const struct way_back *back = &c->back;
+    int r = take_source(c, c->store->head, &c->store->last);
+
+    if (r == 0 && back->undone != c->store->head) {
+        r = take_source(c, back->undone, &back->after);
+    }
+    return r != 0 || back->target->number == 0 ? r : take_source(c, back->target, &back->before);
+}
+
+static void take_derived(struct changeset *c)
+{
+    _cleanup_sealed_ struct sealed after = sealed_read(&c->back.after);
+    _cleanup_sealed_ struct sealed now = sealed_read(&c->store->last);
+    struct signing *s = &c->signing;
+
+    s->base = s->verified = &c->store->last;
+    s->trusts_last = true;
+    s->renews = needs_renewal(c);
+    s->sealed = sealed_read(&c->back.before);
+    s->sealed.salt = now.salt;
+    tree_deinit(&c->site.secrets.shapes);
+    tree_undo(&s->sealed.secrets.shapes,
+        c->policy.merges ? &after.secrets.shapes : &now.secrets.shapes, &now.secrets.shapes,
+        &c->site.secrets.shapes);
+}
+
+/* ---- both ---- */
+
 static struct statement statement_of_target(struct changeset *c)
 {
-    return statement_read(&c->memory, bytes_str(c->back.target->statement));
+    const struct version_record *v = is_derived(c) ? c->store->head : c->back.target;
+
+    return statement_read(&c->memory, bytes_str(v->statement));
 }
 
 static bool has_been_signed(struct changeset *c)
@@ -361,9 +427,14 @@ static void begin_target(struct changeset *c)
 static int trust_target(struct changeset *c)
 {
     const struct statement target = statement_of_target(c);
-    const int r = c->signing.is_on ? check_target(c, &target) : 0;
+    int r = 0;
 
-    if (r == 0 && c->signing.is_on) {
+    if (c->signing.is_on) {
+        r = is_derived(c) ? take_sources(c) : check_target(c, &target);
+    }
+    if (r == 0 && c->signing.is_on && is_derived(c)) {
+        take_derived(c);
+    } else if (r == 0 && c->signing.is_on) {
         take_target(c, &target);
     }
     keep_signers_file(c);
@@ -427,22 +498,24 @@ bool trust_accepts_restored(const struct changeset *c, struct bytes key, struct 
 
 void trust_current_secrets(struct changeset *c)
 {
-    const struct tree *lost = &c->back.lost_secrets;
+    const struct tree *kept = &c->back.present_secrets;
     struct signing *s = &c->signing;
     _cleanup_sealed_ struct sealed current = {0};
 
-    if (!s->trusts_last || (lost->n == 0 && !c->options->keeps_secrets)) {
+    if (!s->trusts_last || (kept->n == 0 && !c->options->keeps_secrets)) {
         return;
     }
-    add_last_as_source(c);
+    if (!is_derived(c)) {
+        add_last_as_source(c);
+    }
     current = secrets_of(c, &c->store->last);
     if (c->options->keeps_secrets) {
         shaped_deinit(&s->sealed.secrets);
         tree_add_all(&s->sealed.secrets.values, &current.secrets.values);
         tree_add_all(&s->sealed.secrets.shapes, &current.secrets.shapes);
     }
-    for (size_t i = 0; i < lost->n; i++) {
-        const struct bytes key = lost->entries[i].key;
+    for (size_t i = 0; i < kept->n; i++) {
+        const struct bytes key = kept->entries[i].key;
         const struct tree_entry *e = tree_find(&current.secrets.values, key);
 
         tree_add(&s->sealed.secrets.values,

@@ -7,7 +7,8 @@
  * With --overwrite the new version always counts. A key of neither version is never touched, and a
  * key with a lease is never deleted. Versions hold no value from --secrets, only its revision and
  * its digest. Derived keys belong to the command, so the new version always counts for them. So it
- * does for signed keys, since no pinned host has taken a put. */
+ * does for signed keys, since no pinned host has taken a put. In a rollback, a put that returns
+ * (restore.c) stands for the value of the new version. */
 
 #include "quantity.h"
 #include "secret_record.h"
@@ -113,12 +114,19 @@ static struct states states_of(struct changeset *c, struct bytes key)
     const struct tree_entry *wanted = tree_find(&c->site.values, key);
     const struct tree_entry *secret = tree_find(&c->secrets.supplied.values, key);
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
-    const bool is_foreign =
-        c->policy.goes_back && wanted == NULL && now != NULL && !is_from_version(c, now);
+    const struct tree_entry *put = tree_find(&c->back.puts, key);
     struct states s = {.k = {.key = key, .before = now, .after = secret != NULL ? secret : wanted}};
 
-    s.is_untouched = recorded != NULL ? secret_record_matches(c, recorded, now)
-                                      : same_value(now, last) && !is_foreign;
+    if (put != NULL && secret == NULL) {
+        s.k.after = put->is_skipped ? NULL : put;
+    }
+    if (recorded != NULL) {
+        s.is_untouched = secret_record_matches(c, recorded, now);
+    } else if (c->policy.goes_back && now != NULL && s.k.after == NULL) {
+        s.is_untouched = is_from_version(c, now) && same_value(now, last);
+    } else {
+        s.is_untouched = same_value(now, last);
+    }
     if (secret != NULL) {
         s.has_new_value = secret_record_is_new(c, recorded, s.k);
     } else if (wanted != NULL) {
@@ -162,6 +170,12 @@ static void compare_key(struct changeset *c, struct bytes key)
     const struct states s = states_of(c, key);
     const bool is_written = decide(c, s);
 
+    replaced_note(c, &s, is_written);
+    if (tree_find(&c->back.puts, key) != NULL && same_value(s.k.before, s.k.after)) {
+        note_value(c, VALUE_KEPT,
+            (struct key_change){
+                .key = key, .before = s.k.before, .after = tree_find(&c->site.values, key)});
+    }
     if (tree_find(&c->secrets.supplied.values, key) != NULL) {
         secret_record_add(c, s, is_written);
         find_new_type(c, s.k);
@@ -212,6 +226,7 @@ static void list_keys(const struct changeset *c, struct tree *ret)
     add_keys(ret, &c->site.values);
     add_keys(ret, &c->secrets.supplied.values);
     add_keys(ret, &last->secrets.values);
+    add_keys(ret, &c->back.puts);
     (void)tree_sort(ret);
 }
 
@@ -223,6 +238,7 @@ void values_need(struct changeset *c)
     for (const struct tree_entry *e = keys.entries; e < keys.entries + keys.n; e++) {
         if (site_is_derived(e->key) || !is_left_alone(c, e->key)) {
             need_value(&c->needs, c->store, e->key);
+            replaced_need(c, e->key);
             secret_record_need(c, tree_find(&c->store->last.secrets.values, e->key));
         }
     }

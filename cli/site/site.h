@@ -102,9 +102,10 @@ struct site {
     struct strbuf unsigned_scopes; /* as VALUE_LIST_UNSIGNED */
     struct pairs signers;          /* of a directory, as in a statement; site_parse keeps them */
     struct arena signers_memory;
-    bool refuses_stale; /* an old checkout */
-    bool removes_files; /* each apply has --remove-files */
-    char *first;        /* the group of the first canaries, or NULL */
+    bool refuses_stale;   /* an old checkout */
+    bool refuses_returns; /* of a change that was rolled back */
+    bool removes_files;   /* each apply has --remove-files */
+    char *first;          /* the group of the first canaries, or NULL */
     struct amount max_failures;
     struct wave_rules waves;
     bool has_large_files;
@@ -163,6 +164,7 @@ struct str_list site_conf_clusters(const char *directory);
 int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr);
 /* For a stored version: infers its keys again where a secret has been marked since. */
 int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *reterr);
+bool site_is_inferred_line(const char *path, struct bytes line);
 /* Appends a line for each inferred `keys` that is new since the last version. */
 void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out);
 
@@ -281,6 +283,16 @@ void site_add_to_layer(
 void site_values_edit(struct site *s, const struct shaped *edits);
 /* The key of the outermost list around this key, as a part of it; or nothing. */
 struct bytes shapes_list_around(const struct tree *shapes, struct bytes key);
+
+/* ---- site_undo.c ---- */
+
+struct site_history {
+    const struct site *before, *after, *now;
+};
+
+/* Makes and parses the site `now` without the change from `before` to `after`. It has no secrets.
+ */
+int site_undo(struct site_history h, struct bytes marks, struct site *ret, struct err *reterr);
 
 /* ---- site_keep.c ---- */
 

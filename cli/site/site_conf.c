@@ -1,6 +1,6 @@
 /* site.conf has the settings of the whole site: its clusters, marks of secrets, the first group,
  * the waves, the failures that a version may pass, how files are stored, and what happens to an old
- * checkout. */
+ * checkout or after a rollback. */
 #include <errno.h>
 
 #include "cluster_name.h"
@@ -91,6 +91,15 @@ static int set_stale(struct site *s, struct ini_value v, int line _unused_, stru
         : err_set(reterr, -EINVAL, "stale_checkout is warning or error");
 }
 
+static int set_after_rollback(
+    struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
+{
+    s->refuses_returns = strcasecmp(v.text, "error") == 0;
+    return s->refuses_returns || strcasecmp(v.text, "warning") == 0
+        ? 0
+        : err_set(reterr, -EINVAL, "after_rollback is warning or error");
+}
+
 static int set_max_failures(
     struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
 {
@@ -153,7 +162,7 @@ static const struct site_option {
 } options[] = {{"secret", add_mark}, {"first", set_first}, {"waves", set_waves}, {"bake", set_bake},
     {"spread", set_spread}, {"max_failures", set_max_failures}, {"large_files", set_large_files},
     {"stale_checkout", set_stale}, {"clusters", set_clusters}, {"remove_files", set_remove_files},
-    {"unsigned", add_unsigned}};
+    {"unsigned", add_unsigned}, {"after_rollback", set_after_rollback}};
 
 static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
 {
@@ -172,7 +181,8 @@ static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
     return err_set(reterr, -EINVAL,
         "this file has only lines such as: secret = /lb/certs/, first = staging, waves = 10%%, "
         "clusters = production, bake = 5m, spread = zone, max_failures = 1, large_files = yes, "
-        "remove_files = yes, unsigned = /lb/certs/, or stale_checkout = error");
+        "remove_files = yes, unsigned = /lb/certs/, after_rollback = error, or stale_checkout = "
+        "error");
 }
 
 static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)

@@ -250,6 +250,11 @@ static bool is_service_file(const char *path)
     return below_group != NULL && below_group == strstr(path, "/conf.d/");
 }
 
+bool site_is_inferred_line(const char *path, struct bytes line)
+{
+    return is_service_file(path) && bytes_find(line, BYTES_LITERAL(COMMENT), 0) < line.len;
+}
+
 int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *reterr)
 {
     _cleanup_tree_ struct tree originals = {0};

@@ -22,7 +22,8 @@ int versions_find(const struct versions *v, const char *word, size_t back,
         return err_set(reterr, CMD_SAID_NO, "the store has no site; decree apply DIR writes it");
     }
     if (word == NULL && number == 0) {
-        return err_set(reterr, CMD_SAID_NO, "the site has no version before version 1");
+        return err_set(reterr, CMD_SAID_NO,
+            "the site has no version before version 1. To undo that version: decree rollback 0");
     }
     return err_set(reterr, CMD_SAID_NO,
         "the store has no version %" PRId64 "; decree site log shows the last %d", number,

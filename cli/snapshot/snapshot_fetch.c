@@ -4,18 +4,27 @@
 #include "snapshot_fetch.h"
 
 #include "checkout.h"
+#include "replaced_values.h"
 #include "rpc_batch.h"
 #include "selection.h"
 #include "snapshot_roles.h"
 #include "versions.h"
 
-enum question { ASK_VALUES, ASK_OPTIONAL, ASK_PAST, ASK_PERMISSIONS, ASK_FILES };
+enum question {
+    ASK_VALUES,
+    ASK_OPTIONAL,
+    ASK_PAST,
+    ASK_PERMISSIONS,
+    ASK_FILES,
+    ASK_SEALED,
+    ASK_OPENED
+};
 
 /* One for each item of the batch. */
 struct chunk {
     enum question question;
     struct tree keys;                    /* a borrowed part of the needs */
-    const struct version_record *record; /* of ASK_FILES */
+    const struct version_record *record; /* from ASK_FILES on */
 };
 
 struct round {
@@ -73,9 +82,14 @@ static void ask_for_keys(struct round *round, enum question question, const stru
     }
 }
 
+static struct kept_version *kept_of(const struct fetcher *f, const struct version_record *record)
+{
+    return &f->to->kept[record - f->to->versions.all];
+}
+
 static void ask_for_version(const struct fetcher *f, struct round *round, struct version_need need)
 {
-    struct kept_version *kept = &f->to->kept[need.record - f->to->versions.all];
+    struct kept_version *kept = kept_of(f, need.record);
 
     kept->knows[need.fact] = true;
     if (need.fact == VERSION_ORDER) {
@@ -84,6 +98,10 @@ static void ask_for_version(const struct fetcher *f, struct round *round, struct
     } else if (need.fact == VERSION_SIGNERS) {
         kept->checkout_leaves_signers =
             checkout_has_left_signers_alone(f->directory, f->checkout, need.record->checkout);
+    } else if (need.fact == VERSION_REPLACED) {
+        (void)rpc_batch_add(&round->batch, "/kv/range", replaced_values_request(need.record));
+        LIST_ADD(round->chunks, round->n_chunks) =
+            (struct chunk){ASK_SEALED, .record = need.record};
     } else {
         (void)rpc_batch_add(&round->batch, "/kv/range", versions_parts_request(need.record));
         LIST_ADD(round->chunks, round->n_chunks) = (struct chunk){ASK_FILES, .record = need.record};
@@ -121,11 +139,23 @@ static void take_past(struct snapshot *s, const struct tree *keys, const json_t 
 static int take_files(const struct fetcher *f, const struct version_record *record,
     const json_t *parts, struct err *reterr)
 {
-    struct kept_version *kept = &f->to->kept[record - f->to->versions.all];
+    struct kept_version *kept = kept_of(f, record);
     const int r =
         versions_load_files(f->rpc, record, parts, f->known, &kept->files, &kept->problem);
 
     return r == V3_UNREACHABLE || r == RPC_INTERRUPTED ? err_copy(reterr, &kept->problem) : 0;
+}
+
+static void take_sealed(const struct fetcher *f, struct round *round,
+    const struct version_record *record, const json_t *reply)
+{
+    json_auto_t *requests =
+        replaced_values_take_sealed(record, reply, &kept_of(f, record)->replaced);
+
+    v3_for_each (request, requests) {
+        (void)rpc_batch_add(&round->batch, REPLACED_UNSEAL_PATH, json_incref(request));
+        LIST_ADD(round->chunks, round->n_chunks) = (struct chunk){ASK_OPENED, .record = record};
+    }
 }
 
 static int take_chunk(
@@ -149,6 +179,9 @@ static int take_chunk(
     case ASK_PERMISSIONS:
         add_keys(&keys->permissions, &chunk->keys, reply == NULL);
         return 0;
+    case ASK_OPENED:
+        replaced_values_take_opened(reply, &kept_of(f, chunk->record)->replaced);
+        return 0;
     default:
         return take_files(f, chunk->record, reply, reterr);
     }
@@ -161,6 +194,10 @@ static int take_item(const struct fetcher *f, struct round *round, size_t i, str
 
     if (item->error.code != 0 && item->error.code != V3_REFUSED) {
         return err_copy(reterr, &item->error);
+    }
+    if (chunk.question == ASK_SEALED) {
+        take_sealed(f, round, chunk.record, item->reply);
+        return 0;
     }
     if (item->reply != NULL || chunk.keys.n <= 1 || chunk.question == ASK_VALUES) {
         return take_chunk(f, &chunk, item->reply, reterr);

@@ -1,0 +1,84 @@
+#include "replaced_values.h"
+
+#include <errno.h>
+
+#include "seal.h"
+#include "tree_pack.h"
+#include "version_keys.h"
+
+enum { REQUEST_BYTES = 256 * 1024 }; /* a larger value has a request of its own */
+
+int replaced_values_seal(
+    struct rpc *rpc, const struct tree *values, struct strbuf *ret, struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    _cleanup_free_ char *memory = NULL;
+    _cleanup_tree_ struct tree all = {0};
+    const int r = rpc_call(rpc, V3_READ, "/site/seal-key", json_object(), &reply, reterr);
+    const struct bytes public_key = v3_bytes(reply, "public_key", &memory);
+
+    if (r != 0) {
+        return r;
+    }
+    for (const struct tree_entry *e = values->entries; e < values->entries + values->n; e++) {
+        _cleanup_strbuf_ struct strbuf message = {0}, sealed = {0};
+
+        strbuf_append_bytes(&message, e->key);
+        strbuf_append_char(&message, '\0');
+        strbuf_append_bytes(&message, e->value);
+        if (!seal_close(public_key, strbuf_bytes(&message), &sealed)) {
+            return err_set(reterr, -EINVAL, "the member has sent no usable key for old secrets");
+        }
+        tree_add(&all, (struct tree_entry){.key = e->key, .value = strbuf_bytes(&sealed)});
+    }
+    (void)tree_sort(&all);
+    tree_pack(&all, ret);
+    return 0;
+}
+
+json_t *replaced_values_request(const struct version_record *record)
+{
+    _cleanup_free_ char *key = version_key(VERSIONS_REPLACED, record->number);
+
+    return v3_keys(bytes_str(key), (struct bytes){0});
+}
+
+json_t *replaced_values_take_sealed(
+    const struct version_record *record, const json_t *reply, struct tree *ret)
+{
+    const json_t *kv = json_array_get(json_object_get(reply, "kvs"), 0);
+    json_t *requests = json_array(), *list = NULL;
+    _cleanup_free_ char *memory = NULL;
+    _cleanup_tree_ struct tree all = {0};
+    size_t bytes = 0;
+
+    if (v3_int(kv, "mod_revision") != record->revision ||
+        !tree_unpack(&all, v3_bytes(kv, "value", &memory))) {
+        return requests;
+    }
+    for (const struct tree_entry *e = all.entries; e < all.entries + all.n; e++) {
+        bytes += e->value.len;
+        if (json_array_size(list) % VERSIONS_UNSEAL_MAX == 0 || bytes > REQUEST_BYTES) {
+            list = json_array();
+            bytes = e->value.len;
+            json_array_append_new(requests, json_pack("{s:o}", "sealed", list));
+        }
+        json_array_append_new(list, v3_from_bytes(e->value));
+        tree_add(ret, (struct tree_entry){.key = e->key});
+    }
+    (void)tree_sort(ret);
+    return requests;
+}
+
+void replaced_values_take_opened(const json_t *reply, struct tree *ret)
+{
+    v3_for_each (item, json_object_get(reply, "opened")) {
+        json_auto_t *field = json_pack("{s:O}", "message", item);
+        _cleanup_free_ char *memory = NULL;
+        struct bytes message = v3_bytes(field, "message", &memory);
+        const struct bytes key = bytes_cut(&message, '\0');
+
+        tree_add(ret, (struct tree_entry){.key = key, .value = message});
+    }
+    (void)tree_sort(ret);
+}

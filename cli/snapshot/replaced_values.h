@@ -1,0 +1,24 @@
+/* VERSIONS_REPLACED: the values that a version has replaced, as the store has them. The command
+ * seals each value together with its key, and only a member can open it (site.proto). */
+#ifndef DECREE_CLI_REPLACED_VALUES_H
+#define DECREE_CLI_REPLACED_VALUES_H
+
+#include "rpc.h"
+#include "tree.h"
+#include "version_record.h"
+
+#define REPLACED_UNSEAL_PATH "/site/unseal"
+
+/* Appends the value of VERSIONS_REPLACED. Outcomes as rpc_call. */
+int replaced_values_seal(
+    struct rpc *rpc, const struct tree *values, struct strbuf *ret, struct err *reterr);
+
+/* The range, the caller's. */
+json_t *replaced_values_request(const struct version_record *record);
+/* Adds the keys in its reply, without values. Returns the requests that open them, the caller's.
+ * Here and in the next function, the reply may be NULL. */
+json_t *replaced_values_take_sealed(
+    const struct version_record *record, const json_t *reply, struct tree *ret);
+void replaced_values_take_opened(const json_t *reply, struct tree *ret);
+
+#endif
