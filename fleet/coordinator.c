@@ -490,7 +490,7 @@ static unsigned drawback_of(const struct apply_host *h)
 void coordinator_init(struct coordinator *c)
 {
     c->counts[TURN_WAITING] = c->all.n;
-    c->choice.spares_failing = c->rules.is_revert;
+    c->choice.spares_failing = c->rules.is_revert && !c->rules.undoes_many;
     host_table_for_each (h, c->all) {
         decree_assert(h->turn.state == TURN_WAITING && h->services.n == h->candidate.services.n);
         if (h->has_failed_before && h->candidate.state == CANDIDATE_VICTIM) {

@@ -70,7 +70,8 @@ enum turn_result {
 extern const char *const turn_result_names[TURN_RESULTS];
 
 struct coordinator_rules {
-    bool is_revert; /* it has no witnesses, and only its canaries can stop it */
+    bool is_revert;   /* it has no witnesses, and only its canaries can stop it */
+    bool undoes_many; /* such a revert has canaries among failing hosts too */
     bool is_restart;
     bool is_strict;
     bool has_gate;

@@ -10,6 +10,8 @@
 
 /* The output of a helper that succeeds only because its verb spares a stopped unit. */
 #define UNIT_JOB_STOPPED_TEXT "the unit is stopped"
+/* In the answer of a host, it follows the name of a unit and a blank. Commands look for it. */
+#define UNIT_STAYS_STOPPED_TEXT "is stopped, and stays stopped"
 
 /* Only the agent names this command: UNIT_JOB_REPORT UNIT [OPTION OF JOURNALCTL]… prints a line with
  * the state of the unit, and then becomes journalctl. Its output may have secrets. */

@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "service_facts.h"
 #include "service_inputs.h"
+#include "unit_job.h"
 
 /* ---- live keys ---- */
 
@@ -261,6 +262,19 @@ uint64_t holds_settle_ms(const struct holds *h)
     return ms;
 }
 
+/* Somebody may have stopped a crashing unit, and expects the rollback to bring it back. */
+static void list_stopped_units(const struct held_service *x, struct arena *a, struct call_gaps *ret)
+{
+    _cleanup_str_list_ struct str_list units = service_units(x->version.s, UNIT_ANY_VERB);
+
+    for (size_t i = 0; i < units.n && ret->reasons.n < CALL_GAPS_MAX; i++) {
+        _cleanup_free_ char *text = xasprintf("%s " UNIT_STAYS_STOPPED_TEXT, units.items[i]);
+
+        texts_add(a, &ret->services, x->name);
+        texts_add(a, &ret->reasons, text);
+    }
+}
+
 void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *ret)
 {
     holds_for_each (x, h) {
@@ -276,6 +290,10 @@ void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *r
         for (size_t i = 0; i < gaps->n && ret->reasons.n < CALL_GAPS_MAX; i++) {
             texts_add(a, &ret->services, x->name);
             texts_add(a, &ret->reasons, gaps->items[i]);
+        }
+        if (h->orders.call != NULL && h->orders.call->reverts_to != 0 &&
+            x->machine.cycle->memory.last_reload == LAST_RELOAD_SKIPPED) {
+            list_stopped_units(x, a, ret);
         }
     }
 }

@@ -64,6 +64,7 @@ void apply_deinit(struct apply *a)
     json_decref(a->uploaded);
     json_decref(a->positions);
     json_decref(a->unproven);
+    strbuf_deinit(&a->commit.replaced);
     tree_deinit(&a->bundles);
     role_edits_deinit(&a->grants.edits);
     plan_answers_deinit(&a->answers);

@@ -39,7 +39,8 @@ struct apply_order {
 /* The write of the version. apply_commit.c fills it. */
 struct apply_commit {
     unsigned n_tries;
-    bool is_unsure; /* its reply is lost */
+    bool is_unsure;         /* its reply is lost */
+    struct strbuf replaced; /* its VERSIONS_REPLACED; or empty */
 };
 
 /* apply_publish.c fills it. */
@@ -81,6 +82,7 @@ struct apply {
     json_t *positions; /* in turns.all, by the names of the hosts */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     enum apply_verdict verdict;
+    bool has_refused_puts; /* they may be the cause of a refusal, and not the version */
 
     /* In the store. */
     struct version_record record; /* of this apply; its time names it until it is written */
@@ -127,6 +129,13 @@ bool apply_can_ask(const struct apply *a);
 bool apply_asks_person(const struct apply *a);
 /* Leaves the queue of applies, and waits for a yes. */
 int apply_confirm(struct apply *a, const char *question);
+
+/* ---- apply_remedies.c ---- */
+
+/* After a refusal. Sets has_refused_puts. */
+void apply_name_refused_puts(struct apply *a);
+/* After a rollback: names the services and units that do not run. */
+void apply_name_down(struct apply *a);
 
 /* ---- apply_rollback.c ---- */
 
@@ -266,6 +275,8 @@ char *apply_proof(const struct apply *a, const struct site_group *g);
 
 /* ---- apply_commit.c ---- */
 
+/* Seals the values that the version replaces, or says why it keeps none. */
+int apply_keep_replaced(struct apply *a);
 /* Whether another apply has written a version since the comparison. */
 int apply_is_overtaken(struct apply *a, bool *ret);
 /* Fails if another apply or a put has come since the comparison. */

@@ -3,7 +3,8 @@
  *     if    the head is the version that was compared, nobody has put a changed key since, the
  *           plan is still open, and the command has seen all answers of the hosts
  *     then  values; SITE_CURRENT, proofs, serials and notices of the touched groups; the record;
- *           the outcome of the version before; small parts; deletes unused parts
+ *           the outcome of the version before; the replaced values; small parts; deletes unused
+ * parts
  *
  * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
 #include <inttypes.h>
@@ -11,6 +12,7 @@
 #include "apply.h"
 #include "outcomes.h"
 #include "plan_keys.h"
+#include "replaced_values.h"
 #include "request_limits.h"
 #include "signed_scopes.h"
 #include "signed_store_calls.h"
@@ -118,6 +120,55 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_text(list_consume, xstrdup(VERSIONS_UNDO), NULL); /* it would no longer fit */
     return json_pack(
         "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
+}
+
+/* ---- replaced values ---- */
+
+static int warn_of_loss(struct apply *a, const char *cause)
+{
+    _cleanup_free_ char *text = xasprintf(
+        "this version cannot keep the secrets and puts that it replaces, since %s. A rollback "
+        "finds these secrets only until the store compacts its history",
+        cause);
+
+    strbuf_clear(&a->commit.replaced);
+    err_clear(&a->error);
+    apply_say(a, "note: %s\n", text);
+    return 0;
+}
+
+int apply_keep_replaced(struct apply *a)
+{
+    const struct changeset *c = &a->change;
+    int r;
+
+    if (c->replaced.n == 0) {
+        return 0;
+    }
+    r = replaced_values_seal(a->cli->rpc, &c->replaced, &a->commit.replaced, &a->error);
+    if (r == V3_REFUSED && a->error.cause == DECREE_EUNIMPLEMENTED) {
+        return warn_of_loss(a, "this member is older than release 0.7.0");
+    }
+    if (a->commit.replaced.len + values_txn_bytes(&c->writes) > VALUES_TXN_BYTES_MAX) {
+        return warn_of_loss(a, "they do not fit into its transaction");
+    }
+    return r;
+}
+
+/* An earlier release leaves the values of its dropped versions behind. */
+static void add_replaced(const struct apply *a, struct tree *puts, json_t *operations)
+{
+    _cleanup_free_ char *own = version_key(VERSIONS_REPLACED, apply_number(a));
+    _cleanup_free_ char *oldest =
+        version_key(VERSIONS_REPLACED, MAX(apply_number(a) - VERSIONS_KEPT + 1, INT64_C(0)));
+
+    json_array_append_new(operations,
+        json_pack("{s:o}", "request_delete_range",
+            v3_keys(BYTES_LITERAL(VERSIONS_REPLACED), bytes_str(oldest))));
+    if (a->commit.replaced.len > 0) {
+        tree_add(puts,
+            (struct tree_entry){.key = bytes_str(own), .value = strbuf_bytes(&a->commit.replaced)});
+    }
 }
 
 /* ---- the commit ---- */
@@ -280,7 +331,7 @@ static void add_findings(const struct apply *a, json_t *list)
         add_text(list, outcome_key(a->store.head->number),
             version_outcome_names[a->store.head->outcome]);
     }
-    if (a->store.head->number != 0 && changes_secret(a)) {
+    if (a->store.head->number != 0 && a->commit.replaced.len == 0 && changes_secret(a)) {
         add_text(list, xstrdup(VERSIONS_SECRETS), "");
     }
     add_text(list, unwritten_key(a->record.time_ms), NULL);
@@ -345,6 +396,7 @@ static int send_version(struct apply *a, const struct version *v, json_t *furthe
 
     decree_assert(s->is_on == (statement->purpose == STATEMENT_FOR_APPLY));
     signed_store_list_writes(&s->store, statement, s->renews && a->policy.reads_directory, &all);
+    add_replaced(a, &all, further);
     for (size_t i = 0; i < all.n; i++) {
         values_txn_add(further, &all.entries[i]);
     }
@@ -395,6 +447,7 @@ int apply_commit(struct apply *a)
     record.number = apply_number(a);
     record.digest = digest.text;
     record.has_pieces = a->change.site.has_large_files;
+    record.has_replaced = a->commit.replaced.len > 0;
     add_findings(a, further);
     add_notices(a, further);
     signed_scopes_write(&a->change.site, a->change.signing.is_on, further);

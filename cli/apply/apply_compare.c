@@ -223,13 +223,15 @@ static void take_record(struct apply *a)
     const struct changeset *c = &a->change;
 
     if (c->back.target != NULL) {
-        _cleanup_free_ char *message =
-            xasprintf("back to version %" PRId64, c->back.target->number);
+        _cleanup_free_ char *message = a->policy.merges
+            ? xasprintf("undo version %" PRId64, c->back.undone->number)
+            : xasprintf("back to version %" PRId64, c->back.target->number);
 
         a->record.message = text_keep(&a->memory, message);
     }
     a->record.checkout = c->record.checkout;
     a->record.left = c->record.left;
+    a->record.services = c->record.services;
     a->record.secrets = c->record.secrets;
     a->record.n_secrets = c->record.n_secrets;
     a->record.secret_shapes = c->record.secret_shapes;

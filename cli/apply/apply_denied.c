@@ -89,11 +89,12 @@ static void add_key(struct parts *parts, const char *key)
 static void list_needed_secrets(struct apply *a, struct tree *ret)
 {
     if (a->policy.goes_back && !a->options.keeps_secrets) {
-        changeset_list_changed_secrets(&a->change, ret);
+        tree_add_all(ret, &a->change.back.changed_secrets);
     } else if (a->options.secrets_path != NULL && a->options.prunes) {
         tree_add_all(ret, &a->store.last.secrets.values);
     }
     tree_add_all(ret, &a->change.secrets.supplied.values);
+    tree_add_all(ret, &a->change.back.puts);
 }
 
 /* An unchanged secret in the directory needs no permission. */
@@ -236,14 +237,8 @@ void apply_explain_leftovers(struct apply *a, const struct role_edits *edits)
 
 static void add_way_around_secrets(const struct apply *a, struct strbuf *out)
 {
-    _cleanup_tree_ struct tree secrets = {0};
-
-    if (a->change.back.target != NULL && !a->options.keeps_secrets) {
-        changeset_list_changed_secrets(&a->change, &secrets);
-    }
-    if (secrets.n > 0 && out->len > 0) {
-        _cleanup_free_ char *command =
-            rollback_command(&a->options, a->change.back.target->number, "--keep-secrets");
+    if (a->change.back.changed_secrets.n > 0 && !a->options.keeps_secrets && out->len > 0) {
+        _cleanup_free_ char *command = rollback_same_command(&a->change, "--keep-secrets");
 
         strbuf_printf(out, "\n\nTo roll back all but the secrets: %s", command);
     }

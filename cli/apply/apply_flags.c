@@ -82,10 +82,15 @@ int apply_options_read(
         ret->restarted = word;
         ret->has_max_failures = true; /* of 0, whatever site.conf says */
     } else if (kind == APPLY_REVERTS) {
-        ret->target = word;
-        ret->skips_checks = ret->skips_checks || (ret->writes_first && !ret->is_dry_run);
+        ret->undoes_alone = args_has(args, FLAG_ONLY_VERSION);
+        ret->target = ret->undoes_alone ? args->values[FLAG_ONLY_VERSION] : word;
+        ret->skips_checks |= ret->writes_first && !ret->is_dry_run && !ret->undoes_alone;
     } else {
         ret->directory = site_place_of(args);
+    }
+    if (ret->undoes_alone && word != NULL) {
+        return err_set(reterr, -EINVAL,
+            "give either the version to return to, or --only with the version to undo");
     }
     if (max_failures != NULL && !amount_parse(max_failures, &ret->max_failures)) {
         return err_set(

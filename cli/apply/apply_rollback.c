@@ -25,40 +25,58 @@ static bool is_asked_for(const struct apply *a)
 
 /* ---- the last lines ---- */
 
-static void advise_force(struct apply *a)
+static void advise_way_on(struct apply *a)
 {
-    _cleanup_free_ char *command =
-        rollback_command(&a->options, a->change.back.target->number, ROLLBACK_FORCE_FLAG);
+    const int64_t target = a->change.back.target->number;
+    _cleanup_free_ char *full = rollback_command(&a->options, target, NULL);
+    _cleanup_free_ char *forced = rollback_command(&a->options, target, ROLLBACK_FORCE_FLAG);
     const bool is_current = a->result.is_written || !a->result.is_changed;
 
     if (is_current && a->turns.counts[TURN_FAILED] == 0) {
-        apply_say(a,
-            "The rollback is stored, so do not repeat it without a number. If a program is down, "
-            "start it: decree restart SERVICE\n");
-    } else if (!a->options.writes_first && !a->options.is_dry_run) {
-        apply_say(a, "To roll back each host whose own check and reload pass: %s\n", command);
+        apply_say(a, "The rollback is stored, so do not repeat it without a number.\n");
+        return;
     }
+    if (a->options.writes_first || a->options.is_dry_run || a->has_refused_puts) {
+        return;
+    }
+    if (a->policy.merges) {
+        apply_say(a, "To undo the later versions too: %s\n", full);
+        return;
+    }
+    if (rollback_count_undone(&a->change) > 1 && !is_current) {
+        apply_say(
+            a, "First try to undo the faulty version alone: decree rollback --only VERSION\n");
+    }
+    apply_say(a, "To roll back each host whose own check and reload pass: %s\n", forced);
+}
+
+static void warn_of_directory(struct apply *a)
+{
+    if (a->change.site.refuses_returns || a->store.last.refuses_returns) {
+        apply_say(a,
+            "Your directory is unchanged. Its applies fail until you undo or fix the change "
+            "there.\n");
+        return;
+    }
+    apply_say(a,
+        "Your directory is unchanged, so its next apply, as after a merge, would undo this "
+        "rollback.\n"
+        "To make such an apply fail, add this line to " SITE_CONF_FILE
+        ": after_rollback = error\n");
 }
 
 int rollback_end(struct apply *a, int code)
 {
     if (a->result.is_written && !a->options.accepts_store) {
-        apply_say(a,
-            "Your directory is unchanged, so its next apply, as after a merge, would undo this "
-            "rollback.\n"
-            "To stop applies until you have fixed it: decree site freeze -m 'rolled back'\n");
+        warn_of_directory(a);
     }
     if (code == EXIT_HOST_REFUSED) {
-        advise_force(a);
+        advise_way_on(a);
     }
-    if (code != EXIT_DONE || a->change.back.lost_secrets.n == 0) {
-        return code;
+    if (a->result.arrival != NULL && !a->options.accepts_store) {
+        apply_name_down(a);
     }
-    apply_result_set_error(&a->result, "some secrets cannot come back");
-    text_printf(stderr,
-        "decree: the history no longer has the secrets that are marked 'lost'. "
-        "Apply their earlier values with --secrets\n");
-    return EXIT_SAID_NO;
+    return code;
 }
 
 /* ---- failed applies ---- */
@@ -185,13 +203,13 @@ static bool meets_rollback(struct apply *a)
 
 int rollback_check_start(struct apply *a)
 {
-    const struct version_record *unused;
+    struct way_back unused = {0};
 
     if (!is_asked_for(a) || a->first_round.denial.code != 0) {
         return 0;
     }
     if (a->options.target != NULL) {
-        return versions_find(&a->store.versions, a->options.target, 0, &unused, &a->error);
+        return rollback_find_versions(&a->store, &a->options, &unused, &a->error);
     }
     if (!meets_rollback(a) || find_failures(a).own == NULL) {
         return 0;

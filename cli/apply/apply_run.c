@@ -218,7 +218,7 @@ static int end_apply(struct apply *a, struct followed end)
     if (has_unnoted_failure(a, end.code)) {
         apply_note_unwritten(a, VERSION_FAILED);
         apply_publish_end(a, NULL);
-    } else if (end.wants_revert) {
+    } else if (end.wants_revert && (!a->has_refused_puts || a->options.reverts_on_refusal)) {
         go_back(a);
     } else if (end.code == EXIT_DONE && !a->result.is_changed && a->policy.writes) {
         unwritten_resolve(a->cli->rpc, a->store.head->number);
@@ -248,6 +248,9 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
             place = a.plan.queue;
             a.plan.queue = (struct plan_queue){0};
             continue;
+        }
+        if (end.code == EXIT_HOST_REFUSED) {
+            apply_name_refused_puts(&a);
         }
         code = a.policy.goes_back ? rollback_end(&a, end.code) : end_apply(&a, end);
         if (ret_json != NULL) {

@@ -48,13 +48,17 @@ static int confirm_signing(struct apply *a)
     return r;
 }
 
-/* A rollback after a rollback may ask too; see ask. */
+/* A rollback asks only in doubt. The signer of a former signer's version has read all of it. */
+static bool must_ask(const struct apply *a)
+{
+    const bool has_doubts = a->change.back.is_doubtful && !a->change.signing.is_of_former_signer;
+
+    return !apply_has_consent(a) || (has_doubts && apply_asks_person(a));
+}
+
 static enum statement_purpose first_purpose(const struct apply *a)
 {
-    const bool may_doubt = a->store.head->left != 0 && apply_asks_person(a);
-
-    return apply_has_consent(a) && a->policy.writes && !may_doubt ? STATEMENT_FOR_APPLY
-                                                                  : STATEMENT_FOR_PLAN;
+    return a->policy.writes && !must_ask(a) ? STATEMENT_FOR_APPLY : STATEMENT_FOR_PLAN;
 }
 
 static int sign(struct apply *a)
@@ -200,12 +204,10 @@ static int preview(struct apply *a)
 /* A person may take long, so no plan is open meanwhile. */
 static int ask(struct apply *a)
 {
-    const bool doubts_return = a->change.back.returning != NULL && apply_asks_person(a);
-
-    if (apply_has_consent(a) && !doubts_return) {
-        return 0;
-    }
     open_plan_end(&a->plan);
+    if (a->policy.merges) {
+        return apply_confirm(a, "Undo that version");
+    }
     return apply_confirm(a, a->policy.goes_back ? "Go back to that version" : "Apply this version");
 }
 
@@ -293,11 +295,12 @@ static const struct step {
     {confirm_signing, NULL},
     {sign, NULL},
     {spare_secrets, NULL},
+    {apply_keep_replaced, may_write},
     {grant_for_plan, has_plan},
     {upload_pieces, has_plan},
     {plan, has_plan},
     {preview, NULL}, /* a dry run ends here */
-    {ask, NULL},
+    {ask, must_ask},
     {sign_after_consent, NULL},
     {find_touched, NULL},
     {write_first, writes_first}, /* and --write-first here */

@@ -568,6 +568,7 @@ static struct coordinator_rules rules_of(struct apply *a)
 {
     const struct apply_options *o = &a->options;
     struct coordinator_rules rules = {.is_revert = a->policy.is_lenient,
+        .undoes_many = a->policy.goes_back && rollback_count_undone(&a->change) > 1,
         .is_restart = o->restarted != NULL,
         .is_strict = o->is_strict,
         .has_gate = o->gate != NULL,

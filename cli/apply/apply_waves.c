@@ -14,6 +14,7 @@ struct wave_rules apply_wave_rules(const struct apply *a)
     }
     rules.sizes = o->waves.n > 0 ? o->waves : rules.sizes;
     rules.bake_ms = o->has_bake ? o->bake_ms : rules.bake_ms;
+    rules.bake_ms = a->policy.has_bakes ? rules.bake_ms : 0;
     return rules;
 }
 

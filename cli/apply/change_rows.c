@@ -117,8 +117,7 @@ static void add_secret(
                 ? "    a text becomes a boolean\n"
                 : "    a boolean becomes a text\n");
     } else {
-        site_diff_value(v->k, v->action == VALUE_SECRET_LOST ? "lost" : "keep", v->k.key,
-            to->values, &to->text);
+        site_diff_value(v->k, "keep", v->k.key, to->values, &to->text);
     }
 }
 

@@ -100,13 +100,15 @@ const struct command cmd_site_revert = {
     .alias = "site revert",
     .usage = "[VERSION]",
     .summary = "roll back to the last version that worked, or to VERSION",
-    .details =
-        "Applies the old version as a new version, with plan and canaries.\n"
-        "Deletes the services, values and files that later versions have added, and\n"
-        "restores replaced files and secrets. Right after a failed apply that has written\n"
-        "nothing, it asks at a terminal, and else changes nothing unless you name a VERSION.\n"
-        "It also asks if you have several logins, and name no cluster with --to.\n",
-    .flags = {APPLY_FLAGS, FLAG(KEEP_SECRETS), FLAG(REPAIR)},
+    .details = "Applies the old version as a new version, with plan and canaries. Deletes the\n"
+               "services, values and files that later versions have added, and restores the\n"
+               "files, secrets and puts that they have replaced. VERSION 0 undoes version 1 too.\n"
+               "With --only, it undoes a single version, as git revert does.\n"
+               "\n"
+               "A terminal is asked before it undoes several versions or leaves a newer put, and\n"
+               "if you have several logins and name no cluster with --to. After a failed apply,\n"
+               "a script changes nothing unless it names a VERSION.\n",
+    .flags = {APPLY_FLAGS, FLAG(ONLY_VERSION), FLAG(KEEP_SECRETS), FLAG(REPAIR)},
     .flag_texts = revert_flag_texts,
     .traits = COMMAND_MULTIPLEXES,
     .run = run_revert,

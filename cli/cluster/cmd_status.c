@@ -12,7 +12,9 @@
 #include "cluster_name.h"
 #include "cluster_options.h"
 #include "fleet_keys.h"
+#include "fleet_pages.h"
 #include "hint.h"
+#include "last_change.h"
 #include "hosts_table.h"
 #include "job_record.h"
 #include "lasting_lock.h"
@@ -377,6 +379,12 @@ static void print_site(struct cli *cli)
     print_held_hosts(&all);
     print_gaps_of_signing(&all);
     print_unknown_refusals(all.ca_refusals);
+    if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 && all.has_majority && all.site.n > 0) {
+        _cleanup_fleet_ struct fleet fleet = {0};
+
+        (void)fleet_read_brief(cli->rpc, &fleet, NULL);
+        last_change_print(cli->rpc, &fleet, &all.site);
+    }
     if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
         hint_printf(stdout, "For the output of failed commands, run: decree why\n");
     }

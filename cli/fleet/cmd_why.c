@@ -7,6 +7,7 @@
 #include "fleet_pages.h"
 #include "hint.h"
 #include "job_record.h"
+#include "last_change.h"
 #include "site_words.h"
 #include "table.h"
 #include "version_keys.h"
@@ -126,6 +127,9 @@ static void show_failed_apply(
 
     if (site_state_read(rpc, &site, NULL) == 0 && site.failed != NULL) {
         add_failures(&x, &site.failed->report, fleet, args->n_words > 1 ? args->words[1] : NULL);
+    }
+    if (!is_well && fleet->has_majority) {
+        last_change_print(rpc, fleet, &site);
     }
     if (site.failed == NULL || (json_array_size(rows) == 0 && args->n_words > 0)) {
         (void)fputs(is_well ? "No service has failed\n" : "", stdout);

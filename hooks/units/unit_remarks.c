@@ -5,6 +5,7 @@
 
 #include "file.h"
 #include "unit_file.h"
+#include "unit_job.h"
 
 enum { PROC_BYTES_MAX = 64 * 1024 };
 
@@ -60,7 +61,7 @@ static const char *why_idle(struct unit u)
     if (unit_has(u, OF_UNIT, "UnitFileState", "static")) {
         return "is not started. To run it, give it [Install] with WantedBy=";
     }
-    return "is stopped, and stays stopped";
+    return UNIT_STAYS_STOPPED_TEXT;
 }
 
 static const char *why_unproven(struct unit u, const struct unit_task *t)

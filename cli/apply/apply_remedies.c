@@ -1,0 +1,129 @@
+/* The last lines of a command that has not brought the services back: a refused put is in its way,
+ * or a program needs a start. */
+#include "apply.h"
+#include "fleet_pages.h"
+#include "last_change.h"
+#include "shell_word.h"
+#include "unit_job.h"
+
+enum { SERVICES_MAX = 5 };
+
+/* ---- refused puts ---- */
+
+static void name_refused_puts(struct apply *a, const struct service_line *s)
+{
+    _cleanup_free_ char *name = text_escaped(bytes_str(s->name));
+    _cleanup_strbuf_ struct strbuf puts = {0};
+    _cleanup_site_state_ struct site_state now = {.is_linearizable = true};
+
+    if (site_state_read(a->cli->rpc, &now, NULL) != 0 ||
+        last_change_name_puts(a->cli->rpc, s, &now, s->rendered_revision, &puts) == 0) {
+        return;
+    }
+    a->has_refused_puts = true;
+    apply_say(a,
+        "The service %s has refused a put, which is still in the store. Undo it, and try "
+        "again:\n%s",
+        name, strbuf_cstr(&puts));
+}
+
+static bool has_refused(const struct service_line *s)
+{
+    return service_state_coarse(s->state) == HOST_REFUSED && s->rendered_revision != 0;
+}
+
+/* A plan renders the values of the store, also if the host has refused them. */
+void apply_name_refused_puts(struct apply *a)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+    struct texts named = {0};
+
+    (void)fleet_read_brief(a->cli->rpc, &fleet, NULL);
+    for (size_t i = 0; i < fleet.n && named.n < SERVICES_MAX; i++) {
+        if (!fleet.hosts[i]->is_alive || host_record_is_ok(fleet.hosts[i])) {
+            continue;
+        }
+        host_record_for_each (s, fleet.hosts[i]) {
+            if (has_refused(s) && !texts_have(named, s->name)) {
+                texts_add(&a->memory, &named, s->name);
+                name_refused_puts(a, s);
+            }
+        }
+    }
+}
+
+/* ---- what is still down ---- */
+
+static void name_stopped_units(struct apply *a)
+{
+    v3_for_each (row, a->result.unproven) {
+        const char *reason = v3_text(row, "reason"), *rest = strchr(reason, ' ');
+        _cleanup_free_ char *unit = NULL, *word = NULL, *hosts = NULL;
+
+        if (rest == NULL || strcmp(rest + 1, UNIT_STAYS_STOPPED_TEXT) != 0) {
+            continue;
+        }
+        unit = xstrndup(reason, (size_t)(rest - reason));
+        word = shell_word(unit);
+        hosts = names_brief(json_object_get(row, "hosts"));
+        apply_say(a, "%s is still stopped on %s. To start it, run there: systemctl start %s\n",
+            unit, hosts, word);
+    }
+}
+
+/* {SERVICE: [HOST, …]}, the caller's. */
+static json_t *list_down(const struct fleet *fleet)
+{
+    json_t *down = json_object();
+
+    for (size_t i = 0; i < fleet->n; i++) {
+        if (!fleet->hosts[i]->is_alive || host_record_is_ok(fleet->hosts[i])) {
+            continue;
+        }
+        host_record_for_each (s, fleet->hosts[i]) {
+            if (s->from[0] == '\0' || service_state_coarse(s->state) != HOST_DOWN) {
+                continue;
+            }
+            if (json_object_get(down, s->name) == NULL) {
+                json_object_set_new(down, s->name, json_array());
+            }
+            json_array_append_new(
+                json_object_get(down, s->name), text_json(fleet->hosts[i]->head.name));
+        }
+    }
+    return down;
+}
+
+static bool can_restart(const struct site *site, const char *service)
+{
+    for (size_t i = 0; i < site->n_groups; i++) {
+        if (site_group_can_restart(&site->groups[i], service)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void apply_name_down(struct apply *a)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+    json_auto_t *down = NULL;
+    const char *service;
+    json_t *hosts;
+
+    name_stopped_units(a);
+    (void)fleet_read_brief(a->cli->rpc, &fleet, NULL);
+    down = list_down(&fleet);
+    json_object_foreach(down, service, hosts)
+    {
+        _cleanup_free_ char *name = text_escaped(bytes_str(service)), *word = shell_word(name);
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        apply_say(a, "%s is still down on %s; decree why says more. ", name, names);
+        if (can_restart(&a->change.site, service)) {
+            apply_say(a, "To start it: decree restart %s\n", word);
+        } else {
+            apply_say(a, "It has no 'restart' command, so start its program on these hosts.\n");
+        }
+    }
+}
