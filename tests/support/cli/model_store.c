@@ -1,6 +1,7 @@
 #include "model_store.h"
 
 #include "scope.h"
+#include "tree_pack.h"
 
 void model_store_deinit(struct model_store *m)
 {
@@ -148,6 +149,17 @@ static struct past_value past_of(const struct model_store *m, const struct tree_
                          : (struct past_value){.state = PAST_ABSENT};
 }
 
+static void read_replaced(
+    const struct model_store *m, const struct version_record *record, struct tree *ret)
+{
+    _cleanup_free_ char *key = version_key(VERSIONS_REPLACED, record->number);
+
+    decree_assert(tree_unpack(ret, find_at(m, bytes_str(key), m->revision)->value));
+    for (size_t i = 0; i < ret->n; i++) {
+        ret->entries[i].value.len *= !is_denied(m, ret->entries[i].key);
+    }
+}
+
 static void answer(const struct model_store *m, struct snapshot *s, const struct needs *n)
 {
     struct tree *const answers[] = {
@@ -172,6 +184,8 @@ static void answer(const struct model_store *m, struct snapshot *s, const struct
         s->kept[position].knows[v->fact] = true;
         if (v->fact == VERSION_FILES) {
             read_files(m, s, position);
+        } else if (v->fact == VERSION_REPLACED) {
+            read_replaced(m, v->record, &s->kept[position].replaced);
         }
     }
     for (size_t i = 0; i < ARRAY_SIZE(answers); i++) {
@@ -231,9 +245,15 @@ static void commit_record(struct model_store *m, const struct changeset *c)
     char *change = (char[]){"a change"};
     struct version_record record = c->record;
     _cleanup_free_ char *text = NULL;
+    _cleanup_free_ char *key = version_key(VERSIONS_REPLACED, (int64_t)m->n_versions);
+    _cleanup_strbuf_ struct strbuf replaced = {0};
 
+    tree_pack(&c->replaced, &replaced);
+    add(m, (struct tree_entry){.key = bytes_str(key), .value = strbuf_bytes(&replaced)});
+    record.has_replaced = c->replaced.n > 0 && !m->is_old;
     record.number = (int64_t)m->n_versions;
     record.digest = digest.text;
+    record.author = "ann";
     record.release = "0.7.0";
     record.changes = (struct texts){.items = &change, .n = 1};
     text = version_record_format(&record);

@@ -10,7 +10,6 @@ static void say_value(const struct value_change *v, struct strbuf *out)
         [VALUE_CONFLICT] = "conflict",
         [VALUE_KEPT] = "keep",
         [VALUE_SECRET_KEPT] = "keep secret",
-        [VALUE_SECRET_LOST] = "lose secret",
         [VALUE_SECRET_ADOPTED] = "adopt secret",
         [VALUE_SECRET_RETYPED] = "retype secret"};
     const char *key = (const char *)v->k.key.data;
@@ -52,6 +51,9 @@ static void say_decisions(const struct changeset *c, struct strbuf *out)
         say_keys("first revoke", r->group, r->leaks, out);
         say_keys("revoke", r->group, r->revocations, out);
     }
+    if (c->back.is_doubtful) {
+        strbuf_append_str(out, "asks at a terminal\n");
+    }
     if (c->roles.needs_root) {
         strbuf_append_str(out, "needs root\n");
     }
@@ -83,7 +85,8 @@ static void take_word(
         bool *flag;
     } flags[] = {{"--overwrite", &o->overwrites}, {"--prune", &o->prunes},
         {"--keep-secrets", &o->keeps_secrets}, {"--remove-files", &o->removes_files},
-        {"--dry-run", &o->is_dry_run}, {"--at-terminal", &w->can_ask}};
+        {"--only", &o->undoes_alone}, {"--dry-run", &o->is_dry_run},
+        {"--at-terminal", &w->can_ask}};
 
     if (word.data[0] == '/') {
         const struct bytes key = bytes_cut(&word, '=');
@@ -190,6 +193,8 @@ void model_team_run(struct model_team *t, struct bytes command, struct strbuf *o
         t->store.compacted = ++t->store.revision;
     } else if (bytes_is(verb, "deny")) {
         t->store.denied = keep(t, command);
+    } else if (bytes_is(verb, "release")) {
+        t->store.is_old = bytes_is(command, "0.6.0");
     } else if (bytes_is(verb, "values")) {
         show_values(t, out);
     } else {

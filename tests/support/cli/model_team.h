@@ -4,6 +4,7 @@
  *     put KEY VALUE        also `lease KEY VALUE` and `del KEY`
  *     compact
  *     deny PREFIX          from now on, the user may not read these keys
+ *     release 0.6.0        or 0.7.0: the release that writes the next versions
  *     apply [FLAG…] [KEY=SECRET…]
  *     rollback [VERSION] [FLAG…]
  *     values               shows the store
