@@ -37,6 +37,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .statement = field_text(a, json, "statement"),
         .signer = field_text(a, json, "signer"),
         .left = field_count(json, "left"),
+        .undone_alone = field_count(json, "undone"),
         .after = field_count(json, "after"),
         .restarted = field_text(a, json, "restarted"),
         .is_resolved = field_flag(json, "resolved"),
@@ -84,6 +85,7 @@ static json_t *common_json(const struct version_record *v)
     field_set_text(json, "digest", v->digest);
     field_set_text(json, "signer", v->signer);
     field_set_count(json, "left", v->left);
+    field_set_count(json, "undone", v->undone_alone);
     return json;
 }
 

@@ -44,7 +44,8 @@ struct version_record {
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
     const char *statement;      /* of a signed site, with its signature */
     const char *signer;         /* its name, for people; nothing proves it */
-    int64_t left;               /* of a revert: the reverted version; else 0 */
+    int64_t left;               /* of a revert: the version before it; else 0 */
+    int64_t undone_alone;       /* of `rollback --only`: the undone version; else 0 */
 
     /* Of an apply without a write. */
     int64_t after;         /* the current version at this time */
@@ -64,6 +65,11 @@ int64_t version_secret_revision(const struct version_record *v, const struct ver
 static inline const char *version_record_user(const struct version_record *v)
 {
     return v->user[0] != '\0' ? v->user : v->author;
+}
+/* Of a revert: the newest version whose changes it has undone. */
+static inline int64_t version_record_undone(const struct version_record *v)
+{
+    return v->undone_alone != 0 ? v->undone_alone : v->left;
 }
 /* For `decree site log`. */
 json_t *version_record_json(const struct version_record *v);

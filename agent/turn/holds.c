@@ -291,8 +291,7 @@ void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *r
             texts_add(a, &ret->services, x->name);
             texts_add(a, &ret->reasons, gaps->items[i]);
         }
-        if (h->orders.call != NULL && h->orders.call->reverts_to != 0 &&
-            x->machine.cycle->memory.last_reload == LAST_RELOAD_SKIPPED) {
+        if (h->orders.call != NULL && h->orders.call->reverts_to != 0 && !x->machine.must_settle) {
             list_stopped_units(x, a, ret);
         }
     }

@@ -39,7 +39,8 @@ struct apply_order {
 /* The write of the version. apply_commit.c fills it. */
 struct apply_commit {
     unsigned n_tries;
-    bool is_unsure;         /* its reply is lost */
+    bool is_unsure; /* its reply is lost */
+    bool has_sealed;
     struct strbuf replaced; /* its VERSIONS_REPLACED; or empty */
 };
 
@@ -82,6 +83,7 @@ struct apply {
     json_t *positions; /* in turns.all, by the names of the hosts */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     enum apply_verdict verdict;
+    bool had_down;         /* some service was down before the write */
     bool has_refused_puts; /* they may be the cause of a refusal, and not the version */
 
     /* In the store. */
@@ -134,7 +136,9 @@ int apply_confirm(struct apply *a, const char *question);
 
 /* After a refusal. Sets has_refused_puts. */
 void apply_name_refused_puts(struct apply *a);
-/* After a rollback: names the services and units that do not run. */
+/* Before apply_follow. */
+bool apply_has_down_services(const struct apply *a);
+/* After a rollback: names the services and units which do not run. */
 void apply_name_down(struct apply *a);
 
 /* ---- apply_rollback.c ---- */
@@ -275,8 +279,6 @@ char *apply_proof(const struct apply *a, const struct site_group *g);
 
 /* ---- apply_commit.c ---- */
 
-/* Seals the values that the version replaces, or says why it keeps none. */
-int apply_keep_replaced(struct apply *a);
 /* Whether another apply has written a version since the comparison. */
 int apply_is_overtaken(struct apply *a, bool *ret);
 /* Fails if another apply or a put has come since the comparison. */

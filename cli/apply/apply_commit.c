@@ -137,14 +137,11 @@ static int warn_of_loss(struct apply *a, const char *cause)
     return 0;
 }
 
-int apply_keep_replaced(struct apply *a)
+static int seal_replaced(struct apply *a)
 {
     const struct changeset *c = &a->change;
     int r;
 
-    if (c->replaced.n == 0) {
-        return 0;
-    }
     r = replaced_values_seal(a->cli->rpc, &c->replaced, &a->commit.replaced, &a->error);
     if (r == V3_REFUSED && a->error.cause == DECREE_EUNIMPLEMENTED) {
         return warn_of_loss(a, "this member is older than release 0.7.0");
@@ -153,6 +150,11 @@ int apply_keep_replaced(struct apply *a)
         return warn_of_loss(a, "they do not fit into its transaction");
     }
     return r;
+}
+
+static bool must_seal(const struct apply *a)
+{
+    return a->change.replaced.n > 0 && !a->commit.has_sealed;
 }
 
 /* An earlier release leaves the values of its dropped versions behind. */
@@ -422,6 +424,9 @@ static void read_before_write(struct apply *a)
     apply_want_parts(a, &reads);
     rpc_read_ahead(a->cli->rpc, &reads);
     rpc_call_ahead(a->cli->rpc, "/auth/status", json_object());
+    if (must_seal(a)) {
+        rpc_call_ahead(a->cli->rpc, REPLACED_KEY_PATH, json_object());
+    }
     values_read_ahead(a->cli->rpc, &a->change.writes);
 }
 
@@ -447,15 +452,17 @@ int apply_commit(struct apply *a)
     record.number = apply_number(a);
     record.digest = digest.text;
     record.has_pieces = a->change.site.has_large_files;
+    read_before_write(a);
+    r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
+    r = r == 0 && must_seal(a) ? seal_replaced(a) : r;
+    if (r != 0 || a->result.is_written) {
+        return r;
+    }
+    a->commit.has_sealed = true;
     record.has_replaced = a->commit.replaced.len > 0;
     add_findings(a, further);
     add_notices(a, further);
     signed_scopes_write(&a->change.site, a->change.signing.is_on, further);
-    read_before_write(a);
-    r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
-    if (r != 0 || a->result.is_written) {
-        return r;
-    }
     r = check_freeze(a);
     r = r != 0 ? r : apply_grant(a);
     r = r != 0 ? r : apply_write_parts(a, further);

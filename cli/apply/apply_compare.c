@@ -167,7 +167,7 @@ static int check_rollbacks(struct apply *a)
                 "%s has reverted version %" PRId64 " while this apply was waiting, and it would "
                 "undo that, so nothing is written; see decree site log, and apply again if the "
                 "directory is right",
-                v->author, v->left);
+                v->author, version_record_undone(v));
         }
     }
     return 0;
@@ -231,6 +231,7 @@ static void take_record(struct apply *a)
     }
     a->record.checkout = c->record.checkout;
     a->record.left = c->record.left;
+    a->record.undone_alone = c->record.undone_alone;
     a->record.services = c->record.services;
     a->record.secrets = c->record.secrets;
     a->record.n_secrets = c->record.n_secrets;

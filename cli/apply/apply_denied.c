@@ -117,7 +117,7 @@ static void hide_unless_needed(struct parts *parts, struct bytes secret, const s
 }
 
 /* The caller's. */
-static json_t *list_parts(struct apply *a)
+static json_t *list_parts(struct apply *a, bool with_secrets)
 {
     struct parts parts = {.all = json_object()};
     _cleanup_tree_ struct tree needed = {0};
@@ -125,7 +125,9 @@ static json_t *list_parts(struct apply *a)
 
     (void)secret_marks_read(a->cli->rpc, &marks, NULL);
     strbuf_printf(&marks, "\n%s", strbuf_cstr(&a->change.site.marks));
-    list_needed_secrets(a, &needed);
+    if (with_secrets) {
+        list_needed_secrets(a, &needed);
+    }
     list_needed_values(
         &a->change.site.values, &a->store.last.values, strbuf_bytes(&marks), &needed);
     list_needed_values(
@@ -179,11 +181,12 @@ static void add_group_commands(struct strbuf *out, const struct role_edits *edit
     }
 }
 
-static void add_user_grants(struct apply *a, const char *user, struct strbuf *out)
+static void add_user_grants(
+    struct apply *a, const char *user, bool with_secrets, struct strbuf *out)
 {
     _cleanup_free_ char *role = xasprintf("deploy-%s", user);
     _cleanup_strbuf_ struct strbuf grants = {0};
-    json_auto_t *parts = list_parts(a);
+    json_auto_t *parts = list_parts(a, with_secrets);
     const char *part;
     json_t *keys;
 
@@ -235,11 +238,18 @@ void apply_explain_leftovers(struct apply *a, const struct role_edits *edits)
         a->error.text, strbuf_cstr(&commands));
 }
 
-static void add_way_around_secrets(const struct apply *a, struct strbuf *out)
+/* Only if the user may read all other keys. */
+static void add_way_around_secrets(struct apply *a, const char *user, struct strbuf *out)
 {
-    if (a->change.back.changed_secrets.n > 0 && !a->options.keeps_secrets && out->len > 0) {
-        _cleanup_free_ char *command = rollback_same_command(&a->change, "--keep-secrets");
+    _cleanup_strbuf_ struct strbuf grants = {0};
+    _cleanup_free_ char *command = NULL;
 
+    if (a->change.back.changed_secrets.n == 0 || a->options.keeps_secrets || out->len == 0) {
+        return;
+    }
+    command = rollback_same_command(&a->change, "--keep-secrets");
+    add_user_grants(a, user, false, &grants);
+    if (grants.len == 0) {
         strbuf_printf(out, "\n\nTo roll back all but the secrets: %s", command);
     }
 }
@@ -253,9 +263,9 @@ void apply_explain_denial(struct apply *a)
     if (is_denied(a, head)) {
         strbuf_printf(&commands, "\n  decree user grant-role %s " SITE_DEPLOY_ROLE, user);
     }
-    add_user_grants(a, user, &commands);
+    add_user_grants(a, user, true, &commands);
     add_group_grants(a, &commands);
-    add_way_around_secrets(a, &commands);
+    add_way_around_secrets(a, user, &commands);
     (void)err_set(&a->error, V3_REFUSED, "%s%s%s", cause,
         commands.len > 0 ? "\nRoot can grant what is missing:\n" : "", strbuf_cstr(&commands));
 }

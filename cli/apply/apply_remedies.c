@@ -1,4 +1,4 @@
-/* The last lines of a command that has not brought the services back: a refused put is in its way,
+/* The last lines if the services are not back: a refused put is in its way,
  * or a program needs a start. */
 #include "apply.h"
 #include "fleet_pages.h"
@@ -94,14 +94,38 @@ static json_t *list_down(const struct fleet *fleet)
     return down;
 }
 
-static bool can_restart(const struct site *site, const char *service)
+bool apply_has_down_services(const struct apply *a)
 {
-    for (size_t i = 0; i < site->n_groups; i++) {
-        if (site_group_can_restart(&site->groups[i], service)) {
-            return true;
+    json_auto_t *down = list_down(&a->store.fleet);
+
+    return json_object_size(down) > 0;
+}
+
+/* `decree restart` leaves a stopped unit alone. */
+static void advise_restart(struct apply *a, const struct site_group *g, const char *service)
+{
+    _cleanup_str_list_ struct str_list units = site_group_restarted_units(g, service);
+    _cleanup_free_ char *word = shell_word(service);
+
+    apply_say(a, "To start it: decree restart %s\n", word);
+    for (size_t i = 0; i < units.n; i++) {
+        _cleanup_free_ char *unit = shell_word(units.items[i]);
+
+        apply_say(a, "If somebody has stopped its unit, run there: systemctl start %s\n", unit);
+    }
+}
+
+static void advise_start(struct apply *a, const char *service)
+{
+    const struct site *site = &a->change.site;
+
+    for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
+        if (site_group_can_restart(g, service)) {
+            advise_restart(a, g, service);
+            return;
         }
     }
-    return false;
+    apply_say(a, "It has no 'restart' command, so start its program on these hosts.\n");
 }
 
 void apply_name_down(struct apply *a)
@@ -116,14 +140,10 @@ void apply_name_down(struct apply *a)
     down = list_down(&fleet);
     json_object_foreach(down, service, hosts)
     {
-        _cleanup_free_ char *name = text_escaped(bytes_str(service)), *word = shell_word(name);
+        _cleanup_free_ char *name = text_escaped(bytes_str(service));
         _cleanup_free_ char *names = names_brief(hosts);
 
         apply_say(a, "%s is still down on %s; decree why says more. ", name, names);
-        if (can_restart(&a->change.site, service)) {
-            apply_say(a, "To start it: decree restart %s\n", word);
-        } else {
-            apply_say(a, "It has no 'restart' command, so start its program on these hosts.\n");
-        }
+        advise_start(a, service);
     }
 }

@@ -54,8 +54,7 @@ static void warn_of_directory(struct apply *a)
 {
     if (a->change.site.refuses_returns || a->store.last.refuses_returns) {
         apply_say(a,
-            "Your directory is unchanged. Its applies fail until you undo or fix the change "
-            "there.\n");
+            "Your directory is unchanged. Its applies fail while it has all the undone changes.\n");
         return;
     }
     apply_say(a,
@@ -67,13 +66,16 @@ static void warn_of_directory(struct apply *a)
 
 int rollback_end(struct apply *a, int code)
 {
+    const bool may_be_down =
+        a->had_down || code != EXIT_DONE || json_array_size(a->result.unproven) > 0;
+
     if (a->result.is_written && !a->options.accepts_store) {
         warn_of_directory(a);
     }
     if (code == EXIT_HOST_REFUSED) {
         advise_way_on(a);
     }
-    if (a->result.arrival != NULL && !a->options.accepts_store) {
+    if (a->result.arrival != NULL && !a->options.accepts_store && may_be_down) {
         apply_name_down(a);
     }
     return code;

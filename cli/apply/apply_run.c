@@ -85,6 +85,7 @@ static struct followed follow(struct apply *a)
     const bool retries = a->policy.retries_services && apply_has_stuck_services(a);
     struct followed followed;
 
+    a->had_down = apply_has_down_services(a);
     if (retries && !a->result.is_written && !a->options.writes_first) {
         apply_retry_versions(a);
     }
@@ -113,7 +114,7 @@ static void end_dry_run(struct apply *a)
     }
 }
 
-/* Undoes what the steps have done for a version that is not written. r: their outcome. Returns the
+/* Undoes the steps for an unwritten version. r: their outcome. Returns the
  * exit code. */
 static int wind_up(struct apply *a, int r)
 {

@@ -194,7 +194,7 @@ static int preview(struct apply *a)
     if (back->returning != NULL) {
         _cleanup_free_ char *text = xasprintf("this brings back version %" PRId64
                                               ", which %s has reverted; see decree site log",
-            back->returning->number, version_record_user(back->undone_by));
+            version_record_undone(back->undone_by), version_record_user(back->undone_by));
 
         apply_warn(a, bytes_str(text));
     }
@@ -295,7 +295,6 @@ static const struct step {
     {confirm_signing, NULL},
     {sign, NULL},
     {spare_secrets, NULL},
-    {apply_keep_replaced, may_write},
     {grant_for_plan, has_plan},
     {upload_pieces, has_plan},
     {plan, has_plan},

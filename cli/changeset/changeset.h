@@ -20,7 +20,7 @@
 
 enum { CHANGESET_REFUSED = 1, CHANGESET_LACKS_READS };
 
-/* What the user asks for. */
+/* The request of the user. */
 struct wanted {
     const struct apply_options *options; /* borrowed, as are the texts */
     const char *cluster;                 /* of --to, or NULL */
@@ -144,7 +144,7 @@ struct changeset {
     struct strbuf packed;         /* its files */
     struct tree derived;          /* site_derived.h */
     struct strbuf marks;          /* of the store and of the site */
-    struct version_record record; /* only its checkout, `left`, `services` and the secrets */
+    struct version_record record; /* without its author, message and signature */
     struct way_back back;
     struct secret_changes secrets;
     struct signing signing;
@@ -214,12 +214,12 @@ bool changeset_changes_signers(const struct changeset *c);
 /* Fills `target` and `undone` of ret, by the options. */
 int rollback_find_versions(const struct snapshot *s, const struct apply_options *o,
     struct way_back *ret, struct err *reterr);
-/* The command that returns to this version, with the user's flags; the caller's. further_flag may
+/* The command to return to this version, with the user's flags; the caller's. further_flag may
  * be NULL. */
 char *rollback_command(const struct apply_options *o, int64_t version, const char *further_flag);
 /* The same for the user's own command, with its version. */
 char *rollback_same_command(const struct changeset *c, const char *further_flag);
-/* The undone versions that have changed anything. */
+/* The undone versions with any change. */
 size_t rollback_count_undone(const struct changeset *c);
 
 #endif

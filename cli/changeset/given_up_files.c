@@ -175,7 +175,7 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
         return has_left_reverted_tree(l, line->dest);
     case GIVEN_UP_LOST:
         return !l->c->store->reach.has_gone_back;
-    default: /* a host that has missed a `kept` still needs a copy of that file */
+    default: /* after a missed `kept`, a host still needs a copy of the file */
         return true;
     }
 }

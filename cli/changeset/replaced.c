@@ -1,5 +1,5 @@
-/* A version keeps each value that it replaces, unless the files of the version before have it: all
- * secrets, and the puts that stood in place of the site's values. The command seals them.
+/* A version keeps each replaced value, unless the files of the version before have it: all
+ * secrets, and the puts standing in place of the site's values. The command seals them.
  *
  * An entry names its *base*, the site's own value at that time. A rollback takes the oldest entry
  * of the undone versions whose base is the target's value. So a put returns only together with the
@@ -98,7 +98,7 @@ static struct past_value past_of(const struct tree_entry *e)
                      : (struct past_value){.state = PAST_ABSENT};
 }
 
-/* An entry without a value tells a rollback that the history may have a put that must not return.
+/* An entry without a value keeps a rollback from taking an unwanted put out of the history.
  */
 static void note_secret(struct changeset *c, struct key_change k, const struct tree_entry *recorded)
 {

@@ -1,5 +1,5 @@
-/* Puts back what the undone versions have replaced (replaced.c). If they have not kept a secret, it
- * comes from the history of the store. If that is compacted, the rollback stops here.
+/* Puts back the values replaced by the undone versions (replaced.c). If they have not kept a
+ * secret, it comes from the history of the store. After a compaction, the rollback stops here.
  *
  * A secret stays if somebody has put it since the last version, or if the target cannot read it. */
 #include "secret_digest.h"
@@ -21,6 +21,39 @@ static bool target_may_read(const struct changeset *c, struct bytes key)
     for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
         if ((layer.len == 0 || bytes_is(layer, g->name)) && site_group_reader(g, key) != NULL) {
             return true;
+        }
+    }
+    return false;
+}
+
+static bool covers(const json_t *scopes, struct bytes key)
+{
+    v3_for_each (scope, scopes) {
+        if (site_scope_covers(json_string_value(scope), key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A merge keeps the later changes of a service, and these may need the secret. */
+static bool later_version_may_read(const struct changeset *c, struct bytes key)
+{
+    const struct site *now = &c->store->last;
+
+    for (size_t i = 0; i < now->n_groups && c->policy.merges; i++) {
+        const struct site_group *g = &now->groups[i];
+        const struct site_group *earlier = site_find_group(&c->back.after, g->name);
+        const json_t *digests = earlier != NULL ? earlier->digests : NULL;
+        const char *service;
+        json_t *digest;
+
+        json_object_foreach(g->digests, service, digest)
+        {
+            if (!json_equal(json_object_get(digests, service), digest) &&
+                covers(json_object_get(g->keys, service), key)) {
+                return true;
+            }
         }
     }
     return false;
@@ -136,14 +169,16 @@ static struct past_value find_secret(const struct changeset *c, struct bytes key
 static void restore_secret(struct changeset *c, struct bytes key, struct texts *lost)
 {
     const struct past_value past = find_secret(c, key);
-    const struct tree_entry *fallback = tree_find(&c->site.values, key);
+    const struct tree_entry *fallback = tree_find(&target_of(c)->values, key);
     const struct tree_entry e = {.key = key, .value = past.value};
     const bool is_default = fallback != NULL && bytes_eq(fallback->value, past.value);
+    const bool is_needed_later =
+        past.state == PAST_ABSENT && fallback == NULL && later_version_may_read(c, key);
     _cleanup_free_ char *name = text_escaped(key);
 
     if (past.state == PAST_FOUND && !is_default) {
         tree_add(&c->secrets.supplied.values, e);
-    } else if (!target_may_read(c, key)) {
+    } else if (!target_may_read(c, key) || is_needed_later) {
         tree_add(&c->back.present_secrets, e);
     } else if (past.state != PAST_GONE) {
         tree_add(&c->back.unwanted_secrets, e);

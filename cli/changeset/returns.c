@@ -1,20 +1,20 @@
-/* Finds out whether the new version brings back a version that a rollback has undone. That happens
+/* Finds out whether the new version brings back a version after its rollback. This happens
  * when a directory still has the bad change. Several rollbacks in a row have each left a version.
  */
 #include "secret_digest.h"
 #include "stages.h"
 
-/* The differences between the reverted version and the current version. */
+/* The changes which a rollback has undone, and which the current version still lacks. */
 struct undone {
     size_t n, n_repeated;
 };
 
-/* Each of the three trees has the files of a site, or each has the values. */
-struct three_trees {
-    const struct tree *left, *current, *wanted;
+/* Each tree has the files of a site, or each has the values. */
+struct four_trees {
+    const struct tree *left, *rollback, *current, *wanted;
 };
 
-static void count_undone(struct three_trees t, const struct tree *keys, struct undone *undone)
+static void count_undone(struct four_trees t, const struct tree *keys, struct undone *undone)
 {
     for (size_t i = 0; i < keys->n; i++) {
         const struct bytes key = keys->entries[i].key;
@@ -25,7 +25,8 @@ static void count_undone(struct three_trees t, const struct tree *keys, struct u
         if (is_file && (site_is_own_file(path) || site_is_values_file(path))) {
             continue;
         }
-        if (!same_value(left, tree_find(t.current, key))) {
+        if (!same_value(left, tree_find(t.rollback, key)) &&
+            !same_value(left, tree_find(t.current, key))) {
             undone->n++;
             undone->n_repeated += same_value(left, tree_find(t.wanted, key));
         }
@@ -47,20 +48,24 @@ static void count_secrets(const struct changeset *c, const struct tree *left, st
 }
 
 /* Further changes do not count: a colleague's checkout may have the fault and something new. */
-static bool repeats_all_changes(struct changeset *c, const struct version_record *reverted)
+static bool repeats_all_changes(struct changeset *c, const struct version_record *reverted,
+    const struct version_record *rollback)
 {
-    _cleanup_site_ struct site left = {0};
-    const struct three_trees files = {&left.files, &c->store->last.files, &c->site.files};
-    const struct three_trees values = {&left.values, &c->store->last.values, &c->site.values};
+    const struct site *last = &c->store->last;
+    _cleanup_site_ struct site left = {0}, earlier = {0};
+    const struct site *back = rollback == c->store->head ? last : &earlier;
+    const struct four_trees files = {&left.files, &back->files, &last->files, &c->site.files};
+    const struct four_trees values = {&left.values, &back->values, &last->values, &c->site.values};
     struct undone undone = {0};
 
-    if (snapshot_load_site(c->store, reverted, &left, NULL) != 0) {
+    if (snapshot_load_site(c->store, reverted, &left, NULL) != 0 ||
+        (back != last && snapshot_load_site(c->store, rollback, &earlier, NULL) != 0)) {
         return false;
     }
     count_undone(files, files.left, &undone);
-    count_undone(files, files.current, &undone);
+    count_undone(files, files.rollback, &undone);
     count_undone(values, values.left, &undone);
-    count_undone(values, values.current, &undone);
+    count_undone(values, values.rollback, &undone);
     count_secrets(c, &left.secrets.values, &undone);
     return undone.n > 0 && undone.n_repeated == undone.n;
 }
@@ -86,7 +91,7 @@ void returns_find(struct changeset *c)
 {
     const struct version_record *rollback = c->store->head, *left = left_by(c, rollback);
 
-    while (left != NULL && left != c->back.target && !repeats_all_changes(c, left)) {
+    while (left != NULL && left != c->back.target && !repeats_all_changes(c, left, rollback)) {
         rollback = left;
         left = left_by(c, rollback);
     }
@@ -107,6 +112,6 @@ int returns_check(struct changeset *c)
         " has after_rollback = error. Nothing is written.\n"
         "Undo or fix that change in the directory. To bring it back on purpose, apply at a "
         "terminal without --yes, or run: decree rollback %" PRId64,
-        c->back.returning->number, version_record_user(c->back.undone_by),
+        version_record_undone(c->back.undone_by), version_record_user(c->back.undone_by),
         c->back.returning->number);
 }

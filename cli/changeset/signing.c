@@ -158,7 +158,7 @@ static bool has_unverified_parts(const struct changeset *c)
     return s->verified != NULL || s->pinned.keys.n > 0;
 }
 
-/* The store can mark a value that it has forged. So its marks count only in output that may reach a
+/* The store can forge a value and mark it. So its marks count only in output which may reach a
  * log, and hide nothing from a person who is asked. */
 static void choose_marks(struct changeset *c, struct strbuf *ret)
 {

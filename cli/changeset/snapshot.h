@@ -1,4 +1,4 @@
-/* What a command has read of the store, as types. cli/snapshot/ fills it, and the change set only
+/* The store as a command has read it, in types. cli/snapshot/ fills it, and the change set only
  * reads it. The first part is always there. The second part grows with the needs (needs.h). */
 #ifndef DECREE_CLI_SNAPSHOT_H
 #define DECREE_CLI_SNAPSHOT_H

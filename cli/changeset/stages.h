@@ -42,6 +42,8 @@ static inline bool asks_person(const struct changeset *c)
 void way_back_need(struct changeset *c);
 /* Makes the site of a rollback. */
 int way_back_load(struct changeset *c);
+/* A merge cannot undo the change of this secret. */
+int way_back_refuse_secret(struct changeset *c, struct bytes key);
 /* Makes `now` without the change from `before` to `after`, entry by entry. */
 void tree_undo(
     const struct tree *before, const struct tree *after, const struct tree *now, struct tree *ret);

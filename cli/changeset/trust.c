@@ -375,21 +375,57 @@ static int take_sources(struct changeset *c)
     return r != 0 || back->target->number == 0 ? r : take_source(c, back->target, &back->before);
 }
 
-static void take_derived(struct changeset *c)
+/* The secrets of the three versions of a merge. */
+struct sealed_history {
+    struct sealed before, after, now;
+};
+
+static void sealed_history_deinit(struct sealed_history *h)
 {
-    _cleanup_sealed_ struct sealed after = sealed_read(&c->back.after);
-    _cleanup_sealed_ struct sealed now = sealed_read(&c->store->last);
+    sealed_deinit(&h->before);
+    sealed_deinit(&h->after);
+    sealed_deinit(&h->now);
+}
+
+/* No signature covers the records, so only the digests tell which signed secrets have changed. */
+static int find_changed_secrets(struct changeset *c, const struct sealed_history *h)
+{
+    struct tree *all = &c->back.changed_secrets;
+
+    tree_add_all(all, &h->before.secrets.values);
+    tree_add_all(all, &h->after.secrets.values);
+    for (struct tree_entry *e = all->entries; e < all->entries + all->n; e++) {
+        const struct tree_entry *before = tree_find(&h->before.secrets.values, e->key);
+        const struct tree_entry *after = tree_find(&h->after.secrets.values, e->key);
+        const bool is_changed_again = !same_value(after, tree_find(&h->now.secrets.values, e->key));
+
+        e->is_deleted = signs_secret(c, e->key) && same_value(before, after);
+        if (!same_value(before, after) && is_changed_again && !c->options->keeps_secrets) {
+            return way_back_refuse_secret(c, e->key);
+        }
+    }
+    (void)tree_sort(all);
+    return 0;
+}
+
+static int take_derived(struct changeset *c)
+{
+    const struct site *after = c->policy.merges ? &c->back.after : &c->store->last;
+    _cleanup_(sealed_history_deinit) struct sealed_history h = {
+        sealed_read(&c->back.before), sealed_read(after), sealed_read(&c->store->last)};
     struct signing *s = &c->signing;
 
     s->base = s->verified = &c->store->last;
     s->trusts_last = true;
     s->renews = needs_renewal(c);
-    s->sealed = sealed_read(&c->back.before);
-    s->sealed.salt = now.salt;
+    s->sealed.salt = h.now.salt;
+    tree_undo(&h.before.secrets.values, &h.after.secrets.values, &h.now.secrets.values,
+        &s->sealed.secrets.values);
+    tree_undo(&h.before.secrets.shapes, &h.after.secrets.shapes, &h.now.secrets.shapes,
+        &s->sealed.secrets.shapes);
     tree_deinit(&c->site.secrets.shapes);
-    tree_undo(&s->sealed.secrets.shapes,
-        c->policy.merges ? &after.secrets.shapes : &now.secrets.shapes, &now.secrets.shapes,
-        &c->site.secrets.shapes);
+    tree_add_all(&c->site.secrets.shapes, &s->sealed.secrets.shapes);
+    return find_changed_secrets(c, &h);
 }
 
 /* ---- both ---- */
@@ -433,7 +469,7 @@ static int trust_target(struct changeset *c)
         r = is_derived(c) ? take_sources(c) : check_target(c, &target);
     }
     if (r == 0 && c->signing.is_on && is_derived(c)) {
-        take_derived(c);
+        r = take_derived(c);
     } else if (r == 0 && c->signing.is_on) {
         take_target(c, &target);
     }

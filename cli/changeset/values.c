@@ -122,6 +122,8 @@ static struct states states_of(struct changeset *c, struct bytes key)
     }
     if (recorded != NULL) {
         s.is_untouched = secret_record_matches(c, recorded, now);
+    } else if (c->policy.goes_back && now != NULL && now->revision == c->store->head->revision) {
+        s.is_untouched = true; /* also if that version has brought a put back */
     } else if (c->policy.goes_back && now != NULL && s.k.after == NULL) {
         s.is_untouched = is_from_version(c, now) && same_value(now, last);
     } else {
@@ -137,9 +139,7 @@ static struct states states_of(struct changeset *c, struct bytes key)
     return s;
 }
 
-/* A rollback may also bring back a secret that has been deleted, or that has given way to a
- * default.
- */
+/* A rollback may also bring back a secret after its deletion, or in place of a default. */
 static bool may_be_older_secret(const struct changeset *c, struct key_change k)
 {
     if (k.after == NULL || !is_secret(c, k.key)) {

@@ -1,4 +1,4 @@
-/* Chooses the versions that a rollback undoes, and makes its site:
+/* Chooses the versions to undo, and makes the site of the rollback:
  *
  *     rollback 7         the site of version 7
  *     rollback 0         only site.conf and the signers of the current version
@@ -179,31 +179,46 @@ void tree_undo(
     (void)tree_sort(ret);
 }
 
+static int refuse_merge(struct changeset *c)
+{
+    _cleanup_free_ char *cause = xstrdup(c->refusal.text);
+    _cleanup_free_ char *command = rollback_command(c->options, c->back.target->number, NULL);
+
+    for (const struct version_record *v = c->store->head; v < c->back.undone; v++) {
+        if (v->undone_alone == c->back.undone->number) {
+            return refuse(c,
+                "version %" PRId64 " has already undone version %" PRId64
+                ". Nothing is written; see decree site log",
+                v->number, v->undone_alone);
+        }
+    }
+    return refuse(c,
+        "version %" PRId64 " cannot be undone alone: %s. Nothing is written.\n"
+        "Undo it in the directory, and apply that. Or undo all later versions too: %s",
+        c->back.undone->number, cause, command);
+}
+
+int way_back_refuse_secret(struct changeset *c, struct bytes key)
+{
+    _cleanup_free_ char *name = text_escaped(key);
+
+    (void)refuse(c, "a later version has changed the secret %s again", name);
+    return refuse_merge(c);
+}
+
 static int check_later_secrets(struct changeset *c)
 {
     const struct tree *changed = &c->back.changed_secrets;
 
     for (size_t i = 0; i < changed->n && !c->options->keeps_secrets; i++) {
         const struct bytes key = changed->entries[i].key;
-        _cleanup_free_ char *name = text_escaped(key);
 
         if (!version_secrets_equal(tree_find(&c->back.after.secrets.values, key),
                 tree_find(&c->store->last.secrets.values, key))) {
-            return refuse(c, "a later version has changed the secret %s again", name);
+            return way_back_refuse_secret(c, key);
         }
     }
     return 0;
-}
-
-static int refuse_merge(struct changeset *c)
-{
-    _cleanup_free_ char *cause = xstrdup(c->refusal.text);
-    _cleanup_free_ char *command = rollback_command(c->options, c->back.target->number, NULL);
-
-    return refuse(c,
-        "version %" PRId64 " cannot be undone alone: %s. Nothing is written.\n"
-        "Undo it in the directory, and apply that. Or undo all later versions too: %s",
-        c->back.undone->number, cause, command);
 }
 
 static int merge(struct changeset *c)
@@ -219,7 +234,7 @@ static int merge(struct changeset *c)
     }
     tree_add_all(&back->secrets, &back->before.secrets.values);
     list_changed_secrets(back, &back->after.secrets.values);
-    if (site_undo(h, c->store->marks, &c->site, &c->refusal) != 0 || check_later_secrets(c) != 0) {
+    if (site_undo(h, c->store->marks, &c->site, &c->refusal) != 0) {
         return refuse_merge(c);
     }
     if (c->site.faults.len > 0) {
@@ -238,7 +253,8 @@ static int merge(struct changeset *c)
     back->revision = c->store->head->revision;
     c->record.checkout = c->store->head->checkout;
     c->record.checkout.has_changes = c->record.checkout.commit[0] != '\0';
-    return 0;
+    c->record.undone_alone = back->undone->number;
+    return check_later_secrets(c);
 }
 
 static int go_back(struct changeset *c)

@@ -64,9 +64,16 @@ static int newest_first(const void *a, const void *b)
     return (x->revision < y->revision) - (x->revision > y->revision);
 }
 
-size_t last_change_name_puts(struct rpc *rpc, const struct service_line *s,
-    const struct site_state *site, int64_t since, struct strbuf *out)
+static bool has_refused(const struct service_line *s)
 {
+    return service_state_coarse(s->state) == HOST_REFUSED && s->rendered_revision != 0;
+}
+
+/* A service that has refused several puts of a key needs the value from before the first. */
+size_t last_change_name_puts(struct rpc *rpc, const struct service_line *s,
+    const struct site_state *site, int64_t after, struct strbuf *out)
+{
+    const int64_t since = has_refused(s) ? MAX(after, s->rendered_revision) : after;
     json_auto_t *ranges = json_array(), *reply = NULL;
     _cleanup_tree_ struct tree puts = {0};
 
@@ -84,11 +91,11 @@ size_t last_change_name_puts(struct rpc *rpc, const struct service_line *s,
     if (puts.n > 1) {
         qsort(puts.entries, puts.n, sizeof(*puts.entries), newest_first);
     }
-    for (size_t i = 0; i < MIN(puts.n, (size_t)PUTS_MAX); i++) {
+    for (size_t i = 0; i < MIN(puts.n, has_refused(s) ? (size_t)PUTS_MAX : 1); i++) {
         _cleanup_free_ char *name = text_escaped(puts.entries[i].key), *word = shell_word(name);
 
-        strbuf_printf(
-            out, "  decree revert %s --rev %" PRId64 "\n", word, puts.entries[i].revision - 1);
+        strbuf_printf(out, "  decree revert %s --rev %" PRId64 "\n", word,
+            has_refused(s) ? since : puts.entries[i].revision - 1);
     }
     return puts.n;
 }
@@ -139,7 +146,7 @@ static void print_service(
     if (v->left != 0) {
         hint_printf(stdout, ", which is a rollback.\n");
     } else {
-        hint_printf(stdout, ". To undo it: decree rollback --only %" PRId64 "\n", v->number);
+        hint_printf(stdout, ". To undo it:\n  decree rollback --only %" PRId64 "\n", v->number);
     }
 }
 

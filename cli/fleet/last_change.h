@@ -6,11 +6,11 @@
 #include "fleet.h"
 #include "site_state.h"
 
-/* Appends the commands that undo the newest puts of the service's keys since this revision.
- * Returns the number of such puts. */
+/* Appends the commands to undo the service's refused puts, or else its last put, after this
+ * revision. Returns the number of puts. */
 size_t last_change_name_puts(struct rpc *rpc, const struct service_line *s,
-    const struct site_state *site, int64_t since, struct strbuf *out);
-/* Prints the last change of each service that is down or refused. */
+    const struct site_state *site, int64_t after, struct strbuf *out);
+/* Prints the last change of each service which is down or refused. */
 void last_change_print(struct rpc *rpc, const struct fleet *fleet, const struct site_state *site);
 
 #endif

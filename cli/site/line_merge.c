@@ -1,5 +1,5 @@
-/* Two changes conflict if they overlap or touch, as in git. The exception is a pair that only
- * replaces lines one for one, since each line of a file of values stands for itself. */
+/* Two changes conflict if they overlap or touch, as in git. The exception is a pair in which both
+ * keep the number of lines, since each line of a file of values stands for itself. */
 #include "line_merge.h"
 
 #include "alloc.h"

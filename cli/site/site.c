@@ -114,6 +114,18 @@ const struct site_group *site_find_group(const struct site *s, const char *name)
     return NULL;
 }
 
+struct str_list site_group_restarted_units(const struct site_group *g, const char *service)
+{
+    struct str_list units = {0};
+
+    for (size_t i = 0; i < g->config->n; i++) {
+        if (strcmp(g->config->services[i]->name, service) == 0) {
+            unit_command_list(&g->config->services[i]->restart.units, UNIT_ANY_VERB, &units);
+        }
+    }
+    return units;
+}
+
 bool site_group_can_restart(const struct site_group *g, const char *service)
 {
     for (size_t i = 0; i < g->config->n; i++) {

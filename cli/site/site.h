@@ -21,7 +21,7 @@
 #define SITE_FILES_DIRECTORY "files"
 #define SITE_CONF_FILE "site.conf"
 #define SITE_SIGNERS_FILE "signers"
-#define SITE_SECRETS_ENDING "-secrets" /* of the directory that adoption makes beside a site */
+#define SITE_SECRETS_ENDING "-secrets" /* of a directory beside an adopted site */
 #define SITE_SEALED_FILE ".sealed"     /* of a version: site_lists.h */
 #define SITE_CLUSTERS_DIRECTORY "clusters"
 #define SITE_HOSTS_DIRECTORY "hosts"
@@ -141,6 +141,8 @@ bool site_group_verifies(const struct site_group *g);
 const char *site_first_order(const struct site *s);
 /* Whether the group has this service, with a restart command. */
 bool site_group_can_restart(const struct site_group *g, const char *service);
+/* The units in this command; the caller's. */
+struct str_list site_group_restarted_units(const struct site_group *g, const char *service);
 /* Returns {GROUP: its `current`}, the caller's. */
 json_t *site_currents(const struct site *s);
 /* Names a bundle or a packed site in its keys. */

@@ -130,14 +130,14 @@ static bool always_stays(const char *path)
         site_is_cluster_signers(path);
 }
 
-static int merge(const struct site *const sites[N_SIDES], struct bytes marks, bool infers,
-    struct site *ret, struct err *reterr)
+/* inferred: the current site with its keys inferred anew; or NULL. Where it differs, somebody has
+ * edited the inferred line of an exported service, and that line stays. */
+static int merge(const struct site *const sites[N_SIDES], struct bytes marks,
+    const struct site *inferred, struct site *ret, struct err *reterr)
 {
     _cleanup_tree_ struct tree paths = {0};
     int r = 0;
 
-    site_deinit(ret);
-    *ret = (struct site){0};
     for (size_t i = 0; i < N_SIDES; i++) {
         for (size_t k = 0; k < sites[i]->files.n; k++) {
             tree_add(&paths, (struct tree_entry){.key = sites[i]->files.entries[k].key});
@@ -146,6 +146,8 @@ static int merge(const struct site *const sites[N_SIDES], struct bytes marks, bo
     (void)tree_sort(&paths);
     for (const struct tree_entry *e = paths.entries; e < paths.entries + paths.n && r == 0; e++) {
         const struct tree_entry *now = tree_find(&sites[NOW]->files, e->key);
+        const bool infers =
+            inferred == NULL || same_value(now, tree_find(&inferred->files, e->key));
 
         if (!always_stays((const char *)e->key.data)) {
             r = merge_file(sites, e->key, infers, &ret->files, reterr);
@@ -159,8 +161,9 @@ static int merge(const struct site *const sites[N_SIDES], struct bytes marks, bo
 int site_undo(struct site_history h, struct bytes marks, struct site *ret, struct err *reterr)
 {
     const struct site *const sites[] = {[BEFORE] = h.before, [AFTER] = h.after, [NOW] = h.now};
-    const int r = merge(sites, marks, true, ret, reterr);
+    const struct site *const unchanged[] = {h.now, h.now, h.now};
+    _cleanup_site_ struct site inferred = {0};
+    const int r = merge(unchanged, marks, NULL, &inferred, reterr);
 
-    /* Somebody may have edited an exported service, which now needs its keys as they stand. */
-    return r == 0 && ret->faults.len > 0 ? merge(sites, marks, false, ret, reterr) : r;
+    return r != 0 ? r : merge(sites, marks, &inferred, ret, reterr);
 }

@@ -14,7 +14,7 @@ int replaced_values_seal(
     json_auto_t *reply = NULL;
     _cleanup_free_ char *memory = NULL;
     _cleanup_tree_ struct tree all = {0};
-    const int r = rpc_call(rpc, V3_READ, "/site/seal-key", json_object(), &reply, reterr);
+    const int r = rpc_call(rpc, V3_READ, REPLACED_KEY_PATH, json_object(), &reply, reterr);
     const struct bytes public_key = v3_bytes(reply, "public_key", &memory);
 
     if (r != 0) {

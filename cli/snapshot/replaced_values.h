@@ -1,4 +1,4 @@
-/* VERSIONS_REPLACED: the values that a version has replaced, as the store has them. The command
+/* VERSIONS_REPLACED: the replaced values of a version, as the store has them. The command
  * seals each value together with its key, and only a member can open it (site.proto). */
 #ifndef DECREE_CLI_REPLACED_VALUES_H
 #define DECREE_CLI_REPLACED_VALUES_H
@@ -7,6 +7,7 @@
 #include "tree.h"
 #include "version_record.h"
 
+#define REPLACED_KEY_PATH "/site/seal-key" /* its request is empty */
 #define REPLACED_UNSEAL_PATH "/site/unseal"
 
 /* Appends the value of VERSIONS_REPLACED. Outcomes as rpc_call. */
@@ -15,7 +16,7 @@ int replaced_values_seal(
 
 /* The range, the caller's. */
 json_t *replaced_values_request(const struct version_record *record);
-/* Adds the keys in its reply, without values. Returns the requests that open them, the caller's.
+/* Adds the keys in its reply, without values. Returns the requests to open them, the caller's.
  * Here and in the next function, the reply may be NULL. */
 json_t *replaced_values_take_sealed(
     const struct version_record *record, const json_t *reply, struct tree *ret);

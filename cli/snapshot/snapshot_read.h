@@ -22,7 +22,7 @@ void first_round_deinit(struct first_round *f);
  * reach. */
 int snapshot_read_site(
     struct snapshot *s, struct rpc *rpc, struct first_round *f, struct err *reterr);
-/* Then reads what those keys name: the state and the role of each group, and the current version.
+/* Then reads the details: the state and the role of each group, and the current version.
  * The pieces of `known` are not fetched; it may be NULL. */
 int snapshot_read_groups(struct snapshot *s, struct rpc *rpc, const struct first_round *f,
     const struct site *known, struct err *reterr);

@@ -128,7 +128,7 @@ class Reverts(unittest.TestCase):
         lab.run("site", "revert")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 
-    def test_secrets_come_back_or_are_named(self):
+    def test_secrets_come_back_also_after_a_compaction(self):
         lab = self.lab
         lab.write({"site.conf": "secret = /web/key/", "web/templates/app": '{{range gets "/web/key/*"}}{{.Value}} {{end}}'})
 
@@ -142,4 +142,5 @@ class Reverts(unittest.TestCase):
         self.assertEqual(lab.files(), ["old"] * 2)
         rotate(x="newer")
         lab.root("compact", str(json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"]))
-        self.assertRegex(lab.run("site", "revert", code=1), "lost +/web/key/x")
+        lab.run("site", "revert")
+        self.assertEqual(lab.files(), ["old"] * 2)

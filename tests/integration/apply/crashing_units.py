@@ -27,6 +27,12 @@ class CrashingUnits(unittest.TestCase):
             for script in "sleep 1", "exec sleep infinity":
                 code, told = apply(script, "3s")
                 self.assertEqual(code, 0, told)
+            h.write("/etc/systemd/system/app.service", UNIT + "RuntimeMaxSec=3\n")
+            h.run("systemctl daemon-reload")
+            code, told = apply("exec sleep infinity # with a limit", "5s")
+            self.assertEqual(code, 0, told)
+            h.write("/etc/systemd/system/app.service", UNIT)
+            h.run("systemctl daemon-reload")
             code, told = apply("sleep 3; exit 1", "1m")
             self.assertEqual((code, "app.service crashed 1 time;" in told), (REFUSED, True), told)
             h.run("grep infinity /etc/app; for n in 1 2 3; do systemctl restart app; done")

@@ -119,7 +119,7 @@ class WithCluster(Typing):
             apply = "echo 'tls/key: hunter2222' | decree apply --yes --secrets -"
             self.sh(self.sh(apply, 4, DECREE_LOGIN=login).split("Root can grant what is missing:")[1])
             self.sh(apply, DECREE_LOGIN=login)
-        self.assertRegex(self.sh("decree rollback", DECREE_LOGIN=login), r"merge, would undo this rollback.\n.*decree site freeze -m")
+        self.assertRegex(self.sh("decree rollback", DECREE_LOGIN=login), r"merge, would undo this rollback.\n.*after_rollback = error")
         self.assertRegex(self.sh("decree user delete ci"), r"(?s)tokens stay valid.* agent ")
         self.sh("decree token create --for bob --role rot", 4)
         self.assertNotIn("bob", self.sh("decree user list"))
@@ -138,7 +138,7 @@ class WithCluster(Typing):
         for command in "rollback", "apply", "restart app":
             self.assertIn("production? [y/N]", self.answering(b"\n", f"decree {command}", 1))
         self.assertEqual(lab.files(), ["two"])
-        self.assertIn("decree --to production site freeze", self.answering(b"y\n", "decree rollback"))
+        self.assertIn("Cluster: production", self.answering(b"y\n", "decree rollback"))
         self.assertEqual(lab.files(), ["one"])
         self.sh("decree site revert 2")
         self.assertEqual(lab.files(), ["two"])

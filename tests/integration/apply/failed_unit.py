@@ -24,3 +24,18 @@ class FailedUnit(unittest.TestCase):
             self.assertIn("reload-failed", done.stdout + done.stderr)
             self.assertEqual(h.run("cat /etc/app /run/seen").stdout.split(), ["one", "one", "bad", "one"])
             h.run("decree put /app/v two --wait; grep two /etc/app")
+
+    def test_a_rollback_names_a_stopped_unit(self):
+        with Host() as h:
+            install(h)
+            h.write("/etc/systemd/system/app.service", UNIT)
+            h.write("/root/site/web/conf.d/app.conf", "[service]\nreload = systemd:reload app\n[file app]\ncopy = app\ndest = /etc/app\n")
+            h.run("echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl start app decreed decreed-agent")
+            wait(h, "decree hosts | grep -w ok")
+            h.run("decree group add web $(hostname); mkdir /root/site/web/files")
+            h.run("for v in one two; do echo $v >/root/site/web/files/app; decree apply /root/site --yes; done; systemctl stop app")
+            h.run(h.run("decree rollback", check=False).stdout.rpartition("run there: ")[2])
+            wait(h, "systemctl is-active app && grep one /etc/app && decree hosts")
+            h.run("sed -i 's/:reload/:try-restart/' /root/site/web/conf.d/app.conf")
+            h.run("for v in one two; do echo $v >/root/site/web/files/app; decree apply /root/site --yes; done; systemctl stop app")
+            self.assertIn("app.service is still stopped on host. To start it, run there: systemctl start app.service", h.run("decree rollback").stdout)

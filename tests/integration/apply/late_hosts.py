@@ -30,6 +30,18 @@ class LateHosts(held_versions_lab.HeldCase):
         self.wait_for_state("verify-failed")
         return late, other
 
+    def test_the_first_service_of_a_group_goes_with_the_rest(self):
+        lab, here = self.lab, self.path("{{.host}}")
+        _, late = lab.join("a", "b", groups="web,db")
+        lab.write({"web/conf.d/app.conf": lab.service("app", more=f"verify_timeout = 1s\nverify = ! grep -sf {here}/hates {here}/app")})
+        lab.apply()
+        self.path("b/hates").write_text("v2")
+        lab.write({"web/templates/app": "v2", "db/conf.d/new.conf": lab.service("new"), "db/templates/new": "new"})
+        self.miss(late)
+        late.start("--services-from-store")
+        self.wait_for_state("verify-failed")
+        self.assertEqual((lab.files(), self.path("a/new").exists(), self.path("b/new").exists()), (["v2", "v1 one"], True, False))
+
     def test_a_failure_holds_nobody_back_and_live_keys_flow_also_after_a_restart(self):
         lab = self.lab
         late, other = self.fail_late()

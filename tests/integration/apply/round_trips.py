@@ -40,6 +40,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
     def expect_at_most(self, n, *words, connections=1):
         before = len(self.link.sockets)
         told = self.lab.run(*words, "--debug", *self.afar, cwd=self.lab.site)
+        print(*words[:2], round_trips(told))
         self.assertIn(round_trips(told), range(HANDSHAKE + 1, n + 1), told)
         self.assertEqual(len(self.link.sockets) - before, 2 * connections)
 

@@ -49,3 +49,6 @@ foreach(part Replies Drops Losses)
     decree_python_test(integration/lost_link_${name} lost_link.${part})
 endforeach()
 decree_integration_test(harmless_edits)
+decree_python_test(integration/old_secrets old_secrets.OldSecrets)
+decree_python_test(integration/old_secrets_previous old_secrets.PreviousRelease LONG TIMEOUT 3600) # builds the release
+decree_integration_test(undone_versions)

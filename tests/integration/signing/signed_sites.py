@@ -318,12 +318,14 @@ class Secrets(SignedCase):
         self.lab.apply("--secrets", "/dev/null", "--prune")
         self.lab.expect("default")
 
-    def test_a_lost_secret_stays_as_it_is(self):
+    def test_a_lost_secret_stops_the_rollback_or_stays(self):
         lab = self.lab
         lab.write({"values.yaml": "web:\n  b: more\n"})
         lab.apply(*self.secrets("second"))
         lab.root("compact", str(lab.revision()))
-        self.assertTrue(json.loads(lab.run("rollback", "-o", "json", code=1))["written"])
+        lab.root("user", "delete", "_old_secrets")
+        self.assertFalse(json.loads(lab.run("rollback", "-o", "json", code=1))["written"])
+        lab.run("rollback", "--keep-secrets")
         lab.expect("second")
 
 

@@ -99,6 +99,16 @@ class Changes(unittest.TestCase):
         self.assertIn("REMOVED signer ci", lab.answer("yy", "apply", lab.site))
         self.assert_signers("ann", "bob", "ci")
 
+    def test_a_removed_key_stays_out_after_signing_was_off(self):
+        lab = self.lab
+        lab.set_signers("ann")
+        lab.apply()
+        lab.run("site", "unsign", "--to", "production")
+        lab.write({"signers": None})
+        lab.apply()
+        lab.set_signers("ann", "bob")
+        self.assertIn("add --restore-signer bob", lab.apply(code=1))
+
     def test_a_person_rolls_back_to_the_version_of_a_former_signer(self):
         lab = self.lab
         lab.set_value("two")

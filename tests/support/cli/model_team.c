@@ -58,7 +58,8 @@ static void say_decisions(const struct changeset *c, struct strbuf *out)
         strbuf_append_str(out, "needs root\n");
     }
     if (c->back.returning != NULL) {
-        strbuf_printf(out, "brings back version %" PRId64 "\n", c->back.returning->number);
+        strbuf_printf(
+            out, "brings back version %" PRId64 "\n", version_record_undone(c->back.undone_by));
     }
     for (const struct notice *n = c->notices; n < c->notices + c->n_notices; n++) {
         for (struct bytes rest = bytes_str(n->text); rest.len > 0;) {

@@ -3,9 +3,10 @@
 
 #include <stdio.h>
 
+#include "line_merge.h"
 #include "model_team.h"
 
-enum { SEEDS = 50, STEPS = 6, N_KEYS = 4, N_VALUES = 3 };
+enum { SEEDS = 100, STEPS = 6, N_KEYS = 4, N_VALUES = 3 };
 
 struct history {
     struct model_team team;
@@ -64,12 +65,26 @@ static void apply(struct history *h)
 
     edit_site(h);
     strbuf_append_str(&words, pick(h, 2) == 0 ? " --prune" : "");
+    strbuf_append_str(&words, pick(h, 2) == 0 ? " --overwrite" : "");
     for (int i = 0; i < N_KEYS; i++) {
         if (pick(h, 3) == 0) {
             strbuf_printf(&words, " /pw/%d=s%d", i, pick(h, N_VALUES));
         }
     }
     run(h, "apply%s", strbuf_cstr(&words));
+}
+
+static void put(struct history *h)
+{
+    const int key = pick(h, N_KEYS), value = pick(h, N_VALUES);
+
+    if (pick(h, 2) == 0) {
+        run(h, "put /db%d/v v%d", key, value);
+    } else if (pick(h, 2) == 0) {
+        run(h, "put /pw/%d s%d", key, value);
+    } else {
+        run(h, "del /db%d/v", key);
+    }
 }
 
 /* Returns whether the apply has written a version. */
@@ -82,6 +97,7 @@ static bool try_and_undo(struct history *h)
     if (h->team.store.n_versions == target) {
         return false;
     }
+    run(h, "compact");
     run(h, "rollback %zu", target);
     after = state_of(h);
     if (strcmp(before, after) != 0) {
@@ -102,6 +118,7 @@ TEST(undo, a_rollback_restores_values_secrets_and_permissions)
         run(&h, "file site.conf secret = /pw/");
         for (int i = 0; i < STEPS; i++) {
             apply(&h);
+            put(&h);
             n_rollbacks += try_and_undo(&h);
         }
         model_team_deinit(&h.team);
@@ -110,4 +127,36 @@ TEST(undo, a_rollback_restores_values_secrets_and_permissions)
     assert_true(n_rollbacks > SEEDS * STEPS / 2);
 }
 
-TEST_MAIN(UNIT(undo, a_rollback_restores_values_secrets_and_permissions))
+/* Few letters, so that many lines are equal. The last line may lack its end. */
+static struct bytes make_text(struct history *h, struct strbuf *memory)
+{
+    for (int n = pick(h, 8); n > 0; n--) {
+        strbuf_printf(memory, "%c%s", 'a' + pick(h, 3), n > 1 || pick(h, 4) > 0 ? "\n" : "");
+    }
+    return bytes_str(strbuf_cstr(memory));
+}
+
+static const char *merged(struct bytes base, struct bytes a, struct bytes b, struct strbuf *out)
+{
+    size_t line;
+
+    strbuf_clear(out);
+    return line_merge(base, (struct bytes[]){a, b}, out, &line) ? strbuf_cstr(out) : "a conflict";
+}
+
+TEST(undo, a_merge_keeps_a_single_edit_and_ignores_the_order)
+{
+    struct history h = {.random = 1};
+
+    for (int i = 0; i < 100 * SEEDS; i++) {
+        _cleanup_strbuf_ struct strbuf x = {0}, y = {0}, z = {0}, out = {0}, other = {0};
+        const struct bytes base = make_text(&h, &x), a = make_text(&h, &y), b = make_text(&h, &z);
+
+        assert_string_equal(merged(base, a, base, &out), strbuf_cstr(&y));
+        assert_string_equal(merged(base, a, a, &out), strbuf_cstr(&y));
+        assert_string_equal(merged(base, a, b, &out), merged(base, b, a, &other));
+    }
+}
+
+TEST_MAIN(UNIT(undo, a_rollback_restores_values_secrets_and_permissions),
+    UNIT(undo, a_merge_keeps_a_single_edit_and_ignores_the_order))
