@@ -185,6 +185,8 @@ int apply_grant_early(struct apply *a);
 int apply_mark_secrets(struct apply *a);
 /* Makes groups, rights and marks. */
 int apply_grant(struct apply *a);
+/* Sends the read of apply_revoke, so that it travels with the end of a dry run's plan. */
+void apply_prepare_undo(struct apply *a);
 /* Revokes the unused permissions; or restores the roles, if nothing is written. Adds the edits. */
 int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 

@@ -181,6 +181,17 @@ static int settle_roles(struct apply *a, int64_t revision, struct role_edits *ed
     return r != 0 ? r : role_edits_send(edits, a->cli->rpc, &a->error);
 }
 
+void apply_prepare_undo(struct apply *a)
+{
+    struct read_list reads = {0};
+
+    if (!a->policy.writes && a->grants.edits.n > 0) {
+        rpc_drop_ahead(a->cli->rpc);
+        read_list_add(&reads, VERSIONS_HEAD);
+        rpc_read_ahead(a->cli->rpc, &reads);
+    }
+}
+
 int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret)
 {
     const struct role_changes changes = a->change.roles;

@@ -152,6 +152,7 @@ static struct followed run_steps(struct apply *a)
     if (r == 0 && a->result.is_changed) {
         r = apply_act(a);
     }
+    apply_prepare_undo(a);
     open_plan_end(&a->plan);
     if (a->verdict != APPLY_IS_OVERTAKEN) {
         plan_queue_leave(&a->plan.queue);

@@ -17,16 +17,33 @@ FILE_BYTES = 100_000
 PROGRESS = re.compile(r'"success":\[\{"request_put":\{"key":"' + base64.b64encode(b"_decree/site/versions/reports/").decode())
 
 
-def round_trips(debug_output):
-    """Requests without a reply between them travel together. Timers cause renewals, reports of progress, and looks for an incident."""
-    n, has_reply = HANDSHAKE, True
+def names(body, key):
+    return base64.b64encode(key).decode()[:len(key) // 3 * 4] in body
+
+
+def requests_in(debug_output):
+    """The first request of each round trip, without those of timers: renewals and reports of progress."""
+    firsts, has_reply, is_look = [], True, False
     for url, body in re.findall(r"^> POST (\S+).*\n(?:> (?!POST)(.*))?|^< ", debug_output, re.M):
         is_timed = url.endswith("/keepalive") or (body.startswith('{"compare"') and PROGRESS.search(body))
         if not url:
             has_reply = True
         elif not is_timed:
-            n, has_reply = n + has_reply, False
-    return n
+            firsts += [body] * (has_reply and not is_look)
+            has_reply, is_look = False, looks_for_incident(body)
+    return firsts
+
+
+def looks_for_incident(body):
+    """The read of the changed values travels with it."""
+    return body.startswith('{"success"') and names(body, b"_decree/site/freeze") and not names(body, b"_decree/site/versions/log/")
+
+
+def round_trips(debug_output):
+    """A look for an incident delays only the calls of hosts that follow it. All other looks come from a timer."""
+    firsts = requests_in(debug_output)
+    return HANDSHAKE + sum(not looks_for_incident(body) or names(following, b"_decree/site/groups/web/proposed/host/")
+                           for body, following in zip(firsts, [*firsts[1:], ""]))
 
 
 class RoundTrips(apply_bakes_lab.BakeCase):
@@ -69,7 +86,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         service = f"[service]\n[file more]\nsrc = more\ndest = {self.lab.folder}/{{{{.host}}}}/more\n"
         self.lab.write({"web/conf.d/more.conf": service, "values.d/db.yaml": "".join(f"db/k{i}: v\n" for i in range(30)),
                         "web/templates/more": "".join(f'{{{{value "/db/k{i}"}}}}' for i in range(30))})
-        self.expect_at_most(12, "plan")
+        self.expect_at_most(12, "plan", "--yes")
         self.expect_at_most(24, "apply", "--yes")
         self.assertEqual(self.lab.files("more"), ["v" * 30] * 3)
         self.expect_at_most(24, "rollback")
@@ -78,7 +95,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.lab.write({"web/templates/more": '{{range gets "/certs/*"}}{{.Value}}{{end}}'})
         for age in "old", "new":
             secrets.write_text("".join(f"certs/c{i}: {age}\n" for i in range(30)))
-            self.expect_at_most(12, "plan", "--secrets", secrets)
+            self.expect_at_most(12, "plan", "--yes", "--secrets", secrets)
             self.expect_at_most(24, "apply", "--yes", "--secrets", secrets)
         self.expect_at_most(24, "rollback")
         self.assertEqual(self.lab.files("more"), ["old" * 30] * 3)
