@@ -143,7 +143,8 @@ static int seal_replaced(struct apply *a)
     int r;
 
     r = replaced_values_seal(a->cli->rpc, &c->replaced, &a->commit.replaced, &a->error);
-    if (r == V3_REFUSED && a->error.cause == DECREE_EUNIMPLEMENTED) {
+    /* An unknown path or method has no cause. */
+    if (r == V3_REFUSED && (a->error.cause == 0 || a->error.cause == DECREE_EUNIMPLEMENTED)) {
         return warn_of_loss(a, "this member is older than release 0.7.0");
     }
     if (a->commit.replaced.len + values_txn_bytes(&c->writes) > VALUES_TXN_BYTES_MAX) {

@@ -102,12 +102,13 @@ static struct past_value past_of(const struct tree_entry *e)
  */
 static void note_secret(struct changeset *c, struct key_change k, const struct tree_entry *recorded)
 {
-    if (is_as_recorded(recorded, k.before) || has_run(c->store, k.key, k.before)) {
+    const bool is_own =
+        recorded != NULL && k.before != NULL && secret_record_matches(c, recorded, k.before);
+
+    if (is_own || has_run(c->store, k.key, k.before)) {
         keep(c, k.key, past_of(k.before));
     } else if (recorded == NULL) {
         keep(c, k.key, past_of(tree_find(&c->store->last.values, k.key)));
-    } else if (k.before != NULL && secret_record_matches(c, recorded, k.before)) {
-        keep(c, k.key, past_of(k.before));
     } else {
         keep(c, k.key, snapshot_past_value(c->store, k.key, recorded->revision));
     }

@@ -70,7 +70,7 @@ static bool repeats_all_changes(struct changeset *c, const struct version_record
     return undone.n > 0 && undone.n_repeated == undone.n;
 }
 
-/* The version that this rollback has left; or NULL. */
+/* The version before this rollback; or NULL. */
 static const struct version_record *left_by(
     const struct changeset *c, const struct version_record *rollback)
 {

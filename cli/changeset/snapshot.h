@@ -60,7 +60,7 @@ struct snapshot_keys {
 /* Where hosts and groups differ from the store. */
 struct snapshot_reach {
     struct texts failed;       /* these hosts still have the files of an earlier version */
-    struct texts unpinned;     /* these hosts have groups that wait for `decree pin` */
+    struct texts unpinned;     /* groups of these hosts wait for `decree pin` */
     struct site_serial serial; /* the newest in the store */
     int64_t held_serial;       /* the newest on the hosts that are ahead of the store */
     bool has_gone_back;        /* some group is outdated */
@@ -108,7 +108,7 @@ void snapshot_deinit(struct snapshot *s);
 
 /* ---- groups and hosts ---- */
 
-/* An unknown group has a state that is all zero. */
+/* An unknown group has a state of zeros. */
 const struct group_state *snapshot_group(const struct snapshot *s, const char *name);
 /* NULL for an unknown host. */
 const struct membership *snapshot_host(const struct snapshot *s, struct bytes name);
@@ -142,7 +142,7 @@ int snapshot_load_site(const struct snapshot *s, const struct version_record *re
 /* keys: the log of versions, their outcomes, the memberships, the marks and the freeze. `listed`
  * must be complete. */
 void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys);
-/* Adds the keys that `group_values` must have, and sorts. */
+/* Adds the keys for `group_values`, and sorts. */
 void snapshot_choose_group_keys(const struct snapshot *s, struct tree *ret);
 /* Once `group_values` and `fleet` are complete. roles: the groups that have a role; NULL if the
  * user may not list them. Also settles the outcome of the current version. */

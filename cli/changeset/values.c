@@ -123,7 +123,7 @@ static struct states states_of(struct changeset *c, struct bytes key)
     if (recorded != NULL) {
         s.is_untouched = secret_record_matches(c, recorded, now);
     } else if (c->policy.goes_back && now != NULL && now->revision == c->store->head->revision) {
-        s.is_untouched = true; /* also if that version has brought a put back */
+        s.is_untouched = true; /* also for a put which the last rollback has restored */
     } else if (c->policy.goes_back && now != NULL && s.k.after == NULL) {
         s.is_untouched = is_from_version(c, now) && same_value(now, last);
     } else {

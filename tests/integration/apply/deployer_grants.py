@@ -7,7 +7,7 @@ import shlex
 import ssl
 import unittest
 
-from cluster import decree, etcdctl, until
+from cluster import Client, Refused, b64, decree, etcdctl, until
 from releases import SEVENTH, release
 from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -65,6 +65,30 @@ class Grants(Team):
     def both_apis(self, line):
         words = [*self.ci, *shlex.split(line)]
         return decree(*words, endpoints=self.lab.store.url), etcdctl(self.lab.store.url, *words)
+
+    def test_many_edits_in_a_call_have_the_same_limits(self):
+        def edit(words, *edits):
+            tls = ssl.create_default_context(cafile=words[words.index("--cacert") + 1])
+            tls.load_cert_chain(words[words.index("--cert") + 1], words[words.index("--key") + 1])
+            with Client(self.lab.store.client_port, host=self.lab.store.host, tls=tls) as client:
+                grants = [{"grant": {"name": role, "perm": {"key": b64(key)}}} for role, key in edits]
+                return int(client.call("/v3/site/edit-roles", {"edits": grants}).get("done", 0))
+
+        self.assertEqual(edit(self.ci, ("_group:web", "/web/x"), ("_group:web", "/db/password"), ("_group:web", "/web/y")), 1)
+        self.assertEqual(edit(self.ci, ("own", "/web/z")), 0)
+        self.assertEqual(re.findall(r"/web/[xyz]|/db/password", self.lab.root("role", "get", "_group:web")), ["/web/x"])
+        self.assertRaises(Refused, edit, flags(self.lab.agents[0].credentials), ("_group:web", "/web/y"))
+
+    def test_the_advice_for_a_rollback_grants_no_unchanged_secret(self):
+        lab = self.lab
+        lab.write({"site.conf": "secret = /db/password\n"})
+        lab.apply("--secrets", "-", stdin=None, input="db/password: horse-battery\n")
+        lab.write({"values.yaml": "web/a: one\ncdn/ttl: 5\n"})
+        lab.apply()
+        said = lab.run("rollback", user=self.ci, code=DENIED)
+        self.root(*re.findall(r"(?m)^  decree (.*)", said))
+        lab.run("rollback", user=self.ci)
+        self.assertEqual(("--keep-secrets" in said, self.reads("/db/password", self.ci)), (False, False))
 
     def test_the_two_kinds_of_permissions_come_and_go(self):
         self.root("token create --agent --group db")

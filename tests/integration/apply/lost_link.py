@@ -32,9 +32,9 @@ class LinkCase(absent_hosts_lab.AbsenceCase):
 class Replies(LinkCase):
     def test_any_reply_may_be_lost(self):
         for n in itertools.count():
-            self.lab.write({"values.yaml": f"web/a: try{n}"})
+            self.lab.write({"values.yaml": f"web/a: try{n}", "site.conf": f"secret = /db{n}/"})
             self.link.replies_left = n
-            self.lab.apply(*self.afar)
+            self.lab.apply(*self.afar, "--secrets", "-", "--prune", stdin=None, input=f"db{n}/password: horse-battery")
             self.assertEqual((self.lab.files(), self.lab.versions()[0]), ([f"v1 try{n}"] * 2, n + 2))
             self.assertIsNone(self.lab.value("_decree/plan/open"))
             if self.link.replies_left >= 0:

@@ -37,7 +37,7 @@ class OldSecretsCase(unittest.TestCase):
         self.lab.root("compact", str(json.loads(self.lab.root("put", "/elsewhere", "", "-o", "json"))["header"]["revision"]))
 
     def kept_versions(self):
-        return [int(key[len(KEPT):]) for key in self.lab.root("get", "--prefix", "--keys-only", KEPT).split()]
+        return [int(key[len(KEPT):]) for key in self.lab.store.attempt("get", "--prefix", "--keys-only", KEPT).stdout.split()]
 
 
 class OldSecrets(OldSecretsCase):

@@ -162,7 +162,7 @@ class TeamRun:
         self.start_applications(self.site)
         self.await_end_of("down")
         self.versions[max(self.versions)] = self.site.edited(edits[:1])
-        self.must(0, who, "put", "/page/fix", self.site.fix)
+        self.must(0, "ann", "put", "/page/fix", self.site.fix)
         self.check()
         self.await_end_of("behind")
         self.apply(edits[1:], who)

@@ -59,10 +59,13 @@ class TeamSite:
 
     def without(self, before, after):
         """Undoes the change from one site to the next. A first password stays, since the site before could not read it."""
-        own_values = {*self.own_values} ^ {*before.own_values} ^ {*after.own_values}
+        def undo(name):
+            now, old, new = (frozenset(getattr(site, name)) for site in (self, before, after))
+            return now - (new - old) | old - new
+
         changed = [name for name in ("text", "shop", "password") if getattr(before, name) not in ("", getattr(after, name))]
-        return dataclasses.replace(self, apps=self.apps ^ before.apps ^ after.apps, reads=self.reads ^ before.reads ^ after.reads,
-                                   own_values=tuple(sorted(own_values)), **{name: getattr(before, name) for name in changed})
+        return dataclasses.replace(self, apps=undo("apps"), reads=undo("reads"), own_values=tuple(sorted(undo("own_values"))),
+                                   **{name: getattr(before, name) for name in changed})
 
     def keys_of(self, group):
         return ["/page/text", "/page/zone", "/page/fix", *sorted(key for reader, key in self.reads if reader == group)]
