@@ -258,3 +258,13 @@ struct pages_verdict pages_judge(
         .has_hung = n_hung == n_failed,
         .cause = strbuf_take_cstr(&cause)};
 }
+
+bool pages_any_works(const struct pages *all)
+{
+    for (size_t i = 0; i < all->n; i++) {
+        if (page_works(&all->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}

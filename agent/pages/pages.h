@@ -43,6 +43,7 @@ void pages_deinit(struct pages *all);
 char *page_address(const struct page *p);
 /* It answers with its expected status, or else with 2xx or 3xx. */
 bool page_works(const struct page *p);
+bool pages_any_works(const struct pages *all);
 /* "URL answers 502"; the caller's. */
 char *page_describe(const struct page *p);
 /* The same for a page that passes with another status than before; else NULL. */

@@ -20,6 +20,16 @@ static struct rollback_facts rollback_by_store(const struct runner *r)
         .had_instance = a->needs_instance};
 }
 
+bool runner_has_working_page(const struct runner *r)
+{
+    const struct service *s = r->installed;
+
+    if (s == NULL || s->is_off || !s->verify.has_urls) {
+        return false;
+    }
+    return pages_any_works(runner_has_terms(r) ? &r->pages.of_apply : &r->pages.latest);
+}
+
 struct excuses runner_excuses(const struct runner *r)
 {
     const struct runner_terms *t = &r->terms;

@@ -143,16 +143,6 @@ static void add_to_survey(struct pages *survey, char *const *urls)
     }
 }
 
-static bool has_working_page(const struct pages *all)
-{
-    for (size_t i = 0; i < all->n; i++) {
-        if (page_works(&all->items[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool was_listed(const struct runner *r, const struct page *page)
 {
     for (char *const *url = r->pages.previous.words; *url != NULL; url++) {
@@ -182,7 +172,7 @@ static bool is_excused(const struct runner *r, const struct page *page)
     if (page_works(page) || a->is_live_only) {
         return !page_works(page);
     }
-    return was_listed(r, page) && (!may_have_change || !has_working_page(&r->pages.answers));
+    return was_listed(r, page) && (!may_have_change || !pages_any_works(&r->pages.answers));
 }
 
 static bool surveys_for_apply(const struct runner *r)
@@ -220,16 +210,6 @@ int64_t runner_count_excused_pages(const struct runner *r)
         n += r->pages.of_apply.items[i].is_excused;
     }
     return n;
-}
-
-bool runner_has_working_page(const struct runner *r)
-{
-    const struct service *s = r->installed;
-
-    if (s == NULL || s->is_off || !s->verify.has_urls) {
-        return false;
-    }
-    return has_working_page(runner_has_terms(r) ? &r->pages.of_apply : &r->pages.latest);
 }
 
 /* ---- runs ---- */
