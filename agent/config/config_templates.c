@@ -4,6 +4,7 @@
 
 #include "config_loader.h"
 #include "crc32c.h"
+#include "key_inference.h"
 #include "log.h"
 #include "path_clean.h"
 #include "service_job.h"
@@ -181,6 +182,26 @@ static void note_keys(void *reads_keys, enum template_need need, const char *nam
     *(bool *)reads_keys = *(bool *)reads_keys || need == TEMPLATE_NEEDS_KEYS;
 }
 
+/* The command has inferred the keys of a site's services already. */
+static void infer_local_keys(struct service *s)
+{
+    for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        _cleanup_str_list_ struct str_list keys = {0};
+        struct service_scopes own = {0};
+
+        if (s->group == NULL && !s->is_confd && f->dialect != TEMPLATE_CONSUL) {
+            keys = key_inference_list(f, (struct bytes){0});
+        }
+        for (size_t i = 0; i < keys.n; i++) {
+            LIST_ADD(s->named.scopes, s->named.n) = xstrdup(keys.items[i]);
+            LIST_ADD(own.scopes, own.n) = xstrdup(keys.items[i]);
+        }
+        if (own.n > 0) {
+            service_file_set_keys(f, own.scopes, own.n);
+        }
+    }
+}
+
 /* Without keys, each list of the template would be empty in silence. */
 static int check_keys(const char *path, const struct service *s, struct err *reterr)
 {
@@ -278,6 +299,7 @@ int loader_add_templates(struct loader *l, const char *path, struct service *s, 
         s->templates_digest = s->templates_digest * (s->group != NULL ? 31 : 1) + digest;
         s->digest = bytes_hash(bytes_make(digests, sizeof(digests)));
     }
+    infer_local_keys(s);
     service_set_scopes(s);
     s->has_stamp = service_calls(s, "stamp");
     s->reads_time = service_calls(s, "datetime") || service_calls(s, "timestamp");

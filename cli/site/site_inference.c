@@ -1,117 +1,26 @@
-/* Gives a section without `keys` the first part of each path that its template spells out. The line
- * goes into the service's file in memory, so agents of any release, a revert and an export see an
- * ordinary service.
- *
- * `keys` is also the permission of the hosts. So near a secret, a section gets only the exact
- * paths. */
-#include <ctype.h>
-
+/* Gives a section without `keys` the keys of its template (key_inference.h). The line goes into the
+ * service's file in memory, so agents of any release, a revert and an export see an ordinary
+ * service. */
+#include "key_inference.h"
 #include "saved_text.h"
 #include "services_config.h"
 #include "site.h"
-#include "survey.h"
 
 #define COMMENT " # inferred from the template"
 
-struct inference {
-    struct bytes marks;
-    struct str_list keys;
-    bool is_computed;
-};
-
-/* ---- the keys ---- */
-
-static bool is_near_secret(struct bytes marks, const char *top)
-{
-    _cleanup_free_ char *below = xasprintf("%s/", top);
-
-    while (marks.len > 0) {
-        const struct bytes mark = layered_key_parse(bytes_cut(&marks, '\n')).setting;
-
-        if (bytes_starts_with(mark, bytes_str(below)) ||
-            bytes_starts_with(bytes_str(below), mark)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Decree's own keys begin with an underscore, and other characters would need quotes. */
-static bool is_plain_key(const char *key)
-{
-    if (key[0] != '/' || strchr("/_.", key[1]) != NULL) {
-        return false;
-    }
-    for (const char *c = key; *c != '\0'; c++) {
-        if (isascii(*c) && !isalnum((unsigned char)*c) && strchr("/._-@:+", *c) == NULL) {
-            return false;
-        }
-    }
-    return strstr(key, "/..") == NULL;
-}
-
-/* The path, up to the part with a wildcard. The caller's; NULL if the template computes it. */
-static char *spelled_path(const struct template_read *read)
-{
-    const bool takes_pattern =
-        strcmp(read->function, "gets") == 0 || strcmp(read->function, "getvs") == 0;
-    const char *path = read->pattern, *end;
-
-    if (path == NULL || path[0] != '/') {
-        return NULL;
-    }
-    end = strpbrk(path, "*?[");
-    if (end == NULL) {
-        return xstrdup(path);
-    }
-    end = memrchr(path, '/', (size_t)(end - path));
-    return takes_pattern ? xstrndup(path, (size_t)(end - path)) : NULL;
-}
-
-static void add_read(void *data, const struct template_read *read)
-{
-    static const char *const without_keys[] = {"groupHosts", "hostLabel", "hostFact"};
-    struct inference *x = data;
-    _cleanup_free_ char *path = spelled_path(read), *top = NULL;
-    const char *key = "";
-
-    if (names_find(without_keys, ARRAY_SIZE(without_keys), read->function) >= 0) {
-        return;
-    }
-    if (path != NULL && path[0] != '\0') {
-        top = xstrndup(path, 1 + strcspn(path + 1, "/"));
-        key = is_near_secret(x->marks, top) ? path : top;
-    }
-    x->is_computed = x->is_computed || !is_plain_key(key);
-    str_list_put(&x->keys, key);
-}
-
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
+/* ---- the file ---- */
 
 /* The value of `keys`, the caller's; NULL if the section needs none, or must name them itself. */
 static char *infer(const struct service_file *f, struct bytes marks)
 {
-    struct inference x = {.marks = marks};
+    _cleanup_str_list_ struct str_list keys = key_inference_list(f, marks);
     struct strbuf text = {0};
 
-    if (f->n_scopes > 0 || f->finds_keys) {
-        return NULL;
+    for (size_t i = 0; i < keys.n; i++) {
+        strbuf_printf(&text, "%s%s", i > 0 ? ", " : "", keys.items[i]);
     }
-    template_survey(f->template, &(struct template_survey){.data = &x, .on_read = add_read});
-    if (x.keys.n > 0) {
-        qsort(x.keys.items, x.keys.n, sizeof(*x.keys.items), by_text);
-    }
-    for (size_t i = 0; i < x.keys.n && !x.is_computed; i++) {
-        strbuf_printf(&text, "%s%s", i > 0 ? ", " : "", x.keys.items[i]);
-    }
-    str_list_deinit(&x.keys);
     return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
 }
-
-/* ---- the file ---- */
 
 static char *infer_at(const struct service *service, int line, struct bytes marks)
 {
@@ -217,7 +126,7 @@ static bool has_key_near_secret(struct bytes line, struct bytes marks)
 
     for (size_t i = 0; i < words.n; i++) {
         if (strrchr(words.items[i], '/') == words.items[i] &&
-            is_near_secret(marks, words.items[i])) {
+            key_is_near_secret(marks, words.items[i])) {
             return true;
         }
     }

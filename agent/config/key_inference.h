@@ -1,0 +1,13 @@
+/* Infers the option `keys` from a template, for sites and for local services. */
+#ifndef DECREE_AGENT_KEY_INFERENCE_H
+#define DECREE_AGENT_KEY_INFERENCE_H
+
+#include "service.h"
+
+/* The sorted keys, the caller's. Empty if the section needs no keys, or must name them itself.
+ * marks: the marks of secrets, a line each. */
+struct str_list key_inference_list(const struct service_file *f, struct bytes marks);
+/* Whether a mark lies below the key `top`, or covers it. */
+bool key_is_near_secret(struct bytes marks, const char *top);
+
+#endif
