@@ -7,7 +7,9 @@
 
 static bool function_default(struct render *r _unused_, const struct call *c, struct value *ret)
 {
-    *ret = c->args[value_truth(&c->args[1]) ? 1 : 0];
+    const struct value *given = &c->args[1];
+
+    *ret = value_truth(given) || given->is_false_word ? *given : c->args[0];
     return true;
 }
 

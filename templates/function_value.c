@@ -6,6 +6,8 @@
  *
  * The keys win against the shapes. A list or a map whose keys are all deleted is absent, a number
  * that has become a word is a text, and a put into a list replaces an item or a field. */
+#include <strings.h>
+
 #include "function.h"
 #include "gotext.h"
 #include "shape.h"
@@ -235,6 +237,34 @@ static bool make_scalar(
     return true;
 }
 
+/* A put makes only texts, and `echo` adds a line break. */
+static bool is_false_word(const struct value *v)
+{
+    static const char *const words[] = {"false", "no", "off", "0"};
+    struct bytes text = v->type == VALUE_STRING ? v->u.s : (struct bytes){0};
+
+    while (text.len > 0 && (text.data[text.len - 1] == '\n' || text.data[text.len - 1] == '\r')) {
+        text.len--;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (text.len == strlen(words[i]) &&
+            strncasecmp((const char *)text.data, words[i], text.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_bool_from_layer(const struct join *j, size_t layer, struct bytes key)
+{
+    for (size_t i = layer; i < j->all->n; i++) {
+        if (shapes_find(shapes_of(j, i), key).kind == SHAPE_BOOL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool make_leaf(struct join *j, size_t layer, const struct leaf *leaf, struct value *ret)
 {
     const struct tree_entry *shape = tree_find(shapes_of(j, layer), leaf->key);
@@ -243,7 +273,11 @@ static bool make_leaf(struct join *j, size_t layer, const struct leaf *leaf, str
     if (place != NULL) {
         return reference_render(j->r, place, (struct value_pair){leaf->key, leaf->value}, ret);
     }
-    return make_scalar(j->r, leaf, shape_of(shape), ret);
+    if (!make_scalar(j->r, leaf, shape_of(shape), ret)) {
+        return false;
+    }
+    ret->is_false_word = is_false_word(ret) && is_bool_from_layer(j, layer, leaf->key);
+    return true;
 }
 
 static struct bytes name_in(const struct leaf *leaf, size_t len)
@@ -458,6 +492,9 @@ bool function_value(struct render *r, const struct call *c, struct value *ret)
         *ret = c->args[1];
         return true;
     }
+    if (c->n == 2 && c->args[1].type == VALUE_BOOL) {
+        ret->is_false_word = is_false_word(ret);
+    }
     return ret->type != VALUE_NONE || return_missing_key(r, c->args[0].u.s, ret);
 }
 
@@ -515,7 +552,7 @@ bool value_switches_on(const struct value *v)
     if (v->type == VALUE_STRING && shape_of_word(v->u.s) == SHAPE_BOOL) {
         return shape_is_true(v->u.s);
     }
-    return value_truth(v) && !(v->type == VALUE_STRING && bytes_is(v->u.s, "0"));
+    return value_truth(v) && !is_false_word(v);
 }
 
 static bool passes_filter(

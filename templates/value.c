@@ -45,7 +45,7 @@ bool value_truth(const struct value *v)
     case KIND_FLOAT:
         return v->u.f != 0;
     default:
-        return value_len(v) != 0; /* a pair or a time is always true */
+        return value_len(v) != 0 && !v->is_false_word; /* a pair or a time is always true */
     }
 }
 

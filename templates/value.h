@@ -51,6 +51,7 @@ struct value {
     enum value_type type;
     bool is_of_yaml; /* from `value`: a number or a bool also serves as a text */
     bool is_stand_in; /* an empty value for a missing entry of a map */
+    bool is_false_word; /* a text such as "off" in the place of a bool: false in conditions */
     union {
         bool b;
         int64_t i; /* of each kind of integer */

@@ -45,6 +45,29 @@ class Files(unittest.TestCase):
             self.assertIn("without a port", h.run("--render", "--address", "127.0.0.9:80")[2])
 
     @machine.needs("trials")
+    def test_a_local_service_gets_the_keys_that_its_template_names(self):
+        with Host() as h:
+            for name, template in (("app", '{{value "/app/v"}} {{range getvs "/more/*"}}{{.}}{{end}}'),
+                                   ("computed", '{{getv (getenv "KEY")}}')):
+                h.write(f"conf/conf.d/{name}.conf", f"[file main]\nsrc = {name}\ndest = {h.dest(name)}\n")
+                h.write(f"conf/templates/{name}", template)
+            h.put("/app/v", "one")
+            h.start()
+            self.assertEqual(h.wait_status("ok")["keys"], ["/app", "/more"])
+            h.put("/more/x", "two")
+            h.wait_file("one two")
+            self.assertIn("keys = /app", h.wait_status("config-error", "computed")["error"])
+
+    def test_a_condition_is_false_with_the_line_break_of_echo(self):
+        with Host() as h:
+            h.service(when="/app/on")
+            h.put("/app/v", "one")
+            h.start()
+            h.wait_applied(h.put("/app/on", "False\n"))
+            self.assertIsNone(h.read("out/app"))
+            h.put("/app/on", "true\n")
+            h.wait_file("one\n")
+
     def test_neither_a_refusal_nor_a_plan_leaves_a_directory(self):
         with Host() as h:
             configure(h, '{{getv "/app/v"}}', "keys = /app\nmkdir = yes",

@@ -32,6 +32,19 @@ class Values(unittest.TestCase):
         for saved in (clean.replace("  on", "\ton"), clean + "  on: yes\n", clean.encode("latin-1")):
             self.assertRegex(site.write({"values.yaml": saved}).run("check", code=MISTAKE), r"values.yaml:\d")
 
+    def test_a_word_in_the_place_of_a_boolean_is_false_and_prints_as_written(self):
+        words = {"false": "off", "No": "off", "oFF": "off", "0": "off", "false\n": "off", "0\r\n": "off",
+                 "true": "on", "1": "on", "nope": "on", "00": "on"}
+        template = ('{{define "if"}}{{if .}}on{{else}}off{{end}}{{end}}'
+                    '{{template "if" value "/web/free" false}}|{{template "if" value "/web/flag"}}|'
+                    '{{template "if" (value "/web").flag}}|{{template "if" value "/web/free"}}|'
+                    '{{template "if" value "/web/free" "text"}}|{{value "/web/free" false | default "x" | toJson}}')
+        for word, meaning in words.items():
+            text = json.dumps(word)
+            site = SiteFolder(self, template, f"web: {{flag: true, free: {text}}}\n")
+            site.write({"web/values.yaml": f"web: {{flag: {text}}}\n"})
+            self.assertEqual(site.text().split("|"), [meaning, meaning, meaning, "on", "on", text], text)
+
     def test_values_work_in_the_language(self):
         values = ("web:\n  tls: no\n  port: 80\n  mode: 0644\n  version: 1.10\n  none: ~\n  empty: []\n"
                   "  base: &base {a: 1, b: 2}\n  more: {b: 3, <<: *base}\n  nets: {10.0.0.0/8: allow}\n"
