@@ -13,7 +13,7 @@ decree_library(services
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
         config/host_facts.c config/key_inference.c config/command.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
         config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
-        config/service_ini_job.c config/service_job.c
+        config/service_ini_generated.c config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
         config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/pages.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial
@@ -21,7 +21,7 @@ decree_library(services
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
-        render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
+        render/hook_values.c render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
         render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c render/url_values.c
         render/mask.c render/mask_search.c render/signed_render.c
     LIBS decree_consul_mirror decree_fleet decree_services

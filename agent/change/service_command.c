@@ -4,11 +4,13 @@
 
 #include "argv.h"
 #include "file.h"
+#include "key_hook.h"
 #include "log.h"
 #include "manager.h"
 #include "outside.h"
 #include "replace.h"
 #include "service_impl.h"
+#include "state_dir.h"
 #include "unit_helper.h"
 #include "unit_job.h"
 
@@ -185,10 +187,29 @@ static void add_words(char ***argv, size_t *n, const struct str_list *words)
     }
 }
 
+/* The arguments of key_hook.h; none for other commands. */
+static struct str_list words_of_key_hook(const struct service_command *c)
+{
+    const struct service_file *keys = c->is_reload ? service_file_for(c->s, PURPOSE_KEYS) : NULL;
+    struct str_list words = {0};
+
+    if (keys != NULL) {
+        const int state_dir_len = (int)(keys->dirs.from - strlen(STATE_GENERATED));
+
+        LIST_ADD(words.items, words.n) = service_command_helper("decreed-trial");
+        LIST_ADD(words.items, words.n) = xstrdup(KEY_HOOK_WORD);
+        LIST_ADD(words.items, words.n) = xstrdup(keys->dest);
+        LIST_ADD(words.items, words.n) =
+            xasprintf("%.*s" STATE_HOOKS "/%s", state_dir_len, keys->dest, c->s->name);
+    }
+    return words;
+}
+
 /* The words of the command, after the words of the helpers that it needs. */
 static char **make_argv(const struct service_command *c, const struct command *command,
     const struct str_list *guard, const char *src, const char *dest)
 {
+    _cleanup_str_list_ struct str_list key_hook = words_of_key_hook(c);
     char **argv = NULL;
     size_t n = 0;
 
@@ -198,6 +219,7 @@ static char **make_argv(const struct service_command *c, const struct command *c
         LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
     }
+    add_words(&argv, &n, &key_hook);
     if (guard->n > 0) {
         LIST_ADD(argv, n) = service_command_helper("decreed-trial");
         add_words(&argv, &n, guard);
@@ -234,6 +256,29 @@ static char **make_argv(const struct service_command *c, const struct command *c
     return argv;
 }
 
+/* The list ends with NULL. */
+static struct str_list make_env(const struct service_command *c, const char *src, const char *dest)
+{
+    const struct service_file *keys = service_file_for(c->s, PURPOSE_KEYS);
+    struct str_list env = {0};
+
+    if (c->s->has_stamp) {
+        LIST_ADD(env.items, env.n) = xasprintf("DECREE_STAMP=%s", stamp_of(c));
+    }
+    LIST_ADD(env.items, env.n) = xasprintf("DECREE_SERVICE=%s", c->s->name);
+    if (dest != NULL) {
+        LIST_ADD(env.items, env.n) = xasprintf("DECREE_DEST=%s", dest);
+    }
+    if (src != NULL) {
+        LIST_ADD(env.items, env.n) = xasprintf("DECREE_SRC=%s", src);
+    }
+    if (keys != NULL) {
+        LIST_ADD(env.items, env.n) = xasprintf(KEY_HOOK_VALUES_VARIABLE "=%s", keys->dest);
+    }
+    LIST_ADD(env.items, env.n) = NULL;
+    return env;
+}
+
 static bool is_job(const char *word)
 {
     return unit_job_is_named(word) || (unit_helper_is_named(word) && strcmp(word, UNITS_CHECK) != 0);
@@ -243,15 +288,9 @@ void service_command_start(struct service_command *c, const struct service *s,
     const struct command *command, const char *src, const char *dest, const struct trial *trial,
     void (*done)(struct service_command *c))
 {
-    _cleanup_free_ char *name_var = xasprintf("DECREE_SERVICE=%s", s->name);
-    _cleanup_free_ char *src_var = xasprintf("DECREE_SRC=%s", src != NULL ? src : "");
-    _cleanup_free_ char *dest_var = xasprintf("DECREE_DEST=%s", dest != NULL ? dest : "");
-    _cleanup_free_ char *stamp_var = xasprintf("DECREE_STAMP=%s", stamp_of(c));
-    const char *const env[] = {
-        stamp_var, name_var, dest != NULL ? dest_var : NULL, src != NULL ? src_var : NULL, NULL};
+    _cleanup_str_list_ struct str_list env = {0};
     _cleanup_close_ int list = trial != NULL ? trial_list(trial) : -1;
-    struct hook_spec spec = {.env = s->has_stamp ? env : env + 1,
-        .inherits = s->is_confd,
+    struct hook_spec spec = {.inherits = s->is_confd,
         .in_fd = MAX(list, 0), /* without a list the trial says so, and fails */
         .timeout_ms = command->timeout_ms,
         .grace_ms = c->is_sandboxed ? OUTSIDE_GRACE_MS : HOOK_GRACE_MS};
@@ -279,7 +318,9 @@ void service_command_start(struct service_command *c, const struct service *s,
     }
     c->is_job = is_job(command->argv[0]);
     argv = make_argv(c, command, &guard, src, dest);
+    env = make_env(c, src, dest);
     spec.argv = (const char *const *)argv;
+    spec.env = (const char *const *)env.items;
     c->running = hook_start(c->loop, &spec, on_hook, c);
     argv_free(argv);
 }

@@ -7,6 +7,7 @@
 #include "key_inference.h"
 #include "log.h"
 #include "path_clean.h"
+#include "service_impl.h"
 #include "service_job.h"
 #include "survey.h"
 
@@ -273,10 +274,12 @@ static int add_contents(
     if (f->kind != FILE_TEMPLATE) {
         return loader_add_plain(l, f, ret_digest, reterr);
     }
-    if (f->job == NULL) {
+    if (f->job == NULL && f->purpose == PURPOSE_SECTION) {
         return add_template(l, f, ret_digest, reterr);
     }
-    text = service_job_template(f);
+    /* The template of `keys` is never rendered, but tells the checks of a site what is read. */
+    text = f->job != NULL ? service_job_template(f)
+                          : service_template_of_keys(f, f->scopes, f->n_scopes);
     f->reads_shapes = f->n_scopes > 0;
     return template_parse(f->src, bytes_str(text), &f->template, reterr);
 }

@@ -41,6 +41,7 @@ struct host_facts *host_facts_copy(const struct host_facts *h)
         groups[i] = append(&at, h->groups[i]);
     }
     copy->stamp_key = or_empty(h->stamp_key);
+    copy->state_dir = h->state_dir;
     copy->groups = groups;
     copy->n_groups = h->n_groups;
     return copy;

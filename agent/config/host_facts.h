@@ -14,6 +14,7 @@ struct host_facts {
     size_t n_groups;
     const char *datacenter; /* of a Consul; empty: "dc1" */
     const char *stamp_key;  /* state_dir.h; borrowed also by a copy, since it may be filled later */
+    const char *state_dir;  /* of the agent; borrowed likewise. NULL: the usual directory */
 };
 
 /* Returns a single block for free(), without NULL texts. */

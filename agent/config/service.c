@@ -287,6 +287,16 @@ bool service_equal(const struct service *a, const struct service *b)
     return strcmp(a->name, b->name) == 0 && a->digest == b->digest;
 }
 
+const struct service_file *service_file_for(const struct service *s, enum file_purpose purpose)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].purpose == purpose) {
+            return &s->files[i];
+        }
+    }
+    return NULL;
+}
+
 bool service_has_conditions(const struct service *s)
 {
     for (size_t i = 0; i < s->n_files; i++) {

@@ -61,6 +61,12 @@ enum {
 
 enum file_kind { FILE_TEMPLATE, FILE_COPY, FILE_LINK, FILE_ABSENT };
 
+/* A file that the parser has added for an option of [service]. It lies in the state directory, and
+ * comes after the files of all sections. */
+enum file_purpose { PURPOSE_SECTION, PURPOSE_KEYS };
+
+#define SERVICE_KEYS_SUFFIX ".json"
+
 enum file_id { ID_OWNER, ID_GROUP, ID_DIR_OWNER, ID_DIR_GROUP, FILE_IDS };
 
 static inline bool file_id_is_group(enum file_id id)
@@ -80,6 +86,7 @@ static inline unsigned *file_id_in(
 struct service_file {
     char *name; /* of the section, or the path of confd's file; no two of a service are equal */
     enum file_kind kind;
+    enum file_purpose purpose;
     char *src;        /* path of the template or of the copy; the target of a link */
     struct buf *copy; /* a reference; unless it is a template. Of a tree's link: the target */
     char *tree;       /* the name of its [tree NAME], or NULL */
@@ -273,6 +280,8 @@ size_t service_layer_of(const struct service *s, struct bytes key);
 struct bytes service_setting_of(const struct service *s, struct bytes key);
 void service_scopes_clear(struct service_scopes *list);
 
+/* The first file with this purpose; or NULL. */
+const struct service_file *service_file_for(const struct service *s, enum file_purpose purpose);
 /* Whether the service or any of its files has a condition. */
 bool service_has_conditions(const struct service *s);
 /* Whether it has a [unit NAME]. */

@@ -29,6 +29,9 @@ void texts_free(char **texts, size_t n);
 char *clean_key(const char *text, size_t len);
 /* Makes the command run line under /bin/sh. */
 void command_set_shell(struct command *c, const char *line);
+/* The source of a template for f that prints the values of these keys. The caller's. */
+char *service_template_of_keys(const struct service_file *f, char *const *keys, size_t n);
+
 /* Expands {{.src}} and {{.dest}} in a word. Returns -EINVAL with a text for other braces. */
 int command_expand(
     const char *word, const char *src, const char *dest, struct strbuf *ret, struct err *reterr);

@@ -99,6 +99,10 @@ static int end_section(struct parser *p)
         rc = end_job(p);
     } else if (p->section >= IN_FILE) {
         rc = end_file(p);
+    } else if (p->section == IN_SERVICE) {
+        p->hook.keys = TAKE_PTR(p->keys);
+        p->hook.n = p->n_keys;
+        p->n_keys = 0;
     }
     if (rc == 0) {
         p->line = line;
@@ -317,6 +321,16 @@ static int split(struct parser *p, const struct command_line *from, struct comma
               unit_job_only_asks(to->argv) ? "verify" : "reload");
 }
 
+static bool has_single_file(const struct service *s)
+{
+    const struct service_file *first = &s->files[0];
+
+    if (s->n_files > 1 && s->files[1].purpose == PURPOSE_SECTION) {
+        return false;
+    }
+    return first->each == NULL && first->tree == NULL && first->kind <= FILE_COPY;
+}
+
 /* A check with {{.src}} tests a single file. With several files, it could not say which. */
 static int place_check(struct parser *p)
 {
@@ -333,8 +347,7 @@ static int place_check(struct parser *p)
     if (service_owns_units(s)) {
         return fail(p, "a [unit] has its own check; in a further check, write the path of the file");
     }
-    if (s->n_files > 1 || s->files[0].each != NULL || s->files[0].tree != NULL ||
-        s->files[0].kind > FILE_COPY) {
+    if (!has_single_file(s)) {
         return fail(p,
             "{{.src}} stands for a single file, but this service has several; the check "
             "sees all new files in their places: write the path of dest");
@@ -457,10 +470,6 @@ static int complete(struct parser *p)
     struct service *s = &p->s;
     const struct command *reload;
 
-    if (s->n_files == 0) {
-        p->line = MAX(p->line, 1);
-        return fail(p, "there is no section [file NAME]; a service has at least one file");
-    }
     if (s->delays.quiet_max_ms == UINT64_MAX) { /* not given */
         s->delays.quiet_max_ms = 4 * s->delays.quiet_min_ms;
     } else if (s->delays.quiet_max_ms < s->delays.quiet_min_ms) {
@@ -471,6 +480,9 @@ static int complete(struct parser *p)
         return -EINVAL;
     }
     if (complete_restart(p) < 0 || check_drain(p) < 0 || check_proxy(p) < 0) {
+        return -EINVAL;
+    }
+    if (service_ini_add_generated(p) < 0) {
         return -EINVAL;
     }
     reload = service_first_reload(s);
@@ -517,6 +529,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
         rc = complete(&p);
     }
     texts_free(p.keys, p.n_keys);
+    texts_free(p.hook.keys, p.hook.n);
     for (size_t i = 0; i < p.n_own_reloads; i++) {
         free(p.own_reloads[i].text);
     }

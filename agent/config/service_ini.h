@@ -32,6 +32,13 @@ struct mark {
     int line;
 };
 
+/* The option `keys` of [service]. */
+struct hook_keys {
+    char **keys; /* owned */
+    size_t n;
+    int line;
+};
+
 struct parser;
 
 /* A name and its sections. */
@@ -56,10 +63,11 @@ struct parser {
     uint64_t seen;         /* bit i: row i of the table was given in this section */
     bool is_quoted;        /* the value */
     bool has_service;
-    bool has_rollout;
+    bool has_rollout, has_shrink_max;
     bool is_shell;
     int drain_line, proxy_line;
     struct command_line check, reload, verify, restart;
+    struct hook_keys hook;
     struct command_line *own_reloads; /* owned */
     size_t n_own_reloads;
     struct mark *marks; /* owned */
@@ -107,6 +115,11 @@ int service_ini_set_job_ttl(struct parser *p, const char *value);
 /* Each readies a unit for the end of the section: first the timer, and then the new service. */
 int service_ini_complete_timer(struct parser *p);
 int service_ini_add_job_service(struct parser *p);
+
+/* service_ini_generated.c */
+
+/* Adds the files for the options of [service]. Needs the commands. */
+int service_ini_add_generated(struct parser *p);
 
 /* service_ini_dest.c */
 

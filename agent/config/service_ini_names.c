@@ -82,6 +82,9 @@ static int split_keys(
 
 static int set_keys(struct parser *p, const char *value)
 {
+    if (p->section == IN_SERVICE) {
+        p->hook.line = p->line;
+    }
     return split_keys(p, value, service_ini_add_key);
 }
 
@@ -219,6 +222,7 @@ static int set_shrink_max(struct parser *p, const char *value)
         return fail(p, "%s is a share from 0%% to 100%%; this is '%s'", p->row->name, value);
     }
     p->s.shrink_max_percent = (unsigned)percent;
+    p->has_shrink_max = true;
     return 0;
 }
 
@@ -485,6 +489,7 @@ static const struct row rows[] = {
     {"each", "0.1.0", FILES, set_each, 0},
     {"name", "0.2.0", FILES, set_name, 0},
     {"keys", "0.1.0", ANY_FILE | UNIT, set_keys, 0},
+    {"keys", "0.7.0", 1 << IN_SERVICE, set_keys, 0},
     {"prefix", "0.1.0", ANY_FILE | UNIT, set_prefix, 0},
     {"owner", "0.1.0", ANY_FILE | TREE, service_ini_set_id, ID_OWNER},
     {"group", "0.1.0", ANY_FILE | TREE, service_ini_set_id, ID_GROUP},

@@ -12,6 +12,7 @@
 #include "job_record.h"
 #include "job_shell.h"
 #include "job_unit.h"
+#include "service_impl.h"
 
 void service_job_unref(struct service_job *job)
 {
@@ -45,22 +46,26 @@ static void append_escaped(struct strbuf *out, char c)
     }
 }
 
-char *service_job_template(const struct service_file *f)
+char *service_template_of_keys(const struct service_file *f, char *const *keys, size_t n)
 {
     struct strbuf text = {0};
 
-    if (f->job->on[0] != '/') {
-        return xstrdup(f->job->on);
-    }
     for (int line = 1; line < f->line; line++) { /* errors then name the line of the section */
         strbuf_append_char(&text, '\n');
     }
-    strbuf_append_str(&text, "{{- value \"");
-    for (const char *c = f->job->on; *c != '\0'; c++) {
-        append_escaped(&text, *c);
+    for (size_t i = 0; i < n; i++) {
+        strbuf_append_str(&text, "{{- value \"");
+        for (const char *c = keys[i]; *c != '\0'; c++) {
+            append_escaped(&text, *c);
+        }
+        strbuf_append_str(&text, "\"}}");
     }
-    strbuf_append_str(&text, "\"}}");
     return strbuf_take_cstr(&text);
+}
+
+char *service_job_template(const struct service_file *f)
+{
+    return f->job->on[0] == '/' ? service_template_of_keys(f, &f->job->on, 1) : xstrdup(f->job->on);
 }
 
 /* See "Command lines" in systemd.service(5). */

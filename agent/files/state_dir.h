@@ -7,6 +7,8 @@
 
 enum { STAMP_KEY_DIGITS = 32 };
 
+#define STATE_USUAL_PATH "/var/lib/decree-agent"
+
 /* Files that `decree pause` shares with the agent. Both have a record of fleet/operator_hold.h. */
 #define STATE_PAUSE "pause"           /* the last order that the agent has seen */
 #define STATE_PAUSE_ORDER "pause.new" /* the agent removes it when the order is in effect */
@@ -18,6 +20,8 @@ enum { STAMP_KEY_DIGITS = 32 };
 #define STATE_VALUES "values"       /* the values in its files */
 #define STATE_INSTANCES "instances" /* its last good lists from the catalog */
 #define STATE_JOURNALS "journals"   /* the time from which `decree why` shows its journal */
+#define STATE_GENERATED "generated" /* NAME.json: its `keys` */
+#define STATE_HOOKS "hooks"         /* a directory for each service with `keys` (key_hook.h) */
 
 /* A preview opens nothing: each descriptor is -1 then. */
 struct state_dir {

@@ -7,6 +7,7 @@
 #include "cert.h"
 #include "crc32c.h"
 #include "gopath.h"
+#include "hook_values.h"
 #include "members.h"
 #include "minimums.h"
 #include "replace.h"
@@ -80,7 +81,9 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     }
     v->n_found = v->n_missed = 0;
     v->has_empty_list = v->is_secret = false;
-    rc = template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
+    rc = v->f->purpose == PURPOSE_KEYS
+        ? hook_values_render(v->f, &env, &ret->contents, &e)
+        : template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
     if (rc == 0 && v->f->job != NULL) {
         rc = service_job_render(v->s, v->f, &ret->contents, &e);
     }

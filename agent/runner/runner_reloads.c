@@ -243,11 +243,18 @@ static void start_next(struct runner *r)
     }
 }
 
+/* A reload tells a program that its files are gone. A service without sections has no such files.
+ */
+static bool has_nothing_to_tell(const struct runner *r)
+{
+    return runner_is_retired(r) && service_file_for(r->s, PURPOSE_SECTION) == NULL;
+}
+
 static void choose_reloads(struct runner *r, const struct cycle_action *a)
 {
     struct change *undone = r->terms.undone;
 
-    if (a->work == WORK_START_UNITS) {
+    if (a->work == WORK_START_UNITS || has_nothing_to_tell(r)) {
         reloads_deinit(&r->reloads);
         r->reloads.is_live = a->is_live;
     } else if (r->terms.policy.is_restart) {

@@ -134,6 +134,17 @@ static void tell_listener(const struct service_set *set)
     }
 }
 
+/* They may hold secrets. And if the service returns, its hook must get all keys. */
+static int remove_generated(const struct state_dir *dir, const char *name)
+{
+    _cleanup_free_ char *keys = xasprintf(STATE_GENERATED "/%s" SERVICE_KEYS_SUFFIX, name);
+    _cleanup_free_ char *memory = xasprintf(STATE_HOOKS "/%s", name);
+
+    (void)unlinkat(dir->fd, keys, 0);
+    (void)dir_remove_at(dir->fd, memory);
+    return 0;
+}
+
 /* The records of its paths stay. */
 static void forget_service(const struct state_dir *dir, const char *name)
 {
@@ -141,6 +152,7 @@ static void forget_service(const struct state_dir *dir, const char *name)
         STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS};
 
     state_queue_call(dir, record_store_remove_service, name);
+    state_queue_call(dir, remove_generated, name);
     for (size_t i = 0; i < ARRAY_SIZE(directories); i++) {
         state_queue_write(dir, directories[i], name, (struct bytes){0});
     }

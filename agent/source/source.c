@@ -397,7 +397,8 @@ int source_load_config(const struct source *s, const struct host_site *site,
         .host = {.name = o->name,
             .address = o->address,
             .labels = o->labels,
-            .stamp_key = s->dir->stamp_key}};
+            .stamp_key = s->dir->stamp_key,
+            .state_dir = s->dir->path}};
     int rc;
 
     if (o->ct != NULL) {

@@ -243,7 +243,9 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
     int rc = 0;
 
     for (size_t i = 0; i < service->n_files; i++) {
-        rc |= add_file(g, service, &service->files[i], dests);
+        if (service->files[i].purpose == PURPOSE_SECTION) { /* a host removes the rest by itself */
+            rc |= add_file(g, service, &service->files[i], dests);
+        }
     }
     for (size_t i = 0; i < service->named.n; i++) {
         rc |= append_for_any_host(keys, service->named.scopes[i]);

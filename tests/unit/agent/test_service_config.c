@@ -201,8 +201,8 @@ TEST(service, scopes_within_others_are_left_out)
 TEST(service, errors_name_file_line_and_what_is_allowed)
 {
     assert_refused(
-        "", "a.conf:1: there is no section [file NAME]; a service has at least one file");
-    assert_refused("[service]\nreload = x\n", "a.conf:2: there is no section [file NAME]");
+        "", "a.conf:1: the service has nothing to do");
+    assert_refused("[service]\nreload = x\n", "a.conf:2: the service has nothing to do");
     assert_refused("src = a\n", "a.conf:1: 'src' stands before the first section, [service]");
     assert_refused("\n[template]\nsrc = a\n", "a.conf:2: the section [template] has no 'dest'");
     assert_refused(FILE_A "[template]\n", "a.conf:5: [template] is a whole service with one file");

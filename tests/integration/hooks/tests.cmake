@@ -1,0 +1,1 @@
+decree_integration_test(key_hooks NEEDS decreed-trial)
