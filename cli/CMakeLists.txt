@@ -29,7 +29,7 @@ decree_library(cli
         fleet/failed_checks.c fleet/why_inquiry.c fleet/cmd_why.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/group_overlap.c fleet/overview.c
         fleet/cmd_hosts_show.c fleet/hosts_table.c fleet/last_change.c fleet/site_state.c fleet/site_words.c
-        fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
+        fleet/cluster_troubles.c fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c

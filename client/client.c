@@ -734,6 +734,7 @@ static void ask(struct v3_request *r)
     bool logs_in = r->login == LOGIN_ASKING, is_stream = r->on_result != NULL && !logs_in;
     const char *path = logs_in ? "/auth/authenticate" : r->path;
     const struct grpc_method *method = grpc_method_find(path);
+    const bool is_page = strcmp(path, V3_OVERVIEW) == 0;
     json_auto_t *body = logs_in ? login_of(&c->options) : json_incref(r->body);
     _cleanup_free_ char *url = NULL, *text = NULL;
     struct v3_http_spec spec = {
@@ -757,8 +758,8 @@ static void ask(struct v3_request *r)
     }
     r->is_grpc = method != NULL && (e->lacks_json || (c->options.prefers_grpc && !e->lacks_grpc));
     if (c->options.debug) {
-        (void)fprintf(stderr, "> POST %s%s%s (%s)\n", e->url, r->is_grpc ? "" : "/v3",
-            r->is_grpc ? method->path : path, e->text);
+        (void)fprintf(stderr, "> %s %s%s%s (%s)\n", is_page ? "GET" : "POST", e->url,
+            r->is_grpc || is_page ? "" : "/v3", r->is_grpc ? method->path : path, e->text);
         show_json(r, ">", body);
     }
     if (r->is_grpc) {
@@ -774,7 +775,8 @@ static void ask(struct v3_request *r)
             grpc_channels_call(&c->channels, &(struct grpc_spec){.http = spec, .json_path = path});
         return;
     }
-    spec.url = url = xasprintf("%s/v3%s", e->url, path);
+    spec.method = is_page ? "GET" : NULL;
+    spec.url = url = xasprintf("%s%s%s", e->url, is_page ? "" : "/v3", path);
     r->http = v3_http_start(c->http, &spec);
 }
 

@@ -108,14 +108,27 @@ static nghttp2_nv header(const char *name, const char *value)
     return (nghttp2_nv){(uint8_t *)name, (uint8_t *)value, strlen(name), strlen(value), 0};
 }
 
+static bool is_page(const struct grpc_call *call)
+{
+    return is_json(call) && strcmp(call->spec.json_path, V3_OVERVIEW) == 0;
+}
+
+/* The caller's. */
+static char *path_of(const struct grpc_call *call)
+{
+    if (!is_json(call)) {
+        return xstrdup(call->spec.method->path);
+    }
+    return xasprintf("%s%s", is_page(call) ? "" : "/v3", call->spec.json_path);
+}
+
 void grpc_call_submit(struct grpc_call *call, const char *url)
 {
     const char *token_name = is_json(call) ? "authorization" : "token";
     const nghttp2_data_provider body = {.read_callback = on_body_wanted};
-    _cleanup_free_ char *path =
-        is_json(call) ? xasprintf("/v3%s", call->spec.json_path) : xstrdup(call->spec.method->path);
+    _cleanup_free_ char *path = path_of(call);
     const nghttp2_nv headers[] = {
-        header(":method", "POST"),
+        header(":method", is_page(call) ? "GET" : "POST"),
         header(":scheme", address_is_tls(url) ? "https" : "http"),
         header(":authority", strrchr(url, '/') + 1),
         header(":path", path),

@@ -171,6 +171,9 @@ struct v3_reply {
 
 typedef void (*v3_reply_cb)(void *data, const struct v3_reply *reply);
 
+/* No call of etcd's protocol, but a page of Decree's members (status_page.h). It ignores the body. */
+#define V3_OVERVIEW "/overview"
+
 /* Sends body to the path ("/kv/range"). The client keeps the pointer `path` until the request ends,
  * so pass a literal. on_reply runs once, later, unless the request is canceled before. The request
  * is no longer valid when on_reply runs. */

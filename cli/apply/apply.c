@@ -56,6 +56,7 @@ void apply_deinit(struct apply *a)
 {
     rpc_drop_ahead(a->cli->rpc);
     rpc_request_free(a->publisher.request);
+    cluster_troubles_deinit(&a->troubles);
     open_plan_end(&a->plan);
     plan_queue_leave(&a->plan.queue);
     (void)plan_lease_revoke(a->signature.changing);

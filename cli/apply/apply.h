@@ -8,6 +8,7 @@
 #include "apply_flags.h"
 #include "apply_result.h"
 #include "changeset.h"
+#include "cluster_troubles.h"
 #include "commands.h"
 #include "open_plan.h"
 #include "plan_answers.h"
@@ -71,6 +72,7 @@ struct apply {
     struct first_round first_round;
     struct snapshot store; /* its fleet lasts until apply_follow */
     struct changeset change;
+    struct cluster_troubles troubles;
     bool is_confirmed; /* a person has agreed to this very target */
     bool retries;      /* the site is unchanged, and its failed hosts try again */
     bool is_for_edits; /* the target equals the current version, as after --repair */

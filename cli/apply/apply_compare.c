@@ -131,6 +131,12 @@ static const struct site *find_known_site(struct apply *a, struct site *nearby)
                                                                                       : NULL;
 }
 
+static int ask_for_troubles(struct apply *a)
+{
+    cluster_troubles_ask(&a->troubles, a->cli->rpc, a->first_round.lists_roles);
+    return 0;
+}
+
 static int read_groups(struct apply *a)
 {
     _cleanup_site_ struct site nearby = {0};
@@ -256,6 +262,7 @@ static int (*const reading[])(struct apply *a) = {
     rollback_check_start,
     check_store,
     make_way,
+    ask_for_troubles,
     read_groups,
 };
 

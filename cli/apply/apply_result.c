@@ -25,7 +25,7 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified};
+        r->unverified, r->troubles};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -133,6 +133,15 @@ void apply_result_name_gaps(struct apply_result *r)
     }
 }
 
+void apply_result_name_troubles(struct apply_result *r, json_t *lines_consume)
+{
+    r->troubles = lines_consume;
+    (void)fflush(stdout);
+    for (size_t i = 0; i < json_array_size(r->troubles) && !r->is_json; i++) {
+        hint_printf(stderr, "note: %s\n", json_string_value(json_array_get(r->troubles, i)));
+    }
+}
+
 void apply_result_set_error(struct apply_result *r, const char *text)
 {
     free(r->error);
@@ -154,6 +163,9 @@ json_t *apply_result_json(const struct apply_result *r)
     (void)json_object_set(json, "unproven", r->unproven);
     if (r->unverified != NULL) {
         (void)json_object_set(json, "unverified", r->unverified);
+    }
+    if (json_array_size(r->troubles) > 0) {
+        (void)json_object_set(json, "troubles", r->troubles);
     }
     if (r->waves != NULL) {
         json_object_update_new(json,

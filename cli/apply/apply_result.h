@@ -23,8 +23,8 @@ struct apply_result {
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
     json_t *unproven;   /* an array like `untested` */
     json_t *gaps; /* until then: by service and reason, an object with the names of the hosts */
-    json_t *closed_gaps;                     /* an object with reasons */
-    json_t *plan, *arrival, *revert, *waves; /* or NULL */
+    json_t *closed_gaps;                                /* an object with reasons */
+    json_t *plan, *arrival, *revert, *waves, *troubles; /* or NULL */
 };
 
 struct apply_result apply_result_make(bool is_json);
@@ -41,6 +41,8 @@ void apply_result_add_untested(
 void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps);
 /* Prints them as untested, although the version counts as tested. */
 void apply_result_name_gaps(struct apply_result *r);
+/* Prints each line of the array as a note, and keeps them. */
+void apply_result_name_troubles(struct apply_result *r, json_t *lines_consume);
 void apply_result_set_error(struct apply_result *r, const char *text);
 
 /* The caller's. */

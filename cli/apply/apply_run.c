@@ -258,6 +258,7 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
         if (ret_json != NULL) {
             *ret_json = apply_result_json(&a.result);
         } else {
+            apply_result_name_troubles(&a.result, cluster_troubles_list(&a.troubles));
             apply_result_finish(&a.result);
         }
         return code;

@@ -11,6 +11,7 @@
 #include "cmd_jobs.h"
 #include "cluster_name.h"
 #include "cluster_options.h"
+#include "cluster_troubles.h"
 #include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "hint.h"
@@ -429,6 +430,18 @@ static void print_jobs_and_locks(struct cli *cli)
     lasting_locks_print_gone(cli->rpc);
 }
 
+static void print_expiring_tokens(struct rpc_request *list)
+{
+    json_auto_t *lines = json_array();
+
+    cluster_troubles_add_tokens(list != NULL && rpc_await(list, -1) ? rpc_reply(list) : NULL, lines);
+    (void)fflush(stdout);
+    v3_for_each (line, lines) {
+        hint_printf(stderr, "note: %s\n", json_string_value(line));
+    }
+    rpc_request_free(list);
+}
+
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
     json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL, *options = NULL;
@@ -445,8 +458,14 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
         show_name(cli, rows);
     }
     if (list != NULL && cli->format != OUTPUT_JSON) {
+        /* Only root gets the options, and the tokens. They arrive during the next reads. */
+        struct rpc_request *tokens = json_object_size(options) > 0
+            ? rpc_start(cli->rpc, V3_READ, "/auth/token/list", json_object())
+            : NULL;
+
         print_site(cli);
         print_jobs_and_locks(cli);
+        print_expiring_tokens(tokens);
         cluster_options_print_differences(options);
     }
     return print_survey(cli, &s);
