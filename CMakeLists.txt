@@ -90,7 +90,7 @@ if(DECREE_GATEWAYS)
         message(FATAL_ERROR "The gateways need ldns 1.7 or later. Install it, or add -DDECREE_GATEWAYS=OFF")
     endif()
     set(gateways decree-dns decree-consul decree-zk)
-    set(gateway_folders gateways/common gateways/dns gateways/consul gateways/zookeeper)
+    set(gateway_folders gateways/dns gateways/consul gateways/zookeeper)
 endif()
 
 # Without -DDECREE_TESTS=ON or OFF, Release and Quick have tests if cmocka is installed. The other build
@@ -226,7 +226,7 @@ endfunction()
 
 foreach(folder base fleet store/raft store/mvcc store/auth store/wal store/peer store store/replica store/node store/http
         store/api store/api/consul store/journal store/lock templates hooks client client/mirror client/catalog
-        agent cli daemon ${gateway_folders} packaging)
+        agent gateways/common cli daemon ${gateway_folders} packaging)
     add_subdirectory(${folder})
 endforeach()
 if(DECREE_TESTS)

@@ -1,4 +1,4 @@
-set(layers ssh common wait keys trees locks catalog fleet site changeset snapshot adopt apply cluster install .)
+set(layers ssh common wait keys trees locks catalog fleet site changeset snapshot adopt apply cluster install page .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -47,6 +47,7 @@ add_subdirectory(snapshot)
 add_subdirectory(adopt)
 add_subdirectory(apply)
 add_subdirectory(install)
+add_subdirectory(page)
 
 # `decree help site.conf` prints the page of the manual.
 set(site_conf_page ${CMAKE_SOURCE_DIR}/docs/reference/site-conf.md)

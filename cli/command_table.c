@@ -52,6 +52,7 @@ const struct command_row commands[] = {
                     "decree hosts --limit 10\n"},
     {.command = &cmd_hosts_show, .examples = "decree hosts show web1\n"},
     {.command = &cmd_why, .examples = "decree why\ndecree why --plan web1 nginx\n"},
+    {.command = &cmd_page, .examples = "decree page\n"},
     {.command = &cmd_agent_status, .examples = "decree agent status 'web*'\n"},
     {.command = &cmd_agent_render, .examples = "decree agent render --diff\n"},
     {.command = &cmd_rollout, .examples = "decree rollout nginx\n"},

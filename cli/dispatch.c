@@ -30,7 +30,7 @@ static const char *other_name(const char *word)
         {"test", "check"}, {"preview", "plan"}, {"template", "render"}, {"history", "site log"},
         {"versions", "site log"}, {"freeze", "site freeze"}, {"unfreeze", "site unfreeze"},
         {"nodes", "hosts"}, {"inventory", "hosts"}, {"ping", "hosts"}, {"ps", "hosts"},
-        {"reload", "restart"}, {"cron", "jobs"}};
+        {"reload", "restart"}, {"cron", "jobs"}, {"web", "page"}, {"dashboard", "page"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {

@@ -16,7 +16,7 @@ extern const struct command cmd_lease_grant, cmd_lease_revoke, cmd_lease_keep_al
     cmd_lease_timetolive, cmd_lease_list;
 extern const struct command cmd_lock, cmd_locks, cmd_elect, cmd_observe, cmd_once, cmd_jobs;
 extern const struct command cmd_announce, cmd_catalog;
-extern const struct command cmd_member_list, cmd_status;
+extern const struct command cmd_member_list, cmd_status, cmd_page;
 extern const struct command cmd_member_add, cmd_member_remove, cmd_member_update,
     cmd_member_promote, cmd_member_replace, cmd_move_leader;
 extern const struct command cmd_alarm_list, cmd_alarm_disarm, cmd_compact, cmd_defrag,

@@ -6,12 +6,11 @@
 #include "commands.h"
 #include "hint.h"
 #include "secret_marks.h"
+#include "site_diff.h"
 #include "site_words.h"
 #include "table.h"
 #include "tree_store.h"
 #include "version_keys.h"
-
-enum { ACTION_COLUMNS = 9 }; /* before the key in a line of site_diff.h */
 
 /* ---- the list ---- */
 
@@ -86,30 +85,6 @@ static void print_list(const struct cli *cli, const struct site_state *s)
 
 /* ---- a single version ---- */
 
-/* A key may have become a secret since the apply. */
-static void mask_diff(struct bytes diff, struct bytes marks, struct strbuf *out)
-{
-    bool is_secret = false;
-
-    while (diff.len > 0) {
-        const struct bytes line = bytes_cut(&diff, '\n');
-        const struct bytes rest = bytes_skip(line, MIN(line.len, (size_t)ACTION_COLUMNS));
-        const bool is_indented = bytes_starts_with(line, BYTES_LITERAL(" "));
-        const struct bytes key = bytes_make(rest.data, bytes_find(rest, BYTES_LITERAL("  "), 0));
-
-        if (!is_indented) { /* a key may have two blanks too */
-            is_secret = secret_is_marked(marks, key) || secret_is_marked(marks, rest);
-        }
-        if (!is_secret) {
-            strbuf_printf(out, "%.*s\n", (int)line.len, (const char *)line.data);
-        } else if (!is_indented) {
-            strbuf_printf(out, "%.*s  " SECRET_MASK "\n",
-                (int)bytes_find(line, BYTES_LITERAL("  "), ACTION_COLUMNS),
-                (const char *)line.data);
-        }
-    }
-}
-
 /* An apply of an earlier release has only the names of its changes. */
 static int read_diff(
     struct rpc *rpc, const struct site_entry *e, struct strbuf *ret, struct err *reterr)
@@ -121,7 +96,7 @@ static int read_diff(
 
     r = r != 0 ? r : secret_marks_read(rpc, &marks, reterr);
     if (r == 0 && stored.n > 0) {
-        mask_diff(stored.entries[0].value, strbuf_bytes(&marks), ret);
+        site_diff_mask(stored.entries[0].value, strbuf_bytes(&marks), ret);
     }
     for (size_t i = 0; i < e->record.changes.n && stored.n == 0; i++) {
         strbuf_printf(ret, "%s\n", e->record.changes.items[i]);

@@ -11,7 +11,7 @@
 #include "masked_diff.h"
 #include "table.h"
 
-enum { TREE_FILES_MIN = 4 };
+enum { TREE_FILES_MIN = 4, ACTION_COLUMNS = 9 /* before the key in a row */ };
 
 static void add_row(
     struct key_change k, const char *action, const char *field, json_t *rows, struct strbuf *text)
@@ -216,6 +216,58 @@ void site_diff_value(
         }
     }
     strbuf_append_char(text, '\n');
+}
+
+/* ---- the kept text of an apply ---- */
+
+/* The action and the key or the file, without the values behind them. */
+static struct bytes head_of(struct bytes row)
+{
+    const size_t start = MIN(row.len, (size_t)ACTION_COLUMNS);
+
+    return bytes_make(row.data, bytes_find(row, BYTES_LITERAL("  "), start));
+}
+
+/* A key may have two blanks too, and the row of a list stands for all keys below it. */
+static bool is_about_secret(struct bytes row, struct bytes marks)
+{
+    const size_t start = MIN(row.len, (size_t)ACTION_COLUMNS);
+    _cleanup_strbuf_ struct strbuf below = {0};
+
+    strbuf_append_bytes(&below, bytes_skip(head_of(row), start));
+    strbuf_append_char(&below, '/');
+    if (secret_is_marked(marks, bytes_skip(row, start)) ||
+        secret_is_marked(marks, strbuf_bytes(&below))) {
+        return true;
+    }
+    while (marks.len > 0) {
+        if (bytes_starts_with(layered_key_parse(bytes_cut(&marks, '\n')).setting,
+                layered_key_parse(strbuf_bytes(&below)).setting)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void site_diff_mask(struct bytes diff, struct bytes marks, struct strbuf *out)
+{
+    bool is_masked = false;
+
+    while (diff.len > 0) {
+        const struct bytes line = bytes_cut(&diff, '\n');
+        const bool is_row = !bytes_starts_with(line, BYTES_LITERAL(" "));
+
+        if (is_row) {
+            is_masked = line.len > ACTION_COLUMNS && is_about_secret(line, marks);
+        }
+        if (!is_masked) {
+            strbuf_append_bytes(out, line);
+            strbuf_append_char(out, '\n');
+        } else if (is_row) {
+            strbuf_append_bytes(out, head_of(line));
+            strbuf_append_str(out, "  " SECRET_MASK "\n");
+        }
+    }
 }
 
 /* ---- the whole difference ---- */

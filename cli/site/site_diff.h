@@ -22,6 +22,9 @@ void site_diff_whole(const struct site_difference *all, json_t *rows, struct str
  * the number of such rows. */
 size_t site_diff_summarize(const json_t *rows, size_t n_max, struct arena *a, struct texts *list);
 
+/* Appends the kept text of an apply, without the values that have become secrets since. */
+void site_diff_mask(struct bytes diff, struct bytes marks, struct strbuf *out);
+
 /* Appends the changed lines, each after a line break and indented. */
 void site_diff_lines(struct bytes before, struct bytes after, struct strbuf *text);
 

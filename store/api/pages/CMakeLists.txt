@@ -1,6 +1,7 @@
 decree_library(api_pages
     SOURCES fleet_metrics.c job_metrics.c metrics.c pages.c probes.c status_page.c
-    LIBS decree_api_v3 decree_api_v2 decree_fleet)
+    LIBS decree_api_v3 decree_api_v2 decree_fleet PRIVATE_LIBS decree_page_html)
+decree_library(page_html SOURCES page_html.c LIBS decree_base PRIVATE_LIBS decree_cert)
 
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.
@@ -17,5 +18,5 @@ add_custom_command(OUTPUT status_page.inc
         | od -An -v -tu1 | sed -E "s/[0-9]+/&,/g" > status_page.inc
     DEPENDS ${states} browser/page.html browser/style.css ${scripts}
     VERBATIM)
-target_sources(decree_api_pages PRIVATE status_page.inc)
-set_source_files_properties(status_page.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})
+target_sources(decree_page_html PRIVATE status_page.inc)
+set_source_files_properties(page_html.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR})

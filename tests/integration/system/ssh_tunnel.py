@@ -13,6 +13,7 @@ import tempfile
 import unittest
 
 from cluster import decree, end_process, environment, free_ports, program, until
+from local_page import LocalPage
 from secure_lab import read
 from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
@@ -105,6 +106,13 @@ class Tunnel(unittest.TestCase):
         self.assertEqual(self.lab.files(), ["v1 one"])
         for words in ["check", site], ["version"], ["hosts", "--ssh", "none"]:
             self.assertEqual(self.hosts_used_by(*words), [], words)
+
+    def test_the_page_reads_through_ssh(self):
+        self.lab.root("put", "/a", "b")
+        with LocalPage(env=self.env) as page:
+            page.log_in()
+            self.assertEqual(page.read("/a"), {"/a": b"b"})
+            self.assertEqual(len(self.clients()), 1)
 
     def test_each_failure_has_its_remedy(self):
         for host, remedy in ("closed", "AllowTcpForwarding"), ("stranger", "host key is unknown"), ("dead", "this works: ssh dead"):

@@ -70,7 +70,7 @@ function keyView({key}) {
       h("div.bar",
         h("small.grow", !isSecret(key) && `${size(base.value.length)} · `, `revision ${base.mod_revision}`,
           base.lease && ` · ends with lease ${BigInt(base.lease).toString(16)}`),
-        button("Download", () => download(base)),
+        !(isSecret(key) && cluster.overview.read_only) && button("Download", () => download(base)),
         mayEdit(key) && [button("Delete", () => openEditor("Delete the key", "Delete", {key, base})), edit]),
       isSecret(key) ? mask() : h("pre.scroll", clip(base.value, shownBytesMax(base.value)) || h("i.quiet", "empty"))]);
   });

@@ -51,6 +51,7 @@ function linkState() {
   const notes = [...cluster.status.errors ?? []];
   if (cluster.status.isLearner) notes.push("This member is a learner and answers few calls. Open another member.");
   if (cluster.overview.more_rights) notes.push("You have more permissions than this page can show.");
+  if (cluster.overview.read_only) return ["good", "read-only", notes.join(" · ")];
   return [...isLive() ? ["good", "live"] : ["warn", "polling"], notes.join(" · ")];
 }
 
@@ -67,10 +68,10 @@ function adopt(overview) {
   const now = JSON.stringify([overview.needs_login, overview.user, overview.rights]);
   if (now === identity) return;
   identity = now;
-  rights = {read: rangesWith("read", overview.rights), write: rangesWith("write", overview.rights)};
+  rights = {read: rangesWith("read", overview.rights), write: overview.read_only ? [] : rangesWith("write", overview.rights)};
   disconnect();
   set($("user"), {textContent: readable(unpack(overview.user)), hidden: !overview.user});
-  $("logout").hidden = !overview.user || !sessionStorage.token; // a certificate cannot log out
+  $("logout").hidden = !overview.user || !sessionStorage.token || overview.read_only; // a certificate cannot log out
   $("nav").hidden = $("view").hidden = overview.needs_login;
   $("login").hidden = !overview.needs_login;
   $("login-ca").hidden = !overview.own_ca;
@@ -112,7 +113,7 @@ async function pulse() {
     if (cluster) {
       drawMembers();
       drawName().catch(() => {}); // the next pulse tries again
-      if (!socket) connect();
+      if (!socket && !overview.read_only) connect();
       panels.filter(panel => panel.state === "failed" || !isLive()).forEach(panel => panel.refresh());
     }
   } catch (error) {
@@ -146,7 +147,16 @@ document.onvisibilitychange = () => document.hidden ? disconnect() : wake?.();
 
 document.title = `Decree · ${location.host}`;
 
+// The link of `decree page` has a token that works once. Without a login, the first pulse says so.
+async function useLink() {
+  const password = location.hash.match(/^#login=(\w+)$/)?.[1];
+  if (!password) return;
+  history.replaceState(null, "", location.pathname);
+  await call("v3/auth/authenticate", {password}).then(({token}) => sessionStorage.setItem("token", token), () => {});
+}
+
 (async () => {
+  await useLink();
   for (;;) {
     if (!document.hidden) await pulse();
     await new Promise(done => setTimeout(wake = done, PULSE_MS));
