@@ -12,7 +12,7 @@ decree_library(services
     SOURCES files/claims.c files/config_trust.c files/local_job.c files/set_names.c
         config/confd_tree.c config/config_conflicts.c config/config_templates.c config/given_up.c
         config/host_facts.c config/key_inference.c config/command.c config/service.c config/service_ini.c config/service_ini_names.c config/service_ini_site.c
-        config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
+        config/config_hosts.c config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_generated.c config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
         config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/pages.c

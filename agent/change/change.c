@@ -154,7 +154,8 @@ static void sum_up(struct change *c)
 
     c->only_drift = true;
     /* A known service without files had empty sets, or was off. */
-    c->is_first = c->record.revision == 0 || has_managed_files(c) || c->s->when != NULL;
+    c->is_first = c->record.revision == 0 || has_managed_files(c) || c->s->when != NULL ||
+        c->record.is_off;
     for (size_t i = 0; i < c->n; i++) {
         const struct change_file *f = &c->files[i];
         const struct path_record *left = f->known;

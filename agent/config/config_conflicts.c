@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "config_loader.h"
+#include "service_job.h"
 
 void config_add_fault(
     struct services_config *c, const char *group, const char *name, const char *text)
@@ -67,7 +68,7 @@ static bool shares_claim(const struct service *s, const struct service_file *f)
             return true;
         }
     }
-    return f->is_shadowed;
+    return f->is_shadowed || file_is_for_others(&f->hosts);
 }
 
 /* confd's files are independent of each other, so a conflict costs a single file. */
@@ -94,6 +95,57 @@ static bool claim_all(struct services_config *c, struct service *s)
     }
     s->n_files = kept;
     return kept > 0;
+}
+
+static bool gives_way(
+    const struct claims *claims, const struct service *s, const struct service_file *f)
+{
+    /* The timer and the service of a job stay or go together. */
+    const struct service_file *first = f->job != NULL && !service_job_is_timer(f) ? f - 1 : f;
+    const struct service_file *last = f->job != NULL ? first + 1 : f;
+    const struct claim *claim = claims_find(claims, first->dest);
+
+    if (!file_is_for_others(&f->hosts)) {
+        return false;
+    }
+    claim = claim != NULL ? claim : claims_find(claims, last->dest);
+    return claim != NULL && (f->tree == NULL || strcmp(claim->service, s->name) != 0);
+}
+
+/* A section for other hosts removes its file here, as after a false condition. So it must leave the
+ * service if another section writes that file. */
+static void drop_taken_files(const struct claims *claims, struct service *s)
+{
+    _cleanup_free_ bool *is_taken = xcalloc(s->n_files + 1, sizeof(*is_taken));
+    size_t kept = 0;
+
+    for (size_t i = 0; i < s->n_files; i++) {
+        is_taken[i] = gives_way(claims, s, &s->files[i]);
+    }
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (is_taken[i]) {
+            s->digest += bytes_hash(bytes_str(s->files[i].dest));
+            service_file_deinit(&s->files[i]);
+        } else {
+            s->files[kept++] = s->files[i];
+        }
+    }
+    s->n_files = kept;
+}
+
+static void drop_all_taken_files(struct services_config *c)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        drop_taken_files(&c->claims, c->services[i]);
+        if (c->services[i]->n_files > 0) {
+            c->services[kept++] = c->services[i];
+        } else {
+            service_free(c->services[i]);
+        }
+    }
+    c->n = kept;
 }
 
 /* Whoever writes the keys of a set must not choose the contents of other files. */
@@ -138,6 +190,9 @@ static bool is_overridden(struct services_config *c, const struct service *s)
     for (size_t i = 0; i < s->n_files && !ret; i++) {
         const struct claim *first = claims_find(&c->claims, s->files[i].dest);
 
+        if (file_is_for_others(&s->files[i].hosts)) {
+            continue;
+        }
         ret = first != NULL && overrides(find_service(c, first->service), s->group, s->name);
     }
     return ret;
@@ -218,6 +273,9 @@ void config_settle(struct services_config *c)
         }
     }
     drop_overridden_faults(c);
+    if (!c->claims.is_elsewhere) { /* the command needs the sections of all hosts */
+        drop_all_taken_files(c);
+    }
     sort(c, by_name);
     for (size_t i = 0; i < c->n; i++) {
         find_taken_names(&c->claims, c->services[i]);

@@ -5,6 +5,7 @@
 #include "config_trust.h"
 #include "service_impl.h"
 #include "services_config.h"
+#include "tree.h"
 
 struct loader {
     const struct config_sources *from;
@@ -16,6 +17,8 @@ struct loader {
     struct config_trust trust;
     struct hmap templates;
     struct hmap copies;
+    struct tree
+        host_copies; /* keys "GROUP/files/PATH\nHOST"; `line` is the position in the bundle */
     struct template *blank; /* owned; of the plain files */
     struct services_config *c;
     struct service **confd; /* owned: services of a single file each, before they are merged */
@@ -26,6 +29,8 @@ struct loader {
 /* config_templates.c */
 /* The position in `sorted` of the first path from this path on. */
 size_t loader_seek(const struct loader *l, const char *path);
+/* The file of the bundle with this path, which begins with the group; or NULL. */
+const struct config_text *loader_find_text(const struct loader *l, const char *path);
 int loader_read(
     struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr);
 void loader_warn(struct loader *l, char *text_consume);
@@ -39,6 +44,14 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr);
 void loader_free_copies(struct loader *l);
+
+/* config_hosts.c */
+void loader_index_host_copies(struct loader *l);
+/* Appends the paths below a tree's source that only some hosts have, as if they were shared. */
+void loader_list_unshared(const struct loader *l, const char *top, char ***list, size_t *n);
+/* Fills `hosts` of each file, and gives it the `src` of this host. path: of the service's file. */
+int loader_choose_for_host(
+    struct loader *l, const char *path, struct service *s, struct err *reterr);
 
 /* config_conflicts.c */
 void config_add_fault(

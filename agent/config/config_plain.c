@@ -57,6 +57,7 @@ static void list_bundled(const struct loader *l, const char *top, struct paths *
          i < l->bundle->n && strncmp(l->sorted[i]->path, prefix, strlen(prefix)) == 0; i++) {
         LIST_ADD(ret->list, ret->n) = xasprintf("%s/%s", l->bundle->group, l->sorted[i]->path);
     }
+    loader_list_unshared(l, top, &ret->list, &ret->n);
 }
 
 static int by_text(const void *a, const void *b)
@@ -104,6 +105,8 @@ static int add_tree_file(
         f->when = xstrdup(tree->when);
         LIST_ADD(f->scopes, f->n_scopes) = xstrdup(tree->when);
     }
+    str_list_put_all(&f->hosts.only_on, &tree->hosts.only_on);
+    f->hosts.is_off = tree->hosts.is_off;
     f->reloads_each = tree->reloads_each;
     f->attrs = tree->attrs;
     f->dirs = tree->dirs;
@@ -174,7 +177,7 @@ static void find_shadowed_files(struct service *s)
     size_t n = 0;
 
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        if (f->tree != NULL) {
+        if (f->tree != NULL && !file_is_for_others(&f->hosts)) {
             LIST_ADD(of_trees, n) = f;
         }
     }
@@ -183,8 +186,9 @@ static void find_shadowed_files(struct service *s)
     }
     qsort((void *)of_trees, n, sizeof(*of_trees), by_dest);
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        const bool is_section = f->tree == NULL && !f->hosts.is_off;
         struct service_file **found =
-            f->tree == NULL ? bsearch(&f, of_trees, n, sizeof(*of_trees), by_dest) : NULL;
+            is_section ? bsearch(&f, of_trees, n, sizeof(*of_trees), by_dest) : NULL;
 
         if (found != NULL) {
             (*found)->is_shadowed = true;
@@ -210,6 +214,7 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
         }
         service_file_deinit(&sections[i]);
     }
+    rc = rc != 0 ? rc : loader_choose_for_host(l, path, s, reterr);
     if (rc == 0) {
         find_shadowed_files(s);
     }
@@ -261,7 +266,7 @@ static const struct loaded_copy *load_copy(struct loader *l, const char *path, s
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
 {
-    if (f->kind == FILE_COPY || f->tree != NULL) {
+    if ((f->kind == FILE_COPY || f->tree != NULL) && !f->hosts.is_missing) {
         const struct loaded_copy *c = load_copy(l, f->src, reterr);
 
         if (c == NULL) {
@@ -274,6 +279,9 @@ int loader_add_plain(
 
         f->copy = strbuf_take_buf(&empty);
         *ret_digest = 0;
+    }
+    if (f->hosts.with_copy.n > 0) {
+        *ret_digest = f->hosts.digest;
     }
     if (l->blank == NULL) {
         (void)template_parse("", BYTES_LITERAL(""), &l->blank, NULL);

@@ -37,7 +37,7 @@ size_t loader_seek(const struct loader *l, const char *path)
     return low;
 }
 
-static const struct config_text *find_text(const struct loader *l, const char *path)
+const struct config_text *loader_find_text(const struct loader *l, const char *path)
 {
     size_t len = strlen(l->bundle->group), i;
 
@@ -59,7 +59,7 @@ int loader_read(
 
         return rc < 0 ? rc : file_read(path, size_max, ret, reterr);
     }
-    file = find_text(l, path);
+    file = loader_find_text(l, path);
     if (file == NULL) {
         return err_set(reterr, -ENOENT,
             "the group has no file %s; its templates lie below %s, and its copies below "

@@ -163,6 +163,8 @@ void service_file_deinit(struct service_file *f)
     free(f->dest);
     free(f->each);
     free(f->when);
+    str_list_deinit(&f->hosts.only_on);
+    str_list_deinit(&f->hosts.with_copy);
     free(f->tree);
     free(f->tree_dest);
     free(f->unit);
@@ -305,6 +307,16 @@ bool service_has_conditions(const struct service *s)
         }
     }
     return s->when != NULL;
+}
+
+bool service_is_for_others(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (!s->files[i].hosts.is_off) {
+            return false;
+        }
+    }
+    return s->n_files > 0;
 }
 
 bool service_owns_units(const struct service *s)

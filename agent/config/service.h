@@ -32,6 +32,7 @@
 #include "command.h"
 #include "err.h"
 #include "file.h"
+#include "file_hosts.h"
 #include "host_facts.h"
 #include "place.h"
 #include "rollout_policy.h"
@@ -97,6 +98,7 @@ struct service_file {
                    a file. NULL for a single file */
     struct service_job *job; /* a reference, or NULL; the service of a job follows its timer */
     char *when; /* the key of its condition, without the prefix; or NULL */
+    struct file_hosts hosts;
     char *unit; /* of a [unit NAME]: the name of the unit, also for a drop-in; else NULL */
     char *instances; /* of a template unit: the key of their list, without the prefix; or NULL */
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
@@ -284,6 +286,8 @@ void service_scopes_clear(struct service_scopes *list);
 const struct service_file *service_file_for(const struct service *s, enum file_purpose purpose);
 /* Whether the service or any of its files has a condition. */
 bool service_has_conditions(const struct service *s);
+/* Whether none of its sections is for this host. It is then off. */
+bool service_is_for_others(const struct service *s);
 /* Whether it has a [unit NAME]. */
 bool service_owns_units(const struct service *s);
 /* Whether a command, or the restart of an owned unit, follows a change. */

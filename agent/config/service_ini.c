@@ -507,6 +507,7 @@ static int complete(struct parser *p)
     if (!announce_spec_complete(&s->announce)) {
         return fail(p, "an announcement needs both announce = NAME and announce_port = PORT");
     }
+    service_ini_complete_hosts(p);
     service_set_scopes(s);
     return complete_marks(p) < 0 ? -EINVAL : place_check(p);
 }
@@ -537,6 +538,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
         free(container_of(n, struct section_name, node));
     }
     hmap_deinit(&p.section_names);
+    str_list_deinit(&p.only_on);
     free(p.own_reloads);
     free(p.marks);
     free(p.check.text);

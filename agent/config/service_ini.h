@@ -72,6 +72,7 @@ struct parser {
     size_t n_own_reloads;
     struct mark *marks; /* owned */
     size_t n_marks;
+    struct str_list only_on;   /* of [service] */
     struct hmap section_names; /* owns its nodes */
 
     struct service_file *file; /* of the section */
@@ -144,6 +145,9 @@ void service_ini_set_group(struct parser *p, struct bytes text);
 int service_ini_mark_host(struct parser *p, const char *value, char **ret);
 /* Replaces SERVICE_HOST_NAME in *text, which may be NULL. Returns whether it was there. */
 bool service_ini_fill_host(const struct parser *p, char **text);
+int service_ini_set_only_on(struct parser *p, const char *value);
+/* At the end of the file: switches off the sections that only_on keeps from this host. */
+void service_ini_complete_hosts(struct parser *p);
 /* Checks a full key, and adds it to `named`. */
 int service_ini_name_key(struct parser *p, const char *key, bool is_own);
 /* Fills the host into the keys of the section, checks them, and adds them to `named`. */

@@ -278,6 +278,7 @@ int service_ini_add_job_service(struct parser *p)
     p->file = service_add_file(&p->s, name);
     make_unit(p, timer.name + strlen("job "), SERVICE_JOB_SERVICE);
     p->file->when = timer.when != NULL ? xstrdup(timer.when) : NULL;
+    str_list_put_all(&p->file->hosts.only_on, &timer.hosts.only_on);
     p->file->job = timer.job;
     timer.job->n_refs++;
     return add_calendar_key(p);

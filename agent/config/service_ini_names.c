@@ -503,6 +503,7 @@ static const struct row rows[] = {
     {"delimiters", "0.1.0", ANY_FILE | UNIT, set_delimiters, 0},
     {"on_error", "0.1.0", FILES, set_on_error, 0},
     {"when", "0.3.0", SERVICE | PLAIN | TREE | JOB | UNIT, set_when, 0},
+    {"only_on", "0.7.0", SERVICE | PLAIN | TREE | JOB | UNIT, service_ini_set_only_on, 0},
     {"on", "0.4.0", JOB, service_ini_set_on, 0},
     {"run", "0.4.0", JOB, service_ini_set_run, 0},
     {"user", "0.4.0", JOB, service_ini_set_user, 0},

@@ -74,6 +74,35 @@ bool service_ini_fill_host(const struct parser *p, char **text)
     return marked != NULL;
 }
 
+int service_ini_set_only_on(struct parser *p, const char *value)
+{
+    struct str_list *names = p->section == IN_SERVICE ? &p->only_on : &p->file->hosts.only_on;
+
+    *names = str_list_split(value);
+    if (names->n == 0 || strpbrk(value, "*?[{!/") != NULL) {
+        return fail(p,
+            "only_on lists the names of hosts, as in: only_on = web1, web2. For any other "
+            "condition, use when; this is '%s'",
+            value);
+    }
+    return 0;
+}
+
+void service_ini_complete_hosts(struct parser *p)
+{
+    const bool is_service_off = p->only_on.n > 0 && !str_list_has(&p->only_on, host_name(p));
+
+    for (struct service_file *f = p->s.files; f < p->s.files + p->s.n_files; f++) {
+        struct file_hosts *h = &f->hosts;
+
+        if (h->only_on.n == 0) {
+            str_list_put_all(&h->only_on, &p->only_on);
+        }
+        h->is_off =
+            is_service_off || (h->only_on.n > 0 && !str_list_has(&h->only_on, host_name(p)));
+    }
+}
+
 /* The hosts of a group get the right to read the named keys. */
 static bool reaches_layers(const char *key)
 {

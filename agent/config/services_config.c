@@ -169,6 +169,7 @@ static void loader_deinit(struct loader *l)
     free(l->template_dir);
     loader_free_templates(l);
     loader_free_copies(l);
+    tree_deinit(&l->host_copies);
     config_trust_deinit(&l->trust);
 }
 
@@ -223,6 +224,7 @@ static void load_bundle(
         l.sorted[i] = &b->files[i];
     }
     qsort(l.sorted, b->n, sizeof(*l.sorted), by_path);
+    loader_index_host_copies(&l);
     for (size_t i = 0; i < b->n; i++) {
         const char *path = b->files[i].path;
 

@@ -27,7 +27,7 @@ void wanted_paths_add(struct wanted_paths *w, const struct service *s, bool is_l
                 LIST_ADD(w->patterns, w->n_patterns) = entry;
             }
         }
-        if (f->tree != NULL) {
+        if (f->tree != NULL && !f->hosts.is_missing) {
             entry.dest = text_keep(&w->memory, f->dest);
             LIST_ADD(w->all, w->n) = entry;
         }

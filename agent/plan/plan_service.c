@@ -12,6 +12,7 @@
 #include "change_edits.h"
 #include "plan_units.h"
 #include "check_run.h"
+#include "crc32c.h"
 #include "host_record.h"
 #include "job_check.h"
 #include "kept_values.h"
@@ -455,6 +456,24 @@ static void finish_unchanged(struct plan_service *t)
     }
 }
 
+/* A host is the canary of other hosts only if it changes the same copies in the same way. */
+static int64_t digest_of_own_changes(const struct change *c, const struct rendered *r)
+{
+    uint32_t digest = 0;
+
+    for (size_t i = 0; i < r->n && i < c->n; i++) {
+        const struct service_file *f = r->files[i].file;
+
+        if (c->files[i].kind != CHANGE_NONE && file_hosts_vary(&f->hosts)) {
+            const struct bytes copy = f->copy != NULL ? buf_bytes(f->copy) : BYTES_LITERAL("");
+
+            digest = crc32c(digest, f->name, strlen(f->name) + 1);
+            digest = crc32c(digest, copy.data, copy.len);
+        }
+    }
+    return (int64_t)digest << 1; /* judge_equal_files has the lowest bit */
+}
+
 static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
@@ -466,6 +485,7 @@ static void judge_files(struct plan_service *t)
     if (t->job_rc == 0) {
         change_note_left_out(c, &t->rendered);
         t->line.canary.is_unstarted = t->present != NULL && c->record.revision == 0;
+        t->line.canary.branches ^= digest_of_own_changes(c, &t->rendered);
         t->is_unchanged = c->n_changed == 0;
         t->is_concerned = t->is_concerned || plan_line_has_drift(&t->line, DRIFT_RESTORE) ||
  (t->env.has_new_list && gives_up_files(c));
@@ -556,7 +576,8 @@ static void check_present_files(struct plan_service *t)
     const struct service_file *only = s->check.argv == NULL && s->files[0].check.argv != NULL ? &s->files[0] : NULL;
     const struct command *check = only != NULL ? &only->check : &s->check;
     const char *dest = only != NULL ? only->dest : NULL;
-    const bool is_file_off = only != NULL && only->when != NULL && access(dest, F_OK) < 0;
+    const bool is_file_off = only != NULL && (only->when != NULL || only->hosts.is_off) &&
+        access(dest, F_OK) < 0;
 
     end_try(t);
     t->line.canary = canary_of(t, &(struct readset){0});

@@ -256,6 +256,9 @@ static int render_section(struct view *v, struct rendered *ret)
     struct err e = {0};
     bool is_on = true;
 
+    if (f->hosts.is_off) {
+        return 0;
+    }
     if (f->when != NULL && test_condition(v, f->when, &is_on, &e) < 0) {
         add_file(ret, f, f->dest)->error = e.text;
         return -EINVAL;
@@ -265,6 +268,9 @@ static int render_section(struct view *v, struct rendered *ret)
         return 0;
     }
     note_set(f, ret);
+    if (f->hosts.is_missing) {
+        return 0;
+    }
     return f->each != NULL ? render_set(v, ret)
                            : render_file(v, NULL, NULL, add_file(ret, f, f->dest));
 }
@@ -404,7 +410,8 @@ int service_render_ungated(const struct service *s, struct render_source from, s
     if (reads != NULL) {
         readset_clear(reads);
     }
-    rc = s->when != NULL ? test_service(v, reterr) : 0;
+    ret->is_off = service_is_for_others(s);
+    rc = s->when != NULL && !ret->is_off ? test_service(v, reterr) : 0;
     is_undecided = rc < 0;
     if (rc == 0 && ret->is_off) {
         note_branch_off(reads, s->name);

@@ -245,7 +245,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
         .stored = service_ref(s_consume),
         .installed = service_ref(s_consume),
         .times.since_ms = clock_wall_ms()};
-    r->s->is_off = r->s->when != NULL;
+    r->s->is_off = r->s->when != NULL || service_is_for_others(r->s);
     (void)uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL);
     cycle_init(&r->cycle, seed);
     runner_init_values(r);
