@@ -87,6 +87,31 @@ static bool is_tree(const char *dest)
     return dest[0] != '\0' && dest[strlen(dest) - 1] == '/';
 }
 
+/* Whether some host gets the file from `before`, and not from `after`. */
+static bool is_lost(
+    const struct site_group *before, const struct site_group *after, const char *dest)
+{
+    json_t *had, *have;
+    const json_t *unused;
+    const char *host;
+
+    if (attrs_of(before, dest) == NULL || attrs_of(after, dest) == NULL) {
+        return attrs_of(before, dest) != NULL;
+    }
+    had = json_object_get(before->holders, dest);
+    have = json_object_get(after->holders, dest);
+    if (had == NULL || have == NULL) {
+        return have != NULL;
+    }
+    json_object_foreach(had, host, unused)
+    {
+        if (json_object_get(have, host) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether the tree stays, and the new version lacks any of its files. */
 static bool loses_files(const struct listing *l, const char *tree)
 {
@@ -98,7 +123,7 @@ static bool loses_files(const struct listing *l, const char *tree)
     }
     json_object_foreach(l->last->dests, dest, unused)
     {
-        if (pattern_matches(tree, dest) && attrs_of(l->wanted, dest) == NULL) {
+        if (pattern_matches(tree, dest) && is_lost(l->last, l->wanted, dest)) {
             return true;
         }
     }
@@ -135,10 +160,10 @@ static bool is_still_given_up(const struct listing *l, const char *dest)
     return attrs_of(l->wanted, dest) == NULL;
 }
 
-/* Whether the version lacks the file, and it lies in a remaining tree with a line. */
-static bool has_left_reverted_tree(const struct listing *l, const char *dest)
+/* Whether the file lies in a remaining tree with a line. */
+static bool is_in_reverted_tree(const struct listing *l, const char *dest)
 {
-    for (size_t i = 0; i < l->earlier.n && attrs_of(l->wanted, dest) == NULL; i++) {
+    for (size_t i = 0; i < l->earlier.n; i++) {
         const struct given_up_line *tree = &l->earlier.lines[i];
 
         if (tree->kind != GIVEN_UP_FILE || attrs_of(l->wanted, tree->dest) == NULL) {
@@ -172,7 +197,7 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
     case GIVEN_UP_ATTRS:
         return sets_no_further_attrs(l, line->dest);
     case GIVEN_UP_EXCEPT:
-        return has_left_reverted_tree(l, line->dest);
+        return !is_lost(l->wanted, l->last, line->dest) && is_in_reverted_tree(l, line->dest);
     case GIVEN_UP_LOST:
         return !l->c->store->reach.has_gone_back;
     default: /* after a missed `kept`, a host still needs a copy of the file */
@@ -310,7 +335,8 @@ static void compare_trees(struct listing *l)
         }
         if (l->c->policy.goes_back && is_tree(dest) && loses_files(l, dest)) {
             (void)add_line(l, GIVEN_UP_FILE, dest);
-        } else if (!l->c->policy.goes_back && has_left_reverted_tree(l, dest)) {
+        } else if (!l->c->policy.goes_back && is_lost(l->last, l->wanted, dest) &&
+            is_in_reverted_tree(l, dest)) {
             (void)add_line(l, GIVEN_UP_EXCEPT, dest);
         }
     }

@@ -247,10 +247,8 @@ static void ask_about_keys(struct changeset *c)
 static bool must_be_read(const struct difference *d)
 {
     const char *path = (const char *)d->k.key.data;
-    const bool is_copied = bytes_starts_with(
-        bytes_str(path + strcspn(path, "/")), BYTES_LITERAL("/" SITE_FILES_DIRECTORY "/"));
 
-    return d->kind == DIFFERENCE_FILE && !is_copied;
+    return d->kind == DIFFERENCE_FILE && !site_is_copy(path);
 }
 
 static void object_to_hidden_files(struct changeset *c)

@@ -103,6 +103,10 @@ int restore_values(struct changeset *c);
 /* After the comparison. */
 void doubts_find(struct changeset *c);
 
+/* ---- absent_owners.c ---- */
+
+void absent_owners_name(struct changeset *c);
+
 /* ---- returns.c ---- */
 
 void returns_need(struct changeset *c);

@@ -6,7 +6,7 @@ target_sources(decree_cli PRIVATE
     site_check.c site_conf.c site_derived.c site_diff.c site_directory.c site_freeze.c site_keep.c site_lint.c
     site_pack.c site_secrets.c site_values.c versions.c)
 target_sources(decree_cli PRIVATE
-    host_files.c rendered_diff.c site_defaults.c site_news.c site_references.c site_typos.c)
+    hidden_changes.c host_files.c rendered_diff.c site_defaults.c site_news.c site_references.c site_typos.c)
 target_sources(decree_cli PRIVATE cmd_site_cluster.c offline_render.c site_clusters.c site_inference.c)
 target_sources(decree_cli PRIVATE job_mistakes.c site_jobs.c site_undecided.c)
 target_sources(decree_cli PRIVATE

@@ -236,8 +236,8 @@ static void compare_groups(
     }
 }
 
-/* Without the hosts, nobody knows which services get the values of a host, or of a group without
- * services. */
+/* Without the hosts, nobody knows which services get the values or copies of a host, or the values
+ * of a group without services. */
 static void name_unplaced_files(
     const struct site *site, const struct site *other, struct findings *f)
 {
@@ -246,12 +246,14 @@ static void name_unplaced_files(
                                 *same = tree_find(&other->files, e->key);
         const char *path = (const char *)e->key.data;
         _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/")), *line = NULL;
+        _cleanup_free_ char *hidden = site_shared_path(path);
         const struct site_group *g = site_find_group(site, top);
 
         if (same != NULL && bytes_eq(same->value, e->value)) {
             continue;
         }
-        if (g != NULL ? g->config->n == 0 : strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
+        if (g != NULL ? g->config->n == 0 || hidden != NULL
+                      : strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
             line = xasprintf("%s has changed; to see its effect, add --hosts", path);
             findings_add(f->warnings, bytes_str(line));
         }

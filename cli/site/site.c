@@ -41,6 +41,7 @@ static void forget_meaning(struct site *s)
         json_decref(s->groups[i].digests);
         json_decref(s->groups[i].sections);
         json_decref(s->groups[i].dests);
+        json_decref(s->groups[i].holders);
         json_decref(s->groups[i].shaped);
         json_decref(s->groups[i].listed);
         free(s->groups[i].texts);
@@ -174,6 +175,25 @@ bool site_has_warning_at(const struct site *s, const char *line)
                0) < all.len;
 }
 
+bool site_is_copy(const char *path)
+{
+    _cleanup_free_ char *shared = site_shared_path(path);
+
+    return shared != NULL ||
+        fnmatch("*/" SITE_FILES_DIRECTORY "/*", path, FNM_PATHNAME | FNM_LEADING_DIR) == 0;
+}
+
+char *site_shared_path(const char *path)
+{
+    const char *group_end = strchr(path, '/');
+
+    if (fnmatch("*/" SERVICE_HOSTS_DIRECTORY "/*/*", path, FNM_PATHNAME | FNM_LEADING_DIR) != 0) {
+        return NULL;
+    }
+    return xasprintf("%.*s/" SITE_FILES_DIRECTORY "%s", (int)(group_end - path), path,
+        strchr(group_end + strlen("/" SERVICE_HOSTS_DIRECTORY "/"), '/'));
+}
+
 void site_list_sources(const struct tree_entry *conf, json_t *ret)
 {
     const char *path = (const char *)conf->key.data;
@@ -212,6 +232,16 @@ static void note_listed(void *group, const struct template_read *read)
     }
 }
 
+static void note_holders(struct site_group *g, const struct service_file *f, const char *dest)
+{
+    json_t *hosts = json_object();
+
+    for (size_t i = 0; i < f->hosts.with_copy.n; i++) {
+        field_set_flag(hosts, f->hosts.with_copy.items[i], true);
+    }
+    (void)json_object_set_new(g->holders, dest, hosts);
+}
+
 /* A tree is a single section, whose dest ends with a slash. Returns nonzero unless it is UTF-8. */
 static int add_file(
     struct site_group *g, const struct service *s, const struct service_file *f, json_t *dests)
@@ -224,6 +254,9 @@ static int add_file(
         f->kind > FILE_COPY && f->tree == NULL ? ATTR_ALL : (int)file_attrs_fields(&f->attrs);
     int rc = f->is_shadowed ? 0 : json_object_set_new(g->dests, dest, json_integer(attrs));
 
+    if (f->tree != NULL && f->hosts.is_missing) {
+        note_holders(g, f, dest);
+    }
     template_survey(f->template, &(struct template_survey){.data = g, .on_read = note_listed});
     if (json_object_get(g->sections, name) == NULL && append_for_any_host(dests, top) == 0) {
         json_t *last = json_array_get(dests, json_array_size(dests) - 1);
@@ -231,7 +264,7 @@ static int add_file(
         rc |= json_object_set_new(g->dests, json_string_value(last), json_integer(attrs));
         (void)json_object_set_new_nocheck(g->sections, name,
             json_pack("{s:O, s:i, s:b, s:b}", "dest", last, "attrs", attrs, "unit", f->unit != NULL,
-                "when", s->when != NULL || f->when != NULL));
+                "when", s->when != NULL || f->when != NULL || f->hosts.is_off));
     }
     return rc;
 }
@@ -355,6 +388,7 @@ static int add_group(struct site *s, const char *name, struct err *reterr)
         .digests = json_object(),
         .sections = json_object(),
         .dests = json_object(),
+        .holders = json_object(),
         .shaped = json_object(),
         .listed = json_object()};
     g = &s->groups[s->n_groups - 1];

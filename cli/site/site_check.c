@@ -1,5 +1,6 @@
 /* A directory does not say which hosts are in which groups. So the check renders each service for a
- * host that is only in the service's group, and for each host whose file has values for it. */
+ * host that is only in the service's group, and for each host that has values, copies or
+ * sections for it. */
 #include "site_check.h"
 
 #include <dirent.h>
@@ -109,6 +110,10 @@ static bool try_host(struct offline *o, const struct service *s, const struct ho
     _cleanup_(services_config_deinit) struct services_config c = {0};
 
     offline_load(o, host, s->name, &c);
+    if (c.n == 0 && c.n_faults > 0) {
+        (void)err_set(reterr, -EINVAL, "%s", c.faults[0].text);
+        return false;
+    }
     for (size_t i = 0; i < c.n; i++) {
         if (strcmp(c.services[i]->group, s->group) == 0) {
             return try_service(o, c.services[i], f, reterr);
@@ -187,12 +192,35 @@ static bool try_layers(
     return ret;
 }
 
+static void try_named_hosts(struct offline *o, const struct service *s, struct findings *f)
+{
+    _cleanup_str_list_ struct str_list names = {0};
+    const char *groups[] = {s->group};
+
+    for (const struct service_file *x = s->files; x < s->files + s->n_files; x++) {
+        str_list_put_all(&names, &x->hosts.only_on);
+        str_list_put_all(&names, &x->hosts.with_copy);
+    }
+    for (size_t i = 0; i < names.n; i++) {
+        const struct host_facts host = {.name = names.items[i], .groups = groups, .n_groups = 1};
+        _cleanup_err_ struct err e = {0};
+
+        if (!try_host(o, s, &host, f, &e)) {
+            err_prefix(&e, "on %s", host.name);
+            findings_add(f->mistakes, bytes_str(e.text));
+        }
+    }
+}
+
 static void check_service(struct offline *o, struct service *s, struct findings *f)
 {
     _cleanup_err_ struct err e = {0};
     const bool has_passed = try_service(o, s, f, &e),
                passes_elsewhere = try_layers(o, s, has_passed, f);
 
+    if (has_passed) {
+        try_named_hosts(o, s, f);
+    }
     if (!has_passed && (passes_elsewhere || strstr(e.text, SITE_ANY_HOST) != NULL)) {
         offline_note(o, s, "whether each host has the values of its own that the service needs");
     } else if (!has_passed) {

@@ -6,6 +6,7 @@
 
 #include "changes.h"
 #include "diff.h"
+#include "hidden_changes.h"
 #include "ini_file.h"
 #include "link_mark.h"
 #include "masked_diff.h"
@@ -110,13 +111,13 @@ static void add_link(struct key_change k, json_t *rows, struct strbuf *text)
     strbuf_append_str(text, ")\n");
 }
 
-/* The outermost new directory of the path below GROUP/files or GROUP/templates; or nothing. */
+/* The outermost new directory of the path among the copies or templates; or nothing. */
 static struct bytes find_new_tree(const struct site *before, const char *path)
 {
     for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;) {
         _cleanup_free_ char *directory = xstrndup(path, (size_t)(slash - path));
-        const bool is_source = fnmatch("*/" SITE_FILES_DIRECTORY "/*", directory, 0) == 0 ||
-            fnmatch("*/templates/*", directory, 0) == 0;
+        const bool is_source =
+            site_is_copy(directory) || fnmatch("*/templates/*", directory, 0) == 0;
 
         if (is_source && !tree_has_at_or_below(&before->files, bytes_str(directory))) {
             return bytes_make(path, strlen(directory));
@@ -150,8 +151,7 @@ static bool add_new_tree(
 static void add_file(struct key_change k, bool is_brief, json_t *rows, struct strbuf *text)
 {
     const char *path = (const char *)k.key.data;
-    const bool is_source =
-        strstr(path, "/templates/") != NULL || strstr(path, "/" SITE_FILES_DIRECTORY "/") != NULL;
+    const bool is_source = strstr(path, "/templates/") != NULL || site_is_copy(path);
 
     if (path_has_link_mark(path)) {
         add_link(k, rows, text);
@@ -183,6 +183,7 @@ void site_diff_files(const struct site *before, const struct site *after, bool i
         add_file(k, is_brief, rows,
             is_brief && add_new_tree(before, after, k, text) ? &unprinted : text);
     }
+    hidden_changes_name(before, after, rows, text);
 }
 
 static void add_short(const struct tree_entry *e, struct strbuf *text)

@@ -3,7 +3,7 @@
  * delete keys. Strangers may commit to the repository, so no link is followed.
  *
  * GROUP/files may hold anything, such as a private key. So a second walk reads only those of its
- * files that a service names. */
+ * files that a service names, and their counterparts in GROUP/hosts/HOST. */
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
@@ -11,6 +11,7 @@
 
 #include "escape.h"
 #include "file.h"
+#include "file_hosts.h"
 #include "leftovers.h"
 #include "link_mark.h"
 #include "site.h"
@@ -223,6 +224,63 @@ static int take_link(struct reading *r, const FTSENT *e, struct err *reterr)
     return 0;
 }
 
+static bool is_in_tree(const struct tree *named, const char *path)
+{
+    _cleanup_free_ char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));
+
+    return is_wanted(named, parent, false);
+}
+
+/* GROUP, GROUP/hosts or GROUP/hosts/HOST. */
+static bool leads_to_copies(const FTSENT *e, const char *path)
+{
+    if (e->fts_info != FTS_D || e->fts_name[0] == '.' || e->fts_level > 3) {
+        return false;
+    }
+    return fnmatch("*/" SERVICE_HOSTS_DIRECTORY, path, FNM_PATHNAME | FNM_LEADING_DIR) == 0;
+}
+
+/* Unlike a shared file, the copy of a host may miss its source in silence. */
+static void mention_unused_copy(struct reading *r, const FTSENT *e, const char *path)
+{
+    const bool is_of_hosts =
+        fnmatch("*/" SERVICE_HOSTS_DIRECTORY "/*", path, FNM_PATHNAME | FNM_LEADING_DIR) == 0;
+
+    if (is_of_hosts && e->fts_name[0] != '.' && r->mentions++ < MENTIONS_MAX) {
+        text_printf(stderr,
+            "decree: %s is no part of the site. A copy in GROUP/hosts/HOST/ has the same path as "
+            "in GROUP/files/, and a service names it\n",
+            e->fts_path);
+    }
+}
+
+/* Returns 1 for an entry to skip. */
+static int read_if_named(
+    struct reading *r, const FTSENT *e, const struct tree *named, struct err *reterr)
+{
+    const char *path = e->fts_path + r->top_len;
+    _cleanup_free_ char *shared = site_shared_path(path);
+    const char *source = shared != NULL ? shared : path;
+
+    if (leads_to_copies(e, path)) {
+        return 0;
+    }
+    if (leftover_on_disk(e->fts_path) && tree_find(named, bytes_str(source)) == NULL) {
+        return 1;
+    }
+    if (!is_wanted(named, source, e->fts_info != FTS_F)) {
+        mention_unused_copy(r, e, path);
+        return 1;
+    }
+    if (path_has_link_mark(path)) {
+        return err_set(reterr, -EINVAL, "%s: the name has braces; rename the file", e->fts_path);
+    }
+    if (e->fts_info == FTS_SL && e->fts_level > 2 && is_in_tree(named, source)) {
+        return take_link(r, e, reterr);
+    }
+    return e->fts_info != FTS_D ? take_file(r, e, reterr) : 0;
+}
+
 static int read_named(struct reading *r, char *top, struct err *reterr)
 {
     _cleanup_tree_ struct tree named = {0};
@@ -242,20 +300,10 @@ static int read_named(struct reading *r, char *top, struct err *reterr)
     (void)tree_sort(&named);
     walk = named.n > 0 ? fts_open((char *[]){top, NULL}, WALK_FLAGS, NULL) : NULL;
     for (FTSENT *e; walk != NULL && rc == 0 && (e = fts_read(walk)) != NULL;) {
-        const char *path = e->fts_level > 0 ? e->fts_path + r->top_len : NULL;
-
-        if (path == NULL || e->fts_info == FTS_DP) {
-            continue;
-        }
-        if (!is_wanted(&named, path, e->fts_info != FTS_F) ||
-            (leftover_on_disk(e->fts_path) && tree_find(&named, bytes_str(path)) == NULL)) {
+        if (e->fts_level > 0 && e->fts_info != FTS_DP &&
+            (rc = read_if_named(r, e, &named, reterr)) == 1) {
             (void)fts_set(walk, e, FTS_SKIP);
-        } else if (path_has_link_mark(path)) {
-            rc = err_set(reterr, -EINVAL, "%s: the name has braces; rename the file", e->fts_path);
-        } else if (e->fts_info == FTS_SL && !tree_has_at_or_below(&named, bytes_str(path))) {
-            rc = take_link(r, e, reterr);
-        } else if (e->fts_info != FTS_D) {
-            rc = take_file(r, e, reterr);
+            rc = 0;
         }
     }
     if (walk != NULL) {
@@ -281,6 +329,13 @@ static int check_is_site(const struct reading *r, const char *path, struct err *
     return 0;
 }
 
+static bool has_copies(const FTSENT *directory)
+{
+    return directory->fts_level == 2 &&
+        (strcmp(directory->fts_name, SITE_FILES_DIRECTORY) == 0 ||
+            strcmp(directory->fts_name, SERVICE_HOSTS_DIRECTORY) == 0);
+}
+
 int site_read_directory(struct site *s, const char *path, struct err *reterr)
 {
     _cleanup_free_ char *top =
@@ -297,8 +352,7 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr)
         if (e->fts_info != FTS_D && e->fts_info != FTS_DP) {
             rc = read_file(&r, e, e->fts_path + r.top_len, reterr);
         } else if (e->fts_level > 0 && e->fts_level <= 2 &&
-            (e->fts_name[0] == '.' ||
-                (e->fts_level == 2 && strcmp(e->fts_name, SITE_FILES_DIRECTORY) == 0))) {
+            (e->fts_name[0] == '.' || has_copies(e))) {
             (void)fts_set(walk, e, FTS_SKIP);
         }
     }

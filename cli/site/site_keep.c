@@ -21,20 +21,26 @@ static void keeping_deinit(struct keeping *k)
     shaped_deinit(&k->kept);
 }
 
+/* The copy of a host lies where the shared file does. */
+static bool lies_in(const char *path, const struct tree_entry *file)
+{
+    _cleanup_free_ char *shared = site_shared_path((const char *)file->key.data);
+
+    return scope_covers(bytes_str(path), shared != NULL ? bytes_str(shared) : file->key);
+}
+
 /* Keeps the files of a directory that the new site lacks. is_whole: only if it lacks them all. */
 static void keep_files(struct keeping *k, const char *path, bool is_whole)
 {
-    _cleanup_free_ char *below = scope_below(path);
     const struct tree *now = &k->s->files, *last = &k->last->files;
-    const size_t first = tree_seek(now, bytes_str(below));
 
-    if (is_whole && first < now->n &&
-        bytes_starts_with(now->entries[first].key, bytes_str(below))) {
-        return;
+    for (size_t i = 0; i < now->n && is_whole; i++) {
+        if (lies_in(path, &now->entries[i])) {
+            return;
+        }
     }
     for (size_t i = 0; i < last->n; i++) {
-        if (scope_covers(bytes_str(path), last->entries[i].key) &&
-            tree_find(now, last->entries[i].key) == NULL) {
+        if (lies_in(path, &last->entries[i]) && tree_find(now, last->entries[i].key) == NULL) {
             tree_add(&k->files, last->entries[i]);
         }
     }

@@ -1,5 +1,5 @@
 foreach(name apply_adoption apply_bakes apply_canaries apply_commands apply_files apply_gates apply_hosts apply_large
-        apply_layers apply_outcomes apply_plain
+        apply_layers apply_outcomes apply_plain own_files
         apply_reverts apply_values apply_verdicts apply_versions apply_waves failed_unit last_good_list paged_hosts
         paused_hosts restarts site_check site_values what_happened)
     decree_integration_test(${name})
