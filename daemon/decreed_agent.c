@@ -20,7 +20,7 @@
 #include "first_process.h"
 #include "haproxy_update.h"
 #include "join_news.h"
-#include "key_hook.h"
+#include "key_memory.h"
 #include "log.h"
 #include "options.h"
 #include "outside.h"
@@ -356,8 +356,8 @@ int main(int argc, char **argv)
     if (argc > 2 && strcmp(argv[1], RELOAD_GUARD_WORD) == 0) {
         reload_guard_main(argv + 2);
     }
-    if (argc > KEY_HOOK_WORDS_MIN && strcmp(argv[1], KEY_HOOK_WORD) == 0) {
-        key_hook_main(argv + 1);
+    if (argc == 3 && strcmp(argv[1], KEY_MEMORY_WAIT_WORD) == 0) {
+        key_memory_wait_main(argv[2]);
     }
     if (argc == 3 && strcmp(argv[1], HAPROXY_UPDATE_WORD) == 0) {
         haproxy_update_main(argv[2]);

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "commit.h"
-#include "key_hook.h"
 #include "release.h"
 #include "reload_guard.h"
 #include "trial.h"
@@ -14,9 +13,6 @@ int main(int argc, char **argv)
     }
     if (argc > 2 && strcmp(argv[1], RELOAD_GUARD_WORD) == 0) {
         reload_guard_main(argv + 2);
-    }
-    if (argc > KEY_HOOK_WORDS_MIN && strcmp(argv[1], KEY_HOOK_WORD) == 0) {
-        key_hook_main(argv + 1);
     }
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
         (void)printf("decreed-trial %s\n", release_version);

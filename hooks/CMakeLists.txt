@@ -1,7 +1,7 @@
 set(layers haproxy . jobs units)
 
 decree_library(hooks
-    SOURCES argv.c crash_watch.c hook.c installed_proxy.c key_hook.c key_list.c proxy_servers.c manager.c outside.c program.c unit_command.c unit_job.c
+    SOURCES argv.c crash_watch.c hook.c installed_proxy.c key_list.c key_memory.c proxy_servers.c manager.c outside.c program.c unit_command.c unit_job.c
         unit_kind.c unit_properties.c
         master.c master_log.c reload_guard.c stale_mount.c subprocess.c unit_bus.c
         haproxy/haproxy_answers.c haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c

@@ -383,6 +383,7 @@ static int start_child(struct hook *h, uv_loop_t *loop, const struct hook_spec *
     int pipe_fds[2];
     int rc = find_program(spec->argv[0], &h->program);
 
+    rc = spec->error < 0 ? spec->error : rc;
     if (rc < 0) {
         return rc;
     }
@@ -449,6 +450,9 @@ void hook_describe(const struct hook_result *r, struct strbuf *out)
         break;
     case HOOK_NOT_STARTED:
         strbuf_printf(out, "could not be started: %s: %s", r->program, strerror(-r->code));
+        if (r->code == -ENOENT && r->program[0] != '/' && strchr(r->program, '/') != NULL) {
+            strbuf_append_str(out, "; commands run in /, so write the program's absolute path");
+        }
         break;
     case HOOK_CANCELED:
         strbuf_append_str(out, "was canceled");

@@ -69,6 +69,7 @@ struct hook_spec {
     int in_fd;           /* borrowed: the command's input; 0: /dev/null */
     uint64_t timeout_ms; /* 0: no limit */
     uint64_t grace_ms;   /* 0: HOOK_GRACE_MS */
+    int error;           /* a -errno: nothing starts, and cb reports this reason for argv[0] */
 };
 
 /* Starts a command. Never fails: cb reports also why a command could not be started. spec is not

@@ -1,5 +1,4 @@
-/* Equal entries are equal lines, so a comparison needs no parser of JSON. The helper that compares
- * them starts before each run of a hook, and must be quick. */
+/* Equal entries are equal lines, so a comparison needs no parser of JSON. */
 #include "key_list.h"
 
 #include "alloc.h"

@@ -4,13 +4,12 @@
 
 #include "argv.h"
 #include "file.h"
-#include "key_hook.h"
+#include "key_memory.h"
 #include "log.h"
 #include "manager.h"
 #include "outside.h"
 #include "replace.h"
 #include "service_impl.h"
-#include "state_dir.h"
 #include "unit_helper.h"
 #include "unit_job.h"
 
@@ -187,29 +186,10 @@ static void add_words(char ***argv, size_t *n, const struct str_list *words)
     }
 }
 
-/* The arguments of key_hook.h; none for other commands. */
-static struct str_list words_of_key_hook(const struct service_command *c)
-{
-    const struct service_file *keys = c->is_reload ? service_file_for(c->s, PURPOSE_KEYS) : NULL;
-    struct str_list words = {0};
-
-    if (keys != NULL) {
-        const int state_dir_len = (int)(keys->dirs.from - strlen(STATE_GENERATED));
-
-        LIST_ADD(words.items, words.n) = service_command_helper("decreed-trial");
-        LIST_ADD(words.items, words.n) = xstrdup(KEY_HOOK_WORD);
-        LIST_ADD(words.items, words.n) = xstrdup(keys->dest);
-        LIST_ADD(words.items, words.n) =
-            xasprintf("%.*s" STATE_HOOKS "/%s", state_dir_len, keys->dest, c->s->name);
-    }
-    return words;
-}
-
 /* The words of the command, after the words of the helpers that it needs. */
 static char **make_argv(const struct service_command *c, const struct command *command,
     const struct str_list *guard, const char *src, const char *dest)
 {
-    _cleanup_str_list_ struct str_list key_hook = words_of_key_hook(c);
     char **argv = NULL;
     size_t n = 0;
 
@@ -219,7 +199,6 @@ static char **make_argv(const struct service_command *c, const struct command *c
         LIST_ADD(argv, n) = xstrdup(OUTSIDE_PROXY_WORD);
         LIST_ADD(argv, n) = xasprintf("%" PRIu64, command->timeout_ms);
     }
-    add_words(&argv, &n, &key_hook);
     if (guard->n > 0) {
         LIST_ADD(argv, n) = service_command_helper("decreed-trial");
         add_words(&argv, &n, guard);
@@ -272,8 +251,13 @@ static struct str_list make_env(const struct service_command *c, const char *src
     if (src != NULL) {
         LIST_ADD(env.items, env.n) = xasprintf("DECREE_SRC=%s", src);
     }
-    if (keys != NULL) {
-        LIST_ADD(env.items, env.n) = xasprintf(KEY_HOOK_VALUES_VARIABLE "=%s", keys->dest);
+    if (c->hook_directory != NULL) {
+        LIST_ADD(env.items, env.n) =
+            xasprintf("DECREE_VALUES=%s/" KEY_MEMORY_VALUES, c->hook_directory);
+        LIST_ADD(env.items, env.n) =
+            xasprintf("DECREE_CHANGED=%s/" KEY_MEMORY_CHANGED, c->hook_directory);
+    } else if (keys != NULL) {
+        LIST_ADD(env.items, env.n) = xasprintf("DECREE_VALUES=%s", keys->dest);
     }
     LIST_ADD(env.items, env.n) = NULL;
     return env;
@@ -291,7 +275,7 @@ void service_command_start(struct service_command *c, const struct service *s,
     _cleanup_str_list_ struct str_list env = {0};
     _cleanup_close_ int list = trial != NULL ? trial_list(trial) : -1;
     struct hook_spec spec = {.inherits = s->is_confd,
-        .in_fd = MAX(list, 0), /* without a list the trial says so, and fails */
+        .in_fd = MAX(list, c->input_fd), /* without a list the trial says so, and fails */
         .timeout_ms = command->timeout_ms,
         .grace_ms = c->is_sandboxed ? OUTSIDE_GRACE_MS : HOOK_GRACE_MS};
     _cleanup_str_list_ struct str_list guard = {0};
@@ -331,6 +315,19 @@ void service_command_start_helper(struct service_command *c, const struct servic
     const struct command command = {(char *[]){word, NULL}, .timeout_ms = timeout_ms};
 
     service_command_start(c, s, &command, NULL, NULL, NULL, done);
+}
+
+void service_command_fail(struct service_command *c, const struct service *s, const char *path,
+    int error, void (*done)(struct service_command *c))
+{
+    service_command_deinit(c);
+    c->s = service_ref(s);
+    c->is_job = c->is_reload = c->has_guard = c->only_asks = false;
+    c->verdict = RELOAD_UNPROVEN;
+    c->trial = NULL;
+    c->done = done;
+    c->running = hook_start(c->loop,
+        &(struct hook_spec){.argv = (const char *const[]){path, NULL}, .error = error}, on_hook, c);
 }
 
 void service_command_start_probe(struct service_command *c, const struct service *s,

@@ -37,6 +37,8 @@ struct service_command {
     struct digest_id stamp;         /* of the files that the command meets; may be empty */
     const struct str_list *named_units; /* for unit_helper.h; or NULL */
     const struct reload_guard *guard; /* during the start of a reload; else NULL */
+    const char *hook_directory;       /* likewise, for a hook (key_memory.h) */
+    int input_fd;                     /* likewise; else 0 */
 
     /* Found, until the next start. */
     bool ok;
@@ -70,6 +72,9 @@ void service_command_start(struct service_command *c, const struct service *s,
     void (*done)(struct service_command *c));
 /* A command of unit_helper.h, which needs no other words. */
 void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c));
+/* In the place of a command that cannot start, because of this -errno with a file. */
+void service_command_fail(struct service_command *c, const struct service *s, const char *path,
+    int error, void (*done)(struct service_command *c));
 /* For a verify with URLs. The probe's callback must call service_command_end_probe, which takes
  * the verdict's cause, and calls done. */
 void service_command_start_probe(struct service_command *c, const struct service *s,

@@ -21,7 +21,7 @@ enum { STAMP_KEY_DIGITS = 32 };
 #define STATE_INSTANCES "instances" /* its last good lists from the catalog */
 #define STATE_JOURNALS "journals"   /* the time from which `decree why` shows its journal */
 #define STATE_GENERATED "generated" /* NAME.json: its `keys` */
-#define STATE_HOOKS "hooks"         /* a directory for each service with `keys` (key_hook.h) */
+#define STATE_HOOKS "hooks"         /* a directory for each service with `keys` (key_memory.h) */
 
 /* A preview opens nothing: each descriptor is -1 then. */
 struct state_dir {

@@ -80,6 +80,7 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     }
     if ((notices & NOTICE_ABANDON) != 0) {
         service_command_abandon(&r->command);
+        r->hook = key_memory_leave(r->hook);
         proxy_update_abandon(&r->updates.job);
     }
     if ((notices & NOTICE_UNDRAIN) != 0) {

@@ -12,7 +12,7 @@ static struct rollback_facts rollback_by_store(const struct runner *r)
     if (proof == NULL || a->staged.revision == 0 || a->is_live_only) {
         return (struct rollback_facts){.kind = ROLLBACK_NONE};
     }
-    if (a->staged.revision >= proof->revision || r->put_revision > proof->revision) {
+    if (a->staged.revision >= proof->revision || r->changes.put_revision > proof->revision) {
         return (struct rollback_facts){.kind = ROLLBACK_NONE};
     }
     return (struct rollback_facts){rollback_kind_of(proof->is_revert, proof->is_forced),

@@ -99,7 +99,7 @@ void runner_release(struct runner *r)
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);
     r->feed.is_held = false;
-    r->feed.is_dirty = r->has_other_key = true;
+    r->feed.is_dirty = r->changes.has_other_key = true;
     runner_wake_monitor(r);
 }
 

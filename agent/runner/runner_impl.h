@@ -7,6 +7,7 @@
 #include "file_job.h"
 #include "instance_check.h"
 #include "instance_sieve.h"
+#include "key_memory.h"
 #include "proxy_update.h"
 #include "reloads.h"
 #include "renderer.h"
@@ -42,6 +43,12 @@ struct runner_pages {
     struct url_list urls, previous; /* of the last run, and of the installed definition */
     struct pages answers;
     struct pages latest, of_apply; /* baselines */
+};
+
+/* Of its keys. */
+struct runner_changes {
+    bool has_live_key, has_other_key; /* since the last wake */
+    int64_t put_revision;
 };
 
 struct runner_updates {
@@ -96,9 +103,8 @@ struct runner {
 
     /* runner_values.c */
     struct feed feed;
-    struct feed_values values;        /* of the last read */
-    bool has_live_key, has_other_key; /* among the changes since the last wake */
-    int64_t put_revision;
+    struct feed_values values; /* of the last read */
+    struct runner_changes changes;
     struct renderer renderer;
 
     /* runner_files.c */
@@ -121,6 +127,7 @@ struct runner {
 
     /* runner_reloads.c */
     struct reloads reloads;
+    struct key_memory *hook; /* owned; NULL unless the hook of `keys` runs */
     struct reload_evidence evidence;
     struct runner_updates updates;
 

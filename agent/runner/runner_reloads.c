@@ -145,6 +145,7 @@ static void on_reload(struct service_command *c)
     struct runner *r = container_of(c, struct runner, command);
     struct cycle_event e = runner_command_event(c);
 
+    r->hook = key_memory_end(r->hook, c->ok && !c->found_stopped);
     r->reloads.took_ms += c->took_ms;
     if (is_of_service(r, current(r)) && !c->found_stopped) {
         note_own_reload(r, c);
@@ -188,7 +189,8 @@ static struct str_list replaced_files(const struct runner *r)
     return paths;
 }
 
-static void start_command(struct runner *r)
+/* hook_directory: NULL unless the command is the hook of `keys`. */
+static void run_command(struct runner *r, const char *hook_directory)
 {
     _cleanup_str_list_ struct str_list replaced = replaced_files(r);
     const struct reload *x = current(r);
@@ -198,9 +200,68 @@ static void start_command(struct runner *r)
         .replaced = replaced};
 
     r->command.guard = &guard;
+    r->command.hook_directory = hook_directory;
+    r->command.input_fd = hook_directory != NULL ? r->hook->lock_fd : 0;
     service_command_start(&r->command, r->s, x->command, NULL, x->dest, NULL, on_reload);
     r->command.guard = NULL;
+    r->command.hook_directory = NULL;
+    r->command.input_fd = 0;
 }
+
+/* ---- the hook of `keys` ---- */
+
+static void start_command(struct runner *r);
+
+static void on_earlier_hook(struct service_command *c)
+{
+    if (c->ok) {
+        start_command(container_of(c, struct runner, command));
+    } else {
+        on_reload(c);
+    }
+}
+
+static void await_earlier_hook(struct runner *r, char *directory)
+{
+    static char word[] = KEY_MEMORY_WAIT_WORD;
+    _cleanup_free_ char *agent = service_command_helper("decreed-agent");
+    const struct command wait = {
+        (char *[]){agent, word, directory, NULL}, .timeout_ms = r->s->reload.timeout_ms};
+
+    log_info("waits for the hook of the last agent service=%s", r->s->name);
+    service_command_start(&r->command, r->s, &wait, NULL, NULL, NULL, on_earlier_hook);
+}
+
+static void start_hook(struct runner *r, const struct service_file *keys)
+{
+    const int state_dir_len = (int)(keys->dirs.from - strlen(STATE_GENERATED));
+    _cleanup_free_ char *directory =
+        xasprintf("%.*s" STATE_HOOKS "/%s", state_dir_len, keys->dest, r->s->name);
+    const int rc =
+        key_memory_begin((struct key_run){directory, keys->dest, r->s->reload.argv}, &r->hook);
+
+    if (rc == 0) {
+        run_command(r, directory);
+    } else if (rc == -EWOULDBLOCK) {
+        await_earlier_hook(r, directory);
+    } else {
+        service_command_fail(&r->command, r->s, directory, rc, on_reload);
+    }
+}
+
+/* A removed service only tells its program that its files are gone. */
+static void start_command(struct runner *r)
+{
+    const struct service_file *keys = service_file_for(r->s, PURPOSE_KEYS);
+
+    if (keys != NULL && is_of_service(r, current(r)) && !runner_is_retired(r) && !r->s->is_off) {
+        start_hook(r, keys);
+    } else {
+        run_command(r, NULL);
+    }
+}
+
+/* ---- their order ---- */
 
 static void on_update(struct proxy_update *u)
 {
@@ -301,6 +362,7 @@ const struct reload_evidence *runner_evidence(const struct runner *r)
 
 void runner_deinit_reloads(struct runner *r)
 {
+    r->hook = key_memory_leave(r->hook);
     runner_clear_evidence(r);
     reloads_deinit(&r->reloads);
     proxy_update_deinit(&r->updates.job);

@@ -140,7 +140,7 @@ static bool on_key(struct feed *feed, struct bytes key)
             (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
 
     if (service_kind_of(r->stored, key) == INPUT_SHARED) {
-        r->put_revision = feed_revision(feed);
+        r->changes.put_revision = feed_revision(feed);
     }
     if (!service_render_reads(&r->renderer.reads, key) &&
         !(is_apart &&
@@ -148,7 +148,8 @@ static bool on_key(struct feed *feed, struct bytes key)
                 scopes_cover(parts->catalog.scopes, parts->catalog.n, key)))) {
         return false;
     }
-    *(service_kind_of(r->stored, key) == INPUT_LIVE ? &r->has_live_key : &r->has_other_key) = true;
+    *(service_kind_of(r->stored, key) == INPUT_LIVE ? &r->changes.has_live_key
+                                                    : &r->changes.has_other_key) = true;
     if (r->rollout != NULL && !feed->is_held && has_current_files(c)) {
         rollout_note_change(r->rollout, feed_revision(feed));
     }
@@ -157,14 +158,15 @@ static bool on_key(struct feed *feed, struct bytes key)
 
 void runner_wake(struct runner *r, enum cycle_event_kind kind)
 {
-    struct cycle_event e = {
-        .kind = kind, .has_live = r->has_live_key, .is_live = r->has_live_key && !r->has_other_key};
+    struct cycle_event e = {.kind = kind,
+        .has_live = r->changes.has_live_key,
+        .is_live = r->changes.has_live_key && !r->changes.has_other_key};
 
     if (r->feed.is_held) { /* its release is a wake */
         return;
     }
-    r->renderer.forgives = r->renderer.forgives || r->has_other_key;
-    r->has_live_key = r->has_other_key = false;
+    r->renderer.forgives = r->renderer.forgives || r->changes.has_other_key;
+    r->changes.has_live_key = r->changes.has_other_key = false;
     runner_take(r, e);
 }
 
@@ -182,7 +184,7 @@ static void touch(struct runner *r)
 
 static void forget_history(struct runner *r)
 {
-    r->has_other_key = true;
+    r->changes.has_other_key = true;
     if (r->rollout != NULL) {
         rollout_note_change(r->rollout, 0);
     }
@@ -211,7 +213,7 @@ static void on_news(struct feed *feed, enum feed_news news)
             kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
         }
         shrink_guard_end(&r->shrink);
-        r->shrink.used_revision = r->put_revision = 0;
+        r->shrink.used_revision = r->changes.put_revision = 0;
         forget_history(r);
         break;
     case FEED_REREAD:
@@ -247,10 +249,10 @@ struct feed *runner_feed(struct runner *r)
 
 int64_t runner_put_revision(const struct runner *r)
 {
-    return r->put_revision;
+    return r->changes.put_revision;
 }
 
 bool runner_has_waiting_put(const struct runner *r)
 {
-    return r->has_other_key;
+    return r->changes.has_other_key;
 }

@@ -146,6 +146,26 @@ class Local(unittest.TestCase):
         h.wait_applied(self.write({"/app/a": "2"}))
         self.assertEqual((h.read("out/app"), changes(h.out)), ("2", [{"/app/a": "1"}, {}, {"/app/a": "2"}]))
 
+    def test_a_daemon_of_the_hook_blocks_no_later_run(self):
+        h = self.h
+        hook = h.script("hook", f"exec 3<&0; tail -f --pid $PPID /dev/null >/dev/null 2>&1 & cp $DECREE_CHANGED {h.dest()}")
+        h.write("conf/conf.d/app.conf", f"[service]\nkeys = /app\nreload = {hook}\n")
+        h.start()
+        for value in "ab":
+            h.wait_applied(self.write({"/app/a": value}))
+        self.assertEqual(json.loads(h.read("out/app")), [{"key": "/app/a", "value": "b"}])
+
+    def test_without_its_memory_it_does_not_run(self):
+        h = self.h
+        os.makedirs(f"{h.state}/hooks", 0o700)
+        os.chmod(h.state, 0o700)
+        h.write("state/hooks/app", "in the way")
+        h.start()
+        self.assertIn("hooks/app: Not a directory", h.wait_status("down")["error"])
+        os.unlink(f"{h.state}/hooks/app")
+        h.wait_applied(self.write({"/app/a": "1"}))
+        self.assertEqual(changes(h.out)[-1], {"/app/a": "1"})
+
     def test_mistakes_have_a_place_and_a_remedy(self):
         for text, message in (("[service]\nreload = true\n", "app.conf:2: the service has nothing to do; add"),
                               ("[service]\nkeys = /app\nverify = true\n", "app.conf:2: keys below .* Add reload")):
@@ -177,7 +197,7 @@ class Local(unittest.TestCase):
                 revision = self.write({"/app/n": "last", "/app/round": str(n)})
                 until(LIMIT_S, "the hook succeeds", lambda: h.hup() or h.status().get("rendered_revision", 0) >= revision, 0.1)
                 h.wait_applied(revision)
-                subprocess.run(["flock", f"{h.state}/hooks/app", "true"], check=True)
+                subprocess.run(["flock", f"{h.state}/hooks/app/lock", "true"], check=True)
                 self.assertEqual({path.name: path.read_text() for path in copy.iterdir()},
                                  {"round": str(n), **{name: value for name, value in wanted.items() if value}}, f"seed {seed}")
         self.assertIn("the reload failed", h.log())
@@ -194,7 +214,7 @@ class Local(unittest.TestCase):
         h.kill9()
         revision = self.write({"/app/a": "v2"})
         h.start()
-        inode = os.stat(f"{h.state}/hooks/app").st_ino
+        inode = os.stat(f"{h.state}/hooks/app/lock").st_ino
         until(LIMIT_S, "the second hook waits", lambda: any(
             "->" in line and f":{inode} " in line for line in h.read("/proc/locks").splitlines()))
         h.write("out/go", "")
