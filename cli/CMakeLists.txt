@@ -10,7 +10,7 @@ decree_library(cli
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         common/login_reach.c common/login_variable.c common/read_ahead.c common/rpc_batch.c common/rpc_call.c
         common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
-        wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c
+        wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c wait/idle_write.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
         keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c

@@ -140,6 +140,11 @@ static struct goal goal_of_keys(struct written_change *c, const struct service_l
     return g;
 }
 
+bool verdict_concerns_service(struct written_change *c, const struct service_line *line)
+{
+    return goal_of_keys(c, line).kinds != 0;
+}
+
 /* A version puts a notice into each group that it touches, and all services of a host follow it. */
 static struct goal goal_of(
     struct written_change *c, const struct verdict_host *host, const struct service_line *s)

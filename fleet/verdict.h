@@ -72,6 +72,8 @@ struct verdict {
 struct service_verdict verdict_on_service(
     struct written_change *c, const struct verdict_host *host, const struct service_line *line);
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host);
+/* Whether the service follows a key of the change. */
+bool verdict_concerns_service(struct written_change *c, const struct service_line *line);
 /* Returns a key of the host or its group which its services read in place of a written key; or
  * empty bytes. Borrowed from c. */
 struct bytes verdict_hiding_key(const struct written_change *c, const struct host_record *record);

@@ -7,6 +7,7 @@
 #include <openssl/rand.h>
 
 #include "commands.h"
+#include "fleet_keys.h"
 #include "hint.h"
 #include "member.h"
 #include "program_lines.h"
@@ -38,24 +39,38 @@ static void set_path(struct program *p, const char *field, const char *path)
 
 /* ---- user and role ---- */
 
+static int grant_prefix(struct program *p, const char *prefix, const char *rights)
+{
+    json_t *keys = selection_keys((struct selection){prefix, true});
+
+    (void)json_object_set_new(keys, "permType", json_string(rights));
+    return change(p, "/auth/role/grant", json_pack("{s:s, s:o}", "name", p->name, "perm", keys));
+}
+
 static int grant(struct program *p, const struct args *args, enum flag_id flag, const char *rights)
 {
     json_auto_t *prefixes = cmd_split(args_has(args, flag) ? args->values[flag] : "");
 
     v3_for_each (prefix, prefixes) {
-        json_t *keys = selection_keys((struct selection){json_string_value(prefix), true});
         int r;
 
         if (json_object_get(p->login, "prefix") == NULL) {
             (void)json_object_set_new(p->login, "prefix", json_deep_copy(prefix));
         }
-        (void)json_object_set_new(keys, "permType", json_string(rights));
-        r = change(p, "/auth/role/grant", json_pack("{s:s, s:o}", "name", p->name, "perm", keys));
+        r = grant_prefix(p, json_string_value(prefix), rights);
         if (r != 0) {
             return r;
         }
     }
     return 0;
+}
+
+/* --wait reads the reports of the hosts. They name keys, and have no values. */
+static int grant_waiting(struct program *p)
+{
+    const int r = grant_prefix(p, FLEET_HOSTS, "READ");
+
+    return r != 0 ? r : grant_prefix(p, FLEET_ALIVE, "READ");
 }
 
 static int add_user(struct program *p, const struct args *args)
@@ -72,6 +87,7 @@ static int add_user(struct program *p, const struct args *args)
         err_prefix(p->err, "choose another name, or run decree %s delete %s",
             p->has_user ? "role" : "user", p->name);
     }
+    r = r != 0 || !args_has(args, FLAG_WRITE) ? r : grant_waiting(p);
     r = r != 0 ? r : grant(p, args, FLAG_READ, "READ");
     r = r != 0 ? r : grant(p, args, FLAG_WRITE, "READWRITE");
     if (r == 0 && json_object_get(p->login, "prefix") == NULL) {
@@ -193,7 +209,8 @@ const struct command cmd_program_add = {
     .details = "Prints the lines for the configuration of Traefik or CoreDNS if NAME contains\n"
                "traefik or coredns, and else the variables of etcdctl. In a cluster with its own\n"
                "CA the login is a certificate in DIRECTORY/credentials [NAME/credentials]. In\n"
-               "other clusters it is a random password. Neither needs a renewal.\n",
+               "other clusters it is a random password. Neither needs a renewal. With --write,\n"
+               "the program may also read the reports of the hosts, which --wait needs.\n",
     .flags = {FLAG(READ), FLAG(WRITE)},
     .run = run_add,
 };

@@ -13,6 +13,7 @@
 #include "fleet_keys.h"
 #include "hint.h"
 #include "host_watch.h"
+#include "idle_write.h"
 #include "shell_word.h"
 #include "table.h"
 
@@ -335,17 +336,25 @@ static int conclude(struct waiting *w, enum outcome outcome, json_t *result)
     static const char *const names[] = {"arrived", "refused", "held", "timeout"};
     static const int codes[] = {EXIT_DONE, EXIT_HOST_REFUSED, EXIT_HOST_REFUSED, EXIT_WAIT_OVER};
     _cleanup_free_ char *why = why_command(&w->all, outcome);
+    const bool is_of_keys = w->a->version == 0 && outcome == OUTCOME_ARRIVED;
+    const bool is_idle = is_of_keys && write_is_idle(&w->all, w->watch.rpc);
     json_auto_t *hidden = NULL;
 
     arrivals_sort(&w->all);
     hidden = hidden_json(&w->all);
     (void)json_object_set_new(result, "arrival",
-        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*}", "outcome", names[outcome], "revision",
+        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*, s:o*}", "outcome", names[outcome], "revision",
             v3_from_int(w->a->change.revision), "took_ms",
             (json_int_t)(clock_boot_ms() - w->began_ms), "hosts", hosts_json(&w->all), "why", why,
-            "hidden", json_object_size(hidden) > 0 ? hidden : NULL));
+            "hidden", json_object_size(hidden) > 0 ? hidden : NULL, "unchanged",
+            is_idle ? json_true() : NULL));
     if (w->has_bar || w->has_lines) {
         print_hidden(hidden);
+        if (is_idle) {
+            (void)printf("No file has changed, and no hook has run.%s\n",
+                w->a->change.changed.n > 0 ? " If one should have, check the name of the key."
+                                           : "");
+        }
         print_outcome(w, outcome);
         if (why != NULL) {
             hint_printf(stdout, "To see why, run: %s\n", why);
