@@ -206,7 +206,7 @@ static int run_both(struct options *o)
     }
     if (is_missing) {
         log_info("no agent here: %s/conf.d does not exist. The agent starts when you have made it "
-                 "and send SIGHUP",
+                 "and send SIGHUP. --conf-dir names another directory",
             dir);
     }
     if (strcmp(option_origin(o, OPT_ROLE), PROMOTED_ORIGIN) == 0) {

@@ -353,6 +353,7 @@ static int open_api(
 
     rc = rc == 0 ? make_certificates(p, reterr) : rc;
     options.tls = p->tls.clients;
+    options.agent_socket = a->agent.path;
     (void)option_token_ttl(o, &options.token_ttl_s, NULL);
     if (options.has_fixed_ttl) {
         log_warn(

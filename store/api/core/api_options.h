@@ -37,6 +37,7 @@ struct api_options {
     /* `tls` trusts the cluster's own CA (trust.h), which signs certificates for so long. */
     bool has_own_ca;
     uint64_t cert_ttl_s;
+    const char *agent_socket; /* its path, or NULL. Borrowed */
     /* Appends the options of member_options.h, each as NAME=VALUE with a NUL. May be NULL. */
     void (*list_shared)(const void *data, struct strbuf *out);
     const void *list_shared_data;

@@ -2,6 +2,8 @@
  * within BUDGET_PASSWORDS. Logins that look like guessing wait for each other (guesses.h). */
 #include "login.h"
 
+#include <sys/un.h>
+
 #include "clock.h"
 #include "guesses.h"
 #include "tls.h"
@@ -29,14 +31,29 @@ static struct auth *auth_of(const struct exchange *ex)
 
 /* ---- who makes a call ---- */
 
+/* A cluster without its own CA may have further sockets, behind a proxy with the store's account. */
+static bool admits_own_account(const struct conn *c)
+{
+    const struct api_options *o = &api_env_of(c->server)->options;
+    char path[sizeof(struct sockaddr_un)] = "";
+    size_t len = sizeof(path) - 1;
+
+    if (o->has_own_ca) {
+        return true;
+    }
+    if (o->agent_socket == NULL || uv_pipe_getsockname(&c->pipe, path, &len) < 0) {
+        return false;
+    }
+    return strcmp(path, o->agent_socket) == 0;
+}
+
 /* These users can read the data directory, and with it a member's certificate. A user namespace
  * shows all foreign users as nobody. */
 void login_unix_peer(struct conn *c, uid_t uid)
 {
     enum { NOBODY = 65534 };
 
-    if (uid == 0 ||
-        (api_env_of(c->server)->options.has_own_ca && uid == geteuid() && uid != NOBODY)) {
+    if (uid == 0 || (uid == geteuid() && uid != NOBODY && admits_own_account(c))) {
         c->login.user = xstrdup(AUTH_ROOT);
     }
 }
