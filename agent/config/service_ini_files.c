@@ -142,8 +142,9 @@ int service_ini_set_dest(struct parser *p, const char *value)
         dest[--len] = '\0';
     }
     if (value[0] != '/' || service_file_set_dest(p->file, dest) < 0) {
-        return fail(p, "dest is the absolute path of a %s; this is '%s'",
-            p->section == IN_TREE ? "directory" : "file", value);
+        return fail(p, "dest is the absolute path of a %s; this is '%s'%s",
+            p->section == IN_TREE ? "directory" : "file", value,
+            value[0] != '/' ? ". Write the whole path, from / on" : "");
     }
     if (p->section == IN_FILES && strstr(p->file->dest, SERVICE_SET_NAME) == NULL) {
         return fail(p,

@@ -226,8 +226,10 @@ static int words_check(const struct command *command, const struct args *a, stru
         return 0;
     }
     /* Quotes no word: it may be a password, or a part of a value with blanks. */
-    return err_set(reterr, -EINVAL, "%s arguments: decree %s %s",
-        a->n_words < min ? "not enough" : "too many", command->name, usage);
+    return err_set(reterr, -EINVAL, "%s arguments: decree %s %s%s",
+        a->n_words < min ? "not enough" : "too many", command->name, usage,
+        a->n_words > max && strstr(usage, "-- COMMAND") != NULL ? "; put -- before the command"
+                                                                : "");
 }
 
 int command_args_parse(

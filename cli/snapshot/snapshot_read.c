@@ -139,7 +139,8 @@ static void judge_store(
     } else if (!v3_bool(status->reply, "enabled")) {
         (void)err_set(&f->unfit, V3_REFUSED,
             "services run commands as root, so a site needs a store with authentication: start it "
-            "with --secure, or see decree auth enable");
+            "with --secure, or see decree auth enable. To try Decree on one machine, write a "
+            "local service in DIR/conf.d instead, and start decreed --conf-dir DIR");
     } else if (name->error.code != 0) {
         (void)err_copy(&f->unfit, &name->error);
     }
