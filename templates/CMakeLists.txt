@@ -5,7 +5,7 @@ decree_library(templates
         catalog_values.c collection.c consul_keys.c consul_lists.c consul_text.c function_catalog.c
         function_encode.c function_host.c function_regex.c function_text.c query.c template_needs.c
         function_yaml.c function_value.c observe.c survey.c
-        function_question.c reference.c
+        function_question.c reference.c function_advice.c line_origins.c
     LIBS decree_base
     PRIVATE_LIBS decree_catalog decree_tree PkgConfig::CRYPTO PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::YAML m Threads::Threads)
 

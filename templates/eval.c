@@ -4,6 +4,7 @@
 
 #include "format.h"
 #include "function.h"
+#include "line_origins.h"
 
 enum flow { FLOW_NEXT, FLOW_BREAK, FLOW_CONTINUE, FLOW_FAILED };
 
@@ -30,6 +31,7 @@ static enum flow walk_action(struct render *r, const struct value *dot, const st
     struct value v;
 
     decree_assert(n->kind == NODE_ACTION);
+    r->missing.map = NULL;
     if (!eval_pipe(r, dot, n->u.pipe, &v)) {
         return FLOW_FAILED;
     }
@@ -47,6 +49,22 @@ static enum flow walk_action(struct render *r, const struct value *dot, const st
         return FLOW_FAILED;
     }
     return FLOW_NEXT;
+}
+
+static enum flow walk_traced(struct render *r, const struct value *dot, const struct node *n)
+{
+    _cleanup_(line_origins_deinit) struct line_origins inner = {0};
+    struct line_origins *outer = r->origins;
+    const size_t len_before = r->out->len;
+    enum flow flow;
+
+    r->origins = &inner;
+    flow = n->kind == NODE_TEXT ? walk_text(r, n, n->u.text) : walk_action(r, dot, n);
+    r->origins = outer;
+    if (flow == FLOW_NEXT && r->reference == NULL) {
+        line_origins_add(outer, r, n, len_before, &inner);
+    }
+    return flow;
 }
 
 /* ---- branches ---- */
@@ -254,9 +272,9 @@ static enum flow walk(struct render *r, const struct value *dot, const struct no
 {
     switch (n->kind) {
     case NODE_TEXT:
-        return walk_text(r, n, n->u.text);
+        return r->origins != NULL ? walk_traced(r, dot, n) : walk_text(r, n, n->u.text);
     case NODE_ACTION:
-        return walk_action(r, dot, n);
+        return r->origins != NULL ? walk_traced(r, dot, n) : walk_action(r, dot, n);
     case NODE_IF:
     case NODE_WITH:
         return walk_branch(r, dot, n);

@@ -265,6 +265,9 @@ static bool eval_entry(
 {
     const struct value *found = value_map_get(m, name);
 
+    if (found == NULL || r->origins != NULL) {
+        observe_field(r, m, name, found != NULL);
+    }
     if (found != NULL) {
         *ret = *found;
         return true;

@@ -56,6 +56,12 @@ const struct function *function_find_method(
  * of such a function; NULL for other names. */
 const char *function_substitute(enum template_dialect dialect, struct bytes name);
 
+/* function_advice.c */
+/* For a keyword of Jinja, such as endif: the text to write instead. NULL for other names. */
+const char *function_keyword_for(struct bytes name);
+/* The end of the error for a name that `find` does not know, the caller's; or NULL. */
+char *function_advise(const struct function *(*find)(struct bytes name), struct bytes name);
+
 /* Returns the name of a parameter's type, for messages. */
 const char *param_type_name(char letter);
 /* Whether a value of the type can be passed as it is. */
@@ -128,6 +134,9 @@ void references_deinit(struct render *r);
 void observe_range(struct render *r, const struct value *v);
 /* The condition of this `if` or `with` has the value v, which counts as false. */
 void observe_skip(struct render *r, const struct node *branch, const struct value *v);
+/* The template asks for this key, which lacks the prefix; or for a field of a map. */
+void observe_key(struct render *r, struct bytes key);
+void observe_field(struct render *r, const struct value_map *m, struct bytes name, bool is_found);
 void observe_output(struct render *r, const struct value *v);
 void observe_derived(struct render *r, struct value input, const struct value *output);
 void observe_call(

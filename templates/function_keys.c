@@ -17,6 +17,7 @@ static bool lookup(struct render *r, struct bytes key, struct bytes *ret)
 {
     decree_assert(r->env->get != NULL);
     report(r, key, false);
+    observe_key(r, key);
     return r->env->get(r->env->data, key, ret);
 }
 

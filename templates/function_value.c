@@ -368,6 +368,7 @@ static bool build_children(struct join *j, struct place *p, struct value *ret)
 
         child.n = p->n;
         child.len = p->len + 1 + name.len;
+        ret->u.map->key = bytes_make(name.data - p->len - 1, p->len);
         ok = build(j, &child, &v) && (v.type == VALUE_NONE || map_put(j->r, ret->u.map, name, v));
     }
     return ok;
@@ -488,6 +489,7 @@ bool function_value(struct render *r, const struct call *c, struct value *ret)
     if (!reference_check_key(r, c->args[0].u.s) || !value_read(r, c->args[0].u.s, ret)) {
         return false;
     }
+    observe_key(r, c->args[0].u.s);
     if (c->n == 2 && value_is_nil(ret)) {
         *ret = c->args[1];
         return true;

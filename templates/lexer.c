@@ -269,6 +269,12 @@ static struct token lex_token(struct lexer *l)
     if (bytes_starts_with(rest(l), BYTES_LITERAL("/*"))) {
         return fail(l, SIZE_MAX, "a comment begins with {{/* or {{- /*, without another space");
     }
+    if (c == '}') {
+        return fail(l, 1, "an action ends with two braces; add the second");
+    }
+    if (c == '!' || c == '<' || c == '>' || c == '&') {
+        return fail(l, 1, "there are no operators; write eq A B, ne, lt, gt, and or not");
+    }
     (void)text_decode(rest(l), &n);
     return fail(l, n, "unexpected character");
 }

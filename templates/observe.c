@@ -2,8 +2,11 @@
  * that functions make from other texts. The agent's masks follow a secret through these. */
 #include "format.h"
 #include "function.h"
+#include "gotext.h"
+#include "line_origins.h"
+#include "suggest.h"
 
-enum { TEXTS_BYTES_MAX = 1 << 20 };
+enum { TEXTS_BYTES_MAX = 1 << 20, TYPO_LETTERS_MAX = 2 };
 
 static void warn(struct render *r, const char *text)
 {
@@ -14,12 +17,75 @@ static void warn(struct render *r, const char *text)
     }
 }
 
+void observe_key(struct render *r, struct bytes key)
+{
+    if (r->origins != NULL) {
+        const char *prefix = r->env->layers.prefix;
+        _cleanup_free_ char *whole =
+            xasprintf("%s%.*s", prefix != NULL ? prefix : "", (int)key.len, (const char *)key.data);
+
+        str_list_put(&r->origins->keys, whole);
+    }
+}
+
+void observe_field(struct render *r, const struct value_map *m, struct bytes name, bool is_found)
+{
+    if (m->key.len == 0) {
+        return;
+    }
+    if (!is_found) {
+        r->missing = (struct missing_field){m, name};
+    } else if (r->origins != NULL) {
+        _cleanup_free_ char *key = xasprintf("%.*s/%.*s", (int)m->key.len,
+            (const char *)m->key.data, (int)name.len, (const char *)name.data);
+
+        str_list_put(&r->origins->keys, key);
+    }
+}
+
+/* The caller's. */
+static char *describe_missing(struct missing_field missing)
+{
+    _cleanup_free_ char *name = xstrndup((const char *)missing.name.data, missing.name.len);
+    _cleanup_arena_ struct arena memory = {0};
+    struct suggestion near = {0};
+    struct strbuf text = {0};
+
+    for (size_t i = 0; i < missing.map->len; i++) {
+        suggestion_offer(
+            &near, name, (const char *)arena_copy(&memory, missing.map->entries[i].key).data);
+    }
+    strbuf_printf(
+        &text, "this prints <no value>: %.*s has no field %s; ", TEXT_ARG(missing.map->key), name);
+    if (near.best != NULL && near.distance <= TYPO_LETTERS_MAX) {
+        strbuf_printf(&text, "did you mean %s?", near.best);
+    } else {
+        strbuf_printf(&text, "add it there, or give it a default: fallback DEFAULT .%s", name);
+    }
+    return strbuf_take_cstr(&text);
+}
+
+static void observe_no_value(struct render *r)
+{
+    _cleanup_free_ char *text = NULL;
+
+    if (r->env->on_no_value != NULL) {
+        r->env->on_no_value(r->env->data);
+    }
+    if (r->missing.map != NULL && r->env->warn != NULL) {
+        text = describe_missing(r->missing);
+    }
+    warn(r,
+        text != NULL ? text
+                     : "this prints <no value>: the field is missing or null. Correct its name, or "
+                       "give it a "
+                       "default; for braces that belong to the file, set delimiters = [[ ]]");
+}
+
 void observe_output(struct render *r, const struct value *v)
 {
     if (value_is_nil(v)) {
-        warn(r,
-            "this prints <no value>: the field is missing or null. Correct its name, or give it a "
-            "default; for braces that belong to the file, set delimiters = [[ ]]");
+        observe_no_value(r);
     } else if (v->is_of_yaml && (v->type == VALUE_MAP || v->type == VALUE_ANYS)) {
         warn(r,
             "this prints a whole list or map in Go's notation; use range, join, toJson or toYaml");

@@ -81,6 +81,23 @@ static bool is_like_jinja(const struct parser *p, const struct token *t)
     return after.len > 0 && strchr("}|", after.data[0]) != NULL;
 }
 
+static struct node *fail_unknown_function(struct parser *p, const struct token *t)
+{
+    const bool is_own = p->find == function_find_confd || p->find == function_find_for_value;
+    const bool follows_blank = t->pos >= 3 && memcmp(p->t->source.data + t->pos - 3, "{{ ", 3) == 0;
+    _cleanup_free_ char *advice = function_advise(p->find, t->text);
+    const char *remedy = "";
+
+    if (advice != NULL) {
+        remedy = advice;
+    } else if (is_own && follows_blank) {
+        remedy = "; for a variable as in Jinja, write {{value \"/path/name\"}}";
+    } else if (is_own) {
+        remedy = "; the reference of templates lists all functions";
+    }
+    return parser_fail(p, t->line, "there is no function %.*s%s", TEXT_ARG(t->text), remedy);
+}
+
 static struct node *parse_function(struct parser *p, const struct token *t)
 {
     const char *substitute = function_substitute(p->t->syntax.dialect, t->text);
@@ -98,6 +115,10 @@ static struct node *parse_function(struct parser *p, const struct token *t)
         return parser_fail(p, t->line,
             "a value cannot call %.*s; call it in the template of the file", TEXT_ARG(t->text));
     }
+    if (function_keyword_for(t->text) != NULL) {
+        return parser_fail(p, t->line, "there is no function %.*s; write %s", TEXT_ARG(t->text),
+            function_keyword_for(t->text));
+    }
     if (p->find == function_find_confd && is_like_jinja(p, t)) {
         return parser_fail(p, t->line,
             "there is no function %.*s; for a variable as in Jinja, write {{value \"/path/name\"}}",
@@ -110,14 +131,10 @@ static struct node *parse_function(struct parser *p, const struct token *t)
             "consul-template",
             TEXT_ARG(t->text));
     }
-    return substitute != NULL
-        ? parser_fail(p, t->line, "the function %.*s is not supported; use %s", TEXT_ARG(t->text),
-              substitute)
-        : parser_fail(p, t->line, "there is no function %.*s%s", TEXT_ARG(t->text),
-              (p->find == function_find_confd || p->find == function_find_for_value) &&
-                      t->pos >= 3 && memcmp(p->t->source.data + t->pos - 3, "{{ ", 3) == 0
-                  ? "; for a variable as in Jinja, write {{value \"/path/name\"}}"
-                  : "");
+    if (substitute != NULL) {
+        return parser_fail(p, t->line, "the function %.*s is not supported; use %s", TEXT_ARG(t->text), substitute);
+    }
+    return fail_unknown_function(p, t);
 }
 
 /* An operand that is a single token. The caller consumes the token. */

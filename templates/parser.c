@@ -30,6 +30,9 @@ struct node *parser_fail_expected(struct parser *p, const char *expected)
     if (t->kind == TOKEN_ERROR) {
         return parser_fail(p, t->line, "%s: %.*s", t->error, TEXT_ARG(t->text));
     }
+    if (t->kind == TOKEN_ASSIGN) {
+        return parser_fail(p, t->line, "expected %s, got =; to compare, write eq A B, ne, lt or gt", expected);
+    }
     if (t->kind == TOKEN_EOF) {
         return parser_fail(p, t->line, "expected %s, but the file ends", expected);
     }

@@ -42,6 +42,11 @@ struct render {
     bool has_failed;  /* the first message stays: it names the place in an included template */
     int failure;      /* the result of a failed render */
     struct value pad; /* the map of consul-template's `scratch`, once it is used */
+    struct line_origins *origins; /* of `out`, or of the texts that an action makes; or NULL */
+    struct missing_field {
+        const struct value_map *map; /* NULL: the running action has missed no field */
+        struct bytes name;
+    } missing;
     struct hmap references;      /* owned: the values with !template so far (reference.c) */
     struct reference *reference; /* the innermost of them that is being rendered; or NULL */
 };

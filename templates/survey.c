@@ -112,6 +112,14 @@ static bool is_read(const struct scope *s, const struct node *command)
                 function_find_in(functions_keys, first->u.ident.name) != NULL));
 }
 
+static bool is_required(const struct node *command)
+{
+    static const char *const single[] = {"value", "get", "getv", "setting"};
+    const char *name = command->u.args.first->u.ident.function->name;
+
+    return command->u.args.n == 2 && names_find(single, ARRAY_SIZE(single), name) >= 0;
+}
+
 static void report_read(
     const struct scope *s, const struct node *command, const struct node *at, bool is_condition)
 {
@@ -126,7 +134,7 @@ static void report_read(
         survey->on_read(survey->data,
             &(struct template_read){place_of(s, at), first->u.ident.function->name,
                 pattern.len > 0 && pattern.data[0] != '*' ? strbuf_cstr(&pattern) : NULL,
-                is_condition});
+                is_condition, is_required(command)});
     }
 }
 

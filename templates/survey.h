@@ -18,6 +18,7 @@ struct template_read {
      * nothing is known. */
     const char *pattern;
     bool is_condition; /* if, with, not, and or or asks for the truth of the result */
+    bool is_required;  /* it has no default, so a missing key fails the render */
 };
 
 /* Each callback may be NULL. */

@@ -7,6 +7,7 @@
 
 #include "eval.h"
 #include "function.h"
+#include "line_origins.h"
 #include "parse.h"
 #include "shape.h"
 
@@ -172,8 +173,12 @@ int template_render(const struct template *t, const struct template_env *env,
     decree_assert(t->root != NULL && (env->value_key == NULL || env->n_fields > 0));
     r.t = t;
     r.out = out;
+    r.origins = env->origins;
     r.err = reterr;
     r.out_bytes_max = out->len + MIN(r.limits.output_bytes_max, SIZE_MAX - out->len);
+    if (r.origins != NULL) {
+        r.origins->out = out;
+    }
     if (env->value_key != NULL && !add_value_field(&r, &dot)) {
         return err_set(reterr, -EINVAL, "%s: .value: %s", t->name, strbuf_cstr(&r.call_error));
     }

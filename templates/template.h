@@ -76,6 +76,7 @@ struct template_host {
 struct catalog_instance;
 struct catalog_memory;
 struct catalog_view;
+struct line_origins;
 struct tree;
 
 enum { TEMPLATE_LAYERS_MAX = 20 }; /* a host, its groups, and the keys for all hosts */
@@ -161,6 +162,9 @@ struct template_env {
     const char *value_key; /* not NULL: a further field, {{.value}}, has the `value` of this key */
     /* "NAME:LINE: text" for output that nobody can have meant. May be NULL. */
     void (*warn)(void *data, const char *text);
+    /* The template prints a missing value. May be NULL. */
+    void (*on_no_value)(void *data);
+    struct line_origins *origins; /* gets the origin of each line of the output; may be NULL */
     /* A function has made the lines of `output` from the lines of `input`. May be NULL. */
     void (*on_derived)(void *data, struct bytes input, struct bytes output);
 };

@@ -87,6 +87,7 @@ struct value_map {
     /* Not NULL: the map stands for a struct of Go, with this name in messages. Its entries have the
      * order of the fields, and any other name is an error. */
     const char *record;
+    struct bytes key;  /* of a map from `value`, with the prefix; else empty */
     size_t n_hidden;   /* further fields of a record, which only their names reach */
     bool has_int_keys; /* keys are digits, and ascend as numbers */
     bool is_by_number; /* the same, but a template sees them as texts */

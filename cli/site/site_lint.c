@@ -448,7 +448,8 @@ static void check_reads(struct lint *l, const struct service_file *f)
         &(struct template_survey){.data = l, .member_key = member, .on_read = check_read});
     if (f->each != NULL && !f->reads_shapes) {
         check_traps(l,
-            &(struct template_read){{l->conf, (unsigned)f->line}, "each", f->each, false}, f->each);
+            &(struct template_read){{l->conf, (unsigned)f->line}, "each", .pattern = f->each},
+            f->each);
     }
 }
 

@@ -189,8 +189,8 @@ static const struct template_case fields_cases[] = {
     {"comma", "{{print 1, 2}}", "", "t:1: expected a space or }}, got ,"},
     {"undefined_fn", "{{nope}}", "",
         "t:1: there is no function nope; for a variable as in Jinja, write {{value \"/path/name\"}}"},
-    {"undefined_fn2", "a\nb\n  {{nope 1}}", "", "t:3: there is no function nope"},
-    {"cgetv", "{{cgetv `x`}}", "", "t:1: there is no function cgetv"},
+    {"undefined_fn2", "a\nb\n  {{nope 1}}", "", "t:3: there is no function nope; did you mean node?"},
+    {"cgetv", "{{cgetv `x`}}", "", "t:1: there is no function cgetv; write value, and keep the key as a secret of Decree"},
 };
 
 TEST(template_eval, fields_and_commands_follow_go)
