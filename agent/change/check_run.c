@@ -298,10 +298,15 @@ static void on_control(struct service_command *command)
     run->done(run);
 }
 
+const struct rendered_file *check_run_checked_file(const struct check_run *run)
+{
+    return run->next > 1 ? &run->rendered->files[run->next - 2] : NULL;
+}
+
 void check_run_control(struct check_run *run)
 {
     const struct service *s = run->change->s;
-    const struct rendered_file *f = run->next > 1 ? &run->rendered->files[run->next - 2] : NULL;
+    const struct rendered_file *f = check_run_checked_file(run);
     const char *dest = f != NULL ? f->dest : NULL;
 
     run->command.stamp = run->change->record.stamp;

@@ -57,6 +57,8 @@ struct check_run {
 bool check_is_known(const struct service *s, const struct service *installed);
 /* Returns false if there is no such check. Else `done` follows, later. */
 bool check_run_start(struct check_run *run, enum check_place place);
+/* The file of the last check; NULL for the check of the service. */
+const struct rendered_file *check_run_checked_file(const struct check_run *run);
 /* Runs the failed check again with the present files. `done` follows; command.ok has the result. */
 void check_run_control(struct check_run *run);
 /* `done` follows, with CHECK_FAILED. Does nothing unless a check runs. */

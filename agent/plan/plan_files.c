@@ -1,6 +1,8 @@
 /* Lines are counted without a diff, so a line that only moves does not count. */
 #include "plan_files.h"
 
+#include <errno.h>
+
 #include "diff.h"
 #include "mask.h"
 #include "secret_keys.h"
@@ -294,6 +296,43 @@ void plan_files_add_extras(const struct change *c, const struct tree *extras,
         }
     }
     line->n_unnamed_drift += (int64_t)(extras->n - n_named);
+}
+
+/* printf and join write a missing value as <nil>. */
+static size_t count_missing_values(struct bytes text)
+{
+    static const struct bytes signs[] = {BYTES_INIT("<no value>"), BYTES_INIT("<nil>")};
+    size_t n = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+        for (size_t at = 0; (at = bytes_find(text, signs[i], at)) < text.len; at++) {
+            n++;
+        }
+    }
+    return n;
+}
+
+int plan_files_check_values(const struct change *c, const struct rendered *r, struct err *reterr)
+{
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
+
+    for (size_t i = 0; i < r->n && i < c->n && !c->only_drift; i++) {
+        const struct change_file *f = &c->files[i];
+        _cleanup_strbuf_ struct strbuf present = {0};
+        struct place_look look;
+
+        if (!r->files[i].has_no_value || f->kind == CHANGE_NONE) {
+            continue;
+        }
+        if (place_dir_visit_any(&d, f->dest, NULL) == 0) {
+            (void)place_look(&d, f->dest, f->attrs.uid, &look, &present, NULL);
+        }
+        if (count_missing_values(f->contents) > count_missing_values(strbuf_bytes(&present))) {
+            return err_set(reterr, -EINVAL,
+                "this adds <no value> to %s; correct %s or its values", f->dest, r->files[i].file->src);
+        }
+    }
+    return 0;
 }
 
 bool plan_files_have_moved(const struct change *c)

@@ -21,5 +21,7 @@ void plan_files_add_extras(const struct change *c, const struct tree *extras,
     struct plan_line *line, struct arena *a, struct strbuf *diff, enum plan_sight sight);
 /* Whether a file to be changed was replaced on the host since the comparison. */
 bool plan_files_have_moved(const struct change *c);
+/* Fails if a template prints more missing values than its present file has. */
+int plan_files_check_values(const struct change *c, const struct rendered *r, struct err *reterr);
 
 #endif

@@ -17,6 +17,7 @@
 #include "job_check.h"
 #include "kept_values.h"
 #include "plan_files.h"
+#include "rejected_lines.h"
 #include "reloads.h"
 #include "scope.h"
 #include "secret_keys.h"
@@ -25,6 +26,7 @@
 #include "state_queue.h"
 #include "template_edits.h"
 #include "url_values.h"
+#include "why_keys.h"
 
 enum {
     TRIES_MAX = 3,
@@ -214,6 +216,16 @@ static bool gives_up_files(const struct change *c)
     return false;
 }
 
+static int check_new_version(struct plan_service *t)
+{
+    const bool is_checked_apply = t->question.wants_control && !t->question.is_unchecked;
+
+    if (is_checked_apply && plan_files_check_values(&t->change, &t->rendered, &t->error) < 0) {
+        return -EINVAL;
+    }
+    return job_check_plan(&t->change, &t->due_times, &t->error);
+}
+
 static void run_job(uv_work_t *work)
 {
     struct plan_service *t = container_of(work, struct plan_service, work);
@@ -234,8 +246,8 @@ static void run_job(uv_work_t *work)
         t->job_rc = describe(t);
     }
     if (t->job_rc == 0 && !t->question.is_revert) {
-        t->job_rc = job_check_plan(&t->change, &t->due_times, &t->error);
-        if (t->job_rc < 0) { /* any host may get the run, so no host is excused */
+        t->job_rc = check_new_version(t);
+        if (t->job_rc < 0) { /* the fault lies with the version, so no host is excused */
             return;
         }
     }
@@ -368,7 +380,7 @@ static void render(struct plan_service *t)
     t->is_concerned = t->env.is_new || t->env.is_retried;
     rc = t->env.is_retired
         ? 0
-        : service_render(t->s, (struct render_source){t->env.values, t->lookups, &recall, false},
+        : service_render(t->s, (struct render_source){t->env.values, t->lookups, .recall = &recall},
               &reads, &t->rendered, &t->error);
     if (rc != SERVICE_RENDER_WAITS && check_ignored_keys(t, &reads) < 0) {
         rc = -ENODATA;
@@ -519,6 +531,25 @@ static void judge_files(struct plan_service *t)
     }
 }
 
+/* The planner masks the output afterwards. */
+static void explain_output(const struct plan_service *t)
+{
+    _cleanup_free_ char *name = xasprintf("%s.plan", t->s->name);
+    _cleanup_(recall_deinit) struct recall recall = {0};
+    _cleanup_strbuf_ struct strbuf output = {0}, explained = {0};
+    const struct rejection x = {&t->change, &t->rendered, check_run_checked_file(&t->checks),
+        {t->env.values, t->lookups, .recall = &recall}};
+
+    if (file_read_at(t->env.command.output_fd, name, WHY_OUTPUT_BYTES_MAX, &output, NULL) < 0) {
+        return;
+    }
+    kept_recall_load(t->env.dir, t->s->name, &recall);
+    rejected_lines_explain(&x, strbuf_bytes(&output), &explained);
+    if (explained.len > output.len + 1 && explained.len <= WHY_OUTPUT_BYTES_MAX) {
+        (void)file_write_at(t->env.command.output_fd, name, strbuf_bytes(&explained));
+    }
+}
+
 static void judge_check(struct plan_service *t)
 {
     const struct check_run *run = &t->checks;
@@ -527,6 +558,9 @@ static void judge_check(struct plan_service *t)
     if (run->result == CHECK_PASSED) {
         finish(t, PLAN_PASSED, "");
         return;
+    }
+    if (run->result == CHECK_FAILED) {
+        explain_output(t);
     }
     note = xasprintf("the check %s", run->failure.reason.cause);
     t->line.reason.output_path = run->failure.reason.output_path;

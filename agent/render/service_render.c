@@ -80,7 +80,8 @@ static int render_file(struct view *v, const char *name, const char *key, struct
         values[env.n_fields++] = v->s->host->name;
     }
     v->n_found = v->n_missed = 0;
-    v->has_empty_list = v->is_secret = false;
+    v->has_empty_list = v->is_secret = v->has_no_value = false;
+    env.origins = v->wants_origins && v->f->job == NULL ? &ret->origins : NULL;
     rc = v->f->purpose == PURPOSE_KEYS
         ? hook_values_render(v->f, &env, &ret->contents, &e)
         : template_render(v->f->template, &env, &(struct template_limits){0}, &ret->contents, &e);
@@ -91,6 +92,7 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     ret->n_missed = v->n_missed;
     ret->has_empty_list = v->has_empty_list;
     ret->is_secret = v->is_secret;
+    ret->has_no_value = v->has_no_value;
     ret->error = e.text;
     ret->awaits_key = rc == -ENOKEY;
     return rc;
@@ -402,6 +404,7 @@ int service_render_ungated(const struct service *s, struct render_source from, s
         .recall = s->is_confd ? NULL : from.recall, /* as in the originals */
         .reads = reads,
         .hides_time = s->has_stamp || from.hides_time,
+        .wants_origins = from.wants_origins,
         .result = ret};
     bool is_undecided;
     int rc;
@@ -473,6 +476,7 @@ void rendered_file_deinit(struct rendered_file *f)
     free(f->dest);
     free(f->member);
     free(f->error);
+    line_origins_deinit(&f->origins);
     strbuf_deinit(&f->contents);
 }
 

@@ -4,6 +4,7 @@
 #define DECREE_AGENT_SERVICE_RENDER_H
 
 #include "digest.h"
+#include "line_origins.h"
 #include "lookups.h"
 #include "mirror.h"
 #include "readset.h"
@@ -24,6 +25,8 @@ struct rendered_file {
     size_t lines_by_template; /* with the previous values (template_edits.h); SIZE_MAX: unknown */
     bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
     bool is_secret;           /* it has found a key with a mark in reads->marks */
+    bool has_no_value;        /* its template has printed a missing value */
+    struct line_origins origins; /* owned; only with wants_origins, and for a template */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
 };
 
@@ -32,6 +35,7 @@ struct render_source {
     struct lookups *lookups; /* may be NULL */
     struct recall *recall;   /* may be NULL */
     bool hides_time;         /* two renders are to be compared */
+    bool wants_origins;
 };
 
 struct rendered {

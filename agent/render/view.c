@@ -127,9 +127,30 @@ static bool view_stand_in(void *data, struct bytes key, struct bytes *ret_value)
     return true;
 }
 
+/* The place and the first words. A loop repeats them for each entry. */
+static struct bytes head_of(const char *warning)
+{
+    const struct bytes text = bytes_str(warning), colon = BYTES_LITERAL(": ");
+
+    return bytes_make(
+        warning, bytes_find(text, colon, MIN(bytes_find(text, colon, 0) + 1, text.len)));
+}
+
 static void view_warn(void *data, const char *text)
 {
-    rendered_warn(((struct view *)data)->result, text);
+    struct rendered *r = ((struct view *)data)->result;
+
+    for (size_t i = 0; i < r->n_warnings; i++) {
+        if (bytes_eq(head_of(r->warnings[i]), head_of(text))) {
+            return;
+        }
+    }
+    rendered_warn(r, text);
+}
+
+static void view_no_value(void *data)
+{
+    ((struct view *)data)->has_no_value = true;
 }
 
 static void view_derived(void *data, struct bytes input, struct bytes output)
@@ -390,6 +411,7 @@ struct template_env view_env(struct view *v)
         .may_read = view_may_read,
         .stand_in = s->is_elsewhere ? view_stand_in : NULL,
         .warn = view_warn,
+        .on_no_value = view_no_value,
         .on_derived = v->reads != NULL && v->reads->on_derived != NULL ? view_derived : NULL,
         .fact = view_fact,
         .knows = v->f->finds_keys ? view_knows : NULL,

@@ -25,11 +25,11 @@ struct view {
     struct recall *recall;   /* may be NULL */
     const char *stamp;       /* "" in the render that yields the stamp */
     struct layer_shapes *shapes;
-    bool hides_time, seeks_free_keys;
+    bool hides_time, seeks_free_keys, wants_origins;
     struct rendered *result; /* gets warnings and stand-ins */
 
-    size_t n_found, n_missed; /* all four as in struct rendered_file */
-    bool has_empty_list, is_secret;
+    size_t n_found, n_missed; /* all five as in struct rendered_file */
+    bool has_empty_list, is_secret, has_no_value;
     bool has_free_key;     /* with seeks_free_keys: it has found a live or an unsigned key */
     uint32_t found_digest; /* of all found values, if the service reads_time */
     bool lacks_scopes;     /* the template has named a key that the service does not follow yet */

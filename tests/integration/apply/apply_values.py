@@ -6,7 +6,7 @@ import unittest
 
 import machine
 from cluster import until
-from site_lab import LIMIT_S, SiteLab
+from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
 class Values(unittest.TestCase):
@@ -82,7 +82,7 @@ class Warnings(unittest.TestCase):
             lab.join("a")
             lab.root("put", "/web/json", '{"port": 1}')
             lab.write({"web/templates/app": '\n{{(json (getv "/web/json")).prot}}'})
-            self.assertRegex(lab.apply("--dry-run"), "app:2: .*<no value>")
+            self.assertRegex(lab.apply("--dry-run", code=REFUSED), "app:2: .*<no value>")
 
     def test_an_older_checkout_is_named_or_refused(self):
         def git(*words):
