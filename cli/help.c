@@ -1,5 +1,6 @@
 /* Prints the help from the tables of commands and flags. A list is a title that ends in a colon,
- * and rows of two columns: packaging/man/generate reads this form. */
+ * and rows of two columns: packaging/man/generate reads this form. A terminal gets the same text,
+ * wrapped to its width. */
 #include "help.h"
 
 #include <stdio.h>
@@ -8,10 +9,61 @@
 #include "alloc.h"
 #include "command_table.h"
 #include "site.h"
+#include "table.h"
+#include "table_layout.h"
 
 #define HELP_ALL "all"
 
 extern const char help_site_conf[]; /* the build makes it from docs/reference/site-conf.md */
+
+enum { FLAG_COLUMNS = 27, NAME_COLUMNS = 22, TEXT_COLUMNS_MIN = 10 };
+
+/* Further lines begin below the text, not below the label. */
+static void print_wrapped(const char *label, struct bytes text)
+{
+    const size_t indent = text_width(bytes_str(label));
+    const size_t width = MAX(text_width_of(stdout), indent + TEXT_COLUMNS_MIN) - indent;
+
+    do {
+        const struct bytes line = text_take_line(&text, width);
+
+        (void)printf("%-*s%.*s\n", (int)indent, label, (int)line.len, (const char *)line.data);
+        label = "";
+    } while (text.len > 0);
+}
+
+static void print_row(int columns, const char *name, const char *text)
+{
+    _cleanup_free_ char *label = xasprintf("  %-*s  ", columns, name);
+
+    print_wrapped(label, bytes_str(text));
+}
+
+static bool begins_with_word(struct bytes text)
+{
+    return text.len > 0 && text.data[0] != ' ' && text.data[0] != '\n';
+}
+
+/* A terminal gets the lines of a paragraph joined and wrapped anew. Indented lines stay apart. */
+static void print_text(const char *text)
+{
+    _cleanup_strbuf_ struct strbuf paragraph = {0};
+    const bool joins = isatty(STDOUT_FILENO) == 1;
+
+    for (struct bytes rest = bytes_str(text); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+        _cleanup_free_ char *indent = NULL;
+
+        strbuf_append_bytes(&paragraph, line);
+        if (joins && begins_with_word(line) && begins_with_word(rest)) {
+            strbuf_append_char(&paragraph, ' ');
+            continue;
+        }
+        indent = xstrndup(strbuf_cstr(&paragraph), strspn(strbuf_cstr(&paragraph), " "));
+        print_wrapped(indent, bytes_str(strbuf_cstr(&paragraph) + strlen(indent)));
+        strbuf_clear(&paragraph);
+    }
+}
 
 static void print_flags(const char *title, const struct command *command, flag_set flags)
 {
@@ -24,14 +76,14 @@ static void print_flags(const char *title, const struct command *command, flag_s
                 def->letter != 0 ? def->letter : ' ', def->letter != 0 ? ", " : "  ", def->name,
                 def->value != NULL ? " " : "", def->value != NULL ? def->value : "");
 
-            (void)printf("  %-27s  %s\n", left, command_flag_help(command, id));
+            print_row(FLAG_COLUMNS, left, command_flag_help(command, id));
         }
     }
 }
 
 static void print_summary(const struct command *command)
 {
-    (void)printf("  %-22s  %s\n", command->name, command->summary);
+    print_row(NAME_COLUMNS, command->name, command->summary);
 }
 
 /* It fits a terminal of 24 lines and 80 columns. */
@@ -43,10 +95,10 @@ static void print_daily_commands(void)
                  "  check, render   find its errors, or print its files, without a cluster\n"
                  "  plan            show what it would change on the hosts\n"
                  "  apply           test it on the hosts, and make it live on all or on none\n"
-                 "  rollback        return to the last version that worked; see site log\n"
+                 "  rollback        return to the last version that worked; see decree log\n"
                  "  status          show whether the store, the hosts and the jobs are healthy\n"
-                 "  hosts           list the hosts with their states\n"
-                 "  why             show why a host has refused a change\n"
+                 "  hosts, page     list the hosts with their states, or open them in a browser\n"
+                 "  why             explain a host, a service, a job, a value or a line of a file\n"
                  "  jobs            show the last and the next run of each job\n\n"
                  "More with \"decree help COMMAND\", or with one of these topics:\n");
     for (const struct command_row *row = commands; row->command != NULL; row++) {
@@ -75,8 +127,8 @@ static bool print_topic(const char *topic)
 
 static void print_program(void)
 {
-    (void)printf("decree: deploy configuration files to many hosts, with checks, canaries and "
-                 "rollback\n\nUsage: decree COMMAND [flags] [arguments]\n");
+    print_text("decree: deploy configuration files to many hosts, with checks, canaries and "
+               "rollback\n\nUsage: decree COMMAND [flags] [arguments]\n");
     for (const struct command_row *row = commands; row->command != NULL; row++) {
         if (row->heading != NULL) {
             (void)printf("\n%s:\n", row->heading);
@@ -84,7 +136,7 @@ static void print_program(void)
         print_summary(row->command);
     }
     print_flags("Flags of every command", NULL, global_flags);
-    (void)printf(
+    print_text(
         "\n"
         "Exit codes:\n"
         "  0  done\n"
@@ -123,24 +175,26 @@ static void print_examples(const struct command *command)
     if (row->examples != NULL) {
         (void)printf("\nExamples:\n");
         for (struct bytes rest = bytes_str(row->examples); rest.len > 0;) {
-            const struct bytes line = bytes_cut(&rest, '\n');
-
-            (void)printf("  %.*s\n", (int)line.len, (const char *)line.data);
+            print_wrapped("  ", bytes_cut(&rest, '\n'));
         }
     }
 }
 
 void help_print(const struct command *command)
 {
+    _cleanup_free_ char *head = NULL;
+
     if (command == NULL) {
         (isatty(STDOUT_FILENO) == 1 ? print_daily_commands : print_program)();
         return;
     }
-    (void)printf("decree %s: %s\n\nUsage: decree %s%s%s\n", command->name, command->summary,
+    head = xasprintf("decree %s: %s\n\nUsage: decree %s%s%s\n", command->name, command->summary,
         command->name, command->usage != NULL ? " " : "",
         command->usage != NULL ? command->usage : "");
+    print_text(head);
     if (command->details != NULL) {
-        (void)printf("\n%s", command->details);
+        (void)putchar('\n');
+        print_text(command->details);
     }
     print_examples(command);
     if (memchr(command->flags.has, true, FLAG_END_) != NULL) {
@@ -163,7 +217,7 @@ int help_explain(int n, char *const *words)
     } else if (n == 1 && strcmp(words[0], HELP_ALL) == 0) {
         print_program();
     } else if (n == 1 && strcmp(words[0], SITE_CONF_FILE) == 0) {
-        (void)fputs(help_site_conf, stdout);
+        print_text(help_site_conf);
     } else if (n > 1 || !print_topic(words[0])) {
         (void)fprintf(stderr, "decree: there is no command \"%s\"; see decree help\n", words[0]);
         return EXIT_USAGE;

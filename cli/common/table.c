@@ -81,21 +81,21 @@ void table_addf(struct table *t, const char *fmt, ...)
     table_add(t, bytes_str(text), 0);
 }
 
-static size_t width_of(FILE *out)
+size_t text_width_of(FILE *out)
 {
     return isatty(fileno(out)) == 1 ? text_terminal_width() : SIZE_MAX;
 }
 
 void table_print(const struct table *t, FILE *out)
 {
-    table_layout_print(t->cells, t->n, t->columns, width_of(out), out);
+    table_layout_print(t->cells, t->n, t->columns, text_width_of(out), out);
 }
 
 void table_print_pair(const char *label, const char *text)
 {
     _cleanup_free_ char *escaped = text_escaped(bytes_str(text));
 
-    table_layout_print_pair(label, escaped, width_of(stdout), stdout);
+    table_layout_print_pair(label, escaped, text_width_of(stdout), stdout);
 }
 
 size_t text_terminal_width(void)

@@ -29,6 +29,8 @@ void table_print_pair(const char *label, const char *text);
 
 /* Sets the error `"KEY": why`, with the key escaped. Returns -EINVAL. */
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
+/* Of a line of this stream; SIZE_MAX unless it is a terminal. */
+size_t text_width_of(FILE *out);
 /* Columns of the terminal, 80 when unknown. */
 size_t text_terminal_width(void);
 

@@ -1,6 +1,6 @@
 /* A table that is too wide gives way in this order:
  *
- * 1. Its optional columns go, from right to left.
+ * 1. Its optional columns go, from right to left. An optional last column goes unless all fits.
  * 2. Its last column wraps between words, beside the row or below it.
  * 3. Its widest other columns lose their middles. Names and paths often differ only at their ends.
  */
@@ -154,7 +154,7 @@ static size_t longest_word(struct bytes text)
 }
 
 /* Only a word that is wider than a whole line is broken. */
-static struct bytes take_line(struct bytes *text, size_t width)
+struct bytes text_take_line(struct bytes *text, size_t width)
 {
     struct bytes line = first_characters(*text, width);
     const bool ends_word = line.len == text->len || text->data[line.len] == ' ';
@@ -182,9 +182,9 @@ static void print_last(const struct layout *l, struct bytes cell, size_t gap)
         indent = gap = INDENT;
     }
     (void)fprintf(l->out, "%*s", (int)gap, "");
-    print_text(l, c, take_line(&cell, l->width - MIN(l->width, indent)));
+    print_text(l, c, text_take_line(&cell, l->width - MIN(l->width, indent)));
     while (cell.len > 0) {
-        const struct bytes line = take_line(&cell, l->width - indent);
+        const struct bytes line = text_take_line(&cell, l->width - indent);
 
         (void)fprintf(l->out, "\n%*s%.*s", (int)indent, "", (int)line.len, (const char *)line.data);
     }
@@ -205,7 +205,7 @@ static void print_row(const struct layout *l, char *const *cells, bool has_title
             gap = c->width + GAP - print_leading(l, c, cell);
         }
     }
-    print_last(l, bytes_str(last), gap);
+    print_last(l, has_titles ? title_of(last) : bytes_str(last), gap);
 }
 
 void table_layout_print(char *const *cells, size_t n, size_t n_columns, size_t width, FILE *out)
@@ -214,7 +214,10 @@ void table_layout_print(char *const *cells, size_t n, size_t n_columns, size_t w
 
     decree_assert(n % n_columns == 0 && l.width > INDENT);
     measure(&l, cells, n);
-    fit(&l, strlen(cells[n_columns - 1]));
+    if (l.columns[l.n - 1].is_optional && leading_width(&l) + l.columns[l.n - 1].width > width) {
+        l.n--;
+    }
+    fit(&l, title_of(cells[l.n - 1]).len);
     for (size_t i = 0; i < n; i += n_columns) {
         print_row(&l, cells + i, i == 0);
     }

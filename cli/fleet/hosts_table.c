@@ -69,7 +69,7 @@ static void add_host(struct table *t, const struct host_rows *all, const struct 
     add_reason(t, row);
 }
 
-static void print_sums(const struct host_rows *all)
+void hosts_table_print_sums(const struct host_rows *all)
 {
     (void)printf("%zu host%s", all->n, all->n == 1 ? "" : "s");
     for (size_t i = 0; i < HOST_STATES; i++) {
@@ -93,7 +93,7 @@ void hosts_table_print(const struct host_rows *all)
     overview_print(&o, t);
     if (!o.is_brief) {
         (void)putchar('\n');
-        print_sums(all);
+        hosts_table_print_sums(all);
     }
 }
 
@@ -108,5 +108,5 @@ void hosts_table_print_first(const struct host_rows *all, size_t n)
         table_print(t, stdout);
         (void)putchar('\n');
     }
-    print_sums(all);
+    hosts_table_print_sums(all);
 }

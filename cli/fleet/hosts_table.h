@@ -8,5 +8,7 @@
 void hosts_table_print(const struct host_rows *all);
 /* Only the first n rows. */
 void hosts_table_print_first(const struct host_rows *all, size_t n);
+/* "12 hosts, 9 ok, 3 down" */
+void hosts_table_print_sums(const struct host_rows *all);
 
 #endif

@@ -436,7 +436,7 @@ static void print_drift(const struct plan_answers *a, FILE *out)
 
 void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
 {
-    _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD");
+    _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD?");
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
     json_auto_t *merged = merges ? merge_hosts(a) : NULL;

@@ -35,7 +35,7 @@ class Help(unittest.TestCase):
                                   capture_output=True, text=True, check=False).stdout
 
         screen, names = at_terminal("help"), {name for names in sections().values() for name in names}
-        self.assertEqual((at_terminal(""), at_terminal("help all")), (screen, decree("help").stdout))
+        self.assertEqual((at_terminal(""), at_terminal("help all").split()), (screen, decree("help").stdout.split()))
         self.assertLess(len(screen.splitlines()), 24)
         self.assertLessEqual(max(map(len, screen.splitlines())), 80)
         daily, topics = (re.findall(r"^  ([a-z ]+?)(?: DIR)?  ", part, re.M) for part in screen.split("topics:"))
