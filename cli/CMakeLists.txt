@@ -12,14 +12,14 @@ decree_library(cli
         common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
         wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c wait/idle_write.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
-        keys/cmd_secret.c keys/txn_parse.c keys/txn_text.c
+        keys/cmd_secret.c keys/host_layers.c keys/since.c keys/txn_parse.c keys/txn_text.c
         trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
         trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
         trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c trees/encrypted.c
         locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/output_tail.c
         locks/lasting_lock.c locks/once_calendar.c locks/run_as.c locks/session.c locks/slot.c
-        locks/descendants.c locks/job_forget.c locks/job_request.c locks/job_rows.c locks/job_start.c
+        locks/descendants.c locks/job_elsewhere.c locks/job_forget.c locks/job_request.c locks/job_rows.c locks/job_start.c
         locks/once_local.c locks/once_run.c locks/once_section.c locks/once_turn.c
         catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
@@ -29,14 +29,14 @@ decree_library(cli
         fleet/failed_checks.c fleet/why_inquiry.c fleet/cmd_why.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/group_overlap.c fleet/overview.c
         fleet/cmd_hosts_show.c fleet/hosts_table.c fleet/last_change.c fleet/site_state.c fleet/site_words.c
-        fleet/cluster_troubles.c fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
+        fleet/cluster_troubles.c fleet/cmd_services.c fleet/site_history.c fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
         cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
         cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/new_file.c cluster/store_user.c
-        cluster/cluster_options.c cluster/member_removal.c cluster/member_start.c
+        cluster/cluster_options.c cluster/member_removal.c cluster/member_start.c cluster/status_brief.c
         command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format

@@ -116,6 +116,7 @@ const struct command_row commands[] = {
     {.command = &cmd_observe},
     {.command = &cmd_once},
     {.command = &cmd_jobs},
+    {.command = &cmd_jobs_run},
 
     {.heading = "Run the cluster", .topic = "cluster", .command = &cmd_status},
     {.command = &cmd_backup_save},

@@ -4,6 +4,7 @@
 #include "complete.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +12,10 @@
 #include "alloc.h"
 #include "command_table.h"
 #include "commands.h"
+#include "fleet_pages.h"
+#include "job_rows.h"
 #include "selection.h"
+#include "site_state.h"
 #include "table.h"
 
 enum {
@@ -98,16 +102,90 @@ static int run_keys(struct cli *cli, const struct args *args)
 
 /* ---- names ---- */
 
+static void offer_services(struct cli *cli, struct typed t)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+    json_auto_t *seen = json_object();
+
+    (void)fleet_read_brief(cli->rpc, &fleet, NULL);
+    for (size_t i = 0; i < fleet.n; i++) {
+        host_record_for_each (s, fleet.hosts[i]) {
+            if (!field_flag(seen, s->name)) {
+                field_set_flag(seen, s->name, true);
+                offer_key(t, bytes_str(s->name));
+            }
+        }
+        host_record_drop_lines(fleet.hosts[i]);
+    }
+}
+
+static void offer_groups(struct cli *cli, struct typed t)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+
+    (void)fleet_read_brief(cli->rpc, &fleet, NULL);
+    for (size_t i = 0; i < fleet.n; i++) {
+        const struct texts groups = fleet.hosts[i]->head.groups;
+
+        for (size_t k = 0; k < groups.n; k++) {
+            offer_key(t, bytes_str(groups.items[k]));
+        }
+    }
+}
+
+static void offer_jobs(struct cli *cli, struct typed t)
+{
+    _cleanup_(job_rows_deinit) struct job_rows jobs = {0};
+
+    (void)job_rows_read(cli, &jobs, NULL);
+    v3_for_each (job, jobs.all) {
+        offer_key(t, bytes_str(v3_text(job, "job")));
+    }
+}
+
+static void offer_versions(struct cli *cli, struct typed t)
+{
+    _cleanup_site_state_ struct site_state site = {0};
+
+    (void)site_state_read(cli->rpc, &site, NULL);
+    for (size_t i = 0; i < site.n; i++) {
+        _cleanup_free_ char *number = xasprintf("%" PRId64, site.entries[i].record.number);
+
+        if (site.entries[i].record.number != 0) {
+            offer(t, number, "");
+        }
+    }
+}
+
+/* For `decree why`. */
+static void offer_subjects(struct cli *cli, struct typed t)
+{
+    _cleanup_fleet_ struct fleet fleet = {0};
+
+    (void)fleet_read_brief(cli->rpc, &fleet, NULL);
+    for (size_t i = 0; i < fleet.n; i++) {
+        offer_key(t, bytes_str(fleet.hosts[i]->head.name));
+    }
+    offer_services(cli, t);
+    offer_jobs(cli, t);
+}
+
 static const struct kind {
     const char *name;  /* in a usage */
     const char *group; /* the beginning of its commands */
     const char *path, *list;
+    void (*offer)(struct cli *cli, struct typed t); /* in the place of a single call */
 } kinds[] = {
-    {"HOST", "hosts ", "/kv/range", "kvs"},
-    {"OLD", "member ", "/cluster/member/list", "members"},
-    {"MEMBER", "move-leader", "/cluster/member/list", "members"},
-    {"USER", "user ", "/auth/user/list", "users"},
-    {"ROLE", "role ", "/auth/role/list", "roles"},
+    {"HOST", "hosts ", "/kv/range", "kvs", NULL},
+    {"OLD", "member ", "/cluster/member/list", "members", NULL},
+    {"MEMBER", "move-leader", "/cluster/member/list", "members", NULL},
+    {"USER", "user ", "/auth/user/list", "users", NULL},
+    {"ROLE", "role ", "/auth/role/list", "roles", NULL},
+    {"SERVICE", "services", .offer = offer_services},
+    {"GROUP", "group ", .offer = offer_groups},
+    {"JOB", "jobs", .offer = offer_jobs},
+    {"VERSION", "rollback", .offer = offer_versions},
+    {"SUBJECT", "status", .offer = offer_subjects},
 };
 
 /* command: its name, or "" for the value of a flag. */
@@ -132,6 +210,10 @@ static int run_names(struct cli *cli, const struct args *args)
     json_auto_t *request = json_object(), *reply = NULL;
     int r;
 
+    if (kind->offer != NULL) {
+        kind->offer(cli, t);
+        return EXIT_DONE;
+    }
     if (strcmp(kind->list, "kvs") == 0) {
         json_object_update_new(request, selection_keys(hosts));
         json_object_set_new(request, "keys_only", json_true());

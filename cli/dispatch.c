@@ -27,8 +27,8 @@ static const char *other_name(const char *word)
         {"ls", "get --prefix"}, {"list", "get --prefix"}, {"health", "status"},
         {"endpoint", "status"}, {"restore", "backup restore"}, {"undo", "rollback"},
         {"deploy", "apply"}, {"resume", "unpause"}, {"validate", "check"}, {"lint", "check"},
-        {"test", "check"}, {"preview", "plan"}, {"template", "render"}, {"history", "site log"},
-        {"versions", "site log"}, {"freeze", "site freeze"}, {"unfreeze", "site unfreeze"},
+        {"test", "check"}, {"preview", "plan"}, {"template", "render"}, {"history", "log"},
+        {"versions", "log"}, {"freeze", "site freeze"}, {"unfreeze", "site unfreeze"},
         {"nodes", "hosts"}, {"inventory", "hosts"}, {"ping", "hosts"}, {"ps", "hosts"},
         {"reload", "restart"}, {"cron", "jobs"}, {"web", "page"}, {"dashboard", "page"}};
 
@@ -44,7 +44,7 @@ static const char *other_name(const char *word)
 static const char *advice_on(const char *word)
 {
     static const char *const habits[][2] = {
-        {"logs", "decree why shows the output of a failure, and decree site log lists the applies"},
+        {"logs", "decree why shows the output of a failure, and decree log lists the applies"},
         {"logout", "To log out, remove ~/.config/decree"},
         {"install", "decree install-hosts installs Decree over SSH"},
         {"diff", "To see what a site would change: decree plan, or decree site diff DIRECTORY"},
@@ -99,6 +99,28 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
     return err_set(reterr, -EINVAL, "\"%s\" is not a command; see decree help", words[0]);
 }
 
+/* Without a key, log and diff mean the site. With a name, status is why. */
+static int choose_subject(const struct command **command, const struct args *a, struct err *reterr)
+{
+    const flag_set of_keys = {FLAG(PREFIX), FLAG(AUDIT), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE),
+        FLAG(KEYS_ONLY), FLAG(WITH_SECRETS)};
+    const bool means_site = a->n_words == 0 && !args_has_any(a, of_keys);
+
+    if (args_has(a, FLAG_HELP)) {
+        return 0;
+    }
+    if (*command == &cmd_log && means_site) {
+        *command = &cmd_log_of_site;
+    } else if (*command == &cmd_diff && means_site) {
+        *command = &cmd_diff_of_site;
+    } else if (*command == &cmd_diff && a->n_words == 0) {
+        return err_set(reterr, -EINVAL, "not enough arguments: decree diff KEY [OTHER]");
+    } else if (*command == &cmd_status && a->n_words > 0) {
+        *command = &cmd_why;
+    }
+    return 0;
+}
+
 int command_line_parse(
     int argc, char **argv, const struct command **ret_command, struct args *ret, struct err *reterr)
 {
@@ -133,5 +155,6 @@ int command_line_parse(
         return command_unknown(argc - i, argv + i, reterr);
     }
     *ret_command = row->command;
-    return command_args_parse(*ret_command, argc - i - used, argv + i + used, ret, reterr);
+    r = command_args_parse(*ret_command, argc - i - used, argv + i + used, ret, reterr);
+    return r < 0 ? r : choose_subject(ret_command, ret, reterr);
 }

@@ -43,10 +43,10 @@ static enum staged_as judge(struct file_job *job, int outcome)
             i++;
         }
         (void)err_set(&job->error, -EEXIST,
-            "%s was changed on this host. The next change of its values replaces it; drift = "
-            "repair "
-            "does so at once",
-            i < c->n ? c->files[i].dest : "a file");
+            "%s was changed on this host. The next change of its values replaces it; %s does so at "
+            "once",
+            i < c->n ? c->files[i].dest : "a file",
+            c->s->group != NULL ? "decree apply --repair" : "drift = repair");
         return leave(job, SERVICE_EDITED);
     }
     job->staged.is_shrunk = job->is_guarded && change_is_shrunk(c, job->rendered, &job->error);

@@ -23,6 +23,7 @@
 #include "member.h"
 #include "progress.h"
 #include "site_words.h"
+#include "status_brief.h"
 #include "table.h"
 
 /* The answers so far. */
@@ -256,7 +257,13 @@ static void warn_of_two_clusters(const json_t *rows)
     }
 }
 
-static int print_survey(const struct cli *cli, const struct survey *s)
+/* A person reads the troubles. Scripts, and people with -o table, get all tables. */
+static bool is_brief(const struct cli *cli)
+{
+    return cli->terminal && cli->format == OUTPUT_AUTO;
+}
+
+static int print_survey(const struct cli *cli, const struct survey *s, bool has_hosts)
 {
     _cleanup_table_ struct table *t =
         table_new("ENDPOINT|NAME|ID?|API?|SIZE|LEADER|TERM?|INDEX?|STATE");
@@ -273,7 +280,11 @@ static int print_survey(const struct cli *cli, const struct survey *s)
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(s->rows);
     } else {
-        table_print(t, stdout);
+        if (is_brief(cli) && has_hosts && all_well) {
+            hint_printf(stdout, "The store is ok. For its members: decree status -o table\n");
+        } else {
+            table_print(t, stdout);
+        }
         /* Scripts may count the lines of a cluster that makes no such backups. */
         if (s->backups != NULL && (cli->terminal || json_object_size(s->backups) > 0)) {
             (void)putchar('\n');
@@ -361,8 +372,9 @@ static void print_unknown_refusals(json_t *refusals)
     }
 }
 
-/* Prints nothing in a cluster without a site and without troubled hosts, or without the rights. */
-static void print_site(struct cli *cli)
+/* Prints nothing in a cluster without a site and without troubled hosts, or without the rights.
+ * Returns whether it has printed the hosts. */
+static bool print_site(struct cli *cli)
 {
     enum { HOSTS_MAX = 10 };
     _cleanup_err_ struct err e = {0};
@@ -371,12 +383,16 @@ static void print_site(struct cli *cli)
     const size_t n_troubled = all.n - all.counts[HOST_OK];
 
     if (r != 0 || (all.site.n == 0 && n_troubled == 0)) {
-        return;
+        return false;
     }
     site_state_print(&all.site);
     (void)fputs(all.site.n > 0 ? "\n" : "", stdout);
     host_rows_sort_worst_first(&all);
-    hosts_table_print_first(&all, MIN(n_troubled, (size_t)HOSTS_MAX));
+    if (is_brief(cli)) {
+        status_brief_print(cli, &all, MIN(n_troubled, (size_t)HOSTS_MAX));
+    } else {
+        hosts_table_print_first(&all, MIN(n_troubled, (size_t)HOSTS_MAX));
+    }
     print_held_hosts(&all);
     print_gaps_of_signing(&all);
     print_unknown_refusals(all.ca_refusals);
@@ -390,6 +406,7 @@ static void print_site(struct cli *cli)
         hint_printf(stdout, "For the output of failed commands, run: decree why\n");
     }
     (void)putchar('\n');
+    return true;
 }
 
 static void show_name(const struct cli *cli, json_t *rows)
@@ -419,14 +436,16 @@ static json_t *begin_survey(struct cli *cli, const json_t *endpoints)
     return rpc_statuses(cli->rpc, endpoints, cli->timeout_ms);
 }
 
-static void print_jobs_and_locks(struct cli *cli)
+static void print_jobs_and_locks(struct cli *cli, bool has_listed_jobs)
 {
     struct read_list reads = {0};
 
     read_list_add(&reads, JOB_KEYS);
     read_list_add(&reads, LOCK_GROUPS);
     rpc_read_ahead(cli->rpc, &reads);
-    jobs_print_troubled(cli);
+    if (!has_listed_jobs) {
+        jobs_print_troubled(cli);
+    }
     lasting_locks_print_gone(cli->rpc);
 }
 
@@ -447,6 +466,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL, *options = NULL;
     json_auto_t *rows = begin_survey(cli, endpoints);
     struct survey s = {.rows = rows};
+    bool has_hosts = false;
 
     (void)rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), &list, NULL);
     s.members = json_object_get(list, "members");
@@ -463,20 +483,22 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
             ? rpc_start(cli->rpc, V3_READ, "/auth/token/list", json_object())
             : NULL;
 
-        print_site(cli);
-        print_jobs_and_locks(cli);
+        has_hosts = print_site(cli);
+        print_jobs_and_locks(cli, has_hosts && is_brief(cli));
         print_expiring_tokens(tokens);
         cluster_options_print_differences(options);
     }
-    return print_survey(cli, &s);
+    return print_survey(cli, &s, has_hosts);
 }
 
 const struct command cmd_status = {
     .name = "status",
+    .usage = "[NAME]",
     .summary = "show the live version, an apply, troubled hosts and jobs, and each member",
     .details = "Only the members decide the exit code, and -o json has only them: 1 when a member\n"
                "is down or has a problem, and 3 when no member answers. For a script, decree hosts\n"
-               "judges the hosts. The age of the last backup comes last.\n",
+               "judges the hosts. The age of the last backup comes last.\n"
+               "With the name of a host, a service or a job, it is the same as decree why.\n",
     .traits = COMMAND_MULTIPLEXES,
     .run = run_status,
 };

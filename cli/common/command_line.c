@@ -89,6 +89,17 @@ static char *flag_shown(const struct command *command, const char *word, const c
     return xstrndup(word, word[1] == '-' ? strcspn(word, "= ") : strnlen(word, 2));
 }
 
+/* Other tools can deploy to a part of the hosts. */
+static bool asks_for_partial_apply(const char *command, const char *flag)
+{
+    static const char *const flags[] = {"only", "host", "hosts", "group", "service", "limit", "tags"};
+
+    if (strcmp(command, "apply") != 0 && strcmp(command, "plan") != 0) {
+        return false;
+    }
+    return names_find(flags, ARRAY_SIZE(flags), flag) >= 0;
+}
+
 static int flag_unknown(
     const struct command *command, flag_set allowed, const char *word, struct err *reterr)
 {
@@ -98,6 +109,12 @@ static int flag_unknown(
     struct suggestion s = {0};
     const char *of = command != NULL ? command->name : "decree";
 
+    if (asks_for_partial_apply(of, name)) {
+        return err_set(reterr, -EINVAL,
+            "%s does not know %s: a version is the whole site, and changes only what differs.\n"
+            "To change a single host, put its values into hosts/NAME.yaml.\n"
+            "To keep a version from a host, run: decree pause HOST -m REASON", of, shown);
+    }
     for (int i = 0; i < FLAG_END_; i++) {
         if (allowed.has[i]) {
             suggestion_offer(&s, name, flag_defs[i].name);

@@ -49,6 +49,8 @@ enum exit_code {
     X(IGNORE_LEASE, "ignore-lease", 0, NULL, "keep the lease, change the value only")              \
     X(LIMIT, "limit", 0, "N", "at most N keys")                                                    \
     X(RECORDS, "limit", 0, "N", "at most N records, 0 for all [50]")                               \
+    X(SINCE, "since", 0, "TIME", "only from this time on: today, yesterday, 2h or 2027-01-31")     \
+    X(AS_HOST, "host", 0, "HOST", "the key of the layer from which this host takes the value")     \
     X(AUDIT, "audit", 0, NULL,                                                                     \
         "instead of keys: changes of users, roles and members, and refusals")                      \
     X(REV, "rev", 0, "REVISION", "the keys as they were at this revision")                         \

@@ -35,6 +35,9 @@ extern const struct command cmd_role_add, cmd_role_delete, cmd_role_get, cmd_rol
     cmd_role_grant_permission, cmd_role_revoke_permission;
 extern const struct command cmd_apply, cmd_site_log, cmd_site_diff, cmd_site_revert,
     cmd_site_export, cmd_site_cluster, cmd_site_unsign, cmd_pin;
+/* In no table: `log` and `diff` without a key. */
+extern const struct command cmd_log_of_site, cmd_diff_of_site;
+extern const struct command cmd_services, cmd_show, cmd_jobs_run;
 extern const struct command cmd_site_freeze, cmd_site_unfreeze, cmd_pause, cmd_unpause, cmd_restart;
 extern const struct command cmd_version;
 

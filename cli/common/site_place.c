@@ -4,6 +4,8 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <limits.h>
+#include <sys/stat.h>
 
 #include "file.h"
 #include "shell_word.h"
@@ -26,9 +28,39 @@ static bool is_service_file(const char *path)
     return false;
 }
 
+/* The site around the current directory, or NULL. As in git, the search ends at the directory of
+ * another user: anybody can put a site into /tmp. */
+static const char *place_above(void)
+{
+    static char path[PATH_MAX];
+    struct stat here, below, st;
+
+    if (stat(".", &here) < 0) {
+        return NULL;
+    }
+    below = here;
+    for (size_t len = 0; len + sizeof("/../site.conf") < sizeof(path); below = st) {
+        _cleanup_free_ char *conf = NULL;
+
+        len += (size_t)snprintf(path + len, sizeof(path) - len, "%s..", len > 0 ? "/" : "");
+        if (stat(path, &st) < 0 || st.st_uid != here.st_uid || (st.st_mode & S_IWOTH) != 0) {
+            return NULL;
+        }
+        if (st.st_dev == below.st_dev && st.st_ino == below.st_ino) {
+            return NULL;
+        }
+        conf = xasprintf("%s/site.conf", path);
+        if (access(conf, F_OK) == 0) {
+            return path;
+        }
+    }
+    return NULL;
+}
+
 static const char *default_place(void)
 {
     _cleanup_(globfree) glob_t found = {0};
+    const char *above;
 
     if (access("site.conf", F_OK) == 0) {
         return ".";
@@ -42,7 +74,8 @@ static const char *default_place(void)
             return ".";
         }
     }
-    return USUAL_DIRECTORY;
+    above = access(USUAL_DIRECTORY, F_OK) < 0 ? place_above() : NULL;
+    return above != NULL ? above : USUAL_DIRECTORY;
 }
 
 const char *site_place_of(const struct args *args)

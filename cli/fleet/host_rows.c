@@ -9,6 +9,7 @@
 #include "groups.h"
 #include "lag.h"
 #include "lone_hosts.h"
+#include "progress.h"
 #include "site_keys.h"
 
 struct reading {
@@ -104,6 +105,11 @@ static struct host_row judge(const struct site_state *site, const struct host_re
     } else if (worst != NULL) {
         row.state = service_line_coarse(worst);
         row.reason = reason_of(worst);
+        row.since_ms = worst->since_ms;
+        if (host->is_alive && row.state != HOST_BEHIND) {
+            row.trouble = xasprintf("%s: %s", worst->name,
+                worst->reason.cause[0] != '\0' ? worst->reason.cause : worst->state_name);
+        }
     } else {
         const char *first = json_string_value(json_array_get(row.notes, 0));
 
@@ -179,6 +185,7 @@ static void judge_silence(struct reading *r, struct host_row *row, const char *a
         return;
     }
     (void)json_object_set_new(r->all->ca_refusals, address, json_true());
+    row->rejects_ca = true;
     (void)json_array_clear(row->notes);
     free(row->reason);
     row->reason = xasprintf("it refuses the cluster's CA from %s, " HOST_ROWS_CA_REMEDY, address);
@@ -219,7 +226,9 @@ static void row_deinit(struct host_row *row)
 {
     free(row->name);
     free(row->release);
+    free(row->groups);
     free(row->services);
+    free(row->trouble);
     free(row->reason);
     json_decref(row->notes);
     free(row->json);
@@ -259,6 +268,7 @@ static void add_row(struct reading *r, const struct host_record *host)
     row.is_ahead = host->is_alive && host->head.held_serial != 0;
     add_ignored_keys(r->all, host);
     row.release = xstrdup(host->head.version);
+    row.groups = texts_brief(host->head.groups);
     row.services = services_of(host);
     row.json = r->wants_json ? json_of(&row, host) : NULL;
     if (json_array_size(row.notes) == 0) {

@@ -20,8 +20,12 @@ struct host_row {
     bool is_ahead;    /* it runs, and has a newer site than the store */
     bool is_unpinned; /* although the site is signed */
     bool has_unpinned_groups;
+    bool rejects_ca; /* the cause of its silence */
     char *release;
-    char *services; /* such as "3 of 3 ok, from lb, web" */
+    char *groups;
+    char *services;   /* such as "3 of 3 ok, from lb, web" */
+    char *trouble;    /* of its worst service, without a remedy; or NULL */
+    int64_t since_ms; /* of that trouble; 0: unknown */
     char *reason;
     json_t *notes; /* NULL if there are none */
     char *json;    /* with -o json: the whole host */

@@ -144,6 +144,22 @@ char *site_entry_progress(const struct site_entry *e)
     return strbuf_take_cstr(&text);
 }
 
+char *site_entry_notes(const struct site_entry *e)
+{
+    const struct version_record *v = &e->record;
+    _cleanup_free_ char *news = e->is_running ? site_entry_progress(e) : site_entry_trouble(e);
+    struct strbuf text = {0};
+
+    if (v->restarted[0] != '\0') {
+        strbuf_printf(&text, "restart of %s%s", v->restarted, v->message[0] != '\0' ? ": " : "");
+    }
+    strbuf_append_str(&text, v->message);
+    if (news[0] != '\0') {
+        strbuf_printf(&text, "%s[%s]", text.len > 0 ? " " : "", news);
+    }
+    return strbuf_take_cstr(&text);
+}
+
 void print_field(const char *label, char *text_consume)
 {
     _cleanup_free_ char *text = text_consume;

@@ -17,6 +17,8 @@ char *site_entry_sentence(const struct site_entry *e);
 char *site_entry_trouble(const struct site_entry *e);
 /* "the bake after wave 1, 4 min left; 3 of 12 hosts have passed" */
 char *site_entry_progress(const struct site_entry *e);
+/* Its message, and in brackets its trouble or its progress. */
+char *site_entry_notes(const struct site_entry *e);
 
 /* "canary", or "wave 2 (zone)" */
 char *report_row_step(const struct report_row *row);

@@ -9,6 +9,7 @@
 
 #include "buf.h"
 #include "selection.h"
+#include "host_layers.h"
 #include "table.h"
 
 /* One zero byte. As range_end it means "to the end", as key with this range_end "everything". */
@@ -266,6 +267,7 @@ static int run_get(struct cli *cli, const struct args *args)
     int r = check_raw(cli, args, &e);
 
     r = r != 0 ? r : kv_get_request(request, args, &e);
+    r = r != 0 ? r : host_layers_choose(cli->rpc, args, request, &e);
     r = r != 0 ? cmd_fail(r, &e) : cmd_call(cli, V3_READ, "/kv/range", TAKE_PTR(request), &reply);
     if (r != 0) {
         return r;
@@ -288,7 +290,7 @@ const struct command cmd_get = {
     .details = "RANGE_END is the first key not shown. Exits with 1 when there is no such key.\n"
                "-o json prints the reply as the v3 gateway sends it: keys and values in base64.\n",
     .flags = {FLAG(PREFIX), FLAG(FROM_KEY), FLAG(LIMIT), FLAG(REV), FLAG(SORT_BY), FLAG(ORDER),
-        FLAG(KEYS_ONLY), FLAG(COUNT_ONLY), FLAG(PRINT_VALUE_ONLY), FLAG(SERIALIZABLE), FLAG(RAW)},
+        FLAG(KEYS_ONLY), FLAG(COUNT_ONLY), FLAG(PRINT_VALUE_ONLY), FLAG(SERIALIZABLE), FLAG(RAW), FLAG(AS_HOST)},
     .traits = COMMAND_KEY_OPTIONAL,
     .run = run_get,
 };

@@ -5,10 +5,13 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "hint.h"
 #include "secret_marks.h"
+#include "selection.h"
+#include "since.h"
 #include "table.h"
 
-enum { LIMIT_DEFAULT = 50, VALUE_COLUMNS = 40 };
+enum { LIMIT_DEFAULT = 50, VALUE_COLUMNS = 40, LAYER_RECORDS_MAX = 5000 /* are searched */ };
 
 /* Users and details are text for people, but strangers may choose their bytes. */
 static void make_readable(json_t *record, const char *field)
@@ -70,6 +73,60 @@ static int fetch(struct cli *cli, const char *path, json_t *request, int64_t lim
         json_object_set_new(result, "more", json_true());
     }
     return r;
+}
+
+static void drop_older(json_t *records, int64_t since_ms)
+{
+    for (size_t i = json_array_size(records); i-- > 0 && since_ms != 0;) {
+        if (v3_int(json_array_get(records, i), "time_ms") < since_ms) {
+            (void)json_array_remove(records, i);
+        }
+    }
+}
+
+/* ---- the layers of a value ---- */
+
+struct layer_search {
+    struct bytes setting;
+    json_t *records;
+};
+
+static bool insert_override(void *data, json_t *record)
+{
+    const struct layer_search *x = data;
+    _cleanup_free_ char *memory = NULL;
+    size_t at = 0;
+
+    if (!bytes_eq(layered_key_parse(v3_bytes(record, "key", &memory)).setting, x->setting)) {
+        return true;
+    }
+    while (v3_int(json_array_get(x->records, at), "revision") > v3_int(record, "revision")) {
+        at++;
+    }
+    return json_array_insert(x->records, at, record) == 0;
+}
+
+/* Adds the changes of the same value for groups and hosts, as far as the user may read them. A
+ * script gets only the key that it has named. */
+static void add_overrides(const struct cli *cli, const struct args *args, json_t *records)
+{
+    static const char *const layers[] = {SITE_GROUP_VALUES, SITE_HOST_VALUES};
+    json_auto_t *unlisted = json_array();
+    struct layer_search x = {.records = cmd_wants_table(cli) ? records : unlisted};
+
+    if (args->n_words != 1 || args_has(args, FLAG_PREFIX) || cli->format == OUTPUT_JSON) {
+        return;
+    }
+    x.setting = bytes_str(args->words[0]);
+    for (size_t i = 0; i < ARRAY_SIZE(layers) && args->words[0][0] == '/'; i++) {
+        json_auto_t *request = selection_keys((struct selection){layers[i], true});
+
+        (void)log_walk(cli->rpc, request,
+            &(struct log_walk){.path = "/journal/log", .limit = LAYER_RECORDS_MAX, .visit = insert_override, .data = &x}, NULL);
+    }
+    if (json_array_size(unlisted) > 0) {
+        hint_printf(stderr, "decree: groups or hosts override this value; -o table lists their changes too\n");
+    }
 }
 
 /* The journal has the values from before a mark. */
@@ -143,7 +200,7 @@ static void add_value(struct table *t, const json_t *value, size_t width_max)
 
 static void print_keys(const json_t *records, size_t value_width)
 {
-    _cleanup_table_ struct table *t = table_new("REVISION|TIME|USER|ACTION|KEY|OLD|NEW");
+    _cleanup_table_ struct table *t = table_new("REVISION|TIME|USER|ACTION?|KEY|OLD|NEW");
 
     v3_for_each (record, records) {
         add_text(t, record, "revision");
@@ -192,6 +249,9 @@ static int read_journal(
     if (!args_has(args, FLAG_AUDIT)) {
         r = kv_set_range(request, args, reterr);
         r = r != 0 ? r : fetch(cli, "/journal/log", request, limit, result, "changes", reterr);
+        if (r == 0) {
+            add_overrides(cli, args, json_object_get(result, "changes"));
+        }
         return r != 0 ? r : mask_secrets(cli, args, json_object_get(result, "changes"), reterr);
     }
     if (args->n_words > 0 || args_has(args, FLAG_PREFIX)) {
@@ -206,11 +266,15 @@ static int run_log(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     json_auto_t *result = json_object();
-    int r = read_journal(cli, args, result, &e);
+    int64_t since_ms = 0;
+    int r = args_since(args, &since_ms, &e);
 
+    r = r != 0 ? r : read_journal(cli, args, result, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    drop_older(json_object_get(result, "changes"), since_ms);
+    drop_older(json_object_get(result, "refusals"), since_ms);
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(result);
         return EXIT_DONE;
@@ -231,14 +295,15 @@ static int run_log(struct cli *cli, const struct args *args)
 
 const struct command cmd_log = {
     .name = "log",
-    .usage = "KEY [RANGE_END]",
-    .summary = "show who changed a key, and when",
+    .usage = "[KEY] [RANGE_END]",
+    .summary = "list the versions of the site, or show who changed a key, and when",
     .details =
-        "Reads the audit log of a member, the newest records first. \"gap\" says that records\n"
+        "Without KEY, it lists the last applies with their changes; see decree site log.\n"
+        "\n"
+        "With KEY, it reads the audit log of a member, the newest records first. \"gap\" says that records\n"
         "may be missing; another member may have them. Keys below _decree/ appear only if\n"
         "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
         "and values are in base64.\n",
-    .flags = {FLAG(PREFIX), FLAG(RECORDS), FLAG(AUDIT), FLAG(WITH_SECRETS)},
-    .traits = COMMAND_KEY_OPTIONAL,
+    .flags = {FLAG(PREFIX), FLAG(RECORDS), FLAG(SINCE), FLAG(AUDIT), FLAG(WITH_SECRETS)},
     .run = run_log,
 };

@@ -230,6 +230,23 @@ static int run_jobs(struct cli *cli, const struct args *args)
     return job_start_now(cli, name);
 }
 
+/* A job may have the name "run". */
+static int run_jobs_run(struct cli *cli, const struct args *args)
+{
+    if (args->n_words > 0) {
+        return job_start_now(cli, args->words[0]);
+    }
+    return args_has(args, FLAG_RUN_NOW) ? job_start_now(cli, "run") : show_jobs(cli, "run");
+}
+
+const struct command cmd_jobs_run = {
+    .name = "jobs run",
+    .usage = "[NAME]",
+    .summary = "run a job now, as decree jobs NAME --run does",
+    .flags = {FLAG(RUN_NOW)},
+    .run = run_jobs_run,
+};
+
 const struct command cmd_jobs = {
     .name = "jobs",
     .usage = "[NAME]",
@@ -241,7 +258,8 @@ const struct command cmd_jobs = {
                "With hosts = all, a job has a row for each host in trouble, and NAME shows five\n"
                "runs of each host.\n"
                "--run needs root on a host of the group. It waits for the job's lock, shows the\n"
-               "output, and exits with the code of the run. The next due time stays.\n",
+               "output, and exits with the code of the run. The next due time stays.\n"
+               "On any other machine, it prints the command for ssh.\n",
     .flags = {FLAG(RUN_NOW)},
     .run = run_jobs,
 };

@@ -10,6 +10,7 @@
 
 #include "calendar.h"
 #include "clock.h"
+#include "job_elsewhere.h"
 #include "job_request.h"
 #include "job_rows.h"
 #include "job_unit.h"
@@ -176,10 +177,7 @@ static int open_request(const struct start *s, const char *asked, struct err *re
     int fd;
 
     if (s->name == NULL || !job_has_name(s->name, asked)) {
-        return err_set(reterr, -EINVAL,
-            "this host has no unit for the job %s. Use --run on a host of its group, while the job "
-            "is not suspended; without a section [job], use decree once --again",
-            asked);
+        return job_elsewhere_refuse(s->cli, asked, reterr);
     }
     fd = job_request_open(state_dir, s->unit, s->request);
     if (fd == -EACCES) {

@@ -15,6 +15,7 @@
 #include "signed_store_calls.h"
 #include "site_check.h"
 #include "site_diff.h"
+#include "site_place.h"
 #include "table.h"
 #include "tree_files.h"
 #include "versions.h"
@@ -155,6 +156,13 @@ static int run_diff(struct cli *cli, const struct args *args)
         return cmd_fail(err_set(&e, -EINVAL, "--hosts and --secrets need --rendered"), &e);
     }
     return diff_sites(cli, args);
+}
+
+static int run_diff_of_site(struct cli *cli, const struct args *args)
+{
+    char *words[] = {(char *)site_place_of(args)};
+
+    return diff_sites(cli, &(struct args){.words = words, .n_words = 1});
 }
 
 static void delete_marked(
@@ -307,6 +315,9 @@ const struct command cmd_site_diff = {
     .flag_texts = diff_flag_texts,
     .run = run_diff,
 };
+
+const struct command cmd_diff_of_site = {
+    .name = "diff", .traits = COMMAND_NEEDS_SITE, .run = run_diff_of_site};
 
 const struct command cmd_site_export = {
     .name = "site export",

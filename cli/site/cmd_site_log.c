@@ -4,31 +4,16 @@
 
 #include "colour.h"
 #include "commands.h"
-#include "hint.h"
 #include "secret_marks.h"
+#include "since.h"
 #include "site_diff.h"
+#include "site_history.h"
 #include "site_words.h"
 #include "table.h"
 #include "tree_store.h"
 #include "version_keys.h"
 
 /* ---- the list ---- */
-
-static char *notes_of(const struct site_entry *e)
-{
-    const struct version_record *v = &e->record;
-    _cleanup_free_ char *news = e->is_running ? site_entry_progress(e) : site_entry_trouble(e);
-    struct strbuf text = {0};
-
-    if (v->restarted[0] != '\0') {
-        strbuf_printf(&text, "restart of %s%s", v->restarted, v->message[0] != '\0' ? ": " : "");
-    }
-    strbuf_append_str(&text, v->message);
-    if (news[0] != '\0') {
-        strbuf_printf(&text, "%s[%s]", text.len > 0 ? " " : "", news);
-    }
-    return strbuf_take_cstr(&text);
-}
 
 static bool has_signed_version(const struct site_state *s)
 {
@@ -43,7 +28,7 @@ static bool has_signed_version(const struct site_state *s)
 static void add_row(struct table *t, const struct site_entry *e, bool has_signers)
 {
     const struct version_record *v = &e->record;
-    _cleanup_free_ char *number = site_entry_cell(e), *notes = notes_of(e);
+    _cleanup_free_ char *number = site_entry_cell(e), *notes = site_entry_notes(e);
 
     table_addf(t, "%s", number);
     table_add_time(t, (uint64_t)v->time_ms);
@@ -63,24 +48,35 @@ static void add_row(struct table *t, const struct site_entry *e, bool has_signer
     table_addf(t, "%s", notes);
 }
 
-static void print_list(const struct cli *cli, const struct site_state *s)
+/* Scripts read these columns. */
+static void print_list(const struct site_state *s)
 {
     const bool has_signers = has_signed_version(s);
     _cleanup_table_ struct table *t =
         table_new(has_signers ? "VERSION|TIME|REVISION?|OUTCOME|USER|SIGNER|COMMIT|AUTHOR?|MESSAGE"
                               : "VERSION|TIME|REVISION?|OUTCOME|USER|COMMIT|AUTHOR?|MESSAGE");
-    bool has_unwritten = false;
 
     for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
         add_row(t, e, has_signers);
-        has_unwritten = has_unwritten || site_entry_number(e) != e->record.number;
     }
     table_print(t, stdout);
-    if (has_unwritten && cli->terminal) {
-        hint_printf(stdout,
-            "\nA version in parentheses is not written. For details: decree site log "
-            "VERSION\n");
+}
+
+/* Leaves the entries that --since and --limit ask for. */
+static int shorten_list(const struct args *args, struct site_state *s, struct err *reterr)
+{
+    int64_t since_ms = 0, limit = 0;
+    size_t n = 0;
+
+    if (args_since(args, &since_ms, reterr) < 0 ||
+        args_int64(args, FLAG_RECORDS, &limit, reterr) < 0) {
+        return -EINVAL;
     }
+    while (n < s->n && s->entries[n].record.time_ms >= since_ms) {
+        n++;
+    }
+    s->n = limit > 0 ? MIN(n, (size_t)limit) : n;
+    return 0;
 }
 
 /* ---- a single version ---- */
@@ -216,7 +212,7 @@ static int read_number(const struct args *args, int64_t *ret, struct err *reterr
     return 0;
 }
 
-static int run_log(struct cli *cli, const struct args *args)
+static int show_log(struct cli *cli, const struct args *args, bool is_for_people)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_site_state_ struct site_state s = {.is_linearizable = true};
@@ -226,7 +222,9 @@ static int run_log(struct cli *cli, const struct args *args)
 
     r = r != 0 ? r : site_state_read(cli->rpc, &s, &e);
     r = r != 0 ? r : site_state_read_reports(cli->rpc, &s, &e);
-    r = r != 0 || number == 0 ? r : show_version(cli, &s, number, lists, &e);
+    if (r == 0) {
+        r = number != 0 ? show_version(cli, &s, number, lists, &e) : shorten_list(args, &s, &e);
+    }
     if (r != 0) {
         return cmd_fail(r, &e);
     }
@@ -235,11 +233,25 @@ static int run_log(struct cli *cli, const struct args *args)
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(lists);
+    } else if (number == 0 && is_for_people) {
+        site_history_print(&s);
     } else if (number == 0) {
-        print_list(cli, &s);
+        print_list(&s);
     }
     return EXIT_DONE;
 }
+
+static int run_log(struct cli *cli, const struct args *args)
+{
+    return show_log(cli, args, cli->format == OUTPUT_AUTO && cli->terminal);
+}
+
+static int run_log_of_site(struct cli *cli, const struct args *args)
+{
+    return show_log(cli, args, true);
+}
+
+const struct command cmd_log_of_site = {.name = "log", .run = run_log_of_site};
 
 const struct command cmd_site_log = {
     .name = "site log",
@@ -248,5 +260,6 @@ const struct command cmd_site_log = {
     .details = "The store keeps the last 20 versions, 20 failed applies and 20 restarts. With\n"
                "VERSION it shows the changes and the result of each host, also for each failed\n"
                "apply that would have written this version.\n",
+    .flags = {FLAG(SINCE)},
     .run = run_log,
 };

@@ -301,9 +301,10 @@ const struct command cmd_import = {
 
 const struct command cmd_diff = {
     .name = "diff",
-    .usage = "KEY [OTHER]",
-    .summary = "compare two revisions, two keys or trees, or the store and a file",
+    .usage = "[KEY] [OTHER]",
+    .summary = "compare your site with the live version, or keys with revisions, keys or files",
     .details =
+        "Without KEY, it shows how the site's directory differs from the live version.\n"
         "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
         "--to-rev; or it is --file. Exits with 1 if the sides differ.\n",
     .flags = {FLAG(PREFIX), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE), FLAG(KEYS_ONLY),

@@ -50,7 +50,7 @@ class WithoutCluster(Typing):
 
     def test_habits_get_the_right_hint(self):
         self.sh("decree init")
-        for words, hint in (("logs web1", "decree why"), ("diff site", "decree plan"), ("diff", "decree plan"), ("revert", "decree rollback"),
+        for words, hint in (("logs web1", "decree why"), ("diff site", "decree plan"), ("revert", "decree rollback"),
                             ("logout", "~/.config/decree"), ("validate", '"check"')):
             self.assertIn(hint, self.sh(f"decree {words}", 2))
         for braces in "{{ env }}", "{{port}}", "{{ key | upper }}":

@@ -107,7 +107,7 @@ TEST(command, the_usage_says_how_many_arguments_it_takes)
     static const struct {
         const char *name;
         int min, max;
-    } cases[] = {{"status", 0, 0}, {"txn", 0, 0}, {"get", 0, 2}, {"del", 1, 2}, {"watch", 0, 2},
+    } cases[] = {{"status", 0, 1}, {"txn", 0, 0}, {"get", 0, 2}, {"del", 1, 2}, {"watch", 0, 2},
         {"lock", 0, 1}, {"once", 1, 1}, {"member add", 1, 1}, {"role grant-permission", 3, 4}};
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {

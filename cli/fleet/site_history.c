@@ -1,0 +1,119 @@
+/* People ask what has changed yesterday, and whether it is still live. Scripts get the columns of
+ * `decree site log` instead. */
+#include "site_history.h"
+
+#include <time.h>
+
+#include "clock.h"
+#include "hint.h"
+#include "secret_keys.h"
+#include "site_words.h"
+#include "table.h"
+
+enum { CHANGES_MAX = 3, DAY_S = 24 * 60 * 60 };
+
+static bool is_on_day(const struct tm *day, time_t time_s)
+{
+    struct tm other;
+
+    (void)localtime_r(&time_s, &other);
+    return day->tm_year == other.tm_year && day->tm_yday == other.tm_yday;
+}
+
+static void add_time(struct table *t, int64_t time_ms)
+{
+    const time_t now_s = (time_t)clock_wall_s(), time_s = (time_t)(time_ms / 1000);
+    struct tm tm = {0};
+
+    (void)localtime_r(&time_s, &tm);
+    if (is_on_day(&tm, now_s)) {
+        table_addf(t, "today %02d:%02d", tm.tm_hour, tm.tm_min);
+    } else if (is_on_day(&tm, now_s - DAY_S)) {
+        table_addf(t, "yesterday %02d:%02d", tm.tm_hour, tm.tm_min);
+    } else {
+        table_addf(t, "%d-%02d-%02d %02d:%02d", tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday,
+            tm.tm_hour, tm.tm_min);
+    }
+}
+
+static const char *outcome_of(const struct site_state *s, const struct site_entry *e)
+{
+    for (const struct site_entry *later = s->entries; later < e; later++) {
+        const bool is_written = later->record.number != 0 && e->record.number != 0;
+
+        if (is_written && version_record_undone(&later->record) == e->record.number) {
+            return "rolled back";
+        }
+    }
+    if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
+        return "live";
+    }
+    return site_entry_outcome(e);
+}
+
+/* change: "ACTION NAME", or the number of the rest. */
+static void append_change(const char *change, struct strbuf *out)
+{
+    struct bytes name = bytes_str(change);
+    const struct bytes action = bytes_cut(&name, ' ');
+    const struct layered_key k = layered_key_parse(name);
+    const struct bytes layer = k.host.len > 0 ? k.host : k.group;
+
+    if (!bytes_is(action, "change")) {
+        strbuf_printf(out, "%.*s ", (int)action.len, (const char *)action.data);
+    }
+    strbuf_append_bytes(out, k.setting);
+    if (layer.len > 0) {
+        strbuf_printf(out, " of %.*s", (int)layer.len, (const char *)layer.data);
+    }
+}
+
+/* The caller's. */
+static char *describe(const struct site_entry *e)
+{
+    const struct texts changes = e->record.left == 0 ? e->record.changes : (struct texts){0};
+    _cleanup_free_ char *notes = site_entry_notes(e);
+    struct strbuf text = {0};
+
+    for (size_t i = 0; i < MIN(changes.n, (size_t)CHANGES_MAX); i++) {
+        strbuf_append_str(&text, i > 0 ? ", " : "");
+        append_change(changes.items[i], &text);
+    }
+    strbuf_append_str(&text, changes.n > CHANGES_MAX ? " and more" : "");
+    if (text.len > 0 && notes[0] != '\0') {
+        strbuf_append_str(&text, e->record.message[0] != '\0' ? ": " : " ");
+    }
+    strbuf_append_str(&text, notes);
+    return strbuf_take_cstr(&text);
+}
+
+void site_history_print(const struct site_state *s)
+{
+    const bool is_signed = site_state_is_signed(s);
+    _cleanup_table_ struct table *t =
+        table_new(is_signed ? "VERSION|TIME|USER|OUTCOME|SIGNER?|COMMIT?|CHANGES"
+                            : "VERSION|TIME|USER|OUTCOME|COMMIT?|CHANGES");
+    bool has_unwritten = false;
+
+    for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
+        const struct checkout *from = &e->record.checkout;
+        _cleanup_free_ char *number = site_entry_cell(e), *changes = describe(e);
+
+        table_addf(t, "%s", number);
+        add_time(t, e->record.time_ms);
+        table_addf(t, "%s", site_entry_user(e));
+        table_addf(t, "%s", outcome_of(s, e));
+        if (is_signed) {
+            table_addf(t, "%s", e->record.signer[0] != '\0' ? e->record.signer : "-");
+        }
+        table_addf(t, "%.8s%s", from->commit[0] != '\0' ? from->commit : "-",
+            from->has_changes ? "+changes" : "");
+        table_addf(t, "%s", changes);
+        has_unwritten = has_unwritten || site_entry_number(e) != e->record.number;
+    }
+    table_print(t, stdout);
+    if (isatty(STDOUT_FILENO) == 1) {
+        hint_printf(stdout, "\n%sFor details: decree site log VERSION\n",
+            has_unwritten ? "A version in parentheses is not written. " : "");
+    }
+}

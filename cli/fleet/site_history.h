@@ -1,0 +1,10 @@
+/* The list of `decree log`. */
+#ifndef DECREE_CLI_SITE_HISTORY_H
+#define DECREE_CLI_SITE_HISTORY_H
+
+#include "site_state.h"
+
+/* Prints a row for each entry, with its changes, in the user's time zone. */
+void site_history_print(const struct site_state *s);
+
+#endif
