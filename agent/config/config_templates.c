@@ -9,9 +9,10 @@
 #include "path_clean.h"
 #include "service_impl.h"
 #include "service_job.h"
+#include "suggest.h"
 #include "survey.h"
 
-enum { INCLUDE_DEPTH_MAX = 16 };
+enum { INCLUDE_DEPTH_MAX = 16, TYPO_LETTERS_MAX = 2 };
 
 /* Read once for all files that use it. */
 struct loaded_template {
@@ -49,6 +50,26 @@ const struct config_text *loader_find_text(const struct loader *l, const char *p
                                                                                : NULL;
 }
 
+/* The name of a file in the same directory, or NULL. */
+static const char *find_similar(const struct loader *l, const char *path)
+{
+    const char *group = l->bundle->group, *name = strrchr(path, '/');
+    const bool is_in_group =
+        strncmp(path, group, strlen(group)) == 0 && name > path + strlen(group);
+    const char *below = path + strlen(group) + 1;
+    struct suggestion near = {0};
+
+    for (size_t i = 0; i < l->bundle->n && is_in_group; i++) {
+        const char *other = l->sorted[i]->path;
+        const size_t len = (size_t)(name + 1 - below);
+
+        if (strncmp(other, below, len) == 0 && strchr(other + len, '/') == NULL) {
+            suggestion_offer(&near, name + 1, other + len);
+        }
+    }
+    return near.distance <= TYPO_LETTERS_MAX ? near.best : NULL;
+}
+
 int loader_read(
     struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr)
 {
@@ -60,6 +81,10 @@ int loader_read(
         return rc < 0 ? rc : file_read(path, size_max, ret, reterr);
     }
     file = loader_find_text(l, path);
+    if (file == NULL && find_similar(l, path) != NULL) {
+        return err_set(reterr, -ENOENT, "the group has no file %s; did you mean %s?", path,
+            find_similar(l, path));
+    }
     if (file == NULL) {
         return err_set(reterr, -ENOENT,
             "the group has no file %s; its templates lie below %s, and its copies below "
@@ -294,6 +319,10 @@ int loader_add_templates(struct loader *l, const char *path, struct service *s, 
         int rc = add_contents(l, f, &digest, reterr);
         const uint64_t digests[] = {s->digest, digest};
 
+        if (rc == -ENOENT && s->group != NULL) {
+            err_prefix(reterr, "%s:%d", path, f->src_line != 0 ? f->src_line : f->line);
+            return rc;
+        }
         if (rc < 0) {
             err_prefix(reterr, "%s", path);
             return rc;

@@ -118,7 +118,7 @@ struct service_file {
     struct template *template; /* owned; may have other owners. Of the other kinds: empty */
     enum template_dialect dialect;          /* the loader parses the template with these three */
     char *left_delimiter, *right_delimiter; /* owned, or NULL */
-    int line;                               /* of the section */
+    int line, src_line;                     /* of the section, and of its option for `src` */
     bool makes_dir;                         /* a missing directory of dest is made */
     bool skips_failed;                      /* of a set: a member that fails is left out */
     bool finds_keys;   /* it lists no keys: its template names them, also while it renders */

@@ -21,6 +21,7 @@ static int set_kind(struct parser *p, enum file_kind kind)
             kind_names[p->file->kind]);
     }
     p->file->kind = kind;
+    p->file->src_line = p->line;
     return 0;
 }
 

@@ -32,6 +32,11 @@ static int refuse(const struct builder *b, const char *why)
 }
 
 /* libyaml's reasons do not name invisible characters. */
+static bool line_has(struct bytes line, const char *text)
+{
+    return bytes_find(line, bytes_str(text), 0) < line.len;
+}
+
 static const char *advice(const struct builder *b)
 {
     struct bytes rest = b->text, line = {0};
@@ -44,11 +49,20 @@ static const char *advice(const struct builder *b)
         line = bytes_cut(&rest, '\n');
         has_no_break = has_no_break || bytes_find(line, BYTES_LITERAL("\xc2\xa0"), 0) < line.len;
     }
-    return bytes_find(line, BYTES_LITERAL("\t"), 0) < line.len ? "; indent with blanks, not tabs"
-        : has_no_break ? "; a no-break space in or above this line is no blank"
-        : bytes_find(line, BYTES_LITERAL(": {{"), 0) < line.len
-        ? "; braces need quotes, and no value is rendered"
-        : "";
+    if (line_has(line, "\t")) {
+        return "; indent with blanks, not tabs";
+    }
+    if (has_no_break) {
+        return "; a no-break space in or above this line is no blank";
+    }
+    if (line_has(line, ": {{")) {
+        return "; braces need quotes, and no value is rendered";
+    }
+    if (line_has(line, " *") || line_has(line, "[*")) {
+        return "; put quotes around a text that begins with *";
+    }
+    return "; compare the indentation with the lines above, and put quotes around a text with : or "
+           "#";
 }
 
 static int advance(struct builder *b)

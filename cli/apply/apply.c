@@ -77,6 +77,22 @@ void apply_deinit(struct apply *a)
     arena_deinit(&a->memory);
 }
 
+struct site_sources apply_sources(const struct apply *a, const struct site *site)
+{
+    const bool knows_marks = a->first_round.is_done && a->first_round.denial.code == 0;
+    const struct bytes all = BYTES_LITERAL("/");
+
+    return (struct site_sources){site, a->policy.reads_directory ? a->options.directory : NULL,
+        knows_marks ? a->store.marks : all};
+}
+
+void apply_warn(struct apply *a, struct bytes lines)
+{
+    const struct site_sources from = apply_sources(a, &a->change.site);
+
+    apply_result_tell(&a->result, &from, SITE_WARNING, lines);
+}
+
 int apply_fetch(struct apply *a, struct needs *needs)
 {
     const struct fetcher fetcher = {.rpc = a->cli->rpc,

@@ -100,7 +100,6 @@ struct apply {
 };
 
 #define apply_say(a, ...) apply_result_say(&(a)->result, __VA_ARGS__)
-#define apply_warn(a, lines) apply_result_warn(&(a)->result, lines)
 
 static inline bool apply_has_consent(const struct apply *a)
 {
@@ -122,6 +121,9 @@ static inline int64_t apply_number(const struct apply *a)
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
+/* The files to which the messages about this site lead. */
+struct site_sources apply_sources(const struct apply *a, const struct site *site);
+void apply_warn(struct apply *a, struct bytes lines);
 /* Adds the answers to the snapshot. */
 int apply_fetch(struct apply *a, struct needs *needs);
 /* Fills record.user, unless it is known. */

@@ -29,6 +29,24 @@ static int heed_stored_marks(struct apply *a, struct site *site)
     return r != 0 || a->store.marks.len == 0 ? r : site_infer_keys(site, a->store.marks, &a->error);
 }
 
+/* A source line may have a secret that only the store marks. Without the store, no line of values
+ * is shown. */
+static void tell_findings(struct apply *a, const struct site *site)
+{
+    const bool has_any = site->faults.len + site->warnings.len + site->notes.len > 0;
+    struct site_sources from;
+
+    if (has_any && site->files.n > 0 && !a->first_round.is_done) {
+        _cleanup_err_ struct err unused = {0};
+
+        (void)snapshot_read_site(&a->store, a->cli->rpc, &a->first_round, &unused);
+    }
+    from = apply_sources(a, site);
+    apply_result_tell(&a->result, &from, SITE_NOTE, strbuf_bytes(&site->notes));
+    apply_result_tell(&a->result, &from, SITE_WARNING, strbuf_bytes(&site->warnings));
+    apply_result_tell(&a->result, &from, SITE_ERROR, strbuf_bytes(&site->faults));
+}
+
 static int read_directory(struct apply *a, struct wanted *w)
 {
     int r = site_load(&w->site, a->options.directory, a->cli->cluster, &a->error);
@@ -40,14 +58,16 @@ static int read_directory(struct apply *a, struct wanted *w)
         w->checkout = checkout_read(&a->memory, a->options.directory, &w->site.files);
         a->record.checkout = w->checkout;
     }
-    apply_warn(a, strbuf_bytes(&w->site.warnings));
-    for (struct bytes rest = strbuf_bytes(&w->site.notes); rest.len > 0 && !a->result.is_json;) {
-        const struct bytes line = bytes_cut(&rest, '\n');
-
-        text_printf(stderr, "note: %.*s\n", (int)line.len, (const char *)line.data);
+    if (r == -EINVAL) {
+        strbuf_printf(&w->site.faults, "%s\n", a->error.text);
     }
+    tell_findings(a, &w->site);
     if (r == 0 && w->site.faults.len > 0) {
-        return err_set(&a->error, -EINVAL, "%sNothing is written.", strbuf_cstr(&w->site.faults));
+        r = err_set(&a->error, -EINVAL, "%sNothing is written.", strbuf_cstr(&w->site.faults));
+    }
+    if (r == -EINVAL) { /* -o json and the log keep the whole text */
+        apply_result_set_error(&a->result, a->error.text);
+        return err_set(&a->error, r, "correct the site, and try again. Nothing is written.");
     }
     return r;
 }

@@ -18,6 +18,8 @@
 #include "values_txn.h"
 #include "verdict.h"
 
+enum { SOURCES_MAX = 10 /* distinct causes of a failed plan */ };
+
 static bool is_proposed(const struct apply *a, const struct site_group *g)
 {
     if (g == NULL || !snapshot_group(&a->store, g->name)->is_listed) {
@@ -375,6 +377,30 @@ static size_t count_against(const struct apply *a)
     return n;
 }
 
+/* A host names the place of an error in a template. Only the command has the file. */
+static void show_sources(struct apply *a)
+{
+    const struct site_sources from = apply_sources(a, &a->change.site);
+    json_auto_t *seen = json_object();
+
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines && json_object_size(seen) < SOURCES_MAX; i++) {
+            const struct plan_line *line = &h->answer.lines[i];
+            _cleanup_free_ char *cause = text_escaped(bytes_str(line->reason.cause));
+            json_auto_t *message = NULL;
+
+            if (line->result != PLAN_REFUSED || field_flag(seen, cause)) {
+                continue;
+            }
+            field_set_flag(seen, cause, true);
+            message = site_message_make(&from, cause);
+            if (field_count(message, "line") != 0) {
+                apply_result_tell(&a->result, &from, SITE_ERROR, bytes_str(line->reason.cause));
+            }
+        }
+    }
+}
+
 static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
 {
     _cleanup_strbuf_ struct strbuf warnings = {0};
@@ -395,6 +421,8 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
             apply_warn(a, line);
         }
     }
+    show_sources(a);
+    (void)fflush(stdout);
 }
 
 size_t apply_find_edits(struct apply *a)

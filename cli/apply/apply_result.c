@@ -18,6 +18,7 @@ struct apply_result apply_result_make(bool is_json)
         .unproven = json_array(),
         .gaps = json_object(),
         .closed_gaps = json_object(),
+        .messages = json_array(),
         .warnings = json_array()};
 }
 
@@ -25,7 +26,7 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles};
+        r->unverified, r->troubles, r->messages};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -53,14 +54,20 @@ void apply_result_say(struct apply_result *r, const char *format, ...)
     strbuf_clear(&r->text);
 }
 
-void apply_result_warn(struct apply_result *r, struct bytes lines)
+void apply_result_tell(struct apply_result *r, const struct site_sources *from,
+    enum site_severity severity, struct bytes lines)
 {
     while (lines.len > 0) {
         _cleanup_free_ char *line = text_escaped(bytes_cut(&lines, '\n'));
+        json_auto_t *message = site_message_make(from, line);
+        const bool is_new = site_messages_add(r->messages, severity, message);
 
-        (void)fflush(stdout);
-        text_printf(stderr, "warning: %s\n", line);
-        json_array_append_new(r->warnings, json_string(line));
+        if (severity == SITE_WARNING) {
+            json_array_append_new(r->warnings, json_string(line));
+        }
+        if (is_new && (severity != SITE_NOTE || !r->is_json)) {
+            site_message_print(message, stderr);
+        }
     }
 }
 
@@ -161,6 +168,7 @@ json_t *apply_result_json(const struct apply_result *r)
             turn_rows_json(&r->turns, CALL_WITNESS), "untested", r->untested, "warnings",
             r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
     (void)json_object_set(json, "unproven", r->unproven);
+    (void)json_object_set(json, "messages", r->messages);
     if (r->unverified != NULL) {
         (void)json_object_set(json, "unverified", r->unverified);
     }

@@ -3,6 +3,7 @@
 #ifndef DECREE_CLI_APPLY_RESULT_H
 #define DECREE_CLI_APPLY_RESULT_H
 
+#include "site_message.h"
 #include "turn_rows.h"
 
 /* All owned. */
@@ -21,6 +22,7 @@ struct apply_result {
     /* Only for the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
+    json_t *messages;   /* an array; site_message.h */
     json_t *unproven;   /* an array like `untested` */
     json_t *gaps; /* until then: by service and reason, an object with the names of the hosts */
     json_t *closed_gaps;                                /* an object with reasons */
@@ -33,7 +35,8 @@ void apply_result_deinit(struct apply_result *r);
 /* Prints the collected text, and this text. */
 _printf_(2, 3) void apply_result_say(struct apply_result *r, const char *format, ...);
 /* Prints each line as a warning, and keeps it. */
-void apply_result_warn(struct apply_result *r, struct bytes lines);
+void apply_result_tell(struct apply_result *r, const struct site_sources *from,
+    enum site_severity severity, struct bytes lines);
 /* Both lists are arrays of names, and may be empty. */
 void apply_result_add_untested(
     struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why);

@@ -75,7 +75,9 @@ static int fail(struct apply *a, int r)
         (a->error.cause == DECREE_EPERMISSION_DENIED || a->grants.needs_root)) {
         apply_explain_denial(a);
     }
-    apply_result_set_error(&a->result, a->error.text);
+    if (a->result.error == NULL) {
+        apply_result_set_error(&a->result, a->error.text);
+    }
     return cmd_fail(r, &a->error);
 }
 

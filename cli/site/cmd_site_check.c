@@ -13,6 +13,7 @@
 #include "saved_text.h"
 #include "site_check.h"
 #include "site_keys.h"
+#include "site_message.h"
 #include "site_place.h"
 #include "v3.h"
 
@@ -30,22 +31,33 @@ static json_t *names_of(json_t *object)
     return ret;
 }
 
+/* Two services may share a broken template. Returns the array of the distinct messages. */
+static json_t *list_messages(const struct findings *f)
+{
+    json_t *const lines[SITE_SEVERITIES] = {f->mistakes, f->warnings, f->notes};
+    json_t *all = json_array(), *message;
+    const char *unused;
+
+    for (enum site_severity i = 0; i < SITE_SEVERITIES; i++) {
+        json_object_foreach(lines[i], unused, message)
+        {
+            (void)site_messages_add(all, i, message);
+        }
+    }
+    return all;
+}
+
 static void print_findings(const struct findings *f, FILE *notes)
 {
+    json_auto_t *messages = list_messages(f);
     const json_t *value;
     const char *line;
 
-    json_object_foreach(f->mistakes, line, value)
-    {
-        text_printf(stderr, "mistake: %s\n", line);
+    v3_for_each (message, messages) {
+        site_message_print(message, site_message_is(message, SITE_NOTE) ? notes : stderr);
     }
-    json_object_foreach(f->warnings, line, value)
-    {
-        text_printf(stderr, "warning: %s\n", line);
-    }
-    json_object_foreach(f->notes, line, value)
-    {
-        text_printf(notes, "note: %s\n", line);
+    if (f->is_incomplete) {
+        (void)fputs("The services were not checked.\n", stderr);
     }
     json_object_foreach(f->unknown, line, value)
     {
@@ -64,9 +76,11 @@ static int finish(struct cli *cli, const struct findings *f, bool is_strict, con
         print_findings(f, stdout);
     }
     (void)cmd_say(cli,
-        json_pack("{s:o, s:o, s:O, s:I, s:o*, s:O*}", "mistakes", names_of(f->mistakes), "warnings",
-            names_of(f->warnings), "unknown", f->unknown, "files", (json_int_t)f->n_files, "notes",
-            json_object_size(f->notes) > 0 ? names_of(f->notes) : NULL, "contents", f->contents),
+        json_pack("{s:o, s:o, s:O, s:I, s:o*, s:O*, s:o}", "mistakes", names_of(f->mistakes),
+            "warnings", names_of(f->warnings), "unknown", f->unknown, "files",
+            (json_int_t)f->n_files, "notes",
+            json_object_size(f->notes) > 0 ? names_of(f->notes) : NULL, "contents", f->contents,
+            "messages", list_messages(f)),
         "%zu file%s %s, with %zu mistake%s and %zu warning%s.\n", f->n_files,
         f->n_files == 1 ? "" : "s", done, n_mistakes, n_mistakes == 1 ? "" : "s", n_warnings,
         n_warnings == 1 ? "" : "s");

@@ -369,6 +369,7 @@ struct findings site_diff_rendered(
         compare_all(&c, input->hosts, &f);
     }
     f.unknown = json_incref(c.newer.unknown);
+    findings_locate(&f, &c.newer.site, input->directory);
     offline_deinit(&c.older);
     offline_deinit(&c.newer);
     strbuf_deinit(&c.marks);

@@ -62,6 +62,7 @@ static void forget_meaning(struct site *s)
     strbuf_deinit(&s->faults);
     strbuf_deinit(&s->warnings);
     strbuf_deinit(&s->notes);
+    strbuf_deinit(&s->typos);
     *s = (struct site){.files = s->files,
         .without_keys = s->without_keys,
         .secrets = s->secrets,
@@ -465,10 +466,14 @@ int site_parse(struct site *s, struct err *reterr)
         pack_rest(s);
     }
     rc = rc != 0 ? rc : site_values_parse(s, reterr);
-    if (rc == 0) {
-        site_references_parse(s);
+    if (rc != 0) { /* the services have got no keys yet */
+        strbuf_clear(&s->faults);
+        strbuf_clear(&s->warnings);
+        return rc;
     }
-    return rc;
+    site_references_parse(s);
+    s->is_parsed = true;
+    return 0;
 }
 
 static int check_copies(const struct service *s, struct err *reterr)

@@ -110,10 +110,12 @@ struct site {
     struct amount max_failures;
     struct wave_rules waves;
     bool has_large_files;
+    bool is_parsed;     /* all files, perhaps with faults */
     struct packed rest; /* with large_files: the files outside the bundles */
     struct site_group *groups;
     size_t n_groups;
     struct strbuf notes;  /* of site_lint: advice that fails no --strict */
+    struct strbuf typos;  /* of site_lint: its warnings about values that nothing reads */
     struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
     struct strbuf faults, warnings; /* lines about services and templates */
 };
@@ -187,6 +189,12 @@ void site_lint_secrets(const struct site *s, const struct tree *supplied, struct
 
 /* Appends a line for each value that misses the name which a template reads. */
 void site_find_typos(const struct site *s, struct strbuf *ret_lines);
+
+/* ---- site_braces.c ---- */
+
+/* Names each option with a template that Decree does not expand: in `warnings`, or in the place of
+ * the fault of its line. */
+void site_find_braces(struct site *s);
 
 /* ---- site_news.c ---- */
 

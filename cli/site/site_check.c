@@ -12,7 +12,9 @@
 #include "progress.h"
 #include "scope.h"
 #include "site_jobs.h"
+#include "site_message.h"
 #include "site_undecided.h"
+#include "v3.h"
 
 void findings_deinit(struct findings *f)
 {
@@ -28,7 +30,34 @@ void findings_add(json_t *to, struct bytes text)
     while (text.len > 0) {
         _cleanup_free_ char *line = text_escaped(bytes_cut(&text, '\n'));
 
-        (void)json_object_set_new(to, line, json_true());
+        (void)json_object_set_new(to, line, json_pack("{s:s}", "text", line));
+    }
+}
+
+static void locate(json_t *lines, const struct site *s, const char *directory)
+{
+    const struct site_sources from = {s, directory, .marks = {0}};
+
+    for (void *at = json_object_iter(lines); at != NULL; at = json_object_iter_next(lines, at)) {
+        (void)json_object_iter_set_new(
+            lines, at, site_message_make(&from, json_object_iter_key(at)));
+    }
+}
+
+void findings_locate(struct findings *f, const struct site *s, const char *directory)
+{
+    locate(f->mistakes, s, directory);
+    locate(f->warnings, s, directory);
+    locate(f->notes, s, directory);
+}
+
+/* After a misspelt path, the right value seems unused. */
+static void drop_typos(const struct site *s, struct findings *f)
+{
+    for (struct bytes rest = strbuf_bytes(&s->typos); rest.len > 0;) {
+        _cleanup_free_ char *line = text_escaped(bytes_cut(&rest, '\n'));
+
+        (void)json_object_del(f->warnings, line);
     }
 }
 
@@ -56,6 +85,7 @@ static struct findings read_site(
 
     if (offline_read(o, input, has_any_host, &e) < 0) {
         findings_add(f.mistakes, bytes_str(e.text));
+        f.is_incomplete = true;
     } else {
         site_note_undecided(&o->site, &o->site.notes);
     }
@@ -238,37 +268,47 @@ static struct findings check_cluster(const struct site_input *input, const struc
             check_service(&o, o.site.groups[g].config->services[i], &f);
         }
     }
+    if (json_object_size(f.mistakes) > 0) {
+        drop_typos(&o.site, &f);
+    }
+    findings_locate(&f, &o.site, input->directory);
     return f;
 }
 
 /* ---- all clusters ---- */
 
-/* all: {LINE: [CLUSTER, …]} */
+/* The message of each line gets the array "clusters". */
 static void collect_lines(json_t *all, json_t *lines, const char *cluster)
 {
-    const json_t *unused;
+    json_t *message;
     const char *line;
 
-    json_object_foreach(lines, line, unused)
+    json_object_foreach(lines, line, message)
     {
-        names_add(all, line, cluster);
+        if (json_object_get(all, line) == NULL) {
+            (void)json_object_set(all, line, message);
+        }
+        names_add(json_object_get(all, line), "clusters", cluster);
     }
 }
 
 /* Returns the lines, the caller's. A line names its clusters unless it holds for all of them. */
 static json_t *name_clusters(json_t *all, size_t n_clusters)
 {
-    json_t *ret = json_object();
-    const json_t *clusters;
+    json_t *ret = json_object(), *message;
     const char *line;
 
-    json_object_foreach(all, line, clusters)
+    json_object_foreach(all, line, message)
     {
+        const json_t *clusters = json_object_get(message, "clusters");
         _cleanup_free_ char *names = names_brief(clusters);
-        _cleanup_free_ char *named = xasprintf("%s (in %s)", line, names);
+        _cleanup_free_ char *ending =
+            json_array_size(clusters) < n_clusters ? xasprintf(" (in %s)", names) : xstrdup("");
+        _cleanup_free_ char *named = xasprintf("%s%s", line, ending);
 
         (void)json_object_set_new(
-            ret, json_array_size(clusters) < n_clusters ? named : line, json_true());
+            message, "text", json_sprintf("%s%s", v3_text(message, "text"), ending));
+        (void)json_object_set(ret, named, message);
     }
     return ret;
 }
@@ -292,6 +332,7 @@ static struct findings check_clusters(struct site_input input, const struct str_
         (void)json_object_update(all.unknown, f.unknown);
         (void)json_object_update(all.notes, f.notes);
         all.n_files += f.n_files;
+        all.is_incomplete = all.is_incomplete || f.is_incomplete;
     }
     all.mistakes = name_clusters(mistakes, clusters->n);
     all.warnings = name_clusters(warnings, clusters->n);

@@ -7,6 +7,8 @@
 
 #include "host_facts.h"
 
+struct site;
+
 struct site_input {
     const char *directory;
     const char *secrets; /* the path of --secrets, or NULL */
@@ -14,13 +16,14 @@ struct site_input {
     const char *cluster; /* of --to, or NULL */
 };
 
-/* All owned. Objects, for the order of their lines without repetitions. */
+/* All owned. The first three are {LINE: its message (site_message.h)}. */
 struct findings {
     json_t *mistakes, *warnings;
     json_t *notes;    /* or NULL */
     json_t *unknown;  /* {what only a cluster knows: [SERVICE, …]} */
     json_t *contents; /* {DEST: text}, of a render without a directory; else NULL */
     size_t n_files;
+    bool is_incomplete; /* a mistake has ended the check before the services */
 };
 
 void findings_deinit(struct findings *f);
@@ -39,6 +42,8 @@ struct findings site_diff_rendered(
     const char *older, const struct site_input *input, json_t *ret_diffs);
 /* Adds each line of the text to an object of struct findings. */
 void findings_add(json_t *to, struct bytes text);
+/* Gives each message its place and its source lines. */
+void findings_locate(struct findings *f, const struct site *s, const char *directory);
 
 /* Writes a new file or link below an open directory, and follows no link. Returns 0 or -errno. */
 int site_write_file(int directory, const char *path, struct bytes contents, mode_t mode);

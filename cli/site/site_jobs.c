@@ -2,11 +2,8 @@
  * is gets only a note: `find -name *.log` works without a shell. */
 #include "site_jobs.h"
 
-#include <ctype.h>
-
 #include "argv.h"
 #include "calendar.h"
-#include "function.h"
 #include "job_shell.h"
 #include "service_job.h"
 #include "services_config.h"
@@ -52,32 +49,6 @@ static struct site_jobs list_jobs(const struct site *s)
 
 /* ---- text that stays text ---- */
 
-/* `docker ps --format '{{json .}}'` has a template of its own, which reads a field or a variable.
- */
-static bool calls_function(const char *action)
-{
-    const char *name = action + strspn(action, "{- \t"), *end = name;
-
-    while (isalnum((unsigned char)*end)) {
-        end++;
-    }
-    if (function_find_confd(bytes_make(name, (size_t)(end - name))) == NULL) {
-        return false;
-    }
-    end += strcspn(end, ".$\"`}");
-    return *end != '.' && *end != '$';
-}
-
-static bool has_template(const char *run)
-{
-    for (const char *at = strstr(run, "{{"); at != NULL; at = strstr(at + 2, "{{")) {
-        if (calls_function(at)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_usual_name(const char *user)
 {
     for (const char *c = user; *c != '\0'; c++) {
@@ -119,12 +90,7 @@ static void lint_job(struct site *s, const struct service_file *f)
     _cleanup_free_ char *place = xasprintf("%s:%d", f->src, job->run_line);
     const char *pattern = job->shell != NULL ? NULL : argv_find_pattern(job->run);
 
-    if (has_template(job->run)) {
-        strbuf_printf(&s->warnings,
-            "%s: run is no template, so the command gets {{…}} with its braces; render the value "
-            "into a file that the command reads\n",
-            place);
-    } else if (strstr(job->run, SERVICE_HOST_NAME) != NULL) {
+    if (strstr(job->run, SERVICE_HOST_NAME) != NULL) {
         strbuf_printf(
             &s->notes, "%s: run is no template, so " SERVICE_HOST_NAME " stays text\n", place);
     }

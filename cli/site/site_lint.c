@@ -632,7 +632,11 @@ void site_lint(struct site *s)
     lint_references(&l);
     finish(&l, &s->warnings);
     site_jobs_lint(s);
-    site_find_typos(s, &s->warnings);
+    site_find_braces(s);
+    if (s->faults.len == 0) { /* a broken service seems to read nothing */
+        site_find_typos(s, &s->typos);
+        strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->typos));
+    }
     l = (struct lint){.site = s, .lines = json_object()};
     visit_files(&l, note_unverified_proxy);
     finish(&l, &s->notes);

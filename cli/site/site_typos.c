@@ -22,19 +22,22 @@ enum {
 
 struct typos {
     const struct site *site;
-    const char *prefix;  /* of the surveyed file */
-    struct tree scopes;  /* of all services, up to the name of a host */
-    struct tree keys;    /* read with all keys below them */
-    struct tree starts;  /* of the read patterns; "" for an unknown key */
-    struct tree flat;    /* `keys` with _ for each later slash; the values are the keys */
-    struct tree fields;  /* each name after a dot in any template */
-    struct tree layouts; /* the settings of all layers, with * for each position in a list */
+    const char *prefix;   /* of the surveyed file */
+    struct tree scopes;   /* of all services, up to the name of a host */
+    struct tree keys;     /* read with all keys below them */
+    struct tree optional; /* the keys among them that may be missing */
+    struct tree settings; /* of all layers */
+    struct tree starts;   /* of the read patterns; "" for an unknown key */
+    struct tree flat;     /* `keys` with _ for each later slash; the values are the keys */
+    struct tree fields;   /* each name after a dot in any template */
+    struct tree layouts;  /* the settings of all layers, with * for each position in a list */
     size_t n_comparisons;
 };
 
 static void typos_deinit(struct typos *t)
 {
-    struct tree *all[] = {&t->scopes, &t->keys, &t->starts, &t->flat, &t->fields, &t->layouts};
+    struct tree *all[] = {&t->scopes, &t->keys, &t->starts, &t->flat, &t->fields, &t->layouts,
+        &t->optional, &t->settings};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         tree_deinit(all[i]);
@@ -76,7 +79,7 @@ static char *layout_of(struct bytes setting)
 
 /* ---- the reads ---- */
 
-static void add_read(struct typos *t, const char *prefix, const char *pattern)
+static void add_any_read(struct typos *t, const char *prefix, const char *pattern, bool is_required)
 {
     _cleanup_free_ char *key = xasprintf("%s%s", prefix, pattern), *flat = flatten(key);
     size_t len = strcspn(key, "*?[");
@@ -89,7 +92,15 @@ static void add_read(struct typos *t, const char *prefix, const char *pattern)
         len--;
     }
     add_key(&t->keys, bytes_make(key, len));
+    if (!is_required) {
+        add_key(&t->optional, bytes_make(key, len));
+    }
     tree_add(&t->flat, (struct tree_entry){.key = bytes_str(flat), .value = bytes_str(key)});
+}
+
+static void add_read(struct typos *t, const char *prefix, const char *pattern)
+{
+    add_any_read(t, prefix, pattern, false);
 }
 
 static void on_read(void *data, const struct template_read *read)
@@ -98,8 +109,9 @@ static void on_read(void *data, const struct template_read *read)
 
     if (strncmp(read->function, "host", strlen("host")) != 0 &&
         strcmp(read->function, "groupHosts") != 0) {
-        add_read(
-            t, t->prefix, read->pattern != NULL && read->pattern[0] == '/' ? read->pattern : "*");
+        add_any_read(t, t->prefix,
+            read->pattern != NULL && read->pattern[0] == '/' ? read->pattern : "*",
+            read->is_required);
     }
 }
 
@@ -168,13 +180,15 @@ static void add_layouts(struct typos *t, const struct tree *values)
         _cleanup_free_ char *layout = layout_of(layered_key_parse(values->entries[i].key).setting);
 
         add_key(&t->layouts, bytes_str(layout));
+        add_key(&t->settings, layered_key_parse(values->entries[i].key).setting);
     }
 }
 
 static void survey_site(struct typos *t)
 {
     const struct site *s = t->site;
-    struct tree *all[] = {&t->scopes, &t->keys, &t->starts, &t->flat, &t->fields, &t->layouts};
+    struct tree *all[] = {&t->scopes, &t->keys, &t->starts, &t->flat, &t->fields, &t->layouts,
+        &t->optional, &t->settings};
 
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {
@@ -291,6 +305,12 @@ static size_t find_unread_name(const struct typos *t, const char *setting)
     return at;
 }
 
+/* The error of the render then names both keys, and the template may well have the typo. */
+static bool fails_render(const struct typos *t, struct bytes key)
+{
+    return tree_find(&t->optional, key) == NULL && !tree_has_at_or_below(&t->settings, key);
+}
+
 /* Returns the name that a template reads in the place of a name of this value, the caller's. */
 static char *find_read_name(struct typos *t, const struct tree_entry *e)
 {
@@ -306,7 +326,7 @@ static char *find_read_name(struct typos *t, const struct tree_entry *e)
         const char *rest = (const char *)read->key.data + at;
         _cleanup_free_ char *name = xstrndup(rest, strcspn(rest, "/"));
 
-        if (is_near(t, typed, name, is_loose) &&
+        if (is_near(t, typed, name, is_loose) && !fails_render(t, read->key) &&
             (is_loose || !has_both(t->site, e, layer_len + at, name))) {
             return TAKE_PTR(name);
         }

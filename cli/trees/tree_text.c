@@ -455,7 +455,7 @@ static int sort_unique(struct tree *t, const char *name, struct err *reterr)
 
     return twice.data == NULL
         ? 0
-        : refuse_entry(tree_find(t, twice), name, "the key appears twice", reterr);
+        : refuse_entry(tree_find(t, twice), name, "the key appears twice; keep only one of both", reterr);
 }
 
 int tree_text_read(struct tree *ret, struct bytes text, const char *name, struct err *reterr)

@@ -85,7 +85,7 @@ class TwoClusters(Laptop):
         self.write({"lb/templates/main": nginx % "server_nmae"})
         self.assertIn("unknown directive", pull_request(1))
         self.write({"lb/templates/main": nginx % '{{value "/web/directive"}}'})
-        self.assertIn("mistake: ", pull_request(2))
+        self.assertRegex(pull_request(2), r"(?m)^\S+:\d+:")
         self.write({"lb/templates/main": nginx % "server_name"})
         self.assertIn("-root real;\n+server_name real;", pull_request(0))
         self.sh(COMMIT + "second")
@@ -171,13 +171,13 @@ class OneCluster(Laptop):
         self.write({"site.conf": CONF + "secret = /tls/\n", "web/templates/app": '{{value "/web/port"}}',
                     "clusters/staging.yaml": "web: {port: 1}\n"})
         said = self.sh("echo 'tls: {key: x}' | decree site check site --secrets -", 2, DECREE_TO="staging")
-        self.assertIn("/web/port (in production)", said)
+        self.assertRegex(said, r"/web/port; .* \(in production\)")
         self.sh("decree site check site --strict --to staging")
         for name, remedy in ("prod.yaml", "lists no cluster prod"), ("production.yml", "rename it"):
             self.assertIn(remedy, self.sh(f"touch site/clusters/{name}; decree site check site", 2))
         for line in "clusters =", "clusters = a, a", "clusters = a/b", "clusters = values", CONF * 2:
             self.write({"site.conf": line})
-            self.assertIn("mistake: site.conf:", self.sh("decree site check site", 2))
+            self.assertIn("site.conf:", self.sh("decree site check site", 2))
 
     def test_a_version_has_only_its_own_values_and_reverts_ignore_the_name(self):
         lab = self.staging

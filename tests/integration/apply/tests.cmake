@@ -52,4 +52,6 @@ decree_integration_test(harmless_edits)
 decree_python_test(integration/old_secrets old_secrets.OldSecrets)
 decree_python_test(integration/old_secrets_previous old_secrets.PreviousRelease LONG TIMEOUT 3600) # builds the release
 decree_integration_test(undone_versions)
-decree_integration_test(cluster_troubles)
+foreach(name cluster_troubles site_messages)
+    decree_integration_test(${name})
+endforeach()

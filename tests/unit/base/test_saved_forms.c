@@ -158,7 +158,7 @@ TEST(saved_forms, of_imports)
     expect(read_import, "// c\n{/* d */ \"a\": 1 // e\n, \"b\": \"// f\"}", "a=1|b=// f|");
     expect(read_import, "{/* d */ a: 1}", "f:1: this comment would be");
     expect(read_import, "a:\n\xc2\xa0x: 1", "f:2: the name begins with a no-break");
-    expect(read_import, "a: 1\na: 2", "f:2: \"a\": the key appears twice");
+    expect(read_import, "a: 1\na: 2", "f:2: \"a\": the key appears twice; keep only one of both");
     expect(read_import, "a: &a [*a]", "f:1: no anchor ends");
     /* The lists never end: a reader that tests the depth afterwards reports the syntax. */
     expect(read_import, memset(deep, '[', sizeof(deep) - 1), "f:1: maps and lists nest too deeply");

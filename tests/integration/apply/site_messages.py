@@ -1,0 +1,131 @@
+"""One mistake gives one message, with its place, its source line and a remedy."""
+
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from cluster import decree
+from site_folder import KEY, write_files
+from terminal import at_80_columns
+
+MAIN, VHOST, CONF = "web/templates/main.tmpl", "web/templates/vhost.tmpl", "web/conf.d/nginx.conf"
+SITE = {
+    "site.conf": "secret = /db/password\n",
+    "values.yaml": "web:\n  workers: 1\n  keepalive: 65\napp:\n  limit: 100\n",
+    "values.d/db.yaml": "db:\n  user: shop\n  password: hunter2222\n",
+    "web/values.yaml": "web:\n  keepalive: 30\n  sites:\n    a:\n      domain: a.example\n    b:\n      domain: b.example\n"
+                       "  redirects:\n    - {from: /a, code: 301}\n    - {from: /b, code: 302}\n",
+    "hosts/web2.yaml": "web:\n  workers: 2\n",
+    CONF: "[service]\ncheck = nginx -t\nreload = true\nverify = http://localhost/\n[file main]\nsrc = main.tmpl\ndest = /etc/main.conf\n"
+          "[files sites]\nsrc = vhost.tmpl\neach = /web/sites\ndest = /etc/sites/{{.name}}.conf\n"
+          "[job report]\non = 03:30\nrun = report\nenv = REGION=north\ndir = /srv\n",
+    MAIN: 'workers {{value "/web/workers"}};\nkeepalive {{value "/web/keepalive"}};\n'
+          '{{range value "/web/redirects"}}\nreturn {{.code}} {{.from}};\n{{end}}\n',
+    VHOST: 'server_name {{.value.domain}};\n{{include "parts/headers.tmpl"}}\n',
+    "web/templates/parts/headers.tmpl": "add_header X-Host {{hostname}};\n",
+    "app/conf.d/app.conf": "[file app]\nsrc = app.tmpl\ndest = /etc/app.conf\nmode = 0600\n",
+    "app/templates/app.tmpl": '{{value "/app/limit"}} {{value "/db/user"}} {{value "/db/password"}}\n',
+}
+WORKERS = '{{value "/web/workers"}}'
+
+# The file, its old and its new text, the place of the message unless it is that line, and a word of the remedy.
+MISTAKES = [
+    (MAIN, "/web/keepalive", "/web/keepalve", None, "did you mean /web/keepalive"),
+    (MAIN, "{{end}}\n", "", f"{MAIN}:3", "{{end}}"),
+    (MAIN, WORKERS, "{{ workers }}", None, 'write {{value "/path/name"}}'),
+    (MAIN, '"/web/workers"', "'/web/workers'", None, "double quotes"),
+    (MAIN, WORKERS, WORKERS[:-1], None, "add the second"),
+    (MAIN, 'value "/web/workers"', 'valeu "/web/workers"', None, "did you mean value?"),
+    (MAIN, '"/web/workers"', '"/web/workers" | upper', None, "write toUpper"),
+    (MAIN, WORKERS, '{{if (value "/web/workers") == 1}}1{{end}}', None, "eq A B"),
+    (VHOST, "headers.tmpl", "header.tmpl", None, "did you mean headers.tmpl?"),
+    (MAIN, WORKERS, "{{.Values.web.workers}}", None, 'write value "/path"'),
+    (MAIN, WORKERS, "{% if x %}" + WORKERS, None, "{{if"),
+    (VHOST, ".domain", ".domian", None, "did you mean domain?"),
+    (MAIN, WORKERS, WORKERS + '{{value "/web/sites"}}', None, "use range"),
+    ("hosts/web2.yaml", "workers", "wokers", None, "did you mean workers?"),
+    ("web/values.yaml", ", code: 302", "", f"{MAIN}:4", "/web/redirects/1 has no field code; add it there"),
+    ("values.yaml", "  keepalive", "\tkeepalive", None, "not tabs"),
+    ("values.yaml", "keepalive: 65", "workers: 65", None, "only one"),
+    ("values.yaml", "  keepalive", "   keepalive", None, "compare the indentation"),
+    ("web/values.yaml", "a.example", "*.example", None, "put quotes"),
+    (CONF, "reload", "relaod", None, "did you mean"),
+    (CONF, "/etc/main.conf", "etc/main.conf", None, "absolute path"),
+    (CONF, "nginx -t", "nginx -t && true", None, "shell = yes"),
+    (CONF, "each = /web/sites", "settle = 1s", None, "belongs below [service]"),
+    (CONF, "vhost.tmpl", "vhots.tmpl", None, "did you mean vhost.tmpl?"),
+    (CONF, "03:30", "25:30", None, "such as 03:30"),
+    (MAIN, "/web/workers", "/wbe/workers", None, "did you mean /web/workers"),
+    (MAIN, "{{end}}", "{{endfor}}", None, "write end"),
+    (MAIN, WORKERS, '{{first (value "/web/redirects")}}', None, "index LIST 0"),
+    *((CONF, old, '{{value "/web/workers"}}' if name != "env" else "R='{{value \"/web/workers\"}}'", None, f"{name} is no template")
+      for name, old in (("env", "REGION=north"), ("dir", "/srv"), ("dest", "/etc/main.conf"), ("reload", "true"), ("on", "03:30"))),
+    (CONF, "nginx -t", "nginx '{{value \"/web/workers\"}}'", None, "check is no template"),
+]
+
+
+class Messages(unittest.TestCase):
+    def setUp(self):
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, path=MAIN, old="", new=""):
+        self.assertIn(old, SITE[path])
+        write_files(self.top / "site", {**SITE, path: SITE[path].replace(old, new, 1)})
+
+    def check(self, *words, where="."):
+        return decree("check", "--strict", *words, cwd=self.top / where)
+
+    def test_each_mistake_gives_one_message(self):
+        self.write()
+        self.assertEqual(self.check().returncode, 0, self.check().stderr)
+        for path, old, new, place, remedy in MISTAKES:
+            with self.subTest(new=new):
+                self.write(path, old, new)
+                file, line = (place or f"{path}:{SITE[path].partition(old)[0].count(chr(10)) + 1}").split(":")
+                done = self.check()
+                first, *rest = done.stderr.splitlines()
+                self.assertNotEqual(done.returncode, 0)
+                self.assertRegex(first, rf"^site/{file}:{line}:.*{re.escape(remedy)}")
+                self.assertEqual([text for text in rest if not re.match(r" +\d+ \| |The services were not", text)], [], first)
+                source = (self.top / "site" / file).read_text().splitlines()[int(line) - 1]
+                self.assertIn(f"{line} | {source}".replace("\t", "\\t"), done.stderr)
+                message, = json.loads(self.check("-o", "json").stdout)["messages"]
+                self.assertEqual((message["file"], message["line"]), (f"site/{file}", int(line)))
+
+    def test_a_terminal_gets_the_remedy_below_the_source(self):
+        self.write("values.yaml", "  keepalive", "   keepalive")
+        code, screen = at_80_columns("check", cwd=self.top / "site/web/templates")
+        self.assertEqual(code, 2)
+        self.assertRegex(screen, r"^\.\./\.\./values.yaml:3: error: [^;]*\n +2 \|   workers: 1\n +3 \|    keepalive: 65\n  Compare the ")
+
+    def test_no_message_has_a_secret(self):
+        for path, old, new in (("values.d/db.yaml", "  password", "   password"), ("values.d/db.yaml", "hunter2222", "[hunter2222"),
+                               ("values.d/db.yaml", "password: hunter2222", "password:\n    hunter2222\n   x: y"),
+                               ("values.d/db.yaml", "hunter2222", "'{{ hunter2222 }}'"),
+                               (MAIN, "workers ", KEY.replace("a2V5", "a2V5hunter2222 {{oops}}"))):
+            self.write(path, old, new)
+            for done in self.check(), self.check("-o", "json"):
+                self.assertIn(path, done.stdout + done.stderr)
+                self.assertNotIn("hunter2222", done.stdout + done.stderr)
+
+    @unittest.skipUnless(shutil.which("vim"), "needs vim")
+    def test_vim_goes_to_the_line(self):
+        self.write(MAIN, "/web/keepalive", "/web/keepalve")
+        (self.top / "errors").write_text(self.check().stderr)
+        subprocess.run(["vim", "-es", "-u", "NONE", "-i", "NONE", "-c", "cfile errors", "-c", "call writefile([@% . ':' . line('.')], 'place')",
+                        "-c", "qa!"], cwd=self.top, stdin=subprocess.DEVNULL, check=False)
+        self.assertEqual((self.top / "place").read_text(), f"site/{MAIN}:2\n")
+
+    def test_no_site_is_taken_from_a_directory_that_all_may_write(self):
+        self.write()
+        self.assertEqual(self.check(where="site/web").returncode, 0)
+        (self.top / "site").chmod(0o777)
+        self.assertIn("there is no site here", self.check(where="site/web").stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
