@@ -103,7 +103,9 @@ static int add_tree_file(
     f->prefix = xstrdup("");
     if (tree->when != NULL) {
         f->when = xstrdup(tree->when);
-        LIST_ADD(f->scopes, f->n_scopes) = xstrdup(tree->when);
+    }
+    for (size_t i = 0; i < tree->n_scopes; i++) {
+        LIST_ADD(f->scopes, f->n_scopes) = xstrdup(tree->scopes[i]);
     }
     str_list_put_all(&f->hosts.only_on, &tree->hosts.only_on);
     f->hosts.is_off = tree->hosts.is_off;

@@ -62,14 +62,20 @@ static char *spelled_path(const struct template_read *read)
     return takes_pattern ? xstrndup(path, (size_t)(end - path)) : NULL;
 }
 
-static void add_read(void *data, const struct template_read *read)
+static bool reads_keys(const struct template_read *read)
 {
     static const char *const without_keys[] = {"groupHosts", "hostLabel", "hostFact"};
+
+    return names_find(without_keys, ARRAY_SIZE(without_keys), read->function) < 0;
+}
+
+static void add_read(void *data, const struct template_read *read)
+{
     struct inference *x = data;
     _cleanup_free_ char *path = spelled_path(read), *top = NULL;
     const char *key = "";
 
-    if (names_find(without_keys, ARRAY_SIZE(without_keys), read->function) >= 0) {
+    if (!reads_keys(read)) {
         return;
     }
     if (path != NULL && path[0] != '\0') {
@@ -78,6 +84,23 @@ static void add_read(void *data, const struct template_read *read)
     }
     x->is_computed = x->is_computed || !is_plain_key(key);
     str_list_put(&x->keys, key);
+}
+
+static void add_exact_path(void *paths, const struct template_read *read)
+{
+    _cleanup_free_ char *path = reads_keys(read) ? spelled_path(read) : NULL;
+
+    for (size_t len = path != NULL ? strlen(path) : 0; len > 1 && path[len - 1] == '/';) {
+        path[--len] = '\0';
+    }
+    if (path != NULL && is_plain_key(path)) {
+        str_list_put(paths, path);
+    }
+}
+
+void key_inference_add_paths(const struct template *t, struct str_list *paths)
+{
+    template_survey(t, &(struct template_survey){.data = paths, .on_read = add_exact_path});
 }
 
 static int by_text(const void *a, const void *b)

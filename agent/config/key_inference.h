@@ -7,6 +7,8 @@
 /* The sorted keys, the caller's. Empty if the section needs no keys, or must name them itself.
  * marks: the marks of secrets, a line each. */
 struct str_list key_inference_list(const struct service_file *f, struct bytes marks);
+/* Adds each path that the template spells out. */
+void key_inference_add_paths(const struct template *t, struct str_list *paths);
 /* Whether a mark lies below the key `top`, or covers it. */
 bool key_is_near_secret(struct bytes marks, const char *top);
 

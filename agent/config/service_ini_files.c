@@ -245,12 +245,15 @@ static void complete_directories(struct service_file *f)
 int service_ini_complete_file(struct parser *p)
 {
     struct service_file *f = p->file;
+    const bool reads_no_keys = f->kind != FILE_TEMPLATE && f->each == NULL;
 
     if ((f->kind == FILE_LINK || f->kind == FILE_ABSENT) && file_attrs_fields(&f->attrs) != 0) {
         return fail(p, "a section with '%s' has no owner, group or mode; remove these lines",
             kind_names[f->kind]);
     }
-    if (f->kind != FILE_TEMPLATE && f->each == NULL && (p->n_keys > 0 || f->prefix != NULL)) {
+    if (reads_no_keys && f->when != NULL && p->n_keys > 0 && f->prefix == NULL) {
+        service_ini_note_release(p, "keys for a condition", "0.7.0");
+    } else if (reads_no_keys && (p->n_keys > 0 || f->prefix != NULL)) {
         return fail(p, "a section with '%s' reads no keys; for a template, write src = NAME",
             kind_names[f->kind]);
     }

@@ -281,5 +281,10 @@ int service_ini_add_job_service(struct parser *p)
     str_list_put_all(&p->file->hosts.only_on, &timer.hosts.only_on);
     p->file->job = timer.job;
     timer.job->n_refs++;
+    for (size_t i = 0; i < timer.n_scopes; i++) {
+        if (service_ini_add_key(p, xstrdup(timer.scopes[i])) < 0) {
+            return -EINVAL;
+        }
+    }
     return add_calendar_key(p);
 }

@@ -489,7 +489,7 @@ static const struct row rows[] = {
     {"each", "0.1.0", FILES, set_each, 0},
     {"name", "0.2.0", FILES, set_name, 0},
     {"keys", "0.1.0", ANY_FILE | UNIT, set_keys, 0},
-    {"keys", "0.7.0", 1 << IN_SERVICE, set_keys, 0},
+    {"keys", "0.7.0", 1 << IN_SERVICE | TREE | JOB, set_keys, 0},
     {"prefix", "0.1.0", ANY_FILE | UNIT, set_prefix, 0},
     {"owner", "0.1.0", ANY_FILE | TREE, service_ini_set_id, ID_OWNER},
     {"group", "0.1.0", ANY_FILE | TREE, service_ini_set_id, ID_GROUP},

@@ -1,8 +1,10 @@
-/* Gives a section without `keys` the keys of its template (key_inference.h). The line goes into the
+/* Gives a section without `keys` the keys that it reads (section_keys.h). The line goes into the
  * service's file in memory, so agents of any release, a revert and an export see an ordinary
  * service. */
+#include "ini_file.h"
 #include "key_inference.h"
 #include "saved_text.h"
+#include "section_keys.h"
 #include "services_config.h"
 #include "site.h"
 
@@ -10,10 +12,10 @@
 
 /* ---- the file ---- */
 
-/* The value of `keys`, the caller's; NULL if the section needs none, or must name them itself. */
-static char *infer(const struct service_file *f, struct bytes marks)
+/* The value of `keys`, the caller's; or NULL. */
+static char *infer_at(const struct site_section *x)
 {
-    _cleanup_str_list_ struct str_list keys = key_inference_list(f, marks);
+    _cleanup_str_list_ struct str_list keys = section_keys_infer(x);
     struct strbuf text = {0};
 
     for (size_t i = 0; i < keys.n; i++) {
@@ -22,11 +24,34 @@ static char *infer(const struct service_file *f, struct bytes marks)
     return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
 }
 
-static char *infer_at(const struct service *service, int line, struct bytes marks)
+/* Whether the section that begins before these lines has the option `keys`. */
+static bool has_keys(struct bytes lines)
 {
-    for (size_t i = 0; i < service->n_files; i++) {
-        if (service->files[i].line == line) {
-            return infer(&service->files[i], marks);
+    _cleanup_ini_ struct ini ini = {0};
+    size_t len = 0;
+
+    for (struct bytes rest = lines;
+         rest.len > 0 && rest.data[strspn((const char *)rest.data, " \t")] != '[';) {
+        (void)bytes_cut(&rest, '\n');
+        len = lines.len - rest.len;
+    }
+    if (ini_init(&ini, "", bytes_make(lines.data, len), NULL) < 0) {
+        return true;
+    }
+    while (ini_next(&ini, NULL) == INI_PAIR) {
+        if (ini_name_is(&ini, "keys")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct service_file *find_section(const struct service *service, int line)
+{
+    for (const struct service_file *f = service->files; f < service->files + service->n_files;
+         f++) {
+        if (f->line == line && f->purpose == PURPOSE_SECTION) {
+            return f;
         }
     }
     return NULL;
@@ -42,8 +67,7 @@ static void flush_keys(struct strbuf *out, char **keys)
 
 /* The new line takes the place of a blank line if it can, so messages keep their line numbers.
  * Returns whether any section has got keys. */
-static bool rewrite(
-    const struct service *service, const char *text, struct bytes marks, struct strbuf *out)
+static bool rewrite(struct site_section x, const char *text, struct strbuf *out)
 {
     char *keys = NULL;
     bool has_any = false;
@@ -59,7 +83,9 @@ static bool rewrite(
         }
         if (first == '[') {
             flush_keys(out, &keys);
-            keys = infer_at(service, number, marks);
+            x.file = has_keys(rest) ? NULL : find_section(x.service, number);
+            keys = x.file != NULL ? infer_at(&x) : NULL;
+            x.serves_service = x.serves_service && !(x.file != NULL && section_takes_keys(x.file));
             has_any = has_any || keys != NULL;
         }
         strbuf_append_bytes(out, line);
@@ -69,8 +95,8 @@ static bool rewrite(
     return has_any;
 }
 
-static void rewrite_group(
-    struct site *s, const struct site_group *g, struct bytes marks, struct tree *ret_files)
+static void rewrite_group(struct site *s, const struct site_group *g, struct bytes marks,
+    const struct tree *only, struct tree *ret_files)
 {
     const struct config_bundle bundle = {g->name, g->texts, g->n_texts};
     const struct config_sources from = {.host.name = SITE_ANY_HOST,
@@ -78,18 +104,26 @@ static void rewrite_group(
         .n_bundles = 1,
         .is_elsewhere = true,
         .may_lack_keys = true};
-    _cleanup_(services_config_deinit) struct services_config c = {0};
+    _cleanup_(services_config_deinit) struct services_config lenient = {0};
+    const struct services_config *c = g->config;
 
-    (void)services_config_load(&from, &c, NULL);
-    for (size_t i = 0; i < c.n; i++) {
-        _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", g->name, c.services[i]->name);
+    if (c->n_faults > 0) {
+        (void)services_config_load(&from, &lenient, NULL);
+        c = &lenient;
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", g->name, c->services[i]->name);
         const struct tree_entry *file = tree_find(&s->files, bytes_str(path));
+        const struct site_section x = {s, c->services[i], .marks = marks, .serves_service = true};
         _cleanup_strbuf_ struct strbuf text = {0}, rewritten = {0};
 
+        if (only != NULL && tree_find(only, bytes_str(path)) == NULL) {
+            continue;
+        }
         if (file == NULL || saved_text_decode(file->value, path, &text, NULL) < 0) {
             continue;
         }
-        if (rewrite(c.services[i], strbuf_cstr(&text), marks, &rewritten)) {
+        if (rewrite(x, strbuf_cstr(&text), &rewritten)) {
             tree_add(&s->without_keys, *file);
             tree_add(ret_files,
                 (struct tree_entry){.key = file->key, .value = strbuf_bytes(&rewritten)});
@@ -97,7 +131,9 @@ static void rewrite_group(
     }
 }
 
-int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr)
+/* only: the files that may change; NULL: all. */
+static int infer_keys(
+    struct site *s, struct bytes further_marks, const struct tree *only, struct err *reterr)
 {
     _cleanup_tree_ struct tree rewritten = {0};
     _cleanup_strbuf_ struct strbuf marks = {0};
@@ -109,12 +145,15 @@ int site_infer_keys(struct site *s, struct bytes further_marks, struct err *rete
     strbuf_append_bytes(&marks, strbuf_bytes(&s->marks));
     strbuf_append_bytes(&marks, further_marks);
     for (size_t i = 0; i < s->n_groups && r == 0; i++) {
-        if (s->groups[i].config->n_faults > 0) {
-            rewrite_group(s, &s->groups[i], strbuf_bytes(&marks), &rewritten);
-        }
+        rewrite_group(s, &s->groups[i], strbuf_bytes(&marks), only, &rewritten);
     }
     tree_add_all(&s->files, &rewritten);
     return rewritten.n > 0 ? site_parse(s, reterr) : r;
+}
+
+int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr)
+{
+    return infer_keys(s, further_marks, NULL, reterr);
 }
 
 /* ---- stored versions ---- */
@@ -188,13 +227,13 @@ int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *ret
     if (originals.n == 0) {
         return 0;
     }
-    r = site_infer_keys(s, marks, reterr);
+    r = infer_keys(s, marks, &originals, reterr);
     if (r != 0 || s->faults.len == 0) {
         return r;
     }
     /* Somebody has edited an exported service, which now needs its keys as they stand. */
     tree_add_all(&s->without_keys, &originals);
-    return site_infer_keys(s, marks, reterr);
+    return infer_keys(s, marks, &originals, reterr);
 }
 
 void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out)
