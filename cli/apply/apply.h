@@ -136,6 +136,11 @@ bool apply_asks_person(const struct apply *a);
 /* Leaves the queue of applies, and waits for a yes. */
 int apply_confirm(struct apply *a, const char *question);
 
+/* ---- apply_preview.c ---- */
+
+/* At the end of a dry run. Without --diff, it prints the lines that would change. */
+void apply_preview_lines(struct apply *a);
+
 /* ---- apply_remedies.c ---- */
 
 /* After a refusal. Sets has_refused_puts. */

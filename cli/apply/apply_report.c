@@ -5,6 +5,7 @@
 
 #include "apply.h"
 #include "change_rows.h"
+#include "group_conflicts.h"
 #include "site_diff.h"
 #include "site_jobs.h"
 #include "site_undecided.h"
@@ -128,12 +129,16 @@ static void name_undecided(struct apply *a)
 static void advise(struct apply *a)
 {
     const struct changeset *c = &a->change;
-    _cleanup_strbuf_ struct strbuf renamed = {0};
+    _cleanup_strbuf_ struct strbuf renamed = {0}, conflicts = {0};
 
     name_parts_without_hosts(a);
     name_undecided(a);
     site_jobs_find_renamed(&a->store.last, &c->site, &renamed);
     apply_warn(a, strbuf_bytes(&renamed));
+    if (a->policy.reads_directory) {
+        group_conflicts_find(c, &conflicts);
+        apply_warn(a, strbuf_bytes(&conflicts));
+    }
     if (a->store.reach.has_gone_back) {
         apply_say(
             a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
@@ -164,18 +169,30 @@ static void summarize(struct apply *a)
     }
 }
 
+static void rewrite_for_terminal(struct apply *a)
+{
+    _cleanup_(apply_result_deinit) struct apply_result rows = apply_result_make(false);
+
+    change_rows_add(&a->change, true, &rows);
+    strbuf_clear(&a->result.text);
+    strbuf_append_bytes(&a->result.text, strbuf_bytes(&rows.text));
+}
+
 void apply_report_changes(struct apply *a)
 {
     show_notices(a, false);
     if (a->change.has_site) {
         note_unread_directory(a);
     }
-    change_rows_add(&a->change, &a->result);
+    change_rows_add(&a->change, false, &a->result);
     if (!a->change.is_compared) {
         strbuf_clear(&a->result.text); /* half a list would mislead */
         return;
     }
     apply_keep_diff(a);
+    if (a->cli->terminal) {
+        rewrite_for_terminal(a);
+    }
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     if (a->change.signing.shows_unverified) {
         show_unverified(a);

@@ -7,6 +7,7 @@
 #include "scope.h"
 #include "shape.h"
 #include "site_diff.h"
+#include "value_origins.h"
 
 static struct bytes marks_of(const struct changeset *c)
 {
@@ -88,9 +89,11 @@ static void add_files(const struct changeset *c, struct apply_result *to)
 /* ---- values ---- */
 
 /* The changes within a long list share their rows. */
-static void add_value(const struct changeset *c, struct key_change k, const char *action,
+static void add_value(struct value_origins *origins, struct key_change k, const char *action,
     struct list_diff *lists, json_t *rows)
 {
+    const struct changeset *c = origins->c;
+    _cleanup_strbuf_ struct strbuf row = {0};
     const struct site *site = k.after != NULL ? &c->site : &c->store->last;
     const bool is_plain = action == NULL && !secret_is_marked(marks_of(c), k.key);
     const struct bytes list =
@@ -99,7 +102,9 @@ static void add_value(const struct changeset *c, struct key_change k, const char
     if (!bytes_starts_with(k.key, lists->list)) {
         list_diff_end(lists);
     }
-    site_diff_value(k, action, marks_of(c), rows, list_diff_row(lists, list));
+    site_diff_value(k, action, marks_of(c), rows, &row);
+    value_origins_add(origins, k, strbuf_bytes(&row),
+        json_array_get(rows, json_array_size(rows) - 1), list_diff_row(lists, list));
 }
 
 static void add_secret(
@@ -142,8 +147,9 @@ static void add_derived(const struct value_change *v, struct strbuf *text)
                                          : "the signed list of its values");
 }
 
-static void add_values(const struct changeset *c, struct apply_result *to)
+static void add_values(const struct changeset *c, bool is_for_terminal, struct apply_result *to)
 {
+    struct value_origins origins = {c, .is_for_terminal = is_for_terminal};
     _cleanup_strbuf_ struct strbuf derived = {0};
     struct list_diff lists = {.before = &c->store->keys.values,
         .after = &c->site.values,
@@ -153,11 +159,12 @@ static void add_values(const struct changeset *c, struct apply_result *to)
     for (const struct value_change *v = c->values; v < c->values + c->n_values; v++) {
         switch (v->action) {
         case VALUE_WRITTEN:
-            add_value(c, v->k, NULL, &lists, to->values);
+            add_value(&origins, v->k, NULL, &lists, to->values);
             break;
         case VALUE_CONFLICT:
         case VALUE_KEPT:
-            add_value(c, v->k, v->action == VALUE_KEPT ? "keep" : "conflict", &lists, to->values);
+            add_value(
+                &origins, v->k, v->action == VALUE_KEPT ? "keep" : "conflict", &lists, to->values);
             break;
         case VALUE_ROSTER:
             add_roster(v, &to->text);
@@ -227,14 +234,14 @@ void change_rows_explain_grants(const struct role_change *change, struct strbuf 
     }
 }
 
-void change_rows_add(const struct changeset *c, struct apply_result *to)
+void change_rows_add(const struct changeset *c, bool is_for_terminal, struct apply_result *to)
 {
     for (size_t i = 0; i < c->kept_services.n; i++) {
         json_array_append_new(to->kept_services, text_json(c->kept_services.items[i]));
     }
     if (c->has_site) {
         add_files(c, to);
-        add_values(c, to);
+        add_values(c, is_for_terminal, to);
     }
     for (const struct role_change *r = c->roles.all; r < c->roles.all + c->roles.n; r++) {
         add_permissions("grant", r->group, r->grants, to);

@@ -376,9 +376,13 @@ static void add_rows(struct table *t, const char *hosts, const struct plan_answe
     }
 }
 
-static void add_note(struct strbuf *out, const char *host, const struct plan_line *line)
+/* shows_outputs: the output of a failed check follows, so nobody needs to fetch it. */
+static void add_note(
+    struct strbuf *out, const char *host, const struct plan_line *line, bool shows_outputs)
 {
-    _cleanup_free_ char *note = plan_line_note(line, host);
+    _cleanup_free_ char *note = shows_outputs && line->result == PLAN_REFUSED
+        ? xstrdup(line->reason.cause)
+        : plan_line_note(line, host);
     const bool is_renamed = line->result == PLAN_NO_ANSWER || line->result == PLAN_NOT_CHECKED;
     _cleanup_free_ char *text =
         xasprintf("%s%s%.*s: %s%s%.*s", host, line->service[0] != '\0' ? ", " : "", CELL_WIDTH_MAX,
@@ -454,7 +458,7 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
         }
         add_rows(t, names, &h->answer);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            add_note(&notes, h->name, &h->answer.lines[i]);
+            add_note(&notes, h->name, &h->answer.lines[i], merges && isatty(fileno(out)) == 1);
         }
     }
     overview_print(&o, t);

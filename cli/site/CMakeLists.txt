@@ -13,5 +13,5 @@ target_sources(decree_cli PRIVATE
     cmd_pin.c cmd_unsign.c signed_store.c signer_line.c signing_key.c site_free_keys.c site_lists.c site_signers.c token_pin.c)
 target_sources(decree_cli PRIVATE cmd_put.c ignored_write.c signed_scopes.c)
 target_sources(decree_cli PRIVATE line_merge.c signed_store_calls.c site_difference.c site_undo.c value_reads.c version_lookup.c)
-target_sources(decree_cli PRIVATE section_keys.c site_braces.c site_message.c site_missing_keys.c)
+target_sources(decree_cli PRIVATE fleet_facts.c section_keys.c site_preview.c site_braces.c site_layers.c site_message.c site_missing_keys.c)
 target_link_libraries(decree_cli PRIVATE decree_pin_file decree_render)

@@ -149,9 +149,35 @@ int offline_read_older(struct offline *o, const struct site_input *input,
     return 0;
 }
 
+void offline_borrow(
+    struct offline *o, const struct site *s, struct bytes marks, const struct tree *roster)
+{
+    *o = (struct offline){.site = *s,
+        .is_borrowed = true,
+        .has_roster = true,
+        .is_read = true,
+        .hides_time = o->hides_time,
+        .unknown = json_object()};
+    o->site.marks = (struct strbuf){0};
+    strbuf_append_bytes(&o->site.marks, strbuf_bytes(&s->marks));
+    strbuf_append_bytes(&o->site.marks, marks);
+    for (size_t i = 0; i < s->secrets.values.n; i++) {
+        tree_add(&o->keys,
+            (struct tree_entry){
+                .key = s->secrets.values.entries[i].key, .value = BYTES_LITERAL(SECRET_MASK)});
+    }
+    tree_add_all(&o->keys, &s->values);
+    site_derive(s, roster, &o->keys);
+    list_references_of_host(o);
+}
+
 void offline_deinit(struct offline *o)
 {
-    site_deinit(&o->site);
+    if (o->is_borrowed) {
+        strbuf_deinit(&o->site.marks);
+    } else {
+        site_deinit(&o->site);
+    }
     shaped_deinit(&o->secrets);
     tree_deinit(&o->keys);
     free((void *)o->of_host);

@@ -19,9 +19,11 @@ struct offline {
     const struct site_reference **of_host; /* the references that ask for facts of the host */
     size_t n_of_host;
     const struct shaped *given_secrets; /* given and borrowed: --secrets is read already; or NULL */
-    bool hides_time;                    /* given */
+    bool hides_time, wants_origins;     /* given */
     bool has_secrets, has_roster, is_read;
-    json_t *unknown; /* as in struct findings */
+    bool has_store;   /* `keys` has the live keys and the catalog */
+    bool is_borrowed; /* the site, but for its marks */
+    json_t *unknown;  /* as in struct findings */
 };
 
 /* Reads the site. Returns 0, or -EINVAL. Faults of
@@ -31,6 +33,10 @@ int offline_read(
 /* The same for an earlier state of the site. It gets the secrets of `newer`, which need not fit. */
 int offline_read_older(struct offline *o, const struct site_input *input,
     const struct offline *newer, struct err *reterr);
+/* For a site that is parsed already, and must outlive o. marks: of the store. The roster is sorted.
+ */
+void offline_borrow(
+    struct offline *o, const struct site *s, struct bytes marks, const struct tree *roster);
 void offline_deinit(struct offline *o);
 
 /* The services of this host. only: of a single service; or NULL. */

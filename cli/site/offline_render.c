@@ -11,6 +11,8 @@
 #include "site_derived.h"
 #include "survey.h"
 
+enum { CATALOG_UNKNOWNS = 2 }; /* the first rows */
+
 static const struct {
     const char *function; /* a pattern of fnmatch */
     const char *text;
@@ -109,11 +111,13 @@ static void note_unknowns(struct offline *o, const struct service *s)
     const bool has_live_keys = s->live.n > (s->parts.catalog.n > 0 ? 1U : 0U);
 
     for (size_t i = 0; i < ARRAY_SIZE(unknowns); i++) {
-        if (calls(o, s, unknowns[i].function)) {
+        const bool is_known = o->has_store && i < CATALOG_UNKNOWNS;
+
+        if (!is_known && calls(o, s, unknowns[i].function)) {
             offline_note(o, s, unknowns[i].text);
         }
     }
-    if (has_live_keys) {
+    if (has_live_keys && !o->has_store) {
         offline_note(o, s, "live keys; only those of the site count");
     }
     if (s->host->address[0] == '\0' && calls(o, s, "hostAddress")) {
@@ -137,8 +141,8 @@ static struct mirror *mirror_for(const struct offline *o, const struct service *
 {
     _cleanup_inputs_ struct inputs *all = inputs_new(NULL);
 
-    for (size_t k = 0; k < s->parts.values.n; k++) {
-        const struct bytes scope = bytes_str(s->parts.values.scopes[k]);
+    for (size_t k = 0; k < s->n_scopes; k++) {
+        const struct bytes scope = bytes_str(s->scopes[k]);
 
         for (size_t i = tree_seek(&o->keys, scope);
              i < o->keys.n && bytes_starts_with(o->keys.entries[i].key, scope); i++) {
@@ -303,7 +307,7 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     struct mirror *m = mirror_for(o, s);
     struct renders a = {.o = o,
         .s = s,
-        .source = {.m = m, .hides_time = o->hides_time},
+        .source = {.m = m, .hides_time = o->hides_time, .wants_origins = o->wants_origins},
         .lacks_labels = s->host->labels[0] == '\0' && calls(o, s, "hostLabel")};
     int rc;
 

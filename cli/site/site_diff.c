@@ -10,6 +10,7 @@
 #include "ini_file.h"
 #include "link_mark.h"
 #include "masked_diff.h"
+#include "scope.h"
 #include "table.h"
 
 enum { TREE_FILES_MIN = 4, ACTION_COLUMNS = 9 /* before the key in a row */ };
@@ -229,7 +230,8 @@ static struct bytes head_of(struct bytes row)
     return bytes_make(row.data, bytes_find(row, BYTES_LITERAL("  "), start));
 }
 
-/* A key may have two blanks too, and the row of a list stands for all keys below it. */
+/* A key may have two blanks too, the row of a list stands for all keys below it, and a row may
+ * quote another layer. */
 static bool is_about_secret(struct bytes row, struct bytes marks)
 {
     const size_t start = MIN(row.len, (size_t)ACTION_COLUMNS);
@@ -242,8 +244,8 @@ static bool is_about_secret(struct bytes row, struct bytes marks)
         return true;
     }
     while (marks.len > 0) {
-        if (bytes_starts_with(layered_key_parse(bytes_cut(&marks, '\n')).setting,
-                layered_key_parse(strbuf_bytes(&below)).setting)) {
+        if (scope_covers(layered_key_parse(bytes_skip(head_of(row), start)).setting,
+                layered_key_parse(bytes_cut(&marks, '\n')).setting)) {
             return true;
         }
     }

@@ -1,0 +1,19 @@
+/* The file and the line of a changed value, and the overrides that hide it. */
+#ifndef DECREE_CLI_VALUE_ORIGINS_H
+#define DECREE_CLI_VALUE_ORIGINS_H
+
+#include "changeset.h"
+
+/* Begin with the first two members. */
+struct value_origins {
+    const struct changeset *c;
+    bool is_for_terminal;
+    size_t n_searches;
+};
+
+/* Appends a row of site_diff_value with its origin, and adds "file", "line" and "overrides" to its
+ * JSON. */
+void value_origins_add(struct value_origins *o, struct key_change k, struct bytes row, json_t *json,
+    struct strbuf *out);
+
+#endif
