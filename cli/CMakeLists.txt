@@ -1,4 +1,4 @@
-set(layers ssh common wait keys trees locks catalog fleet site changeset snapshot adopt apply cluster install page .)
+set(layers ssh common wait keys trees locks catalog fleet site origin changeset snapshot adopt apply cluster install page .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -26,9 +26,9 @@ decree_library(cli
         fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
         fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
         fleet/drift_rows.c fleet/plan_lease.c fleet/plan_queue.c fleet/user_name.c
-        fleet/failed_checks.c fleet/why_inquiry.c fleet/cmd_why.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
+        fleet/failed_checks.c fleet/why_inquiry.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/group_overlap.c fleet/overview.c
-        fleet/cmd_hosts_show.c fleet/hosts_table.c fleet/last_change.c fleet/site_state.c fleet/site_words.c
+        fleet/hosts_table.c fleet/last_change.c fleet/site_state.c fleet/site_words.c
         fleet/cluster_troubles.c fleet/cmd_services.c fleet/site_history.c fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
         cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
@@ -42,6 +42,7 @@ decree_library(cli
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
         PkgConfig::CRYPTO PkgConfig::YAML)
 add_subdirectory(site)
+add_subdirectory(origin)
 add_subdirectory(changeset)
 add_subdirectory(snapshot)
 add_subdirectory(adopt)

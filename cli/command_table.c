@@ -51,7 +51,12 @@ const struct command_row commands[] = {
         .examples = "decree hosts\ndecree hosts 'web*' --state refused,down\n"
                     "decree hosts --limit 10\n"},
     {.command = &cmd_hosts_show, .examples = "decree hosts show web1\n"},
-    {.command = &cmd_why, .examples = "decree why\ndecree why --plan web1 nginx\n"},
+    {.command = &cmd_services, .examples = "decree services\n"},
+    {.command = &cmd_why,
+        .examples = "decree why\ndecree why nginx\ndecree why /web/port\n"
+                    "decree why web2:/etc/nginx/nginx.conf:209\ndecree why --plan web1 nginx\n"},
+    {.command = &cmd_show,
+        .examples = "decree show web2\ndecree show web2 /etc/nginx/nginx.conf\n"},
     {.command = &cmd_page, .examples = "decree page\n"},
     {.command = &cmd_agent_status, .examples = "decree agent status 'web*'\n"},
     {.command = &cmd_agent_render, .examples = "decree agent render --diff\n"},

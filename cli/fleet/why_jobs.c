@@ -127,7 +127,7 @@ json_t *why_jobs(const struct cli *cli, const struct fleet *fleet, const struct 
         const char *note = why_unasked(run, host, n_asked);
         json_t *row;
 
-        if (args->n_words > 0 && host == NULL) {
+        if (args->n_words > 0 && strcmp(args->words[0], "*") != 0 && host == NULL) {
             continue;
         }
         if (args->n_words > 1 && !job_has_name(v3_text(run, "job"), args->words[1])) {

@@ -1,12 +1,14 @@
 /* site check, site render and site diff --rendered. None asks a store or runs a command of a
  * service. */
 #include <errno.h>
+#include <sys/stat.h>
 
 #include "arena.h"
 #include "cmd_site.h"
 #include "colour.h"
 #include "commands.h"
 #include "escape.h"
+#include "fleet_json.h"
 #include "groups.h"
 #include "joining.h"
 #include "progress.h"
@@ -171,12 +173,38 @@ static void print_contents(const struct cli *cli, json_t *contents)
     (void)fflush(stdout);
 }
 
+static bool names_dest(const struct args *args)
+{
+    struct stat st;
+
+    if (args->n_words == 0 || args->words[0][0] != '/') {
+        return false;
+    }
+    return stat(args->words[0], &st) < 0 || !S_ISDIR(st.st_mode);
+}
+
+/* Completes the host from --hosts. */
+static void find_host(const json_t *hosts, struct arena *memory, struct host_facts *host)
+{
+    v3_for_each (listed, json_object_get(hosts, "hosts")) {
+        if (host->name != NULL && host->groups == NULL &&
+            strcmp(v3_text(listed, "host"), host->name) == 0) {
+            const struct texts groups = field_texts(memory, listed, "groups");
+
+            host->groups = (const char *const *)groups.items;
+            host->n_groups = MIN(groups.n, (size_t)SITE_HOST_GROUPS_MAX);
+        }
+    }
+}
+
 static int run_render(struct cli *cli, const struct args *args)
 {
     _cleanup_(findings_deinit) struct findings f = {0};
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_err_ struct err e = {0};
     json_auto_t *hosts = NULL;
+    static const struct args no_directory;
+    const char *dest = names_dest(args) && !args_has(args, FLAG_OUT) ? args->words[0] : NULL;
     struct host_facts host = {.name = args->values[FLAG_HOST_NAME],
         .address = args->values[FLAG_ITS_ADDRESS],
         .labels = args->values[FLAG_ITS_LABELS]};
@@ -184,9 +212,10 @@ static int run_render(struct cli *cli, const struct args *args)
     if (read_groups(args, &memory, &host, &e) < 0 || read_hosts(args, &hosts, &e) < 0) {
         return cmd_fail(-EINVAL, &e);
     }
-    f = site_render(&(struct site_input){site_place_of(args), args->values[FLAG_SECRETS_FROM],
-                        hosts, cli->cluster},
-        &host, args->values[FLAG_OUT]);
+    find_host(hosts, &memory, &host);
+    f = site_render(&(struct site_input){site_place_of(dest != NULL ? &no_directory : args),
+                        args->values[FLAG_SECRETS_FROM], hosts, cli->cluster},
+        &host, (struct render_target){args->values[FLAG_OUT], dest});
     if (args_has(args, FLAG_OUT) || cli->format == OUTPUT_JSON) {
         return finish(cli, &f, false, "written");
     }
@@ -267,13 +296,14 @@ const struct command cmd_site_check = {
 const struct command cmd_site_render = {
     .name = "render",
     .alias = "site render",
-    .usage = "[DIRECTORY]",
+    .usage = "[DIRECTORY|PATH]",
     .traits = COMMAND_NEEDS_SITE,
     .summary = "print the files of a host, without a cluster",
     .details =
         "Runs no command of a service, and needs no login. A site with several groups needs\n"
         "--group, and --to chooses the values of a cluster. Secrets are masked. With --out,\n"
-        "each file is written below that directory instead, at its dest, with its mode.\n",
+        "each file is written below that directory instead, at its dest, with its mode.\n"
+        "With the PATH of a file on the hosts, it prints only this file, and finds its group.\n",
     .flags = {FLAG(HOST_NAME), FLAG(ITS_GROUPS), FLAG(OUT), FLAG(ITS_ADDRESS), FLAG(ITS_LABELS),
         FLAG(SECRETS_FROM), FLAG(HOSTS_FROM)},
     .run = run_render,

@@ -116,6 +116,33 @@ const struct site_group *site_find_group(const struct site *s, const char *name)
     return NULL;
 }
 
+bool site_dest_matches(const char *dest, const char *path)
+{
+    static const char *const words[] = {SERVICE_SET_NAME, SITE_HOST_WORD, SITE_ANY_HOST};
+    _cleanup_free_ char *pattern = xstrdup(dest);
+
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        _cleanup_free_ char *before = pattern;
+
+        pattern = text_replace(before, words[i], "*");
+    }
+    return strcmp(dest, path) == 0 || fnmatch(pattern, path, FNM_PATHNAME | FNM_NOESCAPE) == 0;
+}
+
+bool site_group_makes(const struct site_group *g, const char *path)
+{
+    const json_t *unused;
+    const char *dest;
+
+    json_object_foreach(g->dests, dest, unused)
+    {
+        if (site_dest_matches(dest, path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct str_list site_group_restarted_units(const struct site_group *g, const char *service)
 {
     struct str_list units = {0};

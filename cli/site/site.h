@@ -138,6 +138,9 @@ bool site_is_list_file(const char *path);
 void site_drop_own_files(struct site *s);
 bool site_is_group_name(const char *name);
 const struct site_group *site_find_group(const struct site *s, const char *name);
+/* Whether a dest with the words of a set or of a host, as a section has it, stands for the path. */
+bool site_dest_matches(const char *dest, const char *path);
+bool site_group_makes(const struct site_group *g, const char *path);
 /* Whether any service of the group has a verify command, or announces a check. */
 bool site_group_verifies(const struct site_group *g);
 /* The earliest `order` of all services; or NULL. */

@@ -435,15 +435,16 @@ static void collect_files(
     }
 }
 
-/* Returns NULL with a mistake unless a single group has services. */
-static const char *only_group(const struct site *s, struct findings *f)
+/* Returns NULL with a mistake unless a single group has services, or this dest if it is not NULL.
+ */
+static const char *only_group(const struct site *s, const char *dest, struct findings *f)
 {
     json_auto_t *names = json_array();
     _cleanup_free_ char *list = NULL, *line = NULL;
     const char *found = NULL;
 
     for (size_t i = 0; i < s->n_groups; i++) {
-        if (s->groups[i].config->n > 0) {
+        if (dest != NULL ? site_group_makes(&s->groups[i], dest) : s->groups[i].config->n > 0) {
             found = s->groups[i].name;
             json_array_append_new(names, json_string(found));
         }
@@ -453,7 +454,13 @@ static const char *only_group(const struct site *s, struct findings *f)
     }
     list = names_brief(names);
     line = xasprintf("the site has several groups (%s); choose with --group", list);
-    findings_add(f->mistakes, bytes_str(found != NULL ? line : "the site has no service"));
+    if (found == NULL) {
+        free(line);
+        line = dest != NULL
+            ? xasprintf("%s is neither a directory nor a file that the site makes", dest)
+            : xstrdup("the site has no service");
+    }
+    findings_add(f->mistakes, bytes_str(line));
     return NULL;
 }
 
@@ -484,8 +491,22 @@ static void render_host(
     }
 }
 
+static void keep_only(const char *dest, struct findings *f)
+{
+    json_t *kept = json_pack("{s:O*}", dest, json_object_get(f->contents, dest));
+    _cleanup_free_ char *line =
+        xasprintf("this host gets no file %s; check --host and --group", dest);
+
+    json_decref(f->contents);
+    f->contents = kept;
+    f->n_files = json_object_size(kept);
+    if (f->n_files == 0 && json_object_size(f->mistakes) == 0) {
+        findings_add(f->mistakes, bytes_str(line));
+    }
+}
+
 struct findings site_render(
-    const struct site_input *input, const struct host_facts *host, const char *out)
+    const struct site_input *input, const struct host_facts *host, struct render_target to)
 {
     _cleanup_(offline_deinit) struct offline o = {0};
     struct findings f = read_site(&o, input, false);
@@ -496,14 +517,14 @@ struct findings site_render(
 
     facts.name = host->name != NULL ? host->name : SITE_ANY_HOST;
     if (host->groups == NULL && json_object_size(f.mistakes) == 0) {
-        group = only_group(&o.site, &f);
+        group = only_group(&o.site, to.dest, &f);
         facts.groups = &group;
         facts.n_groups = 1;
     }
-    if (out == NULL) {
+    if (to.out == NULL) {
         f.contents = json_object();
     } else if (json_object_size(f.mistakes) == 0) {
-        fd = open_out(out, &e);
+        fd = open_out(to.out, &e);
     }
     findings_add(f.mistakes, bytes_str(e.text != NULL ? e.text : ""));
     for (size_t i = 0; i < host->n_groups && o.is_read; i++) {
@@ -516,5 +537,9 @@ struct findings site_render(
     if (json_object_size(f.mistakes) == 0) {
         render_host(&o, &facts, fd, &f);
     }
+    if (to.dest != NULL) {
+        keep_only(to.dest, &f);
+    }
+    findings_locate(&f, &o.site, input->directory);
     return f;
 }

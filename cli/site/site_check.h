@@ -30,10 +30,16 @@ void findings_deinit(struct findings *f);
 
 /* Without input->cluster, it checks each cluster of the site. */
 struct findings site_check(const struct site_input *input);
-/* out: a new or empty directory, or NULL. A host without a name stands for any host, and a host
+/* At most a single member is set. */
+struct render_target {
+    const char *out;  /* a new or empty directory */
+    const char *dest; /* the only wanted file */
+};
+
+/* A host without a name stands for any host, and a host
  * whose groups are NULL is in the site's only group. */
 struct findings site_render(
-    const struct site_input *input, const struct host_facts *host, const char *out);
+    const struct site_input *input, const struct host_facts *host, struct render_target to);
 
 /* Renders each host of input->hosts, or else each group, from both directories. `input` names the
  * newer directory. Appends {"dest", "service", "action", "hosts", "groups", "diff"} to the array

@@ -1,18 +1,22 @@
 /* why: a row for each failed service, from the records. If a service has the output of a
- * command, the host is asked for it. */
+ * command, the host is asked for it. A word with a slash is a value or a file (why_path.h). */
 #include <errno.h>
 
+#include "cmd_services.h"
 #include "commands.h"
 #include "failed_checks.h"
 #include "fleet_pages.h"
 #include "hint.h"
 #include "job_record.h"
+#include "job_rows.h"
 #include "last_change.h"
+#include "shell_word.h"
 #include "site_words.h"
 #include "table.h"
 #include "version_keys.h"
 #include "why_inquiry.h"
 #include "why_jobs.h"
+#include "why_path.h"
 
 /* The file of an earlier failure may still be there. A held host quotes another host. */
 static bool has_output(const struct service_line *line)
@@ -159,6 +163,28 @@ static void name_silent_hosts(const struct fleet *fleet)
     }
 }
 
+static void print_past(
+    struct cli *cli, const struct fleet *fleet, const struct args *args, bool is_well)
+{
+    show_failed_apply(cli->rpc, fleet, args, is_well);
+    if (fleet->has_majority) {
+        failed_checks_show_dry_run(cli->rpc, fleet, args->n_words > 1 ? args->words[1] : NULL);
+    }
+}
+
+static void advise_on_edits(const json_t *rows)
+{
+    v3_for_each (row, rows) {
+        if (strcmp(v3_text(row, "state"), service_state_name(SERVICE_EDITED)) == 0) {
+            _cleanup_free_ char *host = shell_word(v3_text(row, "host"));
+
+            hint_printf(
+                stdout, "For the edited lines, run in the site: decree plan --diff %s\n", host);
+            return;
+        }
+    }
+}
+
 static int read_hosts(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
 {
     struct read_list hosts = {.is_serializable = true}, failures = {0};
@@ -177,7 +203,76 @@ static int read_hosts(struct cli *cli, const char *pattern, struct fleet *ret, s
     return r;
 }
 
-static int run_why(struct cli *cli, const struct args *args)
+/* ---- a service or a job on all hosts ---- */
+
+/* A job without a failed run shows its runs. */
+static int explain_job(struct cli *cli, const struct args *args)
+{
+    _cleanup_(job_rows_deinit) struct job_rows jobs = {0};
+    _cleanup_err_ struct err e = {0};
+
+    (void)job_rows_read(cli, &jobs, NULL);
+    v3_for_each (job, jobs.all) {
+        if (!job_has_name(v3_text(job, "job"), args->words[0])) {
+            continue;
+        }
+        if (cli->format == OUTPUT_JSON) {
+            (void)puts("[]");
+        } else {
+            (void)cmd_jobs.run(cli, args);
+        }
+        return EXIT_DONE;
+    }
+    return cmd_fail(err_set(&e, CMD_SAID_NO,
+                        "there is no host \"%s\", and no such service or job; see decree hosts, "
+                        "decree services and decree jobs",
+                        args->words[0]),
+        &e);
+}
+
+static int explain_name(struct cli *cli, const struct args *args)
+{
+    char *words[] = {(char[]){"*"}, args->words[0]};
+    const struct args on_all = {.words = words, .n_words = 2};
+    _cleanup_err_ struct err e = {0};
+    _cleanup_fleet_ struct fleet fleet = {0};
+    json_auto_t *rows = json_array(), *questions = json_object(), *services = NULL, *jobs = NULL;
+    struct inquiry x = {.rows = rows, .questions = questions};
+    int r = read_hosts(cli, NULL, &fleet, &e);
+
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    for (size_t i = 0; i < fleet.n; i++) {
+        const struct service_line *s = host_record_service(fleet.hosts[i], words[1]);
+
+        if (s != NULL && s->state != SERVICE_OK) {
+            add_row(&x, fleet.hosts[i], s->name);
+        }
+    }
+    services = services_list(&fleet, words[1]);
+    jobs = why_jobs(cli, &fleet, &on_all);
+    if (json_array_size(services) + json_array_size(jobs) == 0) {
+        return explain_job(cli, args);
+    }
+    (void)json_array_extend(rows, jobs);
+    r = inquiry_ask(&x, cli->rpc, &e);
+    if (cli->format == OUTPUT_JSON) {
+        cmd_print_json(rows);
+    } else {
+        if (json_array_size(services) > 0) {
+            services_print(services);
+            (void)fputs(json_array_size(rows) > 0 ? "\n" : "", stdout);
+        }
+        print_rows(rows);
+        print_past(cli, &fleet, &on_all, json_array_size(rows) == 0);
+    }
+    return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+/* ---- the command ---- */
+
+static int explain_hosts(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
@@ -192,6 +287,9 @@ static int run_why(struct cli *cli, const struct args *args)
         add_host(&x, fleet.hosts[i], args);
     }
     rpc_catch_interrupts(cli->rpc); /* an open question would keep plans waiting */
+    if (r == 0 && args->n_words == 1 && fleet.n == 0) {
+        return explain_name(cli, args);
+    }
     if (r == 0 && !x.is_of_plan && fleet.has_majority) {
         jobs = why_jobs(cli, &fleet, args);
         (void)json_array_extend(rows, jobs);
@@ -213,21 +311,34 @@ static int run_why(struct cli *cli, const struct args *args)
             name_silent_hosts(&fleet);
         }
         print_rows(rows);
+        advise_on_edits(rows);
         if (r == 0 && !x.is_of_plan) {
-            show_failed_apply(cli->rpc, &fleet, args, json_array_size(rows) == 0);
-        }
-        if (r == 0 && !x.is_of_plan && fleet.has_majority) {
-            failed_checks_show_dry_run(cli->rpc, &fleet, args->n_words > 1 ? args->words[1] : NULL);
+            print_past(cli, &fleet, args, json_array_size(rows) == 0);
         }
     }
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
 
+static int run_why(struct cli *cli, const struct args *args)
+{
+    const bool has_path = args->n_words > 0 && strchr(args->words[args->n_words - 1], '/') != NULL;
+
+    return has_path && !args_has(args, FLAG_OF_PLAN) ? why_path(cli, args)
+                                                     : explain_hosts(cli, args);
+}
+
 const struct command cmd_why = {
     .name = "why",
-    .usage = "[HOST] [SERVICE]",
-    .summary = "show why hosts refuse a change, with the output of the failed command",
-    .details = "Without HOST it shows all failed services. HOST may be a pattern, as in 'web*'.\n"
+    .usage = "[SUBJECT] [SERVICE]",
+    .summary = "explain a failure, or find the origin of a value, a file or a line",
+    .details = "Without SUBJECT it shows all failed services, with the output of their commands.\n"
+               "\n"
+               "  web3, 'web*'       the failures of these hosts, or only of their SERVICE\n"
+               "  nginx, invoices    a service or a job, on all hosts\n"
+               "  /web/port          a value: its files, its hosts, and its templates\n"
+               "  /etc/motd          a file: its service and its template\n"
+               "  web3:/etc/motd:7   a line: the line of its template, and its values\n"
+               "\n"
                "If the last apply, plan or restart has failed, its hosts follow. A service with\n"
                "a systemd: job also shows the state and the last journal lines of its unit.\n"
                "A failed job shows the journal of its run; SERVICE may name such a job.\n"

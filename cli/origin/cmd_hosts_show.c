@@ -6,6 +6,7 @@
 #include "fleet_pages.h"
 #include "hint.h"
 #include "host_rows.h"
+#include "host_view.h"
 #include "shell_word.h"
 #include "site_words.h"
 #include "table.h"
@@ -16,6 +17,7 @@ struct shown_host {
     const struct host_row *row;
     const struct host_record *record; /* NULL if the cluster only denies the host */
     const struct site_state *site;
+    const json_t *files; /* as from host_view_files; or NULL */
 };
 
 static char *version_of(const struct shown_host *h)
@@ -56,10 +58,19 @@ static char *time_of(int64_t time_ms)
         text_age((int64_t)clock_wall_ms() - time_ms).text);
 }
 
-static char *files_of(const struct service_line *s)
+/* A record has only the first files, and the pattern of a set. */
+static char *files_of(const struct service_line *s, const json_t *files)
 {
     struct strbuf text = {0};
 
+    v3_for_each (file, files) {
+        if (strcmp(v3_text(file, "service"), s->name) == 0 && s->from[0] != '\0') {
+            strbuf_printf(&text, "%s%s", text.len > 0 ? ", " : "", v3_text(file, "dest"));
+        }
+    }
+    if (text.len > 0) {
+        return strbuf_take_cstr(&text);
+    }
     strbuf_append_str(&text, s->dest);
     for (size_t i = 0; i < s->more_dests.n; i++) {
         strbuf_printf(&text, ", %s", s->more_dests.items[i]);
@@ -84,7 +95,7 @@ static void print_updates(const struct service_line *s)
     }
 }
 
-static void print_service(const struct service_line *s)
+static void print_service(const struct service_line *s, const json_t *files)
 {
     (void)putchar('\n');
     print_field("service",
@@ -93,7 +104,7 @@ static void print_service(const struct service_line *s)
     print_field("state", xstrdup(s->is_behind ? "behind" : s->state_name));
     print_field("since", time_of(s->since_ms));
     print_field("reason", reason_sentence(&s->reason, NULL));
-    print_field("files", files_of(s));
+    print_field("files", files_of(s, files));
     print_field("changed", time_of(s->file_changed_ms));
     print_field("reloaded", time_of(s->reloaded_ms));
     print_updates(s);
@@ -159,13 +170,25 @@ static void print_host(const struct shown_host *h, const json_t *applies)
         print_head(h);
     }
     host_record_for_each (s, h->record) {
-        print_service(s);
+        print_service(s, h->files);
     }
     print_applies(applies);
     if (h->record != NULL && (row->state == HOST_DOWN || row->state == HOST_REFUSED)) {
         hint_printf(stdout, "\nFor the output of its failed commands, run: decree why %s%s\n",
             row->name[0] == '-' ? "-- " : "", word);
     }
+}
+
+/* NULL without the permission for versions. */
+static json_t *list_files(struct cli *cli, const struct host_record *record)
+{
+    _cleanup_live_site_ struct live_site live = {0};
+
+    if (record == NULL || record->head.groups.n == 0 ||
+        live_site_read(&live, cli->rpc, NULL) != 0) {
+        return NULL;
+    }
+    return host_view_files(&live, record);
 }
 
 static int run_show(struct cli *cli, const struct args *args)
@@ -175,7 +198,7 @@ static int run_show(struct cli *cli, const struct args *args)
     _cleanup_(host_rows_deinit) struct host_rows all = {.pattern = name, .states = UINT_MAX};
     _cleanup_fleet_ struct fleet fleet = {0};
     struct shown_host h = {.site = &all.site};
-    json_auto_t *applies = NULL, *json = NULL;
+    json_auto_t *applies = NULL, *json = NULL, *files = NULL;
     int r = host_rows_read(&all, cli, &e);
 
     r = r != 0 ? r : fleet_read(cli, name, &fleet, &e);
@@ -196,6 +219,7 @@ static int run_show(struct cli *cli, const struct args *args)
         (void)json_object_set(json, "applies", applies);
         cmd_print_json(json);
     } else {
+        h.files = files = list_files(cli, h.record);
         fleet_warn(&(struct fleet){.n = all.n, .has_majority = all.has_majority});
         print_host(&h, applies);
     }
