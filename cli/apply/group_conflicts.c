@@ -1,4 +1,4 @@
-/* The first group of a host wins. But that order comes from past commands, and git does not show
+/* The first group of a host wins. But the order comes from past commands, and git does not show
  * it: two hosts of the same groups may differ. */
 #include "group_conflicts.h"
 
@@ -10,7 +10,7 @@ enum { WARNINGS_MAX = 20 };
 struct search {
     const struct changeset *c;
     const char *groups[2];
-    struct str_list named; /* the settings of this pair that have a warning; of a list, its own */
+    struct str_list named; /* the settings of this pair with a warning; of a list, its own */
     size_t n_warnings;
     struct strbuf *out;
 };

@@ -1,4 +1,4 @@
-/* Values that two groups of a host set differently. */
+/* Finds the values on which two groups of a host disagree. */
 #ifndef DECREE_CLI_GROUP_CONFLICTS_H
 #define DECREE_CLI_GROUP_CONFLICTS_H
 

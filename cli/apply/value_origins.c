@@ -14,7 +14,7 @@
 
 enum { SEARCHES_MAX = 100 /* each goes through all hosts */ };
 
-/* An entry of the site that wins on some hosts. */
+/* An entry of the site, and the hosts on which it wins. */
 struct override {
     const struct tree_entry *e;
     json_t *hosts;
@@ -22,7 +22,7 @@ struct override {
 
 struct overrides {
     struct override *all;
-    size_t n, n_users; /* the hosts that get the changed value */
+    size_t n, n_users; /* hosts with the changed value */
 };
 
 static void overrides_deinit(struct overrides *x)

@@ -1,4 +1,4 @@
-/* The file and the line of a changed value, and the overrides that hide it. */
+/* The file and the line of a changed value, and its overrides. */
 #ifndef DECREE_CLI_VALUE_ORIGINS_H
 #define DECREE_CLI_VALUE_ORIGINS_H
 

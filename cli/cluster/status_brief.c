@@ -1,4 +1,4 @@
-/* In an incident, a person wants to know what is broken, and since when. So a row has only the
+/* In an incident, a person needs each trouble and its age. So a row has only the
  * facts, and each piece of advice follows once. */
 #include "status_brief.h"
 

@@ -9,7 +9,7 @@
 
 /* Counts characters. A wide character counts as one, which only costs alignment. */
 size_t text_width(struct bytes text);
-/* Takes the words that fit a line. */
+/* Takes the words of the next line. */
 struct bytes text_take_line(struct bytes *text, size_t width);
 /* cells: escaped; the titles, then row by row. */
 void table_layout_print(char *const *cells, size_t n, size_t n_columns, size_t width, FILE *out);

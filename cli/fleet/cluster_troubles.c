@@ -50,7 +50,7 @@ _printf_(2, 3) static void add_line(json_t *lines, const char *format, ...)
 
 /* ---- members ---- */
 
-/* A member that hangs keeps its link, but sends no report. */
+/* A hanging member keeps its link, but sends no report. */
 static bool is_lost_voter(const json_t *member, const json_t *overview)
 {
     const json_t *vitals =

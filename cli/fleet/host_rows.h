@@ -25,7 +25,7 @@ struct host_row {
     char *groups;
     char *services;   /* such as "3 of 3 ok, from lb, web" */
     char *trouble;    /* of its worst service, without a remedy; or NULL */
-    int64_t since_ms; /* of that trouble; 0: unknown */
+    int64_t since_ms; /* of this trouble; 0: unknown */
     char *reason;
     json_t *notes; /* NULL if there are none */
     char *json;    /* with -o json: the whole host */

@@ -1,4 +1,4 @@
-/* People ask what has changed yesterday, and whether it is still live. Scripts get the columns of
+/* People look for yesterday's changes, and whether they are still live. Scripts get the columns of
  * `decree site log` instead. */
 #include "site_history.h"
 

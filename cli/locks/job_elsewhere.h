@@ -1,4 +1,4 @@
-/* `decree jobs NAME --run` on a machine that lacks the job. */
+/* `decree jobs NAME --run` on a machine without the job. */
 #ifndef DECREE_CLI_JOB_ELSEWHERE_H
 #define DECREE_CLI_JOB_ELSEWHERE_H
 

@@ -1,4 +1,4 @@
-/* A survey also sees the branches that no host takes. */
+/* A survey sees all branches, taken or not. */
 #include "site_uses.h"
 
 #include <fnmatch.h>

@@ -62,7 +62,7 @@ static void print_list(const struct site_state *s)
     table_print(t, stdout);
 }
 
-/* Leaves the entries that --since and --limit ask for. */
+/* Applies --since and --limit. */
 static int shorten_list(const struct args *args, struct site_state *s, struct err *reterr)
 {
     int64_t since_ms = 0, limit = 0;

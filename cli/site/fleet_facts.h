@@ -6,7 +6,7 @@
 #include "host_facts.h"
 #include "tree.h"
 
-/* Adds each host to the groups that it reports, and sorts. */
+/* Adds each host to its reported groups, and sorts. */
 void roster_add_fleet(struct tree *roster, const struct fleet *fleet);
 /* The result is borrowed from the record. */
 struct host_facts roster_facts_of(const struct host_record *host);

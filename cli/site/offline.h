@@ -33,7 +33,7 @@ int offline_read(
 /* The same for an earlier state of the site. It gets the secrets of `newer`, which need not fit. */
 int offline_read_older(struct offline *o, const struct site_input *input,
     const struct offline *newer, struct err *reterr);
-/* For a site that is parsed already, and must outlive o. marks: of the store. The roster is sorted.
+/* For a parsed site, which must outlive o. marks: of the store. The roster is sorted.
  */
 void offline_borrow(
     struct offline *o, const struct site *s, struct bytes marks, const struct tree *roster);

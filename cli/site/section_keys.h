@@ -16,7 +16,7 @@ struct site_section {
 
 /* The words of its option `keys`, the caller's. Empty if it needs none, or computes its paths. */
 struct str_list section_keys_infer(const struct site_section *x);
-/* Whether the section may have that option. */
+/* Whether the section may have this option. */
 bool section_takes_keys(const struct service_file *f);
 
 #endif

@@ -115,7 +115,7 @@ struct site {
     struct site_group *groups;
     size_t n_groups;
     struct strbuf notes;  /* of site_lint: advice that fails no --strict */
-    struct strbuf typos;  /* of site_lint: its warnings about values that nothing reads */
+    struct strbuf typos;  /* of site_lint: its warnings about unread values */
     struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
     struct strbuf faults, warnings; /* lines about services and templates */
 };

@@ -24,7 +24,7 @@ static char *infer_at(const struct site_section *x)
     return text.len > 0 ? strbuf_take_cstr(&text) : NULL;
 }
 
-/* Whether the section that begins before these lines has the option `keys`. */
+/* Whether the section of these lines has the option `keys`. */
 static bool has_keys(struct bytes lines)
 {
     _cleanup_ini_ struct ini ini = {0};
@@ -131,7 +131,7 @@ static void rewrite_group(struct site *s, const struct site_group *g, struct byt
     }
 }
 
-/* only: the files that may change; NULL: all. */
+/* only: no other file may change; NULL: all may. */
 static int infer_keys(
     struct site *s, struct bytes further_marks, const struct tree *only, struct err *reterr)
 {

@@ -1,4 +1,4 @@
-/* Errors, warnings and notes about a site, in a form that editors can follow:
+/* Errors, warnings and notes about a site, in a form for people and editors:
  *
  *     site/values.yaml:3: error: the cause
  *         3 |    keepalive: 65
