@@ -48,7 +48,7 @@ decree_library(agent
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
-        change/change_edits.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
+        change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/kept_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/shrink_guard.c change/template_edits.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c

@@ -9,6 +9,7 @@
 #include "change_swap.h"
 #include "change_units.h"
 #include "check_run.h"
+#include "edit_advice.h"
 #include "rollback.h"
 #include "service_facts.h"
 #include "state_queue.h"
@@ -25,10 +26,25 @@ static bool reports_edits(const struct change *c)
     return c->only_drift && !c->is_owed && c->checkpoint == NULL;
 }
 
+static void name_edit(struct file_job *job)
+{
+    const struct change_file *f = edit_advice_find(&job->change);
+    const char *dest = f != NULL ? f->dest : "a file";
+    _cleanup_free_ char *advice = job->change.s->group != NULL ? edit_advice(&job->change) : NULL;
+
+    if (advice != NULL) {
+        (void)err_set(&job->error, -EEXIST, "%s was changed on this host; %s", dest, advice);
+        return;
+    }
+    (void)err_set(&job->error, -EEXIST,
+        "%s was changed on this host. The next change of its values replaces it; drift = repair "
+        "does so at once",
+        dest);
+}
+
 static enum staged_as judge(struct file_job *job, int outcome)
 {
     const struct change *c = &job->change;
-    size_t i = 0;
 
     if (outcome == CHANGE_SAME && !reports_edits(c)) {
         return STAGED_SAME;
@@ -39,14 +55,7 @@ static enum staged_as judge(struct file_job *job, int outcome)
         return leave(job, SERVICE_WAITING);
     }
     if (c->only_drift && !c->repairs_drift) {
-        while (i < c->n && !c->files[i].is_edited) {
-            i++;
-        }
-        (void)err_set(&job->error, -EEXIST,
-            "%s was changed on this host. The next change of its values replaces it; %s does so at "
-            "once",
-            i < c->n ? c->files[i].dest : "a file",
-            c->s->group != NULL ? "decree apply --repair" : "drift = repair");
+        name_edit(job);
         return leave(job, SERVICE_EDITED);
     }
     job->staged.is_shrunk = job->is_guarded && change_is_shrunk(c, job->rendered, &job->error);

@@ -13,6 +13,7 @@
 #include "plan_units.h"
 #include "check_run.h"
 #include "crc32c.h"
+#include "edit_advice.h"
 #include "host_record.h"
 #include "job_check.h"
 #include "kept_values.h"
@@ -486,6 +487,22 @@ static int64_t digest_of_own_changes(const struct change *c, const struct render
     return (int64_t)digest << 1; /* judge_equal_files has the lowest bit */
 }
 
+static void finish_edited(struct plan_service *t)
+{
+    _cleanup_free_ char *advice = edit_advice(&t->change);
+    _cleanup_free_ char *note = xasprintf("edited on the host; %s", advice);
+
+    t->line.canary.group = NULL;
+    finish(t, PLAN_NO_CHECK, note);
+}
+
+/* The version takes an edit over. The program may not have loaded it, so the host reloads, and that
+ * needs a check and a turn. */
+static bool loads_edit(const struct plan_service *t)
+{
+    return t->job_rc == 0 && t->is_concerned && t->change.is_owed && !t->change.record.is_owed;
+}
+
 static void judge_files(struct plan_service *t)
 {
     const struct change *c = &t->change;
@@ -493,21 +510,22 @@ static void judge_files(struct plan_service *t)
     t->line.canary.restarts = t->line.canary.restarts || reloads_restart(c, t->present);
     t->line.canary.pace = reloads_pace(t->s, t->line.canary.restarts);
     t->line.is_edit =
-        t->job_rc == 0 && c->only_drift && t->question.wants_edits && t->s->group != NULL;
+        t->job_rc == 0 && c->only_drift && t->question.wants_edits &&
+        t->s->group != NULL && !loads_edit(t);
     if (t->job_rc == 0) {
         change_note_left_out(c, &t->rendered);
         t->line.canary.is_unstarted = t->present != NULL && c->record.revision == 0;
         t->line.canary.branches ^= digest_of_own_changes(c, &t->rendered);
-        t->is_unchanged = c->n_changed == 0;
+        t->is_unchanged = c->n_changed == 0 && !loads_edit(t);
         t->is_concerned = t->is_concerned || plan_line_has_drift(&t->line, DRIFT_RESTORE) ||
  (t->env.has_new_list && gives_up_files(c));
     }
     if (t->line.is_edit && !t->question.repairs) {
-        t->line.canary.group = NULL;
-        finish(t, PLAN_NO_CHECK, "edited on the host; decree apply --repair restores it");
+        finish_edited(t);
     } else if (t->is_unchanged && ((c->is_adoption && c->has_new_commands) || takes_part_unchanged(t))) {
         judge_equal_files(t);
-    } else if (t->job_rc == 0 && !t->line.is_edit && (c->n_changed == 0 || c->only_drift)) {
+    } else if (t->job_rc == 0 && !t->line.is_edit && !loads_edit(t) &&
+        (c->n_changed == 0 || c->only_drift)) {
         finish_unchanged(t);
     } else if (!t->line.is_edit && !t->is_concerned) {
         finish_silently(t);
