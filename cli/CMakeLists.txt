@@ -19,7 +19,7 @@ decree_library(cli
         locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
         locks/cmd_once.c locks/guard.c locks/lock.c locks/output_tail.c
         locks/lasting_lock.c locks/once_calendar.c locks/run_as.c locks/session.c locks/slot.c
-        locks/descendants.c locks/job_elsewhere.c locks/job_forget.c locks/job_request.c locks/job_rows.c locks/job_start.c
+        locks/descendants.c locks/job_elsewhere.c locks/job_forget.c locks/job_losses.c locks/job_request.c locks/job_rows.c locks/job_start.c
         locks/once_local.c locks/once_run.c locks/once_section.c locks/once_turn.c
         catalog/cmd_announce.c catalog/cmd_catalog.c
         fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c

@@ -87,6 +87,28 @@ int64_t job_success_ms(const json_t *runs)
     return newest;
 }
 
+void job_set_losses(json_t *object, const json_t *runs)
+{
+    int64_t stopped_ms = 0, overran_ms = 0;
+
+    for (size_t i = 0; i < json_array_size(runs); i++) {
+        const json_t *run = json_array_get(runs, i);
+        const int64_t every_ms =
+            json_object_get(run, "on") != NULL ? field_count(run, "every_ms") : 0;
+
+        stopped_ms = MAX(stopped_ms, field_count(run, "stopped_ms"));
+        overran_ms = MAX(overran_ms, field_count(run, "overran_ms"));
+        /* The wait for background processes ends at the next due time, and so is no overrun. */
+        if (json_object_get(run, "stopped") != NULL) {
+            stopped_ms = MAX(stopped_ms, field_count(run, "started_ms"));
+        } else if (every_ms > 0 && field_count(run, "took_ms") > every_ms) {
+            overran_ms = MAX(overran_ms, field_count(run, "started_ms"));
+        }
+    }
+    field_set_count(object, "stopped_ms", stopped_ms);
+    field_set_count(object, "overran_ms", overran_ms);
+}
+
 static bool have_same_host(const json_t *a, const json_t *b)
 {
     return json_equal(json_object_get(a, "host"), json_object_get(b, "host")) != 0;

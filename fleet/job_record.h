@@ -12,7 +12,7 @@
  *
  * The run of a section [job] has "agent": its host in `decree hosts`. It may have "request": a
  * number from `decree jobs --run`; "aborted"; and "stopped": the names of stopped background
- * processes. */
+ * processes. "stopped_ms" and "overran_ms" are as in job_set_losses, for the runs before it. */
 #ifndef DECREE_FLEET_JOB_RECORD_H
 #define DECREE_FLEET_JOB_RECORD_H
 
@@ -67,6 +67,9 @@ struct job_status job_status_now(
     const struct job_schedule *schedule, const json_t *run, int64_t holder, int64_t now_ms);
 /* The end of the last successful run, in milliseconds since 1970; or 0. */
 int64_t job_success_ms(const json_t *runs);
+/* Sets "stopped_ms" and "overran_ms" of the object: the start of the newest of these runs that had
+ * processes stopped, and of the newest that outlasted its next due time. */
+void job_set_losses(json_t *object, const json_t *runs);
 /* The start of the failure that followed the last success; 0 if the runs show no such change. */
 int64_t job_failing_since_ms(const json_t *runs);
 /* The newest run with this "request", borrowed; or NULL. */

@@ -409,12 +409,26 @@ static void take_role(struct change *c, const char *host, const char *group)
     }
 }
 
+/* The caller's. */
+static char *describe_jobs(const json_t *jobs)
+{
+    _cleanup_free_ char *names = cmd_join(jobs, ", ");
+
+    if (json_array_size(jobs) == 0) {
+        return xstrdup("");
+    }
+    return xasprintf(
+        "But these jobs stop there, at the latest when you uninstall Decree: %s\n"
+        "If they came from a crontab, give its lines back to cron there: they are comments now.\n",
+        names);
+}
+
 static int run_remove(struct cli *cli, const struct args *args)
 {
     const char *group = args->words[0];
     _cleanup_(change_deinit) struct change c = change_begin(cli);
-    json_auto_t *hosts = named_hosts(&c.calls, args), *left = json_array();
-    _cleanup_free_ char *names = NULL;
+    json_auto_t *hosts = named_hosts(&c.calls, args), *left = json_array(), *jobs = NULL;
+    _cleanup_free_ char *names = NULL, *of_jobs = NULL;
     _cleanup_fleet_ struct fleet fleet = {0};
 
     v3_for_each (name, hosts) {
@@ -437,6 +451,7 @@ static int run_remove(struct cli *cli, const struct args *args)
     if (c.calls.outcome != 0) {
         return cmd_fail(c.calls.outcome, &c.calls.err);
     }
+    jobs = job_list_of_hosts(cli, group, left);
     v3_for_each (name, left) {
         job_forget_host(cli->rpc, group, json_string_value(name));
     }
@@ -444,9 +459,11 @@ static int run_remove(struct cli *cli, const struct args *args)
     warn_of_pins(&fleet, left, "it is held, and keeps its services");
     names = cmd_join(left, ", ");
     if (names[0] != '\0' || cli->format == OUTPUT_JSON) {
-        (void)cmd_say(cli, json_pack("{s:s, s:O}", "group", group, "hosts", left),
-            "No longer in the group %s: %s\nThe files of its services stay where they are.\n",
-            group, names);
+        of_jobs = describe_jobs(jobs);
+        (void)cmd_say(cli,
+            json_pack("{s:s, s:O, s:O}", "group", group, "hosts", left, "jobs", jobs),
+            "No longer in the group %s: %s\nThe files of its services stay where they are.\n%s",
+            group, names, of_jobs);
     }
     return json_equal(left, hosts) ? EXIT_DONE : EXIT_SAID_NO;
 }

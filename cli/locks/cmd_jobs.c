@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "hint.h"
+#include "job_losses.h"
 #include "job_rows.h"
 #include "job_start.h"
 #include "lock.h"
@@ -212,6 +213,7 @@ static int show_jobs(const struct cli *cli, const char *name)
         json_auto_t *shown = name != NULL ? json_incref(rows.all) : fold_hosts(rows.all);
 
         print_runs(shown);
+        job_losses_print(rows.all);
     }
     return rows.are_well ? EXIT_DONE : EXIT_SAID_NO;
 }

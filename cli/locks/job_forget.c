@@ -3,7 +3,38 @@
 #include "job_forget.h"
 
 #include "job_host.h"
+#include "job_rows.h"
 #include "selection.h"
+
+static bool has_text(const json_t *list, const json_t *text)
+{
+    v3_for_each (item, list) {
+        if (json_equal(item, text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+json_t *job_list_of_hosts(const struct cli *cli, const char *group, const json_t *hosts)
+{
+    _cleanup_(job_rows_deinit) struct job_rows rows = {0};
+    _cleanup_free_ char *prefix = xasprintf("%s.", group);
+    json_t *names = json_array();
+
+    (void)job_rows_read(cli, &rows, NULL);
+    v3_for_each (row, rows.all) {
+        json_t *name = json_object_get(row, "job");
+        const bool is_theirs =
+            !job_row_is_of_host(row) || has_text(hosts, json_object_get(row, "host"));
+
+        if (is_theirs && !has_text(names, name) &&
+            bytes_starts_with(bytes_str(v3_text(row, "job")), bytes_str(prefix))) {
+            (void)json_array_append(names, name);
+        }
+    }
+    return names;
+}
 
 void job_forget_host(struct rpc *rpc, const char *group, const char *host)
 {

@@ -112,6 +112,7 @@ static bool list_job(json_t *rows, const struct job *job, enum listing listing)
     }
     row = run != NULL ? json_incref(run) : row_without_run();
     (void)json_object_set_new(row, "success_ms", json_integer(job_success_ms(job->runs)));
+    job_set_losses(row, job->runs);
     add_status(row, job->name, &s);
     if (s.has_calendar) {
         (void)json_object_update_new(

@@ -45,6 +45,7 @@ static int run_now(struct job *j, struct guard_result *ret, struct err *reterr)
     _cleanup_close_ _unused_ int lock_fd = local_job_hold(place_of(j));
     json_t *run = json_pack("{s:I}", "success_ms", (json_int_t)job_success_ms(j->runs));
 
+    job_set_losses(run, j->runs);
     field_set_text(run, "host", j->section.agent);
     field_set_count(run, "token", field_count(json_array_get(j->runs, 0), "token") + 1);
     field_set_count(run, "started_ms", job_now_ms(j));

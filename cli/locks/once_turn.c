@@ -204,6 +204,7 @@ static int record_start(struct job *j, const json_t *self, struct err *reterr)
             (json_int_t)j->lock.token, "every_ms", (json_int_t)j->every_ms, "slot_ms",
             (json_int_t)slot_ms, "started_ms", (json_int_t)job_now_ms(j), "max_missed",
             (json_int_t)j->max_missed, "success_ms", (json_int_t)job_success_ms(j->runs)));
+    job_set_losses(json_array_get(j->runs, 0), j->runs);
     field_set_text(json_array_get(j->runs, 0), "agent", j->section.agent);
     field_set_count(json_array_get(j->runs, 0), "request", j->section.request);
     while (json_array_remove(j->runs, JOB_RUNS_MAX) == 0) {}

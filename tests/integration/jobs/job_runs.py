@@ -123,6 +123,10 @@ class Runs(JobCase):
         self.assertIn("ok; stopped sleep", self.decree("jobs"))
         self.apply(job("tail -f /dev/null &", on="*:*:0/3"))
         wait(web1, "test $(decree jobs tick | grep -c 'ok; stopped tail') -ge 2")
+        self.apply(job("sleep 4", on="*:*:0/3"))
+        wait(web1, "decree jobs | grep 'web.tick: the run of .* has outlasted the next due time'")
+        self.assertRegex(self.first.run("decree jobs", check=False).stdout, "web.tick: the run of .* has left processes, which were stopped")
+        self.assertIn("these jobs stop there, at the latest when you uninstall Decree: web.tick\n", self.decree("group remove web web2"))
 
     def test_only_the_last_failure_counts(self):
         web, = self.start_fleet()
