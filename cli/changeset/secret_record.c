@@ -110,6 +110,39 @@ void secret_record_add(struct changeset *c, struct states s, bool is_written)
     note_secret(c, secret);
 }
 
+/* The newest version before the current one whose secret had this value; or NULL. */
+static const struct version_record *find_former(const struct changeset *c, struct key_change k)
+{
+    const struct versions *all = &c->store->versions;
+
+    for (const struct version_record *v = all->all; v < all->all + all->n; v++) {
+        _cleanup_shaped_ struct shaped secrets = {0};
+        const struct tree_entry *recorded;
+
+        version_read_secrets(v, &secrets);
+        recorded = tree_find(&secrets.values, k.key);
+        if (recorded != NULL && recorded->value.len > 0 &&
+            secret_digest_matches(recorded->value, k.after->value)) {
+            return v != c->store->head ? v : NULL;
+        }
+    }
+    return NULL;
+}
+
+/* Secrets are not in git, so a current checkout may come with an old copy of them. */
+static void warn_of_stale_copy(struct changeset *c, struct key_change k, const char *name)
+{
+    const struct version_record *former = find_former(c, k);
+
+    if (former != NULL) {
+        notice_warning(c,
+            "--secrets brings back the value that %s had in version %" PRId64
+            ", although version %" PRId64
+            " has replaced it. If your copy is old, leave out --secrets",
+            name, former->number, former->number + 1);
+    }
+}
+
 /* The older value may have expired or leaked. */
 void secret_record_warn_of_older(struct changeset *c, struct states s)
 {
@@ -131,6 +164,8 @@ void secret_record_warn_of_older(struct changeset *c, struct states s)
             name);
     } else if (is_renewed) {
         notice_warning(c, "--overwrite replaces the renewed secret %s with its older value", name);
+    } else {
+        warn_of_stale_copy(c, s.k, name);
     }
 }
 
