@@ -23,6 +23,9 @@ const struct command_row commands[] = {
         .examples = "decree apply\ndecree apply site/ --yes -m 'raise the timeouts'\n"},
     {.command = &cmd_plan, .examples = "decree plan\ndecree plan --diff web1\n"},
     {.command = &cmd_site_init, .examples = "decree init\ndecree init --from web1:/etc/nginx\n"},
+    {.command = &cmd_adopt,
+        .examples =
+            "decree adopt web1,web2,web3:/etc/nginx\ndecree adopt web1:/etc/crontab --jobs\n"},
     {.command = &cmd_site_check, .examples = "decree check --strict\n"},
     {.command = &cmd_site_render,
         .examples =

@@ -1,4 +1,4 @@
-# `decree init`; in the library of the command line. Each file in recipes/ is built in.
+# `decree init` and `decree adopt`; in the library of the command line. Each file in recipes/ is built in.
 file(GLOB recipes CONFIGURE_DEPENDS recipes/*.conf)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${recipes})
 foreach(path ${recipes})
@@ -11,6 +11,8 @@ file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2
 
 target_sources(decree_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/recipe_texts.c
     adopted_program.c adoption.c adoption_name.c cmd_site_init.c init_from.c init_report.c line_trial.c originals.c
+    adopt_report.c cmd_adopt.c draft.c given_file.c init_write.c live_version.c path_merge.c section_text.c
+    service_head.c site_owner.c
     cron_clock.c cron_move.c cron_section.c cron_survey.c crontab.c crontab_rules.c
     own_names.c packages.c recipe.c server_survey.c survey_record.c survey_remote.c unit_search.c)
 

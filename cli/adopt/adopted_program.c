@@ -1,6 +1,6 @@
 /* A known program gets the lines of its recipe. A line that fails with the present files would stop
- * each apply, so the service gets it as a comment. An unknown program gets only the reload of its
- * unit. */
+ * each apply, so the service gets it as a comment. An unknown program is restarted, since its
+ * reload may read no configuration. */
 #include "adopted_program.h"
 
 #include "adoption_pages.h"
@@ -36,9 +36,8 @@ static const char *guess_reload(struct originals *o)
         return NULL;
     }
     word = shell_word(u.name);
-    return keep_line(&o->memory,
-        xasprintf("systemd:%s%s %s", u.is_active ? "" : "try-",
-            u.needs_restart ? "restart" : "reload-or-restart", word));
+    return keep_line(
+        &o->memory, xasprintf("systemd:%srestart %s", u.is_active ? "" : "try-", word));
 }
 
 /* ---- a recipe ---- */

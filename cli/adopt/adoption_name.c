@@ -92,8 +92,8 @@ char *adoption_choose_name(const struct originals *o, const char *directory,
     for (int n_parts = 1; has_service(directory, name) || has_copies(directory, name); n_parts++) {
         if (has_tree_at(g, name, o->top)) {
             (void)err_set(reterr, -EINVAL,
-                "%s/conf.d/%s.conf exists, and has this directory; name a single new file, or "
-                "another --group",
+                "%s/conf.d/%s.conf exists, and has this directory. To fetch its changes, run "
+                "decree adopt; or name a single new file, or another --group",
                 directory, name);
             return NULL;
         }

@@ -99,7 +99,8 @@ static int answer_survey(const struct cli *cli)
 
 static int write_into_site(struct cli *cli, const struct args *args)
 {
-    const char *group = args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : "web";
+    const char *group =
+        args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : INIT_USUAL_GROUP;
     /* A script that names the directory may add its own line. */
     _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
     const struct init_request request = {site_place_of(args), args->values[FLAG_COPY_FROM], group,
@@ -132,14 +133,9 @@ const struct command cmd_site_init = {
         "The small site has a value, a template and a service for nginx. Without\n"
         "DIRECTORY it goes to ./site, and is meant for the cluster of --to or of your login.\n"
         "\n"
-        "--from instead adds a service with the files, links, owners and modes of PATH to\n"
-        "a new or existing site. Private files become secrets, in DIRECTORY-secrets.\n"
-        "HOST:PATH is read with your ssh and sudo. For a known program, the service gets\n"
-        "check, reload and verify. The command runs check and verify once on that server.\n"
-        "\n"
-        "With --jobs, PATH is /var/spool/cron/crontabs/USER, /etc/cron.d/NAME or\n"
-        "/etc/crontab. Its lines become jobs of that host, and comments in the crontab.\n"
-        "A line stays in cron if it cannot move exactly, or may hold a password.\n",
+        "--from instead copies all files of PATH on a single server into a new service,\n"
+        "and with --jobs all lines of a crontab that can move. The other hosts then get\n"
+        "that server's files. To keep what each host has, use decree adopt.\n",
     .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(AS_JOBS), FLAG(SURVEY)},
     .run = run_init,
 };

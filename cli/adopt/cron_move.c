@@ -1,6 +1,6 @@
 /* The service has a job for each line that can move, and a copy of the crontab in which these lines
  * are comments. The files of a service change together, so either cron or a timer has each line.
- * A value switches the service on for the surveyed host alone.
+ * The service is on for the surveyed host alone: by only_on, or for `init --from` by a value.
  *
  * cron needs no reload. It wakes within the first seconds of each minute, and rereads the files
  * with a new mtime before it starts any command. */
@@ -23,6 +23,13 @@
     "# To run it on any one host, also delete its line `hosts = all`.\n"                           \
     "[service]\n"                                                                                  \
     "when = /crontabs/%s/{{.host}}\n"
+
+#define OWN_HEAD                                                                                   \
+    "# To run a job on all hosts of the group, move its section into a service file without "      \
+    "only_on.\n"                                                                                   \
+    "# To run it on any one host, also delete its line `hosts = all`.\n"                           \
+    "[service]\n"                                                                                  \
+    "only_on = %s\n"
 
 #define COPY_NOTICE                                                                                \
     "# Decree writes this file. Change it in the site, and not here or with crontab.\n"
@@ -48,6 +55,7 @@ static const char handover_unit[] =
 
 struct moving {
     struct adoption *a;
+    struct server_survey *survey;
     struct originals *o;
     const struct cron_survey *cron;
     const char *group;
@@ -120,6 +128,15 @@ static void warn_of_false_alarm(struct moving *m, const struct crontab_line *lin
     }
 }
 
+/* Such a line is mostly the scheduler of a framework, whose tasks run side by side. */
+static bool runs_each_minute(const struct crontab_line *line)
+{
+    static const char *const minutes[] = {"*", "*/1", "0-59", "0-59/1"};
+    _cleanup_free_ char *first = xstrndup(line->schedule, strcspn(line->schedule, " "));
+
+    return names_find(minutes, ARRAY_SIZE(minutes), first) >= 0;
+}
+
 static struct moved_line move_line(struct moving *m, size_t at)
 {
     const struct crontab_line *line = &m->tab.lines[at];
@@ -128,6 +145,9 @@ static struct moved_line move_line(struct moving *m, size_t at)
     _cleanup_strbuf_ struct strbuf options = {0};
     _cleanup_free_ char *topic = NULL;
 
+    if (moved.why_stays == NULL && m->o->is_for_adopt && runs_each_minute(line)) {
+        moved.why_stays = "it runs each minute, and the runs of a job cannot overlap";
+    }
     if (moved.why_stays == NULL) {
         moved.why_stays = obstacle != NULL ? obstacle : cron_section_write(line, m->cron, &options);
     }
@@ -214,17 +234,27 @@ static int add_service(struct moving *m, struct err *reterr)
     const char *service = m->a->service, *handover = take_unit_name(m, "handover");
     _cleanup_free_ char *values =
         xasprintf("crontabs:\n  %s:\n    \"%s\": true\n", service, m->cron->host);
+    const struct adoption_input in = {.group = m->group,
+        .hosts = &(struct adopted_host){.survey = m->survey},
+        .n_hosts = 1,
+        .copies_all = true,
+        .may_share = !m->o->is_for_adopt};
     _cleanup_strbuf_ struct strbuf conf = {0};
 
-    strbuf_printf(&conf, HEAD "%s", m->cron->host, service, strbuf_cstr(&m->sections));
+    if (m->o->is_for_adopt) {
+        strbuf_printf(&conf, OWN_HEAD, m->cron->host);
+    } else {
+        strbuf_printf(&conf, HEAD, m->cron->host, service);
+        add_file(m, xasprintf("%s/" SITE_VALUES_DIRECTORY "/%s.yaml", m->group, service), values);
+    }
+    strbuf_append_bytes(&conf, strbuf_bytes(&m->sections));
     strbuf_append_str(&conf, "\n# The crontab, in which the lines of these jobs are comments.");
-    if (adoption_add_files(m->a, m->o, m->group, &conf, reterr) < 0) {
+    if (adoption_add_files(m->a, &in, &conf, reterr) < 0) {
         return -EINVAL;
     }
     strbuf_append_str(&conf, "\n# Keeps cron from repeating a run after a rollback.\n");
     strbuf_printf(&conf, "[unit %s.service]\ncopy  = %s/%s.service\n", handover, service, handover);
     add_file(m, xasprintf("%s/%s.service", m->a->source_path, handover), handover_unit);
-    add_file(m, xasprintf("%s/" SITE_VALUES_DIRECTORY "/%s.yaml", m->group, service), values);
     add_file(m, xstrdup(m->a->conf_path), strbuf_cstr(&conf));
     return 0;
 }
@@ -256,7 +286,7 @@ static int read_crontab(struct moving *m, struct err *reterr)
     if (json_object_get(o->managed, o->top) != NULL) {
         return err_set(reterr, -EINVAL,
             "a service of the group %s has %s already. Add the jobs to this service by hand; or, "
-            "for the crontab of another host, name a --group that does not share hosts with it",
+            "for the crontab of another host, use decree adopt",
             m->group, o->top);
     }
     m->verdicts = crontab_judge(&o->memory, &m->tab, m->cron->variables);
@@ -267,12 +297,15 @@ int cron_move_make(struct adoption *a, struct server_survey *s, const char *grou
     struct cron_move *ret, struct err *reterr)
 {
     _cleanup_(moving_deinit) struct moving m = {
-        a, &s->originals, &s->cron, group, .result = ret, .taken = json_object()};
+        a, s, &s->originals, &s->cron, group, .result = ret, .taken = json_object()};
 
     *ret = (struct cron_move){.warnings = s->cron.warnings};
     (void)json_object_update(m.taken, m.o->managed);
     if (read_crontab(&m, reterr) < 0 || move_lines(&m, reterr) < 0) {
         return -EINVAL;
+    }
+    if (ret->n_jobs == 0 && m.o->is_for_adopt) {
+        return 0;
     }
     if (ret->n_jobs == 0) {
         return err_set(reterr, -EINVAL,

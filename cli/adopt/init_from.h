@@ -4,6 +4,8 @@
 
 #include "commands.h"
 
+#define INIT_USUAL_GROUP "web"
+
 struct init_request {
     const char *directory, *from, *group;
     const char *conf_line; /* for a new site.conf */

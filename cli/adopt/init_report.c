@@ -22,19 +22,22 @@ static json_t *list_paths(struct tree *paths, const char *label, struct strbuf *
     return list;
 }
 
-static void name_files_of_others(struct adoption *a, json_t *json, struct strbuf *text)
+void init_report_other_owners(struct adoption *a, json_t *json, struct strbuf *text)
 {
+    const bool has_own =
+        json_object_size(a->paths[ADOPTED_OWN]) + json_object_size(a->paths[ADOPTED_DIFFERS]) > 0;
+
     (void)json_object_set_new(json, "other_owners", list_paths(&a->of_others, "look at", text));
     if (a->of_others.n > 0) {
         strbuf_printf(text,
             "Decree and another program would undo each other's changes. To leave such a file "
             "out,\n"
-            "delete it from %s/, and any section for it from %s.\n",
-            a->source_path, a->conf_path);
+            "delete it from %s/%s, and any section for it from %s.\n",
+            a->source_path, has_own ? " and the hosts' directories" : "", a->conf_path);
     }
 }
 
-static void name_files_of_host(struct server_survey *s, json_t *json, struct strbuf *text)
+void init_report_own_names(struct server_survey *s, json_t *json, struct strbuf *text)
 {
     (void)json_object_set_new(json, "other_readers", list_paths(&s->foreign, "look at", text));
     (void)json_object_set_new(json, "host_specific", list_paths(&s->of_host, "look at", text));
@@ -107,7 +110,7 @@ static void name_private_parent(const char *path, json_t *json, struct strbuf *t
 /* A link may lead elsewhere, and a server may have answered with any path. */
 static void name_real_path(const struct init *x, json_t *json, struct strbuf *text)
 {
-    _cleanup_free_ char *top = text_escaped(bytes_str(x->survey.originals.top));
+    _cleanup_free_ char *top = text_escaped(bytes_str(x->servers->survey.originals.top));
     const char *asked = strstr(x->request.from, ":/");
 
     field_set_text(json, "path", top);
@@ -120,7 +123,7 @@ static void warn_of_second_site(const struct init *x, struct strbuf *text)
 {
     _cleanup_free_ char *site = shell_word(x->request.directory);
 
-    if (x->is_new_site && x->survey.runs_a_site) {
+    if (x->is_new_site && x->servers->survey.runs_a_site) {
         strbuf_printf(text,
             "warning: this host runs a site already. The new site would replace it, and may have\n"
             "copies of its rendered files. To add to the running site, remove the new "
@@ -154,10 +157,10 @@ void init_report_staying_lines(const struct cron_move *move)
     }
 }
 
-static void name_jobs(const struct init *x, json_t *json, struct strbuf *text)
+void init_report_jobs(const struct server *s, json_t *json, struct strbuf *text)
 {
-    const struct cron_move *move = &x->move;
-    const struct cron_survey *cron = &x->survey.cron;
+    const struct cron_move *move = &s->move;
+    const struct cron_survey *cron = &s->survey.cron;
     json_t *jobs = json_array();
 
     for (const struct moved_line *l = move->lines; l < move->lines + move->n; l++) {
@@ -172,67 +175,94 @@ static void name_jobs(const struct init *x, json_t *json, struct strbuf *text)
     (void)json_object_set_new(json, "warnings", list_lines(move->warnings, "warning:", text));
     field_set_text(json, "host", cron->host);
     field_set_text(json, "zone", cron->zone);
+    if (move->n_jobs == 0) {
+        strbuf_append_str(text, "No line moves, so the crontab stays as it is.\n");
+        return;
+    }
     strbuf_printf(text,
         "The service %s has %zu job%s, only for the host %s, in the time zone %s.\n",
-        x->adoption.conf_path, move->n_jobs, move->n_jobs == 1 ? "" : "s", cron->host, cron->zone);
+        s->adoption.conf_path, move->n_jobs, move->n_jobs == 1 ? "" : "s", cron->host, cron->zone);
+}
+
+void init_report_job_rules(struct strbuf *text)
+{
     strbuf_append_str(text,
-        "It replaces the crontab by a copy in which the moved lines are comments.\n"
+        "An apply replaces the crontab by a copy in which the moved lines are comments.\n"
         "Jobs send no mail: the journal has their output, and decree jobs shows their failures.\n"
+        "Unlike in cron, the runs of a job do not overlap, and leave no process behind. decree "
+        "jobs\n"
+        "shows when that has held up a run or stopped a process.\n"
         "Decree only guesses what a password looks like, so read the jobs before you commit "
         "them.\n");
 }
 
-static void name_service(const struct init *x, json_t *json, struct strbuf *text)
+void init_report_service(const struct server *s, json_t *json, struct strbuf *text)
 {
-    const struct adoption *a = &x->adoption;
+    const struct adoption *a = &s->adoption;
 
-    if (x->survey.program.is_proxy) {
-        name_pages(&x->survey.program, json, text);
+    if (s->survey.program.is_proxy) {
+        name_pages(&s->survey.program, json, text);
     }
     strbuf_printf(text, "The service %s has %zu file%s.\n", a->conf_path, a->n_files,
         a->n_files == 1 ? "" : "s");
     if (!a->has_units) {
-        name_commands(&x->survey.program, json, text);
+        name_commands(&s->survey.program, json, text);
+    }
+}
+
+void init_report_privacy(const struct init *x, json_t *json, struct strbuf *text)
+{
+    const struct server *first = x->servers;
+    const size_t n_secrets = x->new_secrets.n;
+    _cleanup_free_ char *secrets = shell_word(x->secrets);
+
+    if (n_secrets > 0) {
+        field_set_text(json, "secrets", x->secrets);
+        strbuf_printf(text, "%zu private file%s in %s; keep this directory out of git.\n",
+            n_secrets, n_secrets == 1 ? " is" : "s are", secrets);
+    }
+    if (n_secrets < first->adoption.n_files && first->survey.private_parent != NULL) {
+        name_private_parent(first->survey.private_parent, json, text);
+    }
+    warn_of_second_site(x, text);
+}
+
+void init_report_plan(const struct cli *cli, const struct init *x, struct strbuf *text)
+{
+    _cleanup_free_ char *site = site_place_word(x->request.directory);
+    _cleanup_free_ char *secrets = shell_word(x->secrets);
+    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
+
+    strbuf_printf(text, "\n\n  decree plan%s", site);
+    if (clusters.n > 1) {
+        strbuf_printf(text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");
+    }
+    /* The secrets of an earlier adoption may not be in the store yet. With --yes, the hosts get a
+     * permission for the time of the plan. */
+    if (access(x->secrets, F_OK) == 0) {
+        strbuf_printf(text, " --yes --secrets %s", secrets);
     }
 }
 
 int init_report(struct cli *cli, struct init *x)
 {
-    const struct adoption *a = &x->adoption;
-    _cleanup_free_ char *site = site_place_word(x->request.directory),
-                        *secrets = shell_word(x->secrets);
-    _cleanup_str_list_ struct str_list clusters = site_conf_clusters(x->site);
+    struct server *s = x->servers;
     _cleanup_strbuf_ struct strbuf text = {0};
     json_t *json = json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service",
-        a->service, "files", (json_int_t)a->n_files, "left_out",
-        list_paths(&x->survey.originals.left_out, "left out", &text));
+        s->adoption.service, "files", (json_int_t)s->adoption.n_files, "left_out",
+        list_paths(&s->survey.originals.left_out, "left out", &text));
 
-    name_files_of_others(&x->adoption, json, &text);
-    name_files_of_host(&x->survey, json, &text);
+    init_report_other_owners(&s->adoption, json, &text);
+    init_report_own_names(&s->survey, json, &text);
     name_real_path(x, json, &text);
     if (x->request.wants_jobs) {
-        name_jobs(x, json, &text);
+        init_report_jobs(s, json, &text);
+        init_report_job_rules(&text);
     } else {
-        name_service(x, json, &text);
+        init_report_service(s, json, &text);
     }
-    if (a->secrets.n > 0) {
-        field_set_text(json, "secrets", x->secrets);
-        strbuf_printf(&text, "%zu private file%s in %s; keep this directory out of git.\n",
-            a->secrets.n, a->secrets.n == 1 ? " is" : "s are", secrets);
-    }
-    if (a->secrets.n < a->n_files && x->survey.private_parent != NULL) {
-        name_private_parent(x->survey.private_parent, json, &text);
-    }
-    warn_of_second_site(x, &text);
-    strbuf_printf(&text, "Next, see how the hosts of the group %s differ:\n\n  decree plan%s",
-        x->request.group, site);
-    if (clusters.n > 1) {
-        strbuf_printf(&text, " --to %s", cli->cluster != NULL ? cli->cluster : "CLUSTER");
-    }
-    /* The secrets of an earlier adoption may not be in the store yet. With --yes, the hosts get a
-     * permission for the time of the plan. */
-    if (access(x->secrets, F_OK) == 0) {
-        strbuf_printf(&text, " --yes --secrets %s", secrets);
-    }
+    init_report_privacy(x, json, &text);
+    strbuf_printf(&text, "Next, see how the hosts of the group %s differ:", x->request.group);
+    init_report_plan(cli, x, &text);
     return cmd_say(cli, json, "%s\n", strbuf_cstr(&text));
 }

@@ -8,6 +8,7 @@
 #include <grp.h>
 #include <limits.h>
 #include <pwd.h>
+#include <regex.h>
 #include <sys/xattr.h>
 
 #include "fleet_json.h"
@@ -232,7 +233,44 @@ static int read_link(struct originals *o, struct original *f, struct err *reterr
     return 0;
 }
 
-/* digests: of the packages; the first private file reads them. */
+bool original_is_link_of_package(const struct original *f)
+{
+    return f->is_link &&
+        (bytes_starts_with(f->contents, BYTES_LITERAL("/usr/")) ||
+            bytes_starts_with(f->contents, BYTES_LITERAL("/etc/alternatives/")));
+}
+
+/* digests: of the packages; the first call reads them. */
+static bool is_shipped(const struct original *f, json_t **digests)
+{
+    if (f->is_link) {
+        return original_is_link_of_package(f);
+    }
+    if (*digests == NULL) {
+        *digests = packages_read_digests();
+    }
+    return packages_ship(*digests, f->path, f->contents);
+}
+
+/* As ldapbindpasswd= in pg_hba.conf, or an argument of a command in sudoers. The words NOPASSWD and
+ * password alone are part of these languages. */
+static bool has_password(struct bytes text)
+{
+    static const char pattern[] = "(pass(wd|word)?|pwd|secrets?|token|key)=[^ \t/]"
+                                  "|://[^/ \t]*:[^ \t]*@"
+                                  "|--password[ \t]+[^- \t]"
+                                  "|(mysql|maria|sshpass)[^,]*[ \t]-p[ \t]*[^ \t,]";
+    regex_t regex;
+    const int rc = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB | REG_NEWLINE);
+    bool is_found;
+
+    decree_assert(rc == 0);
+    is_found = memchr(text.data, '\0', text.len) != NULL ||
+        regexec(&regex, (const char *)text.data, 0, NULL, 0) == 0;
+    regfree(&regex);
+    return is_found;
+}
+
 static bool is_secret(const struct originals *o, const struct original *f, json_t **digests)
 {
     if (f->is_link || f->contents.len == 0) {
@@ -242,13 +280,13 @@ static bool is_secret(const struct originals *o, const struct original *f, json_
         recipes_list(&o->recipes, RECIPE_CREDENTIALS, f->path)) {
         return true;
     }
+    if (o->is_for_adopt && recipes_list(&o->recipes, RECIPE_ACCESS_RULES, f->path)) {
+        return has_password(f->contents);
+    }
     if ((f->attrs.mode & S_IROTH) != 0 && !f->dir->is_private) {
         return false;
     }
-    if (*digests == NULL) {
-        *digests = packages_read_digests();
-    }
-    return !packages_ship(*digests, f->path, f->contents);
+    return !is_shipped(f, digests);
 }
 
 static int read_file(struct originals *o, struct original *f, struct err *reterr)
@@ -288,6 +326,7 @@ int originals_read(struct originals *o, const char *top, struct err *reterr)
             return -EINVAL;
         }
         f->is_secret = is_secret(o, f, &digests);
+        f->is_shipped = o->is_for_adopt && is_shipped(f, &digests);
     }
     return originals_check_secrets(o, reterr);
 }

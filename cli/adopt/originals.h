@@ -1,4 +1,4 @@
-/* The files of this machine that `site init --from` copies. */
+/* The files of this machine that an adoption copies. */
 #ifndef DECREE_CLI_ORIGINALS_H
 #define DECREE_CLI_ORIGINALS_H
 
@@ -26,6 +26,7 @@ struct original {
     struct file_attrs attrs;
     struct bytes contents; /* of a link, the target */
     bool is_link, is_secret;
+    bool is_shipped; /* by a package; known only with is_for_adopt */
     dev_t device;
     ino_t inode;
 };
@@ -33,7 +34,8 @@ struct original {
 /* Begin with {0}. All paths are absolute. */
 struct originals {
     const char *top;
-    json_t *managed; /* owned, or NULL; the caller sets it: {PATH: any} for the site's files */
+    json_t *managed;   /* owned, or NULL; the caller sets it: {PATH: any} for the site's files */
+    bool is_for_adopt; /* the caller sets it; else for `init --from` */
     struct recipes recipes;             /* the caller sets them */
     const struct original_dir *top_dir; /* NULL: the top is a single file */
     struct original *files;             /* owned */
@@ -51,6 +53,7 @@ int originals_read(struct originals *o, const char *top, struct err *reterr);
 int originals_check_secrets(const struct originals *o, struct err *reterr);
 /* NULL if a site can hold a file with this name. */
 const char *originals_why_bad_name(const char *name);
+bool original_is_link_of_package(const struct original *f);
 void originals_leave_out(struct originals *o, const char *path, const char *why);
 void originals_deinit(struct originals *o);
 

@@ -1,5 +1,5 @@
 /* A recipe has the syntax of a service file, without sections. The build puts all recipes into the
- * command, and only `decree init --from` reads them. */
+ * command, and only an adoption reads them. */
 #include "recipe.h"
 
 #include <errno.h>
@@ -17,7 +17,7 @@ extern const char *const recipe_texts[][2]; /* a name and a text; NULL-ended */
 const char *const recipe_step_names[RECIPE_STEPS] = {"check", "reload", "verify"};
 
 static const char *const list_names[RECIPE_LISTS] = {
-    "paths", "units", "host_files", "credentials", "foreign"};
+    "paths", "units", "host_files", "credentials", "access_rules", "foreign"};
 
 /* ---- the file ---- */
 

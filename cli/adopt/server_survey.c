@@ -94,7 +94,8 @@ int server_survey_take(
     struct originals *o = &s->originals;
 
     if (top == NULL) {
-        return err_set(reterr, -EINVAL, "--from: cannot read %s: %s", path, strerror(errno));
+        return err_set(reterr, -EINVAL, "%scannot read %s: %s",
+            o->is_for_adopt ? "" : "--from: ", path, strerror(errno));
     }
     if (s->is_for_jobs && crontab_check_path(top, reterr) < 0) {
         return -EINVAL;
@@ -105,8 +106,9 @@ int server_survey_take(
     }
     s->private_parent = find_private_parent(o);
     s->runs_a_site = runs_a_site(this_host_setting(host, HOST_STATE_DIR));
+    s->host = name_of_agent(&o->memory, host);
     if (s->is_for_jobs) {
-        s->cron.host = name_of_agent(&o->memory, host);
+        s->cron.host = s->host;
         return cron_survey_take(&s->cron, o, reterr);
     }
     s->program = adopted_program_find(o);

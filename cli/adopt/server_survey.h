@@ -7,10 +7,11 @@
 #include "cron_survey.h"
 #include "this_host.h"
 
-/* Begin with {0}, and set originals.managed and is_for_jobs. The texts lie in the arena of the
- * originals. */
+/* Begin with {0}, and set originals.managed, originals.is_for_adopt and is_for_jobs. The texts lie
+ * in the arena of the originals. */
 struct server_survey {
     struct originals originals;
+    const char *host; /* the name of its agent; NULL from a release before 0.7.0 */
     struct adopted_program program;
     struct tree of_host;        /* the files with the host's name or address, with a sentence */
     struct tree foreign;        /* the files that the program does not read, likewise */

@@ -38,6 +38,7 @@ static json_t *write_files(const struct originals *o)
         (void)json_object_set_new(entry, "contents", bytes_json(f->contents));
         field_set_flag(entry, "link", f->is_link);
         field_set_flag(entry, "secret", f->is_secret);
+        field_set_flag(entry, "shipped", f->is_shipped);
         json_array_append_new(all, entry);
     }
     return all;
@@ -104,6 +105,7 @@ json_t *server_survey_write(const struct server_survey *s)
     (void)json_object_set_new(record, "foreign", write_reasons(&s->foreign));
     (void)json_object_set_new(record, "program", write_program(&s->program));
     (void)json_object_set_new(record, "cron", write_cron(&s->cron));
+    field_set_text(record, "host", s->host);
     field_set_text(record, "private_parent", s->private_parent);
     field_set_flag(record, "runs_a_site", s->runs_a_site);
     return record;
@@ -250,7 +252,8 @@ static bool read_file(struct reading *r, const json_t *entry)
     struct original_dir *dir = find_parent(r, path);
     const struct original f = {path, dir, read_attrs(entry),
         .contents = field_bytes(&o->memory, entry, "contents"),
-        .is_link = field_flag(entry, "link"), .is_secret = field_flag(entry, "secret")};
+        .is_link = field_flag(entry, "link"), .is_secret = field_flag(entry, "secret"),
+        .is_shipped = field_flag(entry, "shipped")};
 
     if (dir == NULL || f.contents.data == NULL) {
         return false;
@@ -312,6 +315,7 @@ int server_survey_read(struct server_survey *s, const json_t *record, struct err
     read_reasons(&o->memory, json_object_get(record, "foreign"), &s->foreign);
     s->program = read_program(&o->memory, json_object_get(record, "program"));
     s->cron = read_cron(&o->memory, json_object_get(record, "cron"));
+    s->host = read_line(&o->memory, record, "host");
     s->private_parent = read_line(&o->memory, record, "private_parent");
     s->runs_a_site = field_flag(record, "runs_a_site");
     return read_tree(o, record, reterr);

@@ -24,6 +24,7 @@ char *server_survey_answer(struct bytes request, const struct this_host *host)
     json_auto_t *asked = json_of_text(request);
     _cleanup_(server_survey_deinit) struct server_survey s = {
         .originals.managed = json_incref(json_object_get(asked, "managed")),
+        .originals.is_for_adopt = field_flag(asked, "adopt"),
         .is_for_jobs = field_flag(asked, "jobs")};
     _cleanup_err_ struct err e = {0};
     const int rc = server_survey_take(&s, v3_text(asked, "path"), host, &e);
@@ -83,7 +84,7 @@ static int explain_silence(const char *host, int code, const char *output, struc
         return err_set(reterr, -EINVAL, "%s", why);
     }
     return err_set(reterr, -EINVAL,
-        "%s needs Decree 0.6.0 or later for this. Install or upgrade it with decree install-hosts, "
+        "%s needs the command decree for this. Install or upgrade it with decree install-hosts, "
         "which changes no file of your programs",
         host);
 }
@@ -103,8 +104,9 @@ static int take_answer(struct server_survey *s, struct bytes text, struct err *r
 
 static int ask(struct server_survey *s, const char *host, const char *path, struct err *reterr)
 {
-    _cleanup_free_ char *request = json_take_text(json_pack("{s:o, s:O*, s:b}", "path",
-        text_json(path), "managed", s->originals.managed, "jobs", s->is_for_jobs));
+    _cleanup_free_ char *request =
+        json_take_text(json_pack("{s:o, s:O*, s:b, s:b}", "path", text_json(path), "managed",
+            s->originals.managed, "jobs", s->is_for_jobs, "adopt", s->originals.is_for_adopt));
     _cleanup_free_ char *word = shell_word(request), *script = xasprintf(SCRIPT, word);
     _cleanup_strbuf_ struct strbuf output = {0};
     const int code = run_as_root(host, script, &output, reterr);

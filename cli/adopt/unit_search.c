@@ -167,9 +167,8 @@ struct found_unit unit_search(struct arena *a, const char *path)
     if (unit == NULL) {
         return (struct found_unit){0};
     }
-    return (struct found_unit){.name = field_text(a, unit, "Id"),
-        .is_active = has(unit, "ActiveState", "active"),
-        .needs_restart = has_environment_in(unit, path)};
+    return (struct found_unit){
+        .name = field_text(a, unit, "Id"), .is_active = has(unit, "ActiveState", "active")};
 }
 
 const char *unit_search_among(struct arena *a, const char *path, struct texts names)

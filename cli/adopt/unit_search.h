@@ -7,7 +7,6 @@
 struct found_unit {
     const char *name; /* in the arena; NULL if no unit fits, or several */
     bool is_active;
-    bool needs_restart; /* the path has its environment, which no reload reads */
 };
 
 /* Searches the running daemons, and then the package of the path. */

@@ -57,7 +57,7 @@ static const char *place_above(void)
     return NULL;
 }
 
-static const char *default_place(void)
+const char *site_place_default(void)
 {
     _cleanup_(globfree) glob_t found = {0};
     const char *above;
@@ -80,12 +80,12 @@ static const char *default_place(void)
 
 const char *site_place_of(const struct args *args)
 {
-    return args->n_words > 0 ? args->words[0] : default_place();
+    return args->n_words > 0 ? args->words[0] : site_place_default();
 }
 
 int site_place_check(const struct args *args, struct err *reterr)
 {
-    if (args->n_words > 0 || access(default_place(), F_OK) == 0) {
+    if (args->n_words > 0 || access(site_place_default(), F_OK) == 0) {
         return 0;
     }
     return err_set(reterr, -EINVAL,
@@ -97,5 +97,5 @@ char *site_place_word(const char *directory)
 {
     _cleanup_free_ char *word = shell_word(directory);
 
-    return strcmp(directory, default_place()) == 0 ? xstrdup("") : xasprintf(" %s", word);
+    return strcmp(directory, site_place_default()) == 0 ? xstrdup("") : xasprintf(" %s", word);
 }

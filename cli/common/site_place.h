@@ -4,8 +4,9 @@
 
 #include "command_line.h"
 
-/* The first argument; else the first site among ".", "site" and the directories above; else "site".
- */
+/* The first site among ".", "site" and the directories above; else "site". */
+const char *site_place_default(void);
+/* The first argument, or else that default. */
 const char *site_place_of(const struct args *args);
 /* Returns -EINVAL with a text if there is neither an argument nor a site at the default place. */
 int site_place_check(const struct args *args, struct err *reterr);

@@ -4,7 +4,7 @@
 
 #include "command_line.h"
 
-extern const struct command cmd_site_init, cmd_site_check, cmd_site_render;
+extern const struct command cmd_adopt, cmd_site_init, cmd_site_check, cmd_site_render;
 
 /* site diff with --rendered. Returns the exit code. */
 int cmd_site_diff_rendered(struct cli *cli, const struct args *args);

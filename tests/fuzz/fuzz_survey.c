@@ -19,10 +19,14 @@ static void check_paths(const struct tree *files, const char *pattern, const cha
 
 static int draft(struct adoption *a, struct server_survey *s)
 {
+    const struct adoption_input in = {.group = "web",
+        .hosts = &(struct adopted_host){.survey = s},
+        .n_hosts = 1,
+        .may_share = true};
     struct cron_move move;
 
     return s->cron.host != NULL ? cron_move_make(a, s, "web", &move, NULL)
-                                : adoption_make(a, s, "web", NULL);
+                                : adoption_make(a, &in, &s->program, NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -42,13 +42,22 @@ PROGRAMS = {
                       "makestp 1 3", "Invalid directive",
                       "sed -i '/^pool/d' /etc/chrony/chrony.conf; echo DAEMON_OPTS=-x >/etc/default/chrony;"
                       "sed -i /^Condition/d /lib/systemd/system/chrony.service"),
+    "dnsmasq": Program("/etc/dnsmasq.d", "dnsmasq", "shop.conf", "txt-record=shop.test,4711", RECORD, "txt-recrod=a,b", "bad option"),
+    "dovecot": Program("/etc/dovecot", "dovecot", "dovecot.conf", "listen = 127.0.0.1\nlogin_greeting = Mail4711",
+                       "python3 -c \"import socket; print(socket.create_connection(('127.0.0.1', 143), 9).makefile().readline())\"",
+                       "login_greting = a", "Unknown setting: login_greting", "echo ssl = no >/etc/dovecot/conf.d/10-ssl.conf"),
     "fail2ban": Program("/etc/fail2ban", "fail2ban", "jail.d/defaults-debian.conf", "maxretry = 4711", "fail2ban-client get sshd maxretry",
                         "bantime 10m", "parsing errors", "touch /var/log/auth.log"),
     "haproxy": Program("/etc/haproxy", "haproxy", "haproxy.cfg",
                        "frontend f\n bind :8080\n http-request return content-type text/plain string 4711", PAGE,
                        " bnd :8081", "unknown keyword 'bnd'"),
+    "keepalived": Program("/etc/keepalived", "keepalived", "keepalived.conf", "static_routes {\n blackhole 192.0.2.0/24 metric 4711 no_track\n}",
+                          "ip route", "global_defs {\n routr_id a\n}", "Unknown keyword 'routr_id'"),
     "logrotate": Program("/etc/logrotate.d", "", "shop", "/var/log/shop.log {\n missingok\n rotate 4711\n}",
                          "logrotate -d /etc/logrotate.conf 2>&1 | grep 'pattern: /var/log/shop'", "weeekly", "unknown option 'weeekly'"),
+    "mariadb": Program("/etc/mysql", "mariadb", "mariadb.conf.d/shop.cnf", "[mysqld]\nmax_allowed_packet = 16M\nwait_timeout = 4711",
+                       "mariadb -e 'select @@global.wait_timeout'", "max_conections = 5", "unknown variable 'max_conections=5'",
+                       "install -d -o mysql /run/mysqld"),
     "nftables": Program("/etc/nftables.conf", "nftables", "nftables.conf", "add rule inet filter input tcp dport 4711 drop", "nft list ruleset",
                         "add rule inet filter input tcp dprt 1 drop", "syntax error"),
     "nginx": Program("/etc/nginx", "nginx", "conf.d/shop.conf", "server { listen 8080; return 200 4711; }", PAGE,
@@ -97,8 +106,8 @@ class AdoptionCase(FleetCase):
                 host.run(f"systemctl daemon-reload; systemctl start {p.unit}")
         self.wait_for(p, OLD)
 
-    def adopt(self, path):
-        self.report = json.loads(self.decree(f"init /srv/site --from {path} -o json"))
+    def adopt(self, path, command="adopt {} /srv/site"):
+        self.report = json.loads(self.decree(f"{command.format(path)} -o json"))
         self.assertEqual(self.report["failed"], {})
         self.flags = "--strict --secrets /srv/site-secrets" if "secrets" in self.report else "--strict"
         self.assertNotIn("note", self.decree(f"check /srv/site {self.flags}"))
@@ -162,7 +171,7 @@ class Details(AdoptionCase):
         self.start(PROGRAMS["postfix"], 1)
         self.first.run("cd /etc/postfix; echo ann bob >virtual; postmap virtual;"
                        "postconf myhostname=web1.example 'virtual_alias_maps=hash:$config_directory/virtual'")
-        self.adopt("/etc/postfix")
+        self.adopt("/etc/postfix", "init /srv/site --from {}")
         self.assertEqual([row["path"] for row in self.report["host_specific"]], ["/etc/postfix/main.cf"])
         self.apply({}, self.flags)
         self.change("virtual", "s/bob/eve/")

@@ -40,7 +40,7 @@ class OverSsh(FleetCase):
         self.assertIn("sudo fails", self.type("decree init other --from web2:/etc/ssh", 2))
         self.type("test ! -e other && ! ls /tmp/decree-ssh-*")
 
-    def test_an_unknown_program_gets_the_reload_of_its_unit(self):
+    def test_an_unknown_program_gets_a_restart_of_its_unit(self):
         def reload_of(path, site="other"):
             return json.loads(self.type(f"decree init {site} --from web1:{path} -o json"))["commands"].get("reload")
 
@@ -50,9 +50,9 @@ class OverSsh(FleetCase):
             host.write("/etc/till/readme", "The name of this directory misleads.")
             host.run("useradd cashier; chown cashier /etc/shop/*; echo A=1 >/etc/default/till; systemctl start till")
         self.assertEqual(reload_of("/etc/default/till"), "systemd:restart till.service")
-        self.assertEqual(reload_of("/etc/pam.d/sshd"), "systemd:reload-or-restart ssh.service")
+        self.assertEqual(reload_of("/etc/pam.d/sshd"), "systemd:restart ssh.service")
         self.assertEqual((reload_of("/etc/till"), reload_of("/etc/init.d")), (None, None))
-        self.assertEqual(reload_of("/etc/shop", "site"), "systemd:reload-or-restart till.service")
+        self.assertEqual(reload_of("/etc/shop", "site"), "systemd:restart till.service")
         self.type("grep 'owner = cashier' site/web/conf.d/shop.conf")
         self.type("printf new >site/web/files/shop/config.yml; decree apply --yes --strict")
         self.assertEqual([host.run("cat /run/loaded").stdout for host in self.hosts], ["new", "new"])
