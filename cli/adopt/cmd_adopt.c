@@ -194,11 +194,11 @@ static int draft_new_service(struct adopt *a, struct adopted_host *hosts)
         .group = x->request.group, .hosts = hosts, .n_hosts = x->n_servers, .may_share = true};
 
     for (size_t i = 0; i < x->n_servers; i++) {
-        struct server_survey *s = &x->servers[i].survey;
-
-        hosts[i].survey = s;
-        service_head_narrow(
-            &first->survey.program, &s->program, s->host, &first->survey.originals.memory);
+        hosts[i].survey = &x->servers[i].survey;
+    }
+    for (const struct server *s = first + 1; s < first + x->n_servers; s++) {
+        service_head_narrow(&first->survey.program, &s->survey.program, s->survey.host,
+            &first->survey.originals.memory);
     }
     first->adoption.service =
         adoption_choose_name(&first->survey.originals, directory, group_of(a), &x->error);

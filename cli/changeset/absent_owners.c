@@ -32,7 +32,8 @@ static void name_in_group(struct changeset *c, const struct site_group *g)
     names = texts_brief((struct texts){(char *const *)absent.items, absent.n});
     escaped = text_escaped(bytes_str(names));
     notice_news(c,
-        "The group %s has own files or sections for %s, but no such host. Check the spelling.\n",
+        "The group %s has own files or sections for %s, but no such host. Check the spelling, "
+        "unless it will join.\n",
         g->name, escaped);
 }
 

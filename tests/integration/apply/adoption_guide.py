@@ -86,25 +86,47 @@ class AdoptionGuide(unittest.TestCase):
     def test_three_commands_adopt_a_program(self):
         web1, web2, web3 = self.hosts.values()
         self.type = Workstation(self, [web1, web2, web3]).type
-        untouched = [(host, program) for host in (web1, web3) for program in ("nginx", "haproxy")]
-        before = [state(*pair) for pair in untouched]
+        programs = [(host, program) for host in (web1, web2, web3) for program in ("nginx", "haproxy")]
+        before = [state(*pair) for pair in programs]
         steps = list(transcript(PAGE, r"web\d#|\$"))
-        self.assertEqual(drift(self.follow(steps[:2])), [("differs", "/etc/nginx/sites-available/shop", "web2"),
-                                                         ("extra", "/etc/nginx/sites-enabled/old", "web3")])
-        self.assertIn('-    return 200 "tuned";', self.type(f"{steps[1][1]} --diff web2"))
-        self.follow(steps[2:4])
+        self.follow(steps[:3])
+        self.assertIn("own      /etc/haproxy/old.map  on web3", self.type("decree adopt web1,web2,web3:/etc/haproxy"))
+        self.type(f"{steps[1][1]} --strict; decree site check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
+        self.type("rm -r site/web/conf.d/haproxy.conf site/web/*/haproxy site/web/hosts/*/haproxy site-secrets/private/web/haproxy")
+        self.assertEqual([state(*pair) for pair in programs], before)
+
+        self.follow(steps[3:5])
         wait(web2, "curl -sk https://127.0.0.1:8443 | grep shop")
-        web2.run(f"grep tuned $({steps[3][1]})")
+        self.follow(steps[5:8])
+        web3.run("grep tuned /etc/nginx/sites-available/shop")
+        wait(web1, "decree hosts | grep '3 hosts, 3 ok'")
 
-        told = self.type(f"decree site init site --from web1:/etc/haproxy; {steps[1][1]}")
-        self.assertEqual([row for row in drift(told) if "nginx" not in row[1]],
-                         [("differs", "/etc/haproxy/haproxy.cfg", "web2"), ("extra", "/etc/haproxy/old.map", "web3")])
-        self.type(f"{steps[2][1]} --strict; decree site check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
-        wait(web2, "curl -fsk https://127.0.0.1:9443")
-
-        section = re.search(r"    \[file main]\n(    .*\n)*", pathlib.Path(TOP, PAGE).read_text("utf-8"))[0]
+        section = re.search(r"    \[file shop]\n(    .*\n)*", pathlib.Path(TOP, PAGE).read_text("utf-8"))[0]
         self.type("cat >>site/web/conf.d/nginx.conf", input=textwrap.dedent(section))
-        self.follow(steps[4:])
-        web2.run("grep 'worker_connections 4096' /etc/nginx/nginx.conf")
-        wait(web3, "test ! -e /var/lib/decree-agent/services/nginx")
-        self.assertEqual([state(*pair) for pair in untouched], before)
+        self.follow(steps[8:])
+        wait(web2, "curl -sk https://127.0.0.1:8443 | grep tuned")
+        wait(web3, "test ! -e /var/lib/decree-agent/services/nginx && curl -s 127.0.0.1:8081")
+        self.assertEqual(state(web1, "nginx"), before[0])
+
+    def test_a_copy_of_one_server_shows_the_drift_and_takes_later_changes(self):
+        web1, web2, web3 = self.hosts.values()
+        self.type = Workstation(self, [web1, web2, web3]).type
+        told = self.type("decree init --from web1:/etc/nginx; decree plan --yes --secrets site-secrets")
+        self.assertEqual(drift(told), [("differs", "/etc/nginx/sites-available/shop", "web2"), ("extra", "/etc/nginx/sites-enabled/old", "web3")])
+        self.type("decree apply --yes --secrets site-secrets")
+        wait(web2, "curl -sk https://127.0.0.1:8443 | grep shop")
+
+        for host in web1, web2, web3:
+            host.run("echo '# the fix of a package' >>/etc/nginx/proxy_params")
+        wait(web1, "decree hosts | grep '3 edited'")
+        advice = re.search(r"(decree adopt \S+) fetches the edit", self.type("decree why web2 || true"))[1]
+        self.assertEqual(advice, "decree adopt web2:/etc/nginx/")
+        self.assertIn("differs  /etc/nginx/proxy_params  on web2", self.type(advice))
+        self.type("rm -r site/web/hosts; decree adopt web1,web2,web3:/etc/nginx; decree apply --yes --strict")
+        self.type("grep 'the fix' site/web/files/nginx/proxy_params; test -f site/web/files/nginx/mime.types")
+        self.assertEqual(self.type("find site/web/hosts ! -type d"), "site/web/hosts/web3/nginx/sites-enabled/old\n")
+        wait(web1, "decree hosts | grep '3 hosts, 3 ok'")
+
+
+if __name__ == "__main__":
+    unittest.main()
