@@ -1,4 +1,4 @@
-set(layers ssh common wait keys trees locks catalog fleet site origin changeset snapshot adopt apply cluster install page .)
+set(layers ssh common wait keys trees locks catalog fleet site origin changeset snapshot survey adopt apply cluster install page .)
 
 # The command line: the client, and of the agent only its reader of services. The commands are a
 # library of their own so that unit tests can reach the parsers.
@@ -45,6 +45,7 @@ add_subdirectory(site)
 add_subdirectory(origin)
 add_subdirectory(changeset)
 add_subdirectory(snapshot)
+add_subdirectory(survey)
 add_subdirectory(adopt)
 add_subdirectory(apply)
 add_subdirectory(install)

@@ -1,22 +1,8 @@
-# `decree init` and `decree adopt`; in the library of the command line. Each file in recipes/ is built in.
-file(GLOB recipes CONFIGURE_DEPENDS recipes/*.conf)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${recipes})
-foreach(path ${recipes})
-    get_filename_component(name ${path} NAME_WE)
-    file(READ ${path} text HEX)
-    string(REGEX REPLACE "(..)" "\\\\x\\1" text "${text}")
-    string(APPEND rows "{\"${name}\", \"${text}\"},\n")
-endforeach()
-file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2] = {\n${rows}{0}};\n")
+# `decree init` and `decree adopt`; in the library of the command line.
+target_sources(decree_cli PRIVATE
+    adopt_report.c adoption.c adoption_name.c cmd_adopt.c cmd_site_init.c cron_move.c cron_section.c
+    draft.c drafting_list.c drafting_path.c given_file.c init_from.c init_report.c init_write.c
+    live_version.c path_merge.c section_text.c service_head.c site_owner.c)
 
-target_sources(decree_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/recipe_texts.c
-    adopted_program.c adoption.c adoption_name.c cmd_site_init.c init_from.c init_report.c line_trial.c originals.c
-    adopt_report.c cmd_adopt.c draft.c given_file.c init_write.c live_version.c path_merge.c section_text.c
-    service_head.c site_owner.c
-    cron_clock.c cron_move.c cron_section.c cron_survey.c crontab.c crontab_rules.c
-    own_names.c packages.c recipe.c server_survey.c survey_record.c survey_remote.c unit_search.c)
-
-decree_unit_test(recipe LIBS decree_cli)
-decree_unit_test(crontab LIBS decree_cli)
 decree_fuzzer(crontab LIBS decree_cli)
 decree_fuzzer(survey LIBS decree_cli)

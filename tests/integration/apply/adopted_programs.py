@@ -126,7 +126,7 @@ class AdoptionCase(FleetCase):
 
 class Recipes(AdoptionCase):
     def test_each_recipe_has_a_row(self):
-        self.assertEqual(set(os.listdir(f"{TOP}/cli/adopt/recipes")), {f"{name}.conf" for name in (*PROGRAMS, "host")})
+        self.assertEqual(set(os.listdir(f"{TOP}/cli/survey/recipes")), {f"{name}.conf" for name in (*PROGRAMS, "host")})
 
     def follow(self, name):
         def state():

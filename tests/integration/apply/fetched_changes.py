@@ -89,7 +89,7 @@ class Rules(FleetCase):
         before = web3.run("ls -li --full-time /etc/shop").stdout
         self.adopt("web3")
         self.type(f"{APPLY}; decree group add web web3")
-        wait(web1, "decree hosts web3 | grep 'shop .*ok'")
+        wait(web1, "decree hosts web3 | grep '1 of 1 ok'")
         self.assertEqual(web3.run("ls -li --full-time /etc/shop").stdout, before)
         self.assertEqual(web1.run("cat /etc/shop/*").stdout, "a\nb\nc\n")
 

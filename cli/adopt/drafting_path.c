@@ -1,0 +1,219 @@
+/* Decides which hosts go into the draft at a path; path_merge.c decides how. A host's file is
+ * fetched if it differs from the live version, unless the directory differs from that version too.
+ */
+#include "drafting.h"
+#include "unit_file.h"
+
+static void note(
+    struct drafting *x, enum adopted_as kind, const char *dest, const char *host, const char *what)
+{
+    (void)json_object_set_new(object_in(x->a->paths[kind], dest), host, json_string(what));
+}
+
+enum verdict { HOST_FITS, HOST_DIFFERS, HOST_STAYS };
+
+static bool is_applied(const struct drafting *x, const char *host, const char *dest)
+{
+    const struct given_file now = given_file_find(&x->d, host, dest);
+    const struct given_file live =
+        x->is_live ? given_file_find(&x->live, host, dest) : (struct given_file){0};
+
+    return given_file_fits(&now, &live) && given_file_fits(&live, &now);
+}
+
+static enum verdict judge(
+    struct drafting *x, const struct adopted_host *h, const struct host_path *p, const char *dest)
+{
+    const struct given_file now = given_file_find(&x->d, p->host, dest);
+    const bool has_live = x->is_live && h->runs_live_version;
+    const struct given_file live = has_live ? given_file_find(&x->live, p->host, dest) : now;
+    const bool is_own = now.is_own || draft_find(&x->d, dest, p->host) != NULL;
+
+    if (p->file.f == NULL && drafting_is_unread(x, p->host, dest)) {
+        return HOST_STAYS;
+    }
+    if (given_file_fits(&now, &p->file.present)) {
+        return HOST_FITS;
+    }
+    if (p->is_shipped && now.form == FORM_NONE && live.form == FORM_NONE) {
+        return HOST_FITS;
+    }
+    if (given_file_fits(&live, &p->file.present)) {
+        return HOST_STAYS;
+    }
+    if ((has_live || is_own) && !is_applied(x, p->host, dest)) {
+        note(x, ADOPTED_UNAPPLIED, dest, p->host, "");
+        return HOST_STAYS;
+    }
+    return HOST_DIFFERS;
+}
+
+static struct host_path look_up(
+    const struct drafting *x, const struct adopted_host *h, const char *dest)
+{
+    struct originals *o = &h->survey->originals;
+    const json_t *position = json_object_get(json_object_get(x->found, dest), name_of(h));
+    const struct original *f = position != NULL ? &o->files[json_integer_value(position)] : NULL;
+    const bool is_named = strcmp(dest, x->top) == 0;
+
+    return (struct host_path){.host = name_of(h),
+        .file = server_file_of(o, f),
+        .is_shipped = f != NULL && f->is_shipped && !x->in->copies_all && !is_named};
+}
+
+/* Puts the hosts that differ first, then those that fit. Returns the number of the former. */
+static size_t list_hosts(struct drafting *x, struct path_merge *m)
+{
+    size_t n_differing = 0;
+
+    for (const struct adopted_host *h = x->in->hosts; h < x->in->hosts + x->in->n_hosts; h++) {
+        const struct host_path p = look_up(x, h, m->dest);
+        const enum verdict verdict = judge(x, h, &p, m->dest);
+        const size_t at = verdict == HOST_DIFFERS ? n_differing++ : m->n;
+
+        if (verdict != HOST_STAYS) {
+            memmove(&m->hosts[at + 1], &m->hosts[at], (m->n++ - at) * sizeof(p));
+            m->hosts[at] = p;
+        }
+    }
+    return n_differing;
+}
+
+/* Git must not get a file that is private on any host, or that the site keeps as a secret. */
+static void spread_secrecy(const struct path_merge *m, size_t n_differing)
+{
+    bool is_secret = false;
+
+    for (size_t i = 0; i < m->n; i++) {
+        is_secret = is_secret || given_file_find(m->d, m->hosts[i].host, m->dest).is_secret ||
+            (i < n_differing && m->hosts[i].file.present.is_secret);
+    }
+    for (size_t i = 0; i < m->n; i++) {
+        struct given_file *f = &m->hosts[i].file.present;
+
+        f->is_secret = is_secret && f->form == FORM_FILE && f->contents.len > 0;
+    }
+}
+
+static bool can_spell(const struct path_merge *m)
+{
+    bool needs_section = json_object_get(m->d->by_dest, m->dest) != NULL;
+    bool can_quote = section_can_quote(m->dest);
+
+    for (const struct host_path *h = m->hosts; h < m->hosts + m->n; h++) {
+        const struct original *f = h->file.f;
+
+        needs_section |= f != NULL ? section_is_needed(m->d, &h->file)
+                                   : given_file_find(m->d, NULL, m->dest).form != FORM_NONE;
+        can_quote &= f == NULL || !f->is_link || section_can_quote((const char *)f->contents.data);
+    }
+    return can_quote || !needs_section;
+}
+
+/* Before the first apply, only the hosts can tell that nobody has edited the shared file. */
+static bool may_hide_edit(const struct drafting *x, const struct path_merge *m)
+{
+    const struct given_file shared = given_file_find(&x->d, NULL, m->dest);
+
+    for (size_t i = 0; i < m->n; i++) {
+        if (given_contents_equal(&shared, &m->hosts[i].file.present)) {
+            return false;
+        }
+    }
+    return !x->is_live && shared.form != FORM_NONE;
+}
+
+static void leave_out(const struct drafting *x, const char *dest, const char *why)
+{
+    for (const struct adopted_host *h = x->in->hosts; h < x->in->hosts + x->in->n_hosts; h++) {
+        originals_leave_out(&h->survey->originals, dest, why);
+    }
+}
+
+/* A guess; NULL if nothing points to another program. */
+static const char *why_of_other(const struct original *f)
+{
+    const char *text = (const char *)f->contents.data;
+
+    if (original_is_link_of_package(f)) {
+        return "a package makes and removes this link";
+    }
+    if (f->is_link) {
+        return strstr(text, "/letsencrypt/") != NULL ? "certbot makes its target on each host"
+                                                     : NULL;
+    }
+    if (strstr(text, "# managed by Certbot") != NULL) {
+        return "certbot edits it";
+    }
+    if (strstr(text, "-----BEGIN CERTIFICATE-----") != NULL) {
+        return "a program such as certbot may renew this certificate and its key";
+    }
+    return NULL;
+}
+
+static void note_result(struct drafting *x, const struct host_path *h, const char *dest)
+{
+    const struct given_file shared = given_file_find(&x->d, NULL, dest), *own = &h->file.present;
+    const char *why = h->file.f != NULL ? why_of_other(h->file.f) : NULL;
+
+    if (why != NULL) {
+        tree_add(
+            &x->a->of_others, (struct tree_entry){.key = bytes_str(dest), .value = bytes_str(why)});
+    }
+    if (shared.form == FORM_NONE) {
+        note(x, own->form == FORM_NONE ? ADOPTED_REMOVED : ADOPTED_OWN, dest, h->host, "");
+    } else if (given_file_fits(&shared, own)) {
+        note(x, ADOPTED_SHARED, dest, h->host, "");
+    } else if (given_contents_equal(&shared, own)) {
+        note(x, ADOPTED_DIFFERS, dest, h->host, "owner or mode");
+    } else {
+        note(x, ADOPTED_DIFFERS, dest, h->host, own->form == FORM_NONE ? "missing" : "contents");
+    }
+}
+
+static void note_results(struct drafting *x, const struct path_merge *m, size_t n_merged)
+{
+    for (size_t i = 0; i < m->n; i++) {
+        const struct host_path *h = &m->hosts[i];
+        const bool is_given = given_file_find(&x->d, h->host, m->dest).form != FORM_NONE;
+
+        if (h->is_shipped && !is_given) {
+            note(x, ADOPTED_SHIPPED, m->dest, h->host, "");
+        } else if (i < n_merged) {
+            note_result(x, h, m->dest);
+        }
+    }
+}
+
+void drafting_adopt_path(struct drafting *x, const char *dest)
+{
+    struct path_merge m = {.d = &x->d,
+                          .dest = dest,
+                          .hosts = x->hosts,
+                          .hosts_of_site = x->hosts_of_site},
+                      merged;
+    size_t n_differing;
+
+    if (given_file_is_handwritten(&x->d, dest)) {
+        leave_out(x, dest, "its section has a template or further options; edit it in the site");
+        return;
+    }
+    n_differing = list_hosts(x, &m);
+    spread_secrecy(&m, n_differing);
+    if (n_differing > 0 && !can_spell(&m)) {
+        leave_out(x, dest, "a service file cannot spell its name or its target");
+        return;
+    }
+    while (n_differing > 0 && may_hide_edit(x, &m)) {
+        note(x, ADOPTED_UNAPPLIED, dest, m.hosts[--n_differing].host, "");
+    }
+    if (n_differing > 0) {
+        merged = m;
+        merged.may_share = x->in->may_share && m.n == x->in->n_hosts;
+        merged.n = merged.may_share ? m.n : n_differing;
+        path_merge_run(&merged);
+        x->a->n_files++;
+        x->a->has_units = x->a->has_units || unit_path_can_be_owned(dest);
+    }
+    note_results(x, &m, n_differing);
+}

@@ -1,0 +1,17 @@
+# Reads a server for an adoption; in the library of the command line. Each file in recipes/ is built in.
+file(GLOB recipes CONFIGURE_DEPENDS recipes/*.conf)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${recipes})
+foreach(path ${recipes})
+    get_filename_component(name ${path} NAME_WE)
+    file(READ ${path} text HEX)
+    string(REGEX REPLACE "(..)" "\\\\x\\1" text "${text}")
+    string(APPEND rows "{\"${name}\", \"${text}\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2] = {\n${rows}{0}};\n")
+
+target_sources(decree_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/recipe_texts.c
+    adopted_program.c cron_clock.c cron_survey.c crontab.c crontab_rules.c line_trial.c originals.c
+    own_names.c packages.c recipe.c server_survey.c survey_record.c survey_remote.c unit_search.c)
+
+decree_unit_test(recipe LIBS decree_cli)
+decree_unit_test(crontab LIBS decree_cli)
