@@ -58,6 +58,20 @@ class MixedFleet(unittest.TestCase):
             self.assertRegex(lab.apply(code=1), rf"too old for a {kind} in verify .* on old\.")
             self.assertEqual(lab.files(), ["v1 one"] * 2)
 
+    def test_own_files_are_refused_for_a_released_host_even_while_it_is_away(self):
+        lab = self.enterContext(SiteLab())
+        lab.join("new")
+        with released():
+            old, = lab.join("old")
+        lab.apply()
+        lab.write({"web/conf.d/own.conf": f"[file own]\ncopy = own\ndest = {lab.folder}/{{{{.host}}}}/own\n",
+                   "web/files/own": "shared", "web/hosts/old/own": "of old"})
+        self.assertRegex(lab.apply(code=1), r"too old for a host's own file .* on old\.")
+        old.stop()
+        until(LIMIT_S, "it is silent", lambda: "silent" in lab.store.attempt("hosts").stdout, 0.1)
+        lab.apply(code=1)
+        self.assertEqual(lab.files("own"), ["", ""])
+
 
 if __name__ == "__main__":
     unittest.main()

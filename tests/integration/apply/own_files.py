@@ -7,6 +7,7 @@ import re
 import unittest
 
 from cluster import until
+from signed_lab import SignedLab
 from site_folder import MISTAKE, SiteFolder
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -132,6 +133,22 @@ class OnHosts(unittest.TestCase):
         self.service(TREE + "[file f]\nonly_on = a, e\nlink = x\ndest = TOP/f\n")
         self.lab.write({"web/files/app/main": "1", "web/hosts/d/app/main": "2"})
         self.assertRegex(self.lab.apply("--strict"), "web has own files or sections for d, e, but no such host")
+
+
+class Signed(unittest.TestCase):
+    def test_a_pinned_host_takes_its_copy(self):
+        lab = self.enterContext(SignedLab()).begin()
+        lab.write({"web/conf.d/own.conf": f"[file own]\ncopy = own\ndest = {lab.folder}/{{{{.host}}}}/own\n",
+                   "web/files/own": "shared", "web/hosts/h2/own": "of h2"})
+        lab.apply("--strict")
+        lab.write({"web/hosts/h2/own": "changed"})
+        lab.apply(by=None, code=MISTAKE)
+        self.assertEqual(lab.files("own"), ["shared", "of h2"])
+        lab.apply("--strict")
+        lab.root("compact", json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"])
+        self.assertEqual(lab.files("own"), ["shared", "changed"])
+        lab.run("rollback", "--yes", "--strict")
+        self.assertEqual(lab.files("own"), ["shared", "of h2"])
 
 
 class Offline(unittest.TestCase):

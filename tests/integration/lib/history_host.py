@@ -53,7 +53,7 @@ class Host:
     nginx_conf = NGINX
 
     def __init__(self, lab, name, groups, token=None):
-        self.name, self.oracle, self.absence = name, Oracle(groups), None
+        self.name, self.oracle, self.absence = name, Oracle(name, groups), None
         self.agent, self.is_held = Agent(lab, name), False
         self.top = pathlib.Path(self.agent.dir)
         write_files(self.top, {"conf.d/a.conf": None, "nginx.conf": self.nginx_conf.replace("TOP", str(self.top)), "linked": line_of("linked"),

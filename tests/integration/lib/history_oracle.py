@@ -17,7 +17,8 @@ KEEPS_FILES = Rules(False, False)
 
 
 class Oracle:
-    def __init__(self, groups):
+    def __init__(self, name, groups):
+        self.name = name
         self.groups, self.site, self.keys, self.wanted = list(groups), None, {}, {}
         self.seen = dict(ORIGINALS)  # at the last check
         self.written = {}  # the last text of the site at each path, as far as the host has got it
@@ -26,6 +27,7 @@ class Oracle:
         self.edits = collections.defaultdict(set)
         self.kept = collections.defaultdict(set)  # all texts that have had a reason to stay
         self.deleted = set()  # entries of sets and trees, which take their original along
+        self.untracked = set()  # kept by a version that the store has lost, so no later revert knows of them
         self.versions = {}  # the files of each version, while they are known exactly
 
     def is_edited(self, path):
@@ -57,7 +59,7 @@ class Oracle:
         return self.removed(path)
 
     def fate_in_revert(self, path, target):
-        if path in self.deleted or self.edits[path] or target not in self.versions:
+        if path in self.deleted | self.untracked or self.edits[path] or target not in self.versions:
             return self.removed(path) | self.kept[path]
         return {self.versions[target].get(path)}
 
@@ -72,6 +74,7 @@ class Oracle:
 
     def follow(self, site, keys, rules):
         """The site, the keys or the groups have changed."""
+        keys = {**keys, "host": self.name}
         wanted = site.wanted(self.groups, keys)
         for path in {*self.wanted, *self.written} - set(wanted):
             if path in self.wanted:
@@ -101,11 +104,12 @@ class Oracle:
     def lose_versions(self, last_number, keys):
         """The store has gone back, and will use the later numbers again."""
         self.versions = {number: files for number, files in self.versions.items() if number <= last_number}
-        self.keys = dict(keys)
+        self.keys = {**keys, "host": self.name}
 
     def doubt_removals(self):
         """The next apply compares with the older site, so it does not know which files the lost versions have kept or moved."""
         self.n_steps += 1
+        self.untracked |= {path for path in self.seen if path in self.written and path not in self.wanted}
         for path in self.written:
             self.kept[path].add(self.seen.get(path))
 

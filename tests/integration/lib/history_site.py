@@ -12,6 +12,7 @@ DIRECTORIES = {"set": ("s0", "s1", "s2"), "tree": ("t0", "t1", "t2")}
 SINGLE_KINDS = "template", "template", "copy", "link", "absent", "put", "live"
 SINGLE_DESTS = [f"conf/f{i}" for i in range(7)]
 CONDITIONS = "/flags/x", "/flags/y", "/put/on"  # the last is no value of the site
+HOST_LISTS = "h1,h2", "h1,h3,h4"  # conditions for only_on
 
 
 class Impossible(Exception):
@@ -36,6 +37,7 @@ class Section:
     entries: set = dataclasses.field(default_factory=set)
     when: str = ""
     mode: str = ""
+    own: set = dataclasses.field(default_factory=set)  # the hosts with their own copies
 
     def paths(self):
         return [f"{self.dest}/{entry}" for entry in self.entries] if self.kind in DIRECTORIES else [self.dest]
@@ -43,7 +45,7 @@ class Section:
     def text_with(self, keys):
         special = {"absent": None, "link": "linked",
                    "put": f"{self.text} {keys['/put/word']}", "live": f"{self.text} {keys['/live/backend']}"}
-        return special.get(self.kind, self.text)
+        return f"own {keys['host']}" if keys["host"] in self.own else special.get(self.kind, self.text)
 
 
 class Site:
@@ -53,7 +55,7 @@ class Site:
         self.flags = {"/flags/x": True, "/flags/y": True}
 
     def sections_on(self, groups, keys):
-        values = {"": True, **self.flags, **keys}
+        values = {"": True, **self.flags, **keys, **{hosts: keys["host"] in hosts.split(",") for hosts in HOST_LISTS}}
         return [s for s in self.sections.values() if self.groups[s.service] in groups and values[s.when]]
 
     def wanted(self, groups, keys):
@@ -72,6 +74,7 @@ class Site:
         sections = site.sections.values()
         site.groups = {s.service: site.groups[s.service] for s in sections}
         paths = [path for s in sections for path in {s.dest, *s.paths()}]
+        need(not any(s.kind == "set" and s.when in HOST_LISTS for s in sections))
         need(sections and len(paths) == len(set(paths)) and all(s.paths() for s in sections))
         return site
 
@@ -91,6 +94,10 @@ class Site:
     def toggle(self, name, entry):
         need(self.sections[name].kind in DIRECTORIES)
         self.sections[name].entries ^= {entry}
+
+    def toggle_own(self, name, host):
+        need(self.sections[name].kind in ("copy", "tree"))
+        self.sections[name].own ^= {host}
 
     def flip(self, flag):
         self.flags[flag] = not self.flags[flag]
@@ -158,5 +165,7 @@ def section_of(name, s, top):
         "set": (f"[files {name}]\ndest = {dest}/{{{{.name}}}}\neach = /{s.dest}\nsrc = {name}", {template: line_of("{{.value}}")}),
         "tree": (f"[tree {name}]\ndest = {dest}\nsrc = {name}", {f"files/{name}/{e}": line_of(s.text) for e in s.entries}),
     }[s.kind]
-    options = [f"{option} = {value}" for option, value in (("when", s.when), ("mode", s.mode)) if value]
-    return "\n".join([text, *options, ""]), sources
+    condition = "only_on" if s.when in HOST_LISTS else "when"
+    options = [f"{option} = {value}" for option, value in ((condition, s.when), ("mode", s.mode)) if value]
+    copies = {path.replace("files/", f"hosts/{host}/", 1): line_of(f"own {host}") for path in sources for host in s.own}
+    return "\n".join([text, *options, ""]), {**sources, **copies}

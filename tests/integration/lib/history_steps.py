@@ -8,7 +8,7 @@ import contextlib
 import itertools
 import random
 
-from history_site import CONDITIONS, DIRECTORIES, ENTRIES, GROUPS, SINGLE_DESTS, SINGLE_KINDS, Impossible, Site
+from history_site import CONDITIONS, DIRECTORIES, ENTRIES, GROUPS, HOST_LISTS, SINGLE_DESTS, SINGLE_KINDS, Impossible, Site
 from history_store import WAYS
 
 HOSTS = {"h1": ["web", "db"], "h2": ["web"], "h3": ["web", "db"], "h4": ["db"]}
@@ -52,6 +52,8 @@ class Generator:
             f"remove {name}", f"remove {name}", f"prune {s.service}", f"regroup {s.service}",
             f"change {name} text v{n}", f"change {name} text v{n}", f"change {name} mode {self.pick(['0600', '0640'])}",
             f"change {name} dest {self.pick(DIRECTORIES.get(s.kind, SINGLE_DESTS))}",
+            f"toggle_own {name} {self.pick(HOSTS)}", f"toggle_own {name} {self.pick(HOSTS)}",
+            f"change {name} when {self.pick(HOST_LISTS)}",
             f"change {name} when {self.pick(['', *CONDITIONS])}".strip(), f"flip {self.pick(site.flags)}",
             *(f"toggle {name} {entry}" for entry in ENTRIES), f"extract {name} {self.pick(ENTRIES)} s{n}",
             f"absorb {name}", f"rename {name} s{n}", f"rename {name} s{n}", f"move {name} {self.pick([*site.groups, f'app{n}'])}",
