@@ -1,4 +1,4 @@
-/* Prints what is shared, what differs and what is left out, and then the next command.
+/* Prints the shared, differing and omitted files, and then the next command.
  * Each function adds its part to the text and to the JSON. */
 #include "adopt_state.h"
 #include "progress.h"
@@ -28,7 +28,7 @@ static json_t *hosts_by_text(json_t *by_host)
     return by_text;
 }
 
-/* names_all: also if it holds for each host that was read. */
+/* names_all: also if it holds for each surveyed host. */
 static void add_row(struct report *r, const char *label, const char *path, json_t *by_host,
     bool names_all, json_t *rows)
 {

@@ -1,4 +1,4 @@
-/* The service that gives some servers the files that they have, as edits of a site. Nothing here
+/* A service for the present files of some servers, as edits of a site. Nothing here
  * writes. */
 #ifndef DECREE_CLI_ADOPTION_H
 #define DECREE_CLI_ADOPTION_H
@@ -16,10 +16,10 @@ struct adoption_input {
     const char *group;
     const struct adopted_host *hosts; /* at least one; their surveys have the same top */
     size_t n_hosts;
-    bool copies_all; /* as `init --from`: also what packages ship */
+    bool copies_all; /* as `init --from`: also the files of packages */
     bool may_share;  /* no other host depends on the shared files */
 
-    /* Only for a service that the site has already. */
+    /* Only for an existing service. */
     const char *root;                   /* as in struct draft */
     const struct tree *files, *secrets; /* of the directories, by their paths */
     const struct site *live;            /* the live version */
@@ -43,13 +43,13 @@ struct adoption {
     struct tree files;             /* as in struct site; not sorted. is_deleted: the file goes */
     struct tree secrets;           /* by their paths in a directory for --secrets */
     size_t n_files;                /* the adopted paths */
-    json_t *paths[ADOPTED_KINDS];  /* {PATH: {HOST: what differs, or ""}} */
+    json_t *paths[ADOPTED_KINDS];  /* {PATH: {HOST: the difference, or ""}} */
     struct tree of_others;         /* adopted paths that another program writes, with the reason */
     bool has_units;                /* then it has no commands */
 };
 
 /* Both need a->service, and may leave further files out. They return 0, or -EINVAL with a text.
- * program: NULL for a service that the site has already. */
+ * program: NULL for an existing service. */
 int adoption_make(struct adoption *a, const struct adoption_input *in,
     const struct adopted_program *program, struct err *reterr);
 /* For a caller that writes the new service file itself: appends the sections. */

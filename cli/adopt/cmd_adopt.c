@@ -1,4 +1,4 @@
-/* adopt surveys all servers before it drafts anything, so a host that cannot be read costs no file.
+/* adopt surveys all servers before it drafts anything, so an unreadable host costs no file.
  * A new service needs the store only to name the unread hosts, so it also works without a cluster.
  */
 #include <errno.h>

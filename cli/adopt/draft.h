@@ -32,7 +32,7 @@ struct draft_section {
 /* The caller sets the first block, and draft_read the rest. */
 struct draft {
     const char *group, *service;
-    const char *root;          /* the directory on the hosts that the source stands for */
+    const char *root;          /* the source's counterpart on the hosts */
     struct edited_files files; /* of the site */
     struct edited_files secrets;
     const struct tree *digests; /* borrowed, or NULL: the secrets of the live version, by key */
@@ -59,7 +59,7 @@ char *draft_text(const struct draft *d);
 const char *draft_option(const struct draft_section *s, const char *name);
 /* The section with only_on for this host. With host NULL: the section for all hosts. Or NULL. */
 struct draft_section *draft_find(const struct draft *d, const char *dest, const char *host);
-/* No section has the name that it returns. The caller's. */
+/* Returns an unused name, the caller's. */
 char *draft_new_name(const struct draft *d, const char *plain_name);
 /* text: whole lines. Their mistakes show when the site is parsed. */
 void draft_append(struct draft *d, const char *text);

@@ -35,7 +35,7 @@ static inline json_t *object_in(json_t *parent, const char *name)
 bool drafting_is_among_units(const char *path);
 /* Fills `found`, `unread` and `hosts_of_site`. */
 void drafting_list_paths(struct drafting *x);
-/* For a path that is not among the host's files: something else may be in its place. */
+/* For a path outside the host's files: something else may be in its place. */
 bool drafting_is_unread(const struct drafting *x, const char *host, const char *dest);
 /* {PATH: true} for the files of the tree, below the root and with their marks. The caller's. */
 json_t *drafting_list_tree(const struct drafting *x);

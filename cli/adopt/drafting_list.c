@@ -1,4 +1,4 @@
-/* Lists the paths that the hosts or the site have. */
+/* Lists the paths of the hosts and of the site. */
 #include "drafting.h"
 #include "link_mark.h"
 #include "scope.h"

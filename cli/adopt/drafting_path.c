@@ -61,7 +61,7 @@ static struct host_path look_up(
         .is_shipped = f != NULL && f->is_shipped && !x->in->copies_all && !is_named};
 }
 
-/* Puts the hosts that differ first, then those that fit. Returns the number of the former. */
+/* Lists the differing hosts first, and returns their number. The fitting hosts follow. */
 static size_t list_hosts(struct drafting *x, struct path_merge *m)
 {
     size_t n_differing = 0;
@@ -79,7 +79,7 @@ static size_t list_hosts(struct drafting *x, struct path_merge *m)
     return n_differing;
 }
 
-/* Git must not get a file that is private on any host, or that the site keeps as a secret. */
+/* A file stays out of git if it is private on any host, or a secret of the site. */
 static void spread_secrecy(const struct path_merge *m, size_t n_differing)
 {
     bool is_secret = false;

@@ -191,7 +191,7 @@ static struct given_file follow_section(
     if (draft_option(s, "copy") != NULL) {
         struct given_file f = find_copy(d, host, draft_option(s, "copy"));
 
-        if (f.form == FORM_LINK) { /* the agent refuses that, so it must fit no file */
+        if (f.form == FORM_LINK) { /* the agent refuses a link here, so it must fit no file */
             f = (struct given_file){.form = FORM_FILE};
         }
         return f;

@@ -1,4 +1,4 @@
-/* A run of `decree adopt` or `decree init --from`. init_from.c has the steps that they share.
+/* A run of `decree adopt` or `decree init --from`. init_from.c has their common steps.
  * Errors are -EINVAL, with a text in `error`. */
 #ifndef DECREE_CLI_INIT_STATE_H
 #define DECREE_CLI_INIT_STATE_H
@@ -39,7 +39,7 @@ int init_begin(struct init *x);
 int init_survey(const struct cli *cli, struct init *x, struct server *server);
 /* Refuses a new service whose files or source are on the disk already. */
 int init_check_is_new(struct init *x, const struct adoption *a);
-/* Adds the edits to those of the run, and parses the site with them. */
+/* Adds the edits to the run, and parses the site with them. */
 int init_add(struct init *x, const struct adoption *a);
 
 /* ---- init_write.c ---- */
@@ -59,7 +59,7 @@ void init_report_service(const struct server *s, json_t *json, struct strbuf *te
 void init_report_jobs(const struct server *s, json_t *json, struct strbuf *text);
 void init_report_job_rules(struct strbuf *text);
 void init_report_privacy(const struct init *x, json_t *json, struct strbuf *text);
-/* The command that follows, after the sentence that leads to it. */
+/* Appends the next command to an introducing sentence. */
 void init_report_plan(const struct cli *cli, const struct init *x, struct strbuf *text);
 
 #endif

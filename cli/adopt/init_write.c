@@ -1,4 +1,4 @@
-/* A file that is replaced or removed first gets another name. So a failed write can put everything
+/* A replaced or removed file first gets another name. So a failed write can put everything
  * back, and the command can be repeated. */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@ enum { FILE_MODE = 0644 };
 
 struct writing {
     struct init *x;
-    struct tree written, set_aside; /* each path, with the directory that it lies below */
+    struct tree written, set_aside; /* each path, with its top directory */
 };
 
 static void writing_deinit(struct writing *w)

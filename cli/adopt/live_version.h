@@ -1,4 +1,4 @@
-/* What `decree adopt` asks the store: the live version, and the hosts that have it. */
+/* The live version and its hosts, for `decree adopt`. */
 #ifndef DECREE_CLI_LIVE_VERSION_H
 #define DECREE_CLI_LIVE_VERSION_H
 

@@ -1,6 +1,6 @@
 /* The hosts first lose their own copies and sections. Then the shared file is chosen, and each host
  * that it does not fit gets its own contents, its own section, or both. given_file_find judges each
- * step, so the result does not depend on what the draft had before. */
+ * step, so the result does not depend on the draft's past. */
 #include "path_merge.h"
 
 #include "adoption_name.h"
@@ -233,7 +233,7 @@ static void forget_host(struct merging *x, struct host_path *h)
 {
     struct draft_section *own = draft_find(x->d, x->m->dest, h->host);
 
-    /* The site must keep a file that it has given, or the host would delete it. */
+    /* A host would delete a file if it left the site. */
     if (given_file_find(x->d, h->host, x->m->dest).form != FORM_NONE) {
         h->is_shipped = false;
     }

@@ -1,4 +1,4 @@
-/* Edits a draft so that each of some hosts gets, at one path, the file that it has. */
+/* Edits a draft at a single path, until some hosts get their present files. */
 #ifndef DECREE_CLI_PATH_MERGE_H
 #define DECREE_CLI_PATH_MERGE_H
 
@@ -16,7 +16,7 @@ struct path_merge {
     struct host_path *hosts;
     size_t n;
     bool may_share;              /* no other host depends on the shared file */
-    const json_t *hosts_of_site; /* {HOST: any} for all hosts that may have copies */
+    const json_t *hosts_of_site; /* {HOST: any} for all hosts with possible copies */
 };
 
 void path_merge_run(const struct path_merge *m);

@@ -1,18 +1,18 @@
-/* The sections that adoption writes for the files of a server. */
+/* The sections for the adopted files of a server. */
 #ifndef DECREE_CLI_SECTION_TEXT_H
 #define DECREE_CLI_SECTION_TEXT_H
 
 #include "given_file.h"
 #include "originals.h"
 
-/* A path of one server. The texts lie in the arena of its originals. */
+/* A path of a server. The texts lie in the arena of its originals. */
 struct server_file {
     struct originals *o;
     const struct original *f; /* NULL: the server lacks the path */
     struct given_file present;
 };
 
-/* For a file that is a secret. Both are owned. */
+/* For a secret. Both are owned. */
 struct secret_names {
     char *template; /* below GROUP/templates */
     char *key;

@@ -1,4 +1,4 @@
-/* A line that fails on one host would stop each apply, so the service gets it as a comment. */
+/* A line failing on any host would stop each apply, so the service gets it as a comment. */
 #include "service_head.h"
 
 #include "replace.h"

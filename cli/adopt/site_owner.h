@@ -1,4 +1,4 @@
-/* What the services of a group have to do with a path on the servers. g may be NULL. */
+/* Relates a path on the servers to the services of a group. g may be NULL. */
 #ifndef DECREE_CLI_SITE_OWNER_H
 #define DECREE_CLI_SITE_OWNER_H
 

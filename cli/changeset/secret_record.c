@@ -110,7 +110,7 @@ void secret_record_add(struct changeset *c, struct states s, bool is_written)
     note_secret(c, secret);
 }
 
-/* The newest version before the current one whose secret had this value; or NULL. */
+/* The newest earlier version with this value of the secret; or NULL. */
 static const struct version_record *find_former(const struct changeset *c, struct key_change k)
 {
     const struct versions *all = &c->store->versions;

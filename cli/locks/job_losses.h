@@ -1,4 +1,4 @@
-/* Says where the rules of jobs have cost work that cron would have let run. */
+/* Says where the rules of jobs have cost work, as compared with cron. */
 #ifndef DECREE_CLI_JOB_LOSSES_H
 #define DECREE_CLI_JOB_LOSSES_H
 

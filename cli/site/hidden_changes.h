@@ -1,4 +1,4 @@
-/* The hosts that will not get the change of a shared file. */
+/* Names the copies hiding the change of a shared file. */
 #ifndef DECREE_CLI_HIDDEN_CHANGES_H
 #define DECREE_CLI_HIDDEN_CHANGES_H
 

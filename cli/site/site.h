@@ -81,7 +81,7 @@ struct site_group {
     json_t *digests;  /* {SERVICE: a digest of its definition and templates} */
     json_t *sections; /* {"SERVICE/SECTION": {"dest", "when", "attrs": a bit for each given}} */
     json_t *dests;    /* {DEST: the "attrs" of its section}, also with each file of a tree */
-    json_t *holders;  /* {DEST: {HOST: true}} for the files of trees that only some hosts have */
+    json_t *holders;  /* {DEST: {HOST: true}} for the unshared files of trees */
     json_t *shaped;   /* {KEY: true} for the keys of the services with `value` */
     json_t *listed;   /* {GROUP: true} for the calls of groupHosts */
 };
@@ -156,7 +156,7 @@ struct digest_id site_digest(struct bytes packed);
 
 /* Whether the path lies below GROUP/files or GROUP/hosts/HOST. */
 bool site_is_copy(const char *path);
-/* For a path below GROUP/hosts/HOST: the path that it hides, below GROUP/files; the caller's. Else
+/* For a path below GROUP/hosts/HOST: the hidden path, below GROUP/files; the caller's. Else
  * NULL. */
 char *site_shared_path(const char *path);
 /* Appends the paths that the copies and trees of a file in conf.d name. */
