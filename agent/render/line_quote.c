@@ -57,7 +57,6 @@ static void append_template(
     _cleanup_str_list_ struct str_list keys = line_quote_keys(f, number);
 
     strbuf_printf(out, "from %s:%u\n", origin->file, origin->line);
-    /* The readers of a local service's output may not read its templates. */
     if (s->group != NULL &&
         !bytes_eq(text_line(origin->source, origin->line),
             text_line(strbuf_bytes(&f->contents), number))) {
@@ -78,7 +77,9 @@ void line_quote_append(
     if (number == 0 || number > bytes_count_byte(contents, '\n') + has_open_line) {
         return;
     }
-    quote(contents, number, out);
+    if (s->group != NULL) {
+        quote(contents, number, out);
+    }
     if (number <= f->origins.n) {
         append_template(s, f, number, out);
     } else if (f->file->kind == FILE_COPY) {
