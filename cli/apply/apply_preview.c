@@ -11,19 +11,34 @@
 
 enum { HOSTS_MAX = 3, LINES_MAX = 40 /* of each host */ };
 
-/* Returns whether the host changes a service that no earlier host has shown. */
-static bool add_services(const struct plan_host *h, struct str_list *shown)
+static bool has_drift(const struct plan_line *line, const char *dest)
 {
-    const size_t n = shown->n;
-
-    for (size_t i = 0; i < h->answer.n_lines; i++) {
-        const struct plan_line *line = &h->answer.lines[i];
-
-        if (line->n_files > 0 && !line->is_edit) {
-            str_list_put(shown, line->service);
+    for (size_t i = 0; i < line->n_drift; i++) {
+        if (strcmp(line->drift[i].path, dest) == 0) {
+            return true;
         }
     }
-    return shown->n > n;
+    return false;
+}
+
+/* Lists the changed files of the services that no earlier host has shown. The site knows nothing of
+ * a file that was made by hand. */
+static void choose_files(
+    const struct plan_host *h, struct str_list *shown, struct str_list *ret_dests)
+{
+    for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
+         l++) {
+        const size_t n_before = ret_dests->n;
+
+        for (size_t i = 0; i < l->files.n && !str_list_has(shown, l->service); i++) {
+            if (!has_drift(l, l->files.items[i])) {
+                str_list_put(ret_dests, l->files.items[i]);
+            }
+        }
+        if (ret_dests->n > n_before) {
+            str_list_put(shown, l->service);
+        }
+    }
 }
 
 static void print_diff(const char *directory, const char *host, struct bytes diff)
@@ -53,13 +68,16 @@ void apply_preview_lines(struct apply *a)
     for (size_t i = 0; i < a->answers.n && n_hosts < HOSTS_MAX; i++) {
         const struct host_record *record = fleet_find(&a->store.fleet, a->answers.hosts[i].name);
         _cleanup_strbuf_ struct strbuf diff = {0};
+        _cleanup_str_list_ struct str_list dests = {0};
 
-        if (record == NULL || !add_services(&a->answers.hosts[i], &shown)) {
+        choose_files(&a->answers.hosts[i], &shown, &dests);
+        if (record == NULL || dests.n == 0) {
             continue;
         }
         n_hosts++;
-        site_preview_diff(&(struct site_preview){&a->store.last, &a->change.site,
-                              strbuf_bytes(&a->change.marks), &roster, roster_facts_of(record)},
+        site_preview_diff(
+            &(struct site_preview){&a->store.last, &a->change.site, strbuf_bytes(&a->change.marks),
+                &roster, roster_facts_of(record), &dests},
             &diff);
         if (diff.len > 0) {
             print_diff(a->options.directory, record->head.name, strbuf_bytes(&diff));

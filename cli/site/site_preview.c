@@ -4,17 +4,19 @@
 
 #include "host_files.h"
 
-static void append_files(
-    const struct host_files *before, const struct host_files *after, struct strbuf *out)
+static void append_files(const struct str_list *dests, const struct host_files *before,
+    const struct host_files *after, struct strbuf *out)
 {
-    for (size_t i = 0; i < after->dests.n; i++) {
-        const struct bytes dest = after->dests.entries[i].key;
+    for (size_t i = 0; i < dests->n; i++) {
+        const struct bytes dest = bytes_str(dests->items[i]);
         const struct host_file old = host_files_find(before, dest),
                                new = host_files_find(after, dest);
         _cleanup_strbuf_ struct strbuf diff = {0};
 
-        if (new.f->is_left_out || new.f->file->purpose != PURPOSE_SECTION ||
-            tree_find(&before->failed, bytes_str(new.s->name)) != NULL) {
+        if (new.f == NULL || new.f->is_left_out || new.f->file->purpose != PURPOSE_SECTION) {
+            continue;
+        }
+        if (tree_find(&before->failed, bytes_str(new.s->name)) != NULL) {
             continue;
         }
         host_file_diff(old, new, &diff);
@@ -37,7 +39,7 @@ void site_preview_diff(const struct site_preview *x, struct strbuf *out)
     offline_borrow(&older, x->before, strbuf_bytes(&newer.site.marks), x->roster);
     host_files_init(&before, &older, &x->host);
     host_files_init(&after, &newer, &x->host);
-    append_files(&before, &after, &diff);
+    append_files(x->dests, &before, &after, &diff);
     mask.marks = strbuf_bytes(&older.site.marks);
     if (diff.len > 0 && mask.marks.len > 0) {
         host_files_fill_mask(&before, &mask);

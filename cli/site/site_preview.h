@@ -11,6 +11,7 @@ struct site_preview {
     struct bytes marks;        /* of the store */
     const struct tree *roster; /* site_derived.h */
     struct host_facts host;
+    const struct str_list *dests; /* the wanted files */
 };
 
 /* Appends a masked unified diff. It leaves out each service that does not render without the host.
