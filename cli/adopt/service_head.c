@@ -110,6 +110,9 @@ void service_head_write(const struct adopted_program *p, struct strbuf *out)
     for (size_t i = 0; i < p->notes.n; i++) {
         strbuf_printf(out, "# %s\n", p->notes.items[i]);
     }
+    if (p->setup != NULL) {
+        strbuf_printf(out, "# setup  = %s\n", p->setup);
+    }
     if (p->has_shell) {
         strbuf_append_str(out, "shell  = yes\n");
     }

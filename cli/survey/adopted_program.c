@@ -8,6 +8,7 @@
 #include "installed_proxy.h"
 #include "line_trial.h"
 #include "mask.h"
+#include "packages.h"
 #include "replace.h"
 #include "scope.h"
 #include "shell_word.h"
@@ -152,14 +153,34 @@ static struct adopted_program follow_recipe(struct originals *o, const struct re
     return p;
 }
 
+static const char *find_setup(struct originals *o, const struct recipe_match *m)
+{
+    const struct texts known =
+        m->recipe != NULL ? m->recipe->lists[RECIPE_PACKAGES] : (struct texts){0};
+    _cleanup_strbuf_ struct strbuf names = {0};
+    char *line;
+
+    for (size_t i = 0; i < known.n; i++) {
+        _cleanup_free_ char *name = recipe_fill(m, known.items[i]);
+
+        strbuf_printf(&names, "%s ", name);
+    }
+    line = packages_install_line(m->recipe != NULL ? m->path : o->top, strbuf_cstr(&names));
+    return line != NULL ? keep_line(&o->memory, line) : NULL;
+}
+
 struct adopted_program adopted_program_find(struct originals *o)
 {
     const struct recipe_match m = recipes_match(&o->memory, &o->recipes, o->top);
+    struct adopted_program p = {0};
 
     if (m.recipe != NULL) {
-        return follow_recipe(o, &m);
+        p = follow_recipe(o, &m);
+    } else {
+        p.steps[RECIPE_RELOAD].line = guess_reload(o);
     }
-    return (struct adopted_program){.steps[RECIPE_RELOAD].line = guess_reload(o)};
+    p.setup = o->is_for_adopt ? find_setup(o, &m) : NULL;
+    return p;
 }
 
 bool adopted_program_is_undecided(const struct adopted_program *p)

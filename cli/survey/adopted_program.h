@@ -14,6 +14,7 @@ struct adopted_program {
         const char
             *quote; /* follows the failure, or is NULL. Not for git: it may have a password */
     } steps[RECIPE_STEPS];
+    const char *setup; /* installs the program */
     struct texts notes;
     bool has_shell;
     bool is_proxy;

@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "file.h"
 #include "place.h"
+#include "shell_word.h"
 #include "subprocess.h"
 
 #define ASK(on_line, data, ...)                                                                    \
@@ -68,7 +69,7 @@ bool packages_ship(const json_t *digests, const char *path, struct bytes content
     return strcmp(strbuf_cstr(&text), shipped) == 0;
 }
 
-/* ---- units ---- */
+/* ---- the package of a path ---- */
 
 /* "PACKAGE, PACKAGE: /PATH" */
 static void on_owners(void *owners, const char *line)
@@ -114,6 +115,25 @@ static bool are_of_one_program(const struct str_list *packages)
         }
     }
     return true;
+}
+
+char *packages_install_line(const char *path, const char *on_debian)
+{
+    _cleanup_str_list_ struct str_list names =
+        has_dpkg() && on_debian[0] != '\0' ? str_list_split(on_debian) : list_owners(path);
+    struct strbuf line = {0};
+
+    if (names.n == 0 || !are_of_one_program(&names)) {
+        return NULL;
+    }
+    strbuf_append_str(
+        &line, has_dpkg() ? "apt-get update && apt-get install -y --no-upgrade" : "dnf install -y");
+    for (size_t i = 0; i < names.n; i++) {
+        _cleanup_free_ char *word = shell_word(names.items[i]);
+
+        strbuf_printf(&line, " %s", word);
+    }
+    return strbuf_take_cstr(&line);
 }
 
 static void on_file(void *units, const char *path)

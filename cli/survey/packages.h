@@ -10,6 +10,9 @@
 /* {PATH: the digest of the configuration file as its package ships it}, the caller's. */
 json_t *packages_read_digests(void);
 bool packages_ship(const json_t *digests, const char *path, struct bytes contents);
+/* A line of `setup` that installs the program of this path, the caller's; or NULL. on_debian: the
+ * names of its packages there, or "" to ask for the owner of the path. */
+char *packages_install_line(const char *path, const char *on_debian);
 /* The names of the service units in the package that owns this path, or its nearest parent below
  * /etc. The list has no templates, and is empty for a directory of many programs. */
 struct str_list packages_list_units(const char *path);

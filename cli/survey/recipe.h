@@ -11,6 +11,7 @@ extern const char *const recipe_step_names[RECIPE_STEPS];
 enum recipe_list {
     RECIPE_PATHS,
     RECIPE_UNITS,
+    RECIPE_PACKAGES,
     RECIPE_HOST_FILES,
     RECIPE_CREDENTIALS,
     RECIPE_ACCESS_RULES,

@@ -66,6 +66,7 @@ static json_t *write_program(const struct adopted_program *p)
             json_pack("{s:s*, s:s*, s:s*}", "line", p->steps[i].line, "failure",
                 p->steps[i].failure, "quote", p->steps[i].quote));
     }
+    field_set_text(record, "setup", p->setup);
     field_set_texts(record, "notes", p->notes);
     field_set_flag(record, "shell", p->has_shell);
     field_set_flag(record, "proxy", p->is_proxy);
@@ -154,6 +155,7 @@ static void read_reasons(struct arena *a, const json_t *list, struct tree *ret)
 static struct adopted_program read_program(struct arena *a, const json_t *record)
 {
     struct adopted_program p = {.recipe = read_line(a, record, "recipe"),
+        .setup = read_line(a, record, "setup"),
         .notes = read_lines(a, record, "notes"),
         .has_shell = field_flag(record, "shell"),
         .is_proxy = field_flag(record, "proxy"),

@@ -138,6 +138,8 @@ class Recipes(AdoptionCase):
         before = state()
         self.adopt(p.path)
         self.assertEqual(self.report["recipe"], name)
+        if name != "sysctl":
+            self.first.run("dpkg -s $(sed -n 's/^# setup .*--no-upgrade//p' /srv/site/web/conf.d/* | grep . || echo none-at-all)")
         self.assertLess(len(self.apply({}, self.flags).splitlines()), 50)
         self.assertEqual(state(), before)
 
