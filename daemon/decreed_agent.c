@@ -28,6 +28,7 @@
 #include "program.h"
 #include "reload_guard.h"
 #include "services_config.h"
+#include "setup.h"
 #include "store_unused.h"
 #include "trial.h"
 #include "unit_helper.h"
@@ -355,6 +356,9 @@ int main(int argc, char **argv)
     }
     if (argc > 2 && strcmp(argv[1], RELOAD_GUARD_WORD) == 0) {
         reload_guard_main(argv + 2);
+    }
+    if (argc == SETUP_WORDS + 1 && strcmp(argv[1], SETUP_WORD) == 0) {
+        setup_main(argv + 1);
     }
     if (argc == 3 && strcmp(argv[1], KEY_MEMORY_WAIT_WORD) == 0) {
         key_memory_wait_main(argv[2]);
