@@ -37,6 +37,7 @@ struct apply_host {
     struct texts services;      /* the names of the changed services, as in `candidate` */
     const struct amount *paces; /* of each; 0: it has none */
     bool restarts;              /* a changed service */
+    bool runs_setup;            /* by its plan */
     uint64_t settle_ms, drain_ms;
     const char *zone;          /* "": it has none */
     struct host_health health; /* when the apply began */

@@ -73,7 +73,8 @@ static void stop(struct coordinator *c, enum apply_stop why)
 
 static uint64_t result_ms(const struct coordinator *c, const struct apply_host *h)
 {
-    const bool is_minor = h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h);
+    const bool is_broken = h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h);
+    const bool is_minor = is_broken && !h->runs_setup;
 
     /* A failure may drain the host a second time, for its rollback. */
     return h->settle_ms + 2 * h->drain_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
@@ -562,7 +563,10 @@ bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint6
 
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
-    static const char late[] = "timed out waiting for its result; a command may hang";
+    const char *late = h->runs_setup && !h->turn.has_passed
+        ? "timed out waiting for its result. Its setup goes on, as decree why shows; allow more "
+          "time with --wait-timeout"
+        : "timed out waiting for its result; a command may hang";
     const bool is_awaited = h->turn.state == TURN_WORKING || h->turn.is_confirming;
 
     if (!is_overdue(h, now_ms)) {

@@ -112,6 +112,7 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .state = service_state_find(field_text(a, json, "state")),
         .reason = reason_read(a, json, "note"),
         .is_unhealthy = field_flag(json, "unhealthy"),
+        .setups = field_texts(a, json, "setups"),
         .unproven = read_gaps(a, json),
         .recovered = field_texts(a, json, "recovered"),
         .output = field_bytes(a, json, "output")};
@@ -124,6 +125,7 @@ char *call_answer_format(const struct call_answer *answer)
 
     field_set_count(json, "round", answer->round);
     field_set_count(json, "revision", answer->revision);
+    field_set_texts(json, "setups", answer->setups);
     field_set_texts(json, "unproven", answer->unproven.services);
     field_set_texts(json, "why_unproven", answer->unproven.reasons);
     field_set_texts(json, "closed_gaps", answer->unproven.closed);

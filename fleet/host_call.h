@@ -81,7 +81,8 @@ struct call_answer {
     const char *service;     /* "": the next three members say nothing, or concern the host */
     enum service_state state;
     struct reason reason;
-    bool is_unhealthy; /* CALL_UNFIT: the service fails its baseline, and may recover */
+    bool is_unhealthy;   /* CALL_UNFIT: the service fails its baseline, and may recover */
+    struct texts setups; /* the services whose setups have begun in this turn */
     struct texts recovered;
     struct call_gaps unproven;
     struct bytes output; /* sealed; may be empty */

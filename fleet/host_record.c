@@ -60,6 +60,12 @@ static enum pin_result read_pin(struct arena *a, const json_t *head)
     return i >= 0 ? (enum pin_result)i : PIN_UNSIGNED;
 }
 
+static struct host_setup read_setup(struct arena *a, const json_t *json)
+{
+    return (struct host_setup){field_text(a, json, "service"), field_text(a, json, "log_path"),
+        field_count(json, "since_ms"), field_count(json, "group")};
+}
+
 bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
 {
     json_auto_t *json = load_object(line);
@@ -80,7 +86,8 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .has_unpinned_groups = field_flag(json, "unpinned_groups"),
         .pause = operator_hold_read(a, json_object_get(json, "pause")),
         .has_failed_version = field_flag(json, "failed_version"),
-        .is_pausing = field_flag(json, "pausing")};
+        .is_pausing = field_flag(json, "pausing"),
+        .setup = read_setup(a, json_object_get(json, "setup"))};
     return json != NULL;
 }
 
@@ -93,6 +100,7 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
     *ret = (struct service_line){.name = field_text(a, json, "service"),
         .dest = field_text(a, json, "dest"),
         .has_journal = field_flag(json, "journal"),
+        .has_run_setup = field_flag(json, "setup_done"),
         .more_dests = field_texts(a, json, "more_dests"),
         .n_unlisted_dests = field_count(json, "unlisted_dests"),
         .from = field_text(a, json, "from"),

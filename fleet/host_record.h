@@ -51,6 +51,7 @@ struct service_line {
     bool is_redefined;         /* the files are not yet those of the newest definition */
     bool is_stale;             /* rendered from saved values, without the store */
     bool has_journal;          /* `decree why` gets the journal of its unit */
+    bool has_run_setup;        /* the `setup` of its newest definition has succeeded */
     bool has_live, has_own;    /* it is not ok, but the files have these keys as of `revision` */
     bool is_of_first_release;  /* such an agent reports none of the five flags and no tried_revision
                                 */
@@ -69,6 +70,13 @@ struct service_line {
     const char *apart_from; /* a host with this service in another cohort */
 };
 
+/* The setup that runs on a host. It may belong to an apply that has ended. */
+struct host_setup {
+    const char *service, *log_path;
+    int64_t since_ms;
+    int64_t group; /* of its processes; 0: no setup runs */
+};
+
 struct host_head {
     const char *name, *version;
     const char *address, *labels; /* as its templates see them; may be empty */
@@ -85,6 +93,7 @@ struct host_head {
     bool has_failed_version;    /* it keeps its previous files until it is asked to try again */
     struct operator_hold pause; /* the last order. After its time it is no longer set */
     bool is_pausing;            /* a reload or a rollback is still under way */
+    struct host_setup setup;
 };
 
 /* A record with thousands of services does not list them all. */

@@ -40,6 +40,7 @@ json_t *service_line_json(const struct service_line *s)
     field_set_text(line, "from", s->from);
     field_set_text(line, "overrides", s->overrides);
     field_set_flag(line, "journal", s->has_journal);
+    field_set_flag(line, "setup_done", s->has_run_setup);
     field_set_flag(line, "redefined", s->is_redefined);
     field_set_flag(line, "live_taken", s->has_live);
     field_set_flag(line, "own_taken", s->has_own);
@@ -68,6 +69,12 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     field_set_flag(head, "unpinned_groups", h->has_unpinned_groups);
     field_set_flag(head, "failed_version", h->has_failed_version);
     field_set_flag(head, "pausing", h->is_pausing);
+    if (h->setup.group != 0) {
+        (void)json_object_set_new(head, "setup",
+            json_pack("{s:o, s:o, s:I, s:I}", "service", text_json(h->setup.service), "log_path",
+                text_json(h->setup.log_path), "since_ms", (json_int_t)h->setup.since_ms, "group",
+                (json_int_t)h->setup.group));
+    }
     return head;
 }
 
@@ -105,7 +112,8 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
     const int64_t numbers[] = {s->state, s->revision, s->rendered_revision, s->tried_revision,
         s->is_stale, s->is_settled, s->is_redefined, s->has_live, s->has_own, s->reason.is_cut,
         s->reason.is_host_defect, s->reason.is_kept_edit, s->key_counts.items != NULL, s->since_ms,
-        s->success_ms, s->file_changed_ms, s->reloaded_ms, s->n_unlisted_dests, s->has_journal};
+        s->success_ms, s->file_changed_ms, s->reloaded_ms, s->n_unlisted_dests, s->has_journal,
+        s->has_run_setup};
     const char *const texts[] = {s->name, s->dest, s->from, s->overrides, s->reason.cause,
         s->reason.output_path, s->waits_for, s->cohort, s->why_reloaded};
 

@@ -29,6 +29,15 @@ static void read_units(struct arena *a, const json_t *json, struct plan_line *li
     }
 }
 
+static const char *const setup_names[PLAN_SETUPS] = {"", "awaited", "due"};
+
+static enum plan_setup read_setup(struct arena *a, const json_t *json)
+{
+    const int setup = names_find(setup_names, PLAN_SETUPS, field_text(a, json, "setup"));
+
+    return setup >= 0 ? (enum plan_setup)setup : PLAN_SETUP_NONE;
+}
+
 static struct plan_canary read_canary(struct arena *a, const json_t *json)
 {
     return (struct plan_canary){.group = json != NULL ? field_text(a, json, "group") : NULL,
@@ -64,6 +73,7 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .n_removed = field_count(json, "removed"),
         .diff_key = field_bytes(a, json, "diff_key"),
         .is_diff_sealed = field_flag(json, "sealed"),
+        .setup = read_setup(a, json),
         .is_undecided = field_flag(json, "undecided"),
         .is_edit = field_flag(json, "edited"),
         .warnings = field_texts(a, json, "warnings"),
@@ -217,6 +227,7 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     reason_write(&line->reason, json, "note");
     field_set_text(json, "note", note);
     field_set_flag(json, "sealed", line->is_diff_sealed);
+    field_set_text(json, "setup", setup_names[line->setup]);
     field_set_flag(json, "undecided", line->is_undecided);
     field_set_flag(json, "edited", line->is_edit);
     if (line->warnings.n > 0) {

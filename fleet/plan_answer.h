@@ -71,12 +71,20 @@ extern const char *const plan_unit_verb_names[PLAN_UNIT_VERBS];
 
 enum { PLAN_UNITS_MAX = 200 }; /* for each verb in a line */
 
+enum plan_setup {
+    PLAN_SETUP_NONE,
+    PLAN_SETUP_AWAITED, /* of another service: owners, directories and checks are untested */
+    PLAN_SETUP_DUE,     /* the same for its own setup */
+    PLAN_SETUPS
+};
+
 /* A service that would change. All is borrowed; texts are as in struct reason. */
 struct plan_line {
     const char *service; /* "": the line concerns the whole host */
     enum plan_result result;
     struct reason reason;
     enum plan_control control;
+    enum plan_setup setup;
     const char *reload;
     bool is_compared;   /* the next four members are known */
     struct texts files; /* the first of the changed files */

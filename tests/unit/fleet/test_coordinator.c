@@ -251,6 +251,21 @@ TEST(apply, a_witness_can_stop_it_but_not_a_revert)
     expect(&s, "canary:a wave:b b=refused written");
 }
 
+TEST(apply, a_broken_follower_gets_the_whole_time_for_its_setup)
+{
+    for (int runs_setup = 0; runs_setup <= 1; runs_setup++) {
+        struct scenario s;
+
+        begin(&s, "abc");
+        s.habits[2] = HANGS;
+        s.hosts[2].candidate.state = CANDIDATE_FAILING;
+        s.hosts[2].runs_setup = runs_setup;
+        texts_add(&s.memory, &s.hosts[2].health.failing, "app");
+        expect(&s, "canary:a wave:bc c=broken again:a written");
+        assert_int_equal(s.now_ms >= RESULT_MS, runs_setup);
+    }
+}
+
 TEST(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict)
 {
     for (int is_strict = 0; is_strict <= 1; is_strict++) {
@@ -509,6 +524,7 @@ TEST_MAIN(UNIT(apply, half_of_a_group_may_drop_out_and_no_more),
     UNIT(apply, hosts_roll_back_at_the_pace_of_their_waves),
     UNIT(apply, max_failures_counts_refusals_losses_and_timeouts),
     UNIT(apply, a_witness_can_stop_it_but_not_a_revert),
+    UNIT(apply, a_broken_follower_gets_the_whole_time_for_its_setup),
     UNIT(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict),
     UNIT(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves),
     UNIT(apply, a_version_that_stops_each_agent_fails),
