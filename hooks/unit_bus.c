@@ -241,7 +241,11 @@ int unit_enable(struct unit u, struct err *reterr)
     const int rc = sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
         "EnableUnitFiles", &error, NULL, "asbb", 1, u.name, false, false);
 
-    return rc >= 0 ? 0 : err_set(reterr, rc, "cannot enable %s: %s", u.name, error.message);
+    if (rc >= 0) {
+        return 0;
+    }
+    return err_set(reterr, rc, "cannot enable %s: %s%s", u.name, error.message,
+        rc == -ENOENT ? " Install its package with a setup." : "");
 }
 
 /* path: a removed link, such as /etc/systemd/system/sockets.target.wants/app.socket. */

@@ -19,8 +19,8 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
 {
     const struct path_record *left;
     _cleanup_strbuf_ struct strbuf bytes = {0};
-    int rc = f->makes_dir || f->is_absent ? place_dir_visit_any(d, f->dest, reterr)
-                                          : place_dir_visit(d, f->dest, reterr);
+    const bool may_lack_dir = f->makes_dir || f->is_absent || c->setup == BEFORE_SETUP;
+    int rc = (may_lack_dir ? place_dir_visit_any : place_dir_visit)(d, f->dest, reterr);
 
     if (rc == -ENOENT && f->is_lost) {
         f->is_left_out = f->work.comes_back != NULL; /* its disk may be mounted again */
@@ -382,6 +382,21 @@ static bool has_quiet_change(const struct change *c)
     return c->paths.n_gained > 0;
 }
 
+static bool waits_as_late_host(const struct change *c)
+{
+    if (c->setup == BEFORE_SETUP) {
+        return has_quiet_change(c) || (c->n_changed > 0 && !c->only_drift);
+    }
+    return c->needs_turn && c->is_late && has_quiet_change(c);
+}
+
+static int check_jobs(const struct change *c, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf due_times = {0};
+
+    return c->setup == AFTER_SETUP ? job_check_plan(c, &due_times, reterr) : 0;
+}
+
 static int load_records(struct change *c, struct err *reterr)
 {
     _cleanup_record_set_ struct record_set recovered = {0};
@@ -410,7 +425,7 @@ int change_stage(struct change *c, struct err *reterr)
     if (c->only_drift) {
         change_edits_spare(c);
     }
-    if (c->needs_turn && c->is_late && has_quiet_change(c)) {
+    if (waits_as_late_host(c)) {
         c->only_drift = false;
         return CHANGE_WAITS;
     }
@@ -426,6 +441,7 @@ int change_stage(struct change *c, struct err *reterr)
     }
     if (!c->is_refused && (!c->only_drift || c->repairs_drift)) {
         rc = change_check_places(c, reterr);
+        rc = rc == 0 ? check_jobs(c, reterr) : rc;
     }
     return rc < 0 ? rc : CHANGE_DIFFERS;
 }

@@ -102,6 +102,12 @@ struct change_paths {
     struct record_set kept;         /* the next records of unwanted files that stay */
 };
 
+enum setup_phase {
+    WITHOUT_SETUP,
+    BEFORE_SETUP, /* directories may be missing, so the files are only compared */
+    AFTER_SETUP,  /* the plan may have left the jobs untested */
+};
+
 struct change {
     /* Given. */
     const struct state_dir *dir;  /* borrowed */
@@ -120,6 +126,7 @@ struct change {
     bool repairs_drift;   /* edits by hand are replaced, although no value has changed */
     bool needs_turn;      /* new contents are only compared */
     bool is_late;         /* with needs_turn: so are new attributes and gained paths */
+    enum setup_phase setup;
     bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does, unless is_adoption */

@@ -163,7 +163,7 @@ static int check_program(const struct change *c, const struct service_file *f, c
         return 0;
     }
     return refuse(f, reterr,
-        "this host has no program '%s' that %s may run; install it first, or add it to this "
+        "this host has no program '%s' that %s may run; install it with a setup, or add it to this "
         "service with mode = 0755",
         program, user->pw_name);
 }
@@ -177,7 +177,8 @@ static int check_command(const struct change *c, const struct service_file *f, s
     struct passwd user;
 
     if (!find_user(name, memory, &user)) {
-        return refuse(f, reterr, "this host has no user '%s'; create the user first", name);
+        return refuse(f, reterr,
+            "this host has no user '%s'; create the user first, perhaps with a setup", name);
     }
     if (job->shell != NULL && check_program(c, f, job->shell, &user, reterr) < 0) {
         return -EINVAL;
@@ -187,8 +188,9 @@ static int check_command(const struct change *c, const struct service_file *f, s
     }
     dir = job->dir != NULL ? job_path_expand(job->dir, user.pw_dir) : NULL;
     if (dir != NULL && lacks_directory(c, dir)) {
-        return refuse(
-            f, reterr, "this host has no directory '%s'; create it first, or change dir", dir);
+        return refuse(f, reterr,
+            "this host has no directory '%s'; create it first, perhaps with a setup, or change dir",
+            dir);
     }
     program = service_job_program(job, dir);
     return check_program(c, f, program, &user, reterr);

@@ -27,7 +27,8 @@ struct pass {
 
 static struct render_source source_of(struct renderer *r, const struct mirror *m)
 {
-    return (struct render_source){.m = m, .lookups = r->lookups, .recall = &r->recall};
+    return (struct render_source){
+        .m = m, .lookups = r->lookups, .recall = &r->recall, .awaits_setup = r->awaits_setup};
 }
 
 static int render_inputs(const struct pass *p, const struct inputs *inputs, struct err *reterr)

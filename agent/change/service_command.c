@@ -24,6 +24,20 @@ static bool has_own_words(const struct service_command *c)
     return c->is_impossible || c->has_no_result || c->is_job;
 }
 
+/* A relative path has its own remedy, and a setup has the words of its shell. */
+static bool lacks_program(const struct service_command *c, const struct hook_result *r)
+{
+    enum { NOT_FOUND = 127 }; /* from a shell, and from each helper */
+
+    if (c->is_setup) {
+        return false;
+    }
+    if (r->outcome == HOOK_NOT_STARTED && r->code == -ENOENT) {
+        return r->program[0] == '/' || strchr(r->program, '/') == NULL;
+    }
+    return r->outcome == HOOK_EXITED && r->code == NOT_FOUND;
+}
+
 static char *describe(struct service_command *c, const struct hook_result *r, struct bytes cause)
 {
     _cleanup_free_ char *name = xasprintf("%s%s", c->s->name, c->is_plan ? ".plan" : "");
@@ -44,6 +58,9 @@ static char *describe(struct service_command *c, const struct hook_result *r, st
         strbuf_append_bytes(&text, cause);
     } else {
         hook_describe(r, &text);
+    }
+    if (lacks_program(c, r)) {
+        strbuf_append_str(&text, " (a missing program can come from a setup)");
     }
     if (output.len == 0 || c->output_fd < 0) {
         return strbuf_take_cstr(&text);

@@ -31,6 +31,7 @@ struct service_command {
     const char *state_dir; /* for messages */
     bool is_sandboxed;     /* commands run outside the agent's unit (outside.h) */
     bool is_plan; /* the output goes to SERVICE.plan: the real status may point to SERVICE */
+    bool is_setup;
     struct program *program; /* of exec mode, or NULL. A reload succeeds only if it lives on */
     bool always_signals;     /* the program, also after a reload command */
     struct program_request request; /* is_back is given */

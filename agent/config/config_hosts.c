@@ -152,7 +152,7 @@ int loader_choose_for_host(
 {
     replace_sections(s);
     for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        const bool is_copied = f->kind == FILE_COPY || f->tree != NULL;
+        const bool is_copied = f->copy == NULL && (f->kind == FILE_COPY || f->tree != NULL);
 
         if (is_copied && l->host_copies.n > 0 && choose_copy(l, f, reterr) < 0) {
             err_prefix(reterr, "%s:%d", path, f->line);

@@ -112,6 +112,9 @@ static int add_tree_file(
     f->reloads_each = tree->reloads_each;
     f->attrs = tree->attrs;
     f->dirs = tree->dirs;
+    for (enum file_id id = 0; id < FILE_IDS; id++) {
+        service_file_take_absent_id(f, tree, id);
+    }
     f->makes_dir = true;
     f->line = tree->line;
     f->reload = (struct command){.timeout_ms = tree->reload.timeout_ms};
@@ -155,13 +158,21 @@ static void inherit(struct service_file *section, const struct service_file *of_
 
     if (file_attrs_fields(&section->dirs.attrs) == 0) {
         section->dirs = of_tree->dirs;
+        service_file_take_absent_id(section, of_tree, ID_DIR_OWNER);
+        service_file_take_absent_id(section, of_tree, ID_DIR_GROUP);
     }
     section->makes_dir = true;
     if (section->kind == FILE_LINK || section->kind == FILE_ABSENT) {
         return;
     }
-    attrs->uid = attrs->uid != (uid_t)-1 ? attrs->uid : of_tree->attrs.uid;
-    attrs->gid = attrs->gid != (gid_t)-1 ? attrs->gid : of_tree->attrs.gid;
+    if (attrs->uid == (uid_t)-1) {
+        attrs->uid = of_tree->attrs.uid;
+        service_file_take_absent_id(section, of_tree, ID_OWNER);
+    }
+    if (attrs->gid == (gid_t)-1) {
+        attrs->gid = of_tree->attrs.gid;
+        service_file_take_absent_id(section, of_tree, ID_GROUP);
+    }
     if (attrs->mode == (mode_t)-1 && (of_tree->attrs.mode & S_IROTH) == 0) {
         attrs->mode = of_tree->attrs.mode;
     }
@@ -268,7 +279,9 @@ static const struct loaded_copy *load_copy(struct loader *l, const char *path, s
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
 {
-    if ((f->kind == FILE_COPY || f->tree != NULL) && !f->hosts.is_missing) {
+    if (f->copy != NULL) { /* from the parser */
+        *ret_digest = 0;
+    } else if ((f->kind == FILE_COPY || f->tree != NULL) && !f->hosts.is_missing) {
         const struct loaded_copy *c = load_copy(l, f->src, reterr);
 
         if (c == NULL) {

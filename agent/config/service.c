@@ -174,8 +174,10 @@ void service_file_deinit(struct service_file *f)
     free(f->filter.field);
     free(f->filter.word);
     for (size_t i = 0; i < FILE_IDS; i++) {
-        free(f->id_patterns[i]);
+        free(f->owners.patterns[i]);
+        free(f->owners.absent[i]);
     }
+    free(f->owners.error);
     buf_unref(f->copy);
     command_set(&f->reload, NULL);
     free(f->left_delimiter);
@@ -297,6 +299,34 @@ const struct service_file *service_file_for(const struct service *s, enum file_p
         }
     }
     return NULL;
+}
+
+struct bytes service_setup(const struct service *s)
+{
+    const struct service_file *last = &s->files[s->n_files - 1];
+
+    return last->purpose == PURPOSE_SETUP ? buf_bytes(last->copy) : (struct bytes){0};
+}
+
+void service_file_set_text(struct service_file *f, struct bytes text)
+{
+    struct strbuf copy = strbuf_begin_buf(0);
+
+    strbuf_append_bytes(&copy, text);
+    f->kind = FILE_COPY;
+    f->copy = strbuf_take_buf(&copy);
+}
+
+void service_file_take_absent_id(
+    struct service_file *f, const struct service_file *from, enum file_id id)
+{
+    if (from->owners.absent[id] == NULL) {
+        return;
+    }
+    f->owners.absent[id] = xstrdup(from->owners.absent[id]);
+    if (f->owners.error == NULL) {
+        f->owners.error = xstrdup(from->owners.error);
+    }
 }
 
 bool service_has_conditions(const struct service *s)

@@ -64,9 +64,10 @@ enum file_kind { FILE_TEMPLATE, FILE_COPY, FILE_LINK, FILE_ABSENT };
 
 /* A file that the parser has added for an option of [service]. It lies in the state directory, and
  * comes after the files of all sections. */
-enum file_purpose { PURPOSE_SECTION, PURPOSE_KEYS };
+enum file_purpose { PURPOSE_SECTION, PURPOSE_KEYS, PURPOSE_SETUP };
 
 #define SERVICE_KEYS_SUFFIX ".json"
+#define SERVICE_SETUP_SUFFIX ".setup"
 
 enum file_id { ID_OWNER, ID_GROUP, ID_DIR_OWNER, ID_DIR_GROUP, FILE_IDS };
 
@@ -82,6 +83,13 @@ static inline unsigned *file_id_in(
 
     return file_id_is_group(id) ? &attrs->gid : &attrs->uid;
 }
+
+/* The users and groups that each render looks up. All is owned, or NULL. */
+struct owner_names {
+    char *patterns[FILE_IDS]; /* of a set: with SERVICE_SET_NAME */
+    char *absent[FILE_IDS];   /* a setup has yet to create them */
+    char *error;              /* about the first of those, for a host without setups */
+};
 
 /* A section [file NAME] or [files NAME], a file of a [tree NAME], or a file of confd. */
 struct service_file {
@@ -103,7 +111,7 @@ struct service_file {
     char *instances; /* of a template unit: the key of their list, without the prefix; or NULL */
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
     struct template_filter filter; /* of a set: its `when` for each entry; the texts are owned */
-    char *id_patterns[FILE_IDS]; /* of a set: users and groups with SERVICE_SET_NAME, or NULL */
+    struct owner_names owners;
     char **taken_names; /* of a set: last parts of keys that would make a file of another section */
     size_t n_taken_names;
     char *prefix;  /* "" or "/..." without a slash at its end; templates do not see it */
@@ -248,6 +256,7 @@ struct service_origin {
     const struct host_facts *host; /* may be NULL */
     bool is_elsewhere;             /* the users and programs of this machine say nothing */
     bool may_lack_keys;            /* `live` and its like need not lie within any `keys` */
+    bool may_lack_owners;          /* they go into owner_names */
 };
 
 /* Each parse function reads one file of CONFDIR/conf.d, called path in messages, and gives the
@@ -284,6 +293,8 @@ void service_scopes_clear(struct service_scopes *list);
 
 /* The first file with this purpose; or NULL. */
 const struct service_file *service_file_for(const struct service *s, enum file_purpose purpose);
+/* The script of its `setup`; or no bytes. */
+struct bytes service_setup(const struct service *s);
 /* Whether the service or any of its files has a condition. */
 bool service_has_conditions(const struct service *s);
 /* Whether none of its sections is for this host. It is then off. */

@@ -29,6 +29,11 @@ void texts_free(char **texts, size_t n);
 char *clean_key(const char *text, size_t len);
 /* Makes the command run line under /bin/sh. */
 void command_set_shell(struct command *c, const char *line);
+/* Makes f a copy whose contents the parser knows. */
+void service_file_set_text(struct service_file *f, struct bytes text);
+/* For a file that has got this user or group from another section. */
+void service_file_take_absent_id(
+    struct service_file *f, const struct service_file *from, enum file_id id);
 /* The source of a template for f that prints the values of these keys. The caller's. */
 char *service_template_of_keys(const struct service_file *f, char *const *keys, size_t n);
 

@@ -45,6 +45,9 @@ static int end_file(struct parser *p)
         : xasprintf("%s %s", section_words[p->section], f->name);
 
     p->line = p->section_line;
+    if (p->section == IN_UNIT && f->src == NULL && service_ini_enable_unit(p) < 0) {
+        return -EINVAL;
+    }
     if (f->src == NULL || f->dest == NULL || (p->section == IN_FILES && f->each == NULL)) {
         return fail(p, "the section [%s] has no '%s'", header,
             f->src == NULL        ? "src"
@@ -183,7 +186,7 @@ static int begin_section(struct parser *p, const char *header)
         return fail_section(p, header);
     }
     p->section_line = p->line;
-    p->seen = 0;
+    memset(p->seen, 0, sizeof(p->seen));
     if (p->section == IN_SERVICE) {
         bool is_second = p->has_service;
 
@@ -326,6 +329,9 @@ static bool has_single_file(const struct service *s)
     const struct service_file *first = &s->files[0];
 
     if (s->n_files > 1 && s->files[1].purpose == PURPOSE_SECTION) {
+        return false;
+    }
+    if (first->purpose == PURPOSE_SETUP) {
         return false;
     }
     return first->each == NULL && first->tree == NULL && first->kind <= FILE_COPY;
@@ -531,6 +537,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
     }
     texts_free(p.keys, p.n_keys);
     texts_free(p.hook.keys, p.hook.n);
+    strbuf_deinit(&p.setup);
     for (size_t i = 0; i < p.n_own_reloads; i++) {
         free(p.own_reloads[i].text);
     }

@@ -39,6 +39,8 @@ struct hook_keys {
     int line;
 };
 
+enum { ROWS_MAX = 96 };
+
 struct parser;
 
 /* A name and its sections. */
@@ -60,7 +62,7 @@ struct parser {
     enum section section;
     int section_line;
     const struct row *row; /* whose value is being read */
-    uint64_t seen;         /* bit i: row i of the table was given in this section */
+    bool seen[ROWS_MAX];   /* the rows of the table that this section has given */
     bool is_quoted;        /* the value */
     bool has_service;
     bool has_rollout, has_shrink_max;
@@ -68,6 +70,8 @@ struct parser {
     int drain_line, proxy_line;
     struct command_line check, reload, verify, restart;
     struct hook_keys hook;
+    struct strbuf setup;              /* its lines so far */
+    int setup_line;                   /* of the first */
     struct command_line *own_reloads; /* owned */
     size_t n_own_reloads;
     struct mark *marks; /* owned */
@@ -119,6 +123,7 @@ int service_ini_add_job_service(struct parser *p);
 
 /* service_ini_generated.c */
 
+int service_ini_set_setup(struct parser *p, const char *value);
 /* Adds the files for the options of [service]. Needs the commands. */
 int service_ini_add_generated(struct parser *p);
 
@@ -131,6 +136,8 @@ bool service_ini_mark_dest(char **command, bool is_shell);
 
 int service_ini_begin_unit(struct parser *p, const char *name);
 int service_ini_set_instances(struct parser *p, const char *value);
+/* Ends a section without src and copy. */
+int service_ini_enable_unit(struct parser *p);
 /* Adds the commands which each file with a `unit` implies. */
 void service_ini_complete_units(struct service *s);
 

@@ -182,22 +182,39 @@ bool service_find_id(const char *name, bool is_group, unsigned *ret)
     return user != NULL || group != NULL;
 }
 
+static int take_absent_id(struct parser *p, enum file_id which, const char *name)
+{
+    const char *what = file_id_is_group(which) ? "group" : "user";
+    _cleanup_free_ char *error = xasprintf(
+        "%s is the name of a %s or a number; there is no %s '%s'. Correct it, or create the %s "
+        "with a setup line below [service]",
+        p->row->name, what, what, name, what);
+
+    if (!p->origin->may_lack_owners) {
+        return fail(p, "%s", error);
+    }
+    if (p->file->owners.error == NULL) {
+        p->file->owners.error = xasprintf("%s:%d: %s", p->path, p->line, error);
+    }
+    *file_id_in(&p->file->attrs, &p->file->dirs.attrs, which) = 0;
+    p->file->owners.absent[which] = xstrdup(name);
+    return 0;
+}
+
 /* The offset of these rows is an enum file_id. */
 int service_ini_set_id(struct parser *p, const char *value)
 {
     const enum file_id which = (enum file_id)p->row->offset;
-    const char *what = file_id_is_group(which) ? "group" : "user";
     unsigned *id = file_id_in(&p->file->attrs, &p->file->dirs.attrs, which);
 
     if (strstr(value, "{{") != NULL) {
         *id = 0;
-        return fill_in(p, value, &p->file->id_patterns[which]);
+        return fill_in(p, value, &p->file->owners.patterns[which]);
     }
     if (p->origin->is_elsewhere && !service_parse_id(value, id)) {
         *id = 0;
     } else if (!service_find_id(value, file_id_is_group(which), id)) {
-        return fail(p, "%s is the name of a %s or a number; there is no %s '%s'", p->row->name,
-            what, what, value);
+        return take_absent_id(p, which, value);
     }
     return 0;
 }
@@ -236,8 +253,8 @@ static void complete_directories(struct service_file *f)
     for (enum file_id i = ID_OWNER; i <= ID_GROUP; i++) {
         unsigned *id = file_id_in(&f->attrs, &f->dirs.attrs, i + ID_DIR_OWNER);
 
-        if (*id == UINT32_MAX && f->id_patterns[i] != NULL) {
-            f->id_patterns[i + ID_DIR_OWNER] = xstrdup(f->id_patterns[i]);
+        if (*id == UINT32_MAX && f->owners.patterns[i] != NULL) {
+            f->owners.patterns[i + ID_DIR_OWNER] = xstrdup(f->owners.patterns[i]);
         }
     }
 }

@@ -1,9 +1,11 @@
-/* The option `keys` of [service] becomes a private file in the state directory. So a change of
- * these keys is a change of a file, and gets a plan, a canary, retries and a rollback as any other.
+/* The options `keys` and `setup` of [service] each become a private file in the state directory. So
+ * their change is a change of a file, and gets a plan, a canary, retries and a rollback as any
+ * other.
  */
 #include <errno.h>
 
 #include "service_ini.h"
+#include "setup.h"
 #include "state_dir.h"
 
 static int add_file(struct parser *p, const char *option, const char *suffix)
@@ -56,6 +58,40 @@ static int add_keys(struct parser *p)
     return 0;
 }
 
+int service_ini_set_setup(struct parser *p, const char *value)
+{
+    _cleanup_free_ char *line = NULL;
+
+    if (strstr(value, "{{value") != NULL || strstr(value, "{{ value") != NULL) {
+        return fail(p,
+            "setup is no template, since it runs once for each text. Write the value itself, or "
+            "let "
+            "reload read it from a file of the service");
+    }
+    if (service_ini_mark_host(p, value, &line) < 0) {
+        return -EINVAL;
+    }
+    (void)service_ini_fill_host(p, &line);
+    p->setup_line = p->setup.len == 0 ? p->line : p->setup_line;
+    strbuf_printf(&p->setup, "%s\n", line);
+    if (p->setup.len > SETUP_SCRIPT_MAX) {
+        return fail(p, "the setup lines have more than %d bytes; let them download a script",
+            SETUP_SCRIPT_MAX);
+    }
+    return 0;
+}
+
+static int add_setup(struct parser *p)
+{
+    p->line = p->setup_line;
+    if (add_file(p, "setup", SERVICE_SETUP_SUFFIX) < 0) {
+        return -EINVAL;
+    }
+    p->file->purpose = PURPOSE_SETUP;
+    service_file_set_text(p->file, strbuf_bytes(&p->setup));
+    return 0;
+}
+
 int service_ini_add_generated(struct parser *p)
 {
     const int line = p->line;
@@ -63,11 +99,15 @@ int service_ini_add_generated(struct parser *p)
     if (p->hook.n > 0 && add_keys(p) < 0) {
         return -EINVAL;
     }
+    if (p->setup.len > 0 && add_setup(p) < 0) {
+        return -EINVAL;
+    }
     p->line = MAX(line, 1);
     if (p->s.n_files == 0) {
         return fail(p,
-            "the service has nothing to do; add a section [file NAME], or keys = /KEY and a reload "
-            "below [service]");
+            "the service has nothing to do; add a section [file NAME], a setup, or keys = /KEY and "
+            "a "
+            "reload");
     }
     return 0;
 }

@@ -454,6 +454,7 @@ static const struct row rows[] = {
     {"reload", "0.1.0", SERVICE, set_command, AT(reload)},
     {"verify", "0.1.0", SERVICE, set_command, AT(verify)},
     {"restart", "0.3.0", SERVICE, set_command, AT(restart)},
+    {"setup", "0.7.0", SERVICE, service_ini_set_setup, 0},
     {"pidfile", "0.4.0", SERVICE, set_pidfile, 0},
     {"update", "0.4.0", SERVICE, set_update, 0},
     {"check_timeout", "0.1.0", SERVICE, set_timeout, AT(s.check.timeout_ms)},
@@ -515,7 +516,7 @@ static const struct row rows[] = {
     {"dir", "0.6.0", JOB, service_ini_set_dir, 0},
     {"env", "0.6.0", JOB, service_ini_set_env, 0},
 };
-_Static_assert(ARRAY_SIZE(rows) <= 64, "one bit of `seen` for each row");
+_Static_assert(ARRAY_SIZE(rows) <= ROWS_MAX, "`seen` has room for each row");
 
 static int fail_unknown(struct parser *p, const char *name)
 {
@@ -555,14 +556,15 @@ static bool takes_text(const struct row *row)
 static bool takes_words(const struct row *row)
 {
     return row->set == set_command || row->set == service_ini_set_run ||
-        row->set == service_ini_set_env;
+        row->set == service_ini_set_env || row->set == service_ini_set_setup;
 }
 
 static bool may_repeat(const struct row *row)
 {
     const bool lists_keys = row->set == set_keys || row->set == set_scopes;
+    const bool adds_up = row->set == service_ini_set_env || row->set == service_ini_set_setup;
 
-    return lists_keys || row->set == set_minimums || row->set == service_ini_set_env;
+    return lists_keys || adds_up || row->set == set_minimums;
 }
 
 static int take_value(struct parser *p, struct ini *ini)
@@ -604,10 +606,10 @@ int service_ini_take_pair(struct parser *p, struct ini *ini)
     if (i == ARRAY_SIZE(rows)) {
         return fail_unknown(p, name);
     }
-    if ((p->seen & 1ull << i) != 0 && !may_repeat(&rows[i])) {
+    if (p->seen[i] && !may_repeat(&rows[i])) {
         return fail(p, "'%s' is given a second time", name);
     }
-    p->seen |= 1ull << i;
+    p->seen[i] = true;
     p->row = &rows[i];
     service_ini_note_release(p, rows[i].name, rows[i].release);
     return take_value(p, ini);

@@ -39,6 +39,40 @@ int service_ini_set_instances(struct parser *p, const char *value)
     return 0;
 }
 
+static const char *target_of(const char *unit)
+{
+    if (unit_name_is(unit, ".timer")) {
+        return "timers";
+    }
+    if (unit_name_is(unit, ".socket")) {
+        return "sockets";
+    }
+    return unit_name_is(unit, ".path") ? "paths" : "multi-user";
+}
+
+/* A drop-in with [Install] enables and starts a unit, and hides no update of its package. */
+int service_ini_enable_unit(struct parser *p)
+{
+    struct service_file *f = p->file;
+    _cleanup_free_ char *text = xasprintf("[Install]\nWantedBy=%s.target\n", target_of(f->unit));
+    _cleanup_free_ char *unit_path = NULL;
+
+    if (unit_path_is_drop_in(f->dest)) {
+        return fail(p, "a drop-in needs its contents; add src = TEMPLATE or copy = FILE");
+    }
+    if (unit_name_is_template(f->unit)) {
+        return fail(p,
+            "a template unit needs src or copy. For the instance of a package's unit, write a "
+            "section such as [unit app@1.service]");
+    }
+    service_ini_note_release(p, "a [unit] without a file", "0.7.0");
+    unit_path = TAKE_PTR(f->dest);
+    f->dest = xasprintf("%s.d/decree.conf", unit_path);
+    f->src = xstrdup(p->path);
+    service_file_set_text(f, bytes_str(text));
+    return 0;
+}
+
 static void imply(struct command *c, const char *word)
 {
     if (c->argv == NULL) {

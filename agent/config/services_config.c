@@ -38,7 +38,7 @@ static char *name_of(const char *file)
 /* A service that cannot be loaded still wants its paths. Mostly the host only lacks a user. */
 static void want_paths_of_fault(struct loader *l, const char *name, struct bytes text)
 {
-    const struct service_origin origin = {l->template_dir, l->bundle->group, &l->from->host, true, false};
+    const struct service_origin origin = {l->template_dir, l->bundle->group, &l->from->host, .is_elsewhere = true};
     struct service *s = NULL;
     _cleanup_err_ struct err e = {0};
 
@@ -61,6 +61,7 @@ static void load_file(struct loader *l, const char *file)
         .group = l->bundle != NULL ? l->bundle->group : NULL,
         .host = &l->from->host,
         .may_lack_keys = l->from->may_lack_keys,
+        .may_lack_owners = true,
         .is_elsewhere = l->from->is_elsewhere};
     const char *prefix = l->from->prefix != NULL ? l->from->prefix : "";
     struct service *s = NULL;
@@ -244,6 +245,43 @@ static void load_bundle(
     }
 }
 
+static const char *find_absent_owner(const struct service *s)
+{
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].owners.error != NULL) {
+            return s->files[i].owners.error;
+        }
+    }
+    return NULL;
+}
+
+/* The setup of any service may create the owner. Without a setup, nothing will. */
+static void refuse_absent_owners(struct services_config *c)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        if (service_setup(c->services[i]).len > 0) {
+            return;
+        }
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        struct service *s = c->services[i];
+        const char *error = find_absent_owner(s);
+
+        if (error == NULL) {
+            c->services[kept++] = s;
+            continue;
+        }
+        config_add_fault(c, s->group, s->name, error);
+        if (s->group != NULL) {
+            wanted_paths_add(c->paths, s, false);
+        }
+        service_free(s);
+    }
+    c->n = kept;
+}
+
 int services_config_load(
     const struct config_sources *from, struct services_config *ret, struct err *reterr)
 {
@@ -255,6 +293,7 @@ int services_config_load(
     for (size_t i = 0; i < from->n_bundles; i++) {
         load_bundle(from, &from->bundles[i], ret);
     }
+    refuse_absent_owners(ret);
     config_settle(ret);
     for (size_t i = 0; i < ret->n; i++) {
         wanted_paths_add(ret->paths, ret->services[i], true);

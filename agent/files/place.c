@@ -104,8 +104,8 @@ int place_dir_open(const char *dest, struct place_dir *ret, struct err *reterr)
         if (rc == -ENOENT) {
             word = shell_word(path);
             return err_set(reterr, rc,
-                "the directory %s does not exist. Fix dest, set mkdir = yes, or run on its host: "
-                "mkdir -p %s",
+                "the directory %s does not exist. Fix dest, set mkdir = yes, create it with a "
+                "setup, or run on its host: mkdir -p %s",
                 path, word);
         }
         if (rc < 0) {

@@ -66,6 +66,12 @@ struct plan_service {
 
 static void step(struct plan_service *t);
 
+/* The setup may bring owners, directories and programs, so the turn tests all that needs them. */
+static bool awaits_setup(const struct plan_service *t)
+{
+    return t->env.setup != PLAN_SETUP_NONE;
+}
+
 /* ---- the end ---- */
 
 static void end_try(struct plan_service *t)
@@ -224,7 +230,7 @@ static int check_new_version(struct plan_service *t)
     if (is_checked_apply && plan_files_check_values(&t->change, &t->rendered, &t->error) < 0) {
         return -EINVAL;
     }
-    return job_check_plan(&t->change, &t->due_times, &t->error);
+    return awaits_setup(t) ? 0 : job_check_plan(&t->change, &t->due_times, &t->error);
 }
 
 static void run_job(uv_work_t *work)
@@ -254,7 +260,7 @@ static void run_job(uv_work_t *work)
     }
     if (t->job_rc == 0) {
         describe_units(t);
-        t->job_rc = change_check_places(&t->change, &t->error);
+        t->job_rc = awaits_setup(t) ? 0 : change_check_places(&t->change, &t->error);
     }
     /* If another host can place the file, the fault lies with this host. */
     if (t->job_rc < 0 && t->question.wants_control) {
@@ -311,6 +317,7 @@ static void compare(struct plan_service *t)
     t->change.has_new_commands = t->env.has_new_commands;
     t->change.has_new_check = t->present != NULL && !service_checks_alike(t->present, t->s);
     t->change.is_retired = t->env.is_retired;
+    t->change.setup = awaits_setup(t) ? BEFORE_SETUP : WITHOUT_SETUP;
     wanted_paths_replace(&t->change.paths.wanted, t->env.paths);
     start_job(t, TRY_COMPARING);
 }
@@ -381,7 +388,7 @@ static void render(struct plan_service *t)
     t->is_concerned = t->env.is_new || t->env.is_retried;
     rc = t->env.is_retired
         ? 0
-        : service_render(t->s, (struct render_source){t->env.values, t->lookups, .recall = &recall},
+        : service_render(t->s, (struct render_source){t->env.values, t->lookups, .recall = &recall, .awaits_setup = awaits_setup(t)},
               &reads, &t->rendered, &t->error);
     if (rc != SERVICE_RENDER_WAITS && check_ignored_keys(t, &reads) < 0) {
         rc = -ENODATA;
@@ -442,6 +449,18 @@ static bool is_shrunk(struct plan_service *t)
     return change_is_shrunk(&t->change, &t->rendered, &t->error);
 }
 
+static void check_or_finish(struct plan_service *t, bool wants_check)
+{
+    if (awaits_setup(t) && !t->change.is_off) {
+        t->line.setup = t->env.setup;
+        finish(t, PLAN_NO_CHECK, "");
+    } else if (wants_check && check_run_start(&t->checks, CHECK_IN_TRIAL)) {
+        t->state = TRY_CHECKING;
+    } else {
+        finish(t, PLAN_NO_CHECK, "");
+    }
+}
+
 /* The host has the files already, as for a renamed service or a new verify. It tests check and verify, but no reload, so it
  * is no canary for hosts whose files change. */
 static void judge_equal_files(struct plan_service *t)
@@ -449,11 +468,7 @@ static void judge_equal_files(struct plan_service *t)
     t->line.canary.branches ^= 1;
     t->line.canary.restarts = false;
     t->line.canary.pace = (struct amount){0};
-    if (!t->question.is_unchecked && check_run_start(&t->checks, CHECK_IN_TRIAL)) {
-        t->state = TRY_CHECKING;
-    } else {
-        finish(t, PLAN_NO_CHECK, "");
-    }
+    check_or_finish(t, !t->question.is_unchecked);
 }
 
 static void finish_unchanged(struct plan_service *t)
@@ -508,6 +523,7 @@ static void judge_files(struct plan_service *t)
     const struct change *c = &t->change;
 
     t->line.canary.restarts = t->line.canary.restarts || reloads_restart(c, t->present);
+    t->line.canary.restarts = t->line.canary.restarts || t->env.setup == PLAN_SETUP_DUE;
     t->line.canary.pace = reloads_pace(t->s, t->line.canary.restarts);
     t->line.is_edit =
         t->job_rc == 0 && c->only_drift && t->question.wants_edits &&
@@ -541,11 +557,8 @@ static void judge_files(struct plan_service *t)
         finish(t, PLAN_REFUSED, note);
     } else if (c->is_refused && !t->question.is_revert && !t->question.tries_refused) {
         finish(t, PLAN_REFUSED, "the service has refused these files before");
-    } else if (!t->env.is_retired && !t->question.is_unchecked &&
-        check_run_start(&t->checks, CHECK_IN_TRIAL)) {
-        t->state = TRY_CHECKING;
     } else {
-        finish(t, PLAN_NO_CHECK, "");
+        check_or_finish(t, !t->env.is_retired && !t->question.is_unchecked);
     }
 }
 

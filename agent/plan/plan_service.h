@@ -34,6 +34,7 @@ struct plan_service_env {
     bool sees_changes;    /* a changed key lies in its scopes */
     bool is_retired;      /* it has no files any more */
     bool has_new_commands;
+    enum plan_setup setup;
     bool has_new_list;          /* of given-up files, which may give it work */
     struct wanted_paths *paths; /* borrowed, as the values are */
     /* The keys with these reads that any current service ignores; sorted, and the caller's. */

@@ -42,6 +42,7 @@ struct round {
     struct proposal *proposal;
     struct host_tests *tests;
     size_t n_tried;
+    bool has_due_setup;
     struct plan_answer_writer answer;
     struct tree diffs;
 };
@@ -256,6 +257,51 @@ static struct tree list_ignored(void *data, const struct readset *reads)
     return all;
 }
 
+/* As runner_setup.c will decide in the turn. */
+static bool is_setup_due(const struct planner *p, const struct proposed_service *x)
+{
+    const struct service_set *set = p->env.set;
+    const struct proposal *proposal = p->round.proposal;
+    _cleanup_(rendered_deinit) struct rendered files = {0};
+
+    if (x->is_retired || !setups_lack(&set->setups, x->s)) {
+        return false;
+    }
+    if (!x->is_new && !is_retried(p, x->s) && !sees_changes(proposal, x->s)) {
+        return false;
+    }
+    if (x->s->when != NULL) {
+        (void)service_render(
+            x->s, (struct render_source){.m = proposal->values}, NULL, &files, NULL);
+    }
+    return !files.is_off && !files.is_undecided;
+}
+
+static bool skips_setups(const struct planner *p, const struct service *s)
+{
+    return p->round.question.is_revert && setups_know_service(p->env.set->runners.dir, s);
+}
+
+static bool has_due_setup(const struct planner *p)
+{
+    const struct proposal *proposal = p->round.proposal;
+
+    for (size_t i = 0; i < proposal->n; i++) {
+        if (is_setup_due(p, &proposal->services[i]) && !skips_setups(p, proposal->services[i].s)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum plan_setup setup_of(const struct planner *p, const struct proposed_service *x)
+{
+    if (!p->round.has_due_setup || x->is_retired || skips_setups(p, x->s)) {
+        return PLAN_SETUP_NONE;
+    }
+    return is_setup_due(p, x) ? PLAN_SETUP_DUE : PLAN_SETUP_AWAITED;
+}
+
 /* Returns false if no service is left. */
 static bool try_next(struct planner *p, const char *host)
 {
@@ -275,6 +321,9 @@ static bool try_next(struct planner *p, const char *host)
         .done = on_tried,
         .data = p};
 
+    if (r->n_tried == 0) {
+        r->has_due_setup = !is_restart(q) && has_due_setup(p);
+    }
     while (r->n_tried < r->proposal->n) {
         const struct proposed_service *x = &r->proposal->services[r->n_tried++];
         const struct service_entry *e = service_set_find(p->env.set, x->s->name);
@@ -288,6 +337,7 @@ static bool try_next(struct planner *p, const char *host)
         env.is_retried = is_retried(p, x->s);
         env.sees_changes = sees_changes(r->proposal, x->s);
         env.is_restart = is_restart(q);
+        env.setup = setup_of(p, x);
         if (env.is_restart && env.present != NULL && env.present->is_off) {
             continue;
         }

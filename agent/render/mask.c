@@ -343,8 +343,9 @@ void mask_add_service(
     }
     (void)tree_sort(&m->pieces);
     (void)tree_sort(&m->comments);
-    (void)service_render(
-        s, (struct render_source){.m = values, .recall = recall}, &reads, &files, NULL);
+    (void)service_render(s,
+        (struct render_source){.m = values, .recall = recall, .awaits_setup = true}, &reads, &files,
+        NULL);
     if (is_diffed) {
         note_files(m, &files);
     }

@@ -143,20 +143,49 @@ int member_check(const struct member *m, struct rendered_file *ret)
     return 0;
 }
 
-int member_find_owners(const struct member *m, struct rendered_file *ret)
+static bool find_id(struct rendered_file *f, enum file_id which, const char *name, size_t *n_absent)
+{
+    const unsigned unused_id = UINT32_MAX - 1; /* it differs from the owner of any present file */
+    unsigned *id = file_id_in(&f->attrs, &f->dirs.attrs, which);
+
+    if (service_find_id(name, file_id_is_group(which), id)) {
+        return true;
+    }
+    if (n_absent == NULL) {
+        return false;
+    }
+    *id = unused_id;
+    ++*n_absent;
+    return true;
+}
+
+int member_find_owners(const struct member *m, struct rendered_file *ret, size_t *n_absent)
 {
     for (enum file_id i = 0; i < FILE_IDS; i++) {
-        const char *pattern = ret->file->id_patterns[i],
+        const char *pattern = ret->file->owners.patterns[i],
                    *what = file_id_is_group(i) ? "group" : "user";
         _cleanup_free_ char *name =
             pattern != NULL ? text_replace(pattern, SERVICE_SET_NAME, m->name) : NULL;
 
-        if (name != NULL &&
-            !service_find_id(
-                name, file_id_is_group(i), file_id_in(&ret->attrs, &ret->dirs.attrs, i))) {
-            ret->error = xasprintf("this host has no %s '%s' for %s: add the %s first%s", what,
+        if (name != NULL && !find_id(ret, i, name, n_absent)) {
+            ret->error = xasprintf(
+                "this host has no %s '%s' for %s: add the %s first, perhaps with a setup%s", what,
                 name, ret->dest, what,
                 ret->file->skips_failed ? ", or apply with --no-plan" : ", or set on_error = skip");
+            return -EINVAL;
+        }
+    }
+    return 0;
+}
+
+int file_find_owners(struct rendered_file *ret, size_t *n_absent)
+{
+    for (enum file_id i = 0; i < FILE_IDS; i++) {
+        const char *name = ret->file->owners.absent[i];
+
+        if (name != NULL && !find_id(ret, i, name, n_absent)) {
+            ret->error = xasprintf("this host has no %s '%s' for %s, and no setup has created it",
+                file_id_is_group(i) ? "group" : "user", name, ret->dest);
             return -EINVAL;
         }
     }

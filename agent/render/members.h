@@ -23,6 +23,10 @@ void members_deinit(struct members *m);
 /* Sets ret->error and returns -errno if the name cannot be part of the file's path. */
 int member_check(const struct member *m, struct rendered_file *ret);
 /* The same if the host lacks the member's user or group. Else sets them in ret. */
-int member_find_owners(const struct member *m, struct rendered_file *ret);
+int member_find_owners(const struct member *m, struct rendered_file *ret, size_t *n_absent);
+/* The same for the absent owners of any file. If n_absent is not NULL, both only count a missing
+ * owner.
+ */
+int file_find_owners(struct rendered_file *ret, size_t *n_absent);
 
 #endif

@@ -54,6 +54,11 @@ static void render_plain(const char *name, struct rendered_file *ret)
         &ret->contents, target != NULL ? bytes_str(target) : buf_bytes(ret->file->copy));
 }
 
+static size_t *absent_owners(const struct view *v)
+{
+    return v->awaits_setup ? &v->result->n_absent_owners : NULL;
+}
+
 /* name and key belong to a file of a set, else they are NULL. */
 static int render_file(struct view *v, const char *name, const char *key, struct rendered_file *ret)
 {
@@ -62,6 +67,9 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     struct err e = {0};
     int rc;
 
+    if (v->f->kind != FILE_LINK && file_find_owners(ret, absent_owners(v)) < 0) {
+        return -EINVAL;
+    }
     if (v->f->kind != FILE_TEMPLATE) {
         render_plain(name, ret);
         return 0;
@@ -124,7 +132,7 @@ static int render_member(
     f->member = xstrdup(m->name);
     rc = member_check(m, f);
     has_place = rc == 0;
-    rc = rc == 0 && !v->s->is_elsewhere ? member_find_owners(m, f) : rc;
+    rc = rc == 0 && !v->s->is_elsewhere ? member_find_owners(m, f, absent_owners(v)) : rc;
     rc = rc == 0 ? render_file(v, m->name, m->key, f) : rc;
     if (rc == 0 || !may_skip) {
         return rc;
@@ -405,6 +413,7 @@ int service_render_ungated(const struct service *s, struct render_source from, s
         .reads = reads,
         .hides_time = s->has_stamp || from.hides_time,
         .wants_origins = from.wants_origins,
+        .awaits_setup = from.awaits_setup,
         .result = ret};
     bool is_undecided;
     int rc;

@@ -36,6 +36,7 @@ struct render_source {
     struct recall *recall;   /* may be NULL */
     bool hides_time;         /* two renders are to be compared */
     bool wants_origins;
+    bool awaits_setup;       /* it may create the missing owners */
 };
 
 struct rendered {
@@ -55,6 +56,7 @@ struct rendered {
     const struct service_file **sets;
     size_t n_sets;
     size_t n_stand_ins; /* of a service that is_elsewhere: secrets and live keys */
+    size_t n_absent_owners; /* with awaits_setup. Such files are only for a comparison */
     char **urls; /* owned: of verify, if they take values; else NULL */
 };
 

@@ -25,7 +25,7 @@ struct view {
     struct recall *recall;   /* may be NULL */
     const char *stamp;       /* "" in the render that yields the stamp */
     struct layer_shapes *shapes;
-    bool hides_time, seeks_free_keys, wants_origins;
+    bool hides_time, seeks_free_keys, wants_origins, awaits_setup;
     struct rendered *result; /* gets warnings and stand-ins */
 
     size_t n_found, n_missed; /* all five as in struct rendered_file */

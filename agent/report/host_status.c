@@ -174,6 +174,7 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     line.own = (struct texts){s->own.scopes, s->own.n};
     line.ignored = runner_ignored_keys(e->runner, &memory);
     line.has_journal = unit_journal_explains(s, line.state);
+    line.has_run_setup = service_setup(s).len > 0 && !setups_lack(&e->set->setups, s);
     if (e->is_dropped && !f->is_held && !f->feeds->is_paused) {
         mark_removed(e, &line);
     }
@@ -253,6 +254,10 @@ char *host_status_describe(
     _cleanup_free_ char *user = NULL;
     _cleanup_free_ char *found =
         set->o->address == NULL || set->o->address[0] == '\0' ? address_of_host() : NULL;
+    const struct setup_run *setup = &set->setups.run;
+    _cleanup_free_ char *log = setup->exists
+        ? xasprintf("%s/%s" SETUP_LOG_SUFFIX, set->setups.directory, setup->service)
+        : NULL;
     bool lacks_rights = false, has_failed = false;
 
     for (size_t i = 0; i < set->n_faults; i++) {
@@ -291,5 +296,6 @@ char *host_status_describe(
             .has_unpinned_groups = site_follower_has_unpinned_groups(set->runners.feeds->site),
             .has_failed_version = has_failed,
             .pause = pause->order,
-            .is_pausing = pause->is_pausing});
+            .is_pausing = pause->is_pausing,
+            .setup = {setup->service, log, setup->since_ms, setup->group}});
 }

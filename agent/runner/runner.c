@@ -64,6 +64,7 @@ static void release(struct runner *r)
     }
     str_list_deinit(&r->units.spared);
     r->units.spared = (struct str_list){0};
+    r->setup.is_waiting = false;
     check_run_reset(&r->checks);
     instance_check_reset(&r->instance);
     change_deinit(&r->job.change);
@@ -253,6 +254,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
     runner_init_files(r);
     runner_init_checks(r);
     runner_init_commands(r);
+    runner_expect_setup(r, r->s);
     r->times.tried_ms = kept_journal_start_load(env->dir, r->s->name);
     (void)uv_timer_init(env->command.loop, &r->timer);
     r->timer.data = r;

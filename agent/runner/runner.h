@@ -12,9 +12,13 @@
 #include "rollout.h"
 #include "service_command.h"
 #include "service_render.h"
+#include "setups.h"
 #include "unit_journal.h"
 
 struct runner;
+
+/* Seen from a service. The first two are only those of its version. */
+enum setup_circle { SETUPS_BEFORE, SETUPS_OF_OTHERS, SETUPS_ALL };
 
 /* Shared by all runners of an agent, and borrowed. `data` is that of runner_new. */
 struct runner_env {
@@ -26,6 +30,7 @@ struct runner_env {
     struct marks *marks;         /* NULL: no key is secret */
     struct v3_http *http;        /* for the URLs of verify */
     struct announcer *announcer; /* or NULL */
+    struct setups *setups;       /* NULL: no setup runs */
     bool repairs_drift;          /* of all services */
     bool is_once;                /* values do not change during this run */
 
@@ -35,6 +40,8 @@ struct runner_env {
     bool (*others_write)(void *data);
     const struct finding *(*awaits_version)(void *data); /* as in struct cycle_facts */
     struct wanted_paths *(*wanted_paths)(void *data);    /* borrowed; as in struct path_view */
+    bool (*has_due_setup)(void *data, enum setup_circle circle); /* by runner_has_due_setup */
+    bool (*has_setups)(void *data);                              /* by runner_has_setup */
     /* The definition whose instance is in the catalog; or NULL. */
     const struct service *(*announced)(void *data);
     /* The cycle has had an event. has_written: cycle_is_writing has ended. */
@@ -84,6 +91,15 @@ void runner_retire(struct runner *r);
 bool runner_yield(struct runner *r);
 /* `decree why` shows no earlier line of its journal. since_ms: since 1970. */
 void runner_skip_journal(struct runner *r, uint64_t since_ms);
+
+/* ---- its setup ---- */
+
+/* Its next round has this definition, so other services wait for its setup. s may be NULL. */
+void runner_expect_setup(struct runner *r, const struct service *s);
+/* For a tick of the setups. Returns whether it still waits. */
+bool runner_poll_setup(struct runner *r);
+bool runner_has_due_setup(const struct runner *r);
+bool runner_has_setup(const struct runner *r);
 
 /* ---- its health ---- */
 

@@ -196,6 +196,9 @@ void runner_set_service(struct runner *r, struct service *s_consume)
     (void)service_free(r->next);
     r->feed.s = r->next = s_consume;
     r->will_retire = false;
+    if (!r->feed.is_held) {
+        runner_expect_setup(r, s_consume);
+    }
     r->renderer.n_passes = 0;
     /* A refused definition from the store stays refused when it is applied again. */
     cycle_redefine(&r->cycle, s_consume->group == NULL);

@@ -9,6 +9,7 @@
 void runner_hold(struct runner *r)
 {
     r->feed.is_held = true;
+    runner_expect_setup(r, NULL);
     runner_take_kind(r, EVENT_HALT);
 }
 
@@ -99,6 +100,7 @@ void runner_release(struct runner *r)
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);
     r->feed.is_held = false;
+    runner_expect_setup(r, r->feed.s);
     r->feed.is_dirty = r->changes.has_other_key = true;
     runner_wake_monitor(r);
 }

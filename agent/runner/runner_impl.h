@@ -51,6 +51,13 @@ struct runner_changes {
     int64_t put_revision;
 };
 
+struct runner_setup {
+    /* Of its own setup. It is due from the new definition on, until a round knows better. */
+    enum { SETUP_SETTLED, SETUP_DUE, SETUP_FAILED } state;
+    bool is_waiting; /* the round, for any setup */
+    unsigned run;    /* as from setups_begin */
+};
+
 struct runner_updates {
     struct proxy_update job;
     struct update_counts counts;
@@ -106,6 +113,9 @@ struct runner {
     struct feed_values values; /* of the last read */
     struct runner_changes changes;
     struct renderer renderer;
+
+    /* runner_setup.c */
+    struct runner_setup setup;
 
     /* runner_files.c */
     struct file_job job;
@@ -189,6 +199,13 @@ void runner_init_values(struct runner *r);
 bool runner_read(struct runner *r, struct cycle_event *ret, struct inputs **ret_newest);
 bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_event *ret);
 bool runner_has_other_files(struct runner *r);
+
+/* ---- runner_setup.c ---- */
+
+void runner_before_render(struct runner *r, const struct cycle_action *a);
+/* After the render. If it returns true, the rendered files are gone, and an event follows. */
+bool runner_awaits_setup(struct runner *r, const struct cycle_action *a);
+enum setup_phase runner_setup_phase(const struct runner *r, const struct cycle_action *a);
 
 /* ---- runner_files.c ---- */
 

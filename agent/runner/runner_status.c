@@ -8,12 +8,17 @@
 
 static const struct finding *shown_finding(const struct runner *r)
 {
+    static const struct finding prepares = {
+        SERVICE_WAITING, .reason.cause = "its files wait for a setup"};
     const bool is_removed = r->will_retire || runner_is_retired(r);
     const bool needs_values = !r->env->feeds->is_paused && !is_removed;
     const struct finding *trouble = needs_values ? feed_trouble(&r->feed) : NULL;
 
     if (finding_is_set(&r->config_error)) {
         return &r->config_error;
+    }
+    if (r->setup.is_waiting && !runner_has_terms(r) && r->cycle.failures == 0) {
+        return &prepares;
     }
     return trouble != NULL ? trouble : cycle_finding(&r->cycle);
 }

@@ -77,7 +77,9 @@ bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_
         r->env->preview != NULL};
     bool is_done;
 
+    runner_before_render(r, a);
     if (runner_is_retired(r)) {
+        runner_expect_setup(r, NULL);
         renderer_release(&r->renderer);
         return ret->ok = true;
     }
@@ -95,6 +97,9 @@ bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_
         load_condition(r);
     } else {
         note_condition(r, r->renderer.files.is_off);
+    }
+    if (runner_awaits_setup(r, a)) {
+        return false;
     }
     if (is_done && ret->ok && q.is_shown) {
         r->env->preview(r->data, &r->renderer.files);

@@ -138,9 +138,11 @@ static void tell_listener(const struct service_set *set)
 static int remove_generated(const struct state_dir *dir, const char *name)
 {
     _cleanup_free_ char *keys = xasprintf(STATE_GENERATED "/%s" SERVICE_KEYS_SUFFIX, name);
+    _cleanup_free_ char *setup = xasprintf(STATE_GENERATED "/%s" SERVICE_SETUP_SUFFIX, name);
     _cleanup_free_ char *memory = xasprintf(STATE_HOOKS "/%s", name);
 
     (void)unlinkat(dir->fd, keys, 0);
+    (void)unlinkat(dir->fd, setup, 0);
     (void)dir_remove_at(dir->fd, memory);
     return 0;
 }
@@ -259,6 +261,72 @@ static struct wanted_paths *wanted_paths(void *data)
     const struct service_entry *e = data;
 
     return e->is_dropped ? NULL : e->set->paths;
+}
+
+/* ---- setups ---- */
+
+static bool is_in_circle(
+    const struct service_entry *own, const struct service_entry *e, enum setup_circle circle)
+{
+    if (circle == SETUPS_ALL) {
+        return true;
+    }
+    if (e == own || e->feed->is_held != own->feed->is_held) {
+        return false;
+    }
+    if (!e->feed->is_held && service_set_awaits_version(e) != NULL) {
+        return false;
+    }
+    return circle == SETUPS_OF_OTHERS || strcmp(e->name, own->name) < 0;
+}
+
+static bool has_due_setup(void *data, enum setup_circle circle)
+{
+    const struct service_entry *own = data;
+
+    service_set_for_each_with_guests (e, own->set) {
+        if (!e->is_leaving && runner_has_due_setup(e->runner) && is_in_circle(own, e, circle)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_setups(void *data)
+{
+    service_set_for_each_with_guests (e, ((const struct service_entry *)data)->set) {
+        if (runner_has_setup(e->runner)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool on_setups_tick(struct setups *all)
+{
+    bool is_waiting = false;
+
+    service_set_for_each_with_guests (e, container_of(all, struct service_set, setups)) {
+        is_waiting = runner_poll_setup(e->runner) || is_waiting;
+    }
+    return is_waiting;
+}
+
+static void on_setups_news(struct setups *all)
+{
+    struct service_set *set = container_of(all, struct service_set, setups);
+
+    set->on_status(set->data, true);
+}
+
+static void init_setups(struct service_set *set)
+{
+    set->setups = (struct setups){
+        .command = set->runners.command, .on_tick = on_setups_tick, .on_news = on_setups_news};
+    setups_init(&set->setups, set->o->state_dir);
+    if (set->o->preview == PREVIEW_NONE && !set->o->sync_only) {
+        set->runners.setups = &set->setups;
+    }
 }
 
 /* ---- crashes ---- */
@@ -716,6 +784,8 @@ void service_set_init(struct service_set *set)
     env->others_write = others_write;
     env->awaits_version = awaits_version;
     env->wanted_paths = wanted_paths;
+    env->has_due_setup = has_due_setup;
+    env->has_setups = has_setups;
     env->announced = announced;
     env->on_step = on_step;
     env->on_status = on_status;
@@ -724,6 +794,7 @@ void service_set_init(struct service_set *set)
     env->on_condition = on_condition;
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;
+    init_setups(set);
     set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
     set->crashes = !o->once ? crash_watch_new(env->command.loop, on_crash, set) : NULL;
 }
@@ -749,6 +820,7 @@ void service_set_deinit(struct service_set *set)
 {
     set->drift = drift_free(set->drift);
     set->crashes = crash_watch_free(set->crashes);
+    setups_close(&set->setups);
     wanted_paths_replace(&set->paths, NULL);
     service_faults_free(set->faults, set->n_faults);
 }

@@ -60,6 +60,7 @@ struct service_set {
     int preview_outcome;        /* the worst */
 
     struct service_set_listener listener;
+    struct setups setups;
     struct crash_watch *crashes; /* or NULL */
     struct drift *drift;
     enum stop stop;

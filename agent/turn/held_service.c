@@ -271,6 +271,7 @@ void held_service_set_version(struct held_service *x, const struct service_versi
     decree_assert(x->machine.state <= HOLD_HALTED);
     service_replace(&x->version.s, version->s);
     inputs_replace(&x->version.values, inputs_ref(version->values));
+    runner_expect_setup(x->entry->runner, version->is_retired ? NULL : version->s);
     x->version.is_retired = version->is_retired;
     x->version.rollback = version->rollback;
     wanted_paths_replace(&x->version.paths, version->paths);

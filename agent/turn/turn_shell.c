@@ -112,6 +112,7 @@ static void read_proposal(struct turn_shell *t)
     const struct host_call *call = t->now.call;
 
     turn_failure_begin(&t->failure, &t->holds, call->marks);
+    setups_forget_begun(&t->env.set->setups);
     if (call->role == CALL_WITNESS || call->is_restart || is_late(t)) {
         t->now.is_read = true;
         return;
@@ -198,6 +199,7 @@ static void add_failure(struct turn_shell *t, struct call_answer *a, struct strb
 static void answer(struct turn_shell *t)
 {
     const struct participant *m = &t->machine;
+    const struct str_list *begun = &t->env.set->setups.begun;
     _cleanup_strbuf_ struct strbuf sealed = {0};
     _cleanup_arena_ struct arena memory = {0};
     struct call_answer a = {.result = m->result,
@@ -205,6 +207,7 @@ static void answer(struct turn_shell *t)
         .revision = t->now.revision,
         .state = feeds_of(t)->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN,
         .reason.cause = m->cause,
+        .setups = {(char *const *)begun->items, t->now.is_read ? begun->n : 0},
         .recovered = t->now.recovered};
 
     if (is_late(t)) {

@@ -102,6 +102,9 @@ static void on_line(void *data, const char *line)
     if (line[0] != '/' || is_about(line, c->paths)) {
         (void)fprintf(stderr, "%s\n", line);
     }
+    if (program != NULL || unit != NULL) {
+        (void)fputs("If a package brings it, install the package with a setup.\n", stderr);
+    }
     c->lacks_something = c->lacks_something || program != NULL || unit != NULL;
     c->has_mistake = c->has_mistake || is_mistake(c, line);
 }

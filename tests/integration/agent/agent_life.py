@@ -580,7 +580,7 @@ class Commands(unittest.TestCase):
             h.write("conf/conf.d/f.conf", "")
             h.start()
             s = h.wait_status("config-error", name="f")
-            self.assertIn("/f.conf:1: there is no section [file NAME]", s["error"])
+            self.assertIn("/f.conf:1: the service has nothing to do", s["error"])
             done = decree("agent", "status", endpoints=h.store.url)
             self.assertEqual(done.returncode, 1)
             self.assertIn("\nh1, f: config-error\n", done.stdout)

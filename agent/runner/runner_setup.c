@@ -1,0 +1,180 @@
+/* Lets a round wait for setups, after a first render has told whether the service is switched on.
+ * The cycle stays in RENDERING meanwhile, and begins the round again afterwards.
+ *
+ * A package must come before its files: otherwise a rollback would delete the package's own file.
+ * And one service may install the program of another. So new definitions wait for all setups of
+ * their version, which run in the order of their services' names. Other rounds wait for nothing.
+ *
+ * A late host only compares its files, and runs the setups in its turn. */
+#include "runner_impl.h"
+
+/* ---- whether a setup concerns the round ---- */
+
+static bool is_rollback(const struct runner *r)
+{
+    if (runner_has_terms(r)) {
+        return r->terms.rollback != ROLLBACK_NONE;
+    }
+    return host_site_reverted_at(site_follower_site(r->env->feeds->site), r->s) != 0;
+}
+
+/* A rollback has brought this text without running it. The service's next version runs it. */
+static bool has_installed_text(const struct runner *r)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+    const char *path = service_file_for(r->s, PURPOSE_SETUP)->dest;
+
+    return file_read(path, SETUP_SCRIPT_MAX, &text, NULL) == 0 &&
+        bytes_eq(strbuf_bytes(&text), service_setup(r->s));
+}
+
+static bool skips_setups(const struct runner *r)
+{
+    if (r->s->is_off || r->renderer.files.is_undecided) {
+        return true;
+    }
+    if (runner_has_terms(r) && !r->terms.is_new_version) {
+        return true;
+    }
+    return is_rollback(r) && setups_know_service(r->env->dir, r->s);
+}
+
+static bool needs_own_setup(const struct runner *r)
+{
+    if (!setups_lack(r->env->setups, r->s) || skips_setups(r)) {
+        return false;
+    }
+    return runner_has_terms(r) || !has_installed_text(r);
+}
+
+static bool needs_other_setups(const struct runner *r)
+{
+    if (!r->env->has_due_setup(r->data, SETUPS_OF_OTHERS) || skips_setups(r)) {
+        return false;
+    }
+    if (runner_has_terms(r) || r->cycle.status.is_redefined) {
+        return true;
+    }
+    return !setups_know_service(r->env->dir, r->s);
+}
+
+static bool is_late(const struct runner *r)
+{
+    return !runner_has_terms(r) && r->env->awaits_version(r->data) != NULL;
+}
+
+/* ---- the wait ---- */
+
+/* Starts the service's own setup when its time has come. */
+static bool must_wait(struct runner *r)
+{
+    struct runner_setup *x = &r->setup;
+
+    x->state = needs_own_setup(r) ? SETUP_DUE : SETUP_SETTLED;
+    if (x->state == SETUP_SETTLED) {
+        return needs_other_setups(r);
+    }
+    if (!r->env->has_due_setup(r->data, SETUPS_BEFORE)) {
+        x->run = setups_begin(r->env->setups, r->s);
+    }
+    return true;
+}
+
+static void end_wait(struct runner *r, struct cycle_event e)
+{
+    r->setup.is_waiting = false;
+    runner_take(r, e);
+    runner_show_status(r);
+}
+
+static void fail_round(struct runner *r)
+{
+    struct reason why = service_command_reason(&r->env->setups->command);
+    _cleanup_free_ char *cause = xasprintf("its setup %s", why.cause);
+
+    why.cause = cause;
+    r->setup.state = SETUP_FAILED;
+    end_wait(r,
+        (struct cycle_event){.kind = EVENT_DONE, .failure = SERVICE_CHECK_FAILED, .reason = why});
+}
+
+/* A hanging setup must block neither an apply, nor a pause, nor the correction of its text. */
+static bool has_other_work(const struct runner *r)
+{
+    if (r->cycle.halt != HALT_NONE) {
+        return true;
+    }
+    return !runner_has_terms(r) && (r->next != NULL || r->env->feeds->is_paused);
+}
+
+bool runner_poll_setup(struct runner *r)
+{
+    if (!r->setup.is_waiting) {
+        return false;
+    }
+    if (!has_other_work(r) && setups_has_failed(r->env->setups, r->setup.run)) {
+        fail_round(r);
+    } else if (has_other_work(r) || !must_wait(r)) {
+        end_wait(r, (struct cycle_event){.kind = EVENT_RESTART});
+    }
+    return r->setup.is_waiting;
+}
+
+/* ---- around a render ---- */
+
+void runner_before_render(struct runner *r, const struct cycle_action *a)
+{
+    r->setup.is_waiting = false;
+    r->setup.run = 0;
+    r->renderer.awaits_setup = r->env->setups != NULL && !a->is_local && is_late(r) &&
+        r->env->has_due_setup(r->data, SETUPS_ALL);
+}
+
+bool runner_awaits_setup(struct runner *r, const struct cycle_action *a)
+{
+    if (r->env->setups == NULL || a->is_local || is_late(r) || !must_wait(r)) {
+        return false;
+    }
+    r->setup.is_waiting = true;
+    renderer_release(&r->renderer);
+    setups_wait(r->env->setups);
+    runner_show_status(r);
+    return true;
+}
+
+enum setup_phase runner_setup_phase(const struct runner *r, const struct cycle_action *a)
+{
+    if (r->renderer.awaits_setup && (a->needs_turn || r->renderer.files.n_absent_owners > 0)) {
+        return BEFORE_SETUP;
+    }
+    if (!r->terms.is_new_version || is_rollback(r)) {
+        return WITHOUT_SETUP;
+    }
+    return r->env->has_setups(r->data) ? AFTER_SETUP : WITHOUT_SETUP;
+}
+
+/* ---- for other services ---- */
+
+void runner_expect_setup(struct runner *r, const struct service *s)
+{
+    const bool is_due = s != NULL && r->env->setups != NULL && setups_lack(r->env->setups, s);
+
+    r->setup.state = is_due ? SETUP_DUE : SETUP_SETTLED;
+}
+
+/* In a turn, a failure ends the version. Elsewhere it must not stop the other services for good. */
+bool runner_has_due_setup(const struct runner *r)
+{
+    if (r->feed.is_held) {
+        return r->setup.state != SETUP_SETTLED;
+    }
+    if (r->setup.state != SETUP_DUE || feed_trouble(&r->feed) != NULL) {
+        return false;
+    }
+    return is_late(r) || r->next != NULL || !cycle_is_at_rest(&r->cycle);
+}
+
+bool runner_has_setup(const struct runner *r)
+{
+    return service_setup(r->s).len > 0;
+}
