@@ -45,6 +45,7 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .plan = {.rpc = cli->rpc, .progress = &a->progress},
         .uploaded = json_object(),
         .positions = json_object(),
+        .setups = json_object(),
         .unproven = json_object()};
     snapshot_init(&a->store);
     a->plan.queue.manner = manner_of(a);
@@ -65,6 +66,7 @@ void apply_deinit(struct apply *a)
     json_decref(a->uploaded);
     json_decref(a->positions);
     json_decref(a->unproven);
+    json_decref(a->setups);
     strbuf_deinit(&a->commit.replaced);
     tree_deinit(&a->bundles);
     role_edits_deinit(&a->grants.edits);

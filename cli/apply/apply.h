@@ -83,6 +83,7 @@ struct apply {
     struct plan_answers answers;
     struct coordinator turns;
     json_t *positions; /* in turns.all, by the names of the hosts */
+    json_t *setups;    /* by host: null after its claim, and then {SERVICE: true} by its answers */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     enum apply_verdict verdict;
     bool had_down;         /* some service was down before the write */

@@ -107,6 +107,7 @@ static void add_service(struct apply *a, struct apply_host *h, const struct plan
         c->order = facts->order;
     }
     h->restarts = h->restarts || facts->restarts;
+    h->runs_setup = h->runs_setup || line->setup == PLAN_SETUP_DUE;
     h->drain_ms = MAX(h->drain_ms, (uint64_t)MIN(facts->drain_ms, (int64_t)SETTLE_MS_MAX));
     h->settle_ms = MAX(h->settle_ms, (uint64_t)MIN(facts->settle_ms, (int64_t)SETTLE_MS_MAX));
 }

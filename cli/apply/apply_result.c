@@ -16,6 +16,7 @@ struct apply_result apply_result_make(bool is_json)
         .given_up = json_array(),
         .untested = json_array(),
         .unproven = json_array(),
+        .setups = json_array(),
         .gaps = json_object(),
         .closed_gaps = json_object(),
         .messages = json_array(),
@@ -26,7 +27,7 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles, r->messages};
+        r->unverified, r->troubles, r->messages, r->setups};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -169,6 +170,9 @@ json_t *apply_result_json(const struct apply_result *r)
             r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
     (void)json_object_set(json, "unproven", r->unproven);
     (void)json_object_set(json, "messages", r->messages);
+    if (json_array_size(r->setups) > 0) {
+        (void)json_object_set(json, "setups", r->setups);
+    }
     if (r->unverified != NULL) {
         (void)json_object_set(json, "unverified", r->unverified);
     }

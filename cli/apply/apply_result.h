@@ -24,6 +24,7 @@ struct apply_result {
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
     json_t *messages;   /* an array; site_message.h */
     json_t *unproven;   /* an array like `untested` */
+    json_t *setups;     /* likewise: the setups that have run */
     json_t *gaps; /* until then: by service and reason, an object with the names of the hosts */
     json_t *closed_gaps;                                /* an object with reasons */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* or NULL */

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "apply.h"
+#include "apply_setups.h"
 #include "outcomes.h"
 
 /* An unchanged site is applied again for edited files, and for hosts that have failed it. */
@@ -257,6 +258,7 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
         if (end.code == EXIT_HOST_REFUSED) {
             apply_name_refused_puts(&a);
         }
+        apply_list_setups(&a, end.code != EXIT_DONE);
         code = a.policy.goes_back ? rollback_end(&a, end.code) : end_apply(&a, end);
         if (ret_json != NULL) {
             *ret_json = apply_result_json(&a.result);

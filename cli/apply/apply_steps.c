@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "apply.h"
+#include "apply_setups.h"
 #include "brief_hosts.h"
 #include "change_rows.h"
 #include "outcomes.h"
@@ -187,6 +188,7 @@ static int preview(struct apply *a)
 {
     const struct way_back *back = &a->change.back;
 
+    apply_preview_setups(a);
     if (!a->options.writes_first) {
         apply_find_hosts(a);
         apply_show_waves(a);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "apply_calls.h"
+#include "apply_setups.h"
 #include "clock.h"
 #include "gate.h"
 #include "participant.h"
@@ -297,6 +298,7 @@ static void take_event(struct shell *s, const json_t *event)
         coordinator_take_loss(&a->turns, h, clock_boot_ms());
     } else if (answer.plan == a->plan.number) {
         apply_result_note_gaps(&a->result, host, &answer.unproven);
+        apply_note_setups(a, host, &answer);
         coordinator_take_answer(&a->turns, h, &answer, clock_boot_ms());
     }
 }
@@ -357,6 +359,7 @@ static int take_news(struct shell *s)
     if (s->gate.pid != 0) {
         look_at_gate(s);
     }
+    apply_show_setups(a);
     show_news(s);
     return r;
 }

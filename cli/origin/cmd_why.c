@@ -2,6 +2,7 @@
  * command, the host is asked for it. A word with a slash is a value or a file (why_path.h). */
 #include <errno.h>
 
+#include "clock.h"
 #include "cmd_services.h"
 #include "commands.h"
 #include "failed_checks.h"
@@ -38,8 +39,25 @@ static void add_row(struct inquiry *x, const struct host_record *host, const cha
     }
 }
 
+/* Nothing cancels a setup, so a hanging one needs an operator. */
+static void add_setup(struct inquiry *x, const struct host_head *host)
+{
+    const struct host_setup *setup = &host->setup;
+    _cleanup_free_ char *cause = xasprintf(
+        "it has run for %s. If it hangs, stop it there (kill -- -%" PRId64 ")",
+        text_age(MAX((int64_t)clock_wall_ms() - setup->since_ms, (int64_t)0)).text, setup->group);
+    json_t *row = json_pack("{s:o, s:o, s:s}", "host", text_json(host->name), "service",
+        text_json(setup->service), "state", "setup");
+
+    reason_write(&(struct reason){.cause = cause, .output_path = setup->log_path}, row, "reason");
+    (void)json_array_append_new(x->rows, row);
+}
+
 static void add_host(struct inquiry *x, const struct host_record *host, const struct args *args)
 {
+    if (host->head.setup.group > 1 && !x->is_of_plan) {
+        add_setup(x, &host->head);
+    }
     if (args->n_words > 1) {
         if (x->is_of_plan || host_record_service(host, args->words[1]) != NULL) {
             add_row(x, host, args->words[1]);

@@ -155,6 +155,28 @@ struct str_list site_group_restarted_units(const struct site_group *g, const cha
     return units;
 }
 
+struct bytes site_group_setup(const struct site_group *g, const char *service)
+{
+    for (size_t i = 0; g != NULL && g->config != NULL && i < g->config->n; i++) {
+        if (strcmp(g->config->services[i]->name, service) == 0) {
+            return service_setup(g->config->services[i]);
+        }
+    }
+    return (struct bytes){0};
+}
+
+bool site_has_setups(const struct site *s)
+{
+    for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
+        for (size_t i = 0; g->config != NULL && i < g->config->n; i++) {
+            if (service_setup(g->config->services[i]).len > 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 bool site_group_can_restart(const struct site_group *g, const char *service)
 {
     for (size_t i = 0; i < g->config->n; i++) {

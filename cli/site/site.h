@@ -147,6 +147,9 @@ bool site_group_verifies(const struct site_group *g);
 const char *site_first_order(const struct site *s);
 /* Whether the group has this service, with a restart command. */
 bool site_group_can_restart(const struct site_group *g, const char *service);
+/* The script of the service; or no bytes. g may be NULL. */
+struct bytes site_group_setup(const struct site_group *g, const char *service);
+bool site_has_setups(const struct site *s);
 /* The units in this command; the caller's. */
 struct str_list site_group_restarted_units(const struct site_group *g, const char *service);
 /* Returns {GROUP: its `current`}, the caller's. */

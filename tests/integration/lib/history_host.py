@@ -97,6 +97,8 @@ class Host:
         faults = self.oracle.faults(files)
         faults += [f"{path} has the mode {modes.get(path)}" for path, s in self.oracle.wanted.items()
                    if s.mode not in ("", modes.get(path)) and files.get(path) not in self.oracle.edits[path]]
+        setups = read(self.top, "setups").split()
+        faults += [f"the setup {word} has run twice" for word in setups if setups.count(word) > 1]
         if served != sorted(files.values()):
             faults.append(f"visitors get {served}, but the files are {files}")
         return faults

@@ -102,6 +102,10 @@ class Run:
         if self.front:
             files = {path: self.front.with_urls(text).replace("keys = /live\n", "" if "when" not in text else "keys = /live\n")
                      for path, text in files.items()}
+        for service, group in site.groups.items() if "setups" in self.done else ():
+            word = "+".join([service, *sorted(name for name, s in site.sections.items() if s.service == service)])
+            path = f"{group}/conf.d/{service}.conf"
+            files[path] = files[path].replace("[service]\n", f"[service]\nsetup = echo {word} >>{top}/setups\n")
         if poison:
             service, group = min(site.groups.items())
             files[f"{group}/conf.d/{service}.conf"] += f"[file bad]\ncopy = bad\ndest = {top}/etc/conf/bad\n"
@@ -120,6 +124,9 @@ class Run:
         """From now on verify has URLs, some keys are inferred, and backends move during the outage of another application."""
         self.front = Front(self.lab)
 
+    def setups(self):
+        """From now on each service has a setup, which changes with the names of its sections."""
+
     def remove_files(self):
         self.site.removes_files = True
 
@@ -129,7 +136,7 @@ class Run:
         self.write(site)
         removes = not keeps and (site.removes_files or "--remove-files" in flags)
         self.take_version(site, Rules(removes, not keeps), self.lab.report("--prune", *flags))
-        if all(edit.split()[0] in RENAMES for edit in edits):
+        if all(edit.split()[0] in RENAMES for edit in edits) and "setups" not in self.done:
             assert reloads == [host.n_reloads() for host in self.running()], "a new name has caused a reload"
         assert not self.lab.report("--prune", *flags)["written"], "the same apply again has written a version"
 

@@ -1,0 +1,142 @@
+/* A host runs its setups as soon as it has claimed its call. So the plan and the claim tell that
+ * they run. Only an answer can say that the host has not got so far: a silent host counts as
+ * prepared. */
+#include "apply_setups.h"
+
+#include "progress.h"
+
+/* Each list below is {SERVICE: [HOST, …]}. */
+static void add_host(json_t *list, const char *service, const char *host)
+{
+    if (json_object_get(list, service) == NULL) {
+        (void)json_object_set_new_nocheck(list, service, json_array());
+    }
+    (void)json_array_append_new(json_object_get(list, service), text_json(host));
+}
+
+static void add_lines(json_t *list, const struct plan_host *h, enum plan_setup setup)
+{
+    for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {
+        if (h->answer.lines[i].setup == setup) {
+            add_host(list, h->answer.lines[i].service, h->name);
+        }
+    }
+}
+
+/* rows: an array for -o json, or NULL. */
+static void say(struct apply *a, const char *label, json_t *list, const char *text, json_t *rows)
+{
+    const char *service;
+    json_t *hosts;
+
+    json_object_foreach(list, service, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts), *name = text_escaped(bytes_str(service));
+
+        if (label != NULL) {
+            apply_say(a, "%-8s %s: %s: %s\n", label, names, name, text);
+        }
+        (void)json_array_append_new(rows,
+            json_pack("{s:O, s:[o], s:s}", "hosts", hosts, "services", text_json(service), "reason",
+                text));
+    }
+}
+
+/* ---- before the turns ---- */
+
+static struct bytes setup_in(const struct site *site, const struct service_line *line)
+{
+    return site_group_setup(site_find_group(site, line->from), line->name);
+}
+
+static void name_lasting_setups(struct apply *a)
+{
+    const struct fleet *fleet = &a->store.fleet;
+    json_auto_t *lasting = json_object();
+
+    for (size_t i = 0; i < fleet->n; i++) {
+        host_record_for_each (line, fleet->hosts[i]) {
+            if (line->has_run_setup &&
+                !bytes_eq(setup_in(&a->store.last, line), setup_in(&a->change.site, line))) {
+                add_host(lasting, line->name, fleet->hosts[i]->head.name);
+            }
+        }
+    }
+    say(a, "setup", lasting, "it has run there, and the rollback does not undo it",
+        a->result.setups);
+}
+
+void apply_preview_setups(struct apply *a)
+{
+    json_auto_t *due = json_object(), *waiting = json_object();
+
+    for (size_t i = 0; i < a->answers.n; i++) {
+        add_lines(due, &a->answers.hosts[i], PLAN_SETUP_DUE);
+        add_lines(waiting, &a->answers.hosts[i], PLAN_SETUP_AWAITED);
+    }
+    say(a, "untested", due,
+        "its setup runs in the host's turn, before the checks. No rollback undoes it",
+        a->result.unproven);
+    say(a, "untested", waiting, "its checks wait for the setup of another service",
+        a->result.unproven);
+    if (a->policy.goes_back && site_has_setups(&a->store.last)) {
+        name_lasting_setups(a);
+    }
+}
+
+/* ---- in the turns ---- */
+
+void apply_show_setups(struct apply *a)
+{
+    json_auto_t *begun = json_object();
+
+    host_table_for_each (h, a->turns.all) {
+        const char *host = h->candidate.host;
+
+        if (h->runs_setup && h->turn.has_claimed && json_object_get(a->setups, host) == NULL) {
+            (void)json_object_set_new_nocheck(a->setups, host, json_null());
+            add_lines(begun, plan_answers_find(&a->answers, host), PLAN_SETUP_DUE);
+        }
+    }
+    if (json_object_size(begun) > 0) {
+        progress_clear(&a->progress);
+        say(a, "setup", begun, "running", NULL);
+    }
+}
+
+void apply_note_setups(struct apply *a, const char *host, const struct call_answer *answer)
+{
+    if (answer->result == CALL_CLAIMED) {
+        return;
+    }
+    if (answer->setups.n > 0 && json_object_get(a->setups, host) == NULL) {
+        apply_show_setups(a);
+    }
+    if (!json_is_object(json_object_get(a->setups, host))) {
+        (void)json_object_set_new_nocheck(a->setups, host, json_object());
+    }
+    for (size_t i = 0; i < answer->setups.n; i++) {
+        (void)json_object_set_new_nocheck(
+            json_object_get(a->setups, host), answer->setups.items[i], json_true());
+    }
+}
+
+void apply_list_setups(struct apply *a, bool has_failed)
+{
+    json_auto_t *begun = json_object();
+    const char *host, *service;
+    json_t *services, *unused;
+
+    json_object_foreach(a->setups, host, services)
+    {
+        if (json_is_null(services)) {
+            add_lines(begun, plan_answers_find(&a->answers, host), PLAN_SETUP_DUE);
+        }
+        json_object_foreach(services, service, unused)
+        {
+            add_host(begun, service, host);
+        }
+    }
+    say(a, has_failed ? "setup" : NULL, begun, "it has run there, or still runs, and is not undone",
+        a->result.setups);
+}

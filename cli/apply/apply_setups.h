@@ -1,0 +1,15 @@
+/* What an apply or a rollback says about setups, which no plan tries and no rollback undoes. */
+#ifndef DECREE_CLI_APPLY_SETUPS_H
+#define DECREE_CLI_APPLY_SETUPS_H
+
+#include "apply.h"
+
+/* After the plan: the due setups, the checks that wait for them, and what a rollback leaves. */
+void apply_preview_setups(struct apply *a);
+/* During the turns: names the hosts that have taken their call since the last time. */
+void apply_show_setups(struct apply *a);
+void apply_note_setups(struct apply *a, const char *host, const struct call_answer *answer);
+/* At the end: the hosts on which a setup has run. has_failed: also as text. */
+void apply_list_setups(struct apply *a, bool has_failed);
+
+#endif
