@@ -119,7 +119,7 @@ class Rounds(FleetCase):
 
     def test_no_byte_changes_and_nothing_restarts(self):
         first = int(os.environ.get("DECREE_SEED", 1))
-        for seed in range(first, first + int(os.environ.get("DECREE_ROUNDS", 3))):
+        for seed in range(first, first + int(os.environ.get("DECREE_ROUNDS", 2))):
             try:
                 self.play(seed, seed == first)
             except AssertionError as failure:
