@@ -84,7 +84,7 @@ class Rules(FleetCase):
         web1, _, web3 = self.hosts
         self.decree("group remove web web3")
         self.adopt("web1,web2")
-        self.type(APPLY)
+        self.type(f"sed 's/$/\\r/' site/web/conf.d/shop.conf | iconv -t utf-16 >saved; mv saved site/web/conf.d/shop.conf; {APPLY}")
         web3.run("cd /etc/shop; rm a; echo own >b; chmod 755 c")
         before = web3.run("ls -li --full-time /etc/shop").stdout
         self.adopt("web3")
