@@ -41,6 +41,15 @@ static void add_row(struct table *t, const char *name, int64_t since_ms, const c
     table_addf(t, "%s", trouble);
 }
 
+/* The agent's sentence on an edit goes on with advice. The caller's. */
+static char *without_remedy(const char *trouble)
+{
+    const struct bytes text = bytes_str(trouble);
+
+    return xstrndup(trouble,
+        MIN(bytes_find(text, BYTES_LITERAL(". "), 0), bytes_find(text, BYTES_LITERAL("; "), 0)));
+}
+
 static void add_host(struct table *t, struct rpc *rpc, const struct host_row *row)
 {
     _cleanup_free_ char *text = NULL;
@@ -51,7 +60,7 @@ static void add_host(struct table *t, struct rpc *rpc, const struct host_row *ro
         text = xasprintf("%s: %s", host_state_names[row->state], row->reason);
         add_row(t, row->name, 0, text);
     } else if (row->state == HOST_EDITED) {
-        text = xstrndup(row->trouble, bytes_find(bytes_str(row->trouble), BYTES_LITERAL(". "), 0));
+        text = without_remedy(row->trouble);
         add_row(t, row->name, row->since_ms, text);
     } else {
         add_row(t, row->name, row->since_ms, row->trouble);
