@@ -7,6 +7,8 @@ import subprocess
 import unittest
 
 from cluster import end_process, environment, program, until
+from local_page import LocalPage
+from releases import PREVIOUS, release
 from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED, SiteLab
 from terminal import at_80_columns
@@ -99,6 +101,17 @@ class Plans(Case):
         self.assertRegex(value, "dev/values.yaml:2: web/values.yaml:2 has another value for /web/keepalive, .* on web1;")
         self.assertIn("for /web/redirects, ", redirects)
 
+    def test_the_lines_of_a_dry_run_have_no_secret(self):
+        self.begin(SiteLab())
+        self.secrets.write_text("web/token: another-token\n", "ascii")
+        self.edit("web/templates/main.tmpl", "set $token", "set $other")
+        told = self.lab.apply("--dry-run", "--secrets", self.secrets)
+        self.assertIn("\n-        set $token (secret);\n+        set $other (secret);\n", told)
+        self.lab.write({"values.yaml": "web/keepalive: 65\nweb/token: in-the-site\n"})
+        self.edit("web/templates/main.tmpl", '"/web/token"', '"/web/token" | base64Encode')
+        told += self.lab.apply("--dry-run")
+        self.assertNotRegex(told, f"{TOKEN}|another-token|in-the-site|aW4tdGhlLXNpdGU")
+
     def test_no_apply_adds_a_missing_value_but_the_live_version_and_a_rollback_keep_theirs(self):
         self.begin(SiteLab())
         lab = self.lab
@@ -168,6 +181,25 @@ class Why(Case):
         until(LIMIT_S, "the instance is there", lambda: "81" in self.lab.store.attempt("catalog", "api").stdout)
         self.lab.apply()
         self.assertEqual(self.lab.run("show", "web2", self.dest), pathlib.Path(self.dest).read_text("ascii"))
+
+
+class PreviousRelease(Case):
+    def test_origins_work_with_its_members_and_agents_and_new_keys_are_refused(self):
+        with release(PREVIOUS):
+            self.begin(SiteLab())
+        lab = self.lab
+        self.assertIn("from web/templates/main.tmpl:6", lab.run("why", f"web2:{self.dest}:6"))
+        lab.write({"web/templates/set": '{{.value.to}} {{value "/web/keepalive"}}', "web/files/open": "open",
+                   "values.yaml": "web/keepalive: 65\nstatus: up\nruns: !template '{{eq (value \"/status\") \"up\"}}'\n",
+                   "web/conf.d/set.conf": f"[files s]\nsrc = set\neach = /web/redirects\nname = code\nwhen = .to == /new/3\n"
+                                          f"dest = {lab.folder}/{{{{.host}}}}/{{{{.name}}}}\n"})
+        self.assertNotIn("troubles", lab.report("--strict"))
+        self.assertEqual(lab.files("301"), ["/new/3 30"] * 2)
+        with LocalPage("--endpoints", f"unix://{lab.store.data_dir}/agent.sock") as page:
+            page.log_in()
+            self.assertEqual(page.read("/status"), {"/status": b"up"})
+        lab.write({"web/conf.d/open.conf": f"[file o]\ncopy = open\ndest = {lab.folder}/{{{{.host}}}}/open\nwhen = /runs\n"})
+        self.assertRegex(lab.apply(code=1), "(?s)keys for a condition.*web1, web2|web1, web2.*keys for a condition")
 
 
 if __name__ == "__main__":

@@ -58,6 +58,9 @@ decree_integration_test(harmless_edits)
 decree_python_test(integration/old_secrets old_secrets.OldSecrets)
 decree_python_test(integration/old_secrets_previous old_secrets.PreviousRelease LONG TIMEOUT 3600) # builds the release
 decree_integration_test(undone_versions)
-foreach(name cluster_troubles first_guesses inferred_keys origins site_messages)
+foreach(name cluster_troubles first_guesses inferred_keys site_messages)
     decree_integration_test(${name})
 endforeach()
+decree_python_test(integration/origins_plans origins.Plans)
+decree_python_test(integration/origins_why origins.Why)
+decree_python_test(integration/origins_previous origins.PreviousRelease LONG TIMEOUT 3600) # builds the release

@@ -34,12 +34,14 @@ class PageCase(unittest.TestCase):
     def begin(self, lab):
         self.lab = lab = self.enterContext(lab)
         lab.join("web1")
+        flags = []
         if isinstance(lab, SignedLab):
             lab.set_signers("ann")
+            flags = ["--secrets", "/dev/null"]
         lab.write({"values.yaml": f"web:\n  a: one\n  password: {SECRET}\n  late: {LATE_SECRET}\n"})
         with open(lab.site / "site.conf", "a", encoding="ascii") as conf:
             conf.write("secret = /web/password\n")
-        lab.apply("--secrets", "/dev/null", "-m", "The <b>first</b> version")
+        lab.apply(*flags, "-m", "The <b>first</b> version")
         lab.root("secret", "add", "/web/late")
 
     def page(self, *words, **variables):

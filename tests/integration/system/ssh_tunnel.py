@@ -100,7 +100,7 @@ class Tunnel(unittest.TestCase):
     def test_each_command_runs_one_ssh_and_offline_commands_none(self):
         self.lab.join("a")
         site = str(self.lab.site)
-        for words in (["apply", site, "--yes"], ["status"], ["hosts"], ["lock", "x", "--", "true"], ["snapshot", "save", f"{self.top}/snapshot"],
+        for words in (["apply", site, "--yes"], ["status"], ["hosts"], ["why", "/web/a"], ["show", "a"], ["lock", "x", "--", "true"], ["snapshot", "save", f"{self.top}/snapshot"],
                       ["token", "create", "--for", "ci", "--role", "root", "--print"]):
             self.assertEqual(self.hosts_used_by(*words), ["one"], words)
         self.assertEqual(self.lab.files(), ["v1 one"])
