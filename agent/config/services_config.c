@@ -245,11 +245,14 @@ static void load_bundle(
     }
 }
 
+/* A section with a condition may be meant for other hosts, so only its render can tell. */
 static const char *find_absent_owner(const struct service *s)
 {
-    for (size_t i = 0; i < s->n_files; i++) {
-        if (s->files[i].owners.error != NULL) {
-            return s->files[i].owners.error;
+    for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        const bool may_be_off = s->when != NULL || f->when != NULL || file_is_for_others(&f->hosts);
+
+        if (f->owners.error != NULL && !may_be_off) {
+            return f->owners.error;
         }
     }
     return NULL;

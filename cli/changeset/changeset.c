@@ -115,7 +115,7 @@ static int compare(struct changeset *c)
     c->record.services = changeset_changed_services(c, &c->memory);
     returns_find(c);
     doubts_find(c);
-    absent_owners_name(c);
+    unknown_hosts_name(c);
     signing_review(c);
     signers_list_questions(c);
     return 0;

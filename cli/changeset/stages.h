@@ -103,9 +103,9 @@ int restore_values(struct changeset *c);
 /* After the comparison. */
 void doubts_find(struct changeset *c);
 
-/* ---- absent_owners.c ---- */
+/* ---- unknown_hosts.c ---- */
 
-void absent_owners_name(struct changeset *c);
+void unknown_hosts_name(struct changeset *c);
 
 /* ---- returns.c ---- */
 

@@ -129,6 +129,14 @@ class OnHosts(unittest.TestCase):
         self.assertEqual(self.files(), [{"f": "2"}, {"f": "1"}, {}])
         until(LIMIT_S, "all are ok", lambda: "3 ok" in lab.store.attempt("hosts").stdout)
 
+    def test_only_a_host_with_the_section_needs_its_owner(self):
+        section = "[file {0}]\ncopy = f\ndest = TOP/{0}\nowner = nobody-at-all\n{1}\n"
+        self.service(TREE + section.format("one", "only_on = d") + section.format("two", "when = /web/on"))
+        self.lab.write({"web/files/app/main": "1", "web/files/f": "1"})
+        self.lab.apply("--strict")
+        self.lab.write({"hosts/b.yaml": "web: {on: true}"})
+        self.assertRegex(self.lab.apply(code=REFUSED), "b, app: .*no user 'nobody-at-all'")
+
     def test_the_plan_names_a_host_that_the_group_lacks(self):
         self.service(TREE + "[file f]\nonly_on = a, e\nlink = x\ndest = TOP/f\n")
         self.lab.write({"web/files/app/main": "1", "web/hosts/d/app/main": "2"})

@@ -37,7 +37,7 @@ static void name_in_group(struct changeset *c, const struct site_group *g)
         g->name, escaped);
 }
 
-void absent_owners_name(struct changeset *c)
+void unknown_hosts_name(struct changeset *c)
 {
     for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {
         if (changeset_changes_group(c, g) && !c->policy.goes_back) {
