@@ -124,6 +124,15 @@ class Waiting(unittest.TestCase):
         lab.root("program", "add", "reader", f"{lab.folder}/reader", "--read", "/web/own/")
         lab.run("get", "--prefix", "_decree/hosts/", user=flags(f"{lab.folder}/reader/credentials"), code=4)
 
+    def test_reported_output_shows_it_no_secret(self):
+        lab = self.lab
+        lab.write({"site.conf": "secret = /web/password\n", "values.yaml": "web: {a: one}\n", "../secrets/web/password": "open-sesame",
+                   "web/conf.d/app.conf": lab.service("app", more="report_output = yes")})
+        lab.apply("--secrets", f"{lab.folder}/secrets")
+        said = lab.run("put", "/web/own/mode", "bad", "--wait", user=self.user, code=REFUSED)
+        self.assertRegex(said, "exited with status 1: .*bad")
+        self.assertNotIn("sesame", said + lab.run("get", "--prefix", "_decree/hosts/", user=self.user))
+
     def test_a_put_without_an_effect_says_so(self):
         lab, note = self.lab, "No file has changed, and no hook has run."
         self.assertNotIn(note, lab.run("put", "/web/own/mode", "sale", "--wait", user=self.user))

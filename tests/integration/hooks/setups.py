@@ -215,6 +215,37 @@ class Applies(Sites, unittest.TestCase):
         self.assertEqual(process.wait(LIMIT_S), 0)
         self.assertEqual((self.runs(), lab.files("v1/f")), ([["v1"]] * 3, ["v1"] * 3))
 
+    def test_a_rollback_overtakes_an_apply_whose_setup_hangs(self):
+        lab = self.lab
+        self.set_setup("v1", more="reload = true\n")
+        lab.write({"web/templates/app": "first"})
+        lab.apply()
+        lab.write({"web/templates/app": "second"})
+        lab.apply()
+        self.gate.touch()
+        self.set_version("v2")
+        process = lab.start_apply("--yes", stderr=subprocess.DEVNULL)
+        self.await_run()
+        lab.run("rollback", "2", "--yes")
+        self.assertNotEqual(process.wait(LIMIT_S), 0)
+        self.assertEqual((lab.files(), sorted(self.runs())), (["first"] * 3, [["v1"], ["v1"], ["v1", "v2"]]))
+
+    def test_a_hanging_setup_of_a_new_host_blocks_no_pause_and_no_correction(self):
+        lab = self.lab
+        self.set_version("v1")
+        lab.apply()
+        self.gate.touch()
+        lab.join("h4")
+        self.await_run()
+        lab.run("pause", "h4", "-m", "it hangs")
+        lab.run("unpause", "h4")
+        self.set_setup("v2", "mkdir -p v1", "cp /bin/true v1/check")
+        process = lab.start_apply("--yes")
+        until(LIMIT_S, "the host's turn begins", lambda: "takes a proposed version" in lab.agents[3].log())
+        subprocess.run(["bash", "-c", re.search(r"h4.*\((kill -- -\d+)\)", lab.run("why"))[1]], check=True)
+        self.assertEqual(process.wait(LIMIT_S), 0)
+        self.assertEqual((self.runs(), lab.files("v1/f")), ([["v1", "v2"]] * 4, ["v1"] * 4))
+
     def test_a_rollback_runs_none_and_names_the_hosts(self):
         lab = self.lab
         for word in "v1", "v2":
