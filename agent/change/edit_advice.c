@@ -15,18 +15,28 @@ const struct change_file *edit_advice_find(const struct change *c)
     return NULL;
 }
 
+static bool is_of_tree(const struct change_file *f)
+{
+    return f->section[strlen(f->section) - 1] == '/';
+}
+
+/* The command would follow a link that it gets as its path. */
+static bool can_be_fetched(const struct change_file *f)
+{
+    return (f->is_plain || f->is_secret) && (f->now.is_file || is_of_tree(f));
+}
+
 char *edit_advice(const struct change *c)
 {
     const struct change_file *f = edit_advice_find(c);
     _cleanup_free_ char *place = NULL, *word = NULL;
     bool is_usual_group;
 
-    if (f == NULL || c->s->host == NULL || !(f->is_plain || f->is_secret)) {
+    if (f == NULL || c->s->host == NULL || !can_be_fetched(f)) {
         return xstrdup("copy the edit into the site, or " REPAIR);
     }
     /* The directory of a tree also covers its further edits. */
-    place = xasprintf("%s:%s", c->s->host->name,
-        f->section[strlen(f->section) - 1] == '/' ? f->section : f->dest);
+    place = xasprintf("%s:%s", c->s->host->name, is_of_tree(f) ? f->section : f->dest);
     word = shell_word(place);
     is_usual_group = strcmp(c->s->group, "web") == 0;
     return xasprintf("decree adopt %s%s%s fetches the edit, or " REPAIR, word,

@@ -132,6 +132,9 @@ static void index_section(struct draft *d, size_t position)
         d->tree = s;
         d->source = without_end_slashes(d, draft_option(s, "src"));
     }
+    if (strcmp(s->kind, "service") == 0) {
+        d->head = s;
+    }
     if (!is_unit && strcmp(s->kind, "file") != 0) {
         return;
     }
@@ -213,6 +216,12 @@ static bool is_for(const struct draft_section *s, const char *host)
     _cleanup_str_list_ struct str_list hosts = str_list_split(only_on != NULL ? only_on : "");
 
     return host != NULL ? str_list_has(&hosts, host) : only_on == NULL;
+}
+
+bool draft_reaches(const struct draft *d, const char *host)
+{
+    return (is_for(d->head, NULL) || is_for(d->head, host)) &&
+        (is_for(d->tree, NULL) || is_for(d->tree, host));
 }
 
 struct draft_section *draft_find(const struct draft *d, const char *dest, const char *host)

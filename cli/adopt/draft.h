@@ -42,6 +42,7 @@ struct draft {
     size_t n_lines;
     struct draft_section **sections; /* the list is owned */
     size_t n_sections;
+    struct draft_section *head; /* [service], or NULL */
     struct draft_section *tree; /* with the dest `root`; or NULL */
     json_t *by_dest;            /* owned: {DEST: [POSITION, …]} for [file] and [unit] */
     json_t *names;              /* owned: {NAME: true} for the sections */
@@ -59,6 +60,8 @@ char *draft_text(const struct draft *d);
 const char *draft_option(const struct draft_section *s, const char *name);
 /* The section with only_on for this host. With host NULL: the section for all hosts. Or NULL. */
 struct draft_section *draft_find(const struct draft *d, const char *dest, const char *host);
+/* False if only_on keeps the service or its tree from this host. */
+bool draft_reaches(const struct draft *d, const char *host);
 /* Returns an unused name, the caller's. */
 char *draft_new_name(const struct draft *d, const char *plain_name);
 /* text: whole lines. Their mistakes show when the site is parsed. */

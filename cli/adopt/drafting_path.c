@@ -2,6 +2,7 @@
  * fetched if it differs from the live version, unless the directory differs from that version too.
  */
 #include "drafting.h"
+#include "scope.h"
 #include "unit_file.h"
 
 static void note(
@@ -21,6 +22,24 @@ static bool is_applied(const struct drafting *x, const char *host, const char *d
     return given_file_fits(&now, &live) && given_file_fits(&live, &now);
 }
 
+/* Whether the site gives the host a file above or below the dest. */
+static bool changes_kind(const struct drafting *x, const char *host, const char *dest)
+{
+    const json_t *unused;
+    const char *path;
+
+    json_object_foreach(x->found, path, unused)
+    {
+        const bool is_related = scope_covers(bytes_str(path), bytes_str(dest)) ||
+            scope_covers(bytes_str(dest), bytes_str(path));
+
+        if (is_related && given_file_find(&x->d, host, path).form != FORM_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum verdict judge(
     struct drafting *x, const struct adopted_host *h, const struct host_path *p, const char *dest)
 {
@@ -29,7 +48,8 @@ static enum verdict judge(
     const struct given_file live = has_live ? given_file_find(&x->live, p->host, dest) : now;
     const bool is_own = now.is_own || draft_find(&x->d, dest, p->host) != NULL;
 
-    if (p->file.f == NULL && drafting_is_unread(x, p->host, dest)) {
+    if (!draft_reaches(&x->d, p->host) ||
+        (p->file.f == NULL && drafting_is_unread(x, p->host, dest))) {
         return HOST_STAYS;
     }
     if (given_file_fits(&now, &p->file.present)) {
@@ -45,7 +65,21 @@ static enum verdict judge(
         note(x, ADOPTED_UNAPPLIED, dest, p->host, "");
         return HOST_STAYS;
     }
+    if (x->in->root != NULL && now.form == FORM_NONE && changes_kind(x, p->host, dest)) {
+        originals_leave_out(p->file.o, dest,
+            "a file has become a directory, or the reverse; first delete the old path in the site");
+        return HOST_STAYS;
+    }
     return HOST_DIFFERS;
+}
+
+/* The survey of a path within a tree does not count the directories above that path. */
+static bool has_private_parent(const struct drafting *x, const struct adopted_host *h)
+{
+    const char *parent = h->survey->private_parent;
+
+    return parent != NULL && x->in->root != NULL && x->d.tree != NULL &&
+        scope_covers(bytes_str(x->d.root), bytes_str(parent));
 }
 
 static struct host_path look_up(
@@ -55,10 +89,14 @@ static struct host_path look_up(
     const json_t *position = json_object_get(json_object_get(x->found, dest), name_of(h));
     const struct original *f = position != NULL ? &o->files[json_integer_value(position)] : NULL;
     const bool is_named = strcmp(dest, x->top) == 0;
+    struct host_path p = {.host = name_of(h), .file = server_file_of(o, f)};
 
-    return (struct host_path){.host = name_of(h),
-        .file = server_file_of(o, f),
-        .is_shipped = f != NULL && f->is_shipped && !x->in->copies_all && !is_named};
+    if (f != NULL) {
+        p.is_shipped = f->is_shipped && !x->in->copies_all && !is_named;
+        p.file.present.is_secret |=
+            has_private_parent(x, h) && !f->is_shipped && !f->has_access_rules;
+    }
+    return p;
 }
 
 /* Lists the differing hosts first, and returns their number. The fitting hosts follow. */
@@ -82,11 +120,10 @@ static size_t list_hosts(struct drafting *x, struct path_merge *m)
 /* A file stays out of git if it is private on any host, or a secret of the site. */
 static void spread_secrecy(const struct path_merge *m, size_t n_differing)
 {
-    bool is_secret = false;
+    bool is_secret = given_file_has_secret(m->d, m->dest);
 
-    for (size_t i = 0; i < m->n; i++) {
-        is_secret = is_secret || given_file_find(m->d, m->hosts[i].host, m->dest).is_secret ||
-            (i < n_differing && m->hosts[i].file.present.is_secret);
+    for (size_t i = 0; i < n_differing; i++) {
+        is_secret = is_secret || m->hosts[i].file.present.is_secret;
     }
     for (size_t i = 0; i < m->n; i++) {
         struct given_file *f = &m->hosts[i].file.present;
@@ -195,7 +232,7 @@ void drafting_adopt_path(struct drafting *x, const char *dest)
     size_t n_differing;
 
     if (given_file_is_handwritten(&x->d, dest)) {
-        leave_out(x, dest, "its section has a template or further options; edit it in the site");
+        leave_out(x, dest, "the site has a template, a condition or further options for it");
         return;
     }
     n_differing = list_hosts(x, &m);

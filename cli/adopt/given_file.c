@@ -129,6 +129,18 @@ bool given_file_is_handwritten(const struct draft *d, const char *dest)
             return true;
         }
     }
+    return draft_option(d->head, "when") != NULL || draft_option(d->tree, "when") != NULL;
+}
+
+bool given_file_has_secret(const struct draft *d, const char *dest)
+{
+    v3_for_each (position, json_object_get(d->by_dest, dest)) {
+        const struct draft_section *s = d->sections[json_integer_value(position)];
+
+        if (!s->is_removed && draft_option(s, "src") != NULL) {
+            return true;
+        }
+    }
     return false;
 }
 

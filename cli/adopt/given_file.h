@@ -20,8 +20,10 @@ struct given_file {
 /* host NULL: a new host. */
 struct given_file given_file_find(const struct draft *d, const char *host, const char *dest);
 /* Whether adoption must leave a section of this dest alone: its author has made it a template, or
- * has added an option. */
+ * has added an option or a condition. */
 bool given_file_is_handwritten(const struct draft *d, const char *dest);
+/* Whether a dest without a handwritten section is a secret on any host. */
+bool given_file_has_secret(const struct draft *d, const char *dest);
 
 /* A secret may equal a public file. */
 bool given_contents_equal(const struct given_file *a, const struct given_file *b);

@@ -328,18 +328,12 @@ static void remove_unused(struct merging *x)
 {
     const struct draft_section *shared = draft_find(x->d, x->m->dest, NULL);
     _cleanup_free_ char *template = template_path(x);
-    bool has_secret = false;
 
     if (draft_option(shared, "copy") != NULL &&
         !path_merge_has_copy(x->d, x->m->hosts_of_site, x->source)) {
         remove_shared_section(x);
     }
-    v3_for_each (position, json_object_get(x->d->by_dest, x->m->dest)) {
-        const struct draft_section *s = x->d->sections[json_integer_value(position)];
-
-        has_secret = has_secret || (!s->is_removed && draft_option(s, "src") != NULL);
-    }
-    if (!has_secret) {
+    if (!given_file_has_secret(x->d, x->m->dest)) {
         edited_remove(&x->d->files, template);
     }
 }

@@ -66,6 +66,11 @@ static bool awaits_credentials(const struct originals *o, const FTSENT *e)
         recipes_list(&o->recipes, RECIPE_CREDENTIALS, e->fts_path);
 }
 
+static bool is_setting_of_git(const char *name)
+{
+    return strcmp(name, ".gitignore") == 0 || strcmp(name, ".gitattributes") == 0;
+}
+
 static const char *why_left_out(const struct originals *o, const FTSENT *e)
 {
     const char *why_bad_name = originals_why_bad_name(e->fts_name);
@@ -81,6 +86,9 @@ static const char *why_left_out(const struct originals *o, const FTSENT *e)
     }
     if (e->fts_level > 0 && awaits_credentials(o, e)) {
         return "it is for credentials, and empty; adopt it when it has some";
+    }
+    if (e->fts_level > 0 && o->is_for_adopt && is_setting_of_git(e->fts_name)) {
+        return "it would take effect in the repository of the site";
     }
     if (why_bad_name != NULL) {
         return why_bad_name;
@@ -256,10 +264,13 @@ static bool is_shipped(const struct original *f, json_t **digests)
  * password alone are part of these languages. */
 static bool has_password(struct bytes text)
 {
-    static const char pattern[] = "(pass(wd|word)?|pwd|secrets?|token|key)=[^ \t/]"
+    static const char pattern[] = "(pass(wd|word)?|pwd|secrets?|token)\\\\?=[^ \t]"
+                                  "|key\\\\?=[^ \t/]"
                                   "|://[^/ \t]*:[^ \t]*@"
                                   "|--password[ \t]+[^- \t]"
-                                  "|(mysql|maria|sshpass)[^,]*[ \t]-p[ \t]*[^ \t,]";
+                                  "|[ \t](-u|--user)[ \t]+[^ \t:,]+:[^ \t]"
+                                  "|(mysql|maria|sshpass|mongo)[^,]*[ \t]-p[ \t]*[^ \t,]"
+                                  "|(redis|valkey)-cli[^,]*[ \t]-a[ \t]";
     regex_t regex;
     const int rc = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB | REG_NEWLINE);
     bool is_found;
@@ -280,7 +291,7 @@ static bool is_secret(const struct originals *o, const struct original *f, json_
         recipes_list(&o->recipes, RECIPE_CREDENTIALS, f->path)) {
         return true;
     }
-    if (o->is_for_adopt && recipes_list(&o->recipes, RECIPE_ACCESS_RULES, f->path)) {
+    if (f->has_access_rules) {
         return has_password(f->contents);
     }
     if ((f->attrs.mode & S_IROTH) != 0 && !f->dir->is_private) {
@@ -325,6 +336,8 @@ int originals_read(struct originals *o, const char *top, struct err *reterr)
         if ((f->is_link ? read_link : read_file)(o, f, reterr) < 0) {
             return -EINVAL;
         }
+        f->has_access_rules =
+            o->is_for_adopt && recipes_list(&o->recipes, RECIPE_ACCESS_RULES, f->path);
         f->is_secret = is_secret(o, f, &digests);
         f->is_shipped = o->is_for_adopt && is_shipped(f, &digests);
     }

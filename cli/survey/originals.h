@@ -26,7 +26,7 @@ struct original {
     struct file_attrs attrs;
     struct bytes contents; /* of a link, the target */
     bool is_link, is_secret;
-    bool is_shipped; /* by a package; known only with is_for_adopt */
+    bool is_shipped, has_access_rules; /* known only with is_for_adopt */
     dev_t device;
     ino_t inode;
 };

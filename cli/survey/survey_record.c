@@ -38,6 +38,7 @@ static json_t *write_files(const struct originals *o)
         (void)json_object_set_new(entry, "contents", bytes_json(f->contents));
         field_set_flag(entry, "link", f->is_link);
         field_set_flag(entry, "secret", f->is_secret);
+        field_set_flag(entry, "rules", f->has_access_rules);
         field_set_flag(entry, "shipped", f->is_shipped);
         json_array_append_new(all, entry);
     }
@@ -255,7 +256,7 @@ static bool read_file(struct reading *r, const json_t *entry)
     const struct original f = {path, dir, read_attrs(entry),
         .contents = field_bytes(&o->memory, entry, "contents"),
         .is_link = field_flag(entry, "link"), .is_secret = field_flag(entry, "secret"),
-        .is_shipped = field_flag(entry, "shipped")};
+        .is_shipped = field_flag(entry, "shipped"), .has_access_rules = field_flag(entry, "rules")};
 
     if (dir == NULL || f.contents.data == NULL) {
         return false;

@@ -62,9 +62,9 @@ class Rules(FleetCase):
 
     def test_access_rules_go_into_git_unless_they_have_a_password(self):
         self.on_all("cd /etc/sudoers.d; umask 337; echo 'nobody ALL=(ALL) NOPASSWD: /usr/bin/passwd' >team;"
-                    "echo 'nobody ALL=(ALL) /usr/bin/mysql -phunter22' >backup")
+                    "echo 'nobody ALL=(ALL) /usr/bin/mysql -phunter22' >backup; echo 'nobody ALL=(ALL) /bin/dump --password\\=hunter22' >dump")
         self.adopt(path="/etc/sudoers.d")
-        self.assertEqual(self.type("ls site/web/files/*; ls site-secrets/private/web/*"), "ann\nteam\nbackup\n")
+        self.assertEqual(self.type("ls site/web/files/*; ls site-secrets/private/web/*"), "ann\nteam\nbackup\ndump\n")
         self.type(f"sed -i s/passwd/id/ site/web/files/*/team; {APPLY}")
         self.assertEqual(self.on_all("sudo -l -U nobody /usr/bin/id; stat -c %a /etc/sudoers.d/team"), ["/usr/bin/id\n440\n"] * 3)
 
@@ -79,6 +79,24 @@ class Rules(FleetCase):
         self.assertEqual([row["hosts"] for row in self.adopt()["differs"]], [["web2"]])
         self.type("! grep -r hunter site; decree apply --yes --secrets site-secrets")
         self.assertEqual(self.on_all("cat /etc/shop/key"), ["hunter33\n", "hunter44\n", "hunter22\n"])
+
+    def test_a_single_new_file_is_judged_like_its_tree(self):
+        web1, web2, _ = self.hosts
+        self.decree("group remove web web2")
+        self.on_all("cd /etc/shop; mkdir -m 700 private; echo 1 >private/old; echo '*' >.gitignore")
+        web1.run("echo hunter22 | install -m 600 /dev/stdin /etc/shop/db")
+        self.adopt()
+        self.type(APPLY)
+        web2.run("cd /etc/shop; echo hunter22 | tee db >private/new; rm a; mkdir a; echo 1 >a/inner")
+        self.adopt("web2", "/etc/shop/private/new")
+        self.assertIn("/etc/shop/a/inner", [row["path"] for row in self.adopt("web2")["left_out"]])
+        self.type("! grep -r hunter site; test ! -e site/web/files/shop/.gitignore; test $(grep -r hunter site-secrets | wc -l) = 3")
+
+    def test_a_fetch_leaves_a_host_alone_that_the_service_does_not_reach(self):
+        self.adopt("web1,web2")
+        self.type(f"sed -i '1a only_on = web1, web2' site/web/conf.d/shop.conf; {APPLY}")
+        self.hosts[2].run("cd /etc/shop; rm a; echo own >b")
+        self.assertFalse(self.adopt()["written"])
 
     def test_a_server_keeps_its_files_if_it_is_adopted_before_it_joins(self):
         web1, _, web3 = self.hosts
