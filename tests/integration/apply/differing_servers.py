@@ -17,18 +17,21 @@ MODES = [0o644, 0o644, 0o644, 0o755, 0o640, 0o600]
 # Only web2 has the user "lone", and the user "app" has another number on each host.
 OWNERS = ["root", "root", "root", "app", "lone"]
 DAEMON = "[Service]\nExecStart=/bin/sh -c 'exec sleep infinity' {}\n"
+# No file is ever missing, since a running agent would write it again.
 PLANT = """import json, os, pathlib, shutil, sys
 top, changes = json.load(sys.stdin)
 for name, file in changes.items():
-    path = pathlib.Path(top, name)
+    path, new = pathlib.Path(top, name), pathlib.Path("/etc/planted")
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.unlink(missing_ok=True)
-    if file and "link" in file:
-        path.symlink_to(file["link"])
-    elif file:
-        path.write_text(file["text"])
-        path.chmod(file["mode"])
-        shutil.chown(path, file["owner"], file["owner"])
+    if not file:
+        continue
+    if "link" in file:
+        new.symlink_to(file["link"])
+    else:
+        new.write_text(file["text"])
+        new.chmod(file["mode"])
+        shutil.chown(new, file["owner"], file["owner"])
+    new.rename(path)
 """
 LIST = "find . ! -type d -printf '%p %y %l\\n' | sort; find . -type f -exec md5sum {} + | sort; find . -type f -printf '%p %m\\n' | sort"
 
