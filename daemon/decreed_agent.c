@@ -360,8 +360,8 @@ int main(int argc, char **argv)
     if (argc == SETUP_WORDS + 1 && strcmp(argv[1], SETUP_WORD) == 0) {
         setup_main(argv + 1);
     }
-    if (argc == 3 && strcmp(argv[1], KEY_MEMORY_WAIT_WORD) == 0) {
-        key_memory_wait_main(argv[2]);
+    if (argc == 4 && strcmp(argv[1], KEY_MEMORY_WAIT_WORD) == 0) {
+        key_memory_wait_main(argv[2], argv[3]);
     }
     if (argc == 3 && strcmp(argv[1], HAPROXY_UPDATE_WORD) == 0) {
         haproxy_update_main(argv[2]);

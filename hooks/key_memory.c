@@ -16,6 +16,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/file.h>
 
@@ -119,12 +120,20 @@ int key_memory_begin(struct key_run run, struct key_memory **ret)
     return rc;
 }
 
-void key_memory_wait_main(const char *directory)
+static void interrupt(int signal _unused_) {}
+
+/* After the time limit, a daemon has most likely inherited the lock. A new file has no holder. */
+void key_memory_wait_main(const char *directory, const char *seconds)
 {
     _cleanup_free_ char *path = xasprintf("%s/" LOCK, directory);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    _exit(fd >= 0 && flock(fd, LOCK_EX) == 0 ? 0 : 1);
+    (void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = interrupt}, NULL);
+    (void)alarm((unsigned)strtoul(seconds, NULL, 10));
+    if (fd >= 0 && flock(fd, LOCK_EX) == 0) {
+        _exit(0);
+    }
+    _exit(errno == EINTR && unlink(path) == 0 ? 0 : 1);
 }
 
 /* ---- after a run ---- */

@@ -9,7 +9,8 @@
 #define KEY_MEMORY_VALUES "values.json"
 #define KEY_MEMORY_CHANGED "changed.json"
 
-/* PROGRAM KEY_MEMORY_WAIT_WORD DIRECTORY ends when no hook uses the directory. */
+/* PROGRAM KEY_MEMORY_WAIT_WORD DIRECTORY SECONDS ends when no hook uses the directory, or after
+ * this time. */
 #define KEY_MEMORY_WAIT_WORD "await-hook"
 
 struct key_memory {
@@ -33,6 +34,6 @@ int key_memory_begin(struct key_run run, struct key_memory **ret);
 struct key_memory *key_memory_end(struct key_memory *m, bool has_succeeded);
 /* The same for a hook that goes on. It keeps the lock. */
 struct key_memory *key_memory_leave(struct key_memory *m);
-_noreturn_ void key_memory_wait_main(const char *directory);
+_noreturn_ void key_memory_wait_main(const char *directory, const char *seconds);
 
 #endif

@@ -147,6 +147,23 @@ static void replace_sections(struct service *s)
     }
 }
 
+/* A setup prepares a host for the rest of its service, and no rollback would undo it. */
+static void switch_off_needless_setup(struct service *s)
+{
+    struct service_file *setup = NULL;
+
+    for (struct service_file *f = s->files; f < s->files + s->n_files; f++) {
+        if (f->purpose == PURPOSE_SETUP) {
+            setup = f;
+        } else if (!f->hosts.is_off) {
+            return;
+        }
+    }
+    if (setup != NULL && s->n_files > 1) {
+        setup->hosts.is_off = true;
+    }
+}
+
 int loader_choose_for_host(
     struct loader *l, const char *path, struct service *s, struct err *reterr)
 {
@@ -159,5 +176,6 @@ int loader_choose_for_host(
             return -EINVAL;
         }
     }
+    switch_off_needless_setup(s);
     return 0;
 }

@@ -264,7 +264,7 @@ static bool is_setup_due(const struct planner *p, const struct proposed_service 
     const struct proposal *proposal = p->round.proposal;
     _cleanup_(rendered_deinit) struct rendered files = {0};
 
-    if (x->is_retired || !setups_lack(&set->setups, x->s)) {
+    if (x->is_retired || service_is_for_others(x->s) || !setups_lack(&set->setups, x->s)) {
         return false;
     }
     if (!x->is_new && !is_retried(p, x->s) && !sees_changes(proposal, x->s)) {

@@ -210,6 +210,8 @@ static void run_command(struct runner *r, const char *hook_directory)
 
 /* ---- the hook of `keys` ---- */
 
+enum { EARLIER_HOOK_MS = 5 * 60 * 1000 };
+
 static void start_command(struct runner *r);
 
 static void on_earlier_hook(struct service_command *c)
@@ -225,8 +227,10 @@ static void await_earlier_hook(struct runner *r, char *directory)
 {
     static char word[] = KEY_MEMORY_WAIT_WORD;
     _cleanup_free_ char *agent = service_command_helper("decreed-agent");
-    const struct command wait = {
-        (char *[]){agent, word, directory, NULL}, .timeout_ms = r->s->reload.timeout_ms};
+    const uint64_t limit_ms =
+        r->s->reload.timeout_ms != 0 ? r->s->reload.timeout_ms : EARLIER_HOOK_MS;
+    _cleanup_free_ char *seconds = xasprintf("%" PRIu64, (limit_ms + 999) / 1000);
+    const struct command wait = {.argv = (char *[]){agent, word, directory, seconds, NULL}};
 
     log_info("waits for the hook of the last agent service=%s", r->s->name);
     service_command_start(&r->command, r->s, &wait, NULL, NULL, NULL, on_earlier_hook);

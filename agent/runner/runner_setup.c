@@ -44,7 +44,7 @@ static bool needs_own_setup(const struct runner *r)
     if (!setups_lack(r->env->setups, r->s) || skips_setups(r)) {
         return false;
     }
-    return runner_has_terms(r) || !has_installed_text(r);
+    return (runner_has_terms(r) && !r->terms.repairs) || !has_installed_text(r);
 }
 
 static bool needs_other_setups(const struct runner *r)

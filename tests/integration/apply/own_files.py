@@ -53,6 +53,7 @@ class OnHosts(unittest.TestCase):
         lab.apply("--strict")
         first = [{"main": "1", "solo": "of a"}, {"main": "of b"}, {"main": "-> more/x", "more/x": "of c"}]
         self.assertEqual(self.files(), first)
+        self.assertIn("web/hosts/b/app/main", lab.run("why", f"b:{self.tops[1]}/main:1"))
         lab.run("site", "export", f"{lab.folder}/out")
         self.assertEqual(contents(pathlib.Path(lab.folder, "out")), contents(lab.site))
 
@@ -136,6 +137,14 @@ class OnHosts(unittest.TestCase):
         self.lab.apply("--strict")
         self.lab.write({"hosts/b.yaml": "web: {on: true}"})
         self.assertRegex(self.lab.apply(code=REFUSED), "b, app: .*no user 'nobody-at-all'")
+
+    def test_a_setup_runs_only_where_its_service_has_a_section(self):
+        lab = self.lab
+        lab.write({"web/files/f": "1"})
+        self.service("[file f]\ncopy = f\ndest = TOP/f\nonly_on = a\n", head=f"setup = touch {self.top}/prepared\n")
+        self.service("[file g]\ncopy = f\ndest = TOP/g\n", "other", f"only_on = b\nsetup = touch {self.top}/other\n")
+        self.assertNotRegex(lab.apply("--strict"), r"(?m)^untested [a-c, ]*c\b")
+        self.assertEqual([sorted(files) for files in self.files()], [["f", "prepared"], ["g", "other"], []])
 
     def test_the_plan_names_a_host_that_the_group_lacks(self):
         self.service(TREE + "[file f]\nonly_on = a, e\nlink = x\ndest = TOP/f\n")

@@ -221,6 +221,21 @@ class Local(unittest.TestCase):
         h.wait_applied(revision)
         self.assertEqual(h.read("out/applied"), "v1\nv2\n")
 
+    def test_a_daemon_with_the_input_of_such_a_hook_stops_no_later_hook(self):
+        h = self.h
+        hook = h.script("hook", f'cd {h.out}; grep -o "v[0-9]" "$DECREE_VALUES" >>applied\n'
+                                "if mkdir daemon; then touch daemon/runs; while [ -e daemon/runs ]; do sleep 0.05; done; fi")
+        h.write("conf/conf.d/app.conf", f"[service]\nkeys = /app\nreload = {hook}\n")
+        self.write({"/app/a": "v1"})
+        h.start()
+        h.wait_file("", "daemon/runs")
+        h.kill9()
+        h.write("conf/conf.d/app.conf", f"[service]\nkeys = /app\nreload = {hook}\nreload_timeout = 3s\n")
+        revision = self.write({"/app/a": "v2"})
+        h.start()
+        h.wait_applied(revision)
+        self.assertEqual(h.read("out/applied").split()[-1], "v2")
+
 
 def add_hook(lab, more=""):
     hook = pathlib.Path(lab.folder, "hook.sh")
