@@ -103,6 +103,18 @@ void key_inference_add_paths(const struct template *t, struct str_list *paths)
     template_survey(t, &(struct template_survey){.data = paths, .on_read = add_exact_path});
 }
 
+static void add_rendered_path(void *paths, const struct template_read *read)
+{
+    if (strcmp(read->function, "value") == 0) {
+        add_exact_path(paths, read);
+    }
+}
+
+void key_inference_add_rendered_paths(const struct template *t, struct str_list *paths)
+{
+    template_survey(t, &(struct template_survey){.data = paths, .on_read = add_rendered_path});
+}
+
 static int by_text(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);

@@ -9,6 +9,8 @@
 struct str_list key_inference_list(const struct service_file *f, struct bytes marks);
 /* Adds each path that the template spells out. */
 void key_inference_add_paths(const struct template *t, struct str_list *paths);
+/* Only the paths of `value`, since no other function renders a value with !template. */
+void key_inference_add_rendered_paths(const struct template *t, struct str_list *paths);
 /* Whether a mark lies below the key `top`, or covers it. */
 bool key_is_near_secret(struct bytes marks, const char *top);
 

@@ -104,8 +104,8 @@ static int write_into_site(struct cli *cli, const struct args *args)
         args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : INIT_USUAL_GROUP;
     /* A script that names the directory may add its own line. */
     _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
-    const struct init_request request = {site_place_of(args), args->values[FLAG_COPY_FROM], group,
-        line, args_has(args, FLAG_AS_JOBS)};
+    const struct init_request request = {site_place_for_new(args), args->values[FLAG_COPY_FROM],
+        group, line, args_has(args, FLAG_AS_JOBS)};
     _cleanup_err_ struct err e = {0};
 
     if (args_has(args, FLAG_COPY_FROM)) {

@@ -16,7 +16,8 @@ enum { SERVICE_BYTES_MAX = 1024 * 1024 };
 
 static bool is_service_file(const char *path)
 {
-    static const char *const sections[] = {"[file", "[tree ", "[unit ", "[job ", "[template]"};
+    static const char *const sections[] = {
+        "[file", "[tree ", "[unit ", "[job ", "[template]", "[service]"};
     _cleanup_strbuf_ struct strbuf text = {0};
 
     (void)file_read(path, SERVICE_BYTES_MAX, &text, NULL);
@@ -57,10 +58,9 @@ static const char *place_above(void)
     return NULL;
 }
 
-const char *site_place_default(void)
+static const char *place_here(void)
 {
     _cleanup_(globfree) glob_t found = {0};
-    const char *above;
 
     if (access("site.conf", F_OK) == 0) {
         return ".";
@@ -74,8 +74,19 @@ const char *site_place_default(void)
             return ".";
         }
     }
-    above = access(USUAL_DIRECTORY, F_OK) < 0 ? place_above() : NULL;
-    return above != NULL ? above : USUAL_DIRECTORY;
+    return USUAL_DIRECTORY;
+}
+
+const char *site_place_default(void)
+{
+    const char *here = place_here(), *above = access(here, F_OK) < 0 ? place_above() : NULL;
+
+    return above != NULL ? above : here;
+}
+
+const char *site_place_for_new(const struct args *args)
+{
+    return args->n_words > 0 ? args->words[0] : place_here();
 }
 
 const char *site_place_of(const struct args *args)

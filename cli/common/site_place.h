@@ -8,6 +8,8 @@
 const char *site_place_default(void);
 /* The first argument, or else that default. */
 const char *site_place_of(const struct args *args);
+/* The same without the directories above. */
+const char *site_place_for_new(const struct args *args);
 /* Returns -EINVAL with a text if there is neither an argument nor a site at the default place. */
 int site_place_check(const struct args *args, struct err *reterr);
 /* The argument for a hint: nothing for the default place, else a blank and the quoted

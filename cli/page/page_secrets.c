@@ -25,12 +25,22 @@ static bool is_shown_record(const char *key)
     return false;
 }
 
+static bool has_private_key(const json_t *object, const char *field)
+{
+    _cleanup_free_ char *memory = NULL;
+
+    return secret_has_private_key(v3_bytes(object, field, &memory));
+}
+
 static void clean_pair(json_t *kv, struct bytes marks)
 {
     _cleanup_free_ char *name = NULL, *value = NULL;
     const struct bytes key = v3_bytes(kv, "key", &name);
 
     if (!secret_is_hidden(marks, key)) {
+        if (has_private_key(kv, "value")) {
+            (void)json_object_del(kv, "value");
+        }
         return;
     }
     if (key.len == 0 || !is_shown_record(name)) {
@@ -47,8 +57,10 @@ static void clean_pair(json_t *kv, struct bytes marks)
 static void clean_change(json_t *record, struct bytes marks)
 {
     _cleanup_free_ char *name = NULL;
+    const bool is_private = has_private_key(json_object_get(record, "value"), "data") ||
+        has_private_key(json_object_get(record, "old_value"), "data");
 
-    if (secret_is_hidden(marks, v3_bytes(record, "key", &name)) ||
+    if (is_private || secret_is_hidden(marks, v3_bytes(record, "key", &name)) ||
         v3_uint(record, "key_size") != 0) {
         (void)json_object_clear(json_object_get(record, "value"));
         (void)json_object_clear(json_object_get(record, "old_value"));

@@ -35,6 +35,35 @@ static bool reaches_section(const struct site_section *x, struct bytes key)
         g->config->n + g->config->n_faults == 0;
 }
 
+static bool covers_secret(struct bytes marks, const char *path)
+{
+    for (struct bytes rest = marks; rest.len > 0;) {
+        const struct bytes mark = layered_key_parse(bytes_cut(&rest, '\n')).setting;
+
+        if (mark.len > 0 && scope_covers(bytes_str(path), mark)) {
+            return true;
+        }
+    }
+    return secret_is_marked(marks, bytes_str(path));
+}
+
+/* The value of a host or of another group may never reach this group, so it grants no secret. */
+static void add_paths_of(
+    const struct site_section *x, const struct site_reference *r, struct str_list *paths)
+{
+    const struct layered_key k = layered_key_parse(bytes_str(r->key));
+    const bool is_certain =
+        k.host.len == 0 && (k.group.len == 0 || bytes_is(k.group, x->service->group));
+    _cleanup_str_list_ struct str_list spelled = {0};
+
+    key_inference_add_paths(r->template, &spelled);
+    for (size_t i = 0; i < spelled.n; i++) {
+        if (is_certain || !covers_secret(x->marks, spelled.items[i])) {
+            str_list_put(paths, spelled.items[i]);
+        }
+    }
+}
+
 /* The paths lack the prefix, as do the paths in a value. The list grows during the loop. */
 static void follow_references(
     const struct site_section *x, const char *prefix, struct str_list *paths)
@@ -49,7 +78,7 @@ static void follow_references(
                 scope_covers(bytes_str(path), setting) || scope_covers(setting, bytes_str(path));
 
             if (is_read && reaches_section(x, key)) {
-                key_inference_add_paths(r->template, paths);
+                add_paths_of(x, r, paths);
             }
         }
     }
@@ -128,9 +157,7 @@ struct str_list section_keys_infer(const struct site_section *x)
         return keys;
     }
     key_inference_add_paths(f->template, &spelled);
-    if (f->reads_shapes) { /* only `value` renders a value */
-        str_list_put_all(&reached, &spelled);
-    }
+    key_inference_add_rendered_paths(f->template, &reached);
     if (f->reads_shapes && f->each != NULL) {
         str_list_put(&reached, f->each + strlen(f->prefix));
     }

@@ -67,6 +67,15 @@ static bool drop_fault(struct site *s, const char *place)
     return kept.len < len;
 }
 
+/* Other braces may be meant for the program, as in a pattern of sed. */
+static bool is_surely_wrong(struct ini *ini)
+{
+    const char *text = ini_command(ini);
+
+    return ini_name_is(ini, "run") || fnmatch("*{{*value \"/*", text, 0) == 0 ||
+        fnmatch("*{{*getv \"/*", text, 0) == 0;
+}
+
 static void check_file(struct site *s, const struct tree_entry *file)
 {
     const char *path = (const char *)file->key.data;
@@ -77,12 +86,14 @@ static void check_file(struct site *s, const struct tree_entry *file)
     }
     for (int item; (item = ini_next(&ini, NULL)) != INI_END;) {
         _cleanup_free_ char *place = NULL;
+        struct strbuf *advice;
 
         if (item != INI_PAIR || !keeps_braces(&ini)) {
             continue;
         }
         place = xasprintf("%s:%d: ", path, ini.line);
-        strbuf_printf(drop_fault(s, place) ? &s->faults : &s->warnings,
+        advice = is_surely_wrong(&ini) ? &s->warnings : &s->notes;
+        strbuf_printf(drop_fault(s, place) ? &s->faults : advice,
             "%s%s is no template, so {{…}} stays text; write the text itself, or render the value "
             "into a file\n",
             place, ini.name);

@@ -3,10 +3,12 @@
  *     web/conf.d/nginx.conf: web/templates/nginx.conf.tmpl:7: there is no function valeu
  *
  * The last place is the place of the mistake. A pipe gets cause and remedy on the line of the
- * place, for editors and grep. */
+ * place, for editors and grep. There, advice begins with its severity: no exit code tells of it, so
+ * scripts search for these words. */
 #include "site_message.h"
 
 #include <ctype.h>
+#include <regex.h>
 
 #include "fleet_json.h"
 #include "line_origins.h"
@@ -15,6 +17,8 @@
 #include "table.h"
 #include "table_layout.h"
 #include "v3.h"
+
+#define SECRET_WORD "(passw|secret|token)"
 
 enum { SOURCE_BYTES_MAX = 300 };
 
@@ -109,17 +113,32 @@ static bool may_quote(const struct site_sources *from, const char *path, struct 
         !may_have_secret(text, from->marks);
 }
 
-/* `decree check` does not know the marks of the store. */
-static bool sounds_secret(const char *line)
+static bool matches(const char *pattern, const char *line)
 {
-    static const char *const words[] = {"passw", "secret", "token"};
+    regex_t regex;
+    const int rc = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB);
+    bool is_found;
 
-    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-        if (strcasestr(line, words[i]) != NULL) {
-            return true;
-        }
+    decree_assert(rc == 0);
+    is_found = regexec(&regex, line, 0, NULL, 0) == 0;
+    regfree(&regex);
+    return is_found;
+}
+
+/* `decree check` does not know the marks of the store, and its output ends up in the logs of CI. */
+static bool sounds_secret(const char *path, struct bytes text, const char *line)
+{
+    _cleanup_free_ char *whole = NULL;
+
+    if (matches(SECRET_WORD "[a-z_]*[\"']? *[=:][ \"']*[^ \"'{/$]|://[^/ ]*:[^ {]*@", line)) {
+        return true;
     }
-    return false;
+    if (!site_is_values_file(path)) {
+        return false;
+    }
+    /* A line without a name may continue the value of a password. */
+    whole = xstrndup((const char *)text.data, text.len);
+    return matches(SECRET_WORD, matches(":( |$)", line) ? line : whole);
 }
 
 static void add_source_line(json_t *source, const char *path, struct bytes text, unsigned number)
@@ -128,8 +147,7 @@ static void add_source_line(json_t *source, const char *path, struct bytes text,
     _cleanup_free_ char *name = xasprintf("%u", number);
     _cleanup_free_ char *escaped = text_escaped(line);
 
-    if (line.len > 0 && line.len <= SOURCE_BYTES_MAX &&
-        !(site_is_values_file(path) && sounds_secret(escaped))) {
+    if (line.len > 0 && line.len <= SOURCE_BYTES_MAX && !sounds_secret(path, text, escaped)) {
         field_set_text(source, name, escaped);
     }
 }
@@ -201,6 +219,7 @@ json_t *site_message_make(const struct site_sources *from, const char *line)
     if (at.file != NULL) {
         file = path_from_here(from->directory, at.file->key);
         field_set_text(message, "file", file);
+        field_set_text(message, "path", (const char *)at.file->key.data);
     }
     if (at.line != 0 && at.file != NULL) {
         add_line(from, at, message);
@@ -259,11 +278,11 @@ static void print_remedy(const char *text, FILE *out)
     }
 }
 
-static void print_place(const json_t *message, FILE *out)
+static void print_place(const json_t *message, const char *field, FILE *out)
 {
     static const char *const numbers[] = {"line", "column"};
 
-    text_printf(out, "%s", v3_text(message, "file"));
+    text_printf(out, "%s", v3_text(message, field));
     for (size_t i = 0; i < ARRAY_SIZE(numbers) && field_count(message, numbers[i]) != 0; i++) {
         (void)fprintf(out, ":%lld", (long long)field_count(message, numbers[i]));
     }
@@ -274,17 +293,21 @@ void site_message_print(const json_t *message, FILE *out)
 {
     const bool is_terminal = isatty(fileno(out)) == 1,
                has_place = field_count(message, "line") != 0;
+    const bool is_error = site_message_is(message, SITE_ERROR);
     const char *text = v3_text(message, "text"), *number;
     const size_t len = is_terminal && has_place ? length_of_cause(text) : strlen(text);
     const json_t *line;
 
     (void)fflush(stdout);
-    if (has_place) {
-        print_place(message, out);
-    }
-    if (is_terminal || !site_message_is(message, SITE_ERROR)) {
+    if (!is_terminal && !is_error) {
         (void)fprintf(out, "%s: ", v3_text(message, "severity"));
-    } else if (!has_place) {
+    }
+    if (has_place) {
+        print_place(message, is_terminal || is_error ? "file" : "path", out);
+    }
+    if (is_terminal) {
+        (void)fprintf(out, "%s: ", v3_text(message, "severity"));
+    } else if (is_error && !has_place) {
         (void)fputs("mistake: ", out);
     }
     text_printf(out, "%.*s\n", (int)len, text);

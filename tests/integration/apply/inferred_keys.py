@@ -63,6 +63,15 @@ class OnHosts(unittest.TestCase):
         self.assertTrue(json.loads(lab.run("rollback", "-o", "json"))["written"])
         self.assertEqual(lab.files("open"), ["open"])
 
+    def test_a_group_gets_no_secret_that_only_another_group_renders(self):
+        lab = self.enterContext(SiteLab())
+        lab.join("a")
+        lab.write({"site.conf": "secret = /vault/\n", "web/templates/app": '{{value "/web/a"}} {{len (ls "/web")}} {{value "/app/dsn"}}',
+                   "web/conf.d/app.conf": f"[file r]\nsrc = app\ndest = {lab.folder}/app\n",
+                   "values.yaml": """web: {a: 1, conn: !template '{{value "/vault/one"}}'}\napp: {dsn: x}\nvault: {one: a, two: b}\n""",
+                   "hosts/db1.yaml": """app: {dsn: !template 'root:{{value "/vault/two"}}'}\n"""})
+        self.assertEqual({row["read"].rstrip("/") for row in lab.report()["rights"]}, {"/web", "/app"})
+
 
 if __name__ == "__main__":
     unittest.main()

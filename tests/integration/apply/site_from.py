@@ -97,7 +97,7 @@ class Applies(unittest.TestCase):
         self.lab.join("web1")
         flags = "--strict", "--secrets", f"{self.lab.site}-secrets"
         conf = (self.lab.site / "web/conf.d/shop.conf").read_text()
-        self.assertIn("web/conf.d/shop.conf:3: note: nothing loads", self.lab.run("check", str(self.lab.site), *flags))
+        self.assertIn("note: web/conf.d/shop.conf:3: nothing loads", self.lab.run("check", str(self.lab.site), *flags))
         self.assertTrue(is_named({}))
         self.assertTrue(is_named({"web/files/shop/a": "2"}))
         self.assertTrue(is_named({f"{flags[2]}/private/web/shop/key": "hunter23"}))

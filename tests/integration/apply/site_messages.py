@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from cluster import decree
-from site_folder import KEY, write_files
+from site_folder import KEY, SiteFolder, write_files
 from terminal import at_80_columns
 
 MAIN, VHOST, CONF = "web/templates/main.tmpl", "web/templates/vhost.tmpl", "web/conf.d/nginx.conf"
@@ -89,8 +89,8 @@ class Messages(unittest.TestCase):
                 done = self.check()
                 first, *rest = done.stderr.splitlines()
                 self.assertNotEqual(done.returncode, 0)
-                self.assertRegex(first, rf"^site/{file}:{line}:.*{re.escape(remedy)}")
-                self.assertEqual([text for text in rest if not re.match(r" +\d+ \| |The services were not", text)], [], first)
+                self.assertRegex(first, rf"^(site/|warning: ){file}:{line}:.*{re.escape(remedy)}")
+                self.assertEqual([text for text in rest if not re.match(r" +\d+ \| |The services were not|mistake: the site cannot", text)], [], first)
                 source = (self.top / "site" / file).read_text().splitlines()[int(line) - 1]
                 self.assertIn(f"{line} | {source}".replace("\t", "\\t"), done.stderr)
                 message, = json.loads(self.check("-o", "json").stdout)["messages"]
@@ -119,6 +119,27 @@ class Messages(unittest.TestCase):
         subprocess.run(["vim", "-es", "-u", "NONE", "-i", "NONE", "-c", "cfile errors", "-c", "call writefile([@% . ':' . line('.')], 'place')",
                         "-c", "qa!"], cwd=self.top, stdin=subprocess.DEVNULL, check=False)
         self.assertEqual((self.top / "place").read_text(), f"site/{MAIN}:2\n")
+
+    def test_a_pipe_keeps_the_words_that_scripts_search_for(self):
+        site = SiteFolder(self, "text", "web: {a: 1}", "mode = 0644")
+        site.write({"web/conf.d/b.conf": "[service]\nkeys = /db\nreload = echo {{value \"/db\"}}\nverify = grep {{hostname}} x\n"})
+        said = site.run("check")
+        self.assertRegex(said, r"(?m)^warning: web/conf.d/b.conf:3: reload is no template")
+        self.assertRegex(said, r"(?m)^note: web/conf.d/b.conf:4: verify is no template")
+        self.assertRegex(site.write({"values.yaml": "a: ["}).run("check", code=2), r"(?m)^mistake: ")
+
+    def test_no_source_line_has_an_unmarked_password(self):
+        for path, text in (("values.yaml", "db:\n  password: |\n    hunter2222\n port: 5\n"),
+                           ("values.yaml", "db:\n  dsn: postgres://u:hunter2222@h/db\n port: 5\n"),
+                           ("web/conf.d/b.conf", "[job j]\nenvv = DB_PASSWORD=hunter2222\n"),
+                           ("web/templates/t", 'password = hunter2222 {{valeu "/db/a"}}')):
+            self.assertNotIn("hunter2222", SiteFolder(self).write({path: text}).run("check", code=2))
+
+    def test_init_writes_into_no_site_above(self):
+        self.write()
+        (self.top / "site/new").mkdir()
+        self.assertEqual(decree("init", cwd=self.top / "site/new").returncode, 0)
+        self.assertTrue((self.top / "site/new/site/site.conf").exists())
 
     def test_no_site_is_taken_from_a_directory_that_all_may_write(self):
         self.write()

@@ -43,6 +43,7 @@ class PageCase(unittest.TestCase):
             conf.write("secret = /web/password\n")
         lab.apply(*flags, "-m", "The <b>first</b> version")
         lab.root("secret", "add", "/web/late")
+        lab.root("put", "--", "/unmarked", f"-----BEGIN PRIVATE KEY-----\n{SECRET}\n-----END PRIVATE KEY-----\n")
 
     def page(self, *words, **variables):
         endpoints = self.lab.store.url if words else f"unix://{self.lab.store.data_dir}/agent.sock"
