@@ -140,6 +140,7 @@ static void name_paths(struct report *r, struct adoption *a)
     name_shared(r, a);
     add_rows(r, "differs", "differs", a->paths[ADOPTED_DIFFERS], true);
     add_rows(r, "own", "own", a->paths[ADOPTED_OWN], true);
+    add_rows(r, "secret", "private", a->paths[ADOPTED_SECRET], false);
     add_rows(r, "removed", "removed", a->paths[ADOPTED_REMOVED], false);
     name_left_out(r, a);
     add_rows(r, "conflict", "conflicts", a->paths[ADOPTED_UNAPPLIED], true);

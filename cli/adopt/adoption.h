@@ -29,6 +29,7 @@ enum adopted_as {
     ADOPTED_SHARED,
     ADOPTED_DIFFERS, /* from the shared file */
     ADOPTED_OWN,     /* there is no shared file */
+    ADOPTED_SECRET,  /* beside one of the kinds above */
     ADOPTED_REMOVED,
     ADOPTED_SHIPPED,
     ADOPTED_UNAPPLIED, /* not fetched, since the directory has an edit */

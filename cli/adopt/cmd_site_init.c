@@ -27,9 +27,10 @@ static const struct {
         "web:\n"
         "  greeting: hello\n"},
     {"web/conf.d/nginx.conf",
-        "# A service of the group web. Its hosts need nginx, or the line with setup.\n"
+        "# A service of the group web. Its hosts need nginx, or the lines with setup.\n"
         "[service]\n"
-        "# setup = apt-get update && apt-get install -y --no-upgrade nginx\n"
+        "# setup = apt-get update\n"
+        "# setup = apt-get install -y --no-upgrade nginx\n"
         "check  = nginx -t -q\n"
         "reload = systemd:reload-or-restart nginx.service\n"
         "verify = http://localhost:8080/\n"

@@ -197,6 +197,9 @@ static void note_result(struct drafting *x, const struct host_path *h, const cha
         tree_add(
             &x->a->of_others, (struct tree_entry){.key = bytes_str(dest), .value = bytes_str(why)});
     }
+    if (own->is_secret) {
+        note(x, ADOPTED_SECRET, dest, h->host, "");
+    }
     if (shared.form == FORM_NONE) {
         note(x, own->form == FORM_NONE ? ADOPTED_REMOVED : ADOPTED_OWN, dest, h->host, "");
     } else if (given_file_fits(&shared, own)) {

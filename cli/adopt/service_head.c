@@ -111,7 +111,10 @@ void service_head_write(const struct adopted_program *p, struct strbuf *out)
         strbuf_printf(out, "# %s\n", p->notes.items[i]);
     }
     if (p->setup != NULL) {
-        strbuf_printf(out, "# setup  = %s\n", p->setup);
+        /* The shell would ignore a failure before && once a further line follows. */
+        _cleanup_free_ char *lines = text_replace(p->setup, " && ", "\n# setup  = ");
+
+        strbuf_printf(out, "# setup  = %s\n", lines);
     }
     if (p->has_shell) {
         strbuf_append_str(out, "shell  = yes\n");

@@ -102,6 +102,9 @@ char *site_advise_on_missing_key(
     if (key == NULL) {
         return NULL;
     }
+    if (secret_is_marked(strbuf_bytes(&s->marks), bytes_str(key))) {
+        return xstrdup("it is a secret, so give it with --secrets");
+    }
     nearest = find_nearest(s, key);
     if (nearest == NULL) {
         return xstrdup("add it to " SITE_VALUES_FILE ", or write a default behind the key");

@@ -71,7 +71,8 @@ class Rules(FleetCase):
     def test_a_file_that_is_private_anywhere_stays_out_of_git(self):
         self.on_all("echo hunter22 >/etc/shop/key")
         self.hosts[0].run("chmod 600 /etc/shop/key; echo hunter33 >/etc/shop/key")
-        self.adopt()
+        self.assertEqual([row["path"] for row in self.adopt()["private"]], ["/etc/shop/key"])
+        self.assertIn("it is a secret, so give it with --secrets", self.type("decree apply --yes", 6))
         self.type(APPLY)
         self.assertNotEqual(self.hosts[1].run("decree get /_host/web1/private/web/shop/key", check=False).returncode, 0)
         self.type("mv site-secrets elsewhere")
