@@ -339,7 +339,10 @@ static int explain_hosts(struct cli *cli, const struct args *args)
 
 static int run_why(struct cli *cli, const struct args *args)
 {
-    const bool has_path = args->n_words > 0 && strchr(args->words[args->n_words - 1], '/') != NULL;
+    /* After a host, any other word is the name of a service. */
+    const bool has_path = args->n_words > 1
+        ? args->words[1][0] == '/'
+        : args->n_words > 0 && strchr(args->words[0], '/') != NULL;
 
     return has_path && !args_has(args, FLAG_OF_PLAN) ? why_path(cli, args)
                                                      : explain_hosts(cli, args);
