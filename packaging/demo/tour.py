@@ -37,7 +37,6 @@ def show_pages(fleet: Fleet, greeting: str, hosts: list[Host] | None = None) -> 
 def first_version(fleet: Fleet) -> None:
     fleet.write_values("hello")
     fleet.run("apply", "site", "--yes")
-    say(f"The directory {fleet.folder}/site holds their template and their values.")
     show_pages(fleet, "hello")
 
 
