@@ -176,6 +176,9 @@ static void print_action(struct scenario *s, const struct cycle_action *a)
         }
     }
     strbuf_append_str(&s->trace, cycle_is_halted(&s->cycle) ? "halt" : works[a->work]);
+    if (a->retries_refused) {
+        strbuf_append_str(&s->trace, " refused files too");
+    }
     if (a->work == WORK_NONE && !cycle_is_halted(&s->cycle) && deadline_ms > s->facts.now_ms) {
         strbuf_printf(&s->trace, " %" PRIu64 " ms", deadline_ms - s->facts.now_ms);
     }
