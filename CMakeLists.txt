@@ -33,7 +33,13 @@ enable_testing()
 # Codecs read and write bytes with memcpy alone. -fno-strict-aliasing protects against a slip.
 add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64)
 add_compile_options(-fno-strict-aliasing -fno-delete-null-pointer-checks -fno-strict-overflow -fPIE)
-add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack)
+add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Test")
+    # The tests start many short commands, and relocating the sanitizers' tables costs a quarter of each start.
+    add_link_options(-no-pie -static-libasan -static-libubsan)
+else()
+    add_link_options(-pie)
+endif()
 # Not -ftrivial-auto-var-init=zero: gcc 12 clears the padding of a struct that holds two arrays of
 # padded structs at wrong offsets, over its other members.
 set(hardening -fstack-protector-strong -fstack-clash-protection -fcf-protection=full)
@@ -154,19 +160,20 @@ endfunction()
 # Each test is added here. tests/run chooses tests by their labels, and builds what the labels name.
 # A test has one level, quick, ci or long, and also runs in the higher levels.
 #   QUICK    already in `tests/run`         LONG     only in `tests/run --long`
-#   NEEDS    targets of this build          RELEASE  targets of the release build
+#   NEEDS    targets of this build          RELEASE  targets of the release build; implies LONG
 #   ALONE    judges a time, so nothing runs beside it
-#   CI       keeps a test with RELEASE in `tests/run --ci`; other such tests are long
+#   PLAIN    targets of the quick build, which has no sanitizers
 # A test that ends with 77 is skipped, and prints "skipped: REASON".
 function(decree_test name)
     if(NOT DECREE_TESTS)
         return()
     endif()
-    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;CI;LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;RELEASE;ENV;COMMAND")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;PLAIN;RELEASE;ENV;COMMAND")
     list(TRANSFORM arg_NEEDS PREPEND test:)
+    list(TRANSFORM arg_PLAIN PREPEND plain:)
     list(TRANSFORM arg_RELEASE PREPEND release:)
-    set(labels ${arg_NEEDS} ${arg_RELEASE})
-    if(arg_LONG OR arg_ALONE OR (arg_RELEASE AND NOT arg_CI))
+    set(labels ${arg_NEEDS} ${arg_PLAIN} ${arg_RELEASE})
+    if(arg_LONG OR arg_ALONE OR arg_RELEASE)
         list(APPEND labels long)
     elseif(arg_QUICK)
         list(APPEND labels quick)

@@ -9,6 +9,7 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(programs decreed decreed-agent decree)
 set(DECREE_RELEASE_DIR ${CMAKE_SOURCE_DIR}/build/release CACHE PATH "The build for tests of time and memory")
 set(release_bin ${DECREE_RELEASE_DIR}/bin)
+set(plain_bin ${CMAKE_SOURCE_DIR}/build/quick/bin)
 
 decree_unit_test(saved_forms LIBS decree_agent decree_cli)
 
@@ -76,6 +77,7 @@ foreach(name as_in_etcd program_logins relay_faults)
     decree_integration_test(${name} LONG)
 endforeach()
 decree_integration_test(write_once)
+decree_python_test(integration/kill9_cluster_short kill9_cluster ENV DECREE_KILL9_SECONDS=20)
 decree_integration_test(builds LONG NEEDS ${gateways})
 decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
 decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
@@ -115,6 +117,9 @@ decree_integration_test(guest)
 
 decree_test(integration/upgrade LONG NEEDS ${programs} TIMEOUT 1800
     COMMAND ${python} ${here}/upgrade --writes 60 --new ${CMAKE_BINARY_DIR}/bin)
+decree_test(integration/upgrade_short NEEDS ${programs} TIMEOUT 1800
+    COMMAND ${python} ${here}/upgrade --short --writes 20 --new ${CMAKE_BINARY_DIR}/bin)
+set_tests_properties(integration/upgrade_short PROPERTIES COST 100) # builds the previous release
 
 # ---- other compilers and systems ----
 

@@ -6,7 +6,8 @@ foreach(name apply_adoption apply_bakes apply_canaries apply_commands apply_file
 endforeach()
 decree_python_test(integration/drill drill.Drill TIMEOUT 900)
 decree_integration_test(five_hosts RELEASE programs TIMEOUT 1200)
-decree_integration_test(tutorial CI RELEASE programs TIMEOUT 900)
+decree_integration_test(tutorial PLAIN programs TIMEOUT 900)
+set_property(TEST integration/tutorial APPEND PROPERTY ENVIRONMENT DECREE_RELEASE_BIN=${plain_bin})
 decree_integration_test(real_programs RELEASE programs TIMEOUT 1200)
 decree_integration_test(apply_previous LONG TIMEOUT 1800) # builds a release
 decree_python_test(integration/drill_long drill.LongDrill LONG TIMEOUT 5400)

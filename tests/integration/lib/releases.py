@@ -18,7 +18,7 @@ def release(name):
 
 
 def programs_of(release):
-    """The directory with the programs. A revision is built once, in build/previous."""
+    """The directory with the programs. A revision is built once, in build/previous, and if it can without optimization."""
     if os.path.isfile(os.path.join(release, "decreed")):
         return os.path.abspath(release)
     commit = subprocess.run(["git", "-C", TOP, "rev-parse", "--verify", release + "^{commit}"],
@@ -32,7 +32,9 @@ def programs_of(release):
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(["tar", "-x", "-C", source], check=True,
                        input=subprocess.check_output(["git", "-C", TOP, "archive", commit]))
-        for command in ("cmake -B build/release -G Ninja",
+        with open(os.path.join(source, "CMakeLists.txt"), encoding="utf-8") as lists:
+            build_type = "Quick" if "FLAGS_QUICK" in lists.read() else "Release"
+        for command in (f"cmake -B build/release -G Ninja -DCMAKE_BUILD_TYPE={build_type}",
                         "ninja -C build/release -j2 decreed decreed-agent decree"):
             subprocess.run(command.split(), cwd=source, check=True)
     return os.path.join(source, "build", "release", "bin")
