@@ -75,10 +75,3 @@ class Tutorial(SshCase):
             self.assertTrue(matches(expected, shown), f"$ {command}\n{shown}--- the page has\n{expected}")
             self.assertEqual(code, 6 if "Nothing is written" in expected else 0, f"{command}\n{shown}")
         self.replace_a_member(*hosts)
-
-    def test_the_readme_shows_output_of_the_tutorial(self):
-        applies = {output.strip() for _, command, output in transcript("docs/tutorial.md", r"\$")
-                   if command.startswith("decree apply")}
-        shown = [output.strip() for _, _, output in transcript("README.md", r"\$")]
-        self.assertEqual(len(shown), 1)
-        self.assertLessEqual(set(shown), applies)

@@ -10,6 +10,7 @@ import unittest
 
 import machine
 from cluster import TOP, end_process, environment, program
+from transcripts import matches, transcript
 
 sys.path.append(f"{TOP}/packaging/demo")
 from demo_fleet import running_fleet, until
@@ -94,6 +95,9 @@ class Tour(unittest.TestCase):
         said = "".join(lines)
         self.assertLess(len(lines), 75, said)
         self.assertRegex(said, r"(?s)The plan has failed.*canary +web[12]: passed.*failed +web3")
+        (_, command, output), = transcript("README.md", r"\$")
+        as_in_readme = re.sub(r"(?m)^   ", "", said).replace("canary   web2", "canary   web1")
+        self.assertTrue(matches(f"…\n$ {command}\n{output}…", as_in_readme), said)
         commands = "".join(lines[-3:]).replace("apply site", "apply site --yes")
         subprocess.run(["sh", "-ec", commands], env=environment(no_proxy="*"), check=True)
         until("all hosts say hi", lambda: subprocess.check_output(
