@@ -3,13 +3,14 @@
 import pathlib
 import unittest
 
-from job_fleet import ALL, JobCase, job
+from job_fleet import JobCase, job
 from releases import PREVIOUS, programs_of
 from shipped_units import copy_programs, wait
 
 NGINX = """[service]
 reload = systemctl reload nginx
-verify = http://localhost:8080/ {more}
+verify = http://localhost:8080/
+{more}
 [file shop]
 copy = shop
 dest = /etc/nginx/conf.d/shop.conf
@@ -32,14 +33,15 @@ class Downgrade(JobCase):
         for host in self.start_fleet(2):
             host.run("systemctl start nginx")
         self.decree("site cluster production")
-        ecdsa, ed25519 = self.make_key("ecdsa"), self.make_key("ed25519")
-        self.apply({**page("one"), **job("echo ran", ALL + "dir = ~\nshell = /bin/bash\nenv = A=b\n"),
-                    "web/conf.d/shop.conf": NGINX.format(more="http://localhost:8080/api 401"),
-                    "signers": ecdsa, "site.conf": "clusters = production\n"})
-        self.decree("jobs tick --run")
-
-        self.apply({"signers": ecdsa + ed25519})
-        self.apply({**page("two"), **job("echo ran"), "web/conf.d/shop.conf": NGINX.format(more=""), "signers": ed25519})
+        secret = "clusters = production\nsecret = /shop/key\n"
+        self.apply({**page("one"), **job("echo ran"), "web/hosts/web2/shop": page("own")["web/files/shop"],
+                    "web/conf.d/shop.conf": NGINX.format(more="setup = touch /prepared\n[unit nginx.service]"),
+                    "web/conf.d/hook.conf": "[service]\nkeys = /shop\nonly_on = web1\nreload = touch /hooked\n",
+                    "values.yaml": "shop: {mode: sale}", "../secrets.yaml": "shop: {key: first-secret}",
+                    "signers": self.make_key("ed25519"), "site.conf": secret + "after_rollback = error\n"}, "--secrets /srv/secrets.yaml")
+        self.first.run("test -e /prepared; test -e /hooked; rm -r /srv/site/web/hosts /srv/site/web/conf.d/hook.conf")
+        self.apply({**page("two"), "web/conf.d/shop.conf": NGINX.format(more=""), "site.conf": secret,
+                    "../secrets.yaml": "shop: {key: second-secret}"}, "--prune --secrets /srv/secrets.yaml")
         for host in self.hosts:
             copy_programs(host, programs, programs.parents[2])
             host.run("systemctl daemon-reload; systemctl try-restart decreed decreed-agent")
