@@ -242,7 +242,7 @@ const struct command cmd_restart = {
     .name = "restart",
     .usage = "SERVICE",
     .summary = "restart a service of the site on its hosts, a few hosts at a time",
-    .details = "Does not ask. Runs the service's check on all its hosts. Then a canary runs the\n"
+    .details = "Runs the service's check on all its hosts. Then a canary runs the\n"
                "service's restart command and verifies, and the other hosts follow: a quarter at\n"
                "a time, or as its rollout says, and in the waves of site.conf. The first failure\n"
                "stops it, with exit code 6. Silent and paused hosts do not restart later.\n",

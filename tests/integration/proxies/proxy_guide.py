@@ -30,8 +30,8 @@ tar ch /usr/sbin/nginx $(ldd /usr/sbin/nginx | grep -o '/[^ ]*') /etc/passwd /et
 VRRP = "vrrp_instance a {\n interface eth0\n virtual_router_id 1\n priority %d\n virtual_ipaddress {\n %s\n }\n}\n"
 
 
-def examples(heading):
-    page = pathlib.Path(TOP, "docs/guides/proxies.md").read_text("utf-8")
+def examples(heading, guide="proxies"):
+    page = pathlib.Path(TOP, f"docs/guides/{guide}.md").read_text("utf-8")
     return [textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", page.split(f"## {heading}\n")[1].split("\n## ")[0], re.M)]
 
 
@@ -70,7 +70,7 @@ class Recipes(FleetCase):
         def conf(*words):
             return f"pid /nginx.pid; events {{}} http {{ {shop(*words)} }}\n"
 
-        (host,), (command, service), dest = self.start_fleet(), examples("A proxy in a container"), "/srv/nginx/nginx.conf"
+        (host,), (command, service), dest = self.start_fleet(), examples("A proxy in a container", "containers"), "/srv/nginx/nginx.conf"
         host.write(dest, conf("200 one"))
         host.run(MAKE_IMAGE)
         host.run("systemd-run --wait --pipe -p KillMode=process sh", input=command)
