@@ -17,7 +17,7 @@ const char *pin_refusal_text(enum pin_result result)
             "apply the site with its file signers; upgrade decree there if it is older than 0.5.0. "
             "If signing is off, run on the host: decree pin",
         [PIN_OTHER_SIGNER] =
-            "the offered site comes from a key that is no signer on this host. Let "
+            "the offered site comes from a key that is not a signer on this host. Let "
             "a known signer apply the site; if all keys are lost, run on the host: decree pin",
         [PIN_OLDER] =
             "the offered site was signed before the site on this host, as after a restore, "

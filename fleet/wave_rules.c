@@ -25,7 +25,8 @@ static int add_size(struct wave_sizes *sizes, const char *text, struct err *rete
 
     if (!amount_parse(text, &size) || size.n == 0) {
         return err_set(reterr, -EINVAL,
-            "'%s' is no size: write numbers of hosts or shares up to 100%%, with commas between, "
+            "'%s' is not a size: write numbers of hosts or shares up to 100%%, with commas "
+            "between, "
             "as in 10%%, 50%%",
             text);
     }

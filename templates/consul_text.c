@@ -144,7 +144,7 @@ static bool parse_int(struct render *r, const struct call *c, struct value *ret)
 static bool return_float(struct render *r, double f, struct value *ret)
 {
     if (!isfinite(f)) {
-        return call_fail(r, "the result is no finite number");
+        return call_fail(r, "the result is not a finite number");
     }
     *ret = value_float(f);
     return true;
@@ -164,7 +164,7 @@ static bool parse_float(struct render *r, const struct call *c, struct value *re
 
     return end == text + r->scratch.len && !isspace((unsigned char)text[0])
         ? return_float(r, f, ret)
-        : call_fail(r, "the text is no number");
+        : call_fail(r, "the text is not a number");
 }
 
 static bool compute_floats(struct render *r, int sign, double a, double b, struct value *ret)

@@ -89,7 +89,7 @@ static unsigned parse_query(struct render *r, const struct call *c, struct query
         unsigned bits = status_bits(bytes_cut(&rest, ','));
 
         if (bits == 0) {
-            return call_fail(r, "a status is any, passing, warning, critical or maintenance");
+            return call_fail(r, "a status must be any, passing, warning, critical or maintenance");
         }
         wanted |= bits;
     }

@@ -201,7 +201,7 @@ static bool function_version_at_least(struct render *r, const struct call *c, st
     int order = 0;
 
     if (!is_version(version) || !is_version(minimum)) {
-        return call_fail(r, "a version begins with a digit, as 10.11.2 does");
+        return call_fail(r, "a version must begin with a digit, as 10.11.2 does");
     }
     while (order == 0 && minimum.len > 0) {
         const struct bytes a = take_number(&version), b = take_number(&minimum);

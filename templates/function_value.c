@@ -592,7 +592,7 @@ bool value_members(struct render *r, const struct template_set *set)
     if (ok && all.type != VALUE_MAP &&
         set->name_field != NULL) { /* a typo would remove all files */
         return call_fail(
-            r, "%s is no list or map; correct its name, or write [] for none", set->key);
+            r, "%s is not a list or map; correct its name, or write [] for none", set->key);
     }
     for (size_t i = 0; ok && all.type == VALUE_MAP && i < all.u.map->len; i++) {
         const struct value_map_entry *e = &all.u.map->entries[i];

@@ -47,7 +47,7 @@ static bool append_file(struct proxy_update *u, const struct change *c, const st
     }
     (void)append_text(input, bytes_str(f->dest));
     if (!append_text(input, strbuf_bytes(&before)) || !append_text(input, f->contents)) {
-        return fail(u, UPDATE_DIFFERENCE, xasprintf("%s is no text", f->dest));
+        return fail(u, UPDATE_DIFFERENCE, xasprintf("%s is not text", f->dest));
     }
     return true;
 }

@@ -122,8 +122,8 @@ static int add_tree_file(
     s->templates_digest = crc32c(s->templates_digest, marked, strlen(marked) + 1);
     s->digest += bytes_hash(bytes_str(name)) + is_link;
     if (s->n_files > SERVICE_FILES_MAX) {
-        return err_set(
-            reterr, -EINVAL, "a service has at most %d files; split the tree", SERVICE_FILES_MAX);
+        return err_set(reterr, -EINVAL, "a service may have at most %d files; split the tree",
+            SERVICE_FILES_MAX);
     }
     return strpbrk(rest, "\n\r") == NULL && strstr(rest, "{{") == NULL &&
             service_file_set_dest(f, dest) == 0
@@ -143,7 +143,7 @@ static int add_tree(
     }
     if (rc == 0 && paths.n == 0) {
         return err_set(reterr, -ENOENT,
-            "%s is no directory with files; correct src, or remove the section", tree->src);
+            "%s is not a directory with files; correct src, or remove the section", tree->src);
     }
     for (size_t i = 0; i < paths.n && rc == 0; i++) {
         rc = add_tree_file(s, tree, paths.list[i], reterr);

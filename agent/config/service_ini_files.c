@@ -17,7 +17,7 @@ static const char *const kind_names[] = {
 static int set_kind(struct parser *p, enum file_kind kind)
 {
     if (p->file->src != NULL) {
-        return fail(p, "a section has only one of src, copy, link and absent; it has '%s'",
+        return fail(p, "a section may have only one of src, copy, link and absent; it has '%s'",
             kind_names[p->file->kind]);
     }
     p->file->kind = kind;
@@ -34,7 +34,8 @@ static int set_plain_path(struct parser *p, const char *value)
 
     if (value[0] == '/' || strstr(padded, "/../") != NULL || strstr(value, "{{") != NULL) {
         return fail(p,
-            "%s is a path below " SERVICE_FILES_DIRECTORY "/, without .. and braces; this is '%s'",
+            "%s must be a path below " SERVICE_FILES_DIRECTORY
+            "/, without .. and braces; this is '%s'",
             p->row->name, value);
     }
     service_file_set_src(p->file, files, value);
@@ -88,7 +89,7 @@ int service_ini_set_absent(struct parser *p, const char *value)
     const int meaning = ini_boolean(value);
 
     if (meaning < 0) {
-        return fail(p, "absent is yes or no; this is '%s'", value);
+        return fail(p, "absent must be yes or no; this is '%s'", value);
     }
     if (meaning == 1 && set_kind(p, FILE_ABSENT) < 0) {
         return -EINVAL;
@@ -143,7 +144,7 @@ int service_ini_set_dest(struct parser *p, const char *value)
         dest[--len] = '\0';
     }
     if (value[0] != '/' || service_file_set_dest(p->file, dest) < 0) {
-        return fail(p, "dest is the absolute path of a %s; this is '%s'%s",
+        return fail(p, "dest must be the absolute path of a %s; this is '%s'%s",
             p->section == IN_TREE ? "directory" : "file", value,
             value[0] != '/' ? ". Write the whole path, from / on" : "");
     }
@@ -185,9 +186,9 @@ bool service_find_id(const char *name, bool is_group, unsigned *ret)
 static int take_absent_id(struct parser *p, enum file_id which, const char *name)
 {
     const char *what = file_id_is_group(which) ? "group" : "user";
-    _cleanup_free_ char *error = xasprintf(
-        "%s is the name of a %s or a number; there is no %s '%s'. Correct it, or create the %s "
-        "with a setup line below [service]",
+    _cleanup_free_ char *error = xasprintf("%s must be the name of a %s or a number; there is no "
+                                           "%s '%s'. Correct it, or create the %s "
+                                           "with a setup line below [service]",
         p->row->name, what, what, name, what);
 
     if (!p->origin->may_lack_owners) {
@@ -226,11 +227,12 @@ int service_ini_set_mode(struct parser *p, const char *value)
     unsigned long mode = strtoul(value, &end, 8);
 
     if (!isdigit((unsigned char)value[0]) || *end != '\0' || mode > ALLPERMS) {
-        return fail(p, "%s is octal, 0000 to 0777; this is '%s'", p->row->name, value);
+        return fail(p, "%s must be octal, 0000 to 0777; this is '%s'", p->row->name, value);
     }
     if (mode > ACCESSPERMS) {
-        return fail(
-            p, "%s is octal, 0000 to 0777; a configuration file has no set-id bits", p->row->name);
+        return fail(p,
+            "%s must be octal, 0000 to 0777; a configuration file must have no set-id bits",
+            p->row->name);
     }
     *(p->row->offset != 0 ? &p->file->dirs.attrs.mode : &p->file->attrs.mode) = (mode_t)mode;
     return 0;
@@ -265,7 +267,7 @@ int service_ini_complete_file(struct parser *p)
     const bool reads_no_keys = f->kind != FILE_TEMPLATE && f->each == NULL;
 
     if ((f->kind == FILE_LINK || f->kind == FILE_ABSENT) && file_attrs_fields(&f->attrs) != 0) {
-        return fail(p, "a section with '%s' has no owner, group or mode; remove these lines",
+        return fail(p, "a section with '%s' must have no owner, group or mode; remove these lines",
             kind_names[f->kind]);
     }
     if (reads_no_keys && f->when != NULL && p->n_keys > 0 && f->prefix == NULL) {

@@ -64,7 +64,7 @@ int service_ini_set_setup(struct parser *p, const char *value)
 
     if (strstr(value, "{{value") != NULL || strstr(value, "{{ value") != NULL) {
         return fail(p,
-            "setup is no template, since it runs once for each text. Write the value itself, or "
+            "setup is not a template, since it runs once for each text. Write the value itself, or "
             "let "
             "reload read it from a file of the service");
     }

@@ -38,7 +38,8 @@ int service_ini_begin_job(struct parser *p, const char *name)
     const char *group = p->s.group;
 
     if (!is_job_name(name)) {
-        return fail(p, "a job has a name of up to %d letters, digits, - and _, as [job invoices]",
+        return fail(p,
+            "a job must have a name of up to %d letters, digits, - and _, as [job invoices]",
             NAME_BYTES_MAX);
     }
     make_unit(p, name, SERVICE_JOB_TIMER);
@@ -55,7 +56,7 @@ int service_ini_set_on(struct parser *p, const char *value)
 
     p->file->job->on_line = p->line;
     if (strstr(value, "{{") != NULL) {
-        return fail(p, "on is a calendar or a key without braces, as in: on = /report/at");
+        return fail(p, "on must be a calendar or a key without braces, as in: on = /report/at");
     }
     if (value[0] == '/' && value[strspn(value, "/")] != '\0') {
         p->file->job->on = clean_key(value, strlen(value));
@@ -135,7 +136,8 @@ int service_ini_set_job_shell(struct parser *p, const char *value)
     }
     if (value[0] != '/' || strpbrk(value, " \t") != NULL) {
         return fail(p,
-            "shell is yes, no or a path such as /bin/bash, without options; this is '%s'", value);
+            "shell must be yes, no or a path such as /bin/bash, without options; this is '%s'",
+            value);
     }
     service_ini_note_release(p, "a path for shell", "0.6.0");
     p->file->job->shell = xstrdup(value);
@@ -145,11 +147,12 @@ int service_ini_set_job_shell(struct parser *p, const char *value)
 int service_ini_set_dir(struct parser *p, const char *value)
 {
     if (strstr(value, "{{") != NULL) {
-        return fail(p, "dir is no template; write the path itself");
+        return fail(p, "dir is not a template; write the path itself");
     }
     if (value[0] != '/' && !job_path_is_in_home(value)) {
         return fail(p,
-            "dir is an absolute path, ~ for the home of the job's user, or ~/PATH; this is '%s'",
+            "dir must be an absolute path, ~ for the home of the job's user, or ~/PATH; this is "
+            "'%s'",
             value);
     }
     p->file->job->dir = xstrdup(value);
@@ -168,7 +171,7 @@ static int add_variable(struct parser *p, const char *word)
         return fail(p, "env sets %s a second time", name);
     }
     if (job->variables.n == SERVICE_JOB_VARIABLES_MAX) {
-        return fail(p, "a job has at most %d variables", SERVICE_JOB_VARIABLES_MAX);
+        return fail(p, "a job may have at most %d variables", SERVICE_JOB_VARIABLES_MAX);
     }
     str_list_put(&job->variables, word);
     return 0;
@@ -194,7 +197,8 @@ int service_ini_set_hosts(struct parser *p, const char *value)
 {
     p->file->job->is_on_all_hosts = strcasecmp(value, "all") == 0;
     if (!p->file->job->is_on_all_hosts && strcasecmp(value, "one") != 0) {
-        return fail(p, "hosts is one or all, and when chooses among them; this is '%s'", value);
+        return fail(
+            p, "hosts must be one or all, and when chooses among them; this is '%s'", value);
     }
     return 0;
 }

@@ -71,7 +71,7 @@ static int split_keys(
         }
         if (!p->is_quoted && last - value >= 2 && memcmp(last - 2, "/*", 2) == 0) {
             return fail(
-                p, "a key stands for all keys below it, and is no pattern; remove the star");
+                p, "a key stands for all keys below it, and is not a pattern; remove the star");
         }
         if (add(p, clean_key(value, (size_t)(last - value))) < 0) {
             return -EINVAL;
@@ -97,7 +97,7 @@ static int set_each(struct parser *p, const char *value)
 static int set_name(struct parser *p, const char *value)
 {
     if (strstr(value, "{{") != NULL) {
-        return fail(p, "name is a field of the entries, without braces, as in: name = login");
+        return fail(p, "name must be a field of the entries, without braces, as in: name = login");
     }
     p->file->name_field = xstrdup(value + (value[0] == '.'));
     return 0;
@@ -115,7 +115,7 @@ static int set_when(struct parser *p, const char *value)
     if (value[0] != '/' || value[1] == '\0' ||
         (!p->is_quoted && strpbrk(value, " \t,=|&") != NULL)) {
         return fail(p,
-            "when is a single key, as in: when = /mail/relay. For any other condition, name a "
+            "when must be a single key, as in: when = /mail/relay. For any other condition, name a "
             "value with !template; this is '%s'",
             value);
     }
@@ -219,7 +219,7 @@ static int set_shrink_max(struct parser *p, const char *value)
     unsigned long percent = strtoul(value, &end, 10);
 
     if (!isdigit((unsigned char)value[0]) || strcmp(end, "%") != 0 || percent > 100) {
-        return fail(p, "%s is a share from 0%% to 100%%; this is '%s'", p->row->name, value);
+        return fail(p, "%s must be a share from 0%% to 100%%; this is '%s'", p->row->name, value);
     }
     p->s.shrink_max_percent = (unsigned)percent;
     p->has_shrink_max = true;
@@ -249,7 +249,7 @@ static int set_rollout(struct parser *p, const char *value)
     p->has_rollout = true;
     if (!rollout_policy_parse(value, &p->s.rollout)) {
         return fail(p,
-            "rollout is canary, all, a number of hosts or a share such as 25%%; this is '%s'",
+            "rollout must be canary, all, a number of hosts or a share such as 25%%; this is '%s'",
             value);
     }
     return 0;
@@ -259,7 +259,8 @@ static int set_order(struct parser *p, const char *value)
 {
     for (const char *c = value; *c != '\0'; c++) {
         if ((!isalnum((unsigned char)*c) && strchr("-_.", *c) == NULL) || c - value >= LABEL_MAX) {
-            return fail(p, "order is a label of up to %d letters, digits and -_. ; this is '%s'",
+            return fail(p,
+                "order must be a label of up to %d letters, digits and -_. ; this is '%s'",
                 LABEL_MAX, value);
         }
     }
@@ -305,7 +306,7 @@ static int add_minimum(struct parser *p, char *text_consume)
     unsigned n;
 
     if (!service_parse_id(text + len + strspn(text + len, " \t"), &n)) {
-        return fail(p, "min_keys is a key and a number, as in: min_keys = /lb/backends 2");
+        return fail(p, "min_keys must be a key and a number, as in: min_keys = /lb/backends 2");
     }
     key = clean_key(text, len);
     LIST_ADD(p->s.minimums, p->s.n_minimums) = (struct service_minimum){note_scope(p, key), n};
@@ -323,7 +324,7 @@ static int set_choice(
     bool is_yes = strcasecmp(value, yes) == 0;
 
     if (!is_yes && strcasecmp(value, no) != 0) {
-        return fail(p, "%s is %s or %s; this is '%s'", p->row->name, yes, no, value);
+        return fail(p, "%s must be %s or %s; this is '%s'", p->row->name, yes, no, value);
     }
     *ret = is_yes;
     return 0;
@@ -382,7 +383,7 @@ static int set_instances_min(struct parser *p, const char *value)
 
     if (!service_parse_id(digits, &n) || n > (is_share ? 100U : INT32_MAX)) {
         return fail(
-            p, "min_instances is a number, or a share from 0%% to 100%%; this is '%s'", value);
+            p, "min_instances must be a number, or a share from 0%% to 100%%; this is '%s'", value);
     }
     p->s.min_instances.count = is_share ? 0 : (int)n;
     p->s.min_instances.percent = is_share ? n : 0;
@@ -392,7 +393,8 @@ static int set_instances_min(struct parser *p, const char *value)
 static int set_pidfile(struct parser *p, const char *value)
 {
     if (value[0] != '/') {
-        return fail(p, "pidfile is an absolute path, such as /run/nginx.pid; this is '%s'", value);
+        return fail(
+            p, "pidfile must be an absolute path, such as /run/nginx.pid; this is '%s'", value);
     }
     p->proxy_line = p->line;
     p->s.proxy.pidfile = xstrdup(value);
@@ -414,7 +416,7 @@ static int set_update(struct parser *p, const char *value)
     p->s.proxy.socket = xstrdup(value + len);
     (void)service_ini_fill_host(p, &p->s.proxy.socket);
     if (strlen(p->s.proxy.socket) > HAPROXY_SOCKET_PATH_MAX) {
-        return fail(p, "the path of a socket has at most %d bytes", HAPROXY_SOCKET_PATH_MAX);
+        return fail(p, "the path of a socket may have at most %d bytes", HAPROXY_SOCKET_PATH_MAX);
     }
     return 0;
 }

@@ -31,7 +31,8 @@ int service_ini_set_instances(struct parser *p, const char *value)
     }
     if (value[0] != '/' || value[1] == '\0' || strchr(value, ',') != NULL) {
         return fail(p,
-            "instances is the key of a list or a map, as in: instances = /app/workers; this is "
+            "instances must be the key of a list or a map, as in: instances = /app/workers; this "
+            "is "
             "'%s'",
             value);
     }

@@ -69,7 +69,8 @@ static int check_url(const char *url, struct err *reterr)
     }
     if (host_len == 0 || !health_url_parse(url, NULL, &parts) || parts.is_tcp) {
         return err_set(reterr, -EINVAL,
-            "'%s' is no valid URL; write http://NAME[:PORT]/PATH or https://NAME[:PORT]/PATH", url);
+            "'%s' is not a valid URL; write http://NAME[:PORT]/PATH or https://NAME[:PORT]/PATH",
+            url);
     }
     return 0;
 }
@@ -166,7 +167,7 @@ char *page_url_fill(const char *url, page_value_fn *get, void *data, struct err 
         }
         if (!is_name(&value)) {
             (void)err_set(reterr, -EINVAL,
-                "the value of %s is no host name; use only letters, digits and -_.", key);
+                "the value of %s is not a host name; use only letters, digits and -_.", key);
             return NULL;
         }
         strbuf_append_bytes(&out, strbuf_bytes(&value));

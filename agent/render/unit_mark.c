@@ -17,7 +17,7 @@ static void add_instance(void *data, struct bytes name, struct bytes part _unuse
 static int check_names(const char *template, const struct str_list *names, struct err *reterr)
 {
     if (names->n > UNIT_INSTANCES_MAX) {
-        return err_set(reterr, -EINVAL, "a unit has at most %d instances", UNIT_INSTANCES_MAX);
+        return err_set(reterr, -EINVAL, "a unit may have at most %d instances", UNIT_INSTANCES_MAX);
     }
     for (size_t i = 0; i < names->n; i++) {
         _cleanup_free_ char *unit = unit_name_with(template, names->items[i]);

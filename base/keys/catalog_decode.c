@@ -128,14 +128,14 @@ static int load(const struct reader *r, struct bytes *key, const char *prefix, s
     json_t **ret, struct err *reterr)
 {
     if (!bytes_starts_with(*key, bytes_str(prefix)) || memchr(key->data, 0, key->len) != NULL) {
-        return err_set(reterr, -EINVAL, "the key is no name below %s", prefix);
+        return err_set(reterr, -EINVAL, "the key is not a name below %s", prefix);
     }
     if (value.len > CATALOG_RECORD_BYTES_MAX && !r->is_foreign) {
         return catalog_too_large(value.len, reterr);
     }
     *key = bytes_skip(*key, strlen(prefix));
     *ret = json_loadb((const char *)value.data, value.len, 0, NULL);
-    return json_is_object(*ret) ? 0 : err_set(reterr, -EINVAL, "the value is no JSON object");
+    return json_is_object(*ret) ? 0 : err_set(reterr, -EINVAL, "the value is not a JSON object");
 }
 
 static int bad_field(const struct reader *r, struct err *reterr)

@@ -72,7 +72,8 @@ static int read_section(struct ini *ini, char *line, struct err *reterr)
     char *header = trim(strsep(&line, "]") + 1);
 
     if (line == NULL || !is_end(line)) {
-        return refuse(ini, "a section is a line with its name in brackets, and no more", reterr);
+        return refuse(
+            ini, "a section must be a line with its name in brackets, and no more", reterr);
     }
     for (char *c = header; isalpha((unsigned char)*c); c++) {
         *c = (char)tolower((unsigned char)*c);

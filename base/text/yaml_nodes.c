@@ -53,7 +53,7 @@ static const char *advice(const struct builder *b)
         return "; indent with blanks, not tabs";
     }
     if (has_no_break) {
-        return "; a no-break space in or above this line is no blank";
+        return "; a no-break space in or above this line is not a blank";
     }
     if (line_has(line, ": {{")) {
         return "; braces need quotes, and no value is rendered";

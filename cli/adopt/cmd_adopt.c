@@ -79,7 +79,7 @@ static int check_name(struct adopt *a, const struct server *s)
     }
     if (fnmatch("*[!a-zA-Z0-9._-]*", name, 0) == 0 || fnmatch("[.-]*", name, 0) == 0) {
         return err_set(&a->x.error, -EINVAL,
-            "%s: '%s' is no name for a host; set name in its decree.conf", s->from, name);
+            "%s: '%s' is not a valid name for a host; set name in its decree.conf", s->from, name);
     }
     for (const struct server *other = a->x.servers; other < s; other++) {
         if (strcmp(other->survey.host, name) == 0) {

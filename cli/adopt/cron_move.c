@@ -280,8 +280,8 @@ static int read_crontab(struct moving *m, struct err *reterr)
             "the server has described no crontab; check the path, and upgrade Decree there");
     }
     if (fnmatch("*[!a-zA-Z0-9._-]*", m->cron->host, 0) == 0) {
-        return err_set(reterr, -EINVAL, "'%s' is no name for a host; set name in its decree.conf",
-            m->cron->host);
+        return err_set(reterr, -EINVAL,
+            "'%s' is not a valid name for a host; set name in its decree.conf", m->cron->host);
     }
     if (json_object_get(o->managed, o->top) != NULL) {
         return err_set(reterr, -EINVAL,

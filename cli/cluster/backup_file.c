@@ -234,7 +234,8 @@ int backup_parse(FILE *in, const char *name, struct backup *ret, struct err *ret
 
     if (fgets(first, sizeof(first), in) == NULL || strncmp(first, MAGIC, strlen(MAGIC)) != 0) {
         return err_set(reterr, -EINVAL,
-            "%s is no file of decree backup save. For a snapshot, see: decree help snapshot", name);
+            "%s is not a file of decree backup save. For a snapshot, see: decree help snapshot",
+            name);
     }
     if (strncmp(first, MAGIC VERSION, strlen(MAGIC VERSION)) != 0) {
         return err_set(

@@ -69,7 +69,7 @@ static int ask_member(struct saving *s, struct err *reterr)
     s->self = member_by_id(s->members, v3_uint(json_object_get(status, "header"), "member_id"));
     s->bytes = v3_uint(status, "dbSize");
     return r == 0 && s->self == NULL
-        ? err_set(reterr, V3_REFUSED, "this host is no member any more")
+        ? err_set(reterr, V3_REFUSED, "this host is no longer a member")
         : r;
 }
 

@@ -21,7 +21,8 @@ int cluster_name_check(const char *name, struct err *reterr)
     }
     if (!isalnum((uint8_t)name[0]) || name[n] != '\0') {
         return err_set(reterr, -EINVAL,
-            "\"%s\" is no name for a cluster: use up to %d letters, digits, - and _, and begin "
+            "\"%s\" is not a valid name for a cluster: use up to %d letters, digits, - and _, and "
+            "begin "
             "with a letter or a digit",
             name, CLUSTER_NAME_BYTES_MAX);
     }

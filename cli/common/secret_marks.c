@@ -55,7 +55,7 @@ int secret_marks_check(const char *prefix, struct err *reterr)
     for (size_t i = 0; i < mark.len; i++) {
         if (text == NULL || iscntrl(mark.data[i]) || mark.data[i] == '*') {
             return text_refuse_key(reterr, mark,
-                "a mark is the plain beginning of keys, in UTF-8, without * and control "
+                "a mark must be the plain beginning of keys, in UTF-8, without * and control "
                 "characters");
         }
     }
@@ -99,9 +99,10 @@ static int change(struct rpc *rpc, const char *prefix, bool is_wanted, struct er
             return r;
         }
         if (copy_without(strbuf_bytes(&before), prefix, &after) == is_wanted) {
-            return is_wanted ? 0
-                             : err_set(reterr, CMD_SAID_NO,
-                                   "\"%s\" is no mark; decree secret list shows the marks", prefix);
+            return is_wanted
+                ? 0
+                : err_set(reterr, CMD_SAID_NO,
+                      "\"%s\" is not a mark; decree secret list shows the marks", prefix);
         }
         if (is_wanted) {
             strbuf_printf(&after, "%s\n", prefix);

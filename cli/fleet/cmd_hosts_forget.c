@@ -33,7 +33,8 @@ static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
             found = found || i == 0;
             if (!found) {
                 hint_printf(stderr,
-                    "%s has lost its role, but its login is no certificate of a token. To end it, "
+                    "%s has lost its role, but its login is not a certificate of a token. To end "
+                    "it, "
                     "see: decree user list\n",
                     name);
             }

@@ -32,7 +32,8 @@ int groups_check_name(const char *group, struct err *reterr)
     }
     if (!isalnum((unsigned char)group[0]) || n > NAME_BYTES_MAX || group[n] != '\0') {
         return err_set(reterr, -EINVAL,
-            "\"%s\" is no name for a group: use up to %d letters, digits, - and _, and begin with "
+            "\"%s\" is not a valid name for a group: use up to %d letters, digits, - and _, and "
+            "begin with "
             "a letter or a digit",
             group, NAME_BYTES_MAX);
     }

@@ -19,7 +19,8 @@ int hold_order_read(const struct args *args, bool is_set, struct arena *memory,
         return err_set(reterr, -EINVAL, "say why, as in: -m 'incident 4711'");
     }
     if (strlen(message) > HOLD_REASON_BYTES_MAX) {
-        return err_set(reterr, -EINVAL, "--message has at most %d bytes", HOLD_REASON_BYTES_MAX);
+        return err_set(
+            reterr, -EINVAL, "--message may have at most %d bytes", HOLD_REASON_BYTES_MAX);
     }
     if (args_duration_within(args, FLAG_HOLD_FOR, &rule, &duration_ms, reterr) < 0) {
         return -EINVAL;

@@ -102,8 +102,8 @@ static bool add_tarball(struct installer *x)
     }
     if (glob(pattern, 0, NULL, &found) != 0 || is_of_other_release(x, found.gl_pathv[0]) ||
         !add_build(x, found.gl_pathv[0])) {
-        return install_fail(
-            "%s is no tarball of this release. --tarball takes decree-%s-linux-ARCHITECTURE.tar.gz",
+        return install_fail("%s is not a tarball of this release. --tarball takes "
+                            "decree-%s-linux-ARCHITECTURE.tar.gz",
             x->tarball, x->wish.release);
     }
     return true;

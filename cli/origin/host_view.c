@@ -148,7 +148,7 @@ static json_t *contents_of(const struct host_files *files, const struct rendered
         return json_string("(the file has a private key)\n");
     }
     if (bytes_count_byte(text, '\0') > 0) {
-        return json_sprintf("(%zu bytes that are no text)\n", text.len);
+        return json_sprintf("(%zu bytes that are not text)\n", text.len);
     }
     return masked_json(files, text);
 }

@@ -206,8 +206,8 @@ static int show_version(const struct cli *cli, const struct site_state *s, int64
 static int read_number(const struct args *args, int64_t *ret, struct err *reterr)
 {
     if (args->n_words > 0 && (number_parse(args->words[0], 10, ret) < 0 || *ret <= 0)) {
-        return err_set(reterr, -EINVAL, "\"%s\" is no number of a version; see decree site log",
-            args->words[0]);
+        return err_set(
+            reterr, -EINVAL, "\"%s\" is not a version number; see decree site log", args->words[0]);
     }
     return 0;
 }

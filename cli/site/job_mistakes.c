@@ -34,7 +34,7 @@ static int check_zone(const char *zone, struct err *reterr)
         return UNTESTED;
     }
     return err_set(
-        reterr, -EINVAL, "its last word is no time zone; see timedatectl list-timezones");
+        reterr, -EINVAL, "its last word is not a time zone; see timedatectl list-timezones");
 }
 
 /* Counts from 1970: a job may stay in a site after its last due time. */
@@ -90,7 +90,7 @@ static int check_first_word(const char *word, struct err *reterr)
     }
     if (strpbrk(word, "=(*") != NULL || names_find(of_shell, ARRAY_SIZE(of_shell), word) >= 0) {
         return err_set(
-            reterr, -EINVAL, "'%s' is no program; add shell = yes to this section", word);
+            reterr, -EINVAL, "'%s' is not a program; add shell = yes to this section", word);
     }
     return 0;
 }

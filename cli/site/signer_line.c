@@ -155,7 +155,7 @@ int signer_line_parse(struct bytes line, struct signer_line *ret, struct err *re
          n++) {
         if (n == ARRAY_SIZE(before)) {
             return err_set(reterr, -EINVAL,
-                "this is no line of a .pub file, of allowed_signers or of authorized_keys. Copy "
+                "this is not a line of a .pub file, of allowed_signers or of authorized_keys. Copy "
                 "such a line, or begin a comment with #");
         }
         before[n] = word;

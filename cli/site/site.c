@@ -550,12 +550,13 @@ int site_check_sizes(const struct site *s, struct err *reterr)
     }
     if (bytes > SITE_BYTES_MAX && !s->has_large_files) {
         return err_set(reterr, -EINVAL,
-            "a site has at most %d MiB; for %d MiB, set large_files = yes in " SITE_CONF_FILE,
+            "a site may have at most %d MiB; for %d MiB, set large_files = yes in " SITE_CONF_FILE,
             SITE_BYTES_MAX >> 20, SITE_LARGE_BYTES_MAX >> 20);
     }
     if (bytes > SITE_LARGE_BYTES_MAX && site_is_signed(s)) {
         return err_set(reterr, -EINVAL,
-            "a site has at most %d MiB, also with large_files; give its services narrower keys",
+            "a site may have at most %d MiB, also with large_files; give its services narrower "
+            "keys",
             SITE_LARGE_BYTES_MAX >> 20);
     }
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {

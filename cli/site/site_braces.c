@@ -94,7 +94,8 @@ static void check_file(struct site *s, const struct tree_entry *file)
         place = xasprintf("%s:%d: ", path, ini.line);
         advice = is_surely_wrong(&ini) ? &s->warnings : &s->notes;
         strbuf_printf(drop_fault(s, place) ? &s->faults : advice,
-            "%s%s is no template, so {{…}} stays text; write the text itself, or render the value "
+            "%s%s is not a template, so {{…}} stays text; write the text itself, or render the "
+            "value "
             "into a file\n",
             place, ini.name);
     }

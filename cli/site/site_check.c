@@ -368,7 +368,7 @@ static int open_out(const char *path, struct err *reterr)
     }
     cleanup_close_(&fd);
     return err_set(reterr, -EINVAL,
-        "--out: %s is no new or empty directory; remove it, or name another", path);
+        "--out: %s is not a new or empty directory; remove it, or name another", path);
 }
 
 int site_write_file(int directory, const char *path, struct bytes contents, mode_t mode)
@@ -418,7 +418,7 @@ static json_t *describe_file(const struct rendered_file *x, struct mask *mask)
     }
     text = strlen(strbuf_cstr(&masked)) == masked.len ? json_string(strbuf_cstr(&masked)) : NULL;
     return text != NULL ? text
-                        : json_sprintf("(%zu bytes that are no UTF-8 text)\n", x->contents.len);
+                        : json_sprintf("(%zu bytes that are not UTF-8 text)\n", x->contents.len);
 }
 
 static void collect_files(

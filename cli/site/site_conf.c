@@ -88,7 +88,7 @@ static int set_stale(struct site *s, struct ini_value v, int line _unused_, stru
     s->refuses_stale = strcasecmp(v.text, "error") == 0;
     return s->refuses_stale || strcasecmp(v.text, "warning") == 0
         ? 0
-        : err_set(reterr, -EINVAL, "stale_checkout is warning or error");
+        : err_set(reterr, -EINVAL, "stale_checkout must be warning or error");
 }
 
 static int set_after_rollback(
@@ -97,7 +97,7 @@ static int set_after_rollback(
     s->refuses_returns = strcasecmp(v.text, "error") == 0;
     return s->refuses_returns || strcasecmp(v.text, "warning") == 0
         ? 0
-        : err_set(reterr, -EINVAL, "after_rollback is warning or error");
+        : err_set(reterr, -EINVAL, "after_rollback must be warning or error");
 }
 
 static int set_max_failures(
@@ -105,7 +105,8 @@ static int set_max_failures(
 {
     return amount_parse(v.text, &s->max_failures)
         ? 0
-        : err_set(reterr, -EINVAL, "max_failures is a number of hosts, or a share such as 5%%");
+        : err_set(
+              reterr, -EINVAL, "max_failures must be a number of hosts, or a share such as 5%%");
 }
 
 static int set_large_files(
@@ -114,7 +115,7 @@ static int set_large_files(
     const int meaning = ini_boolean(v.text);
 
     s->has_large_files = meaning == 1;
-    return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "large_files is yes or no");
+    return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "large_files must be yes or no");
 }
 
 static int set_remove_files(
@@ -123,7 +124,7 @@ static int set_remove_files(
     const int meaning = ini_boolean(v.text);
 
     s->removes_files = meaning == 1;
-    return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "remove_files is yes or no");
+    return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "remove_files must be yes or no");
 }
 
 static int name_option(int rc, const char *name, struct err *reterr)

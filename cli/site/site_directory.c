@@ -37,7 +37,7 @@ static const struct rule {
     {SITE_DEFAULTS_DIRECTORY "/*.yaml", USE_TAKE, NULL},
     {SITE_DEFAULTS_DIRECTORY "/*.[yj]*", USE_WARN, "rename it so that it ends in .yaml"},
     {"*/" SITE_DEFAULTS_DIRECTORY, USE_WARN,
-        "a site has a single " SITE_DEFAULTS_DIRECTORY ", at its top"},
+        "a site must have a single " SITE_DEFAULTS_DIRECTORY ", at its top"},
     {"hosts/*/*", USE_REFUSE, "the values of a host are in hosts/NAME.yaml"},
     {"*/" SITE_VALUES_DIRECTORY "/.*", USE_IGNORE, NULL},
     {"*/" SITE_VALUES_DIRECTORY "/*.yaml", USE_TAKE, NULL},
@@ -61,7 +61,7 @@ static const struct rule {
     {"defaults.y*ml", USE_WARN, "defaults are in " SITE_DEFAULTS_DIRECTORY "/NAME.yaml"},
     {"host_vars", USE_WARN, "the values of a host are in hosts/NAME.yaml"},
     {"group_vars", USE_WARN, "the values of a group are in GROUP/values.yaml"},
-    {"*/conf.d/*.y*ml", USE_WARN, "a service is an INI file, NAME.conf"},
+    {"*/conf.d/*.y*ml", USE_WARN, "a service must be an INI file, NAME.conf"},
     {"*/*", USE_MENTION, NULL},
     {"*.y*ml", USE_MENTION, NULL},
     {"*[Ss]igners*", USE_MENTION, NULL},
@@ -181,10 +181,10 @@ static int read_file(struct reading *r, const FTSENT *e, const char *path, struc
     note_service(r, e, path, rule->use);
     if (rule->use != USE_TAKE && !hides_files(e)) {
         if (rule->use == USE_MENTION && r->mentions++ < MENTIONS_MAX) {
-            text_printf(stderr, "decree: %s is no part of the site\n", e->fts_path);
+            text_printf(stderr, "decree: %s is not part of the site\n", e->fts_path);
         } else if (rule->use == USE_WARN && r->mentions++ < MENTIONS_MAX) {
             strbuf_printf(
-                &r->site->strays, "%s: this is no part of the site; %s\n", path, rule->remedy);
+                &r->site->strays, "%s: this is not part of the site; %s\n", path, rule->remedy);
         }
         return 0;
     }
@@ -248,7 +248,7 @@ static void mention_unused_copy(struct reading *r, const FTSENT *e, const char *
 
     if (is_of_hosts && e->fts_name[0] != '.' && r->mentions++ < MENTIONS_MAX) {
         text_printf(stderr,
-            "decree: %s is no part of the site. A copy in GROUP/hosts/HOST/ has the same path as "
+            "decree: %s is not part of the site. A copy in GROUP/hosts/HOST/ has the same path as "
             "in GROUP/files/, and a service names it\n",
             e->fts_path);
     }
@@ -317,12 +317,12 @@ static int check_is_site(const struct reading *r, const char *path, struct err *
 {
     if (!r->has_service && r->inner_site != NULL) {
         return err_set(reterr, -EINVAL,
-            "%s is no site: it has no GROUP/conf.d/NAME.conf. Did you mean %s?", path,
+            "%s is not a site: it has no GROUP/conf.d/NAME.conf. Did you mean %s?", path,
             r->inner_site);
     }
     if (r->site->files.n == 0) {
         return err_set(reterr, -EINVAL,
-            "%s is no site: it has neither GROUP/conf.d/NAME.conf nor " SITE_VALUES_FILE
+            "%s is not a site: it has neither GROUP/conf.d/NAME.conf nor " SITE_VALUES_FILE
             "; decree init DIR writes a small site",
             path);
     }

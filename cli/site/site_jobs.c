@@ -92,7 +92,7 @@ static void lint_job(struct site *s, const struct service_file *f)
 
     if (strstr(job->run, SERVICE_HOST_NAME) != NULL) {
         strbuf_printf(
-            &s->notes, "%s: run is no template, so " SERVICE_HOST_NAME " stays text\n", place);
+            &s->notes, "%s: run is not a template, so " SERVICE_HOST_NAME " stays text\n", place);
     }
     if (job_shell_is_known(job->shell)) {
         lint_shell_line(s, f, place);

@@ -58,8 +58,8 @@ static int add_key(struct site *s, struct bytes line, struct err *reterr)
         return 0;
     }
     if (all->keys.n == SIGNERS_MAX) {
-        return err_set(reterr, -EINVAL, "a site has at most %d signers; let CI sign for the others",
-            SIGNERS_MAX);
+        return err_set(reterr, -EINVAL,
+            "a site may have at most %d signers; let CI sign for the others", SIGNERS_MAX);
     }
     while (signer.name.len > 0 && name.len < NAME_BYTES_MAX) {
         text_escape_one(&name, &signer.name);

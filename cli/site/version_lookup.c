@@ -12,7 +12,7 @@ int versions_find(const struct versions *v, const char *word, size_t back,
 
     if (word != NULL && number_parse(word, 10, &number) < 0) {
         return err_set(
-            reterr, -EINVAL, "\"%s\" is no number of a version; see decree site log", word);
+            reterr, -EINVAL, "\"%s\" is not a version number; see decree site log", word);
     }
     *ret = versions_get(v, number);
     if (*ret != NULL) {

@@ -26,7 +26,8 @@ int ssh_check_host(const char *host, struct err *reterr)
         return 0;
     }
     return err_set(reterr, -EINVAL,
-        "'%s' is no host for ssh: write web1 or ann@10.0.0.5, and put options into ~/.ssh/config",
+        "'%s' is not a host for ssh: write web1 or ann@10.0.0.5, and put options into "
+        "~/.ssh/config",
         host);
 }
 

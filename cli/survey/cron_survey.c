@@ -186,7 +186,7 @@ int cron_survey_take(struct cron_survey *s, struct originals *o, struct err *ret
 
     if (o->top_dir != NULL || o->n != 1) {
         return err_set(
-            reterr, -EINVAL, "%s is no regular file; --jobs takes a single crontab", o->top);
+            reterr, -EINVAL, "%s is not a regular file; --jobs takes a single crontab", o->top);
     }
     if (!has_right_owner_and_mode(o->files)) {
         return err_set(reterr, -EINVAL,

@@ -140,7 +140,7 @@ static const char *why_variable_holds(const struct judging *j, const struct cron
         return "changes the time in some crons, but not in Debian's";
     }
     if (is_path && !is_plain_path(line->value)) {
-        return "is no plain absolute path";
+        return "is not a plain absolute path";
     }
     return why_not_passed(j, assignment);
 }

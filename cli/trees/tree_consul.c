@@ -65,7 +65,7 @@ static const char *add_entry(struct consul_trees *t, const json_t *entry, struct
         return "has no \"value\" in base64";
     }
     if (!read_flags(field(entry, "flags", "Flags"), &flags)) {
-        return "has \"flags\" that are no number from 0 to 2^64-1";
+        return "has \"flags\" that are not a number from 0 to 2^64-1";
     }
     strbuf_printf(&key, "/%s", name);
     if (selection_has(s, strbuf_bytes(&key), &e.key)) {
@@ -96,7 +96,7 @@ int tree_consul_parse(struct consul_trees *ret, struct bytes text, const char *n
     (void)long_numbers_quote(strbuf_bytes(&plain), &safe);
     list = json_loads(strbuf_cstr(&safe), JSON_REJECT_DUPLICATES, &error);
     if (!json_is_array(list)) {
-        shown = text_escaped(bytes_str(list == NULL ? error.text : "this is no list"));
+        shown = text_escaped(bytes_str(list == NULL ? error.text : "this is not a list"));
         return err_set(reterr, -EINVAL, "%s:%d: %s; expected the JSON of consul kv export", name,
             MAX(error.line, 1), shown);
     }

@@ -72,7 +72,7 @@ static int set_port(struct announce_spec *s, const char *text, struct err *reter
     long port = strtol(text, &end, 10);
 
     if (*end != '\0' || port < 1 || port > UINT16_MAX) {
-        return err_set(reterr, -EINVAL, "\"%s\" is no port: use a number from 1 to 65535", text);
+        return err_set(reterr, -EINVAL, "\"%s\" is not a port: use a number from 1 to 65535", text);
     }
     s->port = (uint16_t)port;
     return 0;
@@ -85,7 +85,7 @@ static int judge_check(const char *text, struct err *reterr)
 
     return host != NULL ? 0
                         : err_set(reterr, -EINVAL,
-                              "\"%s\" is no check: use tcp, a path as /health, or a URL as "
+                              "\"%s\" is not a check: use tcp, a path as /health, or a URL as "
                               "http://127.0.0.1:8080/health or tcp://127.0.0.1:5432",
                               text);
 }

@@ -35,7 +35,7 @@ void consul_tell_failure(struct consul *c, const char *subject, const struct v3_
     } else if (r->error != NULL) {
         strbuf_append_str(&text, r->error);
     } else if (r->status == 200 || r->status == 404) {
-        strbuf_append_str(&text, "this is no answer of Consul's API; is the port right?");
+        strbuf_append_str(&text, "this is not an answer of Consul's API; is the port right?");
     } else {
         strbuf_printf(&text, "status %ld ", r->status);
         strbuf_append(&text, line.data, MIN(line.len, (size_t)ERROR_BYTES_MAX));

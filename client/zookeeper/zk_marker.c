@@ -61,7 +61,7 @@ int zk_prefix_check(const char *prefix, struct err *reterr)
         return 0;
     }
     return err_set(reterr, -EINVAL,
-        "\"%s\" is no prefix for znodes: write a path with a slash at each end, such as /zk/",
+        "\"%s\" is not a prefix for znodes: write a path with a slash at each end, such as /zk/",
         prefix);
 }
 

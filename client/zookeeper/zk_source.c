@@ -216,7 +216,8 @@ static int walk(struct link *l, struct zk_source *s, struct err *reterr)
         }
         if (error == ZK_BAD_ARGUMENTS || (error == ZK_NO_NODE && i == 0)) {
             return err_set(reterr, -EINVAL, "%.200s %s", path,
-                error == ZK_NO_NODE ? "does not exist" : "is no valid path of at most 4096 bytes");
+                error == ZK_NO_NODE ? "does not exist"
+                                    : "is not a valid path of at most 4096 bytes");
         }
         if (error == ZK_OK && n.stat.owner == 0) {
             s->nodes[kept++] = n;

@@ -276,7 +276,7 @@ static int read_item(struct reader *r, struct hcl *around, int depth)
 
     *h = (struct hcl){.type = HCL_STRING, .line = line_of(r)};
     if (depth > HCL_DEPTH_MAX || ++r->n_values > HCL_VALUES_MAX) {
-        return err_set(r->reterr, -EINVAL, "%s:%d: a file has at most %d levels and %d values",
+        return err_set(r->reterr, -EINVAL, "%s:%d: a file may have at most %d levels and %d values",
             r->file, h->line, HCL_DEPTH_MAX, HCL_VALUES_MAX);
     }
     return around->type == HCL_LIST ? read_value(r, h, depth) : read_pair(r, h, depth);
@@ -301,7 +301,8 @@ int hcl_parse(const char *file, struct bytes saved, struct hcl *ret, struct err 
 
     *ret = (struct hcl){.line = 1};
     if (saved.len > HCL_TEXT_MAX) {
-        return err_set(reterr, -EINVAL, "%s:1: a file has at most %d bytes", file, HCL_TEXT_MAX);
+        return err_set(
+            reterr, -EINVAL, "%s:1: a file may have at most %d bytes", file, HCL_TEXT_MAX);
     }
     if (saved_text_decode(saved, file, &text, reterr) < 0) {
         return -EINVAL;

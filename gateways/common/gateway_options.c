@@ -274,7 +274,8 @@ int gateway_option_number(
     long long number = strtoll(text, &end, 10);
 
     if (end == text || *end != '\0' || number < min || number > max) {
-        (void)err_set(reterr, -EINVAL, "\"%s\" is no whole number from %d to %d", text, min, max);
+        (void)err_set(
+            reterr, -EINVAL, "\"%s\" is not a whole number from %d to %d", text, min, max);
         return gateway_option_blame(o, name, reterr);
     }
     return (int)number;

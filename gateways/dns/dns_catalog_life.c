@@ -70,7 +70,7 @@ int dns_catalog_start(
         return keeps_silent;
     }
     if (strchr(datacenter, '.') != NULL || !dns_name_parse(bytes_str(datacenter), &c->datacenter)) {
-        (void)err_set(reterr, -EINVAL, "\"%s\" is no single word, as dc1", datacenter);
+        (void)err_set(reterr, -EINVAL, "\"%s\" is not a single word, as dc1", datacenter);
         return gateway_option_blame(o, "datacenter", reterr);
     }
     if (dns_server_add_option(server, o, "catalog-domains", dns_catalog_answer, c, reterr) < 0) {

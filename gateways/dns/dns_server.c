@@ -55,7 +55,8 @@ int dns_server_add_option(struct dns_server *s, const struct gateway_options *o,
         struct dns_name name;
 
         if (!dns_name_parse(bytes_str(texts.items[i]), &name)) {
-            (void)err_set(reterr, -EINVAL, "\"%s\" is no domain, as site.internal", texts.items[i]);
+            (void)err_set(
+                reterr, -EINVAL, "\"%s\" is not a domain, as site.internal", texts.items[i]);
             return gateway_option_blame(o, option, reterr);
         }
         known = dns_domains_find(&s->domains, dns_name_bytes(&name));

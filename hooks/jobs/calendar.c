@@ -54,7 +54,7 @@ static int clean_words(struct bytes text, char **ret, struct err *reterr)
         strbuf_append_str(&clean, " UTC");
     }
     if (clean.len > CALENDAR_BYTES_MAX) {
-        return err_set(reterr, -EINVAL, "a calendar has at most %d bytes", CALENDAR_BYTES_MAX);
+        return err_set(reterr, -EINVAL, "a calendar may have at most %d bytes", CALENDAR_BYTES_MAX);
     }
     *ret = strbuf_take_cstr(&clean);
     return 0;

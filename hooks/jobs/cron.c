@@ -234,7 +234,8 @@ static int translate_fields(struct words w, struct strbuf *ret, struct err *rete
 
     if (w.n < FIELDS) {
         return err_set(reterr, -EINVAL,
-            "a schedule of cron has five fields: minute, hour, day of the month, month and day of "
+            "a schedule of cron must have five fields: minute, hour, day of the month, month and "
+            "day of "
             "the week");
     }
     for (enum field_id id = 0; id < FIELDS; id++) {
@@ -267,8 +268,8 @@ static int translate_word(struct bytes word, struct strbuf *ret, struct err *ret
         }
     }
     if (bytes_is(word, "@reboot")) {
-        return err_set(
-            reterr, -EINVAL, "@reboot is no time; write a [unit] with WantedBy=multi-user.target");
+        return err_set(reterr, -EINVAL,
+            "@reboot is not a time; write a [unit] with WantedBy=multi-user.target");
     }
     return err_set(reterr, -EINVAL,
         "the words of cron are @hourly, @daily, @midnight, @weekly, @monthly, @yearly and "

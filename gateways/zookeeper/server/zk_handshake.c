@@ -19,7 +19,7 @@ void zk_handshake_begin(struct zk_session *s, struct bytes packet)
     const struct zk_server *z = s->server;
 
     if (!zk_hello_decode(packet, &s->hello)) {
-        zk_conn_drop(&s->conn, "its first packet is no request for a session");
+        zk_conn_drop(&s->conn, "its first packet is not a request for a session");
         return;
     }
     zk_conn_consume(&s->conn);

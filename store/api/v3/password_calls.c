@@ -116,7 +116,7 @@ static void set_password(struct exchange *ex)
         rpc_call_store(ex, rpc->request, &ex->arena, ex->intake.call_bytes);
     } else if (strlen(*f.password) > PASSWORD_BYTES_MAX) {
         rpc_end(ex, GRPC_INVALID_ARGUMENT,
-            "a password has at most 72 bytes: bcrypt ignores everything behind");
+            "a password may have at most 72 bytes: bcrypt ignores everything behind");
     } else if (strlen(*f.password) < api_options(ex)->password_bytes_min) {
         _cleanup_free_ char *text = xasprintf(
             "the password is too short: choose at least %zu bytes (--password-min-length)",

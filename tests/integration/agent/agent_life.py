@@ -471,7 +471,7 @@ class Configuration(unittest.TestCase):
             h.service(mode="0999")
             h.hup()
             s = h.wait_status("config-error")
-            self.assertIn("app.conf:6: mode is octal", s["error"])
+            self.assertIn("app.conf:6: mode must be octal", s["error"])
             h.put("/app/v", "two")
             h.wait_file("two\n")
             h.service(template='new {{getv "/app/v"}}\n')

@@ -57,7 +57,7 @@ class Secrets(Case):
             h.put("/db/pw", "unmarked")
             found = journal_bytes(h)
             self.assertTrue(b"unmarked" in found and b"hunter2" not in found)
-            self.says(run(h, "secret", "remove", "/db/"), 1, "no mark")
+            self.says(run(h, "secret", "remove", "/db/"), 1, "not a mark")
 
     def test_export_import_and_edit_keep_secrets_without_showing_them(self):
         with Host() as h:

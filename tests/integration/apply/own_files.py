@@ -187,7 +187,7 @@ class Offline(unittest.TestCase):
     def test_a_copy_without_a_source_is_named(self):
         self.folder.write({"web/hosts/h1/etc/app": "misplaced", "web/hosts/h1/c~": "leftover"})
         said = self.folder.run("check", "--strict")
-        self.assertEqual(re.findall(r"site/(\S+) is no part of the site", said), ["web/hosts/h1/etc"])
+        self.assertEqual(re.findall(r"site/(\S+) is not part of the site", said), ["web/hosts/h1/etc"])
 
 
 if __name__ == "__main__":

@@ -103,7 +103,7 @@ class TwoClusters(Laptop):
         self.assertIn("is production, not staging", self.sh("decree apply site -y --to staging", 2, DECREE_LOGIN=login))
         self.assertIn("is production, not staging", self.production.run("put", "/a", "b", "--to", "staging", code=2))
         self.assertIn("choose with --to", self.sh("decree apply site -y", 2))
-        self.assertIn("no name for a cluster", self.sh("decree apply site -y --to ''", 2))
+        self.assertIn("not a valid name for a cluster", self.sh("decree apply site -y --to ''", 2))
         self.assertIn("only for production, staging", self.sh("decree apply site -y --to prod", 2))
         self.sh("cp -R site other; rm -r other/clusters other/site.conf")
         for flag in "", "--to production":
@@ -156,7 +156,7 @@ class OneCluster(Laptop):
         self.write({"clusters/values.yaml": "web: {a: group}\n", "clusters/notes.yaml": "[", "clusters/list.json": "["})
         lab.join("a", groups="clusters")
         self.sh("decree site check site --strict")
-        self.assertIn("notes.yaml is no part of the site", lab.apply())
+        self.assertIn("notes.yaml is not part of the site", lab.apply())
         self.assertEqual(lab.files(), ["v1 group"])
 
     def test_the_values_of_a_cluster_lie_between_the_site_and_its_groups(self):

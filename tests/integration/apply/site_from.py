@@ -187,7 +187,7 @@ class Answers(SourceCase):
 
     def test_mistakes_leave_no_trace(self):
         self.rejects("must be absolute", "localhost:etc")
-        self.rejects("no host for ssh", "a b:/etc")
+        self.rejects("not a host for ssh", "a b:/etc")
         (self.bin / "ssh.answer").write_text('decree-survey={"path": "')
         self.rejects("incomplete", "localhost:/etc/a")
 
@@ -251,7 +251,7 @@ class Guards(SourceCase):
     def test_it_overwrites_nothing(self):
         self.rejects("No such file", self.source / "missing")
         self.rejects("overlaps", self.site.folder)
-        self.rejects("no name for a group", self.source, "--group", "../x")
+        self.rejects("not a valid name for a group", self.source, "--group", "../x")
         self.site.write({"web/templates/shop/private.tmpl": "ours"})
         self.rejects("private.tmpl exists", self.source)
         self.site.write({"web/templates/shop/private.tmpl": None}).run("init", "--from", self.source)

@@ -62,9 +62,9 @@ MISTAKES = [
     (MAIN, "/web/workers", "/wbe/workers", None, "did you mean /web/workers"),
     (MAIN, "{{end}}", "{{endfor}}", None, "write end"),
     (MAIN, WORKERS, '{{first (value "/web/redirects")}}', None, "index LIST 0"),
-    *((CONF, old, '{{value "/web/workers"}}' if name != "env" else "R='{{value \"/web/workers\"}}'", None, f"{name} is no template")
+    *((CONF, old, '{{value "/web/workers"}}' if name != "env" else "R='{{value \"/web/workers\"}}'", None, f"{name} is not a template")
       for name, old in (("env", "REGION=north"), ("dir", "/srv"), ("dest", "/etc/main.conf"), ("reload", "true"), ("on", "03:30"))),
-    (CONF, "nginx -t", "nginx '{{value \"/web/workers\"}}'", None, "check is no template"),
+    (CONF, "nginx -t", "nginx '{{value \"/web/workers\"}}'", None, "check is not a template"),
 ]
 
 
@@ -124,8 +124,8 @@ class Messages(unittest.TestCase):
         site = SiteFolder(self, "text", "web: {a: 1}", "mode = 0644")
         site.write({"web/conf.d/b.conf": "[service]\nkeys = /db\nreload = echo {{value \"/db\"}}\nverify = grep {{hostname}} x\n"})
         said = site.run("check")
-        self.assertRegex(said, r"(?m)^warning: web/conf.d/b.conf:3: reload is no template")
-        self.assertRegex(said, r"(?m)^note: web/conf.d/b.conf:4: verify is no template")
+        self.assertRegex(said, r"(?m)^warning: web/conf.d/b.conf:3: reload is not a template")
+        self.assertRegex(said, r"(?m)^note: web/conf.d/b.conf:4: verify is not a template")
         self.assertRegex(site.write({"values.yaml": "a: ["}).run("check", code=2), r"(?m)^mistake: ")
 
     def test_no_source_line_has_an_unmarked_password(self):

@@ -93,7 +93,7 @@ class Answers(BakeCase):
         self.assertIn("is unchanged", lab.apply())
         self.assertRegex(lab.run("why"), "^No service has failed\n\nA plan has failed")  # the dry run above
         self.assertIn("no version 9", lab.run("site", "log", "9", code=SAID_NO))
-        self.assertIn("no number", lab.run("site", "log", "x", code=USAGE))
+        self.assertIn("not a version number", lab.run("site", "log", "x", code=USAGE))
         self.assertIn("no host", lab.run("hosts", "show", "a*", code=SAID_NO))
 
     def test_status_shows_a_running_apply_and_its_hosts(self):

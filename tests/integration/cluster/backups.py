@@ -222,7 +222,7 @@ class Backups(BackupCase):
             for source, *words in (plain, name), (encrypted, name, "-i", key), (key, encrypted, "-i", name):
                 self.assertIn("is intact", run(self.m1, "backup", "status", *words, stdin=self.pipe(source)))
         self.assertIn("both", run(self.m1, "backup", "status", "-", "-i", "-", code=2))
-        self.assertIn("standard input is no file of", run(self.m1, "backup", "status", "-", code=2))
+        self.assertIn("standard input is not a file of", run(self.m1, "backup", "status", "-", code=2))
         self.m1.root("put", "/web/a", "later")
         self.m1.stop()
         run(self.m1, "backup", "restore", "-", "-i", key, "--yes", stdin=self.pipe(encrypted))
@@ -250,7 +250,7 @@ class Backups(BackupCase):
         flipped = [good[:at] + bytes([good[at] ^ 1]) + good[at + 1:] for at in (30, 200, len(good) - 600)]
         for text, code, cause in (
                 *((text, 1, "damaged") for text in (*flipped, good[:-1], good + b"\n", good.replace(b"\n", b"\r\n"))),
-                (b"", 2, "is no file of"), (good.split(b"\n", 2)[2], 2, "snapshot"),
+                (b"", 2, "is not a file of"), (good.split(b"\n", 2)[2], 2, "snapshot"),
                 (good.replace(b"backup 1", b"backup 2", 1), 2, "newer version")):
             bad.write_bytes(text)
             said = run(self.m1, "backup", "restore", str(bad), "--data-dir", f"{self.folder}/new", code=code)

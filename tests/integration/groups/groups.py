@@ -119,7 +119,7 @@ class Secured(Case):
 
     def test_root_moves_hosts_and_members_between_groups(self):
         old = self.join("old", self.m.token("--agent", "--read", "/web/"))
-        for words, text in (("hosts", "old"), "another name"), (("a/b", "old"), "no name for a group"), \
+        for words, text in (("hosts", "old"), "another name"), (("a/b", "old"), "not a valid name for a group"), \
                            (("web", "old", "typo"), "no user of the host typo"):
             self.refused(self.m.attempt("group", "add", *words), text)
         self.assertEqual(self.groups(), {})

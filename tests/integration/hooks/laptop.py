@@ -101,7 +101,7 @@ class Laptop(unittest.TestCase):
         self.type_in(re.search("run: (.*)", self.type_in("decreed-agent --conf-dir . --check-config", code=1))[1])
         self.start()
         until(LIMIT_S, "the hook has failed", lambda: "commands run in /, so write" in self.type_in("decree why", None), 0.1)
-        self.assertIn("relative.conf:3: dest is the absolute path of a file; this is 'a'. Write the whole path", self.type_in("decree why"))
+        self.assertIn("relative.conf:3: dest must be the absolute path of a file; this is 'a'. Write the whole path", self.type_in("decree why"))
         self.assertIn("put -- before the command", self.type_in("decree lock demo echo hello", code=2))
         self.assertIn("start decreed --conf-dir DIR", self.type_in("decree init site && decree apply site --yes", code=None))
 

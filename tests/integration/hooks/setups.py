@@ -111,7 +111,7 @@ class Local(unittest.TestCase):
         h.service("program", check="no-such-program")
         h.write("conf/conf.d/directory.conf", f"[file f]\nsrc = owner.tmpl\ndest = {h.dest('no/such')}\n")
         h.start()
-        for name, state, words in (("value", "config-error", "value.conf:2: setup is no template"),
+        for name, state, words in (("value", "config-error", "value.conf:2: setup is not a template"),
                                    ("owner", "config-error", "owner.conf:6: .*no user 'no-such-user'.*setup"),
                                    ("program", "check-failed", "missing program.*setup"), ("directory", "write-failed", "create it with a setup")):
             self.assertRegex(h.wait_status(state, name)["error"], words)

@@ -23,8 +23,8 @@ class Check(unittest.TestCase):
     @unittest.skipUnless(shutil.which("systemd-analyze"), "needs systemd")
     def test_a_wrong_time_is_a_mistake(self):
         for on, words in (("25:00", "systemd rejects"), ("dayly", "systemd rejects"), ("*-02-30", "never comes"),
-                          ("0 3 1 * mon", "either day"), ("@reboot", r"\[unit]"), ("0 3 * * * Europe/Berln", "no time zone"),
-                          ("0 0 3 * * MON", "no time zone"), ("/at/cron", "0 to 59"), ("/at/time", "systemd rejects")):
+                          ("0 3 1 * mon", "either day"), ("@reboot", r"\[unit]"), ("0 3 * * * Europe/Berln", "not a time zone"),
+                          ("0 0 3 * * MON", "not a time zone"), ("/at/cron", "0 to 59"), ("/at/time", "systemd rejects")):
             self.expect(2, f"a.conf:[12]: .*{words}", on=on)
         for on in "2020-01-01", "/at/good", "03:30 Europe/Berlin":
             self.expect(0, "^2 files checked", on=on)
@@ -50,7 +50,7 @@ class Check(unittest.TestCase):
         self.expect(0, "note: .*write %", 'date "+\\%F"\nshell = yes')
         self.expect(0, "note: .*ASCII", "a\nuser = \uff52oot")
         for run in 'a {{value "/at/good"}}', "a '{{ getv \"/a.b\" }}'\nshell = yes":
-            self.expect(1, "warning: web/conf.d/a.conf:3: run is no template", run)
+            self.expect(1, "warning: web/conf.d/a.conf:3: run is not a template", run)
 
     def test_words_of_bash_get_a_note_under_sh(self):
         for run in "a &>/dev/null", "a&>>/log", "source /env && a", "if a; then source ~/env; fi":

@@ -123,7 +123,7 @@ class SignedRun(Run):
         else:
             done = self.lab.store.attempt("rollback", str(number), env=self.log_in())
             told = done.stdout + done.stderr
-            assert done.returncode != 0 and re.search("no present signer has signed|is no signer on this host", told), told
+            assert done.returncode != 0 and re.search("no present signer has signed|is not a signer on this host", told), told
             self.check()
             self.apply_site(site)
 

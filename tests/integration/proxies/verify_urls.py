@@ -208,7 +208,7 @@ class Site(Case):
         lab = self.lab
         lab.join("a")
         self.serve(lambda _: f"{lab.folder}/a/app")
-        for more, files, cause in (("", {"values.yaml": "web/a: hidden/x\n"}, "no host name"),
+        for more, files, cause in (("", {"values.yaml": "web/a: hidden/x\n"}, "not a host name"),
                                    ("live = /web", {"values.yaml": "web/a: hidden\n"}, "a live key"),
                                    ("", {"site.conf": "unsigned = /web/\n"}, "an unsigned key")):
             lab.write({**self.with_domain("/web/a", more), **files})
@@ -279,7 +279,7 @@ class Site(Case):
     def test_site_check_names_a_wrong_url_and_a_proxy_without_any(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app", more="verify = http://a/ htps://b/")})
-        self.assertIn("app.conf:5: verify: 'htps://b/' is no valid URL", lab.run("site", "check", str(lab.site), code=2))
+        self.assertIn("app.conf:5: verify: 'htps://b/' is not a valid URL", lab.run("site", "check", str(lab.site), code=2))
         lab.write({"web/conf.d/app.conf": "[service]\nreload = systemd:reload nginx\n[file a]\nsrc = app\ndest = /a\nkeys = /web\n"})
         self.assertRegex(lab.run("site", "check", "--strict", str(lab.site)), "note: web/conf.d/app.conf: .*verify = ")
 

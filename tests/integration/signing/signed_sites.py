@@ -347,13 +347,13 @@ class SignersFile(unittest.TestCase):
 
     def test_a_mistake_has_its_place_and_remedy(self):
         folder = self.site.folder
-        for line, cause in ((self.bob[:50], "cut off"), (self.bob.strip() + self.ann, "two keys"), ("this is bob " + self.bob, "no line of a .pub"),
+        for line, cause in ((self.bob[:50], "cut off"), (self.bob.strip() + self.ann, "two keys"), ("this is bob " + self.bob, "not a line of a .pub"),
                             ((folder / "bob").read_text(), "private key"), ("ssh-dss AAAAB3NzaC1kc3M=", "type ssh-dss.*-t ed25519"),
                             (make_key(folder / "r", "-t", "rsa", "-b", "1024"), "2048 bits")):
             self.assertRegex(self.site.write({"signers": self.ann + line}).run("check", code=MISTAKE), f"signers:2: .*{cause}")
         self.assertIn("has no key", self.site.write({"signers": "# nobody\n"}).run("check", code=MISTAKE))
         self.assertIn("clusters = production", self.site.write({"signers": self.ann, "site.conf": ""}).run("check", code=MISTAKE))
-        self.assertIn("signers.txt is no part", self.site.write({"signers": None, "signers.txt": self.ann}).run("check"))
+        self.assertIn("signers.txt is not part", self.site.write({"signers": None, "signers.txt": self.ann}).run("check"))
 
     def test_no_limit_is_dropped_among_other_options(self):
         chance = random.Random(1)

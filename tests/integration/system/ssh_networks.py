@@ -148,7 +148,7 @@ class Networks(SshCase):
         _, web2 = self.begin(2)
         web2.run("install /dev/stdin /usr/local/bin/uname", input='#!/bin/sh\n[ "$1" = -m ] && echo aarch64 || /bin/uname "$@"\n')
         self.assertIn("--tarball FILE", self.install("web1 web2", 1))
-        self.assertIn("no tarball of this release", self.type("tar -cf wrong.tar .ssh; new/install-hosts --tarball wrong.tar web2", 1))
+        self.assertIn("not a tarball of this release", self.type("tar -cf wrong.tar .ssh; new/install-hosts --tarball wrong.tar web2", 1))
         self.type("cp -a new arm; mv arm/sbin/decreed arm/share/daemon; touch arm/share/decree/arm; "
                   """sed -i '/^glibc=/i mv $here/share/daemon $here/sbin/decreed' arm/install""")
         self.laptop.run("cat >/home/ann/arm/sbin/decreed", input=struct.pack("<18sH44x", b"\x7fELF\2\1", EM_AARCH64), text=False)

@@ -119,7 +119,7 @@ class Tunnel(unittest.TestCase):
             self.assertIn(remedy, self.type("get", "/a", "--ssh", host, code=UNREACHABLE))
         self.assertIn("host key is unknown", self.type("login", self.token(self.lab, "bob"), "--ssh", "stranger", code=UNREACHABLE))
         self.assertIn("Install OpenSSH", self.type("get", "/a", PATH="/nonexistent", code=UNREACHABLE))
-        self.assertIn("no host for ssh", self.type("get", "/a", "--ssh=-oProxyCommand=x", code=2))
+        self.assertIn("not a host for ssh", self.type("get", "/a", "--ssh=-oProxyCommand=x", code=2))
         self.lab.store.stop()
         self.assertIn("add --ssh HOST", self.type("get", "/a", DECREE_SSH="none", code=UNREACHABLE))
 

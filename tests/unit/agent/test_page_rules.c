@@ -8,12 +8,13 @@
 
 TEST(pages, a_wrong_url_gets_its_cause)
 {
-    static const char *const rows[][2] = {{"htp://a/", "no valid URL"}, {"http:/a", "no valid URL"},
-        {"http:///a", "no valid URL"}, {"tcp://a:1", "no valid URL"},
-        {"http://a:99999/", "no valid URL"}, {"http://a/ | grep ok", "'|' is no valid URL"},
-        {"http://a/,http://b/", "put a blank"}, {"http://ann:secret@a/", "has a login"},
-        {"http://a/ 99", "from 200 to 599"}, {"http://a/ 2xx", "from 200 to 599"},
-        {"http://a/ 200 301", "a single status"}, {"http://a/{{value \"/p\"}}", "in its host name"},
+    static const char *const rows[][2] = {{"htp://a/", "not a valid URL"},
+        {"http:/a", "not a valid URL"}, {"http:///a", "not a valid URL"},
+        {"tcp://a:1", "not a valid URL"}, {"http://a:99999/", "not a valid URL"},
+        {"http://a/ | grep ok", "'|' is not a valid URL"}, {"http://a/,http://b/", "put a blank"},
+        {"http://ann:secret@a/", "has a login"}, {"http://a/ 99", "from 200 to 599"},
+        {"http://a/ 2xx", "from 200 to 599"}, {"http://a/ 200 301", "a single status"},
+        {"http://a/{{value \"/p\"}}", "in its host name"},
         {"http://a:{{value \"/p\"}}", "in its host name"},
         {"http://{{getv \"/p\"}}", "in its host name"}, {"http://a/{{stamp}}", "no stamp"},
         {"http://b\xc3\xbc/", "xn--"}};

@@ -86,7 +86,7 @@ TEST(service, live_and_own_keys_lie_within_the_keys_of_its_files)
         FILE_A "keys = /web# note\n", "a.conf:5: the value of 'keys' seems to end in a comment");
     assert_refused("[file a]\ndest = /etc/a; note\n", "a.conf:2: the value of 'dest' seems to end");
     assert_refused(FILE_A "keys = /web/*\n", "a.conf:5: a key stands for all keys below it");
-    assert_refused("[service]\nmin_keys = 2\n" FILE_A, "a.conf:2: min_keys is a key and a number");
+    assert_refused("[service]\nmin_keys = 2\n" FILE_A, "a.conf:2: min_keys must be a key and a number");
 }
 
 TEST(service, every_name_is_taken)
@@ -210,8 +210,8 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
     assert_refused("[files]\n", "a.conf:1: the section needs a name of its own, as [files main]");
     assert_refused("[servic]\n", "a.conf:1: unknown section [servic]; there are [service],");
     assert_refused("[fil e]\n", "a.conf:1: unknown section [fil e]; there are [service],");
-    assert_refused("[service\n", "a.conf:1: a section is a line with its name");
-    assert_refused("[service] x\n", "a.conf:1: a section is a line with its name");
+    assert_refused("[service\n", "a.conf:1: a section must be a line with its name");
+    assert_refused("[service] x\n", "a.conf:1: a section must be a line with its name");
     assert_refused("[service]\n[service]\n", "a.conf:2: there is a second section [service]");
     assert_refused("[service]\nrelaod = x\n",
         "a.conf:2: unknown name 'relaod', did you mean 'reload'? [service] knows check, reload,");
@@ -235,12 +235,12 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
 
 TEST(service, wrong_values_are_refused)
 {
-    assert_refused(FILE_A "mode = 0800\n", "a.conf:5: mode is octal, 0000 to 0777; this is '0800'");
-    assert_refused(FILE_A "mode = -1\n", "a.conf:5: mode is octal");
-    assert_refused(FILE_A "mode = 4755\n", "a.conf:5: mode is octal, 0000 to 0777; a config");
-    assert_refused(FILE_A "owner = nobody-here\n", "a.conf:5: owner is the name of a user");
-    assert_refused(FILE_A "owner = 4294967295\n", "a.conf:5: owner is the name of a user");
-    assert_refused(FILE_A "group = no-such-group\n", "a.conf:5: group is the name of a group");
+    assert_refused(FILE_A "mode = 0800\n", "a.conf:5: mode must be octal, 0000 to 0777; this is '0800'");
+    assert_refused(FILE_A "mode = -1\n", "a.conf:5: mode must be octal");
+    assert_refused(FILE_A "mode = 4755\n", "a.conf:5: mode must be octal, 0000 to 0777; a config");
+    assert_refused(FILE_A "owner = nobody-here\n", "a.conf:5: owner must be the name of a user");
+    assert_refused(FILE_A "owner = 4294967295\n", "a.conf:5: owner must be the name of a user");
+    assert_refused(FILE_A "group = no-such-group\n", "a.conf:5: group must be the name of a group");
     assert_refused(FILE_A "keys = /a,,/b\n", "a.conf:5: an empty key between commas");
     assert_refused(FILE_A "keys = \"/a\n", "a.conf:5: a quote is not closed");
     assert_refused(FILE_A "keys = /a /b\n", "a.conf:5: '/a /b' may be one key or several");
@@ -257,16 +257,16 @@ TEST(service, wrong_values_are_refused)
         "a.conf:3: systemd:reload takes the name of one unit");
     assert_refused("[service]\ncheck = systemd:restart a\n" FILE_A,
         "a.conf:2: systemd:restart belongs to reload");
-    assert_refused("[service]\nshell = sure\n", "a.conf:2: shell is yes or no; this is 'sure'");
+    assert_refused("[service]\nshell = sure\n", "a.conf:2: shell must be yes or no; this is 'sure'");
     assert_refused(
-        "[service]\ndrift = fix\n", "a.conf:2: drift is repair or report; this is 'fix'");
+        "[service]\ndrift = fix\n", "a.conf:2: drift must be repair or report; this is 'fix'");
     assert_refused(
-        "[service]\nshrink_max = 50\n", "a.conf:2: shrink_max is a share from 0% to 100%");
-    assert_refused("[service]\nshrink_max = 101%\n", "a.conf:2: shrink_max is a share from 0% to");
-    assert_refused("[service]\nrollout = 0\n", "a.conf:2: rollout is canary, all,");
-    assert_refused("[service]\nrollout = 101%\n", "a.conf:2: rollout is canary, all,");
-    assert_refused("[service]\nrollout = 2x\n", "a.conf:2: rollout is canary, all,");
-    assert_refused("[service]\norder = a/b\n", "a.conf:2: order is a label");
+        "[service]\nshrink_max = 50\n", "a.conf:2: shrink_max must be a share from 0% to 100%");
+    assert_refused("[service]\nshrink_max = 101%\n", "a.conf:2: shrink_max must be a share from 0% to");
+    assert_refused("[service]\nrollout = 0\n", "a.conf:2: rollout must be canary, all,");
+    assert_refused("[service]\nrollout = 101%\n", "a.conf:2: rollout must be canary, all,");
+    assert_refused("[service]\nrollout = 2x\n", "a.conf:2: rollout must be canary, all,");
+    assert_refused("[service]\norder = a/b\n", "a.conf:2: order must be a label");
     assert_refused("[service]\ncheck_timeout = 0\n", "a.conf:2: check_timeout is more than 0");
     assert_refused(
         "[service]\nquiet_min = 5\n", "a.conf:2: quiet_min: \"5\" has no unit; write 5ms");
@@ -292,11 +292,11 @@ TEST(service, each_file_has_one_path)
     for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
         _cleanup_free_ char *file = xasprintf("[file a]\ndest = %s\n", wrong[i]);
 
-        assert_refused(file, "a.conf:2: dest is the absolute path of a file; this is '");
+        assert_refused(file, "a.conf:2: dest must be the absolute path of a file; this is '");
     }
     memset(long_name, 'x', SERVICE_FILE_NAME_MAX + 1);
     text = xasprintf("[file a]\ndest = /%s\n", long_name);
-    assert_refused(text, "a.conf:2: dest is the absolute path of a file");
+    assert_refused(text, "a.conf:2: dest must be the absolute path of a file");
 }
 
 TEST(service, a_word_may_contain_a_number_sign)

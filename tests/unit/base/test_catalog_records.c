@@ -18,7 +18,7 @@ static int add(struct catalog_view *v, const char *key, const char *value, struc
 static void a_bad_record_is_left_out_with_its_cause(void **state _unused_)
 {
     static const char *const rows[][3] = {
-        {"web/n/i", "[]", "no JSON object"},
+        {"web/n/i", "[]", "not a JSON object"},
         {"web/n/i", "{\"service\":\"db\"}", "differs"},
         {"web/n/i;", "{\"service\":\"web\"}", "service id"},
         {"web//i", "{\"service\":\"web\"}", "node name"},

@@ -129,7 +129,7 @@ TEST(crontab, a_line_that_would_change_stays_with_its_reason)
     const struct {
         const char *text, *reason;
         bool is_malformed;
-    } rows[] = {{"@reboot a", "no time", false}, {"0 0 1 * mon a", "either day", false},
+    } rows[] = {{"@reboot a", "not a time", false}, {"0 0 1 * mon a", "either day", false},
         {"61 * * * * a", "minute", true}, {"* * * *", "neither", true},
         {"* * * * * * a", "neither", true}, {"A=", "neither", true}, {"A='b' c", "neither", true},
         {"@daily pgrep a || a &", "background", false}, {"@daily sh -c 'a &'", "background", false},

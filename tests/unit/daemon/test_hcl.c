@@ -80,10 +80,10 @@ static void expect_repeated(const char *piece, size_t n, const char *wanted)
 
 TEST(hcl, input_past_a_limit_is_refused)
 {
-    expect_repeated("a{", 10000, "f:1: a file has at most 32 levels");
-    expect_repeated("a ", 10000, "f:1: a file has at most 32 levels");
-    expect_repeated("a{}", HCL_VALUES_MAX + 1, "f:1: a file has at most 32 levels and 200000");
-    expect_repeated("        ", HCL_TEXT_MAX / 8 + 1, "f:1: a file has at most 4194304 bytes");
+    expect_repeated("a{", 10000, "f:1: a file may have at most 32 levels");
+    expect_repeated("a ", 10000, "f:1: a file may have at most 32 levels");
+    expect_repeated("a{}", HCL_VALUES_MAX + 1, "f:1: a file may have at most 32 levels and 200000");
+    expect_repeated("        ", HCL_TEXT_MAX / 8 + 1, "f:1: a file may have at most 4194304 bytes");
 }
 
 struct sample {

@@ -55,7 +55,7 @@ static const char *const own_cases[][2] = {
      "{{versionAtLeast \"v1.9\" \"1.10\"}} {{versionAtLeast \"22.04\" \"22.4\"}} {{versionAtLeast "
      "\"8\" \"8.0.1\"}}",
         "true true false true false"},
-    {"{{versionAtLeast \"\" \"1\"}}", "!begins with a digit"},
+    {"{{versionAtLeast \"\" \"1\"}}", "!must begin with a digit"},
 };
 
 static const char *const consul_cases[][2] = {
