@@ -8,6 +8,7 @@
 #include "log.h"
 #include "preview.h"
 #include "service_facts.h"
+#include "service_watches.h"
 #include "state_queue.h"
 
 static struct service_entry *find_with_guests(const struct service_set *set, const char *name)
@@ -89,20 +90,6 @@ static void leave(struct service_entry *e)
     runner_stop(e->runner);
 }
 
-static void on_file(void *data, const char *dest)
-{
-    const struct service_set *set = ((struct service_entry *)data)->set;
-
-    if (set->drift != NULL && !set_names_directory(dest)) {
-        drift_watch(set->drift, dest);
-    }
-}
-
-static void on_unit(void *data, const char *unit)
-{
-    crash_watch_add(((struct service_entry *)data)->set->crashes, unit);
-}
-
 static void on_status(void *data)
 {
     struct service_entry *e = data;
@@ -110,7 +97,7 @@ static void on_status(void *data)
 
     for (size_t i = 0; !e->is_leaving && i < e->feed->s->n_files; i++) {
         if (e->feed->s->files[i].tree == NULL) {
-            on_file(e, e->feed->s->files[i].dest);
+            service_watches_add_file(e, e->feed->s->files[i].dest);
         }
     }
     set->on_status(set->data, take_outcome(e));
@@ -261,139 +248,6 @@ static struct wanted_paths *wanted_paths(void *data)
     const struct service_entry *e = data;
 
     return e->is_dropped ? NULL : e->set->paths;
-}
-
-/* ---- setups ---- */
-
-static bool is_in_circle(
-    const struct service_entry *own, const struct service_entry *e, enum setup_circle circle)
-{
-    if (circle == SETUPS_ALL) {
-        return true;
-    }
-    if (e == own || e->feed->is_held != own->feed->is_held) {
-        return false;
-    }
-    if (!e->feed->is_held && service_set_awaits_version(e) != NULL) {
-        return false;
-    }
-    return circle == SETUPS_OF_OTHERS || strcmp(e->name, own->name) < 0;
-}
-
-static bool has_due_setup(void *data, enum setup_circle circle)
-{
-    const struct service_entry *own = data;
-
-    service_set_for_each_with_guests (e, own->set) {
-        if (!e->is_leaving && runner_has_due_setup(e->runner) && is_in_circle(own, e, circle)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_setups(void *data)
-{
-    service_set_for_each_with_guests (e, ((const struct service_entry *)data)->set) {
-        if (runner_has_setup(e->runner)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool on_setups_tick(struct setups *all)
-{
-    bool is_waiting = false;
-
-    service_set_for_each_with_guests (e, container_of(all, struct service_set, setups)) {
-        is_waiting = runner_poll_setup(e->runner) || is_waiting;
-    }
-    return is_waiting;
-}
-
-static void on_setups_news(struct setups *all)
-{
-    struct service_set *set = container_of(all, struct service_set, setups);
-
-    set->on_status(set->data, true);
-}
-
-static void init_setups(struct service_set *set)
-{
-    set->setups = (struct setups){
-        .command = set->runners.command, .on_tick = on_setups_tick, .on_news = on_setups_news};
-    setups_init(&set->setups, set->o->state_dir);
-    if (set->o->preview == PREVIEW_NONE && !set->o->sync_only) {
-        set->runners.setups = &set->setups;
-    }
-}
-
-/* ---- crashes ---- */
-
-/* A dependent may belong to another service, which must not count its retries either. */
-static void on_crash(void *data, const char *unit)
-{
-    struct service_set *set = data;
-    bool is_retry = false;
-
-    service_set_for_each_with_guests (e, set) {
-        is_retry = runner_take_retry(e->runner, unit) || is_retry;
-    }
-    service_set_for_each_with_guests (e, set) {
-        runner_take_crash(e->runner, unit, is_retry);
-    }
-}
-
-static void watch_units(const struct service_set *set, const struct service *s)
-{
-    _cleanup_str_list_ struct str_list units = service_units(s, UNIT_ANY_VERB);
-
-    for (size_t i = 0; i < units.n; i++) {
-        crash_watch_add(set->crashes, units.items[i]);
-    }
-}
-
-/* ---- files on this host ---- */
-
-static bool is_same_file(const struct service_file *f, const char *directory, const char *name)
-{
-    const char *dest_name = strrchr(f->dest, '/') + 1;
-    size_t len = (size_t)(dest_name - 1 - f->dest);
-
-    if (f->each != NULL && set_names_directory(f->dest)) {
-        _cleanup_free_ char *path = xasprintf("%s/%s", directory, name != NULL ? name : dest_name);
-        _cleanup_free_ char *member = set_name_in(f->dest, path);
-
-        return member != NULL;
-    }
-    return strlen(directory) == len && memcmp(f->dest, directory, len) == 0 &&
-        (name == NULL || f->each != NULL || strcmp(dest_name, name) == 0);
-}
-
-static void on_file_changed(void *data, const char *directory, const char *name)
-{
-    service_set_for_each (e, (struct service_set *)data) {
-        for (size_t i = 0; i < e->feed->s->n_files && !e->is_touched; i++) {
-            e->is_touched = is_same_file(&e->feed->s->files[i], directory, name);
-        }
-    }
-}
-
-/* A busy service is looked at later. */
-static bool on_files_settled(void *data)
-{
-    bool all = true;
-
-    service_set_for_each (e, (struct service_set *)data) {
-        e->is_touched = e->is_touched && !e->feed->is_held; /* a cycle follows the release */
-        if (e->is_touched && cycle_is_at_rest(runner_cycle(e->runner))) {
-            e->is_touched = false;
-            runner_tell(e->runner, (struct cycle_event){.kind = EVENT_EDIT});
-        }
-        all = all && !e->is_touched;
-    }
-    return all;
 }
 
 /* ---- the configuration ---- */
@@ -551,7 +405,7 @@ void service_set_add_dropped(struct service_set *set, const struct service *s)
     struct service_entry *e = add_entry(set, service_ref(s));
 
     e->is_dropped = true;
-    watch_units(set, s);
+    service_watches_add_units(set, s);
     runner_configure(e->runner);
 }
 
@@ -560,7 +414,7 @@ static void take_service(struct service_set *set, struct service **s)
     struct service_entry *e = find_with_guests(set, (*s)->name);
 
     apply_options(set->o, *s);
-    watch_units(set, *s);
+    service_watches_add_units(set, *s);
     if (e == NULL) {
         runner_configure(add_entry(set, TAKE_PTR(*s))->runner);
         return;
@@ -712,7 +566,7 @@ struct service_entry *service_set_hold(struct service_set *set, const struct ser
         e = add_entry(set, service_ref(s));
         e->is_guest = true;
     }
-    watch_units(set, s);
+    service_watches_add_units(set, s);
     e->was_off = e->feed->s->is_off;
     runner_hold(e->runner);
     return e;
@@ -775,7 +629,6 @@ void service_set_configure(struct service_set *set, struct services_config *c_co
 
 void service_set_init(struct service_set *set)
 {
-    static const struct drift_handler handler = {on_file_changed, on_files_settled};
     const struct agent_options *o = set->o;
     struct runner_env *env = &set->runners;
 
@@ -784,19 +637,13 @@ void service_set_init(struct service_set *set)
     env->others_write = others_write;
     env->awaits_version = awaits_version;
     env->wanted_paths = wanted_paths;
-    env->has_due_setup = has_due_setup;
-    env->has_setups = has_setups;
     env->announced = announced;
     env->on_step = on_step;
     env->on_status = on_status;
-    env->on_file = on_file;
-    env->on_unit = on_unit;
     env->on_condition = on_condition;
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;
-    init_setups(set);
-    set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
-    set->crashes = !o->once ? crash_watch_new(env->command.loop, on_crash, set) : NULL;
+    service_watches_start(set);
 }
 
 void service_set_stop(struct service_set *set)

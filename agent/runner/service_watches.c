@@ -1,0 +1,167 @@
+#include "service_watches.h"
+
+#include "service_facts.h"
+
+/* ---- setups ---- */
+
+static bool is_in_circle(
+    const struct service_entry *own, struct service_entry *e, enum setup_circle circle)
+{
+    if (circle == SETUPS_ALL) {
+        return true;
+    }
+    if (e == own || e->feed->is_held != own->feed->is_held) {
+        return false;
+    }
+    if (!e->feed->is_held && e->set->runners.awaits_version(e) != NULL) {
+        return false;
+    }
+    return circle == SETUPS_OF_OTHERS || strcmp(e->name, own->name) < 0;
+}
+
+static bool has_due_setup(void *data, enum setup_circle circle)
+{
+    const struct service_entry *own = data;
+
+    service_set_for_each_with_guests (e, own->set) {
+        if (!e->is_leaving && runner_has_due_setup(e->runner) && is_in_circle(own, e, circle)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_setups(void *data)
+{
+    service_set_for_each_with_guests (e, ((const struct service_entry *)data)->set) {
+        if (runner_has_setup(e->runner)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool on_setups_tick(struct setups *all)
+{
+    bool is_waiting = false;
+
+    service_set_for_each_with_guests (e, container_of(all, struct service_set, setups)) {
+        is_waiting = runner_poll_setup(e->runner) || is_waiting;
+    }
+    return is_waiting;
+}
+
+static void on_setups_news(struct setups *all)
+{
+    struct service_set *set = container_of(all, struct service_set, setups);
+
+    set->on_status(set->data, true);
+}
+
+static void init_setups(struct service_set *set)
+{
+    set->setups = (struct setups){
+        .command = set->runners.command, .on_tick = on_setups_tick, .on_news = on_setups_news};
+    setups_init(&set->setups, set->o->state_dir);
+    if (set->o->preview == PREVIEW_NONE && !set->o->sync_only) {
+        set->runners.setups = &set->setups;
+    }
+}
+
+/* ---- crashes ---- */
+
+/* A dependent may belong to another service, which must not count its retries either. */
+static void on_crash(void *data, const char *unit)
+{
+    struct service_set *set = data;
+    bool is_retry = false;
+
+    service_set_for_each_with_guests (e, set) {
+        is_retry = runner_take_retry(e->runner, unit) || is_retry;
+    }
+    service_set_for_each_with_guests (e, set) {
+        runner_take_crash(e->runner, unit, is_retry);
+    }
+}
+
+static void on_unit(void *data, const char *unit)
+{
+    crash_watch_add(((struct service_entry *)data)->set->crashes, unit);
+}
+
+void service_watches_add_units(const struct service_set *set, const struct service *s)
+{
+    _cleanup_str_list_ struct str_list units = service_units(s, UNIT_ANY_VERB);
+
+    for (size_t i = 0; i < units.n; i++) {
+        crash_watch_add(set->crashes, units.items[i]);
+    }
+}
+
+/* ---- files on this host ---- */
+
+void service_watches_add_file(void *data, const char *dest)
+{
+    const struct service_set *set = ((struct service_entry *)data)->set;
+
+    if (set->drift != NULL && !set_names_directory(dest)) {
+        drift_watch(set->drift, dest);
+    }
+}
+
+static bool is_same_file(const struct service_file *f, const char *directory, const char *name)
+{
+    const char *dest_name = strrchr(f->dest, '/') + 1;
+    size_t len = (size_t)(dest_name - 1 - f->dest);
+
+    if (f->each != NULL && set_names_directory(f->dest)) {
+        _cleanup_free_ char *path = xasprintf("%s/%s", directory, name != NULL ? name : dest_name);
+        _cleanup_free_ char *member = set_name_in(f->dest, path);
+
+        return member != NULL;
+    }
+    return strlen(directory) == len && memcmp(f->dest, directory, len) == 0 &&
+        (name == NULL || f->each != NULL || strcmp(dest_name, name) == 0);
+}
+
+static void on_file_changed(void *data, const char *directory, const char *name)
+{
+    service_set_for_each (e, (struct service_set *)data) {
+        for (size_t i = 0; i < e->feed->s->n_files && !e->is_touched; i++) {
+            e->is_touched = is_same_file(&e->feed->s->files[i], directory, name);
+        }
+    }
+}
+
+/* A busy service is looked at later. */
+static bool on_files_settled(void *data)
+{
+    bool all = true;
+
+    service_set_for_each (e, (struct service_set *)data) {
+        e->is_touched = e->is_touched && !e->feed->is_held; /* a cycle follows the release */
+        if (e->is_touched && cycle_is_at_rest(runner_cycle(e->runner))) {
+            e->is_touched = false;
+            runner_tell(e->runner, (struct cycle_event){.kind = EVENT_EDIT});
+        }
+        all = all && !e->is_touched;
+    }
+    return all;
+}
+
+/* ---- life ---- */
+
+void service_watches_start(struct service_set *set)
+{
+    static const struct drift_handler handler = {on_file_changed, on_files_settled};
+    const struct agent_options *o = set->o;
+    struct runner_env *env = &set->runners;
+
+    env->has_due_setup = has_due_setup;
+    env->has_setups = has_setups;
+    env->on_file = service_watches_add_file;
+    env->on_unit = on_unit;
+    init_setups(set);
+    set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
+    set->crashes = !o->once ? crash_watch_new(env->command.loop, on_crash, set) : NULL;
+}
