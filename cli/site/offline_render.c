@@ -131,7 +131,9 @@ static void note_unknowns(struct offline *o, const struct service *s)
         offline_note(o, s, "the hosts of groups; give them with --hosts");
     }
     if (may_read_secrets(o, s)) {
-        offline_note(o, s, "secrets; " SECRET_MASK " stands in, unless you add --secrets");
+        offline_note(o, s,
+            o->has_store ? "secrets, which you may not read; " SECRET_MASK " stands in"
+                         : "secrets; " SECRET_MASK " stands in, unless you add --secrets");
     }
 }
 
