@@ -4,7 +4,6 @@ set(layers ssh common wait keys trees locks catalog fleet site origin changeset 
 # library of their own so that unit tests can reach the parsers.
 decree_library(cli
     SOURCES
-        ssh/remote.c ssh/ssh_process.c ssh/tunnel.c ssh/tunnel_keeper.c
         common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
         common/child.c common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
@@ -30,7 +29,7 @@ decree_library(cli
         fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/group_overlap.c fleet/overview.c
         fleet/hosts_table.c fleet/last_change.c fleet/site_state.c fleet/site_words.c
         fleet/cluster_troubles.c fleet/cmd_services.c fleet/site_history.c fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
-        cluster/cmd_auth.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
+        cluster/cmd_auth.c cluster/cmd_connect.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
         cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
         cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
         cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
@@ -41,6 +40,7 @@ decree_library(cli
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
         PkgConfig::CRYPTO PkgConfig::YAML)
+add_subdirectory(ssh)
 add_subdirectory(site)
 add_subdirectory(origin)
 add_subdirectory(changeset)

@@ -148,6 +148,7 @@ const struct command_row commands[] = {
     {.command = &cmd_log_level},
 
     {.heading = "Users and permissions", .topic = "access", .command = &cmd_login},
+    {.command = &cmd_connect},
     {.command = &cmd_program_add},
     {.command = &cmd_user_add},
     {.command = &cmd_user_delete},

@@ -214,7 +214,7 @@ int main(int argc, char **argv)
     if (command == &cmd_help) {
         return help_explain(args.n_words, args.words);
     }
-    if (command == &cmd_install_hosts) { /* it finds its cluster by itself */
+    if (command == &cmd_install_hosts || command == &cmd_connect) { /* they need no login */
         return command->run(NULL, &args);
     }
     if ((command->traits & COMMAND_NEEDS_SITE) != 0 && site_place_check(&args, &e) < 0) {

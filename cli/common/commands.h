@@ -8,7 +8,7 @@
 #include "rpc.h"
 
 extern const struct command cmd_put, cmd_get, cmd_del, cmd_watch, cmd_txn, cmd_log;
-extern const struct command cmd_install_hosts;
+extern const struct command cmd_install_hosts, cmd_connect;
 extern const struct command cmd_export, cmd_import, cmd_edit, cmd_diff, cmd_revert;
 extern const struct command cmd_secret_add, cmd_secret_remove, cmd_secret_list, cmd_why;
 extern const struct command cmd_plan, cmd_plan_put, cmd_plan_del, cmd_plan_import, cmd_plan_txn;

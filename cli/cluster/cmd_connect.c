@@ -1,0 +1,68 @@
+/* decree connect: finds the name of this host and the store's client ports in decree.conf, which
+ * every user may read. cli/ssh/connect_server.c does the rest. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "commands.h"
+#include "connect_server.h"
+#include "this_host.h"
+
+enum { USUAL_CLIENT_PORT = 2379 };
+
+static void add_ports(struct connect_hello *hello, const char *urls)
+{
+    _cleanup_str_list_ struct str_list all = str_list_split(urls != NULL ? urls : "");
+
+    for (size_t i = 0; i < all.n; i++) {
+        _cleanup_address_ struct address address = {0};
+
+        if (address_parse(all.items[i], ADDRESS_ENDPOINT, &address, NULL) == 0) {
+            connect_hello_add_port(hello, address.port);
+        }
+    }
+}
+
+static struct connect_hello describe_this_host(void)
+{
+    struct this_host *host = this_host_new();
+    const char *name = this_host_setting(host, HOST_NAME);
+    struct connect_hello hello = {0};
+
+    (void)snprintf(hello.name, sizeof(hello.name), "%s", name != NULL ? name : address_host_name());
+    connect_hello_add_port(&hello, USUAL_CLIENT_PORT);
+    add_ports(&hello, this_host_setting(host, HOST_CLIENT_URLS));
+    add_ports(&hello, this_host_setting(host, HOST_ENDPOINTS));
+    this_host_free(host);
+    return hello;
+}
+
+static int run_connect(struct cli *cli _unused_, const struct args *args _unused_)
+{
+    const struct connect_hello hello = describe_this_host();
+    _cleanup_err_ struct err e = {0};
+    int r;
+
+    if (isatty(STDIN_FILENO) == 1) {
+        r = err_set(&e, -EINVAL,
+            "other commands run decree connect through ssh, and it is not for a terminal. To "
+            "reach the store through a server, run: decree login --ssh HOST");
+        return cmd_fail(r, &e);
+    }
+    r = connect_server_run(&hello);
+    if (r == -EPROTO) {
+        r = err_set(&e, r, "standard input does not come from decree; use --ssh HOST of a command");
+    } else if (r < 0) {
+        r = err_because(&e, r, "cannot create a pipe");
+    }
+    return r < 0 ? cmd_fail(r, &e) : EXIT_DONE;
+}
+
+const struct command cmd_connect = {
+    .name = "connect",
+    .summary = "carry the connections of a command that comes through SSH",
+    .details = "A command with --ssh runs this on the SSH host. It needs no privilege and no\n"
+               "login, and leads only to the store's client port: 2379, and the ports of\n"
+               "listen-client-urls and endpoints in decree.conf. To allow a key nothing else,\n"
+               "begin its line in authorized_keys with: restrict,command=\"decree connect\"\n",
+    .run = run_connect,
+};
