@@ -217,13 +217,25 @@ static const struct tls_error *tls_error_of(const struct v3_http_request *r)
     return NULL;
 }
 
+/* The tunnel lets TLS begin before it has reached the server. */
+static bool is_closed_by_tunnel(const struct v3_http_request *r)
+{
+    if (r->code == CURLE_SSL_CONNECT_ERROR) {
+        return tls_error_of(r) == NULL && strstr(r->error, "alert") == NULL;
+    }
+    return r->code == CURLE_PROXY;
+}
+
 static const char *error_of(const struct v3_http_request *r, bool sent)
 {
     long os_errno = 0;
 
     (void)curl_easy_getinfo(r->easy, CURLINFO_OS_ERRNO, &os_errno);
-    if (r->spec.proxy != NULL && (r->code == CURLE_PROXY || r->code == CURLE_COULDNT_CONNECT)) {
-        return r->code == CURLE_PROXY ? "the SSH host cannot connect there" : "ssh is not connected";
+    if (r->spec.proxy != NULL && is_closed_by_tunnel(r)) {
+        return "the SSH host cannot connect there";
+    }
+    if (r->spec.proxy != NULL && r->code == CURLE_COULDNT_CONNECT) {
+        return "ssh is not connected";
     }
     if (r->code == CURLE_COULDNT_CONNECT) {
         /* libcurl's own text names "localhost port 80" also for a unix socket. */
@@ -525,6 +537,9 @@ static void set_options(struct v3_http_request *r)
 
         (void)curl_easy_setopt(e, CURLOPT_PROXY, proxy);
         (void)curl_easy_setopt(e, CURLOPT_NOPROXY, ""); /* NO_PROXY must not bypass it */
+        if (address_is_tls(spec->url)) { /* see cli/ssh/connect_client.c */
+            (void)curl_easy_setopt(e, CURLOPT_PROXYUSERNAME, "tls");
+        }
     }
     set_tls(e, spec->tls);
     if (spec->ca_dir == NULL && spec->tls->ca == NULL && spec->tls->ca_text == NULL) {

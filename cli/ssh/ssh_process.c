@@ -96,6 +96,22 @@ static struct bytes find_cause(const char *errors)
     return cause.len > 0 ? cause : BYTES_LITERAL("ssh has ended");
 }
 
+bool ssh_has_refused_forwarding(const char *errors)
+{
+    return strstr(errors, "administratively prohibited") != NULL;
+}
+
+char *ssh_explain_no_route(const char *host, const char *refusal)
+{
+    struct bytes rest = bytes_str(refusal[0] != '\0' ? refusal : "no answer");
+    _cleanup_free_ char *cause = text_escaped(bytes_cut(&rest, '\n'));
+
+    return xasprintf("%s: decree connect fails there (%s), and sshd forbids forwarding. Install or "
+                     "upgrade Decree on that host, and begin the line of a restricted key with: "
+                     "restrict,command=\"decree connect\"",
+        host, cause);
+}
+
 char *ssh_explain(const char *host, const char *errors)
 {
     _cleanup_free_ char *cause = text_escaped(find_cause(errors));
@@ -113,13 +129,6 @@ char *ssh_explain(const char *host, const char *errors)
         return xasprintf("%s: its host key is unknown. Add the key to ~/.ssh/known_hosts, or "
                          "accept it once: ssh %s",
             host, host);
-    }
-    if (strstr(errors, "administratively prohibited") != NULL) {
-        return xasprintf(
-            "%s: sshd forbids forwarding. Allow it with AllowTcpForwarding local in sshd_config, "
-            "and for a restricted key with port-forwarding,permitopen=\"*:2379\" in "
-            "authorized_keys",
-            host);
     }
     return xasprintf(
         "%s: %s. Check the name, and make sure that this works: ssh %s", host, cause, host);

@@ -1,5 +1,5 @@
 /* A command uses one login at a time, and so one tunnel: a SOCKS proxy on a socket in a private
- * directory. tunnel_keeper.c runs its ssh. SSH hosts come only from the user, never from a token or
+ * directory. tunnel_keeper.c serves it. SSH hosts come only from the user, never from a token or
  * from the store. */
 #include "tunnel.h"
 
@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include "file.h"
+#include "route.h"
 #include "ssh_process.h"
 #include "tunnel_keeper.h"
 #include "v3.h"
@@ -25,7 +26,7 @@ static struct tunnel {
 static void close_tunnel(void)
 {
     if (tunnel.keeper > 0 && tunnel.owner == getpid()) {
-        (void)kill(tunnel.keeper, TUNNEL_END_SIGNAL);
+        (void)kill(tunnel.keeper, KEEPER_END_SIGNAL);
         (void)waitpid(tunnel.keeper, NULL, 0);
     }
     v3_use_proxy(NULL);
@@ -48,7 +49,9 @@ static int start_keeper(struct err *reterr)
         return err_because(reterr, -errno, "cannot start ssh");
     }
     if (tunnel.keeper == 0) {
-        tunnel_keeper_main(tunnel.owner, &hosts, tunnel.directory, ends[1]);
+        struct keeper k = keeper_begin(tunnel.owner, tunnel.directory, ends[1]);
+
+        tunnel_keeper_main(&k, &hosts, ends[1]);
     }
     (void)atexit(close_tunnel);
     (void)close(ends[1]);
@@ -140,7 +143,8 @@ const char *tunnel_socket(void)
 
 char *tunnel_explain(void)
 {
-    _cleanup_free_ char *host = load(TUNNEL_HOST), *errors = load(TUNNEL_ERRORS);
+    _cleanup_free_ char *host = load(TUNNEL_HOST), *errors = load(KEEPER_ERRORS);
+    _cleanup_free_ char *refusal = load(ROUTE_REFUSAL);
 
     if (host[0] == '\0') {
         return xstrdup(
@@ -149,8 +153,8 @@ char *tunnel_explain(void)
     if (access(tunnel.socket, F_OK) < 0) {
         return xasprintf("this command has lost its SSH connection to %s", host);
     }
-    if (strstr(errors, "administratively prohibited") != NULL) {
-        return ssh_explain(host, errors);
+    if (ssh_has_refused_forwarding(errors)) {
+        return ssh_explain_no_route(host, refusal);
     }
     return xasprintf(
         "the connections go through ssh %s, which must reach the members at these addresses", host);

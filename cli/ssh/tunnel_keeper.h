@@ -1,20 +1,17 @@
-/* The process that keeps an ssh running for a command's tunnel. */
+/* The process that keeps a command's tunnel open. */
 #ifndef DECREE_CLI_TUNNEL_KEEPER_H
 #define DECREE_CLI_TUNNEL_KEEPER_H
 
+#include "keeper.h"
 #include "str_list.h"
 
 /* The files in the tunnel's directory. */
-#define TUNNEL_SOCKET "s"
-#define TUNNEL_HOST "host"     /* the last connected host */
-#define TUNNEL_ERRORS "errors" /* of the last ssh */
+#define TUNNEL_SOCKET "s"  /* exists while a host is connected */
+#define TUNNEL_HOST "host" /* the last connected host */
 
 #define TUNNEL_READY "ready"
-#define TUNNEL_END_SIGNAL SIGUSR2
 
-/* Runs in a child of the command, until TUNNEL_END_SIGNAL or the command's end, and then removes
- * the directory. Writes TUNNEL_READY to report_fd, or else a line for each host, and closes it. */
-_noreturn_ void tunnel_keeper_main(
-    pid_t command, const struct str_list *hosts, const char *directory, int report_fd);
+/* Writes TUNNEL_READY to report_fd, or else a line for each host, and closes it. */
+_noreturn_ void tunnel_keeper_main(struct keeper *k, const struct str_list *hosts, int report_fd);
 
 #endif

@@ -90,13 +90,10 @@ class Networks(SshCase):
         self.assertIn("exit 0", self.type("cat said"))
         self.expect_site("again", members)
 
-    def test_forbidden_forwarding_is_not_ready(self):
+    def test_a_hardened_sshd_needs_no_change(self):
         web1, = self.begin(1)
         self.admit_only_ssh()
-        web1.run("echo AllowTcpForwarding no >/etc/ssh/sshd_config.d/closed.conf; systemctl restart ssh")
-        self.assertRegex(self.install("web1", 1), "(?s)not logged in.*AllowTcpForwarding")
-        self.assertNotIn("tokens", web1.run("/usr/local/bin/decree token list -o json").stdout)
-        web1.run("rm /etc/ssh/sshd_config.d/closed.conf; systemctl restart ssh")
+        web1.run("printf 'DisableForwarding yes\\nMaxSessions 2\\n' >/etc/ssh/sshd_config.d/closed.conf; systemctl restart ssh")
         self.three_commands("web1")
 
     def test_new_hosts_find_the_cluster_of_the_login(self):

@@ -1,103 +1,24 @@
-"""Commands reach the store through a real ssh and sshd on loopback. ssh_networks.py adds firewalls."""
+"""Commands reach the store through a real ssh and sshd on loopback. ssh_routes.py has rarer cases, and
+ssh_networks.py adds firewalls."""
 
-import contextlib
 import os
-import pathlib
-import pty
-import select
-import shutil
 import signal
 import socket
+import struct
 import subprocess
-import tempfile
-import unittest
 
-from cluster import decree, end_process, environment, free_ports, program, until
+from cluster import end_process, free_ports, until
 from local_page import LocalPage
 from secure_lab import read
 from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
+from sshd_lab import UNREACHABLE, SshdCase
 
-UNREACHABLE = 3
-KEYS = {"plain": "", "locked": "", "closed": "no-port-forwarding ", "ci": 'restrict,port-forwarding,permitopen="*:{port}",command="false" '}
-CLIENT = """Host dead
-    Port {dead}
-Host stranger
-    HostKeyAlias unknown
-Host behind
-    ProxyJump locked
-Host locked closed ci
-    IdentityFile {top}/%n
-Host * !locked !closed !ci
-    IdentityFile {top}/plain
-Host *
-    HostName 127.0.0.1
-    Port {port}
-    HostKeyAlias server
-    IdentitiesOnly yes
-    UserKnownHostsFile {top}/known_hosts
-    LogLevel ERROR
-    ControlMaster auto
-    ControlPath {top}/master-%n
-"""
-SERVER = "ListenAddress 127.0.0.1:{port}\nHostKey {top}/plain\nAuthorizedKeysFile {top}/keys\nStrictModes no\nPidFile none\n"
+OPEN, OPENED, CLOSE, BEAT = 1, 2, 5, 6
 
 
-def listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
-class Tunnel(unittest.TestCase):
-    def setUp(self):
-        self.lab = self.enterContext(SiteLab())
-        self.top = top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir="/tmp")))
-        port, dead = free_ports(2)
-        for name in KEYS:
-            subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "sesame" * (name == "locked"), "-f", top / name], check=True)
-        write_files(top, {
-            "config": CLIENT.format(top=top, port=port, dead=dead), "sshd_config": SERVER.format(top=top, port=port),
-            "keys": "".join(limits.format(port=self.lab.store.client_port) + read(top, f"{name}.pub") for name, limits in KEYS.items()),
-            "known_hosts": "server " + read(top, "plain.pub"),
-            "bin/ssh": f'#!/bin/sh\necho "$@" >>{top}/calls\nexec {shutil.which("ssh")} -F {top}/config "$@"\n'})
-        (top / "bin/ssh").chmod(0o755)
-        if os.geteuid() == 0:
-            os.makedirs("/run/sshd", exist_ok=True)
-        self.addCleanup(end_process, subprocess.Popen(["/usr/sbin/sshd", "-D", "-f", top / "sshd_config", "-E", top / "log"]))
-        until(LIMIT_S, "sshd listens", lambda: listens(port))
-        self.env = environment(HOME=str(top), TMPDIR=str(top), PATH=f"{top}/bin:{os.environ['PATH']}", NO_PROXY="*", DISPLAY="")
-        self.type("login", self.token(self.lab), "--ssh", "one,two")
-
-    def tearDown(self):
-        until(LIMIT_S, "no ssh and no socket is left", lambda: not self.clients() and not list(self.top.glob("decree-ssh-*")))
-
-    def token(self, lab, user="ann"):
-        return lab.root("token", "create", "--for", user, "--role", "root").split()[-1].strip("'")
-
-    def type(self, *words, code=0, **variables):
-        done = decree(*words, env={**self.env, **variables}, stderr=subprocess.STDOUT, start_new_session=True)
-        self.assertEqual(done.returncode, code, f"{words}\n{done.stdout}")
-        return done.stdout
-
-    def start(self, *words):
-        process = subprocess.Popen([program("decree"), *words], env=self.env, stdin=subprocess.DEVNULL, start_new_session=True)
-        self.addCleanup(end_process, process)
-        return process
-
-    def clients(self):
-        """The ids of this test's ssh processes."""
-        found = []
-        for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
-            with contextlib.suppress(OSError):
-                found += [int(path.parent.name)] * (f"{self.top}/config".encode() in path.read_bytes())
-        return found
-
-    def hosts_used_by(self, *words):
-        (self.top / "calls").unlink(missing_ok=True)
-        self.type(*words)
-        return [line.split()[-1] for line in read(self.top, "calls").splitlines()]
-
-    def test_each_command_runs_one_ssh_and_offline_commands_none(self):
+class Tunnel(SshdCase):
+    def test_each_command_logs_in_once_and_offline_commands_never(self):
         self.lab.join("a")
         site = str(self.lab.site)
         for words in (["apply", site, "--yes"], ["status"], ["hosts"], ["why", "/web/a"], ["show", "a"], ["lock", "x", "--", "true"], ["snapshot", "save", f"{self.top}/snapshot"],
@@ -115,12 +36,13 @@ class Tunnel(unittest.TestCase):
             self.assertEqual(len(self.clients()), 1)
 
     def test_each_failure_has_its_remedy(self):
-        for host, remedy in ("closed", "AllowTcpForwarding"), ("stranger", "host key is unknown"), ("dead", "this works: ssh dead"):
+        for host, remedy in ("closed", 'command="decree connect"'), ("stranger", "host key is unknown"), ("dead", "this works: ssh dead"):
             self.assertIn(remedy, self.type("get", "/a", "--ssh", host, code=UNREACHABLE))
         self.assertIn("host key is unknown", self.type("login", self.token(self.lab, "bob"), "--ssh", "stranger", code=UNREACHABLE))
         self.assertIn("Install OpenSSH", self.type("get", "/a", PATH="/nonexistent", code=UNREACHABLE))
         self.assertIn("not a host for ssh", self.type("get", "/a", "--ssh=-oProxyCommand=x", code=2))
         self.lab.store.stop()
+        self.assertIn("the SSH host cannot connect there", self.type("get", "/a", code=UNREACHABLE))
         self.assertIn("add --ssh HOST", self.type("get", "/a", DECREE_SSH="none", code=UNREACHABLE))
 
     def test_a_job_needs_only_a_restricted_key(self):
@@ -128,6 +50,30 @@ class Tunnel(unittest.TestCase):
         self.type("put", "/a", "b", DECREE_LOGIN=login, DECREE_SSH="ci", HOME="/nonexistent")
         self.type("put", "/a", "c", DECREE_LOGIN=login, DECREE_SSH="closed", HOME="/nonexistent", code=UNREACHABLE)
         self.assertEqual(self.lab.value("/a"), "b")
+
+    def test_one_login_is_enough_for_a_noisy_shell_and_for_keys_that_only_forward(self):
+        for host in "noisy", "old":
+            before = self.count_logins()
+            self.type("status", "--ssh", host)
+            self.assertEqual(self.count_logins() - before, 1, host)
+
+    def test_connect_leads_only_to_the_client_port(self):
+        with socket.create_server(("127.0.0.1", 0)) as other, subprocess.Popen(
+                ["ssh", "ci", "true"], env=self.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as ssh:
+            self.addCleanup(end_process, ssh)
+            self.assertEqual(ssh.stdout.readline().split()[1:], [b"a", b"2379", b"%d" % self.lab.store.client_port])
+            for stream, (port, answer) in enumerate([(other.getsockname()[1], CLOSE), (self.lab.store.client_port, OPENED)]):
+                os.write(ssh.stdin.fileno(), struct.pack("<BIII", OPEN, stream, port, 9) + b"127.0.0.1")
+                while (kind := ssh.stdout.read(13)[0]) == BEAT:
+                    pass
+                self.assertEqual(kind, answer)
+
+    def test_commands_open_and_use_the_shared_connection(self):
+        before = self.count_logins()
+        self.assertEqual(self.converse(["status", "--ssh", "shared-behind"], (b"passphrase", b"sesame\n")), 0)
+        self.type("status", "--ssh", "shared-behind")
+        subprocess.run(["ssh", "shared-behind", "true"], env=self.env, stdin=subprocess.DEVNULL, start_new_session=True, check=True)
+        self.assertEqual(self.count_logins() - before, 2)
 
     def test_a_login_begins_at_the_host_that_has_worked(self):
         self.assertEqual(self.hosts_used_by("login", "--ssh", "dead,two"), ["dead", "two"])
@@ -155,15 +101,15 @@ class Tunnel(unittest.TestCase):
     def test_the_next_host_takes_over(self):
         apply = self.start_bake("3s")
         os.kill(*self.clients(), signal.SIGKILL)
-        self.assertEqual((apply.wait(LIMIT_S), self.lab.versions(), read(self.top, "calls").split()[-1]), (0, [2, 1], "two"))
+        self.assertEqual((apply.wait(LIMIT_S), self.lab.versions(), self.logins()[-1]), (0, [2, 1], "two"))
 
     def test_a_host_that_denies_the_login_is_not_asked_again(self):
         holder = self.start("lock", "x", "--ttl", "5m", "--ssh", "ci,dead", "--", "sh", "-c", f"touch {self.top}/held; exec sleep 999")
         until(LIMIT_S, "the program runs", (self.top / "held").exists)
         write_files(self.top, {"keys": "", "calls": ""})
         os.kill(*self.clients(), signal.SIGKILL)
-        until(LIMIT_S, "three rounds have begun", lambda: read(self.top, "calls").split().count("dead") >= 3)
-        self.assertEqual(read(self.top, "calls").split().count("ci"), 1)
+        until(LIMIT_S, "three rounds have begun", lambda: self.logins().count("dead") >= 3)
+        self.assertEqual(self.logins().count("ci"), 1)
         holder.kill()
 
     def test_a_killed_command_leaves_no_ssh(self):
@@ -178,26 +124,6 @@ class Tunnel(unittest.TestCase):
         os.kill(*self.clients(), signal.SIGSTOP)
         self.lab.run("lock", "x", "--", "test", "!", "-e", f"/proc/{pid}")
         self.assertNotEqual(holder.wait(LIMIT_S), 0)
-
-    def converse(self, words, *dialogue):
-        """Runs a command at a terminal, and answers each prompt. Returns the exit code."""
-        pid, terminal = pty.fork()
-        if pid == 0:
-            signal.signal(signal.SIGINT, signal.SIG_DFL)
-            os.execve(program("decree"), ["decree", *words], self.env)
-        self.addCleanup(os.close, terminal)
-        for prompt, answer in dialogue:
-            shown = b""
-            while prompt not in shown:
-                self.assertTrue(select.select([terminal], [], [], LIMIT_S)[0], shown)
-                shown += os.read(terminal, 4096)
-            until(LIMIT_S, "the prompt reads, and so notices Ctrl-C", lambda: ") S " in read(pathlib.Path("/proc"), f"{os.tcgetpgrp(terminal)}/stat"))
-            os.write(terminal, answer)
-        with contextlib.suppress(OSError):  # the end of a terminal
-            while select.select([terminal], [], [], LIMIT_S)[0]:
-                shown += os.read(terminal, 4096)
-            self.fail(shown)
-        return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
     def test_prompts_work_also_for_a_jump_host_and_the_terminal_returns(self):
         self.assertEqual(self.converse(["apply", str(self.lab.site), "--ssh", "behind"], (b"passphrase", b"sesame\n"), (b"[y/N]", b"y\n")), 0)
