@@ -422,6 +422,11 @@ void coordinator_written(struct coordinator *c)
     move(c, PHASE_WRITTEN);
 }
 
+void coordinator_login_failed(struct coordinator *c)
+{
+    c->stop = c->stop == APPLY_GOES_ON ? APPLY_LOGIN_FAILED : c->stop;
+}
+
 void coordinator_fail(struct coordinator *c)
 {
     c->stop = c->stop == APPLY_GOES_ON ? APPLY_COMMAND_FAILED : c->stop;

@@ -48,6 +48,7 @@ enum apply_stop {
     APPLY_CANARY_FAILED,
     APPLY_HOSTS_FAILED,
     APPLY_GATE_FAILED,
+    APPLY_LOGIN_FAILED,
     APPLY_HOSTS_DROPPED,
     APPLY_CANARIES_DROPPED,
     APPLY_LACKS_FIRST, /* this reason and the next two only with --strict */
@@ -170,6 +171,8 @@ void coordinator_gate_ended(struct coordinator *c, bool ok);
 void coordinator_take_newcomer(struct coordinator *c, struct host_table all);
 void coordinator_recounted(struct coordinator *c);
 void coordinator_written(struct coordinator *c);
+/* The version locks the operator out of SSH. */
+void coordinator_login_failed(struct coordinator *c);
 /* The command cannot go on. */
 void coordinator_fail(struct coordinator *c);
 /* It cannot even call the hosts off. They roll back by themselves when the plan ends. */

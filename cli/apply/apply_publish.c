@@ -182,6 +182,9 @@ static const char *error_of(const struct apply *a)
     if (a->turns.stop == APPLY_GATE_FAILED) {
         return "the gate has said no";
     }
+    if (a->turns.stop == APPLY_LOGIN_FAILED) {
+        return "a new SSH login has failed";
+    }
     if (a->turns.stop == APPLY_LACKS_FIRST) {
         return "no host of the group 'first' was fit to be a canary";
     }

@@ -93,6 +93,11 @@ void apply_result_add_untested(
     add_untested(r, r->untested, hosts_consume, services_consume, why);
 }
 
+void apply_result_add_unproven(struct apply_result *r, const char *why)
+{
+    add_untested(r, r->unproven, json_array(), json_array(), why);
+}
+
 static json_t *object_below(json_t *parent, const char *name)
 {
     if (json_object_get(parent, name) == NULL) {

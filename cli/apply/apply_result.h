@@ -41,6 +41,8 @@ void apply_result_tell(struct apply_result *r, const struct site_sources *from,
 /* Both lists are arrays of names, and may be empty. */
 void apply_result_add_untested(
     struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why);
+/* Prints it as untested, although the version counts as tested. */
+void apply_result_add_unproven(struct apply_result *r, const char *why);
 /* May be repeated for a host. */
 void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps);
 /* Prints them as untested, although the version counts as tested. */

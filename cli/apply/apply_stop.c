@@ -163,6 +163,11 @@ void apply_explain_stop(struct apply *a)
     case APPLY_GATE_FAILED:
         apply_say(a, "The gate has said no. Nothing is written.\n");
         break;
+    case APPLY_LOGIN_FAILED:
+        apply_say(a,
+            "This version would lock you out of SSH. Nothing is written.\n"
+            "Fix it, and apply again. If your login is meant to end, add --write-first.\n");
+        break;
     case APPLY_HOSTS_DROPPED:
     case APPLY_CANARIES_DROPPED:
         explain_dropped(a);

@@ -6,13 +6,14 @@
 #include "apply_setups.h"
 #include "clock.h"
 #include "gate.h"
+#include "lockout.h"
 #include "participant.h"
 #include "table.h"
 
 enum {
     RESULT_MS = 5 * 60 * 1000, /* at least, after `settle` */
     TICK_MS = 250,
-    GATE_TICK_MS = 20,
+    CHILD_TICK_MS = 20,
     INCIDENT_LOOK_MS = 1000,
     INCIDENT_LOOK_MAX_MS = 30 * 1000,
     INCIDENT_LOOK_SHARE = 10, /* the looks take at most a tenth of the time */
@@ -25,6 +26,7 @@ struct shell {
     struct apply *a;
     struct apply_calls calls;
     struct gate gate;
+    struct lockout lockout;
     struct err cause; /* of the first failure of the command */
     int rc;
     uint64_t show_ms;       /* of the waiting rows; 0: none waits */
@@ -343,13 +345,19 @@ static int collect_answers(struct shell *s, uint64_t deadline_ms)
     return r;
 }
 
+/* The gate or a login, which may use the terminal. */
+static bool has_child(const struct shell *s)
+{
+    return s->gate.pid != 0 || s->lockout.probe.pid != 0;
+}
+
 static int take_news(struct shell *s)
 {
     struct apply *a = s->a;
-    const uint64_t deadline_ms = clock_boot_ms() + (s->gate.pid != 0 ? GATE_TICK_MS : TICK_MS);
+    const uint64_t deadline_ms = clock_boot_ms() + (has_child(s) ? CHILD_TICK_MS : TICK_MS);
     int r;
 
-    if (s->gate.pid == 0) { /* the gate has the terminal */
+    if (!has_child(s)) {
         show_progress(a);
     }
     name_overdue_hosts(s);
@@ -538,12 +546,27 @@ static bool must_catch_up(const struct apply *a, int r)
     return r == 0 && open_plan_may_lag(&a->plan);
 }
 
+/* While the operator's login is in doubt, no further host gets the version. */
+static struct coordinator_action next_action(struct shell *s)
+{
+    const int r = s->gate.pid == 0 ? lockout_step(&s->lockout) : 0;
+
+    if (r != 0) {
+        take_failure(s, r);
+    }
+    if (lockout_is_testing(&s->lockout)) {
+        show_rows(s);
+        return (struct coordinator_action){.work = COORDINATOR_WAIT};
+    }
+    return coordinator_next(&s->a->turns, clock_boot_ms());
+}
+
 static void run(struct shell *s)
 {
     struct coordinator *c = &s->a->turns;
     struct coordinator_action action;
 
-    while ((action = coordinator_next(c, clock_boot_ms())).work != COORDINATOR_END) {
+    while ((action = next_action(s)).work != COORDINATOR_END) {
         int r;
 
         name_lack_of_first(s);
@@ -563,6 +586,7 @@ static void run(struct shell *s)
     show_rows(s);
     name_lack_of_first(s);
     progress_clear(&s->a->progress);
+    lockout_end(&s->lockout);
 }
 
 /* ---- the start ---- */
@@ -603,10 +627,14 @@ static struct credentials_renewer *renew_login(struct apply *a)
 
 int apply_take_turns(struct apply *a)
 {
-    struct shell s = {.a = a, .calls.a = a, .gate.command = a->options.gate};
+    struct shell s = {.a = a, .calls.a = a, .gate.command = a->options.gate, .lockout.a = a};
     struct coordinator *c = &a->turns;
     struct credentials_renewer *renewer;
+    int r = lockout_begin(&s.lockout);
 
+    if (r != 0) {
+        return r;
+    }
     c->rules = rules_of(a);
     s.gate.version = c->rules.is_restart ? a->store.head->number : apply_number(a);
     c->on_result = on_result;
@@ -614,8 +642,7 @@ int apply_take_turns(struct apply *a)
     coordinator_init(c);
     /* The proof of a revert needs a plan, even if no host can take it now. */
     if (c->choice.n > 0 || (a->policy.is_lenient && a->answers.n > 0)) {
-        const int r = apply_calls_begin(&s.calls);
-
+        r = apply_calls_begin(&s.calls);
         if (r != 0) {
             return r;
         }

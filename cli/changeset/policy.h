@@ -19,6 +19,8 @@
     /* The waves and the bake of site.conf count. */                                               \
     X(has_waves,        1,     1,    0,        0,      1,    1)                                    \
     X(has_bakes,        1,     1,    0,        0,      0,    1)                                    \
+    /* If it changes sshd or a firewall, the command tests that it can still log in. */            \
+    X(tests_login,      1,     0,    0,        0,      1,    0)                                    \
     /* A host refuses the change only if it gets worse, and broken hosts stop nothing. */          \
     X(is_lenient,       0,     0,    1,        1,      0,    0)                                    \
     /* Only a host's own check or reload can refuse the change. */                                 \

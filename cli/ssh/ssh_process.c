@@ -77,7 +77,7 @@ pid_t ssh_start(const struct ssh_spec *spec)
 }
 
 /* After a failure on a jump host, the last lines only say that the connection has closed. */
-static struct bytes find_cause(const char *errors)
+char *ssh_find_cause(const char *errors)
 {
     struct bytes cause = {0};
 
@@ -93,28 +93,20 @@ static struct bytes find_cause(const char *errors)
             cause = line;
         }
     }
-    return cause.len > 0 ? cause : BYTES_LITERAL("ssh has ended");
+    return text_escaped(cause.len > 0 ? cause : BYTES_LITERAL("ssh has ended"));
 }
 
-bool ssh_has_refused_forwarding(const char *errors)
+char *ssh_explain_refusal(const char *errors)
 {
-    return strstr(errors, "administratively prohibited") != NULL;
-}
-
-char *ssh_explain_no_route(const char *host, const char *refusal)
-{
-    struct bytes rest = bytes_str(refusal[0] != '\0' ? refusal : "no answer");
+    struct bytes rest = bytes_str(errors[0] != '\0' ? errors : "no answer");
     _cleanup_free_ char *cause = text_escaped(bytes_cut(&rest, '\n'));
 
-    return xasprintf("%s: decree connect fails there (%s), and sshd forbids forwarding. Install or "
-                     "upgrade Decree on that host, and begin the line of a restricted key with: "
-                     "restrict,command=\"decree connect\"",
-        host, cause);
+    return xasprintf("decree connect fails there: %s", cause);
 }
 
 char *ssh_explain(const char *host, const char *errors)
 {
-    _cleanup_free_ char *cause = text_escaped(find_cause(errors));
+    _cleanup_free_ char *cause = ssh_find_cause(errors);
 
     if (strstr(errors, CANNOT_RUN) != NULL) {
         return xasprintf(

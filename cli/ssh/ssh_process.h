@@ -24,9 +24,10 @@ int ssh_check_host(const char *host, struct err *reterr);
 pid_t ssh_start(const struct ssh_spec *spec);
 /* "HOST: cause. Remedy", from the standard error of a failed ssh. The caller's. */
 char *ssh_explain(const char *host, const char *errors);
-bool ssh_has_refused_forwarding(const char *errors);
-/* As ssh_explain, for such a host. refusal: the errors of `decree connect`. */
-char *ssh_explain_no_route(const char *host, const char *refusal);
+/* Only the cause, safe for a terminal. The caller's. */
+char *ssh_find_cause(const char *errors);
+/* The same from the standard error of `decree connect`. */
+char *ssh_explain_refusal(const char *errors);
 /* A new private directory with a path short enough for sockets, the caller's; or NULL. */
 char *ssh_make_directory(struct err *reterr);
 

@@ -141,10 +141,19 @@ const char *tunnel_socket(void)
     return tunnel.socket;
 }
 
+static char *explain_no_route(const char *host)
+{
+    _cleanup_free_ char *errors = load(ROUTE_REFUSAL), *cause = ssh_explain_refusal(errors);
+
+    return xasprintf("%s: sshd forbids forwarding, and %s\n"
+                     "  Install or upgrade Decree on that host, and give a restricted key these "
+                     "options: restrict,command=\"decree connect\"",
+        host, cause);
+}
+
 char *tunnel_explain(void)
 {
     _cleanup_free_ char *host = load(TUNNEL_HOST), *errors = load(KEEPER_ERRORS);
-    _cleanup_free_ char *refusal = load(ROUTE_REFUSAL);
 
     if (host[0] == '\0') {
         return xstrdup(
@@ -153,8 +162,8 @@ char *tunnel_explain(void)
     if (access(tunnel.socket, F_OK) < 0) {
         return xasprintf("this command has lost its SSH connection to %s", host);
     }
-    if (ssh_has_refused_forwarding(errors)) {
-        return ssh_explain_no_route(host, refusal);
+    if (strstr(errors, "administratively prohibited") != NULL) {
+        return explain_no_route(host);
     }
     return xasprintf(
         "the connections go through ssh %s, which must reach the members at these addresses", host);

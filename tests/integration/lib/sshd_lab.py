@@ -48,7 +48,7 @@ Host *
 """
 SERVER = """ListenAddress 127.0.0.1:{port}
 HostKey {top}/plain
-AuthorizedKeysFile {top}/keys {top}/a/authorized_keys
+AuthorizedKeysFile {top}/keys {managed}
 StrictModes no
 PidFile none
 MaxSessions 2
@@ -73,7 +73,8 @@ class SshdCase(unittest.TestCase):
         named = [name for name in KEYS if name != "plain"]
         write_files(top, {
             "config": CLIENT.format(top=top, port=self.port, dead=dead, named=" ".join(named), unnamed=" ".join(f"!{n}" for n in named)),
-            "sshd_config": SERVER.format(top=top, port=self.port, bin=os.path.dirname(os.path.abspath(program("decree")))),
+            "sshd_config": SERVER.format(top=top, port=self.port, managed=f"{self.lab.folder}/a/authorized_keys",
+                                         bin=os.path.dirname(os.path.abspath(program("decree")))),
             "decree.conf": f"name = a\nlisten-client-urls = {self.lab.store.url}\n",
             "keys": "".join(self.key_line(name) for name in KEYS),
             "known_hosts": "server " + read(top, "plain.pub"),
@@ -148,3 +149,22 @@ class SshdCase(unittest.TestCase):
                 shown += os.read(terminal, 4096)
             self.fail(shown)
         return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+
+class LockoutCase(SshdCase):
+    """The site has the user's keys, and the agent "a" writes them for sshd."""
+
+    def setUp(self):
+        super().setUp()
+        self.lab.join("a")
+        self.lab.write({"web/conf.d/keys.conf": self.lab.service("authorized_keys")})
+        self.keys = read(self.top, "keys")
+        self.set_keys(self.keys)
+        self.assertRegex(self.lab.apply("--strict"), "untested the SSH login: .*--ssh HOST")
+        write_files(self.top, {"keys": "", "calls": ""})
+
+    def set_keys(self, text):
+        self.lab.write({"web/templates/authorized_keys": text})
+
+    def apply(self, *words, code=0):
+        return self.type("apply", str(self.lab.site), "--yes", "--strict", *words, code=code)
