@@ -8,7 +8,7 @@ import sys
 import textwrap
 import unittest
 
-from cluster import TOP, end_process, environment, program, until
+from cluster import TOP, Cluster, end_process, environment, program, until
 from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -143,6 +143,14 @@ class Waiting(unittest.TestCase):
         lab.apply()
         self.assertNotIn("unchanged", json.loads(lab.run("put", "/web/own/mode", "last", "--wait", "-o", "json"))["arrival"])
         self.assertEqual(lab.files(), ["", "", "last"])
+
+
+class WithoutTls(unittest.TestCase):
+    def test_python_needs_only_the_endpoint(self):
+        member = self.enterContext(Cluster(1)).start()
+        script = block("import base64") + 'put("/shop/mode", "sale"); print(next(watch("/shop")))'
+        self.assertEqual(subprocess.check_output([sys.executable, "-c", script], text=True, timeout=LIMIT_S,
+                                                 env=environment(ETCDCTL_ENDPOINTS=member.url, no_proxy="*")), "('/shop/mode', 'sale')\n")
 
 
 if __name__ == "__main__":
