@@ -105,7 +105,7 @@ static struct remote_call start_here(struct bytes script)
 /* The braces keep a shell from running half a call. */
 static struct remote_call start(const struct installer *x, const struct install_call *c)
 {
-    const struct remote *r = c->host != NULL ? &x->remotes[c->host - x->wish.hosts] : NULL;
+    struct remote *r = c->host != NULL ? &x->remotes[c->host - x->wish.hosts] : NULL;
     _cleanup_strbuf_ struct strbuf script = {0};
 
     if (c->archive.len > 0) {

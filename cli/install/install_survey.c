@@ -110,11 +110,10 @@ static bool check_site(struct installer *x)
 
 static const char *outer_address(struct installer *x, const struct remote *r)
 {
-    _cleanup_free_ char *name = remote_host_name(r);
     char address[NI_MAXHOST] = "";
     struct addrinfo *found;
 
-    if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) == 0) {
+    if (getaddrinfo(r->settings.host_name, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) == 0) {
         (void)getnameinfo(
             found->ai_addr, found->ai_addrlen, address, sizeof(address), NULL, 0, NI_NUMERICHOST);
         freeaddrinfo(found);

@@ -6,6 +6,7 @@
 
 #include "buf.h"
 #include "err.h"
+#include "ssh_settings.h"
 
 /* Begin with the first two members, which are borrowed. */
 struct remote {
@@ -14,6 +15,9 @@ struct remote {
     const char *sudo;      /* static; the words before a command. NULL until ssh has connected */
     char *password;        /* owned; for sudo, or NULL */
     char *address;         /* owned; at which sshd has taken the connection, or "" */
+    char *socket;          /* owned; of the shared connection */
+    int hold_fd;           /* keeps that connection open; -1 if ssh has made no socket */
+    struct ssh_settings settings;
 };
 
 /* A running command. */
@@ -28,11 +32,10 @@ int remote_open(struct remote *r, const char *password, struct err *reterr);
 /* Also after a failure. */
 void remote_close(struct remote *r);
 
-/* The user's login shell reads the command, so it must have only plain words. */
-struct remote_call remote_start(const struct remote *r, const char *command, struct bytes input);
+/* The user's login shell reads the command, so it must have only plain words. If the connection
+ * has ended, this blocks until ssh has logged in again. */
+struct remote_call remote_start(struct remote *r, const char *command, struct bytes input);
 /* Waits, and appends both outputs. Returns the exit code. */
 int remote_finish(struct remote_call call, struct strbuf *ret_output);
-/* The name or address that ssh connects to, by the user's configuration. The caller's. */
-char *remote_host_name(const struct remote *r);
 
 #endif

@@ -26,6 +26,8 @@ struct ssh_settings ssh_settings_parse(struct bytes text)
             persists = !bytes_is(value, "no");
         } else if (bytes_is(option, "connecttimeout")) {
             s.has_connect_timeout = !bytes_is(value, "none");
+        } else if (bytes_is(option, "proxyjump") || bytes_is(option, "proxycommand")) {
+            s.has_proxy = true;
         }
     }
     s.keeps_master = s.control_path != NULL && opens_master && persists;

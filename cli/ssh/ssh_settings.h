@@ -10,6 +10,7 @@ struct ssh_settings {
     char *control_path; /* the socket of the shared connection */
     bool keeps_master;  /* a plain ssh would open the shared connection, and leave it open */
     bool has_connect_timeout;
+    bool has_proxy; /* a jump host, or a command */
 };
 
 /* Takes any text. */
