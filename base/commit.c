@@ -3,9 +3,10 @@
 
 #include <stdio.h>
 
-const char commit_name[] =
 #include "commit_name.inc"
-    ;
+
+const char commit_name[] = COMMIT_NAME;
+const char commit_date[] = COMMIT_DATE;
 
 void commit_print(void)
 {

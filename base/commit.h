@@ -5,6 +5,8 @@
 
 /* Twelve hex digits, with "-modified" after changes to tracked files; or "unknown". */
 extern const char commit_name[];
+/* As 2027-01-31; or "unknown". The day of the compilation would make no build reproducible. */
+extern const char commit_date[];
 
 /* Ends the answer to --version. The commit goes to standard error, because scripts parse the single
  * line on standard output. */

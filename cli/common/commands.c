@@ -9,7 +9,6 @@
 #include <sys/utsname.h>
 
 #include "alloc.h"
-#include "commit.h"
 #include "file.h"
 #include "hint.h"
 #include "release.h"
@@ -245,23 +244,6 @@ void cmd_print_json(const json_t *value)
     (void)json_dumpf(value, stdout, JSON_COMPACT | JSON_ENCODE_ANY);
     (void)fputc('\n', stdout);
 }
-
-static int run_version(struct cli *cli, const struct args *args _unused_)
-{
-    int r = cmd_say(cli, json_pack("{s:s,s:s}", "version", release_version, "commit", commit_name),
-        "decree %s\n", release_version);
-
-    if (cli->format != OUTPUT_JSON) {
-        commit_print();
-    }
-    return r;
-}
-
-const struct command cmd_version = {
-    .name = "version",
-    .summary = "show the version and the commit of this program",
-    .run = run_version,
-};
 
 char *cmd_author(void)
 {

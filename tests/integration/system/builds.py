@@ -65,4 +65,4 @@ class Builds(unittest.TestCase):
             with self.subTest(name):
                 done = run(name, "--version", executable=programs / (name if "decree" in name else "decreed-agent"))
                 self.assertEqual((done.returncode, done.stdout), (0, line))
-                self.assertRegex(done.stderr, r"^commit [\w.+-]+\n$")
+                self.assertRegex(done.stderr, r"^commit [\w.+-]+\n" + (r"date (\d{4}-\d\d-\d\d|unknown)\n$" if name == "decree" else "$"))
