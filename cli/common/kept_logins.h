@@ -22,6 +22,8 @@ void kept_login_note_name(const char *place, const char *kind, const char *name)
 /* Notes beside a certificate; lists with commas. */
 #define LOGIN_SSH_HOSTS "ssh"
 #define LOGIN_MEMBERS "names"
+/* Lines of NAME=TARGET: the word for ssh by which the user has installed each host. */
+#define LOGIN_SSH_NAMES "ssh-names"
 /* The caller's; "" if there is none. */
 char *kept_login_load(const struct credentials *c, const char *note);
 /* The login keeps the current way to the store (tunnel.h). */

@@ -120,24 +120,54 @@ static bool is_noted_cluster(const char *word, const char *kind)
     return is_noted;
 }
 
-/* The places of the certificates with this noted member. The name of a cluster wins. */
-static struct str_list list_by_member(const char *word)
+static bool has_member(const char *place, const char *word)
+{
+    _cleanup_free_ char *names = file_load(place, CREDENTIALS_DIR "/" LOGIN_MEMBERS);
+    _cleanup_str_list_ struct str_list members = str_list_split(names != NULL ? names : "");
+
+    return str_list_has(&members, word);
+}
+
+/* A server in a cloud calls itself ip-10-0-1-11, while its operator calls it web1. */
+static bool has_member_for_ssh(const char *place, const char *word)
+{
+    _cleanup_free_ char *lines = file_load(place, CREDENTIALS_DIR "/" LOGIN_SSH_NAMES);
+
+    for (char *rest = lines; rest != NULL;) {
+        char *target = strsep(&rest, "\n");
+        const char *name = strsep(&target, "=");
+
+        if (target != NULL && strcmp(target, word) == 0 && has_member(place, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct str_list list_places(const char *word, bool (*fits)(const char *, const char *))
 {
     _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
+    struct str_list found = {0};
+
+    for (size_t i = 0; i < places.n; i++) {
+        if (fits(places.items[i], word)) {
+            str_list_put(&found, places.items[i]);
+        }
+    }
+    return found;
+}
+
+/* The places of the certificates with this noted member. The name of a cluster wins, and then a
+ * member's own name. */
+static struct str_list list_by_member(const char *word)
+{
     struct str_list found = {0};
 
     if (is_noted_cluster(word, LOGIN_CERTIFICATE) || is_noted_cluster(word, LOGIN_PASSWORD)) {
         return found;
     }
-    for (size_t i = 0; i < places.n; i++) {
-        _cleanup_free_ char *names = file_load(places.items[i], CREDENTIALS_DIR "/" LOGIN_MEMBERS);
-        _cleanup_str_list_ struct str_list members = str_list_split(names != NULL ? names : "");
-
-        if (str_list_has(&members, word)) {
-            str_list_put(&found, places.items[i]);
-        }
-    }
-    return found;
+    found = list_places(word, has_member);
+    return found.n > 0 ? found : list_places(word, has_member_for_ssh);
 }
 
 char *named_login_cluster_of(const char *member)

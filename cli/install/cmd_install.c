@@ -106,7 +106,15 @@ static bool gets_consent(const struct installer *x)
     if (!x->has_consent && isatty(STDIN_FILENO) != 1) {
         return install_fail("nobody can be asked, so nothing was changed. Add --yes");
     }
-    return install_ask(x) || install_fail("Nothing was changed.");
+    return install_ask(x) || install_fail("Nothing%s was changed.", x->has_changed ? " else" : "");
+}
+
+static void advise_members(const struct installer *x)
+{
+    _cleanup_strbuf_ struct strbuf lines = {0};
+
+    install_describe_seats(&x->plan, &lines);
+    text_printf(stdout, "%s", strbuf_cstr(&lines));
 }
 
 static void say_ready(struct installer *x)
@@ -125,25 +133,53 @@ static void say_ready(struct installer *x)
                    "decree apply");
     }
     install_advise_path(x);
+    advise_members(x);
     install_advise_default(x);
+}
+
+static bool fail_midway(void)
+{
+    return install_fail(
+        "The installation is incomplete. Fix any cause above, and run this command again.");
+}
+
+static bool carry_out(struct installer *x)
+{
+    if (!gets_consent(x)) {
+        return false;
+    }
+    return install_run_steps(x) || fail_midway();
 }
 
 static bool install_hosts(struct installer *x, const struct args *args)
 {
-    if (!install_find_builds(x) || !install_survey(x, args->words, (size_t)args->n_words)) {
+    const struct texts targets = {.items = args->words, .n = (size_t)args->n_words};
+
+    if (!install_find_builds(x) || !install_survey(x, targets)) {
         return install_fail("Nothing was changed.");
     }
-    if (x->plan.n_steps == 0) {
+    if (x->plan.is_first_half) {
+        if (!carry_out(x)) {
+            return false;
+        }
+        x->has_changed = true;
+        if (!install_survey_again(x)) {
+            return fail_midway();
+        }
+    }
+    if (x->plan.n_steps == 0 && !x->has_changed) {
         (void)printf("These hosts have decree %s. Nothing to do.\n", x->wish.release);
+        install_note_ssh_names(x);
+        advise_members(x);
         return x->ssh == NULL || install_check_login(x);
     }
-    if (!gets_consent(x)) {
+    if (x->plan.n_steps > 0 && !carry_out(x)) {
         return false;
     }
-    if (!install_run_steps(x) || !install_check_login(x)) {
-        return install_fail(
-            "The installation is incomplete. Fix any cause above, and run this command again.");
+    if (!install_check_login(x)) {
+        return fail_midway();
     }
+    install_note_ssh_names(x);
     say_ready(x);
     return true;
 }
@@ -198,6 +234,7 @@ const struct command cmd_install_hosts = {
                "\n"
                "Run it again to add hosts, to replace a rebuilt host, to finish an interrupted\n"
                "run, or to upgrade. The hosts join the cluster of --to, or of a listed host.\n"
+               "If three hosts have only one member, a terminal is offered three.\n"
                "The programs come from the unpacked tarball that this command is part of.\n",
     .flags = {FLAG(NAME), FLAG(ONLY_GROUP), FLAG(SITE), FLAG(NETWORK), FLAG(TARBALL), FLAG(YES)},
     .flag_texts = FLAG_TEXTS({FLAG_NAME, "name the cluster, to tell it from your other clusters"},

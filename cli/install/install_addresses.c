@@ -3,14 +3,15 @@
  *     the named address, the default route's, its other addresses, its NAT's
  *
  * IPv6 comes after IPv4, since a later host may lack it. An address in decree.conf is the only
- * candidate, and --network allows only its addresses. No existing member changes its address. */
+ * candidate, and --network allows only its addresses. A single host can stay on loopback. No
+ * existing member changes its address. */
 #include <arpa/inet.h>
 #include <ctype.h>
 
 #include "alloc.h"
 #include "install_plan.h"
 
-enum { CLIENT_PORT = 2379, PEER_PORT = 2380 };
+#define LOOPBACK "127.0.0.1"
 
 struct network {
     int family;
@@ -77,6 +78,17 @@ static bool is_public(const char *address)
     return network_has("0.0.0.0/0", address) || network_has("2000::/3", address);
 }
 
+static bool is_loopback(const char *address)
+{
+    return network_has("127.0.0.0/8", address) || network_has("::1/128", address);
+}
+
+bool install_wants_loopback(const struct install_wish *w)
+{
+    return w->network != NULL && strncmp(w->network, "127.", strlen("127.")) == 0 &&
+        network_has(w->network, LOOPBACK);
+}
+
 /* ---- candidates ---- */
 
 /* As in Vagrant's layout, on Docker's bridge, or behind a single NAT. */
@@ -103,7 +115,7 @@ static bool is_allowed(const struct install_plan *p, const struct host_plan *h, 
     if (p->wish->network != NULL) {
         return texts_have(n->own, address) && network_has(p->wish->network, address);
     }
-    return !network_has("127.0.0.0/8", address) && !network_has("::1/128", address);
+    return !is_loopback(address);
 }
 
 static struct texts list_candidates(const struct install_plan *p, const struct host_plan *h)
@@ -114,6 +126,10 @@ static struct texts list_candidates(const struct install_plan *p, const struct h
 
     if (n->configured[0] != '\0' && p->wish->network == NULL) {
         texts_add(p->memory, &chosen, n->configured);
+        return chosen;
+    }
+    if (install_wants_loopback(p->wish) && p->wish->n_hosts == 1 && h->needs[STEP_FOUND]) {
+        texts_add(p->memory, &chosen, LOOPBACK);
         return chosen;
     }
     texts_add(p->memory, &all, n->named);
@@ -147,12 +163,14 @@ static bool is_peer(const struct host_plan *h)
 }
 
 static void add_places(const struct install_plan *p, const struct host_plan *from,
-    const char *address, struct texts *ret)
+    const struct host_plan *to, const char *address, struct texts *ret)
 {
-    for (int port = CLIENT_PORT; port <= (is_peer(from) ? PEER_PORT : CLIENT_PORT); port++) {
-        _cleanup_free_ char *place = xasprintf("%s/%d", address, port);
+    _cleanup_free_ char *client = xasprintf("%s/%u", address, to->host->network.client_port);
+    _cleanup_free_ char *peer = xasprintf("%s/%u", address, to->host->network.peer_port);
 
-        texts_add(p->memory, ret, place);
+    texts_add(p->memory, ret, client);
+    if (is_peer(from)) {
+        texts_add(p->memory, ret, peer);
     }
 }
 
@@ -192,7 +210,7 @@ struct texts install_list_probes(const struct install_plan *p, const struct host
             needs_address(h) ? list_candidates(p, h) : (struct texts){0};
 
         for (size_t i = 0; i < candidates.n; i++) {
-            add_places(p, from, candidates.items[i], &places);
+            add_places(p, from, h, candidates.items[i], &places);
         }
     }
     for (size_t i = 0; i < p->wish->cluster.n_members; i++) {
@@ -228,7 +246,7 @@ static struct texts list_obstacles(
     install_for_each (from, p) {
         struct texts places = {0};
 
-        add_places(p, from, address, &places);
+        add_places(p, from, h, address, &places);
         name_closed(&trial, from->host, places, h->host->target, h->host->network.listens);
     }
     return trial.problems;
@@ -251,7 +269,12 @@ static void choose_address(struct install_plan *p, struct host_plan *h)
     for (size_t i = 0; i < fewest.n; i++) {
         texts_add(p->memory, &p->problems, fewest.items[i]);
     }
-    if (candidates.n == 0) {
+    if (candidates.n == 0 && install_wants_loopback(p->wish)) {
+        install_add_problem(p,
+            "%s must be reached by other hosts, and so cannot stay on loopback. Choose another "
+            "--network",
+            h->host->target);
+    } else if (candidates.n == 0) {
         install_add_problem(p,
             "%s has no address of its own in %s. Give it one, or choose another --network",
             h->host->target, p->wish->network != NULL ? p->wish->network : "any network");
@@ -265,6 +288,13 @@ static void check_member(
     struct texts places = {0};
 
     add_member(p, from, m, &places);
+    if (places.n > 0 && is_loopback(address)) {
+        install_add_problem(p,
+            "%s cannot join, since the member %s listens only on loopback. Remove the four "
+            "options that end in -urls from its decree.conf, and restart decreed there",
+            from->host->target, m->name);
+        return;
+    }
     if (places.n > 0 && texts_have(from->host->network.own, address)) {
         install_add_problem(p,
             "%s has the address %s, as the member %s does. Give that member another address, "

@@ -8,6 +8,7 @@
 #include <glob.h>
 #include <sys/stat.h>
 
+#include "bundle.h"
 #include "child.h"
 #include "escape.h"
 #include "file.h"
@@ -66,6 +67,7 @@ static const char *machine_of(const char *directory)
 static bool add_build(struct installer *x, const char *directory)
 {
     _cleanup_free_ char *script = xasprintf("%s/install", directory);
+    _cleanup_free_ char *date = bundle_date(directory);
     _cleanup_strbuf_ struct strbuf digest = {0};
     const char *machine = machine_of(directory);
 
@@ -74,8 +76,9 @@ static bool add_build(struct installer *x, const char *directory)
         return false;
     }
     digest.len = strcspn(strbuf_cstr(&digest), "\n");
-    x->wish.builds[x->wish.n_builds++] = (struct install_build){
-        machine, text_keep(&x->memory, strbuf_cstr(&digest)), text_keep(&x->memory, directory)};
+    x->wish.builds[x->wish.n_builds++] =
+        (struct install_build){machine, text_keep(&x->memory, strbuf_cstr(&digest)),
+            text_keep(&x->memory, directory), text_keep(&x->memory, date != NULL ? date : "")};
     return true;
 }
 
@@ -112,7 +115,8 @@ static bool add_tarball(struct installer *x)
 bool install_pack(const struct install_build *build, struct strbuf *ret)
 {
     return OUTPUT_OF(ret, "tar", "-c", "-f", "-", "-C", build->directory, "--owner=0", "--group=0",
-               "--mode=go-w", "install", "loader-offsets", "bin", "sbin", "lib", "share") ||
+               "--mode=go-w", "install", "install-hosts", "loader-offsets", "bin", "sbin", "lib",
+               "share") ||
         install_fail("cannot pack the programs in %s with tar", build->directory);
 }
 

@@ -176,6 +176,11 @@ bool install_call(
     return install_call_all(x, &(struct install_call){.host = host, .words = words}, 1, deed);
 }
 
+bool install_may_ask(const struct installer *x)
+{
+    return !x->has_consent && isatty(STDIN_FILENO) == 1;
+}
+
 bool install_ask(const struct installer *x)
 {
     if (x->has_consent) {

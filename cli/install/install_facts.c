@@ -10,7 +10,7 @@
 #include "install_join.h"
 #include "v3.h"
 
-enum { WORD_BYTES_MAX = 255, ADDRESSES_MAX = 32 };
+enum { WORD_BYTES_MAX = 255, ADDRESSES_MAX = 32, CLIENT_PORT = 2379, PEER_PORT = 2380 };
 
 static const char *keep_word(struct arena *a, struct bytes b)
 {
@@ -77,11 +77,21 @@ static const char *cluster_id_of(struct arena *a, struct bytes facts)
 
 /* ---- a host ---- */
 
+static unsigned port_or(const char *word, unsigned usual)
+{
+    const unsigned long port = strtoul(word, NULL, 10);
+
+    return port > 0 && port <= UINT16_MAX ? (unsigned)port : usual;
+}
+
 static struct install_network network_of(struct arena *a, struct bytes text)
 {
     struct install_network n = {.named = "",
         .outer = "",
         .routed = word_of(a, text, "routed"),
+        .client_port = port_or(word_of(a, text, "client_port"), CLIENT_PORT),
+        .peer_port = port_or(word_of(a, text, "peer_port"), PEER_PORT),
+        .taken_port = word_of(a, text, "taken"),
         .configured = place_of(a, word_of(a, text, "peer_url"), false)};
 
     for (struct bytes rest = install_answer(text, "addresses");
@@ -108,11 +118,13 @@ struct install_host install_host_parse(struct arena *a, const char *target, stru
         .role = role >= 0 ? (enum install_role)role : INSTALL_MEMBER, /* it may have data */
         .cluster_id = cluster_id_of(a, text),
         .stopped = word_of(a, text, "stopped"),
+        .date = word_of(a, text, "date"),
         .has_systemd = says_yes(text, "systemd"),
         .is_packaged = says_yes(text, "packaged"),
         .is_unfinished = says_yes(text, "unfinished"),
         .is_pinned = says_yes(text, "pinned"),
-        .has_taken_port = says_yes(text, "taken"),
+        .is_uninstalled = says_yes(text, "uninstalled"),
+        .is_expelled = says_yes(text, "expelled"),
         .network = network_of(a, text)};
 }
 
@@ -151,6 +163,16 @@ struct known_host *install_find_known(const struct install_cluster *c, const cha
         }
     }
     return NULL;
+}
+
+void install_host_review(struct install_host *h, const struct install_cluster *c)
+{
+    const bool is_forgotten =
+        h->role == INSTALL_AGENT && c->id[0] != '\0' && install_find_known(c, h->name) == NULL;
+
+    if (h->is_uninstalled && (h->is_expelled || is_forgotten)) {
+        h->role = INSTALL_NEW;
+    }
 }
 
 static const char *first_url(struct arena *a, const json_t *member, const char *kind)

@@ -13,6 +13,8 @@ struct install_network {
     const char *routed;     /* of the default route */
     const char *configured; /* in its decree.conf */
     struct texts own;
+    unsigned client_port, peer_port;
+    const char *taken_port;     /* one of these two, if another program has it */
     bool listens;               /* on the ports of a member, while other hosts probe them */
     struct texts open, refused; /* ADDRESS/PORT, as this host has found them */
 };
@@ -24,7 +26,10 @@ struct install_host {
     enum install_role role;
     const char *cluster_id;
     const char *stopped; /* a unit */
-    bool has_systemd, is_packaged, is_unfinished, is_pinned, has_taken_port;
+    const char *date;    /* of its build, as 2027-01-31 */
+    bool has_systemd, is_packaged, is_unfinished, is_pinned;
+    bool is_uninstalled; /* it has the data of a member or agent, but no programs */
+    bool is_expelled;    /* its store has noted its removal from the cluster */
     struct install_network network;
 };
 
@@ -57,6 +62,9 @@ struct bytes install_answer(struct bytes text, const char *name);
 struct install_host install_host_parse(struct arena *a, const char *target, struct bytes text);
 void install_probes_parse(struct arena *a, struct bytes text, struct install_network *ret);
 struct install_cluster install_cluster_parse(struct arena *a, struct bytes text);
+
+/* Makes a host new if it was uninstalled, and its cluster has let it go. */
+void install_host_review(struct install_host *h, const struct install_cluster *c);
 
 /* Both may return NULL. */
 const struct install_member *install_find_member(const struct install_cluster *c, const char *name);

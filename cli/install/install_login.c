@@ -4,14 +4,13 @@
  *     a listed member or agent  its cluster
  *     a login, and no --name    a terminal is asked; with --yes, the hosts found their own
  *
- * A new login is direct if this machine reaches all members, and else goes through the listed
- * hosts. */
+ * A new login goes through the listed members, as the installation did. It then still works when
+ * the operator closes the store's ports. An existing login keeps its way. */
 #include "commands.h"
 #include "escape.h"
 #include "file.h"
 #include "installer.h"
 #include "kept_logins.h"
-#include "login_reach.h"
 #include "named_login.h"
 #include "tunnel.h"
 
@@ -105,7 +104,7 @@ static const char *word_for(struct installer *x, const char *place)
 static bool offer_newest_login(struct installer *x)
 {
     _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
-    const bool may_ask = x->wish.name == NULL && !x->has_consent && isatty(STDIN_FILENO) == 1;
+    const bool may_ask = x->wish.name == NULL && install_may_ask(x);
     const char *word;
 
     if (places.n == 0 || !may_ask) {
@@ -146,6 +145,11 @@ bool install_find_cluster(struct installer *x)
         return false;
     }
     x->seed = x->to == NULL ? seed : NULL;
+    if (x->wish.has_login) {
+        _cleanup_free_ char *names = kept_login_load(&x->login, LOGIN_SSH_NAMES);
+
+        x->wish.ssh_names = arena_copy(&x->memory, bytes_str(names));
+    }
     if (!x->wish.has_login && (seed == NULL || id == NULL)) {
         return true;
     }
@@ -153,22 +157,6 @@ bool install_find_cluster(struct installer *x)
 }
 
 /* ---- a new login ---- */
-
-/* Only the CA tells a member from a neighbour of the workstation with the same private address. */
-static bool reaches_all_members(struct installer *x, const char *endpoints)
-{
-    struct install_call c = {.host = x->seed, .words = WORDS(x, "decree", "ca", "show")};
-    _cleanup_str_list_ struct str_list all = str_list_split(endpoints);
-    _cleanup_free_ char *ca = xasprintf("%s/" CREDENTIALS_CA, x->directory);
-    bool reaches = install_call_all(x, &c, 1, NULL) &&
-        file_save(x->directory, CREDENTIALS_CA, c.output, NULL) == 0;
-
-    (void)tunnel_use(NULL, NULL);
-    for (size_t i = 0; i < all.n && reaches; i++) {
-        reaches = login_reach_ca_fits(all.items[i], ca);
-    }
-    return reaches;
-}
 
 /* Adds the listed members to these hosts. The caller's. */
 static char *list_ssh_hosts(struct installer *x, const char *known)
@@ -202,7 +190,7 @@ bool install_log_in(struct installer *x)
     _cleanup_join_token_ struct join_token token = {0};
     _cleanup_free_ char *members = list_ssh_hosts(x, "");
     _cleanup_err_ struct err e = {0};
-    const char *ssh_hosts = x->ssh;
+    const char *ssh_hosts = x->ssh != NULL ? x->ssh : members;
     struct install_token t;
 
     note_default(x);
@@ -211,9 +199,6 @@ bool install_log_in(struct installer *x)
         return false;
     }
     (void)join_token_parse(t.text, &token, NULL);
-    if (ssh_hosts == NULL && !reaches_all_members(x, token.endpoints)) {
-        ssh_hosts = members;
-    }
     credentials_deinit(&x->login);
     x->wish.has_login =
         tunnel_use(ssh_hosts, &e) == 0 && kept_logins_join(&token, &x->login, &e) == 0;
@@ -225,6 +210,25 @@ bool install_log_in(struct installer *x)
 }
 
 /* ---- the end ---- */
+
+void install_note_ssh_names(const struct installer *x)
+{
+    _cleanup_strbuf_ struct strbuf lines = {0};
+
+    install_for_each (h, &x->plan) {
+        strbuf_printf(&lines, "%s=%s\n", h->host->name, h->host->target);
+    }
+    for (struct bytes rest = x->wish.ssh_names; rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+        _cleanup_free_ char *name = xstrndup((const char *)line.data, line.len);
+
+        name[strcspn(name, "=")] = '\0';
+        if (install_answer(strbuf_bytes(&lines), name).len == 0) {
+            strbuf_printf(&lines, "%.*s\n", (int)line.len, (const char *)line.data);
+        }
+    }
+    (void)file_save(x->login.dir, LOGIN_SSH_NAMES, strbuf_bytes(&lines), NULL);
+}
 
 /* The login learns of new members, and of a new CA. */
 bool install_check_login(struct installer *x)

@@ -1,8 +1,7 @@
-/* Checks the hosts, finds the rebuilt hosts, chooses roles and groups, and orders the steps.
+/* Checks the hosts, finds the rebuilt hosts, chooses groups, and orders the steps.
  *
- * Hosts become members until there are three. A mere upgrade makes no agent a member, and two
- * members are worse than one. A new host with a name that the cluster knows was rebuilt: it takes
- * the place of its predecessor, with the same groups. */
+ * A new host with a name that the cluster knows was rebuilt: it takes the place of its predecessor,
+ * with the same groups. A host that has lost only its programs returns with its data. */
 #include "install_plan.h"
 
 #include <stdarg.h>
@@ -11,7 +10,7 @@
 
 #define DEFAULT_GROUP "web"
 
-enum { MEMBERS_WANTED = 3, MINORS_IN_MAJOR = 1000 };
+enum { MINORS_IN_MAJOR = 1000 };
 
 void install_add_problem(struct install_plan *p, const char *format, ...)
 {
@@ -24,28 +23,27 @@ void install_add_problem(struct install_plan *p, const char *format, ...)
     texts_add(p->memory, &p->problems, strbuf_cstr(&text));
 }
 
-static bool has_joined(const struct install_host *h)
+bool install_is_offered(const struct install_plan *p, const struct host_plan *h)
 {
-    return h->role == INSTALL_AGENT || h->role == INSTALL_MEMBER;
+    return h >= p->hosts + p->wish->n_hosts - p->wish->n_offered;
 }
 
-bool install_makes_member(const struct host_plan *h)
+static bool is_returning_member(const struct install_host *h)
 {
-    return h->needs[STEP_FOUND] || h->needs[STEP_JOIN_MEMBER];
+    return h->is_uninstalled && h->role == INSTALL_MEMBER && !h->is_expelled;
 }
 
-const struct install_host *install_choose_seed(const struct install_wish *w)
+bool install_lacks_store(const struct install_wish *w)
 {
-    const struct install_host *seed = NULL;
+    bool has_returning_member = false;
 
-    for (size_t i = 0; i < w->n_hosts; i++) {
-        const bool needs_another = seed == NULL || strcmp(seed->stopped, "decreed") == 0;
-
-        if (w->hosts[i].role == INSTALL_MEMBER && needs_another) {
-            seed = &w->hosts[i];
+    for (const struct install_host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
+        if (h->cluster_id[0] != '\0') {
+            return false;
         }
+        has_returning_member = has_returning_member || is_returning_member(h);
     }
-    return seed;
+    return has_returning_member;
 }
 
 /* ---- programs ---- */
@@ -114,12 +112,26 @@ static void choose_build(struct install_plan *p, struct host_plan *h)
             "%s is %s, and there is no tarball for that machine here. Name one with --tarball FILE",
             host->target, host->machine);
     }
+    if (host->is_uninstalled) {
+        h->needs[STEP_SET_ASIDE] = host->role == INSTALL_NEW;
+        h->needs[STEP_INSTALL] = true;
+        h->needs[STEP_AWAIT_STORE] = install_has_joined(host);
+        return;
+    }
     h->needs[STEP_UPGRADE_MEMBER] = host->role == INSTALL_MEMBER;
     h->needs[STEP_UPGRADE_AGENT] = host->role == INSTALL_AGENT;
-    h->needs[STEP_INSTALL] = !has_joined(host);
+    h->needs[STEP_INSTALL] = !install_has_joined(host);
 }
 
 /* ---- checks ---- */
+
+static bool should_answer(const struct install_wish *w, const struct install_host *h)
+{
+    if (h->is_unfinished || h->is_uninstalled) {
+        return false;
+    }
+    return install_has_joined(h) && !install_lacks_store(w);
+}
 
 static void check_host(struct install_plan *p, const struct install_host *h)
 {
@@ -136,7 +148,7 @@ static void check_host(struct install_plan *p, const struct install_host *h)
             break;
         }
     }
-    if (has_joined(h) && h->cluster_id[0] == '\0' && !h->is_unfinished) {
+    if (h->cluster_id[0] == '\0' && should_answer(p->wish, h)) {
         install_add_problem(p,
             "%s belongs to a cluster that does not answer there; see decree status on the host. "
             "After a restore or its removal, join it with decree token create",
@@ -154,6 +166,11 @@ struct install_plan install_check_hosts(struct arena *a, const struct install_wi
 
         choose_build(&p, &p.hosts[i]);
         check_host(&p, h);
+        if (install_is_offered(&p, &p.hosts[i]) && h->role != INSTALL_AGENT) {
+            install_add_problem(&p,
+                "ssh %s no longer leads to an agent. List the hosts that shall become members",
+                h->target);
+        }
         if (h->cluster_id[0] == '\0') {
             continue;
         }
@@ -168,17 +185,12 @@ struct install_plan install_check_hosts(struct arena *a, const struct install_wi
     return p;
 }
 
-static bool has_cluster(const struct install_wish *w)
-{
-    return w->cluster.id[0] != '\0' || install_choose_seed(w) != NULL;
-}
-
 static void check_cluster(struct install_plan *p)
 {
     const struct install_wish *w = p->wish;
 
     for (const struct install_host *h = w->hosts; h < w->hosts + w->n_hosts; h++) {
-        if (h->role != INSTALL_NEW && !has_cluster(w)) {
+        if (h->role != INSTALL_NEW && !install_has_cluster(w)) {
             install_add_problem(p,
                 "%s belongs to a cluster. List one of its members too, or add --to CLUSTER",
                 h->target);
@@ -187,12 +199,31 @@ static void check_cluster(struct install_plan *p)
                 "%s belongs to another cluster than your login. Correct --to, or leave the host "
                 "out",
                 h->target);
+        } else if (is_returning_member(h) && install_find_member(&w->cluster, h->name) == NULL) {
+            install_add_problem(p,
+                "%s has the data of a store, but is no member of this cluster. To give up this "
+                "data, run there: sudo mv -T /var/lib/decree /var/lib/decree.old",
+                h->target);
         }
     }
     if (w->name != NULL && w->cluster.name[0] != '\0' && strcmp(w->name, w->cluster.name) != 0) {
         install_add_problem(p, "these hosts belong to the cluster %s, not %s. Correct --name",
             w->cluster.name, w->name);
     }
+}
+
+static void check_ports(struct install_plan *p, const struct install_host *h)
+{
+    if (h->network.taken_port[0] == '\0') {
+        return;
+    }
+    install_add_problem(p,
+        "%s: another program has port %s, which a member needs. Stop it%s, or write other ports "
+        "into /etc/decree/decree.conf there:\n"
+        "    listen-client-urls = https://0.0.0.0:12379\n"
+        "    listen-peer-urls = https://0.0.0.0:12380",
+        h->target, h->network.taken_port,
+        p->wish->n_hosts > INSTALL_MEMBERS_WANTED ? ", list the host last" : "");
 }
 
 /* ---- rebuilt hosts ---- */
@@ -230,77 +261,20 @@ static void find_predecessor(struct install_plan *p, struct host_plan *h)
     h->needs[STEP_FREE_NAME] = known != NULL && !h->needs[STEP_JOIN_MEMBER];
 }
 
-/* ---- roles and groups ---- */
+/* ---- groups ---- */
 
-/* With the joining members. A cluster in an unfinished upgrade may not answer. */
-static size_t count_members(const struct install_plan *p)
-{
-    const struct install_cluster *c = &p->wish->cluster;
-    size_t n = 0;
-
-    for (size_t i = 0; i < c->n_members; i++) {
-        n += c->members[i].is_voter;
-    }
-    install_for_each (h, p) {
-        n += h->host->role == INSTALL_JOINING;
-        n += h->host->role == INSTALL_MEMBER && c->n_members == 0;
-    }
-    return n;
-}
-
-static bool is_candidate(const struct host_plan *h)
-{
-    return h->host->role != INSTALL_MEMBER && !install_makes_member(h);
-}
-
-static size_t count_missing_members(const struct install_plan *p)
-{
-    const size_t n_members = count_members(p);
-    size_t n_candidates = 0;
-    bool grows = n_members == 2;
-
-    install_for_each (h, p) {
-        n_candidates += is_candidate(h);
-        grows = grows || !has_joined(h->host);
-    }
-    if (grows && n_members < MEMBERS_WANTED && n_members + n_candidates >= MEMBERS_WANTED) {
-        return MEMBERS_WANTED - n_members;
-    }
-    return n_members == 0 ? 1 : 0;
-}
-
-static void choose_roles(struct install_plan *p)
-{
-    size_t n_missing = count_missing_members(p);
-    bool needs_founder = !has_cluster(p->wish);
-
-    install_for_each (h, p) {
-        if (is_candidate(h) && n_missing > 0) {
-            h->needs[needs_founder ? STEP_FOUND : STEP_JOIN_MEMBER] = true;
-            needs_founder = false;
-            n_missing--;
-        }
-        h->needs[STEP_JOIN_AGENT] = is_candidate(h) && h->host->role == INSTALL_NEW;
-        if (install_makes_member(h) && h->host->has_taken_port) {
-            install_add_problem(p,
-                "%s: another program has port 2379 or 2380. Stop it, or list the host after the "
-                "first three",
-                h->host->target);
-        }
-    }
-}
-
-/* Only --group gives a group to a known host: it may take no services on purpose.
- */
+/* Only --group gives a group to a known host: it may take no services on purpose. */
 static void choose_groups(struct install_plan *p, struct host_plan *h)
 {
     const struct install_wish *w = p->wish;
     const struct known_host *known = install_find_known(&w->cluster, h->host->name);
-    const bool is_new = !has_joined(h->host);
+    const bool is_new = !install_has_joined(h->host);
 
     if (known != NULL && known->groups.n > 0) {
         h->keeps_groups = true;
         h->groups = known->groups;
+    } else if (install_is_offered(p, h)) {
+        return;
     } else if (w->group != NULL || (is_new && known == NULL)) {
         texts_add(p->memory, &h->groups, w->group != NULL ? w->group : DEFAULT_GROUP);
         h->needs[STEP_ADD_TO_GROUP] = !is_new && w->cluster.id[0] != '\0';
@@ -343,11 +317,13 @@ static void order_steps(struct install_plan *p)
 
     install_for_each (h, p) {
         replaces = replaces || h->needs[STEP_REMOVE_MEMBER] || h->needs[STEP_FREE_NAME];
+        replaces = replaces || h->needs[STEP_AWAIT_STORE];
     }
     p->steps = arena_calloc(p->memory, (w->n_hosts + 1) * INSTALL_ACTIONS, sizeof(*p->steps));
     add_upgrades_if(p, !replaces);
-    add_steps(p, STEP_INSTALL);
-    add_steps(p, STEP_FOUND);
+    for (enum install_action action = STEP_SET_ASIDE; action <= STEP_FOUND; action++) {
+        add_steps(p, action);
+    }
     add_step_if(p, w->name != NULL && w->cluster.name[0] == '\0', STEP_NAME);
     add_step_if(p, !w->has_login && w->site != NULL, STEP_LOG_IN);
     for (enum install_action action = STEP_REMOVE_MEMBER; action <= STEP_AWAIT_REPORT; action++) {
@@ -357,6 +333,20 @@ static void order_steps(struct install_plan *p)
     add_step_if(p, !w->has_login, STEP_LOG_IN);
     add_step_if(p, w->needs_link, STEP_LINK);
     add_step_if(p, w->cluster.tokens.n > 0, STEP_REVOKE_TOKENS);
+}
+
+struct install_plan install_plan_store(struct arena *a, const struct install_wish *w)
+{
+    struct install_plan p = install_check_hosts(a, w);
+
+    install_for_each (h, &p) {
+        h->needs[STEP_INSTALL] = h->needs[STEP_AWAIT_STORE] = is_returning_member(h->host);
+    }
+    p.steps = arena_calloc(a, 2 * w->n_hosts, sizeof(*p.steps));
+    add_steps(&p, STEP_INSTALL);
+    add_steps(&p, STEP_AWAIT_STORE);
+    p.is_first_half = true;
+    return p;
 }
 
 struct install_plan install_plan_make(struct arena *a, const struct install_wish *w)
@@ -369,7 +359,12 @@ struct install_plan install_plan_make(struct arena *a, const struct install_wish
         find_predecessor(&p, h);
         choose_groups(&p, h);
     }
-    choose_roles(&p);
+    install_choose_roles(&p);
+    install_for_each (h, &p) {
+        if (install_makes_member(h)) {
+            check_ports(&p, h->host);
+        }
+    }
     order_steps(&p);
     return p;
 }

@@ -12,6 +12,7 @@
 struct install_build {
     const char *machine; /* as by uname -m */
     const char *digest, *directory;
+    const char *date; /* as 2027-01-31; or "" */
 };
 
 /* All is borrowed. */
@@ -22,15 +23,20 @@ struct install_wish {
     size_t n_builds;
     struct install_host *hosts;
     size_t n_hosts;
+    size_t n_offered; /* the last hosts are not on the command line, and only become members */
     struct install_cluster cluster;
-    bool has_login; /* it works for this cluster */
+    struct bytes ssh_names; /* lines of NAME=TARGET, for the hosts of earlier runs */
+    bool has_login;         /* it works for this cluster */
     bool needs_link;
+    bool wants_three_members; /* the user has accepted the offer */
 };
 
 enum install_action {
     STEP_UPGRADE_MEMBER,
     STEP_UPGRADE_AGENT,
+    STEP_SET_ASIDE, /* the data of a cluster that has let the host go */
     STEP_INSTALL,
+    STEP_AWAIT_STORE, /* on a host that returns with its data */
     STEP_FOUND,
     STEP_NAME,
     STEP_REMOVE_MEMBER, /* this step and the next make way for a rebuilt host */
@@ -69,24 +75,49 @@ struct install_plan {
     size_t n_steps;
     struct texts problems;
     const char *doubted; /* a host that looks rebuilt, while its name is still alive; or NULL */
+    size_t n_members;    /* after the steps; 0 if the cluster does not answer */
+    bool is_first_half;  /* it only starts the store, and another plan follows */
+};
+
+enum { INSTALL_MEMBERS_WANTED = 3 };
+
+/* The agents that could fill the free seats of members, after the steps of a plan. */
+struct install_offer {
+    size_t n_seats;
+    struct texts targets;  /* at most n_seats; for ssh, or else their own names */
+    struct texts unlisted; /* those targets that are not on the command line */
+    bool is_complete;      /* it fills all seats, and the user has once named each target */
 };
 
 #define install_for_each(h, plan)                                                                  \
     for (struct host_plan * (h) = (plan)->hosts; (h) < (plan)->hosts + (plan)->wish->n_hosts; (h)++)
 
-/* ---- install_plan.c ---- */
+/* ---- install_roles.c ---- */
 
+bool install_has_joined(const struct install_host *h);
+bool install_makes_member(const struct host_plan *h);
 /* The listed member that runs the commands for the cluster; or NULL. */
 const struct install_host *install_choose_seed(const struct install_wish *w);
+bool install_has_cluster(const struct install_wish *w);
+void install_choose_roles(struct install_plan *p);
+struct install_offer install_find_offer(const struct install_plan *p);
+
+/* ---- install_plan.c ---- */
+
+/* Whether uninstalled members must run again before anybody can read their cluster. */
+bool install_lacks_store(const struct install_wish *w);
+/* The plan for this. */
+struct install_plan install_plan_store(struct arena *a, const struct install_wish *w);
 /* Has only the problems that need no facts of the cluster. */
 struct install_plan install_check_hosts(struct arena *a, const struct install_wish *w);
 struct install_plan install_plan_make(struct arena *a, const struct install_wish *w);
-bool install_makes_member(const struct host_plan *h);
+bool install_is_offered(const struct install_plan *p, const struct host_plan *h);
 _printf_(2, 3) void install_add_problem(struct install_plan *p, const char *format, ...);
 
 /* ---- install_addresses.c ---- */
 
 bool network_is_valid(const char *cidr);
+bool install_wants_loopback(const struct install_wish *w);
 /* The places that this host must probe, as ADDRESS/PORT. */
 struct texts install_list_probes(const struct install_plan *p, const struct host_plan *from);
 /* After the probes: gives each new member its address, or adds problems. */
@@ -100,6 +131,8 @@ const char *install_public_address(const struct install_plan *p, const struct ho
 
 /* Appends a line for each kind of work. */
 void install_plan_describe(const struct install_plan *p, struct strbuf *out);
+/* Appends the last lines for a cluster with too few members, or nothing. */
+void install_describe_seats(const struct install_plan *p, struct strbuf *out);
 /* The line of the plan for a backup-hook; the caller's. */
 char *install_describe_hook(const char *hook);
 /* With commas; the caller's. */

@@ -212,6 +212,11 @@ static bool run_batch(struct installer *x, struct batch b)
     case STEP_UPGRADE_AGENT:
     case STEP_INSTALL:
         return install(x, b);
+    case STEP_SET_ASIDE:
+        return install_call(x, h->host, "set its old data aside", WORDS(x, "set_aside"));
+    case STEP_AWAIT_STORE:
+        return install_call(x, h->host, "reach its cluster; list all members of that cluster",
+            WORDS(x, "retry", "60", "decree", "member", "list"));
     case STEP_FOUND:
         return found(x, b);
     case STEP_NAME:

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include "clock.h"
+#include "commands.h"
 #include "escape.h"
 #include "installer.h"
 
@@ -24,27 +25,34 @@ static struct install_call *new_calls(struct installer *x)
 
 /* ---- hosts ---- */
 
-/* Connects in turn, since ssh and sudo may prompt. The wish gets only the connected hosts. */
-static bool connect_all(struct installer *x, char *const *targets, size_t n)
+static const char *last_password(const struct installer *x)
 {
     const char *password = NULL;
 
-    x->remotes = arena_calloc(&x->memory, n, sizeof(*x->remotes));
-    x->wish.hosts = arena_calloc(&x->memory, n, sizeof(*x->wish.hosts));
-    for (size_t i = 0; i < n && !install_is_interrupted(); i++) {
+    for (size_t i = 0; i < x->wish.n_hosts; i++) {
+        password = x->remotes[i].password != NULL ? x->remotes[i].password : password;
+    }
+    return password;
+}
+
+/* Connects in turn, since ssh and sudo may prompt. The wish gets only the connected hosts. */
+static bool connect_all(struct installer *x, struct texts targets)
+{
+    const size_t n_wanted = x->wish.n_hosts + targets.n;
+
+    for (size_t i = 0; i < targets.n && !install_is_interrupted(); i++) {
         struct remote *r = &x->remotes[x->wish.n_hosts];
         _cleanup_err_ struct err e = {0};
 
-        *r = (struct remote){.host = targets[i], .directory = x->directory};
-        if (remote_open(r, password, &e) < 0) {
+        *r = (struct remote){.host = targets.items[i], .directory = x->directory};
+        if (remote_open(r, last_password(x), &e) < 0) {
             (void)install_fail("%s", e.text);
             remote_close(r);
             continue;
         }
-        password = r->password != NULL ? r->password : password;
-        x->wish.hosts[x->wish.n_hosts++].target = targets[i];
+        x->wish.hosts[x->wish.n_hosts++].target = targets.items[i];
     }
-    return x->wish.n_hosts == n;
+    return x->wish.n_hosts == n_wanted;
 }
 
 static bool read_hosts(struct installer *x)
@@ -79,6 +87,9 @@ static bool make_plan(struct installer *x)
 {
     const uint64_t until_ms = clock_boot_ms() + SILENCE_MS;
 
+    for (size_t i = 0; i < x->wish.n_hosts; i++) {
+        install_host_review(&x->wish.hosts[i], &x->wish.cluster);
+    }
     x->plan = install_plan_make(&x->memory, &x->wish);
     if (x->plan.doubted != NULL) {
         text_printf(stdout,
@@ -93,6 +104,27 @@ static bool make_plan(struct installer *x)
         x->plan = install_plan_make(&x->memory, &x->wish);
     }
     return has_no_problems(&x->plan);
+}
+
+/* A question of its own, so that a no still lets the other steps happen. */
+static bool offer_members(struct installer *x)
+{
+    const struct install_offer offer = install_find_offer(&x->plan);
+    _cleanup_free_ char *targets = install_join_texts(offer.targets);
+
+    if (!offer.is_complete || !install_may_ask(x)) {
+        return true;
+    }
+    text_printf(stderr,
+        "With three members, the store survives the loss of one. Members get all secrets.\n"
+        "Make these hosts members too: %s? [y/N] ",
+        targets);
+    if (!cmd_read_yes()) {
+        return !install_is_interrupted();
+    }
+    x->wish.wants_three_members = true;
+    x->wish.n_offered = offer.unlisted.n;
+    return connect_all(x, offer.unlisted) && read_hosts(x) && make_plan(x);
 }
 
 static bool check_site(struct installer *x)
@@ -113,7 +145,8 @@ static const char *outer_address(struct installer *x, const struct remote *r)
     char address[NI_MAXHOST] = "";
     struct addrinfo *found;
 
-    if (getaddrinfo(r->settings.host_name, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) == 0) {
+    if (getaddrinfo(
+            r->settings.host_name, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) == 0) {
         (void)getnameinfo(
             found->ai_addr, found->ai_addrlen, address, sizeof(address), NULL, 0, NI_NUMERICHOST);
         freeaddrinfo(found);
@@ -180,12 +213,33 @@ static bool choose_addresses(struct installer *x)
     return has_no_problems(&x->plan);
 }
 
-bool install_survey(struct installer *x, char *const *targets, size_t n)
+static bool plan_all(struct installer *x)
 {
-    const bool has_all = connect_all(x, targets, n);
-
-    if (!read_hosts(x) || !has_all || !install_find_cluster(x)) {
+    if (!install_find_cluster(x) || !check_site(x)) {
         return false;
     }
-    return check_site(x) && make_plan(x) && choose_addresses(x);
+    return make_plan(x) && offer_members(x) && choose_addresses(x);
+}
+
+bool install_survey(struct installer *x, struct texts targets)
+{
+    const size_t room = targets.n + INSTALL_MEMBERS_WANTED; /* for the offered hosts */
+    bool has_all;
+
+    x->remotes = arena_calloc(&x->memory, room, sizeof(*x->remotes));
+    x->wish.hosts = arena_calloc(&x->memory, room, sizeof(*x->wish.hosts));
+    has_all = connect_all(x, targets);
+    if (!read_hosts(x) || !has_all) {
+        return false;
+    }
+    if (x->to == NULL && install_lacks_store(&x->wish)) {
+        x->plan = install_plan_store(&x->memory, &x->wish);
+        return true;
+    }
+    return plan_all(x);
+}
+
+bool install_survey_again(struct installer *x)
+{
+    return read_hosts(x) && plan_all(x);
 }

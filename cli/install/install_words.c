@@ -52,6 +52,10 @@ static char *describe_step(const struct install_wish *w, const struct install_st
     case STEP_UPGRADE_MEMBER:
     case STEP_UPGRADE_AGENT:
         return describe_upgrade(w, s);
+    case STEP_SET_ASIDE:
+        return xstrdup("set aside the data of a cluster that these hosts have left");
+    case STEP_AWAIT_STORE:
+        return xstrdup("start these hosts again, with the data that they have kept");
     case STEP_INSTALL:
         return xasprintf("install decree %s", w->release);
     case STEP_NAME:
@@ -127,6 +131,39 @@ static void add_hooks(const struct install_plan *p, json_t *lines)
     }
 }
 
+/* Other commands take only a host's own name, which in a cloud is rarely its name for ssh. */
+static void describe_names(const struct install_plan *p, struct strbuf *out)
+{
+    _cleanup_strbuf_ struct strbuf all = {0};
+
+    install_for_each (h, p) {
+        const char *target = h->host->target, *at = strrchr(target, '@');
+
+        if (!install_has_joined(h->host) &&
+            strcmp(at != NULL ? at + 1 : target, h->host->name) != 0) {
+            strbuf_printf(&all, " %s (%s)", target, h->host->name);
+        }
+    }
+    if (all.len > 0) {
+        strbuf_printf(out, "  call the hosts by their own names, as in decree group add:%s\n",
+            strbuf_cstr(&all));
+    }
+}
+
+/* A colleague's tarball may lack a fix of a bundled library. */
+static void warn_of_older_build(const struct install_plan *p, struct strbuf *out)
+{
+    install_for_each (h, p) {
+        if (h->build == NULL || h->build->date[0] == '\0') {
+            continue;
+        }
+        if (strcmp(h->build->date, h->host->date) < 0) {
+            strbuf_printf(out, "warning: %s has a build of %s, and this tarball is of %s\n",
+                h->host->target, h->host->date, h->build->date);
+        }
+    }
+}
+
 static void describe_addresses(const struct install_plan *p, struct strbuf *out)
 {
     _cleanup_strbuf_ struct strbuf all = {0}, public = {0};
@@ -149,6 +186,9 @@ static void describe_addresses(const struct install_plan *p, struct strbuf *out)
             "Close the ports 2379 and 2380 to strangers, or choose a private network with "
             "--network CIDR.\n",
             strbuf_cstr(&public));
+    }
+    if (public.len > 0 && p->wish->n_hosts == 1 && p->hosts->needs[STEP_FOUND]) {
+        strbuf_append_str(out, "A host that stays alone can take --network 127.0.0.0/8.\n");
     }
 }
 
@@ -180,5 +220,32 @@ void install_plan_describe(const struct install_plan *p, struct strbuf *out)
         }
         strbuf_append_char(out, '\n');
     }
+    describe_names(p, out);
     describe_addresses(p, out);
+    warn_of_older_build(p, out);
+}
+
+/* Any listed host of the cluster leads the command to the login. */
+void install_describe_seats(const struct install_plan *p, struct strbuf *out)
+{
+    const struct install_offer offer = install_find_offer(p);
+
+    if (offer.n_seats == 0) {
+        return;
+    }
+    strbuf_printf(out,
+        "The store has only %s, and stops if %s fails. For three, run this at a terminal%s:\n"
+        "  decree install-hosts",
+        p->n_members == 1 ? "one member" : "two members", p->n_members == 1 ? "it" : "either",
+        offer.targets.n < offer.n_seats ? " when you have more hosts" : "");
+    if (p->wish->network != NULL && !install_wants_loopback(p->wish)) {
+        strbuf_printf(out, " --network %s", p->wish->network);
+    }
+    if (!texts_have(offer.targets, p->hosts->host->target)) {
+        strbuf_printf(out, " %s", p->hosts->host->target);
+    }
+    for (size_t i = 0; i < offer.n_seats; i++) {
+        strbuf_printf(out, " %s", i < offer.targets.n ? offer.targets.items[i] : "HOST");
+    }
+    strbuf_append_char(out, '\n');
 }

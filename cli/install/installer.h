@@ -11,6 +11,7 @@ struct installer {
     struct arena memory;
     const char *to, *ssh, *tarball; /* the flags; or NULL */
     bool has_consent;
+    bool has_changed;          /* the first half of a plan is done */
     char *program, *directory; /* owned: this command, and a place for sockets and files */
     struct remote *remotes;    /* in the arena; as wish.hosts */
     struct install_wish wish;
@@ -47,6 +48,8 @@ void install_catch_interrupts(void);
 bool install_is_interrupted(void);
 /* For the calls that clean up. */
 void install_forget_interrupt(void);
+/* Whether a person is there, and has not given --yes. */
+bool install_may_ask(const struct installer *x);
 /* Whether the user agrees to the printed plan. Tells no reason. */
 bool install_ask(const struct installer *x);
 
@@ -75,13 +78,17 @@ bool install_find_cluster(struct installer *x);
 bool install_log_in(struct installer *x);
 /* At the end: the login must work. */
 bool install_check_login(struct installer *x);
+/* The login remembers how the user names these hosts for ssh. */
+void install_note_ssh_names(const struct installer *x);
 /* Says where commands without --to go now, if the user has several logins. */
 void install_advise_default(struct installer *x);
 
 /* ---- install_survey.c ---- */
 
 /* Asks the hosts and the cluster, and makes the plan. Changes nothing. */
-bool install_survey(struct installer *x, char *const *targets, size_t n);
+bool install_survey(struct installer *x, struct texts targets);
+/* After the steps of a plan that is only the first half. */
+bool install_survey_again(struct installer *x);
 
 /* ---- install_steps.c ---- */
 

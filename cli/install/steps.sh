@@ -46,7 +46,19 @@ set_option() {
     printf '\n%s = %s\n' "$1" "$2" >>$conf
 }
 
+port_for() { # client or peer, the usual port
+    { option "listen-$1-urls" | grep -o 'https\?://[^, ]*' | sed -n 's/.*:\([0-9][0-9]*\)\/*$/\1/p'; echo "$2"; } | head -n 1
+}
+client_port() { port_for client 2379; }
+peer_port() { port_for peer 2380; }
+
 # ---- questions to a host ----
+
+# Somebody may have installed the programs below another prefix.
+is_uninstalled() {
+    [ -e /var/lib/decree/wal ] || [ -e /var/lib/decree-agent/credentials/own.crt ] || return 1
+    ! command -v decreed && ! systemctl cat decreed.service && ! grep -qx 'decreed\(-agent\)\?' /proc/[0-9]*/comm
+} >/dev/null 2>&1
 
 # A store without keys, groups and other hosts counts as new.
 has_unused_store() {
@@ -78,13 +90,23 @@ host_facts() {
     echo "peer_url=$({ option initial-advertise-peer-urls; option listen-peer-urls; } | sed -n '1s/[, ].*//; 1p')"
     echo "release=$(decree version 2>/dev/null | sed -n '1s/^decree //p')"
     echo "build=$(cat /usr/local/lib/decree/build 2>/dev/null)"
+    echo "date=$(cat /usr/local/share/doc/decreed/date 2>/dev/null)"
     [ ! -d /run/systemd/system ] || echo systemd=yes
     [ ! -e $unpacked ] || echo unfinished=yes
     [ ! -e /var/lib/decree-agent/pin ] || echo pinned=yes
     if [ -e /usr/sbin/decreed ] || dpkg-query --control-show decreed postrm >/dev/null 2>&1; then echo packaged=yes; fi
-    ! ss -Hltnp '( sport = :2379 or sport = :2380 )' 2>/dev/null | grep -qv 'decreed\|systemd' || echo taken=yes
+    echo "client_port=$(client_port)"
+    echo "peer_port=$(peer_port)"
+    for port in "$(client_port)" "$(peer_port)"; do
+        ! ss -Hltnp "sport = :$port" 2>/dev/null | grep -qv 'decreed\|systemd' || echo "taken=$port"
+    done
     role=$(find_role)
     echo "role=$role"
+    if is_uninstalled; then
+        echo uninstalled=yes
+        [ ! -e /var/lib/decree/removed ] || echo expelled=yes
+        return 0
+    fi
     [ "$role" = member ] || [ "$role" = agent ] || return 0
     [ "$role" = agent ] || systemctl -q is-active decreed || echo stopped=decreed
     systemctl -q is-active decreed-agent || echo stopped=decreed-agent
@@ -100,8 +122,8 @@ connect() { # address, port
 # Without a listener, a firewall that rejects would look like a port that nobody uses yet.
 listen() {
     systemd-run --quiet --collect --unit decree-install-probe -p RuntimeMaxSec=600 \
-        systemd-socket-activate --accept -l 2379 -l 2380 true || return 0
-    ! retry 2 connect 127.0.0.1 2380 || printf '\nlistens=yes\n'
+        systemd-socket-activate --accept -l "$(client_port)" -l "$(peer_port)" true || return 0
+    ! retry 2 connect 127.0.0.1 "$(peer_port)" || printf '\nlistens=yes\n'
 }
 
 stop_listening() { systemctl stop decree-install-probe 2>/dev/null || true; }
@@ -124,21 +146,38 @@ make_room() {
     mkdir -p $unpacked /etc/decree
 }
 
-# Until it joins, a new host is an agent, and so founds no cluster of its own.
+# The agent's other files stay, above all the originals of the files that it has replaced.
+set_aside() {
+    [ ! -e $conf ] || sed -i '/^role *=/d; /^initial-cluster-state *=/d' $conf
+    for old in /var/lib/decree-agent/credentials /var/lib/decree; do
+        [ ! -e $old ] || mv -T --backup=numbered $old $old.old
+    done
+}
+
+# Until it joins, a new host is an agent, and so founds no cluster of its own. Its operator may have
+# written single options, such as other ports.
+prepare_options() {
+    [ -e $conf ] || cat $unpacked/share/decree/decree.conf >$conf
+    [ -n "$(option secure)" ] || set_option secure yes
+    [ -n "$(option user)" ] || set_option user decree
+    [ -n "$(option role)" ] || set_option role agent
+}
+
 install_files() {
-    [ -e $conf ] || [ -e /var/lib/decree/wal ] || { cat $unpacked/share/decree/decree.conf; echo 'role = agent'; } >$conf
+    if [ ! -e /var/lib/decree/wal ] && [ "$(find_role)" = new ]; then prepare_options; fi
     $unpacked/install
     rm -r $unpacked
 }
 
 # The advertised URLs keep loopback out of tokens and logins.
 set_address() { # the address for others, the address to listen on
-    clients=https://$2:2379
-    [ "$1" != "$2" ] || clients=$clients,https://127.0.0.1:2379
+    client=$(client_port) peer=$(peer_port)
+    clients=https://$2:$client
+    [ "$1" != "$2" ] || [ "$2" = 127.0.0.1 ] || clients=$clients,https://127.0.0.1:$client
     set_option listen-client-urls "$clients"
-    set_option listen-peer-urls "https://$2:2380"
-    set_option advertise-client-urls "https://$1:2379"
-    set_option initial-advertise-peer-urls "https://$1:2380"
+    set_option listen-peer-urls "https://$2:$peer"
+    set_option advertise-client-urls "https://$1:$client"
+    set_option initial-advertise-peer-urls "https://$1:$peer"
 }
 
 take_services() {

@@ -11,6 +11,7 @@
 #define MEMBER "role=member\n" JOINED
 #define AGENT "role=agent\n" JOINED
 #define NEW ""
+#define UNINSTALLED "uninstalled=yes\n"
 #define BEGIN(...) begin((const char *const[]){__VA_ARGS__, NULL})
 
 enum { HOSTS_MAX = 5 };
@@ -51,7 +52,7 @@ static void begin(const char *const *facts)
     memory = (struct arena){0};
     wish = (struct install_wish){.release = "0.6.0",
         .user = "ann",
-        .builds = {{"x86_64", "new", "/"}},
+        .builds = {{"x86_64", "new", "/", ""}},
         .n_builds = 1,
         .hosts = hosts,
         .has_login = true,
@@ -72,12 +73,15 @@ static void begin(const char *const *facts)
 /* Each step, with the numbers of its hosts. */
 static const char *steps(void)
 {
-    static const char *const names[INSTALL_ACTIONS] = {"upgrade", "upgrade-agent", "install",
-        "found", "name", "remove", "free", "member", "agent", "group", "await", "login", "link",
-        "revoke"};
+    static const char *const names[INSTALL_ACTIONS] = {"upgrade", "upgrade-agent", "aside",
+        "install", "return", "found", "name", "remove", "free", "member", "agent", "group", "await",
+        "login", "link", "revoke"};
     struct strbuf text = {0};
 
-    plan = install_plan_make(&memory, &wish);
+    for (size_t i = 0; i < wish.n_hosts; i++) {
+        install_host_review(&hosts[i], &wish.cluster);
+    }
+    plan = (install_lacks_store(&wish) ? install_plan_store : install_plan_make)(&memory, &wish);
     for (const struct install_step *s = plan.steps; s < plan.steps + plan.n_steps; s++) {
         if (s == plan.steps || s->action != s[-1].action) {
             strbuf_printf(&text, "%s%s", text.len > 0 ? ", " : "", names[s->action]);
@@ -136,6 +140,75 @@ TEST(install_plan, a_cluster_has_one_member_or_three)
     expect_steps("");
 }
 
+static const char *last_lines(void)
+{
+    struct strbuf text = {0};
+
+    (void)steps();
+    install_describe_seats(&plan, &text);
+    return keep(strbuf_take_cstr(&text));
+}
+
+TEST(install_plan, only_an_accepted_offer_promotes_the_agents_of_earlier_runs)
+{
+    BEGIN(MEMBER, AGENT, AGENT, AGENT);
+    wish.network = "10.0.0.0/8";
+    assert_non_null(strstr(last_lines(), "only one member"));
+    assert_non_null(strstr(last_lines(), "install-hosts --network 10.0.0.0/8 web1 web2 web3\n"));
+    assert_true(install_find_offer(&plan).is_complete);
+    wish.wants_three_members = true;
+    expect_steps("member 2 3");
+    assert_string_equal(last_lines(), "");
+    BEGIN(NEW);
+    assert_non_null(strstr(last_lines(), "more hosts:\n  decree install-hosts web1 HOST HOST\n"));
+}
+
+TEST(install_plan, an_unlisted_agent_is_offered_only_under_the_name_that_the_user_gave)
+{
+    BEGIN(MEMBER, NEW);
+    (void)register_host(3, false);
+    register_host(4, false)->is_alive = true;
+    register_host(5, false)->is_alive = true;
+    assert_non_null(strstr(last_lines(), "install-hosts web1 web2 web4\n"));
+    assert_false(install_find_offer(&plan).is_complete);
+    wish.ssh_names = bytes_str("web3=dead\nweb5=ann@five\n");
+    expect_steps("install 2, agent 2, await 2");
+    assert_true(install_find_offer(&plan).is_complete);
+    assert_string_equal(keep(install_join_texts(install_find_offer(&plan).unlisted)), "ann@five");
+}
+
+TEST(install_plan, an_offered_host_must_be_an_agent_and_gets_no_group)
+{
+    BEGIN(MEMBER, NEW, AGENT);
+    known[1].groups.n = 0;
+    wish.group = "web";
+    wish.n_offered = 1;
+    expect_steps("install 2, member 2 3, await 2");
+    BEGIN(MEMBER, AGENT, NEW);
+    wish.n_offered = 1;
+    expect_problem("no longer leads to an agent");
+}
+
+TEST(install_plan, an_uninstalled_host_returns_with_its_data_or_as_a_new_host)
+{
+    BEGIN("build=old\n" MEMBER, MEMBER, UNINSTALLED "role=member", UNINSTALLED "role=agent",
+        UNINSTALLED "role=agent");
+    (void)register_host(3, true);
+    (void)register_host(4, false);
+    expect_steps("aside 5, install 3 4 5, return 3 4, agent 5, await 5, upgrade 1");
+    BEGIN(MEMBER, MEMBER, UNINSTALLED "expelled=yes\nrole=member");
+    expect_steps("aside 3, install 3, member 3, await 3");
+    BEGIN(MEMBER, UNINSTALLED "role=member");
+    expect_problem("is no member of this cluster");
+}
+
+TEST(install_plan, an_uninstalled_store_starts_before_all_else)
+{
+    BEGIN(NEW, UNINSTALLED "role=member", "role=agent\nrelease=0.6.0\nbuild=new");
+    expect_steps("install 2, return 2");
+    assert_true(plan.is_first_half);
+}
+
 TEST(install_plan, a_killed_run_is_finished)
 {
     BEGIN(MEMBER, "role=joining\nrelease=0.6.0\nbuild=new",
@@ -179,7 +252,8 @@ TEST(install_plan, each_obstacle_is_named)
         {"systemd=no", "does not run systemd"}, {"name=web1", "both called"},
         {"release=0.7.0", "the newer"}, {"release=0.4.0", "must not skip"},
         {"release=0.5.0\npackaged=yes", "from a package"}, {"role=agent", "does not answer"},
-        {"taken=yes", "another program"}, {"ca=other\n" MEMBER, "different clusters"},
+        {"taken=2380", "another program has port 2380"},
+        {"ca=other\n" MEMBER, "different clusters"},
         {"members={\"header\":{\"cluster_id\":\"8\"}}\n" MEMBER, "different clusters"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -191,7 +265,7 @@ TEST(install_plan, each_obstacle_is_named)
 TEST(install_plan, each_machine_gets_its_tarball)
 {
     BEGIN(NEW, "machine=aarch64");
-    wish.builds[wish.n_builds++] = (struct install_build){"aarch64", "arm", "/arm"};
+    wish.builds[wish.n_builds++] = (struct install_build){"aarch64", "arm", "/arm", ""};
     expect_steps("install 1 2, found 1, agent 2, await 1 2");
     assert_string_equal(plan.hosts[0].build->directory, "/");
     assert_string_equal(plan.hosts[1].build->directory, "/arm");
@@ -236,6 +310,34 @@ TEST(install_plan, the_public_side_of_a_nat_gets_a_warning)
     BEGIN(NEW);
     hosts[0].network.outer = "203.0.113.1";
     assert_non_null(strstr(after_probes("nothing"), "public address: web1 (203.0.113.1)"));
+}
+
+TEST(install_plan, only_a_single_host_stays_on_loopback)
+{
+    BEGIN(NEW);
+    wish.network = "127.0.0.0/8";
+    assert_non_null(strstr(after_probes("nothing"), "listen only at: web1 (127.0.0.1)"));
+    BEGIN(NEW, NEW);
+    wish.network = "127.0.0.0/8";
+    assert_non_null(strstr(after_probes("nothing"), "cannot stay on loopback"));
+    BEGIN(MEMBER, NEW);
+    members[0].client = "127.0.0.1/2379";
+    assert_non_null(strstr(after_probes("nothing"), "web1 listens only on loopback"));
+}
+
+TEST(install_plan, a_member_is_probed_at_its_own_ports)
+{
+    BEGIN("client_port=12379\npeer_port=12380", NEW, NEW);
+    assert_non_null(strstr(after_probes("/12380"), "web2 cannot reach port 12380 of web1"));
+    assert_null(strstr(after_probes("10.0.0.1/23"), "cannot reach"));
+}
+
+TEST(install_plan, the_plan_shows_own_names_and_newer_builds)
+{
+    BEGIN("build=old\ndate=2027-02-01\n" MEMBER, "name=ip-10-0-1-12");
+    wish.builds[0].date = "2027-01-31";
+    assert_non_null(strstr(after_probes("nothing"), "group add: web2 (ip-10-0-1-12)\n"));
+    assert_non_null(strstr(after_probes("nothing"), "warning: web1 has a build of 2027-02-01"));
 }
 
 TEST(install_plan, an_upgrade_changes_no_address)
@@ -290,6 +392,14 @@ TEST_MAIN(UNIT(install_plan, the_plan_shows_the_hook_for_new_members),
     UNIT(install_plan, a_join_gets_only_known_flags),
     UNIT(install_plan, each_quoted_hook_comes_back),
     UNIT(install_plan, a_cluster_has_one_member_or_three),
+    UNIT(install_plan, only_an_accepted_offer_promotes_the_agents_of_earlier_runs),
+    UNIT(install_plan, an_unlisted_agent_is_offered_only_under_the_name_that_the_user_gave),
+    UNIT(install_plan, an_offered_host_must_be_an_agent_and_gets_no_group),
+    UNIT(install_plan, an_uninstalled_host_returns_with_its_data_or_as_a_new_host),
+    UNIT(install_plan, an_uninstalled_store_starts_before_all_else),
+    UNIT(install_plan, only_a_single_host_stays_on_loopback),
+    UNIT(install_plan, a_member_is_probed_at_its_own_ports),
+    UNIT(install_plan, the_plan_shows_own_names_and_newer_builds),
     UNIT(install_plan, a_killed_run_is_finished),
     UNIT(install_plan, another_build_is_an_upgrade_unless_a_package_has_brought_it),
     UNIT(install_plan, a_rebuilt_host_keeps_its_role_and_groups_and_precedes_upgrades),
