@@ -7,6 +7,8 @@
 #include "connect_server.h"
 #include "this_host.h"
 
+#define PACKER "/usr/local/lib/decree/install"
+
 enum { USUAL_CLIENT_PORT = 2379 };
 
 static void add_ports(struct connect_hello *hello, const char *urls)
@@ -36,12 +38,33 @@ static struct connect_hello describe_this_host(void)
     return hello;
 }
 
+/* A CI job with a restricted key must first get its command. The programs are no secret, and no
+ * word of the client reaches a shell. */
+static bool is_asked_for_programs(void)
+{
+    const char *asked = getenv("SSH_ORIGINAL_COMMAND");
+
+    return asked != NULL && strcmp(asked, PACKER " --pack") == 0;
+}
+
+static int send_programs(void)
+{
+    _cleanup_err_ struct err e = {0};
+
+    (void)execl(PACKER, PACKER, "--pack", (char *)NULL);
+    return cmd_fail(
+        err_because(&e, -errno, "cannot run " PACKER ", which only the tarball installs"), &e);
+}
+
 static int run_connect(struct cli *cli _unused_, const struct args *args _unused_)
 {
     const struct connect_hello hello = describe_this_host();
     _cleanup_err_ struct err e = {0};
     int r;
 
+    if (is_asked_for_programs()) {
+        return send_programs();
+    }
     if (isatty(STDIN_FILENO) == 1) {
         r = err_set(&e, -EINVAL,
             "other commands run decree connect through ssh, and it is not for a terminal. To "
@@ -63,6 +86,7 @@ const struct command cmd_connect = {
     .details = "A command with --ssh runs this on the SSH host. It needs no privilege and no\n"
                "login, and leads only to the store's client port: 2379, and the ports of\n"
                "listen-client-urls and endpoints in decree.conf. To allow a key nothing else,\n"
-               "begin its line in authorized_keys with: restrict,command=\"decree connect\"\n",
+               "begin its line in authorized_keys with: restrict,command=\"decree connect\"\n"
+               "Such a key can also fetch the programs: " PACKER " --pack\n",
     .run = run_connect,
 };
