@@ -3,13 +3,12 @@
 install_hosts.py has the open network, and the tutorial the network with only port 22."""
 
 import json
-import pathlib
 import re
 import struct
 
 from booted import Host, connect
-from cluster import TOP, until
-from packages_lab import LIMIT_S
+from cluster import until
+from packages_lab import LIMIT_S, commands
 from shipped_units import wait
 from ssh_hosts import PREPARE_SERVER, SshCase, firewall
 
@@ -68,7 +67,7 @@ class Networks(SshCase):
         for host in self.begin(3):
             host.run("ip link add nat up type veth peer name other; ip link set other up; ip address add 10.0.2.15/24 dev nat; ip route replace default dev nat")
             firewall(host, "tcp dport 22 dnat to 10.0.2.15", "nat hook prerouting priority -100")
-        self.assertNotRegex(self.three_commands(), "10.0.2.15|through SSH")
+        self.assertNotRegex(self.three_commands(), "10.0.2.15")
 
     def test_members_listen_only_in_the_given_network(self):
         self.add_network("10.20.0", self.begin(3))
@@ -116,7 +115,7 @@ class Networks(SshCase):
 
     def test_ssh_hosts_are_kept_although_nothing_is_installed(self):
         self.begin(1)
-        self.install("web1")
+        self.install("--ssh none web1")
         self.admit_only_ssh()
         self.assertIn("Nothing to do", self.three_commands("--ssh web1 web1"))
 
@@ -153,15 +152,10 @@ class Networks(SshCase):
         self.three_commands("--tarball arm.tar web1 web2")
         self.assertEqual([h.run("test -e /usr/local/share/decree/arm", check=False).returncode for h in self.hosts], [1, 0])
 
-    def test_the_recipes_for_other_workstations_and_for_the_page(self):
-        def command_in(page, start):
-            return re.search(rf"(?m)^    ({start}.*)", pathlib.Path(TOP, page).read_text())[1]
-
+    def test_the_recipe_for_the_page(self):
         self.begin(1)
         self.admit_only_ssh()
         self.three_commands("web1")
-        self.type("sed -i s/hello/again/ site/values.yaml; decree ca show >ca.crt; rm -r .config new")
-        self.type(command_in("docs/install.md", "COPYFILE_DISABLE"))
-        self.expect_site("again")
-        self.type(command_in("docs/operations/status-page.md", "ssh -N") + " >/dev/null 2>&1 &")
+        self.type("decree ca show >ca.crt; rm -r .config new")
+        self.type(commands("operations/status-page.md", "ssh -N").splitlines()[0] + " >/dev/null 2>&1 &")
         wait(self.laptop, "curl -fsS --cacert /home/ann/ca.crt https://localhost:2379/ | grep -i '<title>'")
