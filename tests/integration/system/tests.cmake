@@ -1,4 +1,5 @@
 decree_integration_test(downgrade LONG NEEDS decreed-trial TIMEOUT 1800) # builds the previous release
+decree_integration_test(install_histories RELEASE programs TIMEOUT 1800)
 decree_integration_test(install_hosts RELEASE programs TIMEOUT 1800)
 decree_integration_test(skips)
 decree_integration_test(ssh_lockout)
