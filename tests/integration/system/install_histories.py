@@ -143,6 +143,7 @@ class Histories(SshCase):
         self.admit_only_ssh()
         web1.run(ALLOW_TERMINALS)
         self.install("--yes web1 && decree init")
+        self.laptop.run("ln -sf bash /bin/sh")  # as on macOS
         self.type("rm -r .config/decree .local/bin/decree new; mkdir -p packaging/macos")
         self.laptop.run("install /dev/stdin /home/ann/packaging/macos/decree", input=pathlib.Path(TOP, "packaging/macos/decree").read_text())
         self.assertIn("is live on 1 of 1", self.at_terminal(commands("install.md", "export PATH=.PWD/packaging"), "see Allow; echo y; see 'Apply this'; echo y; see 'is live'"))
@@ -154,6 +155,8 @@ class Histories(SshCase):
         self.assertEqual(self.type("decree get /text --print-value-only"), text + "\n")
         self.assertIn("hush", self.type("decree get /db/key --print-value-only"))
         self.assertEqual(self.type("printf piped | decree put /text >/dev/null; decree --ssh nowhere,web1 get /missing 2>/dev/null; echo $?"), "1\n")
+        self.assertIn("not a directory on this machine", self.type("decree apply /etc/decree", 2))
+        self.type("decree login --help && decree login --ssh ann@web1 && decree status")
         self.assertIn("Linux machine", self.type("decree adopt web1:/etc/nginx", 2))
 
         web1.run("sed -i '1i echo welcome' /home/ann/.bashrc")
