@@ -60,6 +60,15 @@ static void write_value(const ProtobufCFieldDescriptor *f, json_t *value, struct
     enc_bytes(out, f->type == PROTOBUF_C_TYPE_STRING ? text : strbuf_bytes(&inner));
 }
 
+/* etcd takes an empty range_end that is on the wire for "all keys from here on". */
+static bool is_left_out(const ProtobufCFieldDescriptor *f, const json_t *value)
+{
+    if (json_is_string(value) && json_string_length(value) == 0) {
+        return strcmp(f->name, "range_end") == 0;
+    }
+    return json_is_null(value);
+}
+
 static void write_fields(const ProtobufCMessageDescriptor *type, json_t *object, struct strbuf *out)
 {
     const char *name;
@@ -75,7 +84,7 @@ static void write_fields(const ProtobufCMessageDescriptor *type, json_t *object,
             v3_for_each (item, value) {
                 write_value(f, item, out);
             }
-        } else if (!json_is_null(value)) {
+        } else if (!is_left_out(f, value)) {
             write_value(f, value, out);
         }
     }
