@@ -33,7 +33,7 @@ struct v3_client {
     struct v3_request *probe; /* asks a relay, while a member serves */
 };
 
-enum login { LOGIN_UNTRIED, LOGIN_ASKING, LOGIN_DONE }; /* a request logs in at most once */
+enum login { LOGIN_UNTRIED, LOGIN_ASKING, LOGIN_DONE }; /* once, unless roles change meanwhile */
 
 struct v3_request {
     struct v3_client *client;
@@ -45,6 +45,7 @@ struct v3_request {
     bool has_switched; /* the protocol, at this endpoint */
     enum v3_kind kind;
     enum login login;
+    unsigned n_overtaken;      /* by a change of users or roles */
     const char *path;          /* the caller's; a literal */
     json_t *body;              /* owned */
     struct endpoint *endpoint; /* being asked; a reference */
@@ -431,6 +432,16 @@ static void end_login(struct v3_request *r, const char *token)
     ask(r);
 }
 
+/* etcd rejects a request if any user or role changes while the request is under way. An apply
+ * changes many roles in a row. */
+static bool is_overtaken(const struct v3_request *r, const char *text)
+{
+    enum { OVERTAKEN_MAX = 10 };
+
+    return !r->begun && r->n_overtaken < OVERTAKEN_MAX &&
+        v3_error_code(text) == DECREE_EAUTH_OLD_REVISION;
+}
+
 /* Acts on an error answer. The endpoint's "no" counts as the cluster's when nobody else can be
  * asked. */
 static void take_error(struct v3_request *r, enum verdict verdict, int code, const char *text)
@@ -443,6 +454,10 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
     } else if (r->login == LOGIN_UNTRIED && r->client->options.user != NULL &&
         (code == GRPC_UNAUTHENTICATED || strcmp(text, err_text(DECREE_EAUTH_OLD_REVISION)) == 0)) {
         r->login = LOGIN_ASKING;
+        ask(r);
+    } else if (is_overtaken(r, text)) {
+        r->n_overtaken++;
+        r->login = r->login == LOGIN_DONE ? LOGIN_UNTRIED : r->login;
         ask(r);
     } else if (verdict == REFUSED || (verdict == NOT_HERE && alone)) {
         refuse(r, code, text);
@@ -684,6 +699,12 @@ void v3_client_set_token(struct v3_client *c, const char *token)
     c->options.token = token;
 }
 
+void v3_client_set_login(struct v3_client *c, const char *user, const char *password)
+{
+    c->options.user = user;
+    c->options.password = password;
+}
+
 void v3_client_prefer_grpc(struct v3_client *c, bool prefers)
 {
     c->options.prefers_grpc = prefers;
@@ -780,6 +801,19 @@ static void ask(struct v3_request *r)
     r->http = v3_http_start(c->http, &spec);
 }
 
+static bool logs_in_first(const struct v3_request *r)
+{
+    const struct v3_client *c = r->client;
+
+    if (c->options.user == NULL || strcmp(r->path, "/auth/authenticate") == 0) {
+        return false;
+    }
+    if (c->token == NULL) {
+        return c->options.token == NULL;
+    }
+    return r->on_result != NULL;
+}
+
 static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const char *path,
     json_t *body_consume, void (*on_result)(void *data, json_t *result), v3_reply_cb on_reply,
     void *data)
@@ -797,7 +831,7 @@ static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const ch
         .on_reply = on_reply,
         .data = data,
     };
-    if (c->options.user != NULL && (c->token == NULL || on_result != NULL)) {
+    if (logs_in_first(r)) {
         r->login = LOGIN_ASKING;
     }
     list_add_tail(&c->requests, &r->link);

@@ -13,6 +13,10 @@ static const struct {
     {V3_HTTP_OTHER_CA, V3_EOTHER_CA},
     {"a member is down or runs version", V3_EOLD_MEMBER},
     {"unknown service", DECREE_EUNIMPLEMENTED},
+    {"unknown method", DECREE_EUNIMPLEMENTED},
+    /* etcd's answers to an unknown path, without and with a client's certificate. */
+    {"HTTP 404 instead of v3 JSON", DECREE_EUNIMPLEMENTED},
+    {"HTTP 400 instead of v3 JSON", DECREE_EUNIMPLEMENTED},
 };
 
 /* The text may have the errors of several endpoints, of which an unavailable member says the least.

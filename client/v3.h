@@ -112,6 +112,8 @@ int v3_client_new(
 struct v3_client *v3_client_free(struct v3_client *c);
 /* Replaces the option `token`. */
 void v3_client_set_token(struct v3_client *c, const char *token);
+/* Replaces the options `user` and `password`. A given token serves until it has ended. */
+void v3_client_set_login(struct v3_client *c, const char *user, const char *password);
 /* Replaces the option `prefers_grpc`. */
 void v3_client_prefer_grpc(struct v3_client *c, bool prefers);
 /* The endpoint for the next request, as the options gave it. The string belongs to the client. */

@@ -107,8 +107,31 @@ int login_authenticate(struct cli *cli, const char *user, struct err *reterr)
         free(cli->token);
         cli->token = xstrdup(v3_text(reply, "token"));
         rpc_set_token(cli->rpc, cli->token);
+        rpc_set_login(cli->rpc, name, password);
     }
     return r;
+}
+
+/* Jobs run with the login of their host. The password goes only to the agent's own endpoints. */
+static void take_agent_password(struct cli *cli)
+{
+    const char *name = this_host_setting(cli->host, HOST_USERNAME);
+    const char *path = this_host_setting(cli->host, HOST_PASSWORD_FILE);
+    const char *endpoints = this_host_setting(cli->host, HOST_ENDPOINTS);
+    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_password_ char *password = NULL;
+
+    if (name == NULL || path == NULL || endpoints == NULL) {
+        return;
+    }
+    if (strcmp(endpoints, cli->endpoints) != 0 ||
+        file_read(path, PASSWORD_LINE_MAX, &text, NULL) < 0) {
+        return;
+    }
+    password = strbuf_take_cstr(&text);
+    password[strcspn(password, "\r\n")] = '\0';
+    rpc_set_login(cli->rpc, name, password);
+    cli->standing = CLI_OF_AGENT;
 }
 
 /* ---- the kept login ---- */
@@ -454,7 +477,11 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
     int r;
 
     if (!args_has(args, FLAG_USER)) {
-        return cli->standing != CLI_OF_VARIABLE ? take_kept_token(cli, reterr) : 0;
+        r = cli->standing != CLI_OF_VARIABLE ? take_kept_token(cli, reterr) : 0;
+        if (r == 0 && cli->token == NULL && cli->tls.cert == NULL && !cli->is_offline) {
+            take_agent_password(cli);
+        }
+        return r;
     }
     r = login_authenticate(cli, args->values[FLAG_USER], reterr);
     if (r == V3_REFUSED && reterr->cause == DECREE_EAUTH_NOT_ENABLED) {

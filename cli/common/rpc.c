@@ -67,6 +67,15 @@ int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *rete
     return 0;
 }
 
+static void forget_login(struct rpc *c)
+{
+    if (c->password != NULL) {
+        explicit_bzero(c->password, strlen(c->password));
+    }
+    free(c->password);
+    free(c->user);
+}
+
 struct rpc *rpc_free(struct rpc *c)
 {
     if (c != NULL) {
@@ -80,6 +89,7 @@ struct rpc *rpc_free(struct rpc *c)
         (void)uv_run(&c->loop, UV_RUN_DEFAULT); /* closes its handles */
         (void)uv_loop_close(&c->loop);
         cleanup_close_(&c->signal_fd);
+        forget_login(c);
         free(c->endpoints);
         free(c);
     }
@@ -90,6 +100,27 @@ void rpc_set_token(struct rpc *c, const char *token)
 {
     c->options.token = token;
     v3_client_set_token(c->client, token);
+}
+
+void rpc_set_login(struct rpc *c, const char *user, const char *password)
+{
+    forget_login(c);
+    c->options.user = c->user = xstrdup(user);
+    c->options.password = c->password = xstrdup(password);
+    v3_client_set_login(c->client, c->user, c->password);
+    for (size_t i = 0; i < c->n_members; i++) {
+        v3_client_set_login(c->members[i].client, c->user, c->password);
+    }
+}
+
+void rpc_set_etcd(struct rpc *c)
+{
+    c->is_etcd = true;
+}
+
+bool rpc_is_etcd(const struct rpc *c)
+{
+    return c->is_etcd;
 }
 
 void rpc_set_foreign(struct rpc *c)
@@ -224,6 +255,14 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
     a->error.cause = reply->code;
 }
 
+static void explain_lack(struct rpc_answer *a, int cause)
+{
+    a->is_lost = false;
+    err_set(&a->error, V3_REFUSED, "%s",
+        a->lack->text != NULL ? a->lack->text : "etcd has no such call");
+    a->error.cause = cause;
+}
+
 static void on_reply(void *data, const struct v3_reply *reply)
 {
     struct rpc_answer *a = data;
@@ -232,7 +271,9 @@ static void on_reply(void *data, const struct v3_reply *reply)
     a->is_answered = reply->answered;
     a->is_lost = reply->outcome == V3_UNREACHABLE && !reply->is_unserved;
     a->reply = json_incref(reply->body);
-    if (reply->outcome != V3_OK) {
+    if (reply->code == DECREE_EUNIMPLEMENTED && a->lack != NULL && a->lack->text != NULL) {
+        explain_lack(a, reply->code);
+    } else if (reply->outcome != V3_OK) {
         explain(reply, a);
     }
 }
@@ -256,7 +297,12 @@ void rpc_request_repeat(struct rpc_request *q)
 
     rpc_answer_deinit(&q->answer);
     q->answer = (struct rpc_answer){.kind = q->answer.kind, .is_foreign = c->is_foreign,
-        .was_reached = c->outlast_ms != 0};
+        .lack = etcd_lack_of(q->path), .was_reached = c->outlast_ms != 0};
+    if (c->is_etcd && q->answer.lack != NULL) {
+        q->answer.done = true;
+        explain_lack(&q->answer, q->answer.lack->cause);
+        return;
+    }
     q->sent_ms = clock_boot_ms();
     q->attempt =
         v3_post(c->client, q->answer.kind, q->path, json_incref(q->body), on_reply, &q->answer);

@@ -2,6 +2,7 @@
 #ifndef DECREE_CLI_RPC_IMPL_H
 #define DECREE_CLI_RPC_IMPL_H
 
+#include "etcd_lacks.h"
 #include "rpc.h"
 
 /* A client for a single member, which keeps its connection for the next question. */
@@ -20,7 +21,8 @@ struct rpc {
     struct v3_client *client;
     struct rpc_member *members; /* owned */
     size_t n_members;
-    bool is_foreign;
+    char *user, *password; /* owned; of rpc_set_login */
+    bool is_foreign, is_etcd;
     bool has_called, has_answer;
 
     struct rpc_request **ahead; /* owned; of rpc_call_ahead */
@@ -35,11 +37,12 @@ struct rpc {
 
 /* How a request ended. */
 struct rpc_answer {
-    json_t *reply;     /* owned; NULL after a failure */
-    struct err error;  /* its code is the outcome */
-    enum v3_kind kind; /* of the request */
-    bool is_foreign;   /* see rpc_set_foreign */
-    bool was_reached;  /* earlier in this command, so the endpoints are right */
+    json_t *reply;                /* owned; NULL after a failure */
+    struct err error;             /* its code is the outcome */
+    enum v3_kind kind;            /* of the request */
+    const struct etcd_lack *lack; /* of its path, or NULL */
+    bool is_foreign;              /* see rpc_set_foreign */
+    bool was_reached;             /* earlier in this command, so the endpoints are right */
     bool done, is_answered;
     bool is_lost; /* V3_UNREACHABLE, but a later try may work */
 };

@@ -26,6 +26,8 @@ enum host_setting {
     HOST_BACKUP_UNENCRYPTED,
     HOST_SECURE,
     HOST_TAKES_SITE,
+    HOST_USERNAME,
+    HOST_PASSWORD_FILE,
     HOST_SETTINGS
 };
 extern const char *const this_host_keys[HOST_SETTINGS];
