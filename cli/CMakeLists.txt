@@ -8,7 +8,7 @@ decree_library(cli
         common/child.c common/colour.c common/table_layout.c
         common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
         common/login_reach.c common/login_variable.c common/read_ahead.c common/rpc_batch.c common/rpc_call.c
-        common/etcd_lacks.c
+        common/etcd_lacks.c common/store_kind.c fleet/cmd_hosts_add.c fleet/cmd_site_enable.c fleet/etcd_users.c
         common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
         wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c wait/idle_write.c
         keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c

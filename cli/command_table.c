@@ -6,6 +6,7 @@
 
 #include "cmd_catalog_allow.h"
 #include "cmd_consul_token.h"
+#include "cmd_etcd.h"
 #include "cmd_group.h"
 #include "cmd_site.h"
 #include "commands.h"
@@ -37,6 +38,7 @@ const struct command_row commands[] = {
     {.command = &cmd_site_revert, .examples = "decree rollback\ndecree rollback 7\n"},
     {.command = &cmd_site_export, .examples = "decree site export copy/ 7\n"},
     {.command = &cmd_site_cluster, .examples = "decree site cluster production\n"},
+    {.command = &cmd_site_enable, .examples = "decree site enable\n"},
     {.command = &cmd_site_unsign, .examples = "decree site unsign --to production\n"},
     {.command = &cmd_site_freeze,
         .examples = "decree site freeze -m 'sale until Monday' --for 3d\n"},
@@ -84,6 +86,7 @@ const struct command_row commands[] = {
         .examples = "decree group add web web7 --dry-run --diff\ndecree group add web web7\n"},
     {.command = &cmd_group_remove, .examples = "decree group remove web web7\n"},
     {.command = &cmd_group_delete, .examples = "decree group delete web\n"},
+    {.command = &cmd_hosts_add, .examples = "decree hosts add web7 >password\n"},
     {.command = &cmd_hosts_grant, .examples = "decree hosts grant web1 /db/\n"},
     {.command = &cmd_hosts_forget,
         .examples = "decree hosts forget web7\ndecree hosts forget --state silent\n"},

@@ -69,6 +69,8 @@
 #define SITE_GROUP_ROLE "_group:"
 /* This role comes before the first group, switches the rules for SITE_KEYS on, and stays. */
 #define SITE_GUARD_ROLE SITE_GROUP_ROLE
+/* In its place on etcd, from `decree site enable`. Each host of a group has this role. */
+#define SITE_ETCD_ROLE "_site"
 /* In a group's permission to read, it stands for the name of each host. */
 #define SITE_HOST_WORD "{{.host}}"
 #define SITE_DEPLOY_ROLE "_deploy"

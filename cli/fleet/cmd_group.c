@@ -9,6 +9,7 @@
 #include "hint.h"
 #include "overview.h"
 #include "site_keys.h"
+#include "store_kind.h"
 #include "table.h"
 
 enum { LIST_WIDTH_MAX = 60 /* group show has all names */ };
@@ -275,6 +276,9 @@ static int run_delete(struct cli *cli, const struct args *args)
         g->outcome = err_set(&g->err, CMD_SAID_NO,
             "the group has services. Remove %s/ from the site first, and run decree apply --prune",
             name);
+    }
+    if (g->outcome == 0) { /* etcd has no tokens */
+        g->outcome = store_kind_read(cli->rpc, &(struct store_kind){0}, &g->err);
     }
     tokens = revoke_tokens(g, role);
     (void)grant_call(

@@ -132,6 +132,11 @@ static json_t *find_users(struct change *c, const json_t *hosts, const struct ar
 
         if (user != NULL) {
             (void)json_object_set_new(users, host, json_string(user));
+        } else if (needs_role && g->outcome == 0 && rpc_is_etcd(g->rpc)) {
+            g->outcome = err_set(&g->err, CMD_SAID_NO,
+                "found no user of the host %s. Create it with decree hosts add %s, or name an "
+                "existing user with --for",
+                host, host);
         } else if (needs_role && g->outcome == 0) {
             g->outcome = err_set(&g->err, CMD_SAID_NO,
                 "found no user of the host %s; see decree hosts. If its agent has a user from "
@@ -185,13 +190,9 @@ static void plan_addition(struct change *c, const json_t *hosts, const char *gro
 
 static void give_rights(struct change *c, const char *host, const char *user, const char *group)
 {
-    _cleanup_free_ char *below = xasprintf("%s/", host);
-
-    grant_host_role(&c->calls, host, user);
+    grant_host_site(&c->calls, host, user);
     (void)grant_call(&c->calls, "/auth/user/grant",
         json_pack("{s:s, s:s+}", "user", user, "role", SITE_GROUP_ROLE, group), 0, NULL);
-    grant_allow(&c->calls, "READ", GRANT_PREFIX, SITE_HOST_VALUES, below);
-    grant_allow(&c->calls, "READ", GRANT_KEY, SITE_HOSTS, host);
     if (strcmp(user, c->calls.role) != 0) {
         (void)json_object_set_new(json_object_get(c->memberships, host), "user", json_string(user));
         if (c->calls.outcome == 0) {
@@ -208,6 +209,20 @@ static bool is_guarded(struct grant *g)
     return grant_call(g, "/auth/role/get", json_pack("{s:s}", "role", SITE_GUARD_ROLE),
                DECREE_EROLE_NOT_FOUND, &role) &&
         json_array_size(json_object_get(role, "perm")) > 0;
+}
+
+/* On etcd, `decree site enable` has cleared the memberships. */
+static void check_store(struct change *c)
+{
+    struct grant *g = &c->calls;
+
+    if (is_guarded(g) || g->outcome != 0) {
+        return;
+    }
+    g->outcome = groups_check_store(g->rpc, &g->err);
+    if (!rpc_is_etcd(g->rpc)) {
+        (void)json_object_clear(c->memberships);
+    }
 }
 
 /* ---- a plan before the addition ---- */
@@ -343,10 +358,7 @@ static int run_add(struct cli *cli, const struct args *args)
     _cleanup_free_ char *names = cmd_join(hosts, ", ");
     _cleanup_fleet_ struct fleet fleet = {0};
 
-    if (!is_guarded(g)) {
-        (void)json_object_clear(c.memberships);
-        g->outcome = g->outcome != 0 ? g->outcome : groups_check_store(cli->rpc, &g->err);
-    }
+    check_store(&c);
     users = find_users(&c, hosts, args);
     plan_addition(&c, hosts, group);
     if (g->outcome == 0 && (args_has(args, FLAG_DRY_RUN) || args_has(args, FLAG_SHOW_DIFF))) {

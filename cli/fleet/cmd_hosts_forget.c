@@ -10,10 +10,23 @@
 #include "hint.h"
 #include "job_forget.h"
 #include "lasting_lock.h"
+#include "store_kind.h"
 #include "table.h"
 
-/* Deletes the user and the role of a host that has joined with a token; its certificate ends with
- * the user. Returns whether there was anything to delete. */
+/* A token or `decree hosts add` makes the users of hosts. In other clusters, root has made them. */
+static bool makes_users(struct rpc *rpc)
+{
+    _cleanup_err_ struct err e = {0};
+    struct store_kind kind;
+
+    if (rpc_call(rpc, V3_READ, "/auth/ca", json_object(), NULL, &e) != V3_REFUSED) {
+        return true;
+    }
+    return store_kind_read(rpc, &kind, &e) == 0 && kind.is_etcd && kind.has_etcd_role;
+}
+
+/* Deletes the user and the role of a host; its login ends with the user. Returns whether there was
+ * anything to delete. */
 static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
 {
     static const struct {
@@ -24,7 +37,7 @@ static bool revoke_host(struct cli *cli, const char *name, struct err *reterr)
     _cleanup_free_ char *user = xasprintf(JOIN_HOST_PREFIX "%s", name);
     bool found = false;
 
-    if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == V3_REFUSED) {
+    if (!makes_users(cli->rpc)) {
         return false;
     }
     for (size_t i = 0; reterr->text == NULL && i < ARRAY_SIZE(calls); i++) {
@@ -130,7 +143,8 @@ static int forget_host(struct cli *cli, const char *name)
               &reply);
 
     if (is_revoked) {
-        text_printf(stderr, "The certificate of %s is revoked.\n", name);
+        text_printf(stderr, "The %s of %s is revoked.\n",
+            rpc_is_etcd(cli->rpc) ? "login" : "certificate", name);
     }
     if (r != 0) {
         return r;

@@ -6,6 +6,7 @@
 #include "fleet_keys.h"
 #include "grant.h"
 #include "shell_word.h"
+#include "store_kind.h"
 #include "table.h"
 #include "wide_grant.h"
 
@@ -46,6 +47,7 @@ static int run_grant(struct cli *cli, const struct args *args)
         g.outcome = err_set(&g.err, -EINVAL,
             "name a host, then a prefix that begins with a slash: decree hosts grant web1 /lb/");
     } else {
+        g.outcome = store_kind_read(cli->rpc, &(struct store_kind){0}, &g.err); /* for twins */
         found = grant_find_user(&g, cli, host, args->values[FLAG_HOST_USER]);
     }
     if (g.outcome == 0 && found == NULL) {

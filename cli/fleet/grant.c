@@ -75,10 +75,9 @@ static const char *present_rights(const struct grant *g, const json_t *keys)
     return NULL;
 }
 
-void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, const char *top,
-    const char *rest)
+static void allow(struct grant *g, const char *rights, json_t *keys_consume)
 {
-    json_auto_t *keys = grant_keys(extent, top, rest);
+    json_auto_t *keys = keys_consume;
     const char *had = present_rights(g, keys);
 
     if (had == NULL || strstr(had, rights) == NULL) {
@@ -88,6 +87,22 @@ void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, 
         (void)grant_call(
             g, "/auth/role/grant", json_pack("{s:s, s:O}", "name", g->role, "perm", keys), 0, NULL);
     }
+}
+
+char *grant_twin_of(const struct rpc *rpc, const char *key)
+{
+    return rpc_is_etcd(rpc) && key[0] == '/' ? xasprintf(PLAN_VALUES "%s", key) : NULL;
+}
+
+void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, const char *top,
+    const char *rest)
+{
+    _cleanup_free_ char *key = xasprintf("%s%s", top, rest), *twin = grant_twin_of(g->rpc, key);
+
+    if (twin != NULL && strcmp(rights, "READ") == 0) {
+        allow(g, rights, grant_keys(extent, twin, ""));
+    }
+    allow(g, rights, grant_keys(extent, key, ""));
 }
 
 /* ---- hosts ---- */
@@ -135,4 +150,17 @@ void grant_host_role(struct grant *g, const char *host, const char *user)
     grant_allow(g, "READ", GRANT_KEY, PLAN_OPEN, "");
     grant_allow(g, "WRITE", GRANT_KEY, PLAN_ANSWERS, host);
     grant_allow(g, "WRITE", GRANT_PREFIX, PLAN_DIFFS, below);
+}
+
+void grant_host_site(struct grant *g, const char *host, const char *user)
+{
+    _cleanup_free_ char *below = xasprintf("%s/", host);
+
+    grant_host_role(g, host, user);
+    if (rpc_is_etcd(g->rpc)) {
+        (void)grant_call(g, "/auth/user/grant",
+            json_pack("{s:s, s:s}", "user", user, "role", SITE_ETCD_ROLE), 0, NULL);
+    }
+    grant_allow(g, "READ", GRANT_PREFIX, SITE_HOST_VALUES, below);
+    grant_allow(g, "READ", GRANT_KEY, SITE_HOSTS, host);
 }

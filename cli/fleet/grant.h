@@ -28,9 +28,14 @@ enum grant_extent { GRANT_KEY, GRANT_PREFIX };
 /* {"key", "range_end"} for the text of top and rest together, the caller's. */
 json_t *grant_keys(enum grant_extent extent, const char *top, const char *rest);
 
+/* On etcd, a host reads the proposed values of a plan only with a second permission. Returns the
+ * key of this twin, the caller's; or NULL if a permission to read `key` needs none. */
+char *grant_twin_of(const struct rpc *rpc, const char *key);
+
 /* Chooses the role for the next calls, and adds it if it is missing. */
 void grant_role(struct grant *g, const char *role);
-/* rights: "READ", "WRITE" or "READWRITE". Takes no right away, and skips a present right. */
+/* rights: "READ", "WRITE" or "READWRITE". Takes no right away, and skips a present right. Also
+ * grants the twin. */
 void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, const char *top,
     const char *rest);
 
@@ -38,5 +43,7 @@ void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, 
 char *grant_find_user(struct grant *g, struct cli *cli, const char *host, const char *named);
 /* Chooses the role host:NAME, gives it to the user, and lets it report and answer plans. */
 void grant_host_role(struct grant *g, const char *host, const char *user);
+/* The same, and lets it read its groups and its own values. */
+void grant_host_site(struct grant *g, const char *host, const char *user);
 
 #endif

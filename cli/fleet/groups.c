@@ -18,6 +18,7 @@
 #include "scope.h"
 #include "secret_keys.h"
 #include "site_keys.h"
+#include "store_kind.h"
 
 enum { NAME_BYTES_MAX = 64 };
 
@@ -60,8 +61,14 @@ static bool is_guard_marked(struct grant *g)
     return json_array_size(json_object_get(g->present, "perm")) > 0;
 }
 
-/* Another command may be ahead, and write a site already. The compare spares its keys. The marks
- * of secrets stay too, since they can only hide values. */
+json_t *groups_site_deletions(void)
+{
+    return json_pack("[{s:o}, {s:o}]", "request_delete_range",
+        v3_keys(BYTES_LITERAL(SITE_KEYS), BYTES_LITERAL(SECRET_MARKS)), "request_delete_range",
+        v3_keys(BYTES_LITERAL(SECRET_MARKS "\0"), BYTES_LITERAL(SITE_KEYS_END)));
+}
+
+/* Another command may be ahead, and write a site already. The compare spares its keys. */
 static void ensure_guard(struct grant *g)
 {
     json_auto_t *all = grant_keys(GRANT_PREFIX, SITE_KEYS, "");
@@ -72,13 +79,10 @@ static void ensure_guard(struct grant *g)
         if (grant_call(g, "/kv/range", grant_keys(GRANT_KEY, SITE_KEYS, ""), 0, &now) &&
             !is_guard_marked(g) &&
             grant_call(g, "/kv/txn",
-                json_pack("{s:[o], s:[{s:o}, {s:o}]}", "compare",
+                json_pack("{s:[o], s:o}", "compare",
                     v3_compare_mod(json_copy(all), "LESS",
                         v3_int(json_object_get(now, "header"), "revision") + 1),
-                    "success", "request_delete_range",
-                    v3_keys(BYTES_LITERAL(SITE_KEYS), BYTES_LITERAL(SECRET_MARKS)),
-                    "request_delete_range",
-                    v3_keys(BYTES_LITERAL(SECRET_MARKS "\0"), BYTES_LITERAL(SITE_KEYS_END))),
+                    "success", groups_site_deletions()),
                 0, &reply) &&
             v3_bool(reply, "succeeded")) {
             grant_allow(g, "READ", GRANT_KEY, SITE_KEYS, "");
@@ -115,20 +119,21 @@ static void ensure_group_role(struct grant *g, const char *group)
 
 int groups_check_store(struct rpc *rpc, struct err *reterr)
 {
-    _cleanup_grant_ struct grant g = {.rpc = rpc};
-    json_auto_t *status = NULL;
+    struct store_kind kind;
+    const int r = store_kind_read(rpc, &kind, reterr);
 
-    if (grant_call(&g, "/auth/status", json_object(), 0, &status) && !v3_bool(status, "enabled")) {
+    if (r != 0) {
+        return r;
+    }
+    if (kind.is_etcd) {
+        return store_kind_check_etcd_site(kind, reterr);
+    }
+    if (!kind.has_auth) {
         return err_set(reterr, V3_REFUSED,
             "groups need a store with authentication, since their services run commands as root. "
             "Start the store with decreed --secure, or run decree auth enable");
     }
-    /* etcd would take the roles, and guard nothing. It does not know this call. */
-    if (g.outcome == 0 && !grant_call(&g, "/auth/ca", json_object(), DECREE_ENO_CA, NULL) &&
-        g.outcome != 0) {
-        err_prefix(&g.err, "groups need a store of Decree");
-    }
-    return grant_outcome(&g, reterr);
+    return 0;
 }
 
 int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr)
@@ -137,8 +142,10 @@ int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr)
 
     g.outcome = groups_check_name(group, &g.err);
     g.outcome = g.outcome != 0 ? g.outcome : groups_check_store(rpc, &g.err);
-    ensure_guard(&g);
-    ensure_deploy_role(&g);
+    if (!rpc_is_etcd(rpc)) {
+        ensure_guard(&g);
+        ensure_deploy_role(&g);
+    }
     ensure_group_role(&g, group);
     if (g.outcome == V3_REFUSED && g.err.cause == DECREE_EPERMISSION_DENIED) {
         err_prefix(&g.err, "only root can set up the group %s", group);

@@ -9,13 +9,19 @@
 
 /* Returns 0, or -EINVAL with the rule for names. */
 int groups_check_name(const char *group, struct err *reterr);
-/* Fails unless the store is Decree's, and has authentication. */
+/* Fails unless the store has authentication. On etcd, it also needs root and `decree site enable`.
+ * Afterwards, rpc_is_etcd is right. */
 int groups_check_store(struct rpc *rpc, struct err *reterr);
 
 /* Makes the group's role and SITE_DEPLOY_ROLE, and adds the rights that they lack. Writes nothing
  * if both are complete, and then also succeeds for a deployer; else it needs root. Fails on a store
- * without authentication. The first call in a cluster clears SITE_KEYS, except SECRET_MARKS. */
+ * without authentication. The first call in a cluster clears SITE_KEYS, except SECRET_MARKS.
+ * On etcd, it only makes the group's role. */
 int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr);
+
+/* The operations of a txn that delete SITE_KEYS, the caller's. The marks of secrets stay, since
+ * they can only hide values. */
+json_t *groups_site_deletions(void);
 
 /* Reads the names of all groups into a sorted array, the caller's. Only root sees groups without
  * hosts and services. */
