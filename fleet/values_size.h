@@ -7,6 +7,9 @@
 enum {
     /* In a plan, a value has five of the 16,384 fields of a usual request. */
     VALUES_TXN_USUAL_MAX = 3100,
+    VALUES_TXN_USUAL_BYTES_MAX = 1280 * 1024, /* a request has 1.5 MiB, also on etcd */
+    /* etcd counts no fields. Its limit of 128 operations leaves about 19,000 to nested txns. */
+    VALUES_TXN_ETCD_MAX = 10000,
     VALUES_TXN_FRAME_BYTES = 48, /* of a value, beside its key and its bytes */
     /* An entry of the log has 10 MiB, and the version's other writes need room too. */
     VALUES_TXN_BYTES_MAX = 9728 * 1024,

@@ -8,6 +8,11 @@
  * The guard of a group stays. So a read that trusts the known groups asks for no role, and for the
  * authentication only before it takes a bundle that it does not know.
  *
+ * etcd does not tell a host whether it has authentication, but a denial proves it. It guards a
+ * bundle only by ranges of keys, so root must have accepted that with SITE_ETCD_ROLE:
+ *
+ *   AUTH ──> ETCD_AUTH, on 3.4 ──> ETCD_ROLE ──> ROLE …
+ *
  * Each result passes site_gate.h, also a proposed or an empty site. */
 #include "site_read.h"
 
@@ -19,7 +24,16 @@
 #include "plan_keys.h"
 #include "sync.h"
 
-enum read_state { READ_GROUPS, READ_AUTH, READ_ROLE, READ_CURRENT, READ_BUNDLE, READ_PIECES };
+enum read_state {
+    READ_GROUPS,
+    READ_AUTH,
+    READ_ETCD_AUTH,
+    READ_ETCD_ROLE,
+    READ_ROLE,
+    READ_CURRENT,
+    READ_BUNDLE,
+    READ_PIECES
+};
 
 /* The reply in CURRENT has the host's key, and then a nested txn with these keys for each group. */
 enum group_key {
@@ -504,6 +518,56 @@ static void take_bundle_reply(struct site_read *r, const json_t *body)
     }
 }
 
+static void lack_auth(struct site_read *r, const json_t *body, const char *lack)
+{
+    struct host_site *s = &r->result.site;
+    const int64_t revision = MAX(s->read_revision, v3_revision(body));
+
+    host_site_deinit(s);
+    r->result.pause = (struct operator_hold){0};
+    s->read_revision = revision;
+    r->result.lack = lack;
+    finish(r, NULL);
+}
+
+static void take_auth(struct site_read *r)
+{
+    r->has_auth = true;
+    ask_next_role(r);
+}
+
+static void take_auth_reply(struct site_read *r, const struct v3_reply *reply)
+{
+    if (reply->code == DECREE_EPERMISSION_DENIED) {
+        ask(r, READ_ETCD_ROLE, "/auth/role/get", json_pack("{s:s}", "role", SITE_ETCD_ROLE));
+    } else if (reply->code == DECREE_EUNIMPLEMENTED && r->state == READ_AUTH) {
+        ask(r, READ_ETCD_AUTH, "/auth/role/list", json_object());
+    } else if (reply->outcome != V3_OK) {
+        finish(r, reply->error);
+    } else if (r->state == READ_ETCD_AUTH) {
+        lack_auth(r, reply->body,
+            "etcd has no authentication, or this host logs in as root; see decree site enable and "
+            "decree hosts add");
+    } else if (!v3_bool(reply->body, "enabled")) {
+        lack_auth(r, reply->body, "the store has no authentication; see decree auth enable");
+    } else {
+        take_auth(r);
+    }
+}
+
+static void take_etcd_role(struct site_read *r, const struct v3_reply *reply)
+{
+    if (reply->outcome == V3_OK) {
+        take_auth(r);
+    } else if (reply->code == DECREE_EPERMISSION_DENIED) {
+        finish(r,
+            "this host lacks the role " SITE_ETCD_ROLE ". On etcd, root must run decree site "
+            "enable, and then decree group add");
+    } else {
+        finish(r, reply->error);
+    }
+}
+
 static void on_reply(void *data, const struct v3_reply *reply)
 {
     struct site_read *r = data;
@@ -511,22 +575,15 @@ static void on_reply(void *data, const struct v3_reply *reply)
     const json_t *kv = site_get_result(reply->body, 0);
 
     r->request = NULL;
-    if (!is_answer(r, reply)) {
+    if (r->state == READ_AUTH || r->state == READ_ETCD_AUTH) {
+        take_auth_reply(r, reply);
+    } else if (r->state == READ_ETCD_ROLE) {
+        take_etcd_role(r, reply);
+    } else if (!is_answer(r, reply)) {
         finish(r, reply->error);
     } else if (r->state == READ_GROUPS ||
         (r->state == READ_CURRENT && v3_int(kv, "mod_revision") != r->membership_revision)) {
         take_groups(r, reply->body);
-    } else if (r->state == READ_AUTH && !v3_bool(reply->body, "enabled")) {
-        const int64_t revision = MAX(s->read_revision, v3_revision(reply->body));
-
-        host_site_deinit(s);
-        r->result.pause = (struct operator_hold){0};
-        s->read_revision = revision;
-        r->result.lack = "the store has no authentication; see decree auth enable";
-        finish(r, NULL);
-    } else if (r->state == READ_AUTH) {
-        r->has_auth = true;
-        ask_next_role(r);
     } else if (r->state == READ_ROLE) {
         if (reply->outcome == V3_OK) {
             s->groups[s->n++] = xstrdup(listed_group(r, r->index - 1));

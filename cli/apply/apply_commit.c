@@ -140,6 +140,7 @@ static int warn_of_loss(struct apply *a, const char *cause)
 static int seal_replaced(struct apply *a)
 {
     const struct changeset *c = &a->change;
+    const size_t room = a->store.is_on_etcd ? VALUES_TXN_USUAL_BYTES_MAX : VALUES_TXN_BYTES_MAX;
     int r;
 
     r = replaced_values_seal(a->cli->rpc, &c->replaced, &a->commit.replaced, &a->error);
@@ -147,7 +148,7 @@ static int seal_replaced(struct apply *a)
     if (r == V3_REFUSED && (a->error.cause == 0 || a->error.cause == DECREE_EUNIMPLEMENTED)) {
         return warn_of_loss(a, "this member is older than release 0.7.0");
     }
-    if (a->commit.replaced.len + values_txn_bytes(&c->writes) > VALUES_TXN_BYTES_MAX) {
+    if (a->commit.replaced.len + values_txn_bytes(&c->writes) > room) {
         return warn_of_loss(a, "they do not fit into its transaction");
     }
     return r;

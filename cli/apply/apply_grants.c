@@ -136,15 +136,26 @@ static int ensure_group(struct apply *a, const char *group)
     return r == V3_REFUSED && g->has_role ? 0 : r;
 }
 
+/* etcd tells no revision with its roles. */
+static int read_changed_roles(struct apply *a)
+{
+    if (!a->store.is_on_etcd) {
+        json_auto_t *status = NULL;
+        const int r =
+            rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &status, &a->error);
+
+        if (r != 0 || v3_uint(status, "authRevision") == a->store.auth_revision) {
+            return r;
+        }
+    }
+    return snapshot_read_roles(&a->store, a->cli->rpc, &a->error);
+}
+
 /* Another apply may have lent a permission for its plan, and taken it back since. */
 static int renew_roles(struct apply *a, struct role_changes *ret)
 {
-    json_auto_t *status = NULL;
-    int r = rpc_call(a->cli->rpc, V3_READ, "/auth/status", json_object(), &status, &a->error);
+    int r = read_changed_roles(a);
 
-    if (r == 0 && v3_uint(status, "authRevision") != a->store.auth_revision) {
-        r = snapshot_read_roles(&a->store, a->cli->rpc, &a->error);
-    }
     r = r != 0 ? r : apply_compare_roles(a, ret);
     a->grants.needs_root |= ret->needs_root;
     return r;

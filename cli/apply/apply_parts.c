@@ -292,12 +292,13 @@ int apply_write_parts(struct apply *a, json_t *operations)
 {
     _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
     const int r = keep_pieces_of_versions(a, p.unused);
+    const size_t bytes = values_txn_bytes(&a->change.writes) + a->commit.replaced.len;
 
     if (r != 0) {
         return r;
     }
     add_deletions(a, p.unused, operations);
-    if (values_txn_bytes(&p.missing) + values_txn_bytes(&a->change.writes) > PUT_BATCH_BYTES / 2) {
+    if (values_txn_bytes(&p.missing) + bytes > PUT_BATCH_BYTES / 2) {
         return upload(a, &p.missing);
     }
     for (size_t i = 0; i < p.missing.n; i++) {

@@ -216,6 +216,9 @@ static bool has_unnoted_failure(const struct apply *a, int code)
     if (!a->policy.notes_failure || a->result.version != 0) {
         return false;
     }
+    if (a->store.is_on_etcd && a->first_round.unfit.code != 0) { /* it takes no key of a site */
+        return false;
+    }
     return apply_has_consent(a) || !apply_can_ask(a);
 }
 

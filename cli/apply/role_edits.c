@@ -3,6 +3,7 @@
 #include "role_edits.h"
 
 #include "changeset.h"
+#include "grant.h"
 #include "scope.h"
 
 enum { EDITS_PER_CALL = 100 };
@@ -68,12 +69,23 @@ static json_t *request_of(const struct role_edit *edit)
     return range;
 }
 
+static int send_for_key(struct role_edit edit, const char *key, struct rpc *rpc, struct err *reterr)
+{
+    const char *path = edit.revokes ? "/auth/role/revoke" : "/auth/role/grant";
+    int r;
+
+    edit.key = key;
+    r = rpc_call(rpc, V3_READ, path, request_of(&edit), NULL, reterr);
+    return r == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_NOT_GRANTED ? 0 : r;
+}
+
 static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
 {
-    const char *path = edit->revokes ? "/auth/role/revoke" : "/auth/role/grant";
-    const int r = rpc_call(rpc, V3_READ, path, request_of(edit), NULL, reterr);
+    _cleanup_free_ char *twin = grant_twin_of(rpc, edit->key);
+    int r = twin != NULL ? send_for_key(*edit, twin, rpc, reterr) : 0;
 
-    if (r == 0 || (r == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_NOT_GRANTED)) {
+    r = r != 0 ? r : send_for_key(*edit, edit->key, rpc, reterr);
+    if (r == 0) {
         edit->state = EDIT_DONE;
         return 0;
     }

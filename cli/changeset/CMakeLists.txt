@@ -1,6 +1,6 @@
 # The decisions of an apply; in the library of the command line.
 set(sources
-    unknown_hosts.c changeset.c doubts.c given_up_files.c needs.c notices.c old_agents.c policy.c reach.c replaced.c
+    unknown_hosts.c changeset.c doubts.c etcd_limits.c given_up_files.c needs.c notices.c old_agents.c policy.c reach.c replaced.c
     restore.c returns.c roles.c
     secret_digest.c secret_record.c secrets.c signers.c signing.c snapshot.c snapshot_build.c target.c trust.c values.c way_back.c)
 target_sources(decree_cli PRIVATE ${sources})

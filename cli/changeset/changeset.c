@@ -206,6 +206,7 @@ static const struct stage {
     {secrets_need, secrets_decide},
     {NULL, signing_complete_site},
     {comparison_need, compare},
+    {NULL, etcd_limits_check},
     {checkout_need, check_checkout},
     {NULL, returns_check},
     {NULL, old_agents_check},

@@ -106,6 +106,19 @@ static void add_old_host(struct old_hosts *hosts, const char *name, struct site_
     json_array_append_new(hosts->names, json_string(name));
 }
 
+static struct site_news find_news(const struct changeset *c, const struct host_head *host)
+{
+    const struct texts groups = snapshot_groups_of(c->store, host->name);
+
+    if (!host->takes_site) {
+        return (struct site_news){0};
+    }
+    if (c->store->is_on_etcd && is_in_site(c, groups) && strverscmp(host->version, "0.7.0") < 0) {
+        return (struct site_news){xstrdup("a site in etcd"), "0.7.0", false};
+    }
+    return site_find_news(&c->site, host->name, host->version, groups);
+}
+
 /* A silent host stops the apply only if it would come back to wrong files. */
 static void sort_old_hosts(
     const struct changeset *c, struct old_hosts *ret_stopping, struct old_hosts *ret_named)
@@ -113,12 +126,8 @@ static void sort_old_hosts(
     for (size_t i = 0; i < c->store->fleet.n; i++) {
         const struct host_record *record = c->store->fleet.hosts[i];
         const char *name = record->head.name;
-        struct site_news news = {0};
+        const struct site_news news = find_news(c, &record->head);
 
-        if (record->head.takes_site) {
-            news = site_find_news(
-                &c->site, name, record->head.version, snapshot_groups_of(c->store, name));
-        }
         if (news.text != NULL) {
             const bool stops = c->policy.awaits_upgrades && (record->is_alive || news.is_misread);
 

@@ -54,7 +54,13 @@ static void take_permission(const struct permission *p, const json_t *needed_las
 {
     const char *key = (const char *)p->key.data;
 
-    if (!p->reads || !is_key_or_prefix(p) || json_object_del(gap.missing, key) == 0) {
+    if (!p->reads || !is_key_or_prefix(p)) {
+        return;
+    }
+    if (json_object_get(gap.missing, key) != NULL) {
+        if (!p->is_half) {
+            (void)json_object_del(gap.missing, key);
+        }
         return;
     }
     if (p->writes || bytes_starts_with(p->key, BYTES_LITERAL(SITE_GROUP_VALUES))) {

@@ -11,6 +11,7 @@
 struct permission {
     struct bytes key, range_end;
     bool reads, writes;
+    bool is_half; /* on etcd: the role has only the permission or only its twin (grant.h) */
 };
 
 struct group_state {
@@ -71,6 +72,7 @@ struct snapshot {
     const char *cluster; /* its name, or "" */
     const char *user;    /* of the command; "" if the member does not tell */
     struct bytes marks, freeze;
+    bool is_on_etcd;
     bool is_busy; /* a plan is open, or a command waits for its turn */
 
     struct versions versions;

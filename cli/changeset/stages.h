@@ -140,6 +140,12 @@ void signing_review(struct changeset *c);
 
 void values_need(struct changeset *c);
 int values_compare(struct changeset *c);
+/* Afterwards: the room that the changed values and the signatures need in the version's txn. */
+size_t values_count_bytes(const struct changeset *c);
+
+/* ---- etcd_limits.c ---- */
+
+int etcd_limits_check(struct changeset *c);
 
 /* ---- old_agents.c ---- */
 

@@ -201,11 +201,16 @@ static size_t statement_bytes(const struct changeset *c)
     return n_copies * (n_lines * LINE_BYTES_MAX + SIGNATURE_BYTES_MAX);
 }
 
+size_t values_count_bytes(const struct changeset *c)
+{
+    return values_txn_bytes(&c->writes) + statement_bytes(c);
+}
+
 static int check_size(struct changeset *c)
 {
-    const size_t bytes = values_txn_bytes(&c->writes) + statement_bytes(c);
+    const size_t bytes = values_count_bytes(c);
 
-    if (bytes <= VALUES_TXN_BYTES_MAX) {
+    if (bytes <= VALUES_TXN_BYTES_MAX || c->store->is_on_etcd) { /* see etcd_limits.c */
         return 0;
     }
     return err_set(&c->refusal, -EINVAL,

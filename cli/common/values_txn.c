@@ -3,8 +3,6 @@
 
 #include "commands.h"
 
-enum { USUAL_BYTES_MAX = 1280 * 1024 };
-
 json_t *txn_nest(json_t *list_consume)
 {
     json_t *ret = json_array(), *inner = NULL;
@@ -29,12 +27,18 @@ void values_txn_add(json_t *list, const struct tree_entry *e)
                             "value", v3_from_bytes(e->value)));
 }
 
+static bool is_usual(const struct tree *writes)
+{
+    return writes->n <= VALUES_TXN_USUAL_MAX &&
+        values_txn_bytes(writes) <= VALUES_TXN_USUAL_BYTES_MAX;
+}
+
 int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_consume, json_t **ret,
     struct err *reterr)
 {
     int r;
 
-    if (writes->n <= VALUES_TXN_USUAL_MAX && values_txn_bytes(writes) <= USUAL_BYTES_MAX) {
+    if (is_usual(writes) || rpc_is_etcd(rpc)) {
         return rpc_write_large(rpc, txn_consume, ret, reterr);
     }
     rpc_prefer_grpc(rpc, true);
@@ -44,7 +48,7 @@ int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_cons
         return err_set(reterr, CMD_SAID_NO,
             "a change of more than %d values or %d KiB needs members of release 0.3.0. Nothing is "
             "written: upgrade the members, or apply the change in smaller steps",
-            VALUES_TXN_USUAL_MAX, USUAL_BYTES_MAX >> 10);
+            VALUES_TXN_USUAL_MAX, VALUES_TXN_USUAL_BYTES_MAX >> 10);
     }
     return r;
 }

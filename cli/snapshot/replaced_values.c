@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "etcd_seal.h"
 #include "seal.h"
 #include "tree_pack.h"
 #include "version_keys.h"
@@ -14,7 +15,9 @@ int replaced_values_seal(
     json_auto_t *reply = NULL;
     _cleanup_free_ char *memory = NULL;
     _cleanup_tree_ struct tree all = {0};
-    const int r = rpc_call(rpc, V3_READ, REPLACED_KEY_PATH, json_object(), &reply, reterr);
+    const int r = rpc_is_etcd(rpc)
+        ? etcd_seal_key(rpc, &reply, reterr)
+        : rpc_call(rpc, V3_READ, REPLACED_KEY_PATH, json_object(), &reply, reterr);
     const struct bytes public_key = v3_bytes(reply, "public_key", &memory);
 
     if (r != 0) {

@@ -1,5 +1,6 @@
 /* VERSIONS_REPLACED: the replaced values of a version, as the store has them. The command
- * seals each value together with its key, and only a member can open it (site.proto). */
+ * seals each value together with its key, and only a member can open it (site.proto); on
+ * etcd, only root (etcd_seal.h). */
 #ifndef DECREE_CLI_REPLACED_VALUES_H
 #define DECREE_CLI_REPLACED_VALUES_H
 

@@ -4,6 +4,7 @@
 #include "snapshot_fetch.h"
 
 #include "checkout.h"
+#include "etcd_seal.h"
 #include "replaced_values.h"
 #include "rpc_batch.h"
 #include "selection.h"
@@ -146,16 +147,23 @@ static int take_files(const struct fetcher *f, const struct version_record *reco
     return r == V3_UNREACHABLE || r == RPC_INTERRUPTED ? err_copy(reterr, &kept->problem) : 0;
 }
 
-static void take_sealed(const struct fetcher *f, struct round *round,
-    const struct version_record *record, const json_t *reply)
+static int take_sealed(const struct fetcher *f, struct round *round,
+    const struct version_record *record, const json_t *reply, struct err *reterr)
 {
-    json_auto_t *requests =
-        replaced_values_take_sealed(record, reply, &kept_of(f, record)->replaced);
+    struct tree *replaced = &kept_of(f, record)->replaced;
+    json_auto_t *requests = replaced_values_take_sealed(record, reply, replaced), *opened = NULL;
 
+    if (f->to->is_on_etcd) {
+        const int r = etcd_unseal(f->rpc, requests, &opened, reterr);
+
+        replaced_values_take_opened(opened, replaced);
+        return r;
+    }
     v3_for_each (request, requests) {
         (void)rpc_batch_add(&round->batch, REPLACED_UNSEAL_PATH, json_incref(request));
         LIST_ADD(round->chunks, round->n_chunks) = (struct chunk){ASK_OPENED, .record = record};
     }
+    return 0;
 }
 
 static int take_chunk(
@@ -196,8 +204,7 @@ static int take_item(const struct fetcher *f, struct round *round, size_t i, str
         return err_copy(reterr, &item->error);
     }
     if (chunk.question == ASK_SEALED) {
-        take_sealed(f, round, chunk.record, item->reply);
-        return 0;
+        return take_sealed(f, round, chunk.record, item->reply, reterr);
     }
     if (item->reply != NULL || chunk.keys.n <= 1 || chunk.question == ASK_VALUES) {
         return take_chunk(f, &chunk, item->reply, reterr);

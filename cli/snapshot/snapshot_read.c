@@ -12,6 +12,7 @@
 #include "rpc_batch.h"
 #include "selection.h"
 #include "snapshot_roles.h"
+#include "store_kind.h"
 #include "versions.h"
 
 /* The ranges of the site's txn. */
@@ -131,12 +132,12 @@ static int take_site(struct snapshot *s, struct rpc *rpc, const json_t *reply, s
     return r;
 }
 
-static void judge_store(
-    struct first_round *f, const struct rpc_item *status, const struct rpc_item *name)
+static void judge_store(struct first_round *f, struct store_kind kind, const struct rpc_item *name)
 {
-    if (status->error.code != 0) {
-        (void)err_copy(&f->unfit, &status->error);
-    } else if (!v3_bool(status->reply, "enabled")) {
+    if (kind.is_etcd && store_kind_check_etcd_site(kind, &f->unfit) != 0) {
+        return;
+    }
+    if (!kind.has_auth) {
         (void)err_set(&f->unfit, V3_REFUSED,
             "services run commands as root, so a site needs a store with authentication: start it "
             "with --secure, or see decree auth enable. To try Decree on one machine, write a "
@@ -164,12 +165,13 @@ int snapshot_read_site(
     struct snapshot *s, struct rpc *rpc, struct first_round *f, struct err *reterr)
 {
     _cleanup_rpc_batch_ struct rpc_batch b = {0};
-    const size_t status = rpc_batch_add(&b, "/auth/status", json_object());
+    const struct store_questions questions = store_kind_ask(&b);
     const size_t name = rpc_batch_add(&b, "/kv/range", cluster_name_request());
-    const size_t roles = rpc_batch_add(&b, "/auth/role/list", json_object());
+    const size_t roles = questions.roles;
     const size_t site = rpc_batch_add(&b, "/kv/txn", site_request());
     const size_t hosts = rpc_batch_add(&b, "/kv/txn", brief_hosts_request());
     const int r = rpc_batch_run(&b, rpc, reterr);
+    struct store_kind kind;
 
     if (r != 0) {
         return r;
@@ -178,7 +180,10 @@ int snapshot_read_site(
     snapshot_init(s);
     first_round_deinit(f);
     f->is_done = true;
-    judge_store(f, &b.items[status], &b.items[name]);
+    if (store_kind_take(rpc, &b, questions, &kind, &f->unfit) == 0) {
+        judge_store(f, kind, &b.items[name]);
+    }
+    s->is_on_etcd = kind.is_etcd;
     judge_user(f, &b.items[site], &b.items[roles]);
     f->hosts = json_incref(b.items[hosts].reply);
     f->lists_roles = b.items[roles].error.code == 0;

@@ -1,13 +1,61 @@
-/* A single call returns all roles. Members of 0.2.0 lack that call, and a very long reply is
- * refused. Then each role has a request of its own. */
+/* A single call returns all roles. Members of 0.2.0 and etcd lack that call, and a very long reply
+ * is refused. Then each role has a request of its own. */
 #include "snapshot_roles.h"
 
+#include "plan_keys.h"
 #include "rpc_batch.h"
 #include "user_name.h"
 
 json_t *snapshot_roles_request(struct texts groups)
 {
     return json_pack("{s:o}", "groups", texts_json(groups));
+}
+
+static struct bytes without_plan(struct bytes key)
+{
+    return key.len > 0 ? bytes_skip(key, strlen(PLAN_VALUES)) : key;
+}
+
+static bool is_twin(const struct permission *p)
+{
+    if (!bytes_starts_with(p->key, BYTES_LITERAL(PLAN_VALUES "/"))) {
+        return false;
+    }
+    return p->range_end.len == 0 || bytes_starts_with(p->range_end, BYTES_LITERAL(PLAN_VALUES));
+}
+
+static struct permission *find_equal(struct permission *all, size_t n, struct permission wanted)
+{
+    for (struct permission *p = all; p < all + n; p++) {
+        if (bytes_eq(p->key, wanted.key) && bytes_eq(p->range_end, wanted.range_end)) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+/* Makes a single permission of each pair, and returns the new number. An interrupted apply may have
+ * left either half. etcd sorts by key, so a permission comes before its twin. */
+static size_t join_twins(struct permission *all, size_t n)
+{
+    size_t n_joined = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        struct permission p = all[i], *other_half = NULL;
+
+        if (is_twin(&p)) {
+            p.key = without_plan(p.key);
+            p.range_end = without_plan(p.range_end);
+            other_half = find_equal(all, n_joined, p);
+        }
+        if (other_half != NULL) {
+            other_half->is_half = false;
+        } else {
+            p.is_half = bytes_starts_with(p.key, BYTES_LITERAL("/"));
+            all[n_joined++] = p;
+        }
+    }
+    return n_joined;
 }
 
 static void take_role(struct snapshot *s, const char *group, const json_t *role)
@@ -32,6 +80,9 @@ static void take_role(struct snapshot *s, const char *group, const json_t *role)
                 .range_end = arena_copy(&s->memory, v3_bytes(permission, "range_end", &end)),
                 .reads = strcmp(type, "WRITE") != 0,
                 .writes = strstr(type, "WRITE") != NULL};
+    }
+    if (s->is_on_etcd) {
+        g->n_permissions = join_twins(all, g->n_permissions);
     }
 }
 
