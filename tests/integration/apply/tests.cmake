@@ -65,3 +65,6 @@ endforeach()
 decree_python_test(integration/origins_plans origins.Plans)
 decree_python_test(integration/origins_why origins.Why)
 decree_python_test(integration/origins_previous origins.PreviousRelease LONG TIMEOUT 3600) # builds the release
+decree_integration_test(etcd_guide)
+decree_python_test(integration/etcd_sites "etcd_sites.OptIn;etcd_sites.Commands;etcd_sites.Refusals;etcd_sites.Secrets")
+decree_python_test(integration/etcd_sites_previous etcd_sites.OldAgents LONG TIMEOUT 3600) # builds the release

@@ -4,6 +4,7 @@
     random_histories.py 1-300 -j 4     runs these seeds
     random_histories.py 1-9 --signed   runs seeds with a signed site
     random_histories.py 1-9 --team     runs seeds in which three users apply and roll back; --signed-team signs their site
+    random_histories.py 1-9 --etcd     runs seeds on three members of the first etcd on the PATH, with TLS
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
     random_histories.py FILE --record DIR   writes the output and the writes of each command to DIR; compare two builds with diff -r
@@ -13,17 +14,21 @@ DECREE_PATIENCE is the number of seconds after which a wrong file counts as a fa
 import argparse
 import concurrent.futures
 import contextlib
+import functools
 import io
 import os
 import pathlib
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 import machine
+from etcd_lab import EtcdLab, etcd_3_5
+from history_etcd import EtcdRun, etcd_history_of
 from history_record import recording
 from history_run import Run
 from history_signed import SignedRun
@@ -40,6 +45,8 @@ def failure_of(history, shows_logs=False, record=None):
     run = None
     make_lab, alone, as_team = (SignedLab, SignedRun, SignedTeamRun) if "signed" in history else (SiteLab, Run, TeamRun)
     make_run = as_team if "team" in history else alone
+    if "etcd" in history:
+        make_lab, make_run = functools.partial(EtcdLab, 3, has_tls=True), EtcdRun
     try:
         with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
             run = make_run(lab)
@@ -87,6 +94,10 @@ class Histories(unittest.TestCase):
     def test_signed_team_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), signed_team_history_of)
 
+    def test_etcd_histories_hold(self):
+        with mock.patch.dict(os.environ, PATH=f"{etcd_3_5()}:{os.environ['PATH']}"):
+            self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), etcd_history_of)
+
     def test_the_histories_of_fixed_bugs_hold(self):
         self.hold(sorted(pathlib.Path(__file__).with_name("scripts").iterdir()))
 
@@ -101,6 +112,7 @@ def main():
     parser.add_argument("--signed", dest="generate", action="store_const", const=signed_history_of, default=history_of)
     parser.add_argument("--team", dest="generate", action="store_const", const=team_history_of)
     parser.add_argument("--signed-team", dest="generate", action="store_const", const=signed_team_history_of)
+    parser.add_argument("--etcd", dest="generate", action="store_const", const=etcd_history_of)
     args = parser.parse_args()
     if args.record:
         args.record.mkdir(parents=True, exist_ok=True)

@@ -63,6 +63,9 @@ class Host:
         self.nginx = subprocess.Popen(["nginx", "-p", self.top, "-c", "nginx.conf", "-e", "error.log"])
         lab.cleanups.callback(end_process, self.nginx)
         until(LIMIT_S, "nginx runs", lambda: self.served() is not None)
+        self.join(lab, groups, token)
+
+    def join(self, lab, groups, token):
         self.start("--join", token or make_token(lab, groups))
 
     def start(self, *words):

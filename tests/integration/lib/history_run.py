@@ -36,6 +36,8 @@ def says_held(report):
 
 
 class Run:
+    make_host = Host
+
     def __init__(self, lab):
         self.lab, self.site, self.rules, self.done = lab, Site(False), KEEPS_FILES, []
         self.versions = []  # (number, site), also for an apply without a change
@@ -44,7 +46,7 @@ class Run:
         self.keys = {"/put/word": "w0", "/live/backend": "b0", "/put/on": "yes"}
         for key, value in self.keys.items():
             lab.root("put", key, value)
-        self.hosts = {name: Host(lab, name, groups) for name, groups in HOSTS.items()}
+        self.hosts = {name: self.make_host(lab, name, groups) for name, groups in HOSTS.items()}
         self.check()
 
     def play(self, history):
@@ -348,7 +350,7 @@ class Run:
             for come_back in self.start, self.unpause:
                 with contextlib.suppress(Impossible):
                     come_back(name)
-        self.hosts["new"] = Host(self.lab, "new", HOSTS["h1"])
+        self.hosts["new"] = self.make_host(self.lab, "new", HOSTS["h1"])
         self.hosts["new"].oracle.follow(self.site, self.keys, self.rules)
         self.check()
         if not any(step.startswith(("regroup", "go_back")) for step in self.done):  # such a host stays in its old cohorts for a minute

@@ -82,6 +82,9 @@ class Generator:
         leave, self.away[host] = self.pick([("stop", "start"), ("kill", "start"), ("stop", "fail_late"), ("pause", "unpause")])
         return f"{leave} {host}"
 
+    def store_step(self):
+        return self.pick(["kill_store", "replace_member 0", "replace_member 1"])
+
     def save(self):
         self.n_saved = len(self.sites)
         return f"save {self.pick(WAYS)}"
@@ -107,7 +110,7 @@ class Generator:
             "absence": lambda: self.absence(host),
             "by_hand": lambda: f"edit {self.pick(HOSTS)} {self.pick(paths)} hand{n}",
             "group": lambda: f"regroup {host} {self.pick(GROUPS)}",
-            "store": lambda: self.pick(["kill_store", "replace_member 0", "replace_member 1"]),
+            "store": self.store_step,
             "time": self.go_back if self.n_saved else self.save}
         return steps[self.weighted(apply=40, bad=6, crash=3, revert=15, put=8, absence=16, by_hand=8, group=3, store=4,
                                    time=25 if self.n_saved else 12)]().strip()
@@ -169,7 +172,7 @@ def complete(seed, generator, steps):
 def shorter(history):
     """The histories with one step, or one edit of a step, less."""
     for i in reversed(range(len(history))):
-        if history[i] not in ("signed", "team"):
+        if history[i] not in ("signed", "team", "etcd"):
             yield history[:i] + history[i + 1:]
     for i, step in enumerate(history):
         head, _, tail = step.partition(": ")

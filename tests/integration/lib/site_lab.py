@@ -28,8 +28,7 @@ class SiteLab(Lab):
             member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
         self.site = pathlib.Path(self.folder, "site")
         self.root = self.store.root
-        self.write({"values.yaml": "web:\n  a: one\n", "web/conf.d/app.conf": self.service("app"),
-                    "web/templates/app": 'v1 {{getv "/web/a"}}\n'})
+        self.write_first_site()
         return self
 
     def __exit__(self, *failure):
@@ -46,6 +45,14 @@ class SiteLab(Lab):
     def write(self, files):
         write_files(self.site, files)
 
+    def write_first_site(self):
+        self.write({"values.yaml": "web:\n  a: one\n", "web/conf.d/app.conf": self.service("app"),
+                    "web/templates/app": 'v1 {{getv "/web/a"}}\n'})
+
+    def await_reports(self, names):
+        until(LIMIT_S, "the hosts report", lambda: all(
+            f'"{name}"' in self.store.attempt("get", "--prefix", "_decree/hosts/").stdout for name in names), 0.1)
+
     def join(self, *names, groups="web", allows=("--services-from-store",)):
         printed = self.root("token", "create", "--agent", *(("--group", groups) if groups else ())).split()
         agents = [Agent(self, name) for name in names]
@@ -54,8 +61,7 @@ class SiteLab(Lab):
             if not allows:
                 pathlib.Path(agent.dir, "conf.d").mkdir()
             agent.start("--join", printed[printed.index("--join") + 1], *allows)
-        until(LIMIT_S, "the hosts report", lambda: all(
-            f'"{name}"' in self.store.attempt("get", "--prefix", "_decree/hosts/").stdout for name in names), 0.1)
+        self.await_reports(names)
         return agents
 
     def login(self, name, *roles):
@@ -75,11 +81,14 @@ class SiteLab(Lab):
     def apply(self, *words, **more):
         return self.run("apply", str(self.site), "--yes", "--wait-timeout=40s", *words, **more)
 
+    def command_environment(self):
+        return environment(DECREE_ENDPOINTS=f"unix://{self.store.data_dir}/agent.sock")
+
     def start_apply(self, *words, **more):
         process = self.cleanups.enter_context(subprocess.Popen(
             [program("decree"), "apply", self.site, *words], **{
                 "stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL,
-                "env": environment(DECREE_ENDPOINTS=f"unix://{self.store.data_dir}/agent.sock", TERM="xterm"), **more}))
+                "env": self.command_environment() | {"TERM": "xterm"}, **more}))
         self.cleanups.callback(end_process, process)
         return process
 
@@ -94,13 +103,13 @@ class SiteLab(Lab):
             assert told, "it has not asked"
         return lambda answer: os.write(ours, answer) and (process.stdout.read().decode(), process.wait())
 
-    def apply_up_to_gate(self):
+    def apply_up_to_gate(self, *words):
         """The first canary has passed, and the command waits for open_gate. Later gates are open."""
         gate = pathlib.Path(self.folder, "gate")
         self.open_gate()
         process = self.start_apply(
-            "--yes", "--gate", f"grep -qsx $PPID {gate}.passed && exit; echo $PPID >{gate}.passed; echo $$ >{gate}; "
-                               f"while grep -qsx $$ {gate} && kill -0 $PPID; do sleep 0.05; done")
+            *words, "--yes", "--gate", f"grep -qsx $PPID {gate}.passed && exit; echo $PPID >{gate}.passed; echo $$ >{gate}; "
+                                       f"while grep -qsx $$ {gate} && kill -0 $PPID; do sleep 0.05; done")
         until(LIMIT_S, "the gate runs", gate.exists)
         return process
 
