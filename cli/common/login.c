@@ -131,7 +131,6 @@ static void take_agent_password(struct cli *cli)
     password = strbuf_take_cstr(&text);
     password[strcspn(password, "\r\n")] = '\0';
     rpc_set_login(cli->rpc, name, password);
-    cli->standing = CLI_OF_AGENT;
 }
 
 /* ---- the kept login ---- */
