@@ -33,6 +33,9 @@ int v3_error_code(const char *text)
 {
     int best = 0;
 
+    if (strcmp(text, "Not Found") == 0) { /* an unknown path, in later gateways of etcd */
+        return DECREE_EUNIMPLEMENTED;
+    }
     for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
         if (strstr(text, others[i].part) != NULL) {
             return others[i].code;
