@@ -1,14 +1,16 @@
-"""A site on real etcd: the opt-in, the commands, the refusals, and who can read a secret."""
+"""A site on real etcd: the opt-in, the commands, the refusals, and who can read a secret.
+DECREE_TEST_ETCD=3.5 runs the cases on the etcd of Debian 13."""
 
 import base64
 import json
+import os
 import pathlib
 import shutil
 import unittest
 
 from certificates import openssl
 from cluster import etcdctl, until
-from etcd_lab import ROOT, EtcdLab
+from etcd_lab import ROOT, EtcdLab, use_etcd_3_5
 from releases import PREVIOUS, release
 from secure_lab import Agent, read
 from signed_lab import at_terminal, make_key
@@ -22,6 +24,8 @@ DENIED = 4
 @unittest.skipUnless(shutil.which("etcd"), "needs etcd-server")
 class EtcdCase(unittest.TestCase):
     def begin(self, **options):
+        if os.environ.get("DECREE_TEST_ETCD") == "3.5":
+            self.enterContext(use_etcd_3_5())
         self.lab = self.enterContext(EtcdLab(**options))
         return self.lab
 
@@ -173,6 +177,8 @@ class Refusals(EtcdCase):
             self.assertIn(cause, lab.apply(code=code))
             self.assertEqual((lab.value("/web/a"), self.state()[1]), (None, before[1]))
 
+
+class Limits(EtcdCase):
     def test_the_largest_version_fits(self):
         lab = self.begin()
         lab.join("a")

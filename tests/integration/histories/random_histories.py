@@ -21,13 +21,12 @@ import pathlib
 import subprocess
 import sys
 import unittest
-from unittest import mock
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 import machine
-from etcd_lab import EtcdLab, etcd_3_5
+from etcd_lab import EtcdLab, use_etcd_3_5
 from history_etcd import EtcdRun, etcd_history_of
 from history_record import recording
 from history_run import Run
@@ -95,7 +94,7 @@ class Histories(unittest.TestCase):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), signed_team_history_of)
 
     def test_etcd_histories_hold(self):
-        with mock.patch.dict(os.environ, PATH=f"{etcd_3_5()}:{os.environ['PATH']}"):
+        with use_etcd_3_5():
             self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), etcd_history_of)
 
     def test_the_histories_of_fixed_bugs_hold(self):

@@ -2,10 +2,12 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import subprocess
 import unittest
+from unittest import mock
 
 from certificates import Authority
 from cluster import TOP, Cluster, EtcdMember, decree, environment, etcdctl, until
@@ -15,12 +17,12 @@ from site_lab import LIMIT_S, SiteLab
 ROOT = "--user", "root:sesame"
 
 
-def etcd_3_5():
-    """The directory with the etcd of Debian 13. The first call downloads it."""
+def use_etcd_3_5():
+    """Within this context, the etcd of Debian 13 is first on the PATH. The first call downloads it."""
     done = subprocess.run([f"{TOP}/tests/bench/unpack-etcd"], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise unittest.SkipTest(f"needs etcd 3.5 from tests/bench/unpack-etcd: {done.stderr[-200:]}")
-    return done.stdout.strip()
+    return mock.patch.dict(os.environ, PATH=f"{done.stdout.strip()}:{os.environ['PATH']}")
 
 
 class TlsMember(EtcdMember):
