@@ -374,11 +374,12 @@ static void print_unknown_refusals(json_t *refusals)
 
 /* Prints nothing in a cluster without a site and without troubled hosts, or without the rights.
  * Returns whether it has printed the hosts. */
-static bool print_site(struct cli *cli)
+static bool print_site(struct cli *cli, const struct survey *s)
 {
     enum { HOSTS_MAX = 10 };
     _cleanup_err_ struct err e = {0};
-    _cleanup_(host_rows_deinit) struct host_rows all = {.states = UINT_MAX};
+    _cleanup_(host_rows_deinit) struct host_rows all = {
+        .states = UINT_MAX, .is_store_healthy = fleet_pages_all_healthy(s->rows)};
     const int r = host_rows_read(&all, cli, &e);
     const size_t n_troubled = all.n - all.counts[HOST_OK];
 
@@ -473,6 +474,9 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     s.backups = backups = list != NULL ? backup_report_read(cli->rpc) : NULL;
     survey_ask_others(&s, cli);
     survey_mark_relays(&s);
+    if (list != NULL && cli->format != OUTPUT_JSON && fleet_pages_all_healthy(rows)) {
+        host_rows_read_ahead(cli, NULL); /* these reads travel with the options */
+    }
     options = survey_ask_options(&s, cli);
     if (list != NULL) {
         show_name(cli, rows);
@@ -483,7 +487,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
             ? rpc_start(cli->rpc, V3_READ, "/auth/token/list", json_object())
             : NULL;
 
-        has_hosts = print_site(cli);
+        has_hosts = print_site(cli, &s);
         print_jobs_and_locks(cli, has_hosts && is_brief(cli));
         print_expiring_tokens(tokens);
         cluster_options_print_differences(options);

@@ -22,6 +22,16 @@ static enum fitness fitness_of(const json_t *status)
     return json_object_get(status, "errors") != NULL ? MEMBER_TROUBLED : MEMBER_HEALTHY;
 }
 
+bool fleet_pages_all_healthy(const json_t *statuses)
+{
+    v3_for_each (row, statuses) {
+        if (fitness_of(json_object_get(row, "status")) != MEMBER_HEALTHY) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum fitness choose_member(struct cli *cli, const char *endpoints)
 {
     json_auto_t *urls = cmd_split(endpoints);
@@ -89,10 +99,10 @@ void fleet_pages_want(struct read_list *reads, const char *pattern, bool is_brie
     }
 }
 
-struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern)
+struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern, bool is_store_healthy)
 {
     return (struct fleet_pages){.pattern = pattern,
-        .has_majority = find_majority(cli),
+        .has_majority = is_store_healthy || find_majority(cli),
         .records = {cli->rpc, FLEET_HOSTS, FLEET_HOSTS_END, .is_serializable = true}};
 }
 
@@ -214,7 +224,7 @@ static int read_all(struct fleet_pages *pages, struct fleet *ret, struct err *re
 
 int fleet_read(struct cli *cli, const char *pattern, struct fleet *ret, struct err *reterr)
 {
-    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, pattern);
+    _cleanup_fleet_pages_ struct fleet_pages pages = fleet_pages_begin(cli, pattern, false);
 
     return read_all(&pages, ret, reterr);
 }

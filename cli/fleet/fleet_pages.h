@@ -22,8 +22,11 @@ struct fleet_pages {
 
 /* Adds the reads of the first page to a serializable list. */
 void fleet_pages_want(struct read_list *reads, const char *pattern, bool is_brief);
-/* Selects the hosts with a name that matches the pattern, or equals it; all for NULL. */
-struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern);
+/* Selects the hosts with a name that matches the pattern, or equals it; all for NULL. First
+ * looks for a member with a majority, unless the caller has just seen a healthy store. */
+struct fleet_pages fleet_pages_begin(struct cli *cli, const char *pattern, bool is_store_healthy);
+/* Takes the rows of rpc_statuses. */
+bool fleet_pages_all_healthy(const json_t *statuses);
 /* Selects all hosts, with is_brief. It stays at the member of the last call. */
 struct fleet_pages fleet_pages_begin_brief(struct rpc *rpc);
 /* Appends the selected hosts of the next page to `to`. Outcomes as rpc_call. */

@@ -344,7 +344,7 @@ static int by_name(const void *a, const void *b)
 }
 
 /* The site has a list of its own, since some users may read only the hosts. */
-static struct fleet_pages begin_reading(struct cli *cli, const char *pattern)
+void host_rows_read_ahead(struct cli *cli, const char *pattern)
 {
     struct read_list hosts = {.is_serializable = true}, site = {.is_serializable = true};
 
@@ -354,12 +354,17 @@ static struct fleet_pages begin_reading(struct cli *cli, const char *pattern)
     read_list_add_keys(&site, SITE_GROUPS, KEY_PAGE_KEYS);
     rpc_read_ahead(cli->rpc, &hosts);
     rpc_read_ahead(cli->rpc, &site);
-    return fleet_pages_begin(cli, pattern);
+}
+
+static struct fleet_pages begin_reading(struct cli *cli, const struct host_rows *all)
+{
+    host_rows_read_ahead(cli, all->pattern);
+    return fleet_pages_begin(cli, all->pattern, all->is_store_healthy);
 }
 
 int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
 {
-    _cleanup_fleet_pages_ struct fleet_pages pages = begin_reading(cli, all->pattern);
+    _cleanup_fleet_pages_ struct fleet_pages pages = begin_reading(cli, all);
     struct reading r = {.all = all, .cli = cli, .wants_json = cli->format == OUTPUT_JSON};
     int outcome = 0;
 

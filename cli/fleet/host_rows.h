@@ -33,8 +33,9 @@ struct host_row {
 
 /* Begin with the first block. */
 struct host_rows {
-    const char *pattern; /* of names; NULL: all */
-    unsigned states;     /* a bit for each wanted state */
+    const char *pattern;   /* of names; NULL: all */
+    unsigned states;       /* a bit for each wanted state */
+    bool is_store_healthy; /* see fleet_pages_begin */
 
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
     size_t n, counts[HOST_STATES];
@@ -45,6 +46,8 @@ struct host_rows {
     struct site_state site; /* without entries, unless the user may read them */
 };
 
+/* Optional: sends the first reads of host_rows_read, so they travel with other requests. */
+void host_rows_read_ahead(struct cli *cli, const char *pattern);
 /* Outcomes as rpc_call. */
 int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr);
 /* Within a state, hosts with a reason or a note come first, and then the names decide. */

@@ -25,7 +25,7 @@ import urllib.request
 from unittest import mock
 
 import sides  # finds the modules below
-from cluster import free_ports, until
+from cluster import free_ports, program, until
 from gateway_process import listens, running
 from long_link import LongLink
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -116,7 +116,8 @@ def start_sshd(stack, top, round_trip_s):
     stack.enter_context(running(
         shutil.which("sshd"), "-D", "-f", "/dev/null", "-h", top / "key", f"-oListenAddress=127.0.0.1:{port}",
         f"-oAuthorizedKeysFile={top}/key.pub", "-oStrictModes=no", "-oPidFile=none",
-        "-oSubsystem=sftp internal-sftp", f"-oSetEnv=HOME={top}"))
+        "-oSubsystem=sftp internal-sftp",
+        f"-oSetEnv=HOME={top} PATH={os.path.dirname(os.path.abspath(program('decree')))}:{os.environ['PATH']} DECREE_CONFIG_FILE={top}/decree.conf"))
     until(LIMIT_S, "sshd listens", lambda: listens(port))
     return stack.enter_context(contextlib.closing(LongLink(port, round_trip_s))).port if round_trip_s else port
 
@@ -133,6 +134,7 @@ class Decree:
         if round_trip_s:
             (top / "ssh").write_text(f"#!/bin/sh\nexec {shutil.which('ssh')} -F none -i {top}/key -oUserKnownHostsFile={top}/known_hosts "
                                      f'-p {start_sshd(stack, top, round_trip_s)} "$@"\n')
+            (top / "decree.conf").write_text(f"endpoints = {self.lab.store.url}\n")
             (top / "ssh").chmod(0o755)
             stack.enter_context(mock.patch.dict(os.environ, PATH=f"{top}:{os.environ['PATH']}"))
             self.user = [*self.lab.login("operator", "root"), "--ssh", "127.0.0.1"]

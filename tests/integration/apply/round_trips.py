@@ -76,7 +76,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.expect_at_most(12, "plan")
         self.expect_at_most(24, "apply", "--yes")
         self.expect_at_most(24, "rollback")
-        self.expect_at_most(8, "status", connections=2)
+        self.expect_at_most(7, "status", connections=2)
         self.expect_at_most(5, "hosts")
         self.expect_at_most(5, "why", "a")
 
