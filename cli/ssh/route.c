@@ -41,12 +41,13 @@ enum {
 
 /* ---- the connection ---- */
 
+/* Without -N, ssh rejects ForkAfterAuthentication. */
 static void read_settings(struct route *r, struct keeper *k)
 {
     _cleanup_close_ int out = keeper_new_log(k, SETTINGS);
     _cleanup_free_ char *text = NULL;
 
-    (void)keeper_run_ssh(k, r->host, (const char *const[]){"-G", NULL}, NULL, out);
+    (void)keeper_run_ssh(k, r->host, (const char *const[]){"-GN", NULL}, NULL, out);
     text = keeper_load(k, SETTINGS);
     r->settings = ssh_settings_parse(bytes_str(text));
 }
@@ -75,7 +76,8 @@ static bool open_own_master(struct route *r, struct keeper *k)
     return log_in(r, k,
         (const char *[]){USUAL_TIMEOUT, MASTER_OPTIONS, "-oControlMaster=yes",
             "-oControlPersist=no", "-S", r->master, "-oClearAllForwardings=no", "-D", forwarder,
-            "-oServerAliveInterval=2", "-oServerAliveCountMax=3", NULL});
+            "-oServerAliveInterval=2", "-oServerAliveCountMax=3",
+            r->settings.forks ? "-oForkAfterAuthentication=no" : NULL, NULL});
 }
 
 /* It stays in the background as after a plain ssh, and with it the ssh of a jump host. */

@@ -96,10 +96,25 @@ char *ssh_find_cause(const char *errors)
     return text_escaped(cause.len > 0 ? cause : BYTES_LITERAL("ssh has ended"));
 }
 
+/* A login script may print before the error, and an older Decree prints advice after it. */
+static struct bytes find_refusal(const char *errors)
+{
+    struct bytes last = BYTES_LITERAL("no answer");
+
+    for (struct bytes rest = bytes_str(errors); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        if (bytes_find(line, BYTES_LITERAL("decree"), 0) < line.len) {
+            return line;
+        }
+        last = line.len > 0 ? line : last;
+    }
+    return last;
+}
+
 char *ssh_explain_refusal(const char *errors)
 {
-    struct bytes rest = bytes_str(errors[0] != '\0' ? errors : "no answer");
-    _cleanup_free_ char *cause = text_escaped(bytes_cut(&rest, '\n'));
+    _cleanup_free_ char *cause = text_escaped(find_refusal(errors));
 
     return xasprintf("decree connect fails there: %s", cause);
 }

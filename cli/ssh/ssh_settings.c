@@ -24,6 +24,8 @@ struct ssh_settings ssh_settings_parse(struct bytes text)
             opens_master = bytes_is(value, "auto");
         } else if (bytes_is(option, "controlpersist")) {
             persists = !bytes_is(value, "no");
+        } else if (bytes_is(option, "forkafterauthentication")) {
+            s.forks = bytes_is(value, "yes");
         } else if (bytes_is(option, "connecttimeout")) {
             s.has_connect_timeout = !bytes_is(value, "none");
         } else if (bytes_is(option, "proxyjump") || bytes_is(option, "proxycommand")) {

@@ -11,6 +11,7 @@ struct ssh_settings {
     bool keeps_master;  /* a plain ssh would open the shared connection, and leave it open */
     bool has_connect_timeout;
     bool has_proxy; /* a jump host, or a command */
+    bool forks;     /* after the login; an older ssh rejects this option */
 };
 
 /* Takes any text. */

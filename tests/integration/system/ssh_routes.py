@@ -15,6 +15,17 @@ class Routes(SshdCase):
     def test_a_key_whose_command_never_ends_still_forwards(self):
         self.assertEqual(self.hosts_used_by("status", "--ssh", "menu"), ["menu"])
 
+    def test_settings_for_a_shell_or_for_other_tunnels_do_no_harm(self):
+        busy = f"LocalForward {self.port} localhost:1\nExitOnForwardFailure yes"
+        for text in "RemoteCommand tmux\nRequestTTY force", busy, "ForkAfterAuthentication yes", "ControlPath /nonexistent/%C":
+            write_files(self.top, {"more": text + "\n"})
+            for host in "one", "shared":
+                self.type("status", "--ssh", host)
+
+    def test_a_missing_decree_is_named_behind_the_noise_of_a_shell(self):
+        write_files(self.top, {"keys": 'restrict,command="echo welcome >&2; PATH=/nonexistent; decree connect" ' + self.key_line("plain")})
+        self.assertRegex(self.type("get", "/a", code=UNREACHABLE), "(?s)forbids forwarding.*decree.*not found.*Install or upgrade")
+
     def test_large_values_pass_in_both_directions(self):
         value = os.urandom(500_000).hex()
         write_files(self.top, {f"tree/{i}": value for i in range(5)})
