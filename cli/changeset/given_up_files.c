@@ -368,10 +368,21 @@ static bool is_gone_in_target(const struct listing *l, const char *dest)
     return false;
 }
 
+/* A target that was a rollback itself has left the given-up files as its own target had them. */
+static int64_t revision_of_target(const struct listing *l)
+{
+    const struct given_up *list = &l->of_target;
+
+    if (list->n > 0 && list->lines[list->n - 1].kind == GIVEN_UP_BACK) {
+        return list->lines[list->n - 1].revision;
+    }
+    return l->c->back.revision;
+}
+
 /* Whether only a later version has kept the files of this line. */
 static bool ends_keeping(const struct listing *l, const struct given_up_line *line)
 {
-    if (line->kind != GIVEN_UP_KEPT || line->revision < l->c->back.revision) {
+    if (line->kind != GIVEN_UP_KEPT || line->revision < revision_of_target(l)) {
         return false;
     }
     if (attrs_of(l->last, line->dest) != NULL || attrs_of(l->wanted, line->dest) != NULL) {
@@ -392,7 +403,7 @@ static void go_back(struct listing *l)
         }
     }
     if (l->next.n > 0) {
-        add_line(l, GIVEN_UP_BACK, "")->revision = l->c->back.revision;
+        add_line(l, GIVEN_UP_BACK, "")->revision = revision_of_target(l);
     }
 }
 

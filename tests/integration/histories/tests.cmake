@@ -5,8 +5,7 @@ foreach(kind random signed team signed_team)
             LONG TIMEOUT 3600 ENV DECREE_SEEDS=${seeds})
     endforeach()
 endforeach()
-# Seed 29 fails on either store: two rollbacks in a row leave kept files behind.
-foreach(seeds 1-10 11-20 21-28 30-40 41-51)
+foreach(seeds 1-10 11-20 21-30 31-40 41-50)
     decree_python_test(integration/etcd_histories_${seeds} random_histories.Histories.test_etcd_histories_hold
         LONG TIMEOUT 3600 ENV DECREE_SEEDS=${seeds})
 endforeach()
