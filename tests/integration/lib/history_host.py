@@ -93,6 +93,9 @@ class Host:
     def n_reloads(self):
         return len(read(self.top, "reloads"))
 
+    def hooked_words(self):
+        return read(self.top, "hooked").splitlines()
+
     def faults(self):
         files, modes, served = self.files(), self.modes(), self.served()
         if self.absence:

@@ -19,6 +19,11 @@ from site_lab import LIMIT_S, REFUSED
 
 PATIENCE_S = float(os.environ.get("DECREE_PATIENCE", LIMIT_S))
 POISON = {"check": "no directive;\n", "verify": "return 500;\n", "gate": line_of("unwritten")}
+HOOK = """[service]
+shell = yes
+keys = /put
+reload = sed -n 's|.*/put/word", "value": "\\(.*\\)".*|\\1|p' "$DECREE_CHANGED" >>TOP/hooked
+"""
 RENAMES = "rename", "rename_service", "move", "extract"
 
 
@@ -83,8 +88,14 @@ class Run:
             if not host.absence and host.oracle.wanted and str(row.get("site_version")) != str(self.versions[-1][0]):
                 yield f"{host.name} has version {self.versions[-1][0]}, and reports {row.get('site_version')}"
 
+    def missed_hooks(self):
+        for host in self.running() if "hooks" in self.done and self.versions else ():
+            words = host.hooked_words()
+            if "web" in host.oracle.groups and not host.is_held and words[-1:] != [self.keys["/put/word"]]:
+                yield f"the hook of {host.name} has got {words}, and the store has {self.keys['/put/word']}"
+
     def faults(self):
-        reports = list(self.untrue_reports(self.reports()))
+        reports = [*self.untrue_reports(self.reports()), *self.missed_hooks()]
         return [f"{host.name}: {fault}" for host in self.hosts.values() for fault in host.faults()] + reports
 
     def check(self, version=None):
@@ -108,6 +119,8 @@ class Run:
             word = "+".join([service, *sorted(name for name, s in site.sections.items() if s.service == service)])
             path = f"{group}/conf.d/{service}.conf"
             files[path] = files[path].replace("[service]\n", f"[service]\nsetup = echo {word} >>{top}/setups\n")
+        if "hooks" in self.done:
+            files["web/conf.d/hook.conf"] = HOOK.replace("TOP", top)
         if poison:
             service, group = min(site.groups.items())
             files[f"{group}/conf.d/{service}.conf"] += f"[file bad]\ncopy = bad\ndest = {top}/etc/conf/bad\n"
@@ -128,6 +141,9 @@ class Run:
 
     def setups(self):
         """From now on each service has a setup, which changes with the names of its sections."""
+
+    def hooks(self):
+        """From now on a service without files follows a key, and reads only the changed keys."""
 
     def remove_files(self):
         self.site.removes_files = True
@@ -341,7 +357,7 @@ class Run:
 
     def stale_keys(self):
         keys = self.lab.store.attempt("get", "--prefix", "_decree/rollouts/", "--keys-only").stdout.split()
-        return [f"the key {key} is left over" for key in keys if key.split("/")[-1].partition("@")[0] not in self.site.groups]
+        return [f"the key {key} is left over" for key in keys if key.split("/")[-1].partition("@")[0] not in ("hook", *self.site.groups)]
 
     def finish(self):
         """All hosts return. A brand-new host gets the wanted files, and nothing else."""

@@ -165,8 +165,8 @@ def history_of(seed, length=21):
 
 
 def complete(seed, generator, steps):
-    """Each second history has remove_files = yes, each third has URLs in verify, and another third has setups."""
-    return ["remove_files"] * (seed % 2) + [["urls"], [], ["setups"]][seed % 3] + steps + ([generator.go_back()] if generator.n_saved else [])
+    """Each second history has remove_files = yes, and a third each has URLs in verify, a hook, or setups."""
+    return ["remove_files"] * (seed % 2) + [["urls"], ["hooks"], ["setups"]][seed % 3] + steps + ([generator.go_back()] if generator.n_saved else [])
 
 
 def shorter(history):
