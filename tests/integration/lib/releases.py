@@ -17,12 +17,17 @@ def release(name):
     return mock.patch.dict(os.environ, DECREE_BIN=programs_of(name))
 
 
+def commit_of(release):
+    """Empty if this clone lacks the revision."""
+    return subprocess.run(["git", "-C", TOP, "rev-parse", "--verify", release + "^{commit}"],
+                          capture_output=True, text=True, check=False).stdout.strip()
+
+
 def programs_of(release):
     """The directory with the programs. A revision is built once, in build/previous, and if it can without optimization."""
     if os.path.isfile(os.path.join(release, "decreed")):
         return os.path.abspath(release)
-    commit = subprocess.run(["git", "-C", TOP, "rev-parse", "--verify", release + "^{commit}"],
-                            capture_output=True, text=True, check=False).stdout.strip()
+    commit = commit_of(release)
     if not commit:
         sys.exit(f"{release} is neither a revision nor a directory with decreed; "
                  "a shallow clone needs: git fetch --unshallow")
