@@ -117,6 +117,7 @@ struct install_host install_host_parse(struct arena *a, const char *target, stru
         .build = word_of(a, text, "build"),
         .role = role >= 0 ? (enum install_role)role : INSTALL_MEMBER, /* it may have data */
         .cluster_id = cluster_id_of(a, text),
+        .kept_ca = word_of(a, text, "kept_ca"),
         .stopped = word_of(a, text, "stopped"),
         .date = word_of(a, text, "date"),
         .has_systemd = says_yes(text, "systemd"),
@@ -165,12 +166,20 @@ struct known_host *install_find_known(const struct install_cluster *c, const cha
     return NULL;
 }
 
+bool install_is_foreign(const struct install_host *h, const struct install_cluster *c)
+{
+    if (h->kept_ca[0] == '\0' || h->is_expelled) {
+        return false;
+    }
+    return c->cas.n > 0 && !texts_have(c->cas, h->kept_ca);
+}
+
 void install_host_review(struct install_host *h, const struct install_cluster *c)
 {
     const bool is_forgotten =
         h->role == INSTALL_AGENT && c->id[0] != '\0' && install_find_known(c, h->name) == NULL;
 
-    if (h->is_uninstalled && (h->is_expelled || is_forgotten)) {
+    if (h->is_uninstalled && (h->is_expelled || is_forgotten) && !install_is_foreign(h, c)) {
         h->role = INSTALL_NEW;
     }
 }
@@ -265,6 +274,9 @@ struct install_cluster install_cluster_parse(struct arena *a, struct bytes text)
 
     read_members(a, text, &c);
     read_hosts(a, text, &c);
+    for (struct bytes rest = install_answer(text, "cas"); rest.len > 0;) {
+        texts_add(a, &c.cas, keep_word(a, bytes_cut(&rest, ' ')));
+    }
     json_object_foreach(tokens, id, unused)
     {
         texts_add(a, &c.tokens, id);

@@ -25,6 +25,7 @@ struct install_host {
     const char *release, *build;
     enum install_role role;
     const char *cluster_id;
+    const char *kept_ca; /* a checksum, if it is uninstalled */
     const char *stopped; /* a unit */
     const char *date;    /* of its build, as 2027-01-31 */
     bool has_systemd, is_packaged, is_unfinished, is_pinned;
@@ -53,6 +54,7 @@ struct install_cluster {
     struct known_host *hosts;
     size_t n_hosts;
     struct texts tokens; /* the ids that a killed run has left */
+    struct texts cas;    /* the checksums of its present CA and of earlier CAs */
     struct texts hooks;  /* each backup-hook of its members */
 };
 
@@ -63,6 +65,8 @@ struct install_host install_host_parse(struct arena *a, const char *target, stru
 void install_probes_parse(struct arena *a, struct bytes text, struct install_network *ret);
 struct install_cluster install_cluster_parse(struct arena *a, struct bytes text);
 
+/* Whether an uninstalled host has kept the credentials of another cluster. */
+bool install_is_foreign(const struct install_host *h, const struct install_cluster *c);
 /* Makes a host new if it was uninstalled, and its cluster has let it go. */
 void install_host_review(struct install_host *h, const struct install_cluster *c);
 

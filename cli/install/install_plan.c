@@ -199,6 +199,14 @@ static void check_cluster(struct install_plan *p)
                 "%s belongs to another cluster than your login. Correct --to, or leave the host "
                 "out",
                 h->target);
+        } else if (install_is_foreign(h, &w->cluster)) {
+            const char *data =
+                h->role == INSTALL_AGENT ? "/var/lib/decree-agent/credentials" : "/var/lib/decree";
+
+            install_add_problem(p,
+                "%s has the data of another cluster. Correct --to, or leave the host out. To give "
+                "up this data, run there: sudo mv -T %s %s.old",
+                h->target, data, data);
         } else if (is_returning_member(h) && install_find_member(&w->cluster, h->name) == NULL) {
             install_add_problem(p,
                 "%s has the data of a store, but is no member of this cluster. To give up this "

@@ -104,6 +104,8 @@ host_facts() {
     echo "role=$role"
     if is_uninstalled; then
         echo uninstalled=yes
+        if [ "$role" = agent ]; then kept=/var/lib/decree-agent; else kept=/var/lib/decree; fi
+        echo "kept_ca=$(checksums 2>/dev/null <$kept/credentials/ca.crt)"
         [ ! -e /var/lib/decree/removed ] || echo expelled=yes
         return 0
     fi
@@ -209,6 +211,16 @@ join() { # token, flags
 
 ca_checksum() { decree ca show 2>/dev/null | cksum; }
 
+# A word for each certificate of the input, which may be JSON.
+checksums() {
+    sed 's/\\n//g' | tr -d '\n' | grep -o 'BEGIN CERTIFICATE-*[^-]*' | while read -r certificate; do
+        printf '%s ' "$(echo "$certificate" | cksum | tr ' ' -)"
+    done
+}
+
+# A host without programs has missed each rotation.
+all_ca_checksums() { decree ca show -o json 2>/dev/null | checksums; }
+
 statuses() { decree status -o json 2>/dev/null || true; }
 
 get_json() { decree get -o json "$@" || [ $? = 1 ]; }
@@ -223,6 +235,7 @@ answer() { # name, a command
 cluster_facts() { # the prefix of noted tokens
     answer members decree member list -o json
     answer ca ca_checksum
+    answer cas all_ca_checksums
     answer statuses statuses
     answer name get_json _decree/cluster/name
     answer groups get_json --prefix _decree/site/hosts/

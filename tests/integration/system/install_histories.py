@@ -76,6 +76,18 @@ class Histories(SshCase):
         self.assertEqual(self.members(), ["web1", "web2", "web3"])
         self.deploy("third")
 
+    def test_an_uninstalled_agent_returns_only_to_its_own_cluster(self):
+        _, web2, _ = self.begin(3)
+        self.install("--yes --name test web1 web2")
+        web2.run(REMOVE)
+        self.type("decree ca rotate")
+        self.install("--yes --name prod web3")
+        refusal = self.install("--yes --to prod web2", 1)
+        self.assertIn("web2 has the data of another cluster", refusal)
+        self.assertIn("have kept: web2", self.install("--yes --to test web2"))
+        web2.run(REMOVE + "\n" + re.search("sudo (mv .*)", refusal).group(1))
+        self.install("--yes --to prod web2")
+
     def test_a_member_takes_other_ports_beside_an_etcd(self):
         web1, web2, _ = self.begin(3)
         for host in web1, web2:

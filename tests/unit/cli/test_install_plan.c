@@ -202,6 +202,28 @@ TEST(install_plan, an_uninstalled_host_returns_with_its_data_or_as_a_new_host)
     expect_problem("is no member of this cluster");
 }
 
+/* The cluster has had two CAs. */
+static void begin_with_kept_ca(const char *role, const char *checksum)
+{
+    BEGIN(MEMBER, keep(xasprintf(UNINSTALLED "role=%s\nkept_ca=%s ", role, checksum)));
+    wish.cluster.cas = install_cluster_parse(&memory, BYTES_LITERAL("cas=2-9 1-9 ")).cas;
+}
+
+TEST(install_plan, an_uninstalled_host_of_another_cluster_is_refused)
+{
+    begin_with_kept_ca("agent", "3-9");
+    expect_problem("mv -T /var/lib/decree-agent/credentials ");
+    begin_with_kept_ca("agent", "3-9");
+    (void)register_host(2, false);
+    expect_problem("web2 has the data of another cluster");
+    begin_with_kept_ca("member", "3-9");
+    (void)register_host(2, true);
+    expect_problem("mv -T /var/lib/decree ");
+    begin_with_kept_ca("agent", "1-9");
+    (void)register_host(2, false);
+    expect_steps("install 2, return 2");
+}
+
 TEST(install_plan, an_uninstalled_store_starts_before_all_else)
 {
     BEGIN(NEW, UNINSTALLED "role=member", "role=agent\nrelease=0.6.0\nbuild=new");
@@ -396,6 +418,7 @@ TEST_MAIN(UNIT(install_plan, the_plan_shows_the_hook_for_new_members),
     UNIT(install_plan, an_unlisted_agent_is_offered_only_under_the_name_that_the_user_gave),
     UNIT(install_plan, an_offered_host_must_be_an_agent_and_gets_no_group),
     UNIT(install_plan, an_uninstalled_host_returns_with_its_data_or_as_a_new_host),
+    UNIT(install_plan, an_uninstalled_host_of_another_cluster_is_refused),
     UNIT(install_plan, an_uninstalled_store_starts_before_all_else),
     UNIT(install_plan, only_a_single_host_stays_on_loopback),
     UNIT(install_plan, a_member_is_probed_at_its_own_ports),
