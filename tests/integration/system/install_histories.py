@@ -167,9 +167,17 @@ class Histories(SshCase):
         self.assertEqual(self.type("decree get /text --print-value-only"), text + "\n")
         self.assertIn("hush", self.type("decree get /db/key --print-value-only"))
         self.assertEqual(self.type("printf piped | decree put /text >/dev/null; decree --ssh nowhere,web1 get /missing 2>/dev/null; echo $?"), "1\n")
+        self.type("decree put /dev old && decree plan put /dev new --apply && decree put /new new && decree diff /dev /new")
+        self.type("echo 'leaf: green' >tree.yaml; decree plan import --wait 1m /tree/ ~/tree.yaml --apply && decree get /tree/leaf")
         self.assertIn("not a directory on this machine", self.type("decree apply /etc/decree", 2))
         self.type("decree login --help && decree login --ssh ann@web1 && decree status")
         self.assertIn("Linux machine", self.type("decree adopt web1:/etc/nginx", 2))
+
+        web1.run("install -D -m 600 /home/ann/.ssh/authorized_keys /root/.ssh/authorized_keys")
+        self.type("sed -i s/hello/owner/ site/values.yaml")
+        self.type("""decree apply --yes --ssh root@web1 --gate 'test -z "$(find /dev/shm/decree.* ! -user root)" || exit 1; touch /run/gated'""")
+        web1.run("test -e /run/gated")
+        self.type("sed -i s/owner/hello/ site/values.yaml; decree apply --yes")
 
         web1.run("sed -i '1i echo welcome' /home/ann/.bashrc")
         self.type("sed -i s/hello/regret/ site/values.yaml")
