@@ -11,15 +11,22 @@
 
 enum { USUAL_CLIENT_PORT = 2379 };
 
-static void add_ports(struct connect_hello *hello, const char *urls)
+/* An endpoint may have a port such as 443, which other hosts use for other things. */
+static void add_urls(struct connect_hello *hello, const char *urls, bool is_for_any_host)
 {
     _cleanup_str_list_ struct str_list all = str_list_split(urls != NULL ? urls : "");
 
     for (size_t i = 0; i < all.n; i++) {
         _cleanup_address_ struct address address = {0};
 
-        if (address_parse(all.items[i], ADDRESS_ENDPOINT, &address, NULL) == 0) {
+        if (address_parse(all.items[i], ADDRESS_ENDPOINT, &address, NULL) != 0 ||
+            address.host == NULL) {
+            continue;
+        }
+        if (is_for_any_host) {
             connect_hello_add_port(hello, address.port);
+        } else {
+            connect_hello_add_endpoint(hello, bytes_str(address.host), address.port);
         }
     }
 }
@@ -32,8 +39,8 @@ static struct connect_hello describe_this_host(void)
 
     (void)snprintf(hello.name, sizeof(hello.name), "%s", name != NULL ? name : address_host_name());
     connect_hello_add_port(&hello, USUAL_CLIENT_PORT);
-    add_ports(&hello, this_host_setting(host, HOST_CLIENT_URLS));
-    add_ports(&hello, this_host_setting(host, HOST_ENDPOINTS));
+    add_urls(&hello, this_host_setting(host, HOST_CLIENT_URLS), true);
+    add_urls(&hello, this_host_setting(host, HOST_ENDPOINTS), false);
     this_host_free(host);
     return hello;
 }
@@ -84,8 +91,8 @@ const struct command cmd_connect = {
     .name = "connect",
     .summary = "carry the connections of a command that comes through SSH",
     .details = "A command with --ssh runs this on the SSH host. It needs no privilege and no\n"
-               "login, and leads only to the store's client port: 2379, and the ports of\n"
-               "listen-client-urls and endpoints in decree.conf. To allow a key nothing else,\n"
+               "login. It leads only to the endpoints in decree.conf, and on any host to port\n"
+               "2379 and the ports of listen-client-urls. To allow a key nothing else,\n"
                "begin its line in authorized_keys with: restrict,command=\"decree connect\"\n"
                "Such a key can also fetch the programs: " PACKER " --pack\n",
     .run = run_connect,

@@ -69,7 +69,8 @@ static void open_stream(struct proxy *p, struct caller *c, const struct socks_re
 static void forward(struct proxy *p, const struct caller *c, const struct socks_request *request)
 {
     _cleanup_free_ char *why = xasprintf(
-        "port %u is neither in listen-client-urls nor in endpoints of decree.conf", request->port);
+        "port %u is neither in listen-client-urls of decree.conf, nor with %s in its endpoints",
+        request->port, request->host);
 
     (void)file_write_at(p->keeper->directory_fd, ROUTE_REFUSAL, bytes_str(why));
     (void)file_write_all(c->fd, SOCKS_CONNECTED);
@@ -95,7 +96,7 @@ static bool hear_caller(struct proxy *p, struct caller *c)
     if (progress != SOCKS_COMPLETE) {
         return progress != SOCKS_BAD;
     }
-    if (connect_hello_has_port(&p->route->hello, request.port)) {
+    if (connect_hello_allows(&p->route->hello, bytes_str(request.host), request.port)) {
         open_stream(p, c, &request);
     } else {
         forward(p, c, &request);

@@ -1,4 +1,4 @@
-/* Opens a connection for each FRAME_OPEN, but only to the ports of its hello: the key of a CI job
+/* Opens a connection for each FRAME_OPEN, but only to the places in its hello: the key of a CI job
  * may run nothing but this command. It holds no credentials, and sees only the TLS records between
  * the command and the store.
  *
@@ -82,7 +82,7 @@ static bool may_open(const struct server *s, const struct frame *open)
     if (open->payload.len == 0 || open->payload.len > CONNECT_NAME_BYTES_MAX) {
         return false;
     }
-    return connect_hello_has_port(s->hello, open->number) && s->n_dials < DIALS_MAX;
+    return connect_hello_allows(s->hello, open->payload, open->number) && s->n_dials < DIALS_MAX;
 }
 
 static void on_frame(void *data, const struct frame *frame)

@@ -11,7 +11,7 @@
 
 /* ---- the hello ---- */
 
-bool connect_hello_has_port(const struct connect_hello *hello, uint32_t port)
+static bool has_port(const struct connect_hello *hello, uint32_t port)
 {
     for (size_t i = 0; i < hello->n_ports; i++) {
         if (hello->ports[i] == port) {
@@ -21,13 +21,46 @@ bool connect_hello_has_port(const struct connect_hello *hello, uint32_t port)
     return false;
 }
 
+bool connect_hello_allows(const struct connect_hello *hello, struct bytes host, uint32_t port)
+{
+    for (size_t i = 0; i < hello->n_endpoints; i++) {
+        if (hello->endpoints[i].port == port && bytes_is(host, hello->endpoints[i].host)) {
+            return true;
+        }
+    }
+    return has_port(hello, port);
+}
+
 void connect_hello_add_port(struct connect_hello *hello, uint16_t port)
 {
-    if (port == 0 || connect_hello_has_port(hello, port)) {
+    if (port == 0 || has_port(hello, port)) {
         return;
     }
     if (hello->n_ports < CONNECT_PORTS_MAX) {
         hello->ports[hello->n_ports++] = port;
+    }
+}
+
+static bool is_host_word(struct bytes host)
+{
+    for (size_t i = 0; i < host.len; i++) {
+        if (!isgraph(host.data[i])) {
+            return false;
+        }
+    }
+    return host.len > 0 && host.len <= CONNECT_NAME_BYTES_MAX;
+}
+
+void connect_hello_add_endpoint(struct connect_hello *hello, struct bytes host, uint16_t port)
+{
+    if (port == 0 || !is_host_word(host) || connect_hello_allows(hello, host, port)) {
+        return;
+    }
+    if (hello->n_endpoints < CONNECT_ENDPOINTS_MAX) {
+        struct connect_endpoint *added = &hello->endpoints[hello->n_endpoints++];
+
+        *added = (struct connect_endpoint){.port = port};
+        memcpy(added->host, host.data, host.len);
     }
 }
 
@@ -39,6 +72,9 @@ void connect_hello_write(const struct connect_hello *hello, struct strbuf *out)
     }
     for (size_t i = 0; i < hello->n_ports; i++) {
         strbuf_printf(out, " %u", hello->ports[i]);
+    }
+    for (size_t i = 0; i < hello->n_endpoints; i++) {
+        strbuf_printf(out, " %s:%u", hello->endpoints[i].host, hello->endpoints[i].port);
     }
     strbuf_append_char(out, '\n');
 }
@@ -60,6 +96,22 @@ static uint16_t parse_port(struct bytes word)
     return (uint16_t)port;
 }
 
+static void add_word(struct connect_hello *hello, struct bytes word)
+{
+    size_t port_at = word.len;
+    uint16_t port;
+
+    while (port_at > 0 && word.data[port_at - 1] != ':') {
+        port_at--;
+    }
+    port = parse_port(bytes_skip(word, port_at));
+    if (port_at == 0) {
+        connect_hello_add_port(hello, port);
+    } else {
+        connect_hello_add_endpoint(hello, bytes_make(word.data, port_at - 1), port);
+    }
+}
+
 size_t connect_hello_parse(struct bytes input, struct connect_hello *ret)
 {
     const size_t start = bytes_find(input, BYTES_LITERAL(MARK), 0);
@@ -76,7 +128,7 @@ size_t connect_hello_parse(struct bytes input, struct connect_hello *ret)
         ret->name[i] = (char)name.data[i];
     }
     while (words.len > 0) {
-        connect_hello_add_port(ret, parse_port(bytes_cut(&words, ' ')));
+        add_word(ret, bytes_cut(&words, ' '));
     }
     return end + 1;
 }

@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct socks_request request;
 
     decree_assert(end == 0 || data[end - 1] == '\n');
-    decree_assert(!connect_hello_has_port(&hello, 0));
+    decree_assert(!connect_hello_allows(&hello, BYTES_LITERAL("a"), 0));
     check_frames(bytes_skip(input, end));
     if (socks_parse(input, &request) == SOCKS_COMPLETE) {
         decree_assert(request.host[0] != '\0' && strlen(request.host) <= CONNECT_NAME_BYTES_MAX);

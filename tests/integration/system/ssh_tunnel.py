@@ -57,16 +57,32 @@ class Tunnel(SshdCase):
             self.type("status", "--ssh", host)
             self.assertEqual(self.count_logins() - before, 1, host)
 
-    def test_connect_leads_only_to_the_client_port(self):
-        with socket.create_server(("127.0.0.1", 0)) as other, subprocess.Popen(
-                ["ssh", "ci", "true"], env=self.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as ssh:
+    def open_streams(self, *places):
+        """Returns the words of the hello, and the answer for each host and port."""
+        answers = []
+        with subprocess.Popen(["ssh", "ci", "true"], env=self.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as ssh:
             self.addCleanup(end_process, ssh)
-            self.assertEqual(ssh.stdout.readline().split()[1:], [b"a", b"2379", b"%d" % self.lab.store.client_port])
-            for stream, (port, answer) in enumerate([(other.getsockname()[1], CLOSE), (self.lab.store.client_port, OPENED)]):
-                os.write(ssh.stdin.fileno(), struct.pack("<BIII", OPEN, stream, port, 9) + b"127.0.0.1")
+            hello = ssh.stdout.readline().decode().split()[1:]
+            for stream, (host, port) in enumerate(places):
+                os.write(ssh.stdin.fileno(), struct.pack("<BIII", OPEN, stream, port, len(host)) + host.encode())
                 while (kind := ssh.stdout.read(13)[0]) == BEAT:
                     pass
-                self.assertEqual(kind, answer)
+                answers.append(kind)
+        return hello, answers
+
+    def test_connect_leads_only_to_the_client_port(self):
+        other = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        store = "127.0.0.1", self.lab.store.client_port
+        self.assertEqual(self.open_streams(other.getsockname(), store), (["a", "2379", str(store[1])], [CLOSE, OPENED]))
+
+    def test_the_port_of_an_endpoint_is_open_only_on_its_host(self):
+        port = self.lab.store.client_port
+        named = self.enterContext(socket.create_server(("127.0.0.2", port)))
+        write_files(self.top, {"decree.conf": f"name = a\nendpoints = https://127.0.0.2:{port}\n"})
+        self.assertEqual(self.open_streams(("127.0.0.1", port), named.getsockname()),
+                         (["a", "2379", f"127.0.0.2:{port}"], [CLOSE, OPENED]))
+        self.assertIn("nor with 127.0.0.1 in its endpoints", self.type("get", "/a", "--ssh", "ci", code=UNREACHABLE))
+        self.type("status")  # an ordinary key forwards
 
     def test_commands_open_and_use_the_shared_connection(self):
         before = self.count_logins()

@@ -39,6 +39,19 @@ TEST(wire, a_hello_is_found_behind_any_noise_and_only_when_complete)
     }
 }
 
+TEST(wire, an_endpoint_allows_its_port_only_on_its_host)
+{
+    struct connect_hello hello;
+
+    (void)connect_hello_parse(
+        BYTES_LITERAL("decree-connect-1 a 2379 store:443 ::1:8443\n"), &hello);
+    assert_true(connect_hello_allows(&hello, BYTES_LITERAL("wiki"), 2379));
+    assert_true(connect_hello_allows(&hello, BYTES_LITERAL("store"), 443));
+    assert_true(connect_hello_allows(&hello, BYTES_LITERAL("::1"), 8443));
+    assert_false(connect_hello_allows(&hello, BYTES_LITERAL("wiki"), 443));
+    assert_false(connect_hello_allows(&hello, BYTES_LITERAL("store"), 8443));
+}
+
 TEST(wire, a_frame_is_read_back_only_when_complete)
 {
     struct frame found;
@@ -190,6 +203,7 @@ TEST(trunk, a_slow_reader_stops_only_its_own_stream_and_loses_nothing)
 }
 
 TEST_MAIN(UNIT(wire, a_hello_is_found_behind_any_noise_and_only_when_complete),
+    UNIT(wire, an_endpoint_allows_its_port_only_on_its_host),
     UNIT(wire, a_frame_is_read_back_only_when_complete),
     UNIT(socks, a_random_request_is_read_back_in_its_two_steps),
     UNIT(socks, addresses_become_text_and_other_commands_fail),
