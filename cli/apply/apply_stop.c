@@ -166,7 +166,9 @@ void apply_explain_stop(struct apply *a)
     case APPLY_LOGIN_FAILED:
         apply_say(a,
             "This version would lock you out of SSH. Nothing is written.\n"
-            "Fix it, and apply again. If your login is meant to end, add --write-first.\n");
+            "Fix it, and apply again. If your login is meant to end, add --write-first.\n"
+            "To move sshd to another port, apply both ports, change ~/.ssh/config, and then\n"
+            "remove the old port in a second apply.\n");
         break;
     case APPLY_HOSTS_DROPPED:
     case APPLY_CANARIES_DROPPED:

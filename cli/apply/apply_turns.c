@@ -485,6 +485,7 @@ static int write_version(struct shell *s)
         coordinator_written(&a->turns);
         return 0;
     }
+    lockout_give_up(&s->lockout);
     r = apply_commit(a);
     if (r != 0 || !a->result.is_written) {
         return r != 0 || a->plan.number == 0 ? r : catch_up(s);

@@ -1,8 +1,8 @@
 /* A valid sshd_config or firewall rule can lock everybody out, while the command's own connection
  * stays open. So an apply that changes such files (login_files.c) logs in to a changed host twice:
  *
- *     baseline -> AWAITS_HOST -> FIRST_TRY -> PAUSES -> LAST_TRY -> the version fails
- *                                    `-> OVER <------------'
+ *     BASELINE -> AWAITS_HOST -> FIRST_TRY -> PAUSES -> LAST_TRY -> the version fails
+ *         ^-- skipped --'            `-> OVER <------------'
  *
  * The second login begins as soon as this host has the version, and no further host is called
  * meanwhile. It must reach as far as the baseline: an account that has lost its shell may still
@@ -94,82 +94,107 @@ static void say_untested(struct lockout *l, const char *why)
     apply_result_add_unproven(&l->a->result, text);
 }
 
-static int start_login(struct lockout *l, const char *ssh_host)
+static int begin_login(struct lockout *l, const char *ssh_host, enum lockout_state state)
 {
     struct apply *a = l->a;
 
     progress_clear(&a->progress);
     if (login_probe_start(&l->probe, ssh_host, rpc_endpoint(a->cli->rpc), &a->error) < 0) {
+        l->state = LOCKOUT_OVER;
         return CMD_SAID_NO;
     }
+    l->state = state;
     return 0;
 }
 
-static int log_in(struct lockout *l, const char *ssh_host, struct login_result *ret)
-{
-    int r = start_login(l, ssh_host);
-
-    while (r == 0 && !login_probe_look(&l->probe, ret)) {
-        r = rpc_idle(l->a->cli->rpc, LOOK_MS);
-    }
-    login_probe_end(&l->probe);
-    return r;
-}
-
-/* Only the host itself knows its name for sure. But each login may cost a prompt, so the name of an
+/* Begins the baseline of the next SSH host that may change. Without one, a host that was chosen
+ * earlier stays chosen, since it may yet take its turn.
+ *
+ * Only the host itself knows its name for sure. But each login may cost a prompt, so the name of an
  * unchanged host is believed. */
-static int try_baseline(struct lockout *l, const char *ssh_host, const char **why_not)
+static int try_next_host(struct lockout *l)
 {
-    struct apply *a = l->a;
-    _cleanup_(login_result_deinit) struct login_result result = {0};
-    const char *host = find_ssh_host(a, ssh_host), *own_name;
-    int r;
+    while (l->n_seen < l->ssh_hosts.n) {
+        const char *ssh_host = l->ssh_hosts.items[l->n_seen++];
+        const char *host = find_ssh_host(l->a, ssh_host);
 
-    if (host != NULL && !takes_login_files(a, host)) {
-        return 0;
+        if (host == NULL || takes_login_files(l->a, host)) {
+            return begin_login(l, ssh_host, LOCKOUT_BASELINE);
+        }
     }
-    r = log_in(l, ssh_host, &result);
-    if (r != 0) {
-        return r;
-    }
-    if (result.kind == ROUTE_NONE) {
-        _cleanup_free_ char *text =
-            xasprintf("ssh %s fails already before the change (%s)", ssh_host, result.cause);
-
-        *why_not = text_keep(&a->memory, text);
-        return 0;
-    }
-    own_name = find_host(a, result.name);
-    host = own_name != NULL ? own_name : host;
-    if (host != NULL && takes_login_files(a, host)) {
-        l->state = LOCKOUT_AWAITS_HOST;
-        l->ssh_host = text_keep(&a->memory, ssh_host);
-        l->host = text_keep(&a->memory, host);
-        l->baseline = result.kind;
-    }
+    l->state = LOCKOUT_AWAITS_HOST;
     return 0;
+}
+
+static void note_why_not(struct lockout *l, char *text_consume)
+{
+    _cleanup_free_ char *text = text_consume;
+
+    l->why_not = text_keep(&l->a->memory, text);
+}
+
+static int take_baseline(struct lockout *l, const struct login_result *result)
+{
+    const char *ssh_host = l->ssh_hosts.items[l->n_seen - 1];
+    const char *own_name = find_host(l->a, result->name);
+    const char *host = own_name != NULL ? own_name : find_ssh_host(l->a, ssh_host);
+
+    if (result->kind == ROUTE_NONE) {
+        const char *when = l->host == NULL ? "already before the change" : "at its first login";
+
+        note_why_not(l, xasprintf("ssh %s fails %s (%s)", ssh_host, when, result->cause));
+        return try_next_host(l);
+    }
+    if (host == NULL || !takes_login_files(l->a, host)) {
+        return try_next_host(l);
+    }
+    l->state = LOCKOUT_AWAITS_HOST;
+    l->ssh_host = ssh_host;
+    l->host = text_keep(&l->a->memory, host);
+    l->baseline = result->kind;
+    note_why_not(l, xasprintf("%s has not passed before the write", host));
+    return 0;
+}
+
+static int look_at_baseline(struct lockout *l)
+{
+    _cleanup_(login_result_deinit) struct login_result result = {0};
+
+    return login_probe_look(&l->probe, &result) ? take_baseline(l, &result) : 0;
+}
+
+static struct texts list_ssh_hosts(struct arena *memory)
+{
+    _cleanup_free_ char *list = tunnel_hosts();
+    _cleanup_str_list_ struct str_list words = str_list_split(list);
+    struct texts all = {0};
+
+    for (size_t i = 0; i < words.n; i++) {
+        texts_add(memory, &all, text_keep(memory, words.items[i]));
+    }
+    return all;
 }
 
 int lockout_begin(struct lockout *l)
 {
-    const char *why_not = "no SSH host of this command tests the change; name one with --ssh HOST";
-    _cleanup_str_list_ struct str_list ssh_hosts = {0};
-    _cleanup_free_ char *list = NULL;
+    int r;
 
     if (!l->a->policy.tests_login || !changes_login_files(l->a)) {
         return 0;
     }
-    list = tunnel_hosts();
-    ssh_hosts = str_list_split(list);
-    for (size_t i = 0; i < ssh_hosts.n; i++) {
-        const int r = try_baseline(l, ssh_hosts.items[i], &why_not);
-
-        if (r != 0 || l->state == LOCKOUT_AWAITS_HOST) {
-            return r;
-        }
+    l->ssh_hosts = list_ssh_hosts(&l->a->memory);
+    l->why_not = "no SSH host of this command tests the change; name one with --ssh HOST";
+    r = try_next_host(l);
+    while (r == 0 && l->state == LOCKOUT_BASELINE) {
+        r = rpc_idle(l->a->cli->rpc, LOOK_MS);
+        r = r != 0 ? r : look_at_baseline(l);
     }
-    say_untested(l, why_not);
-    return 0;
+    if (r != 0) {
+        lockout_end(l);
+    } else if (l->host == NULL) {
+        lockout_give_up(l);
+    }
+    return r;
 }
 
 /* ---- the test ---- */
@@ -180,6 +205,13 @@ static void judge(struct lockout *l, const struct login_result *result)
 
     if (result->kind >= l->baseline) {
         apply_say(a, "login    ssh %s still works\n", l->ssh_host);
+        l->state = LOCKOUT_OVER;
+    } else if (result->rejects_host_key) {
+        _cleanup_free_ char *why =
+            xasprintf("the host key has changed. Remove the old key as this command says: ssh %s",
+                l->ssh_host);
+
+        say_untested(l, why);
         l->state = LOCKOUT_OVER;
     } else if (l->state == LOCKOUT_FIRST_TRY) {
         apply_say(a, "login    ssh %s fails (%s); trying again in %d s, in case of a rate limit\n",
@@ -202,12 +234,16 @@ static void look_at_login(struct lockout *l)
     }
 }
 
-static int begin_try(struct lockout *l, enum lockout_state state)
+static int look_at_host(struct lockout *l)
 {
-    const int r = start_login(l, l->ssh_host);
-
-    l->state = r == 0 ? state : LOCKOUT_OVER;
-    return r;
+    switch (apply_host_named(l->a, l->host)->turn.state) {
+    case TURN_HOLDING:
+        return begin_login(l, l->ssh_host, LOCKOUT_FIRST_TRY);
+    case TURN_SKIPPED:
+        return try_next_host(l);
+    default:
+        return 0;
+    }
 }
 
 int lockout_step(struct lockout *l)
@@ -217,12 +253,11 @@ int lockout_step(struct lockout *l)
     }
     switch (l->state) {
     case LOCKOUT_AWAITS_HOST:
-        if (apply_host_named(l->a, l->host)->turn.state != TURN_HOLDING) {
-            return 0;
-        }
-        return begin_try(l, LOCKOUT_FIRST_TRY);
+        return look_at_host(l);
+    case LOCKOUT_BASELINE:
+        return look_at_baseline(l);
     case LOCKOUT_PAUSES:
-        return clock_boot_ms() >= l->retry_ms ? begin_try(l, LOCKOUT_LAST_TRY) : 0;
+        return clock_boot_ms() >= l->retry_ms ? begin_login(l, l->ssh_host, LOCKOUT_LAST_TRY) : 0;
     case LOCKOUT_FIRST_TRY:
     case LOCKOUT_LAST_TRY:
         look_at_login(l);
@@ -234,16 +269,19 @@ int lockout_step(struct lockout *l)
 
 bool lockout_is_testing(const struct lockout *l)
 {
-    return l->state >= LOCKOUT_FIRST_TRY;
+    return l->state >= LOCKOUT_BASELINE;
+}
+
+void lockout_give_up(struct lockout *l)
+{
+    if (l->state == LOCKOUT_AWAITS_HOST) {
+        say_untested(l, l->why_not);
+        l->state = LOCKOUT_OVER;
+    }
 }
 
 void lockout_end(struct lockout *l)
 {
-    if (l->state == LOCKOUT_AWAITS_HOST && l->a->result.is_written) {
-        _cleanup_free_ char *why = xasprintf("%s has not passed before the write", l->host);
-
-        say_untested(l, why);
-    }
     login_probe_end(&l->probe);
     l->state = LOCKOUT_OVER;
 }

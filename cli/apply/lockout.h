@@ -8,6 +8,7 @@
 enum lockout_state {
     LOCKOUT_OVER, /* or there is nothing to test */
     LOCKOUT_AWAITS_HOST,
+    LOCKOUT_BASELINE,
     LOCKOUT_FIRST_TRY,
     LOCKOUT_PAUSES,
     LOCKOUT_LAST_TRY,
@@ -18,6 +19,9 @@ struct lockout {
     struct apply *a;
 
     enum lockout_state state;
+    struct texts ssh_hosts;
+    size_t n_seen;        /* of these; a baseline logs in to the last */
+    const char *why_not;  /* the login is untested so far */
     const char *ssh_host; /* as the user names it */
     const char *host;     /* the same host in Decree */
     enum route_kind baseline;
@@ -33,6 +37,8 @@ int lockout_begin(struct lockout *l);
 int lockout_step(struct lockout *l);
 /* Whether the coordinator must wait for the result. */
 bool lockout_is_testing(const struct lockout *l);
+/* Call it before the write. Prints a line `untested` if no host has had the version. */
+void lockout_give_up(struct lockout *l);
 void lockout_end(struct lockout *l);
 
 #endif

@@ -1,5 +1,5 @@
 /* A second keeper opens a route as the next command would, and closes it again. Its report has
- * three lines: the kind as a digit, the name, and the cause. */
+ * four lines: the kind as a digit, the name, the cause, and whether ssh rejects the host key. */
 #include "login_probe.h"
 
 #include <errno.h>
@@ -56,7 +56,7 @@ _noreturn_ static void probe(
     struct keeper *k, const char *host, const char *endpoint, int report_fd)
 {
     struct route r = {.host = host, .may_share = false};
-    _cleanup_free_ char *name = NULL, *cause = NULL;
+    _cleanup_free_ char *name = NULL, *cause = NULL, *errors = NULL;
 
     route_open(&r, k);
     name = text_escaped(bytes_str(name_of(&r)));
@@ -66,6 +66,8 @@ _noreturn_ static void probe(
     } else {
         (void)dprintf(report_fd, "%d\n%s\n%s", r.kind, name, cause);
     }
+    errors = keeper_load(k, KEEPER_ERRORS);
+    (void)dprintf(report_fd, "\n%s", ssh_rejects_host_key(errors) ? "yes" : "no");
     route_close(&r, k);
     keeper_quit(k);
 }
@@ -122,6 +124,7 @@ static struct login_result read_report(int fd)
     (void)bytes_cut(&rest, '\n');
     result.name = cut_line(&rest);
     result.cause = cut_line(&rest);
+    result.rejects_host_key = bytes_is(rest, "yes");
     return result;
 }
 

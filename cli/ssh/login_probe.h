@@ -16,6 +16,7 @@ struct login_result {
     enum route_kind kind;
     char *name;  /* of the host: by `decree connect`, or else by the user's configuration */
     char *cause; /* unless the kind is ROUTE_CONNECTS */
+    bool rejects_host_key;
 };
 
 /* A host without `decree connect` must forward to the endpoint. ssh may prompt at the terminal.

@@ -96,6 +96,11 @@ char *ssh_find_cause(const char *errors)
     return text_escaped(cause.len > 0 ? cause : BYTES_LITERAL("ssh has ended"));
 }
 
+bool ssh_rejects_host_key(const char *errors)
+{
+    return strstr(errors, "Host key verification failed") != NULL;
+}
+
 /* A login script may print before the error, and an older Decree prints advice after it. */
 static struct bytes find_refusal(const char *errors)
 {
@@ -132,7 +137,7 @@ char *ssh_explain(const char *host, const char *errors)
                          "old key as this command says: ssh %s",
             host, host);
     }
-    if (strstr(errors, "Host key verification failed") != NULL) {
+    if (ssh_rejects_host_key(errors)) {
         return xasprintf("%s: its host key is unknown. Add the key to ~/.ssh/known_hosts, or "
                          "accept it once: ssh %s",
             host, host);

@@ -26,6 +26,7 @@ pid_t ssh_start(const struct ssh_spec *spec);
 char *ssh_explain(const char *host, const char *errors);
 /* Only the cause, safe for a terminal. The caller's. */
 char *ssh_find_cause(const char *errors);
+bool ssh_rejects_host_key(const char *errors);
 /* The same from the standard error of `decree connect`. */
 char *ssh_explain_refusal(const char *errors);
 /* A new private directory with a path short enough for sockets, the caller's; or NULL. */

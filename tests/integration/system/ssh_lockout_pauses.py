@@ -11,7 +11,7 @@ from sshd_lab import LockoutCase
 
 class Lockout(LockoutCase):
     def expect_refusal(self, host, cause):
-        self.assertRegex(self.apply("--ssh", host, code=REFUSED), f"(?s){cause}.*would lock you out")
+        self.assertRegex(self.apply("--ssh", host, code=REFUSED), f"(?s){cause}.*would lock you out.*apply both ports")
         self.type("status", "--ssh", host)
         self.assertEqual((self.lab.versions(), self.lab.files("authorized_keys")), ([1], [self.keys.strip()]))
 
