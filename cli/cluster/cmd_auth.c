@@ -6,7 +6,9 @@
 #include "commands.h"
 #include "hint.h"
 #include "fleet_pages.h"
+#include "grant.h"
 #include "login.h"
+#include "store_kind.h"
 #include "table.h"
 #include "wide_grant.h"
 
@@ -167,13 +169,44 @@ static int run_grant_role(struct cli *cli, const struct args *args)
     return r;
 }
 
+/* On etcd, the twin goes first (grant.h). If nothing else is left, the request is for the twin. */
+static int revoke_twin(struct rpc *rpc, const char *name, json_t *request, struct err *reterr)
+{
+    json_auto_t *twin = grant_twin_keys(request), *role = NULL;
+    struct store_kind kind;
+    int r;
+
+    if (twin == NULL) {
+        return 0;
+    }
+    r = rpc_call(rpc, V3_READ, "/auth/role/get", json_pack("{s:s}", "role", name), &role, reterr);
+    if (r == V3_REFUSED) { /* the revocation will tell why */
+        err_clear(reterr);
+        return 0;
+    }
+    if (r != 0 || grant_find(role, twin) == NULL) {
+        return r;
+    }
+    r = store_kind_read(rpc, &kind, reterr);
+    if (r != 0 || !kind.is_etcd) {
+        return r;
+    }
+    if (grant_find(role, request) == NULL) {
+        json_object_update(request, twin);
+        return 0;
+    }
+    json_object_set_new(twin, "role", json_string(name));
+    return rpc_call(rpc, V3_WRITE, "/auth/role/revoke", json_incref(twin), NULL, reterr);
+}
+
 static int run_revoke_permission(struct cli *cli, const struct args *args)
 {
     json_t *request = json_pack("{s:s}", "role", args->words[0]);
     _cleanup_err_ struct err e = {0};
     int r = range_of(args, 1, request, &e);
 
-    if (r < 0) {
+    r = r != 0 ? r : revoke_twin(cli->rpc, args->words[0], request, &e);
+    if (r != 0) {
         json_decref(request);
         return cmd_fail(r, &e);
     }

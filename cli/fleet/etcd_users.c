@@ -1,6 +1,7 @@
 /* Reads all roles and all users. A user reaches as far as the widest of its roles. */
 #include "etcd_users.h"
 
+#include "grant.h"
 #include "groups.h"
 #include "joining.h"
 #include "plan_keys.h"
@@ -29,8 +30,23 @@ static bool overlaps(const json_t *permission, const char *prefix)
         (is_open || bytes_cmp(end, bytes_str(prefix)) > 0);
 }
 
-/* The roles of hosts read only their own part of the site. */
-static bool is_inherent(const json_t *role, const json_t *permission)
+/* The twins that belong to the permissions of a role, as a role of their own. The caller's. */
+static json_t *due_twins(const json_t *role)
+{
+    json_t *twins = json_array();
+
+    v3_for_each (permission, json_object_get(role, "perm")) {
+        json_auto_t *twin = grant_twin_keys(permission);
+
+        if (twin != NULL && strcmp(v3_text(permission, "permType"), "WRITE") != 0) {
+            json_array_append(twins, twin);
+        }
+    }
+    return json_pack("{s:o}", "perm", twins);
+}
+
+/* The roles of hosts read only their own part of the site, and the proposals for their own keys. */
+static bool is_inherent(const json_t *role, const json_t *twins, const json_t *permission)
 {
     _cleanup_free_ char *memory = NULL;
     const struct bytes key = v3_bytes(permission, "key", &memory);
@@ -42,21 +58,29 @@ static bool is_inherent(const json_t *role, const json_t *permission)
         return false;
     }
     return bytes_starts_with(key, BYTES_LITERAL(SITE_KEYS)) ||
-        bytes_starts_with(key, BYTES_LITERAL(PLAN_VALUES "/"));
+        grant_find(twins, permission) != NULL;
 }
 
-static enum reach reach_of_permission(const json_t *role, const json_t *permission)
+static enum reach reach_of_role(const char *name, const json_t *role)
 {
-    const char *type = v3_text(permission, "permType");
+    json_auto_t *role_name = json_string(name), *twins = due_twins(role);
+    enum reach reach = REACH_NONE;
 
-    if (strstr(type, "WRITE") != NULL && overlaps(permission, SITE_KEYS)) {
-        return REACH_WRITES;
+    v3_for_each (permission, json_object_get(role, "perm")) {
+        const char *type = v3_text(permission, "permType");
+        const bool is_in_site = overlaps(permission, SITE_KEYS);
+
+        if (strstr(type, "WRITE") != NULL && is_in_site) {
+            return REACH_WRITES;
+        }
+        if (strcmp(type, "WRITE") == 0 || is_inherent(role_name, twins, permission)) {
+            continue;
+        }
+        if (is_in_site || overlaps(permission, PLAN_SECRETS)) {
+            reach = REACH_READS;
+        }
     }
-    if (strcmp(type, "WRITE") == 0 || is_inherent(role, permission)) {
-        return REACH_NONE;
-    }
-    return overlaps(permission, SITE_KEYS) || overlaps(permission, PLAN_SECRETS) ? REACH_READS
-                                                                                 : REACH_NONE;
+    return reach;
 }
 
 /* Lists the users or the roles, and reads each of them. Returns {NAME: its reply}. */
@@ -82,7 +106,8 @@ static int read_all(struct rpc *rpc, bool are_users, json_t *ret, struct err *re
     return r;
 }
 
-static enum reach reach_of_user(const json_t *user, const json_t *roles)
+/* reaches: {ROLE: its reach}. */
+static enum reach reach_of_user(const json_t *user, const json_t *reaches)
 {
     enum reach reach = REACH_NONE;
 
@@ -90,27 +115,29 @@ static enum reach reach_of_user(const json_t *user, const json_t *roles)
         return REACH_WRITES;
     }
     v3_for_each (name, json_object_get(user, "roles")) {
-        const json_t *role = json_object_get(roles, json_string_value(name));
+        const json_t *of_role = json_object_get(reaches, json_string_value(name));
 
-        v3_for_each (permission, json_object_get(role, "perm")) {
-            reach = MAX(reach, reach_of_permission(name, permission));
-        }
+        reach = MAX(reach, (enum reach)json_integer_value(of_role));
     }
     return reach;
 }
 
 int etcd_users_read(struct rpc *rpc, struct etcd_users *ret, struct err *reterr)
 {
-    json_auto_t *users = json_object(), *roles = json_object();
+    json_auto_t *users = json_object(), *roles = json_object(), *reaches = json_object();
     int r = read_all(rpc, true, users, reterr);
-    const json_t *user;
+    const json_t *user, *role;
     const char *name;
 
     r = r != 0 ? r : read_all(rpc, false, roles, reterr);
     *ret = (struct etcd_users){json_array(), json_array()};
+    json_object_foreach(roles, name, role)
+    {
+        json_object_set_new(reaches, name, json_integer(reach_of_role(name, role)));
+    }
     json_object_foreach(users, name, user)
     {
-        const enum reach reach = reach_of_user(user, roles);
+        const enum reach reach = reach_of_user(user, reaches);
 
         if (reach != REACH_NONE) {
             json_array_append_new(

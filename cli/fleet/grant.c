@@ -63,16 +63,26 @@ void grant_role(struct grant *g, const char *role)
     }
 }
 
-/* NULL if the role has no permission for exactly these keys. */
-static const char *present_rights(const struct grant *g, const json_t *keys)
+const json_t *grant_find(const json_t *role, const json_t *keys)
 {
-    v3_for_each (old, json_object_get(g->present, "perm")) {
-        if (strcmp(v3_text(old, "key"), v3_text(keys, "key")) == 0 &&
-            strcmp(v3_text(old, "range_end"), v3_text(keys, "range_end")) == 0) {
-            return v3_text(old, "permType")[0] != '\0' ? v3_text(old, "permType") : "READ";
+    v3_for_each (permission, json_object_get(role, "perm")) {
+        if (strcmp(v3_text(permission, "key"), v3_text(keys, "key")) == 0 &&
+            strcmp(v3_text(permission, "range_end"), v3_text(keys, "range_end")) == 0) {
+            return permission;
         }
     }
     return NULL;
+}
+
+/* NULL if the role has no permission for exactly these keys. */
+static const char *present_rights(const struct grant *g, const json_t *keys)
+{
+    const json_t *old = grant_find(g->present, keys);
+
+    if (old == NULL) {
+        return NULL;
+    }
+    return v3_text(old, "permType")[0] != '\0' ? v3_text(old, "permType") : "READ";
 }
 
 static void allow(struct grant *g, const char *rights, json_t *keys_consume)
@@ -92,6 +102,25 @@ static void allow(struct grant *g, const char *rights, json_t *keys_consume)
 char *grant_twin_of(const struct rpc *rpc, const char *key)
 {
     return rpc_is_etcd(rpc) && key[0] == '/' ? xasprintf(PLAN_VALUES "%s", key) : NULL;
+}
+
+json_t *grant_twin_keys(const json_t *keys)
+{
+    _cleanup_free_ char *key_memory = NULL, *end_memory = NULL;
+    const struct bytes key = v3_bytes(keys, "key", &key_memory);
+    const struct bytes end = v3_bytes(keys, "range_end", &end_memory);
+    _cleanup_strbuf_ struct strbuf twin_key = {0}, twin_end = {0};
+
+    if (!bytes_starts_with(key, BYTES_LITERAL("/"))) {
+        return NULL;
+    }
+    strbuf_append_str(&twin_key, PLAN_VALUES);
+    strbuf_append_bytes(&twin_key, key);
+    if (end.len > 0) {
+        strbuf_append_str(&twin_end, PLAN_VALUES);
+        strbuf_append_bytes(&twin_end, end);
+    }
+    return v3_keys(strbuf_bytes(&twin_key), strbuf_bytes(&twin_end));
 }
 
 void grant_allow(struct grant *g, const char *rights, enum grant_extent extent, const char *top,

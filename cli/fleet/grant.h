@@ -31,6 +31,11 @@ json_t *grant_keys(enum grant_extent extent, const char *top, const char *rest);
 /* On etcd, a host reads the proposed values of a plan only with a second permission. Returns the
  * key of this twin, the caller's; or NULL if a permission to read `key` needs none. */
 char *grant_twin_of(const struct rpc *rpc, const char *key);
+/* The twin's {"key", "range_end"} for those of a permission, on any store; the caller's, or NULL.
+ */
+json_t *grant_twin_keys(const json_t *keys);
+/* The permission for exactly these keys in a reply to "/auth/role/get"; borrowed, or NULL. */
+const json_t *grant_find(const json_t *role, const json_t *keys);
 
 /* Chooses the role for the next calls, and adds it if it is missing. */
 void grant_role(struct grant *g, const char *role);
