@@ -49,8 +49,8 @@ static int add_user(struct rpc *rpc, const char *user, json_t *password, struct 
         return r;
     }
     return err_set(reterr, CMD_SAID_NO,
-        "the user %s exists, so decree group add takes this host. For a new password, first run: "
-        "decree user delete %s",
+        "the user %s exists, so decree group add takes this host. For a new password, run decree "
+        "user delete %s, then this command, and then decree group add again for each of its groups",
         user, user);
 }
 
