@@ -22,6 +22,7 @@ struct v3_client {
     struct v3_options options;
     char *given; /* owned; the endpoints in the options */
     char *token; /* owned; of the client's own login */
+    enum v3_store store;
     struct endpoints endpoints;
     uv_timer_t *members_timer;   /* owned; NULL unless the client follows them */
     uint64_t members_changed_ms; /* or may have */
@@ -421,7 +422,7 @@ static enum verdict judge(
     return *ret_code == GRPC_UNAVAILABLE || *ret_code == GRPC_DEADLINE_EXCEEDED ? UNSURE : REFUSED;
 }
 
-/* Sends the request itself. token: NULL while authentication is off. */
+/* Sends the request itself. token: NULL without a login. */
 static void end_login(struct v3_request *r, const char *token)
 {
     struct v3_client *c = r->client;
@@ -450,6 +451,9 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
 
     r->answered = true;
     if (r->login == LOGIN_ASKING && strcmp(text, err_text(DECREE_EAUTH_NOT_ENABLED)) == 0) {
+        end_login(r, NULL);
+    } else if (r->login == LOGIN_ASKING && verdict == REFUSED && r->client->options.is_login_optional) {
+        r->client->options.user = NULL;
         end_login(r, NULL);
     } else if (r->login == LOGIN_UNTRIED && r->client->options.user != NULL &&
         (code == GRPC_UNAUTHENTICATED || strcmp(text, err_text(DECREE_EAUTH_OLD_REVISION)) == 0)) {
@@ -699,10 +703,26 @@ void v3_client_set_token(struct v3_client *c, const char *token)
     c->options.token = token;
 }
 
-void v3_client_set_login(struct v3_client *c, const char *user, const char *password)
+void v3_client_set_login(struct v3_client *c, const char *user, const char *password, bool is_optional)
 {
     c->options.user = user;
     c->options.password = password;
+    c->options.is_login_optional = is_optional;
+}
+
+bool v3_client_has_login(const struct v3_client *c)
+{
+    return c->options.user != NULL;
+}
+
+enum v3_store v3_client_store(const struct v3_client *c)
+{
+    return c->options.has_own_ca || has_own_member(c) ? V3_STORE_DECREE : c->store;
+}
+
+void v3_client_note_store(struct v3_client *c, enum v3_store store)
+{
+    c->store = store;
 }
 
 void v3_client_prefer_grpc(struct v3_client *c, bool prefers)

@@ -85,6 +85,7 @@ struct v3_options {
     /* Instead of a token: the client logs in before its first request, before each stream, and when
      * its login has ended. The client keeps the pointers. */
     const char *user, *password;
+    bool is_login_optional; /* after a refused login, the client goes on without one */
     /* If set, the client begins at a random endpoint, and follows the list of members: their client
      * URLs become the endpoints, followed by the given ones. A cluster may so replace all its
      * members while the client is in use. Endpoints that are no member's client URL, such as a
@@ -113,7 +114,13 @@ struct v3_client *v3_client_free(struct v3_client *c);
 /* Replaces the option `token`. */
 void v3_client_set_token(struct v3_client *c, const char *token);
 /* Replaces the options `user` and `password`. A given token serves until it has ended. */
-void v3_client_set_login(struct v3_client *c, const char *user, const char *password);
+void v3_client_set_login(struct v3_client *c, const char *user, const char *password, bool is_optional);
+/* Whether it has a user, which it has not given up. */
+bool v3_client_has_login(const struct v3_client *c);
+/* What callers have found out about the store. With has_own_ca it is Decree's. */
+enum v3_store { V3_STORE_UNKNOWN, V3_STORE_DECREE, V3_STORE_ETCD };
+enum v3_store v3_client_store(const struct v3_client *c);
+void v3_client_note_store(struct v3_client *c, enum v3_store store);
 /* Replaces the option `prefers_grpc`. */
 void v3_client_prefer_grpc(struct v3_client *c, bool prefers);
 /* The endpoint for the next request, as the options gave it. The string belongs to the client. */

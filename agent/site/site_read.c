@@ -8,10 +8,11 @@
  * The guard of a group stays. So a read that trusts the known groups asks for no role, and for the
  * authentication only before it takes a bundle that it does not know.
  *
- * etcd does not tell a host whether it has authentication, but a denial proves it. It guards a
- * bundle only by ranges of keys, so root must have accepted that with SITE_ETCD_ROLE:
+ * Before 3.7, etcd does not tell a host whether it has authentication, but a denial proves it. It
+ * guards a bundle only by ranges of keys, so root must have accepted that with SITE_ETCD_ROLE. A
+ * store counts as etcd unless it has a call of Decree's, which the client remembers:
  *
- *   AUTH ──> ETCD_AUTH, on 3.4 ──> ETCD_ROLE ──> ROLE …
+ *   AUTH ──> ETCD_AUTH, on 3.4; KIND, on 3.7 ──> ETCD_ROLE ──> ROLE …
  *
  * Each result passes site_gate.h, also a proposed or an empty site. */
 #include "site_read.h"
@@ -27,6 +28,7 @@
 enum read_state {
     READ_GROUPS,
     READ_AUTH,
+    READ_KIND,
     READ_ETCD_AUTH,
     READ_ETCD_ROLE,
     READ_ROLE,
@@ -536,10 +538,43 @@ static void take_auth(struct site_read *r)
     ask_next_role(r);
 }
 
+static void ask_etcd_role(struct site_read *r)
+{
+    ask(r, READ_ETCD_ROLE, "/auth/role/get", json_pack("{s:s}", "role", SITE_ETCD_ROLE));
+}
+
+static void follow_kind(struct site_read *r)
+{
+    switch (v3_client_store(r->env.client)) {
+    case V3_STORE_UNKNOWN:
+        ask(r, READ_KIND, "/auth/ca", json_object());
+        break;
+    case V3_STORE_DECREE:
+        take_auth(r);
+        break;
+    case V3_STORE_ETCD:
+        ask_etcd_role(r);
+        break;
+    }
+}
+
+static void take_kind(struct site_read *r, const struct v3_reply *reply)
+{
+    if (reply->outcome == V3_OK || reply->code == DECREE_ENO_CA) {
+        v3_client_note_store(r->env.client, V3_STORE_DECREE);
+    } else if (reply->outcome == V3_REFUSED || reply->code == DECREE_EUNIMPLEMENTED) {
+        v3_client_note_store(r->env.client, V3_STORE_ETCD);
+    } else {
+        finish(r, reply->error);
+        return;
+    }
+    follow_kind(r);
+}
+
 static void take_auth_reply(struct site_read *r, const struct v3_reply *reply)
 {
     if (reply->code == DECREE_EPERMISSION_DENIED) {
-        ask(r, READ_ETCD_ROLE, "/auth/role/get", json_pack("{s:s}", "role", SITE_ETCD_ROLE));
+        ask_etcd_role(r);
     } else if (reply->code == DECREE_EUNIMPLEMENTED && r->state == READ_AUTH) {
         ask(r, READ_ETCD_AUTH, "/auth/role/list", json_object());
     } else if (reply->outcome != V3_OK) {
@@ -551,7 +586,7 @@ static void take_auth_reply(struct site_read *r, const struct v3_reply *reply)
     } else if (!v3_bool(reply->body, "enabled")) {
         lack_auth(r, reply->body, "the store has no authentication; see decree auth enable");
     } else {
-        take_auth(r);
+        follow_kind(r);
     }
 }
 
@@ -559,7 +594,9 @@ static void take_etcd_role(struct site_read *r, const struct v3_reply *reply)
 {
     if (reply->outcome == V3_OK) {
         take_auth(r);
-    } else if (reply->code == DECREE_EPERMISSION_DENIED) {
+    } else if (reply->code == DECREE_EPERMISSION_DENIED || reply->code == DECREE_EROLE_NOT_FOUND) {
+        v3_client_note_store(
+            r->env.client, V3_STORE_UNKNOWN); /* the store may have been replaced */
         finish(r,
             "this host lacks the role " SITE_ETCD_ROLE ". On etcd, root must run decree site "
             "enable, and then decree group add");
@@ -577,6 +614,8 @@ static void on_reply(void *data, const struct v3_reply *reply)
     r->request = NULL;
     if (r->state == READ_AUTH || r->state == READ_ETCD_AUTH) {
         take_auth_reply(r, reply);
+    } else if (r->state == READ_KIND) {
+        take_kind(r, reply);
     } else if (r->state == READ_ETCD_ROLE) {
         take_etcd_role(r, reply);
     } else if (!is_answer(r, reply)) {

@@ -107,12 +107,13 @@ int login_authenticate(struct cli *cli, const char *user, struct err *reterr)
         free(cli->token);
         cli->token = xstrdup(v3_text(reply, "token"));
         rpc_set_token(cli->rpc, cli->token);
-        rpc_set_login(cli->rpc, name, password);
+        rpc_set_login(cli->rpc, name, password, false);
     }
     return r;
 }
 
-/* Jobs run with the login of their host. The password goes only to the agent's own endpoints. */
+/* Jobs run with the login of their host. The password goes only to the agent's own endpoints.
+ * Some commands need no login, so a wrong password stops nothing yet. */
 static void take_agent_password(struct cli *cli)
 {
     const char *name = this_host_setting(cli->host, HOST_USERNAME);
@@ -130,7 +131,10 @@ static void take_agent_password(struct cli *cli)
     }
     password = strbuf_take_cstr(&text);
     password[strcspn(password, "\r\n")] = '\0';
-    rpc_set_login(cli->rpc, name, password);
+    cli->password_file = path;
+    if (password[0] != '\0') {
+        rpc_set_login(cli->rpc, name, password, true);
+    }
 }
 
 /* ---- the kept login ---- */
@@ -399,6 +403,10 @@ void login_advise(const struct cli *cli, int exit_code)
 {
     if (exit_code == EXIT_UNREACHABLE) {
         advise_on_way(cli);
+    }
+    if (exit_code == EXIT_REFUSED && cli->password_file != NULL &&
+        !v3_client_has_login(rpc_client(cli->rpc))) {
+        text_printf(stderr, "decree: the agent's password in %s is empty or wrong\n", cli->password_file);
     }
     if (cli->standing == CLI_SHUT_OUT && exit_code == EXIT_UNREACHABLE) {
         (void)fputs("decree: only root can use the login of this host. Run the command with sudo, "

@@ -102,14 +102,15 @@ void rpc_set_token(struct rpc *c, const char *token)
     v3_client_set_token(c->client, token);
 }
 
-void rpc_set_login(struct rpc *c, const char *user, const char *password)
+void rpc_set_login(struct rpc *c, const char *user, const char *password, bool is_optional)
 {
     forget_login(c);
     c->options.user = c->user = xstrdup(user);
     c->options.password = c->password = xstrdup(password);
-    v3_client_set_login(c->client, c->user, c->password);
+    c->options.is_login_optional = is_optional;
+    v3_client_set_login(c->client, c->user, c->password, is_optional);
     for (size_t i = 0; i < c->n_members; i++) {
-        v3_client_set_login(c->members[i].client, c->user, c->password);
+        v3_client_set_login(c->members[i].client, c->user, c->password, is_optional);
     }
 }
 
@@ -121,6 +122,14 @@ void rpc_set_etcd(struct rpc *c)
 bool rpc_is_etcd(const struct rpc *c)
 {
     return c->is_etcd;
+}
+
+void rpc_guard_token(struct rpc *c)
+{
+    const char *token = c->options.token;
+
+    /* A JWT has two dots, and etcd's simple token has one. */
+    c->has_kept_jwt = c->user == NULL && token != NULL && strchr(token, '.') != strrchr(token, '.');
 }
 
 void rpc_set_foreign(struct rpc *c)
@@ -255,7 +264,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
     a->error.cause = reply->code;
 }
 
-static void explain_lack(struct rpc_answer *a, int cause)
+void rpc_explain_lack(struct rpc_answer *a, int cause)
 {
     a->is_lost = false;
     err_set(&a->error, V3_REFUSED, "%s",
@@ -271,9 +280,8 @@ static void on_reply(void *data, const struct v3_reply *reply)
     a->is_answered = reply->answered;
     a->is_lost = reply->outcome == V3_UNREACHABLE && !reply->is_unserved;
     a->reply = json_incref(reply->body);
-    if (reply->code == DECREE_EUNIMPLEMENTED && a->lack != NULL && a->lack->text != NULL) {
-        explain_lack(a, reply->code);
-    } else if (reply->outcome != V3_OK) {
+    a->may_be_written = reply->maybe_done && a->kind == V3_WRITE;
+    if (reply->outcome != V3_OK) {
         explain(reply, a);
     }
 }
@@ -291,6 +299,15 @@ static int outcome_of(const struct rpc_answer *a, struct err *reterr)
 
 /* ---- requests ---- */
 
+static bool changes_rights(const char *path)
+{
+    static const char *const changes[] = {"/auth/role/add", "/auth/role/grant", "/auth/role/revoke",
+        "/auth/role/delete", "/auth/user/add", "/auth/user/grant", "/auth/user/revoke",
+        "/auth/user/delete"};
+
+    return names_find(changes, ARRAY_SIZE(changes), path) >= 0;
+}
+
 void rpc_request_repeat(struct rpc_request *q)
 {
     struct rpc *c = q->rpc;
@@ -300,7 +317,14 @@ void rpc_request_repeat(struct rpc_request *q)
         .lack = etcd_lack_of(q->path), .was_reached = c->outlast_ms != 0};
     if (c->is_etcd && q->answer.lack != NULL) {
         q->answer.done = true;
-        explain_lack(&q->answer, q->answer.lack->cause);
+        rpc_explain_lack(&q->answer, q->answer.lack->cause);
+        return;
+    }
+    if (c->has_kept_jwt && changes_rights(q->path)) {
+        q->answer.done = true;
+        err_set(&q->answer.error, V3_REFUSED,
+            "this command must change a role, and etcd would then end the JWT that decree login has "
+            "kept. Add --user root, or use a certificate");
         return;
     }
     q->sent_ms = clock_boot_ms();

@@ -22,11 +22,14 @@ struct rpc *rpc_free(struct rpc *c);
 /* All later requests carry this token, which must outlive c. NULL: none. */
 void rpc_set_token(struct rpc *c, const char *token);
 /* All clients log in when they have no token, or when it has ended. On etcd, a token may end with
- * each change of a role. Copies both texts. */
-void rpc_set_login(struct rpc *c, const char *user, const char *password);
+ * each change of a role. Copies both texts. is_optional: after a refusal they go on without it. */
+void rpc_set_login(struct rpc *c, const char *user, const char *password, bool is_optional);
 /* store_kind.h finds it out. From then on, the calls of etcd_lacks.h fail without a request. */
 void rpc_set_etcd(struct rpc *c);
 bool rpc_is_etcd(const struct rpc *c);
+/* etcd ends each JWT with any change of a user or a role, and a kept one cannot be renewed. From now
+ * on, such a change fails without a request if it would cut the command off. */
+void rpc_guard_token(struct rpc *c);
 /* The endpoints are not Decree's: errors of rpc_call give no advice about decreed. */
 void rpc_set_foreign(struct rpc *c);
 

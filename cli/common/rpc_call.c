@@ -113,9 +113,47 @@ static int outcome_of(const struct rpc_request *q, json_t **ret, struct err *ret
     return q->answer.error.code != 0 ? err_copy(reterr, &q->answer.error) : V3_OK;
 }
 
+enum service { SERVICE_UNKNOWN, SERVICE_PRESENT, SERVICE_MISSING };
+
+/* Whether the store has a call without arguments. A denial shows that it has. */
+static enum service probe(struct rpc *c, const char *path)
+{
+    struct rpc_request *q = rpc_start(c, V3_READ, path, json_object());
+    const struct err *e = &q->answer.error;
+    enum service service = SERVICE_UNKNOWN;
+
+    if (rpc_await(q, -1)) {
+        if (e->cause == DECREE_EUNIMPLEMENTED) {
+            service = SERVICE_MISSING;
+        } else if (e->code == 0 || (e->code == V3_REFUSED && e->cause != 0)) {
+            service = SERVICE_PRESENT;
+        }
+    }
+    rpc_request_free(q);
+    return service;
+}
+
+/* Any web server answers 404. Only etcd also serves etcd's calls, and has none of Decree's. */
+static bool is_lacked_by_etcd(const struct rpc_request *q)
+{
+    const struct rpc_answer *a = &q->answer;
+
+    if (a->error.cause != DECREE_EUNIMPLEMENTED || a->may_be_written || q->rpc->is_etcd) {
+        return false;
+    }
+    if (a->lack == NULL || a->lack->text == NULL ||
+        probe(q->rpc, "/auth/role/list") != SERVICE_PRESENT) {
+        return false;
+    }
+    return strcmp(q->path, "/auth/ca") == 0 || probe(q->rpc, "/auth/ca") == SERVICE_MISSING;
+}
+
 int rpc_finish(struct rpc_request *q, json_t **ret, struct err *reterr)
 {
     for (unsigned waited_ms = 0; rpc_await(q, -1); waited_ms += RETRY_PAUSE_MS) {
+        if (is_lacked_by_etcd(q)) {
+            rpc_explain_lack(&q->answer, DECREE_EUNIMPLEMENTED);
+        }
         note_link(q);
         if (!is_worth_repeating(q, waited_ms)) {
             return outcome_of(q, ret, reterr);

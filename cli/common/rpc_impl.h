@@ -23,6 +23,7 @@ struct rpc {
     size_t n_members;
     char *user, *password; /* owned; of rpc_set_login */
     bool is_foreign, is_etcd;
+    bool has_kept_jwt; /* see rpc_guard_token */
     bool has_called, has_answer;
 
     struct rpc_request **ahead; /* owned; of rpc_call_ahead */
@@ -44,7 +45,8 @@ struct rpc_answer {
     bool is_foreign;              /* see rpc_set_foreign */
     bool was_reached;             /* earlier in this command, so the endpoints are right */
     bool done, is_answered;
-    bool is_lost; /* V3_UNREACHABLE, but a later try may work */
+    bool may_be_written; /* although it has failed */
+    bool is_lost;        /* V3_UNREACHABLE, but a later try may work */
 };
 
 struct rpc_request {
@@ -56,6 +58,8 @@ struct rpc_request {
     struct rpc_answer answer;
 };
 
+/* Makes it a refusal, with the text of its `lack`. */
+void rpc_explain_lack(struct rpc_answer *a, int cause);
 /* Sends a request again that has ended. */
 void rpc_request_repeat(struct rpc_request *q);
 /* Runs the loop as soon as it has work, and at the latest after wait_ms (-1 = no limit). Returns 0,

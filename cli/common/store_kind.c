@@ -8,8 +8,12 @@
 struct store_questions store_kind_ask(struct rpc_batch *b)
 {
     const size_t status = rpc_batch_add(b, "/auth/status", json_object());
+    const size_t roles = rpc_batch_add(b, "/auth/role/list", json_object());
+    /* A deployer may not list the roles, but may read this one. */
+    const size_t guard =
+        rpc_batch_add(b, "/auth/role/get", json_pack("{s:s}", "role", SITE_GUARD_ROLE));
 
-    return (struct store_questions){status, rpc_batch_add(b, "/auth/role/list", json_object())};
+    return (struct store_questions){status, roles, guard};
 }
 
 static bool lists_role(const struct rpc_item *roles, const char *name)
@@ -22,28 +26,38 @@ static bool lists_role(const struct rpc_item *roles, const char *name)
     return false;
 }
 
-/* etcd 3.4 lacks the call, and later releases serve it only to root. */
+/* etcd 3.4 lacks the call, and 3.5 and 3.6 serve it only to root. */
 static bool may_be_refused_by_etcd(const struct rpc_item *status)
 {
     return status->error.cause == DECREE_EUNIMPLEMENTED ||
         status->error.cause == DECREE_EPERMISSION_DENIED;
 }
 
-static bool is_etcd(struct rpc *rpc, const struct rpc_item *status, const struct rpc_item *roles)
+/* Later releases of etcd give any user the status, so only a sign of Decree's store counts. */
+static int tell_etcd(struct rpc *rpc, const struct rpc_batch *b, struct store_questions q,
+    bool *ret, struct err *reterr)
 {
+    const struct rpc_item *status = &b->items[q.status], *roles = &b->items[q.roles];
     _cleanup_err_ struct err e = {0};
+    int r;
 
-    if (lists_role(roles, SITE_GUARD_ROLE)) {
-        return false;
+    if (b->items[q.guard].reply != NULL) {
+        return 0;
     }
     if (rpc_is_etcd(rpc) || lists_role(roles, SITE_ETCD_ROLE)) {
-        return true;
+        *ret = true;
+        return 0;
     }
-    if (status->reply == NULL ? !may_be_refused_by_etcd(status) : roles->reply == NULL) {
-        return false;
+    if (status->reply == NULL &&
+        (!may_be_refused_by_etcd(status) || roles->error.cause == DECREE_EUNIMPLEMENTED)) {
+        return err_copy(reterr, &status->error);
     }
-    (void)rpc_call(rpc, V3_READ, "/auth/ca", json_object(), NULL, &e);
-    return e.cause == DECREE_EUNIMPLEMENTED;
+    r = rpc_call(rpc, V3_READ, "/auth/ca", json_object(), NULL, &e);
+    if (r == 0 || e.cause == DECREE_ENO_CA) {
+        return 0;
+    }
+    *ret = r == V3_REFUSED || e.cause == DECREE_EUNIMPLEMENTED;
+    return *ret ? 0 : err_copy(reterr, &e);
 }
 
 /* On etcd 3.4, root sees no difference, except in the error of a login without a name. */
@@ -60,15 +74,22 @@ int store_kind_take(struct rpc *rpc, const struct rpc_batch *b, struct store_que
     struct store_kind *ret, struct err *reterr)
 {
     const struct rpc_item *status = &b->items[q.status], *roles = &b->items[q.roles];
+    int r;
 
-    *ret = (struct store_kind){.is_etcd = is_etcd(rpc, status, roles),
-        .has_auth = v3_bool(status->reply, "enabled"),
+    *ret = (struct store_kind){.has_auth = v3_bool(status->reply, "enabled"),
         .is_root = roles->reply != NULL,
         .has_etcd_role = lists_role(roles, SITE_ETCD_ROLE)};
+    r = tell_etcd(rpc, b, q, &ret->is_etcd, reterr);
+    if (r != 0) {
+        return r;
+    }
     if (!ret->is_etcd) {
         return status->reply != NULL ? 0 : err_copy(reterr, &status->error);
     }
     rpc_set_etcd(rpc);
+    if (ret->has_etcd_role) {
+        rpc_guard_token(rpc);
+    }
     if (roles->error.cause == DECREE_EPERMISSION_DENIED) {
         ret->has_auth = true;
         return 0;

@@ -26,7 +26,7 @@ struct store_kind {
 
 /* The positions of the questions in a batch. */
 struct store_questions {
-    size_t status, roles;
+    size_t status, roles, guard;
 };
 
 /* In two halves, so that the questions travel with the first reads of a command. The second half
