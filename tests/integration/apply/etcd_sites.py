@@ -9,7 +9,8 @@ import shutil
 import unittest
 
 from certificates import openssl
-from cluster import etcdctl, until
+from cluster import decree, environment, etcdctl, free_ports, until
+from etcd_fronts import AnyUserStatus, NotFound, serve
 from etcd_lab import ROOT, EtcdLab, use_etcd_3_5
 from releases import PREVIOUS, release
 from secure_lab import Agent, read
@@ -42,6 +43,12 @@ class EtcdCase(unittest.TestCase):
     def state(self):
         """Changes with any write, and with any new role."""
         return json.loads(self.lab.store.attempt("get", "/", "-o", "json").stdout)["header"]["revision"], self.lab.root("role", "list")
+
+    def keep_login(self):
+        """Returns the environment of the commands that use it."""
+        kept = self.lab.command_environment() | {"HOME": self.lab.folder}
+        self.assertEqual(decree("login", "root:sesame", env=kept).returncode, 0)
+        return kept
 
     def set_value(self, text):
         self.lab.write({"values.yaml": f"web:\n  a: {text}\n"})
@@ -76,6 +83,35 @@ class OptIn(EtcdCase):
         self.assertEqual((listed["writers"], listed["readers"]), (["agents", "all", "root"], ["monitor"]))
         self.assertIn("role root", lab.run("site", "enable", "--yes", user=app, code=DENIED))
         self.assertEqual(lab.versions(), [1])
+
+    def test_it_lists_a_host_that_reads_proposals_for_keys_which_it_has_lost(self):
+        lab = self.begin()
+        lab.root("hosts", "add", "a")
+        before = lab.root("role", "get", "host:a")
+        for revokes_by_hand in False, True:
+            lab.root("hosts", "grant", "a", "/")
+            if revokes_by_hand:
+                etcdctl(lab.store.url, *ROOT, "role", "revoke-permission", "host:a", "--prefix", "/")
+            self.assertEqual(json.loads(lab.root("site", "enable", "-o", "json"))["readers"], ["host:a"] * revokes_by_hand)
+            lab.root("role", "revoke-permission", "host:a", "--prefix", "/")
+            self.assertEqual(lab.root("role", "get", "host:a").count(PROPOSED), before.count(PROPOSED))
+        self.assertIn("not granted", lab.run("role", "revoke-permission", "host:a", "--prefix", "/", code=DENIED))
+
+    def test_it_is_needed_also_if_any_user_gets_the_status(self):
+        lab = self.begin()
+        deployer = self.add_user("deployer", "readwrite", "--from-key", "")
+        lab.join("a")
+        lab.apply()
+        late = Agent(lab, "late")
+        login = lab.admit(late, ["web"])[2:]
+        front = self.enterContext(serve(AnyUserStatus, etcd=lab.store.url))
+        self.assertIn("only users with the role root", lab.apply("--endpoints", front, user=deployer, code=DENIED))
+        lab.root("user", "revoke-role", "host:late", "_site")
+        late.start("--endpoints", front, *login, "--services-from-store")
+        until(LIMIT_S, "the agent names the command", lambda: "decree site enable" in late.log())
+        self.assertEqual(lab.files(), ["v1 one", ""])
+        lab.root("user", "grant-role", "host:late", "_site")
+        until(LIMIT_S, "the agent takes the site", lambda: lab.files() == ["v1 one"] * 2)
 
     def test_an_agent_takes_no_service_without_it(self):
         lab = self.begin()
@@ -144,7 +180,12 @@ class Commands(EtcdCase):
         openssl("genrsa", "-out", f"{lab.folder}/jwt.key")
         openssl("rsa", "-in", f"{lab.folder}/jwt.key", "-pubout", "-out", f"{lab.folder}/jwt.pub")
         lab.options.append(f"--auth-token=jwt,pub-key={lab.folder}/jwt.pub,priv-key={lab.folder}/jwt.key,sign-method=RS256")
-        self.enterContext(lab).join("a")
+        self.lab = self.enterContext(lab)
+        lab.join("a")
+        before = lab.root("role", "get", "_group:web")
+        done = decree("apply", str(lab.site), "--yes", env=self.keep_login())
+        self.assertEqual((done.returncode, lab.root("role", "get", "_group:web")), (DENIED, before))
+        self.assertIn("Add --user root, or use a certificate", done.stderr)
         lab.apply()
         self.assertEqual(lab.files(), ["v1 one"])
 
@@ -154,7 +195,21 @@ class Commands(EtcdCase):
         lab.root("group", "remove", "spare", "a")
         lab.root("group", "delete", "spare")
         self.assertEqual(lab.root("role", "list").split(), ["_group:web", "_site", "host:a", "root"])
-        self.assertIn("exists", lab.run("hosts", "add", "a", code=1))
+        self.assertRegex(lab.run("hosts", "add", "a", code=1), "exists.*user delete host:a.*group add again")
+
+    def test_a_bad_password_of_the_agent_stops_only_what_needs_a_login(self):
+        lab = self.begin()
+        password, conf = pathlib.Path(lab.folder, "password"), pathlib.Path(lab.folder, "decree.conf")
+        conf.write_text(f"role = agent\nendpoints = {lab.store.url}\nusername = host:a\npassword-file = {password}\n")
+        on_host = environment(HOME=lab.folder, DECREE_CONFIG_FILE=str(conf))
+        good = lab.root("hosts", "add", "a")
+        without_login = decree("member", "list", endpoints=lab.store.url)
+        for text in "", "stale\n", good:
+            password.write_text(text)
+            if text != good:
+                self.assertEqual(decree("member", "list", env=on_host).returncode, without_login.returncode)
+            done = decree("get", "/x", env=on_host)
+            self.assertEqual((done.returncode, str(password) in done.stderr), (DENIED, text != good), done.stderr)
 
 
 class Refusals(EtcdCase):
@@ -176,6 +231,18 @@ class Refusals(EtcdCase):
             lab.write(files)
             self.assertIn(cause, lab.apply(code=code))
             self.assertEqual((lab.value("/web/a"), self.state()[1]), (None, before[1]))
+
+    def test_another_web_server_is_not_taken_for_etcd(self):
+        wrong = self.enterContext(serve(NotFound))
+        for endpoints, code in (wrong, DENIED), (f"{wrong},http://127.0.0.1:{free_ports(1)[0]}", 3):
+            for words in ("token", "list"), ("log", "--audit"), ("site", "enable", "--yes"):
+                done = decree(*words, endpoints=endpoints)
+                self.assertEqual((done.returncode, "HTTP 404" in done.stderr), (code, True), done.stderr)
+
+    def test_a_dead_member_hides_no_cause(self):
+        lab = self.begin()
+        done = decree(*ROOT, "token", "list", endpoints=f"{lab.store.url},http://127.0.0.1:{free_ports(1)[0]}")
+        self.assertEqual((done.returncode, "decree hosts add" in done.stderr), (DENIED, True), done.stderr)
 
 
 class Limits(EtcdCase):
@@ -240,6 +307,13 @@ class Secrets(EtcdCase):
         lab.compact()
         self.assertIn("--keep-secrets", lab.run("rollback", "2", code=1))
         self.assertEqual(read(self.db.dir, "pg"), OLD)
+
+    def test_the_grant_that_etcd_may_log_opens_no_old_secret(self):
+        lab = self.lab
+        self.supply(NEW)
+        lab.compact()
+        etcdctl(lab.store.url, *ROOT, "put", "_decree/site/versions/seal-half", "x" * 32)
+        self.assertIn("--keep-secrets", lab.run("rollback", code=1))
 
     def test_a_permission_for_a_plan_comes_and_goes_with_that_for_the_keys(self):
         lab = self.lab
