@@ -89,7 +89,10 @@ static void name_parts_without_hosts(struct apply *a)
 
     for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
         if (!snapshot_group(&a->store, g->name)->has_hosts) {
-            apply_say(a, "The group %s has no host yet: decree token create --agent --group %s\n",
+            apply_say(a,
+                rpc_is_etcd(a->cli->rpc)
+                    ? "The group %s has no host yet: decree group add %s HOST\n"
+                    : "The group %s has no host yet: decree token create --agent --group %s\n",
                 g->name, g->name);
         }
     }

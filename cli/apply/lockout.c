@@ -183,7 +183,9 @@ int lockout_begin(struct lockout *l)
         return 0;
     }
     l->ssh_hosts = list_ssh_hosts(&l->a->memory);
-    l->why_not = "no SSH host of this command tests the change; name one with --ssh HOST";
+    l->why_not =
+        "no SSH host of this command tests the change. On Linux, name one with --ssh HOST; "
+        "or add --bake 2m, and log in to the canary meanwhile";
     r = try_next_host(l);
     while (r == 0 && l->state == LOCKOUT_BASELINE) {
         r = rpc_idle(l->a->cli->rpc, LOOK_MS);
