@@ -135,9 +135,9 @@ class Command(unittest.TestCase):
 
     def test_mistakes(self):
         for words, message in (("web", "name the port"), ("a;b --port=1", "invalid service name"),
-                               ("web --port=70000", '--port: "70000" is no port'),
+                               ("web --port=70000", '--port: "70000" is not a port'),
                                ("web --port=1 --address=a:80", "--address: invalid address"),
-                               ("web --port=1 --check=health", '--check: "health" is no check')):
+                               ("web --port=1 --check=health", '--check: "health" is not a check')):
             done = decree("announce", *words.split(), endpoints=self.member.url)
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn(message, done.stderr)

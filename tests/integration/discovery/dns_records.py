@@ -175,7 +175,7 @@ class Answers(unittest.TestCase):
     def test_mistakes_in_options_name_their_place(self):
         conf = self.gateway.path / "dns.conf"
         for text, message in (("domians = a", ":1: unknown option \"domians\"; did you mean domains?"),
-                              ("\ufeff# a\r\nDomains = a..b\r\n", ':2: "a..b" is no domain'),
+                              ("\ufeff# a\r\nDomains = a..b\r\n", ':2: "a..b" is not a domain'),
                               ("domains = a\nlisten = 53", ':2: "53" is not HOST:PORT'),
                               (f"domains = a\nlisten = 127.0.0.1:{self.address[1]}", "in use"),
                               ("domains = a\nprefix = /dns# ours", ":2: the value of 'prefix' seems to end in a comment"),
