@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct install_host hosts[2];
     struct install_wish wish = {.release = "0.6.0",
         .user = "ann",
-        .builds = {{"x86_64", "new", "/"}},
+        .builds = {{"x86_64", "new", "/", "2027-01-01"}},
         .n_builds = 1,
         .hosts = hosts,
         .n_hosts = ARRAY_SIZE(hosts)};

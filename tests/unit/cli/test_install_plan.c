@@ -205,7 +205,9 @@ TEST(install_plan, an_uninstalled_host_returns_with_its_data_or_as_a_new_host)
 /* The cluster has had two CAs. */
 static void begin_with_kept_ca(const char *role, const char *checksum)
 {
-    BEGIN(MEMBER, keep(xasprintf(UNINSTALLED "role=%s\nkept_ca=%s ", role, checksum)));
+    _cleanup_free_ char *facts = xasprintf(UNINSTALLED "role=%s\nkept_ca=%s ", role, checksum);
+
+    BEGIN(MEMBER, facts);
     wish.cluster.cas = install_cluster_parse(&memory, BYTES_LITERAL("cas=2-9 1-9 ")).cas;
 }
 
