@@ -35,8 +35,9 @@ add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64)
 add_compile_options(-fno-strict-aliasing -fno-delete-null-pointer-checks -fno-strict-overflow -fPIE)
 add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Test")
-    # The tests start many short commands, and relocating the sanitizers' tables costs a quarter of each start.
-    add_link_options(-no-pie -static-libasan -static-libubsan)
+    # The tests start many short commands, and relocating the sanitizers' tables slows each start.
+    # Not -static-libasan: it hangs under libfaketime.
+    add_link_options(-no-pie)
 else()
     add_link_options(-pie)
 endif()
