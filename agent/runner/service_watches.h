@@ -8,7 +8,7 @@
 /* service_set_deinit ends the watches. */
 void service_watches_start(struct service_set *set);
 void service_watches_add_units(const struct service_set *set, const struct service *s);
-/* data: the struct service_entry that writes this file. */
+/* data: the struct service_entry with this dest. */
 void service_watches_add_file(void *data, const char *dest);
 
 #endif

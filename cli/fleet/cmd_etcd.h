@@ -1,4 +1,4 @@
-/* The commands that prepare an etcd for a site. */
+/* These commands prepare an etcd for a site. */
 #ifndef DECREE_CLI_CMD_ETCD_H
 #define DECREE_CLI_CMD_ETCD_H
 

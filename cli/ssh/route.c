@@ -137,7 +137,7 @@ static bool read_line(int fd, struct strbuf *text)
     return n > 0;
 }
 
-/* A key may force a command that never ends. */
+/* The forced command of a key may never end. */
 static bool await_hello(struct route *r, struct keeper *k, uint64_t wait_ms)
 {
     const uint64_t deadline_ms = clock_boot_ms() + wait_ms;

@@ -15,7 +15,7 @@ struct socks_request {
     bool is_tls; /* client/http.c says so by offering a user name */
 };
 
-/* Takes all that the client has sent so far. */
+/* Takes all bytes received from the client so far. */
 enum socks_progress socks_parse(struct bytes input, struct socks_request *ret);
 
 #endif
