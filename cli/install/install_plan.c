@@ -209,7 +209,7 @@ static void check_cluster(struct install_plan *p)
                 h->target, data, data);
         } else if (is_returning_member(h) && install_find_member(&w->cluster, h->name) == NULL) {
             install_add_problem(p,
-                "%s has the data of a store, but is no member of this cluster. To give up this "
+                "%s has the data of a store, but is not a member of this cluster. To give up this "
                 "data, run there: sudo mv -T /var/lib/decree /var/lib/decree.old",
                 h->target);
         }

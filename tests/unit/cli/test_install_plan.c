@@ -199,7 +199,7 @@ TEST(install_plan, an_uninstalled_host_returns_with_its_data_or_as_a_new_host)
     BEGIN(MEMBER, MEMBER, UNINSTALLED "expelled=yes\nrole=member");
     expect_steps("aside 3, install 3, member 3, await 3");
     BEGIN(MEMBER, UNINSTALLED "role=member");
-    expect_problem("is no member of this cluster");
+    expect_problem("is not a member of this cluster");
 }
 
 /* The cluster has had two CAs. */
