@@ -90,7 +90,8 @@ static void add_lines(struct key_change k, struct strbuf *text)
 
 static void add_commands(struct key_change k, struct strbuf *text)
 {
-    static const char *const names[] = {"check", "reload", "verify", "dest"};
+    static const char *const names[] = {
+        "setup", "check", "reload", "restart", "verify", "run", "dest"};
     _cleanup_ini_ struct ini ini = {0};
 
     (void)ini_init(&ini, "", k.after->value, NULL);
