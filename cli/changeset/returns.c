@@ -110,8 +110,9 @@ int returns_check(struct changeset *c)
     return refuse(c,
         "this brings back version %" PRId64 ", which %s has rolled back, and " SITE_CONF_FILE
         " has after_rollback = error. Nothing is written.\n"
-        "Undo or fix that change in the directory. To bring it back on purpose, apply at a "
+        "Undo or fix that change in %s. To bring it back on purpose, apply at a "
         "terminal without --yes, or run: decree rollback %" PRId64,
         version_record_undone(c->back.undone_by), version_record_user(c->back.undone_by),
+        c->options->secrets_path != NULL ? "the directory and in --secrets" : "the directory",
         c->back.returning->number);
 }

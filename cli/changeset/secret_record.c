@@ -26,8 +26,8 @@ static void warn_of_leaving(struct changeset *c, struct bytes key, const char *s
         ? xstrdup("add --prune to --secrets, with /dev/null if no secret remains")
         : xasprintf("decree del %s", word);
     notice_warning(c,
-        "%s no longer has the secret %s, but it stays on the hosts. "
-        "Give it with --secrets, or delete it: %s",
+        "%s lacks the secret %s, which stays on the hosts. "
+        "Give it with --secrets, or if no template needs it any more, delete it: %s",
         source, word, deletion);
 }
 
