@@ -435,7 +435,9 @@ static struct verdict judge_site(const struct host_record *r, int64_t revision)
         return by_host(ARRIVAL_SILENT, xstrdup("its agent has never reported"));
     }
     if (!r->head.takes_site) {
-        return by_host(ARRIVAL_SILENT, xstrdup("its agent takes no services from the store"));
+        return by_host(ARRIVAL_SILENT,
+            xstrdup(
+                "its agent takes no services from the store: it needs services-from-store = yes"));
     }
     if (r->head.site_revision < revision) {
         return by_host(ARRIVAL_WAITING, xstrdup("has not read the site yet"));
