@@ -50,7 +50,7 @@ class Builds(unittest.TestCase):
         must(*configure, "-DDECREE_GATEWAYS=OFF", env=env)
         commands = must("ninja", "-C", self.folder / "build", "-t", "commands", "all")
         self.assertIn("-o bin/decreed-agent", commands)
-        self.assertNotRegex(commands, r"-c \S*\b(tests|gateways)/\S*\.c\b")
+        self.assertNotRegex(commands, r"-c \S*\b(tests|gateways(?!/common))/\S*\.c\b")  # decree page needs the common part
         self.assertEqual(commands.count("-DDECREE_VERSION="), 1)
         self.assertNotEqual(run(*configure, "-DDECREE_TESTS=ON", env=env).returncode, 0)
 
