@@ -30,7 +30,8 @@ install(FILES ${man}/decreed.8 ${man}/decreed-agent.8 ${man}/decreed-trial.8 DES
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME decree)
 install(TARGETS decree DESTINATION bin)
-install(DIRECTORY examples ansible DESTINATION share/decree)
+install(DIRECTORY examples ansible DESTINATION share/decree PATTERN shop-fetch EXCLUDE)
+install(PROGRAMS examples/shop/files/shop-fetch DESTINATION share/decree/examples/shop/files)
 install(FILES cloud-init.yaml DESTINATION share/decree)
 install(PROGRAMS macos/decree DESTINATION share/decree/macos)
 install(FILES ${man}/decree.1 DESTINATION share/man/man1)
