@@ -12,10 +12,12 @@ from shipped_units import wait
 from ssh_hosts import SshCase
 
 # Notes its arguments. The call with the number in ~/kill-at loses its script, and then its own connection.
+# The script leads the session, and the ssh of a tunnel has a process group of its own.
 SSH = """#!/bin/sh
 echo "$@" >>~/calls
 if grep -qs 'This will' ~/said && [ "$(echo >>~/steps; wc -l <~/steps)" -ge "$(cat ~/kill-at)" ]; then
-    (sleep 0.05; kill -KILL 0) &
+    session=$(cut -d' ' -f6 /proc/$$/stat)
+    (sleep 0.05; kill -KILL -$session 0) &
 fi
 exec /usr/bin/ssh "$@"
 """
