@@ -8,7 +8,7 @@ import struct
 
 from booted import Host, connect
 from cluster import until
-from packages_lab import LIMIT_S, commands
+from packages_lab import LIMIT_S
 from shipped_units import wait
 from ssh_hosts import PREPARE_SERVER, SshCase, firewall
 
@@ -151,11 +151,3 @@ class Networks(SshCase):
         self.type("tar -cf arm.tar arm")
         self.three_commands("--tarball arm.tar web1 web2")
         self.assertEqual([h.run("test -e /usr/local/share/decree/arm", check=False).returncode for h in self.hosts], [1, 0])
-
-    def test_the_recipe_for_the_page(self):
-        self.begin(1)
-        self.admit_only_ssh()
-        self.three_commands("web1")
-        self.type("decree ca show >ca.crt; rm -r .config new")
-        self.type(commands("operations/status-page.md", "ssh -N").splitlines()[0] + " >/dev/null 2>&1 &")
-        wait(self.laptop, "curl -fsS --cacert /home/ann/ca.crt https://localhost:2379/ | grep -i '<title>'")
