@@ -11,6 +11,9 @@
 #undef stdin
 #undef stdout
 #undef stderr
+/* With clang, _FORTIFY_SOURCE makes these functions macros too. */
+#undef dprintf
+#undef fprintf
 #pragma GCC poison stdin stdout stderr putchar vprintf dprintf fprintf text_printf v3_post
 #pragma GCC poison v3_client_new
 
