@@ -17,13 +17,16 @@ MODES = [0o644, 0o644, 0o644, 0o755, 0o640, 0o600]
 # Only web2 has the user "lone", and the user "app" has another number on each host.
 OWNERS = ["root", "root", "root", "app", "lone"]
 DAEMON = "[Service]\nExecStart=/bin/sh -c 'exec sleep infinity' {}\n"
-# No file is ever missing, since a running agent would write it again.
+# No edit removes a file, or changes only its owner or mode, since a running agent would undo that.
 PLANT = """import json, os, pathlib, shutil, sys
 top, changes = json.load(sys.stdin)
 for name, file in changes.items():
     path, new = pathlib.Path(top, name), pathlib.Path("/etc/planted")
     path.parent.mkdir(parents=True, exist_ok=True)
     if not file:
+        continue
+    is_plain = path.is_file() and not path.is_symlink()
+    if is_plain and path.read_text() == file.get("text"):
         continue
     if "link" in file:
         new.symlink_to(file["link"])
