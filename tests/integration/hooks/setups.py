@@ -158,6 +158,14 @@ class Applies(Sites, unittest.TestCase):
         self.lab.write({"web/conf.d/app.conf": self.lab.service("app", more="live = /web/up"), "web/templates/app": '{{getv "/web/up"}}'})
         self.lab.apply()
 
+    def test_the_plan_of_a_new_service_shows_its_commands(self):
+        commands = "setup = echo one", "restart = echo two", "run = /bin/echo three"
+        service = "[service]\n{}\n{}\n[job report]\non = daily\n{}\n".format(*commands)
+        self.lab.write({"hostless/conf.d/new.conf": service})
+        said = self.lab.apply("--dry-run")
+        for command in commands:
+            self.assertIn(f"    +{command}\n", said)
+
     def test_no_plan_runs_it_and_a_deployer_applies_it_one_host_at_a_time(self):
         lab = self.lab
         self.set_version("v1")
