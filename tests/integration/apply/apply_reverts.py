@@ -53,6 +53,17 @@ class Reverts(unittest.TestCase):
         lab.run("site", "revert", "1")
         self.assertEqual(lab.snapshot(), before)
 
+    def test_an_edited_file_of_a_tree_stays_too(self):
+        lab = self.lab
+        tree = f"[tree t]\nsrc = t\ndest = {lab.folder}/{{{{.host}}}}/t\n"
+        lab.write({"web/conf.d/app.conf": lab.service("app") + tree, "web/files/t/first": "one"})
+        lab.apply()
+        lab.write({"web/files/t/added": "two"})
+        lab.apply()
+        pathlib.Path(self.b.dir, "t/added").write_text("by hand")
+        self.assertIn(f"keeps {self.b.dir}/t/added", lab.run("rollback"))
+        self.assertEqual(lab.files("t/added"), ["", "by hand"])
+
     def test_an_edited_file_stays_and_is_named(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app") + self.section("added")})

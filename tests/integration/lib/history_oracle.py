@@ -48,6 +48,8 @@ class Oracle:
         has_section = any(s.dest == path and site.groups[s.service] in self.groups for s in site.sections.values())
         if self.is_entry(section, site, keys) and not has_section:
             self.deleted.add(path)
+            if rules.target and section.kind == "tree" and self.is_edited(path):
+                self.kept[path].add(self.seen[path])
             return self.removed(path) | self.kept[path] if rules.target else {None}
         name = next(name for name, s in self.site.sections.items() if s is section)
         now, group = site.sections.get(name), self.site.groups[section.service]
