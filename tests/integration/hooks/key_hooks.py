@@ -125,6 +125,7 @@ class Local(unittest.TestCase):
         h.wait_status("ok")
         self.configure(words="other")
         h.hup()
+        h.wait_log("configuration read again")
         h.wait_applied(self.write({"/app/a": "2"}))
         self.assertEqual(changes(h.out)[1].keys(), {"/app/a", "/app/b"})
         os.unlink(h.path("conf/conf.d/app.conf"))
