@@ -20,8 +20,10 @@ UNITS = "decreed decreed-agent"
 def build(folder, *words):
     if "DECREE_RELEASE_BIN" not in os.environ:
         raise unittest.SkipTest("needs a release build in DECREE_RELEASE_BIN")
+    release = os.environ["DECREE_RELEASE_BIN"] + "/.."
+    # build-deb writes the man pages into the release build, which parallel tests share.
     done = subprocess.run(
-        [f"{TOP}/packaging/build-deb", "--from", os.environ["DECREE_RELEASE_BIN"] + "/..", *words, folder],
+        ["flock", release, f"{TOP}/packaging/build-deb", "--from", release, *words, folder],
         capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return sorted(pathlib.Path(folder).glob("*.deb"))
