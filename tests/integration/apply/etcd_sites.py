@@ -12,7 +12,7 @@ from certificates import openssl
 from cluster import decree, environment, etcdctl, free_ports, until
 from etcd_fronts import AnyUserStatus, NotFound, serve
 from etcd_lab import ROOT, EtcdLab, use_etcd_3_5
-from releases import PREVIOUS, release
+from releases import EIGHTH, release
 from secure_lab import Agent, read
 from signed_lab import at_terminal, make_key
 from site_lab import LIMIT_S, REFUSED
@@ -336,7 +336,7 @@ class OldAgents(EtcdCase):
         lab = self.begin()
         agent = Agent(lab, "old")
         login = lab.admit(agent, ["web"])
-        with release(PREVIOUS):
+        with release(EIGHTH):
             agent.start(*login, "--services-from-store")
         lab.await_reports(["old"])
         self.assertIn("too old for a site in etcd on old", lab.apply(code=1))

@@ -10,7 +10,7 @@ from unittest import mock
 
 from cluster import Client, Refused, b64, decree, until
 from grpc_client import Connection
-from releases import PREVIOUS, release
+from releases import EIGHTH, release
 from secure_lab import flags
 from site_lab import LIMIT_S, SiteLab
 
@@ -125,7 +125,7 @@ class OldSecrets(OldSecretsCase):
 
 class PreviousRelease(OldSecretsCase):
     def test_an_old_member_keeps_nothing_and_a_new_member_does(self):
-        with release(PREVIOUS):
+        with release(EIGHTH):
             self.begin(self.enterContext(SiteLab()))
         lab = self.lab
         self.supply(OLD)
@@ -142,16 +142,16 @@ class PreviousRelease(OldSecretsCase):
 
     def test_old_commands_and_agents_work_beside_the_new(self):
         lab = self.enterContext(SiteLab())
-        with release(PREVIOUS):
+        with release(EIGHTH):
             self.begin(lab)
         self.supply(OLD)
         self.supply(NEW)
-        with release(PREVIOUS):
+        with release(EIGHTH):
             lab.write({"values.yaml": "web/a: two"})
             lab.apply()
         self.compact()
         lab.run("rollback", "--only", "2")
         self.assertEqual((lab.files(), lab.value("/web/a")), ([OLD], "two"))
-        with release(PREVIOUS):
+        with release(EIGHTH):
             lab.run("rollback")
         self.assertEqual(lab.files(), [NEW])

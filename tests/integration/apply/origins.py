@@ -8,7 +8,7 @@ import unittest
 
 from cluster import end_process, environment, program, until
 from local_page import LocalPage
-from releases import PREVIOUS, release
+from releases import EIGHTH, release
 from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED, SiteLab
 from terminal import at_80_columns
@@ -185,7 +185,7 @@ class Why(Case):
 
 class PreviousRelease(Case):
     def test_origins_work_with_its_members_and_agents_and_new_keys_are_refused(self):
-        with release(PREVIOUS):
+        with release(EIGHTH):
             self.begin(SiteLab())
         lab = self.lab
         self.assertIn("from web/templates/main.tmpl:6", lab.run("why", f"web2:{self.dest}:6"))

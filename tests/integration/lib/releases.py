@@ -9,7 +9,8 @@ from unittest import mock
 from cluster import TOP
 
 FIRST, SECOND, THIRD, FOURTH = "de43acf", "74807ed4", "dd19cff9", "4748dcbf"
-FIFTH, SIXTH, SEVENTH, PREVIOUS = "4f68c7d0", "461bdd25", "3775ea3d", "ad99772f"
+FIFTH, SIXTH, SEVENTH, EIGHTH = "4f68c7d0", "461bdd25", "3775ea3d", "ad99772f"
+PREVIOUS = "2f40f8ea"
 
 
 def release(name):
