@@ -23,6 +23,7 @@ struct v3_client {
     char *given; /* owned; the endpoints in the options */
     char *token; /* owned; of the client's own login */
     enum v3_store store;
+    struct fence fence;
     struct endpoints endpoints;
     uv_timer_t *members_timer;   /* owned; NULL unless the client follows them */
     uint64_t members_changed_ms; /* or may have */
@@ -45,6 +46,8 @@ struct v3_request {
     bool is_paused;    /* has no transfer, until the pause of the client ends */
     bool has_switched; /* the protocol, at this endpoint */
     enum v3_kind kind;
+    struct fence *fence;          /* borrowed; NULL unless the kind has one */
+    struct fence_attempt attempt; /* the last one; FENCE_UNGUARDED once it has ended */
     enum login login;
     unsigned n_overtaken;      /* by a change of users or roles */
     const char *path;          /* the caller's; a literal */
@@ -265,6 +268,11 @@ const char *v3_client_endpoint(const struct v3_client *c)
     return has_own_member(c) ? c->given : v3_client_current_endpoint(c);
 }
 
+struct fence *v3_client_fence(struct v3_client *c)
+{
+    return &c->fence;
+}
+
 size_t v3_client_position(const struct v3_client *c)
 {
     return c->endpoints.current;
@@ -277,6 +285,14 @@ void v3_client_start_at(struct v3_client *c, size_t endpoint)
 }
 
 /* ---- the life of a request ---- */
+
+static void abandon_attempt(struct v3_request *r)
+{
+    if (r->fence != NULL) {
+        fence_abandon(r->fence, r->attempt);
+        r->attempt.step = FENCE_UNGUARDED;
+    }
+}
 
 static void request_free(struct v3_request *r)
 {
@@ -320,10 +336,13 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
         &r->why, "%s%s: %s", r->why.len > 0 ? c->options.separator : "", r->endpoint->text, reason);
     r->maybe_done = r->maybe_done || verdict == UNSURE;
     r->may_be_served = r->may_be_served || verdict != NOT_HERE;
+    if (verdict == UNSURE) {
+        abandon_attempt(r);
+    }
     if (r != c->probe) {
         leave_endpoint(c, r->endpoint);
     }
-    if (r->untried > 0 && (verdict != UNSURE || r->kind == V3_READ)) {
+    if (r->untried > 0 && (verdict != UNSURE || v3_kind_repeats(r->kind))) {
         r->untried--;
         next = endpoint_ref(endpoints_next(&c->endpoints, r->endpoint));
         endpoint_unref(r->endpoint);
@@ -526,10 +545,10 @@ static bool refuses_protocol(
 
         return !r->is_grpc && v3_int(answer, "code") == GRPC_UNAVAILABLE &&
             (strstr(text, "connection error") != NULL ||
-                (r->kind == V3_READ && strcmp(text, "connection closed") == 0));
+                (v3_kind_repeats(r->kind) && strcmp(text, "connection closed") == 0));
     }
     return result->status >= 400 &&
-        (!may_be_done(result->status, result->body) || (r->is_grpc && r->kind == V3_READ));
+        (!may_be_done(result->status, result->body) || (r->is_grpc && v3_kind_repeats(r->kind)));
 }
 
 /* Returns whether the request goes to the same endpoint again, by the other protocol. */
@@ -541,11 +560,30 @@ static bool switch_protocol(
         !refuses_protocol(r, result, answer)) {
         return false;
     }
+    abandon_attempt(r);
     r->has_switched = true;
     r->endpoint->lacks_grpc = r->is_grpc;
     r->endpoint->lacks_json = !r->is_grpc;
     ask(r);
     return true;
+}
+
+static void take_answer(struct v3_request *r, json_t *answer)
+{
+    struct fence_reply fenced;
+
+    if (r->fence != NULL && !fence_txn_read(answer, r->attempt, &fenced)) {
+        pass_on(r, UNSURE, "its reply does not fit the txn");
+        return;
+    }
+    if (r->fence != NULL && !fence_end(r->fence, r->attempt, fenced)) {
+        ask(r);
+        return;
+    }
+    finish(r,
+        (struct v3_reply){.body = fence_txn_unwrap(answer, r->attempt),
+            .error = r->why.len > 0 ? strbuf_cstr(&r->why) : NULL,
+            .answered = true});
 }
 
 static void take_end(struct v3_request *r, const struct v3_http_result *result, json_t *answer)
@@ -599,10 +637,7 @@ static void take_end(struct v3_request *r, const struct v3_http_result *result, 
     } else if (r->on_result != NULL) {
         pass_on(r, UNSURE, "the stream ended before it began");
     } else {
-        finish(r,
-            (struct v3_reply){.body = answer,
-                .error = r->why.len > 0 ? strbuf_cstr(&r->why) : NULL,
-                .answered = true});
+        take_answer(r, answer);
     }
 }
 
@@ -768,6 +803,16 @@ static json_t *login_of(const struct v3_options *o)
     return body != NULL ? body : json_object(); /* NULL: not UTF-8 */
 }
 
+/* The caller's. */
+static json_t *begin_attempt(struct v3_request *r)
+{
+    if (r->fence == NULL) {
+        return json_incref(r->body);
+    }
+    r->attempt = fence_begin(r->fence);
+    return fence_txn_make(r->fence, r->attempt, r->body);
+}
+
 static void ask(struct v3_request *r)
 {
     struct v3_client *c = r->client;
@@ -776,7 +821,7 @@ static void ask(struct v3_request *r)
     const char *path = logs_in ? "/auth/authenticate" : r->path;
     const struct grpc_method *method = grpc_method_find(path);
     const bool is_page = strcmp(path, V3_OVERVIEW) == 0;
-    json_auto_t *body = logs_in ? login_of(&c->options) : json_incref(r->body);
+    json_auto_t *body = logs_in ? login_of(&c->options) : begin_attempt(r);
     _cleanup_free_ char *url = NULL, *text = NULL;
     struct v3_http_spec spec = {
         .url = e->url,
@@ -788,7 +833,7 @@ static void ask(struct v3_request *r)
         .body_max = c->options.reply_bytes_max,
         .timeout_ms = c->options.timeout_ms != 0 ? c->options.timeout_ms : V3_TIMEOUT_MS,
         .limits_silence = c->options.timeout_ms == 0,
-        .never_repeats = r->kind == V3_WRITE,
+        .never_repeats = r->kind == V3_WRITE || r->fence != NULL,
         .closes = c->options.closes,
         .data = r,
     };
@@ -834,23 +879,17 @@ static bool logs_in_first(const struct v3_request *r)
     return r->on_result != NULL;
 }
 
-static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const char *path,
-    json_t *body_consume, void (*on_result)(void *data, json_t *result), v3_reply_cb on_reply,
-    void *data)
+/* wish: the members that the caller gives. */
+static struct v3_request *start(struct v3_client *c, struct v3_request wish)
 {
-    struct v3_request *r = xcalloc(1, sizeof(*r));
+    struct v3_request *r = xmalloc(sizeof(*r));
 
-    *r = (struct v3_request){
-        .client = c,
-        .kind = kind,
-        .path = path,
-        .body = body_consume,
-        .endpoint = endpoint_ref(c->endpoints.list[c->endpoints.current]),
-        .untried = c->endpoints.n - 1,
-        .on_result = on_result,
-        .on_reply = on_reply,
-        .data = data,
-    };
+    decree_assert(wish.kind != V3_READ || v3_is_read(wish.path, wish.body));
+    decree_assert(wish.fence == NULL || strcmp(wish.path, "/kv/txn") == 0);
+    *r = wish;
+    r->client = c;
+    r->endpoint = endpoint_ref(c->endpoints.list[c->endpoints.current]);
+    r->untried = c->endpoints.n - 1;
     if (logs_in_first(r)) {
         r->login = LOGIN_ASKING;
     }
@@ -862,13 +901,39 @@ static struct v3_request *start(struct v3_client *c, enum v3_kind kind, const ch
 struct v3_request *v3_post_stream(struct v3_client *c, const char *path, json_t *body_consume,
     void (*on_result)(void *data, json_t *result), v3_reply_cb on_reply, void *data)
 {
-    return start(c, V3_READ, path, body_consume, on_result, on_reply, data);
+    return start(c,
+        (struct v3_request){.kind = V3_READ,
+            .path = path,
+            .body = body_consume,
+            .on_result = on_result,
+            .on_reply = on_reply,
+            .data = data});
 }
 
 struct v3_request *v3_post(struct v3_client *c, enum v3_kind kind, const char *path,
     json_t *body_consume, v3_reply_cb on_reply, void *data)
 {
-    return start(c, kind, path, body_consume, NULL, on_reply, data);
+    const bool is_fenced = kind == V3_FENCED || kind == V3_FENCED_ONCE;
+
+    return start(c,
+        (struct v3_request){.kind = kind,
+            .fence = is_fenced ? &c->fence : NULL,
+            .path = path,
+            .body = body_consume,
+            .on_reply = on_reply,
+            .data = data});
+}
+
+struct v3_request *v3_post_fenced(
+    struct v3_client *c, struct fence *fence, json_t *txn_consume, v3_reply_cb on_reply, void *data)
+{
+    return start(c,
+        (struct v3_request){.kind = V3_FENCED,
+            .fence = fence,
+            .path = "/kv/txn",
+            .body = txn_consume,
+            .on_reply = on_reply,
+            .data = data});
 }
 
 bool v3_send(struct v3_request *r, json_t *message_consume)
@@ -886,6 +951,7 @@ struct v3_request *v3_cancel(struct v3_request *r)
     if (r != NULL && r->in_callback) {
         r->canceled = true;
     } else if (r != NULL) {
+        abandon_attempt(r);
         abort_transfer(r);
         request_free(r);
     }

@@ -442,7 +442,7 @@ static void ask(uv_timer_t *timer)
     } else if (r->request != NULL && r->ca == NULL) {
         (void)v3_post(r->client, V3_READ, "/auth/ca", json_object(), on_cas, r);
     } else {
-        (void)v3_post(r->client, V3_READ, "/auth/certify", certify_request(r), on_certificate, r);
+        (void)v3_post(r->client, V3_HARMLESS, "/auth/certify", certify_request(r), on_certificate, r);
     }
 }
 

@@ -15,12 +15,15 @@
 
 #include <curl/curl.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "host_cas.h"
 #include "list.h"
@@ -457,6 +460,20 @@ static int on_socket_made(void *data, curl_socket_t fd, curlsocktype purpose _un
     return CURL_SOCKOPT_OK;
 }
 
+/* The kernel goes on sending the bytes of a closed socket, so an abandoned request could arrive
+ * many seconds later. A reset drops them. The last words of TLS and HTTP/2 need none. */
+static int close_socket(void *data _unused_, curl_socket_t fd)
+{
+    enum { LAST_WORDS_BYTES_MAX = 100 };
+    const struct linger reset = {.l_onoff = 1, .l_linger = 0};
+    int unconfirmed = 0;
+
+    if (ioctl(fd, SIOCOUTQ, &unconfirmed) == 0 && unconfirmed > LAST_WORDS_BYTES_MAX) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+    }
+    return close(fd);
+}
+
 struct v3_http *v3_http_new(uv_loop_t *loop)
 {
     struct v3_http *h = xcalloc(1, sizeof(*h));
@@ -654,6 +671,7 @@ static void set_request(struct v3_http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_USERAGENT, release_user_agent);
     (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
     (void)curl_easy_setopt(e, CURLOPT_WRITEDATA, r);
+    (void)curl_easy_setopt(e, CURLOPT_CLOSESOCKETFUNCTION, close_socket);
     (void)curl_easy_setopt(e, CURLOPT_PREREQFUNCTION, on_sending);
     (void)curl_easy_setopt(e, CURLOPT_PREREQDATA, r);
     (void)curl_easy_setopt(e, CURLOPT_XFERINFOFUNCTION, on_progress);

@@ -14,7 +14,7 @@
  *     not done  The endpoint cannot be reached, is a learner, has no leader, or is itself
  *               unhealthy: the client asks the next endpoint.
  *     unknown   The request was sent, then the connection broke, the time was up, or the endpoint
- *               gave up: V3_READ asks the next endpoint, V3_WRITE ends.
+ *               gave up: the request asks the next endpoint if its kind repeats, or else ends.
  *
  * The client asks each endpoint once. After the last endpoint the request ends as V3_UNREACHABLE. A
  * stream that has begun stays at its endpoint and ends with its connection. The caller then opens a
@@ -31,6 +31,7 @@
 
 #include "address.h"
 #include "buf.h"
+#include "fence.h"
 
 enum {
     V3_ENDPOINTS_MAX = 64, /* a cluster has up to 31 members; a longer list is a mistake */
@@ -142,10 +143,23 @@ void v3_client_leave(struct v3_client *c, const char *reason);
 
 struct v3_request;
 
+/* What happens after an unknown outcome. The first copy of a repeated request may still arrive a
+ * minute later, after newer writes. */
 enum v3_kind {
-    V3_READ,  /* harmless if it is carried out twice: a read, or the renewal of a lease */
-    V3_WRITE, /* must not be carried out twice */
+    V3_READ,  /* is repeated. The client asserts v3_is_read */
+    V3_WRITE, /* is never repeated */
+    /* Is repeated, since a late copy does no harm: it has a condition that a newer write makes
+     * false, or it writes only what expires or never changes. */
+    V3_HARMLESS,
+    V3_FENCED,      /* a txn that is repeated behind the client's fence (fence.h) */
+    V3_FENCED_ONCE, /* likewise, but the caller decides whether to repeat it */
 };
+
+/* Whether the request changes neither a key nor a permission, and makes or ends no lease. */
+bool v3_is_read(const char *path, const json_t *body);
+bool v3_kind_repeats(enum v3_kind kind);
+/* For V3_FENCED and V3_FENCED_ONCE. It has no key until the client's owner sets one. */
+struct fence *v3_client_fence(struct v3_client *c);
 
 enum v3_outcome {
     V3_OK,
@@ -188,6 +202,9 @@ typedef void (*v3_reply_cb)(void *data, const struct v3_reply *reply);
  * is no longer valid when on_reply runs. */
 struct v3_request *v3_post(struct v3_client *c, enum v3_kind kind, const char *path,
     json_t *body_consume, v3_reply_cb on_reply, void *data);
+/* The same for a V3_FENCED txn behind another fence, which must outlive the request. */
+struct v3_request *v3_post_fenced(
+    struct v3_client *c, struct fence *fence, json_t *txn_consume, v3_reply_cb on_reply, void *data);
 /* The same for a path with a stream of answers ("/watch", "/maintenance/snapshot"). The body may be
  * an array of messages. on_result runs for each result; the result belongs to the client. on_reply
  * runs at the end, and never with V3_OK. */

@@ -38,7 +38,7 @@ static void put(struct answer_sender *s)
     for (const struct tree_entry *e = s->keys.entries; e < s->keys.entries + s->keys.n; e++) {
         (void)json_array_append_new(puts, v3_put_operation(e->key, e->value, s->used_lease));
     }
-    s->request = v3_post(s->lease->client, V3_READ, "/kv/txn",
+    s->request = v3_post(s->lease->client, V3_FENCED, "/kv/txn",
         json_pack("{s:O*, s:o}", "compare", s->guards, "success", puts), on_put, s);
 }
 
@@ -64,7 +64,7 @@ static void on_granted(void *data, const struct v3_reply *reply)
 static void grant(struct answer_sender *s)
 {
     s->sent_ms = clock_boot_ms();
-    s->request = v3_post(s->lease->client, V3_READ, "/lease/grant",
+    s->request = v3_post(s->lease->client, V3_HARMLESS, "/lease/grant",
         json_pack("{s:i}", "TTL", s->lease_s), on_granted, s);
 }
 

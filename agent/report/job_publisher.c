@@ -27,6 +27,7 @@ struct entry {
     char *record;          /* owned; NULL: the store shall have no record */
     uint64_t review_at_ms; /* by clock_boot_ms; 0 after news */
     bool is_stored;        /* perhaps, with the current lease */
+    bool is_unsure;        /* a write may still land, and only a newer write fences it off */
 };
 
 struct job_publisher {
@@ -59,9 +60,10 @@ static void end_round(struct job_publisher *p, uint64_t pause_ms)
 
 /* ---- the store ---- */
 
-static void post(struct job_publisher *p, const char *path, json_t *body_consume, v3_reply_cb done)
+static void post(struct job_publisher *p, enum v3_kind kind, const char *path, json_t *body_consume,
+    v3_reply_cb done)
 {
-    p->call = v3_post(source_client(p->set->source), V3_READ, path, body_consume, done, p);
+    p->call = v3_post(source_client(p->set->source), kind, path, body_consume, done, p);
 }
 
 static json_t *current_key(const struct job_publisher *p)
@@ -136,24 +138,35 @@ static bool is_current(const struct job_publisher *p, const json_t *kv)
         bytes_is(v3_bytes(kv, "value", &memory), p->current->record);
 }
 
-static void on_record(void *data, const struct v3_reply *reply)
+static void on_written(void *data, const struct v3_reply *reply)
 {
-    struct job_publisher *p = data;
-    json_t *request;
+    ((struct job_publisher *)data)->current->is_unsure = reply->outcome == V3_UNREACHABLE;
+    on_reviewed(data, reply);
+}
 
-    if (reply->outcome != V3_OK ||
-        is_current(p, json_array_get(json_object_get(reply->body, "kvs"), 0))) {
-        on_reviewed(p, reply);
-        return;
-    }
-    request = current_key(p);
+static json_t *current_operation(const struct job_publisher *p)
+{
+    json_t *request = current_key(p);
+
     if (p->current->record == NULL) {
-        post(p, "/kv/deleterange", request, on_reviewed);
-        return;
+        return json_pack("{s:o}", "request_delete_range", request);
     }
     (void)json_object_set_new(request, "value", v3_from_bytes(bytes_str(p->current->record)));
     (void)json_object_set_new(request, "lease", v3_from_int(p->lease));
-    post(p, "/kv/put", request, on_reviewed);
+    return json_pack("{s:o}", "request_put", request);
+}
+
+static void on_record(void *data, const struct v3_reply *reply)
+{
+    struct job_publisher *p = data;
+    const json_t *kv = json_array_get(json_object_get(reply->body, "kvs"), 0);
+
+    if (reply->outcome != V3_OK || (is_current(p, kv) && !p->current->is_unsure)) {
+        on_reviewed(p, reply);
+        return;
+    }
+    post(
+        p, V3_FENCED, "/kv/txn", json_pack("{s:[o]}", "success", current_operation(p)), on_written);
 }
 
 static bool needs_lease(const struct job_publisher *p)
@@ -176,16 +189,17 @@ static void step(struct job_publisher *p)
 {
     if (needs_lease(p)) {
         if (p->lease == 0) {
-            post(p, "/lease/grant", json_pack("{s:i}", "TTL", TTL_S), on_lease);
+            post(p, V3_HARMLESS, "/lease/grant", json_pack("{s:i}", "TTL", TTL_S), on_lease);
         } else {
-            post(p, "/lease/keepalive", json_pack("{s:o}", "ID", v3_from_int(p->lease)), on_lease);
+            post(p, V3_READ, "/lease/keepalive", json_pack("{s:o}", "ID", v3_from_int(p->lease)),
+                on_lease);
         }
         return;
     }
     for (size_t i = 0; i < p->n; i++) {
         if (needs_review(&p->entries[i])) {
             p->current = &p->entries[i];
-            post(p, "/kv/range", current_key(p), on_record);
+            post(p, V3_READ, "/kv/range", current_key(p), on_record);
             return;
         }
     }

@@ -71,9 +71,10 @@ static bool has_failed(struct job_reporter *r, const struct v3_reply *reply)
     return true;
 }
 
-static void post(struct job_reporter *r, const char *path, json_t *body_consume, v3_reply_cb done)
+static void post(struct job_reporter *r, enum v3_kind kind, const char *path, json_t *body_consume,
+    v3_reply_cb done)
 {
-    r->call = v3_post(source_client(r->set->source), V3_READ, path, body_consume, done, r);
+    r->call = v3_post(source_client(r->set->source), kind, path, body_consume, done, r);
 }
 
 static json_t *key_of(const struct job_reporter *r)
@@ -97,7 +98,7 @@ static void write_schedule(struct job_reporter *r)
 {
     _cleanup_free_ char *text = job_schedule_format(&r->schedule);
 
-    post(r, "/kv/txn",
+    post(r, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o], s:[o]}", "compare", v3_compare_mod(key_of(r), "EQUAL", r->revision),
             "success", v3_put_operation(bytes_str(r->key), bytes_str(text), 0)),
         on_written);
@@ -167,7 +168,7 @@ static void on_schedule(void *data, const struct v3_reply *reply)
     if (job_schedule_review(&r->schedule, &r->job->timer) == JOB_KEEP) {
         finish(r);
     } else {
-        post(r, "/maintenance/status", json_object(), on_time);
+        post(r, V3_READ, "/maintenance/status", json_object(), on_time);
     }
 }
 
@@ -193,7 +194,7 @@ static void on_timer(uv_timer_t *timer)
     r->job = first;
     free(r->key);
     r->key = xasprintf(JOB_KEYS "%s" JOB_NEXT, first->name);
-    post(r, "/kv/range", key_of(r), on_schedule);
+    post(r, V3_READ, "/kv/range", key_of(r), on_schedule);
 }
 
 struct job_reporter *job_reporter_new(const struct service_set *set)

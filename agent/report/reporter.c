@@ -4,7 +4,9 @@
  *     lease -> look at the name -> write the record, and with the first record take the name
  *
  * Each write has the condition that the name is still as it was last seen. So two agents never
- * write the same record in turns. */
+ * write the same record in turns.
+ *
+ * While the agent holds the name, its key is also the fence for all writes of the agent. */
 #include "reporter.h"
 
 #include <stdio.h>
@@ -34,6 +36,7 @@ struct reporter {
     const struct reporter_handler *handler;
     void *data;
     char *name;       /* owned */
+    char *fence_key;  /* owned; NULL while the agent has no fence */
     char machine[9];  /* a digest: the id itself is nobody's business */
     char process[17]; /* random */
 
@@ -106,6 +109,14 @@ struct reporter *reporter_new(uv_loop_t *loop, struct v3_client *client, const c
     return r;
 }
 
+/* revision: of the name's key; 0 if the agent has lost the name. */
+static void set_fence(struct reporter *r, int64_t revision)
+{
+    free(r->fence_key);
+    r->fence_key = revision != 0 ? xasprintf(FLEET_ALIVE "%s", r->name) : NULL;
+    *v3_client_fence(r->client) = (struct fence){.key = r->fence_key, .revision = revision};
+}
+
 static void on_closed(uv_handle_t *handle)
 {
     struct reporter *r = handle->data;
@@ -118,6 +129,7 @@ struct reporter *reporter_free(struct reporter *r)
 {
     if (r != NULL) {
         v3_cancel(r->call);
+        set_fence(r, 0);
         uv_close((uv_handle_t *)&r->timer, on_closed);
     }
     return NULL;
@@ -160,6 +172,7 @@ static void take_refusal(struct reporter *r, int grpc_code)
 static void lose_lease(struct reporter *r)
 {
     r->lease = 0;
+    set_fence(r, 0);
     set_may_write(r, false);
     r->name_state = NAME_UNKNOWN;
     r->write_at_ms = clock_boot_ms();
@@ -190,13 +203,9 @@ static void on_reply(void *data, const struct v3_reply *reply)
 }
 
 /* on_answer runs only after a success. */
-static void post(struct reporter *r, const char *path, json_t *body_consume, answer_cb on_answer)
+static void post(struct reporter *r, enum v3_kind kind, const char *path, json_t *body_consume,
+    answer_cb on_answer)
 {
-    /* Without a lease, the request is its grant. A lease that is granted twice ends by itself, but
-     * a thousand of them are a burden. All other requests may be repeated: the condition of a write
-     * holds only once. */
-    enum v3_kind kind = r->lease == 0 ? V3_WRITE : V3_READ;
-
     r->on_answer = on_answer;
     r->call = v3_post(r->client, kind, path, body_consume, on_reply, r);
 }
@@ -247,6 +256,7 @@ static void name_is_in_use(struct reporter *r, bool is_same_machine)
 {
     uint64_t now = clock_boot_ms();
 
+    set_fence(r, 0);
     if (r->in_use_since_ms == 0) {
         r->in_use_since_ms = now;
         if (!r->is_second_name) {
@@ -290,7 +300,7 @@ static void look_at_name(struct reporter *r)
 {
     _cleanup_free_ char *key = xasprintf(FLEET_ALIVE "%s", r->name);
 
-    post(r, "/kv/range", json_pack("{s:o}", "key", v3_from_bytes(bytes_str(key))), on_name);
+    post(r, V3_READ, "/kv/range", json_pack("{s:o}", "key", v3_from_bytes(bytes_str(key))), on_name);
 }
 
 /* ---- the record ---- */
@@ -298,12 +308,15 @@ static void look_at_name(struct reporter *r)
 static void on_written(struct reporter *r, const json_t *body)
 {
     r->written = r->sent;
+    /* Each report turns the agent's other writes back, so they need a gap between two reports. */
+    r->write_at_ms = MAX(r->write_at_ms, clock_boot_ms() + REPORTER_COLLECT_MS);
     if (!json_is_true(json_object_get(body, "succeeded"))) {
         r->name_state = NAME_UNKNOWN;
         r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
     } else if (r->name_state == NAME_FREE) {
         r->name_state = NAME_OURS;
         r->taken_revision = v3_revision(body);
+        set_fence(r, r->taken_revision);
         set_may_write(r, true);
     }
 }
@@ -350,7 +363,7 @@ static void write_record(struct reporter *r)
     r->written = 0;
     r->rested_ms = clock_boot_ms() + strlen(text) / REPORTER_BYTES_PER_MS;
     pace_note_write(&r->pace, clock_boot_ms());
-    post(r, "/kv/txn",
+    post(r, V3_FENCED, "/kv/txn",
         json_pack("{s:[o], s:[o, o]}", "compare", condition_for(r, bytes_str(alive)), "success",
             v3_put_operation(bytes_str(host), bytes_str(text), 0),
             v3_put_operation(bytes_str(alive), bytes_str(sign), r->lease)),
@@ -408,9 +421,11 @@ static void reporter_step(struct reporter *r)
         return;
     }
     if (r->lease != 0 && now >= r->renew_at_ms) {
-        post(r, "/lease/keepalive", json_pack("{s:o}", "ID", v3_from_int(r->lease)), on_renewed);
+        post(r, V3_READ, "/lease/keepalive", json_pack("{s:o}", "ID", v3_from_int(r->lease)),
+            on_renewed);
     } else if (now >= r->write_at_ms && r->lease == 0) {
-        post(r, "/lease/grant", json_pack("{s:i}", "TTL", REPORTER_TTL_S), on_granted);
+        /* A lease that is granted twice ends by itself, but a thousand of them are a burden. */
+        post(r, V3_WRITE, "/lease/grant", json_pack("{s:i}", "TTL", REPORTER_TTL_S), on_granted);
     } else if (now >= r->write_at_ms && r->name_state == NAME_UNKNOWN) {
         look_at_name(r);
     } else if (now >= r->write_at_ms && waits_for_turn(r, now)) {
@@ -449,7 +464,7 @@ void reporter_stop(struct reporter *r, void (*stopped)(void *data), void *data)
     r->stopped_data = data;
     r->call = v3_cancel(r->call);
     if (r->lease != 0) {
-        r->call = v3_post(r->client, V3_READ, "/lease/revoke",
+        r->call = v3_post(r->client, V3_HARMLESS, "/lease/revoke",
             json_pack("{s:o}", "ID", v3_from_int(r->lease)), on_revoked, r);
     }
     (void)uv_timer_start(&r->timer, on_stop_timer, r->lease != 0 ? REPORTER_REVOKE_MS : 0, 0);

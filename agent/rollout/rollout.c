@@ -145,6 +145,9 @@ static void on_reply(void *data, const struct v3_reply *reply)
         } else {
             take_failure(r, reply);
         }
+        if (reply->maybe_done && r->request_lease != 0) {
+            r->keys_lease = 0; /* the write may still land, and only a newer write fences it off */
+        }
         r->reading.view.revision = 0; /* a write may have been done */
         r->fresh_until_ms = 0;
         return;
@@ -176,7 +179,6 @@ static bool only_moves(const struct rollout *r)
     return r->is_arriving || r->has_moved;
 }
 
-/* A second run of the request is harmless: its conditions hold only once. */
 static void send_txn(struct rollout *r, const struct rollout_step *s)
 {
     struct rollouts *all = r->all;
@@ -191,7 +193,8 @@ static void send_txn(struct rollout *r, const struct rollout_step *s)
         r->pooled = txn_pool_post(all->pool, txn, s != NULL, on_reply, r);
     } else {
         all->n_requests++;
-        r->request = v3_post(all->env.client, V3_READ, "/kv/txn", txn, on_reply, r);
+        r->request =
+            v3_post(all->env.client, s != NULL ? V3_FENCED : V3_READ, "/kv/txn", txn, on_reply, r);
     }
 }
 

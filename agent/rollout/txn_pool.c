@@ -106,13 +106,15 @@ static void send_next(uv_timer_t *timer)
 {
     struct txn_pool *p = timer->data;
     json_t *operations = json_array();
+    enum v3_kind kind = V3_READ;
 
     collect(p, false, operations);
     if (p->n_sent == 0) {
+        kind = V3_FENCED;
         collect(p, true, operations);
     }
     p->request = v3_post(
-        p->client, V3_READ, "/kv/txn", json_pack("{s:o}", "success", operations), take_reply, p);
+        p->client, kind, "/kv/txn", json_pack("{s:o}", "success", operations), take_reply, p);
 }
 
 struct pooled_txn *txn_pool_post(

@@ -1,5 +1,6 @@
 /* Sends the txns of several services in a single request. It serves txns without haste, such as the
- * moves to new cohorts after a version. Each txn must be harmless if it runs twice. */
+ * moves to new cohorts after a version. A txn with writes travels as V3_FENCED, and may run twice.
+ */
 #ifndef DECREE_AGENT_TXN_POOL_H
 #define DECREE_AGENT_TXN_POOL_H
 

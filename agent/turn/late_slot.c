@@ -40,7 +40,7 @@ static void go_on(struct late_slot *s, const struct v3_reply *reply)
 
 static void post(struct late_slot *s, json_t *operations, v3_reply_cb on_reply)
 {
-    s->request = v3_post(source_client(s->view.source), V3_READ, "/kv/txn",
+    s->request = v3_post(source_client(s->view.source), V3_FENCED, "/kv/txn",
         json_pack("{s:O}", "success", operations), on_reply, s);
 }
 

@@ -1,5 +1,5 @@
 /* The keys through which `decree plan`, `decree apply` and the agents talk
- * (docs/behaviour/plans.md). Each has a lease.
+ * (docs/behaviour/plans.md). All but the fence have a lease.
  *
  * The command writes a plan in a single transaction, whose revision is the plan's number:
  *
@@ -25,6 +25,10 @@
  *
  *     PLAN_TICKETS LEASE  empty, or "revert" for a command that passes the others
  *
+ * Commands share one fence against late copies of their writes (client/fence.h):
+ *
+ *     PLAN_FENCE          empty, and without a lease. It exists once a reply has got lost
+ *
  * Agents and commands of 0.2.0 list their canaries in PLAN_OPEN, and have each call in
  *
  *     SITE_GROUPS GROUP SITE_PROPOSED SITE_PROPOSED_CANARY LEASE/TURN
@@ -38,6 +42,7 @@
 #define PLAN_ANSWERS_END "_decree/plan/answers0"
 #define PLAN_TICKETS "_decree/plan/waiting/"
 #define PLAN_TICKETS_END "_decree/plan/waiting0"
+#define PLAN_FENCE "_decree/plan/fence"
 #define PLAN_SECRETS "_decree/plan/secret/"
 #define PLAN_DIFFS PLAN_SECRETS "diffs/"
 #define PLAN_VALUES PLAN_SECRETS "values" /* services read only keys that begin with a slash */

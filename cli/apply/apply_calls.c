@@ -131,7 +131,7 @@ static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraw
         }
         txn.operations = is_nested ? txn_nest(txn.operations) : txn.operations;
         rpc_prefer_grpc(a->cli->rpc, is_nested);
-        r = rpc_call(a->cli->rpc, guards != NULL ? V3_WRITE : V3_READ, "/kv/txn",
+        r = rpc_call(a->cli->rpc, guards != NULL ? V3_FENCED_ONCE : V3_FENCED, "/kv/txn",
             json_pack("{s:o, s:o}", "compare", txn.guards, "success", txn.operations), &reply,
             &a->error);
         rpc_prefer_grpc(a->cli->rpc, false);

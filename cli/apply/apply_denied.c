@@ -38,7 +38,8 @@ static bool is_denied(struct apply *a, json_t *keys)
             never, json_pack("{s:o}", "request_range", v3_keys(bytes_str(key), (struct bytes){0})));
         json_array_append_new(never, v3_put_operation(bytes_str(key), BYTES_LITERAL(""), 0));
     }
-    (void)rpc_call(a->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "failure", never), NULL, &e);
+    (void)rpc_call(
+        a->cli->rpc, V3_HARMLESS, "/kv/txn", json_pack("{s:o}", "failure", never), NULL, &e);
     return e.cause == DECREE_EPERMISSION_DENIED;
 }
 

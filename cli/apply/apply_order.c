@@ -47,7 +47,7 @@ static int release(struct apply *a, const char *label)
             puts, v3_put_operation(bytes_str(key), bytes_str(label), a->order.lease->id));
     }
     return rpc_call(
-        a->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts), NULL, &a->error);
+        a->cli->rpc, V3_FENCED, "/kv/txn", json_pack("{s:o}", "success", puts), NULL, &a->error);
 }
 
 static void count_host(struct apply *a, const json_t *kv, struct lines *lines)

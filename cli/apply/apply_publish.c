@@ -284,7 +284,7 @@ void apply_publish_progress(struct apply *a)
     p->request = rpc_request_free(p->request);
     put = next_report(a, true);
     if (put != NULL) {
-        p->request = rpc_start(a->cli->rpc, V3_WRITE, "/kv/txn",
+        p->request = rpc_start(a->cli->rpc, V3_FENCED_ONCE, "/kv/txn",
             json_pack("{s:[o], s:[o]}", "compare", open_plan_guard(&a->plan), "success", put));
     }
     p->due_ms = clock_boot_ms() + PUBLISH_MS + a->turns.all.n / HOSTS_PER_MS;

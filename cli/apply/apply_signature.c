@@ -55,7 +55,7 @@ static int hold_tokens(struct apply *a)
         return r;
     }
     key = hold_key(s);
-    return rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+    return rpc_call(a->cli->rpc, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o]}", "success",
             v3_put_operation(bytes_str(key), BYTES_LITERAL(""), s->changing->id)),
         NULL, &a->error);
@@ -135,7 +135,7 @@ void apply_repair_scopes(struct apply *a)
     }
     is_current = v3_compare_mod(v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), "LESS",
         a->store.head->revision + 1);
-    (void)rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
+    (void)rpc_call(a->cli->rpc, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o], s:O}", "compare", is_current, "success", writes), NULL, &a->error);
 }
 

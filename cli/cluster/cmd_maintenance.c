@@ -178,7 +178,7 @@ const struct command cmd_defrag = {
     .summary = "do nothing; for scripts made for etcd",
     .details = "The store keeps the keys in memory, gives memory back at each compaction, and\n"
                "reuses its log files. It answers this call without any work.\n",
-    .call = {V3_READ, "/maintenance/defragment",
+    .call = {V3_HARMLESS, "/maintenance/defragment",
         .says = "nothing to defragment: compaction gives memory back at once\n"},
 };
 

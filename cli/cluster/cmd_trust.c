@@ -45,7 +45,7 @@ int token_create(struct rpc *rpc, enum join_kind kind, json_t *request_consume,
     digest = cert_token_digest(ret);
     (void)json_object_set_new(request_consume, "digest", v3_from_bytes(digest_bytes(&digest)));
     (void)json_object_set_new(request_consume, "kind", json_string(join_kind_names[kind]));
-    r = rpc_call(rpc, V3_READ, "/auth/token/add", request_consume, &reply, reterr);
+    r = rpc_call(rpc, V3_WRITE, "/auth/token/add", request_consume, &reply, reterr);
     if (r != 0) {
         return r;
     }
@@ -423,7 +423,7 @@ static int run_rotate(struct cli *cli, const struct args *args _unused_)
 
     return r != 0
         ? cmd_fail(r, &e)
-        : cmd_call_print(cli, V3_READ, "/auth/ca/rotate",
+        : cmd_call_print(cli, V3_HARMLESS, "/auth/ca/rotate",
               json_pack("{s:o}", "generation", v3_from_uint(v3_uint(present, "generation"))),
               print_rotated);
 }

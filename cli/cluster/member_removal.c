@@ -66,7 +66,7 @@ int64_t member_removal_find_lease(struct cli *cli, const char *host)
 static void revoke_lease(struct cli *cli, int64_t lease)
 {
     if (lease != 0) {
-        (void)rpc_call(cli->rpc, V3_READ, "/lease/revoke",
+        (void)rpc_call(cli->rpc, V3_HARMLESS, "/lease/revoke",
             json_pack("{s:o}", "ID", v3_from_int(lease)), NULL, NULL);
     }
 }
@@ -114,7 +114,7 @@ static void save_entry(struct cli *cli, const char *key, const json_t *kv, const
 {
     _cleanup_free_ char *text = json_dumps(entry, JSON_COMPACT);
 
-    (void)rpc_call(cli->rpc, V3_READ, "/kv/txn",
+    (void)rpc_call(cli->rpc, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o], s:[o]}", "compare",
             v3_compare_mod(grant_keys(GRANT_KEY, key, ""), "EQUAL", v3_int(kv, "mod_revision")),
             "success", v3_put_operation(bytes_str(key), bytes_str(text), 0)),

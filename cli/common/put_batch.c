@@ -63,7 +63,7 @@ static void send_share(struct upload *u, struct share s)
 
         json_array_append_new(puts, v3_put_operation(e->key, e->value, u->b.lease));
     }
-    s.request = rpc_start(u->b.rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", puts));
+    s.request = rpc_start(u->b.rpc, V3_HARMLESS, "/kv/txn", json_pack("{s:o}", "success", puts));
     u->sent_bytes += s.bytes;
     u->window[u->n++] = s;
 }

@@ -151,25 +151,8 @@ json_t *read_ahead_answer(const json_t *known, const char *path, const json_t *r
     return strcmp(path, "/kv/txn") == 0 ? answer_txn(known, request) : NULL;
 }
 
-static bool txn_writes(const json_t *txn)
-{
-    static const char *const branches[] = {"success", "failure"};
-
-    for (size_t i = 0; i < ARRAY_SIZE(branches); i++) {
-        v3_for_each (operation, json_object_get(txn, branches[i])) {
-            const json_t *nested = json_object_get(operation, "request_txn");
-
-            if (nested != NULL ? txn_writes(nested)
-                               : json_object_get(operation, "request_range") == NULL) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 bool read_ahead_is_write(const char *path, const json_t *request)
 {
     return strcmp(path, "/kv/put") == 0 || strcmp(path, "/kv/deleterange") == 0 ||
-        txn_writes(request);
+        !v3_is_read("/kv/txn", request);
 }

@@ -9,6 +9,7 @@
 #include <sys/signalfd.h>
 
 #include "clock.h"
+#include "plan_keys.h"
 #include "rpc_impl.h"
 #include "tunnel.h"
 
@@ -31,10 +32,15 @@ static int new_client(struct rpc *c, const char *endpoints, uint64_t timeout_ms,
     struct v3_client **ret, struct err *reterr)
 {
     struct v3_options options = c->options;
+    int r;
 
     options.endpoints = endpoints;
     options.timeout_ms = timeout_ms;
-    return v3_client_new(&c->loop, &options, ret, reterr);
+    r = v3_client_new(&c->loop, &options, ret, reterr);
+    if (r == 0) {
+        *v3_client_fence(*ret) = (struct fence){.key = PLAN_FENCE, .value = ""};
+    }
+    return r;
 }
 
 int rpc_new(const struct v3_options *options, struct rpc **ret, struct err *reterr)
@@ -248,7 +254,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
 
     if (reply->outcome != V3_UNREACHABLE || a->is_foreign) {
         /* the server's own words */
-    } else if (reply->maybe_done && a->kind == V3_WRITE) {
+    } else if (reply->maybe_done && !v3_kind_repeats(a->kind)) {
         after =
             " (the write may have been done all the same: look before you repeat it; decree status "
             "shows whether there is a leader)";
@@ -280,7 +286,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     a->is_answered = reply->answered;
     a->is_lost = reply->outcome == V3_UNREACHABLE && !reply->is_unserved;
     a->reply = json_incref(reply->body);
-    a->may_be_written = reply->maybe_done && a->kind == V3_WRITE;
+    a->may_be_written = reply->maybe_done && !v3_kind_repeats(a->kind);
     if (reply->outcome != V3_OK) {
         explain(reply, a);
     }

@@ -61,8 +61,9 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
 /* The same for a txn that writes. It travels as gRPC if its JSON may exceed JSON_TEXT_BYTES_MAX. */
 int rpc_write_large(struct rpc *c, json_t *txn_consume, json_t **ret, struct err *reterr);
 
-/* The same for a write that may happen twice, and must happen also after Ctrl-C. */
-int rpc_tidy_up(struct rpc *c, const char *path, json_t *request_consume, json_t **ret);
+/* The same for a request that must happen also after Ctrl-C. */
+int rpc_tidy_up(
+    struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume, json_t **ret);
 
 /* A call in two halves, so that several can be under way. The request is the caller's. */
 struct rpc_request *rpc_start(
@@ -83,7 +84,8 @@ void rpc_call_ahead(struct rpc *c, const char *path, json_t *request_consume);
 void rpc_read_ahead(struct rpc *c, struct read_list *list_consume);
 void rpc_drop_ahead(struct rpc *c);
 
-/* From now on, a V3_READ outlasts so many seconds without the store, and says so on standard error. */
+/* From now on, a kind that repeats outlasts so many seconds without the store, and says so on
+ * standard error. */
 void rpc_outlast(struct rpc *c, int seconds);
 /* Whether the last such call has got no answer. */
 bool rpc_is_lost(const struct rpc *c);

@@ -1,6 +1,6 @@
 /* Waits for the answer to a call. The answer comes from an earlier request, if the command has
- * asked ahead, or else from a new request. A request is repeated while the store is busy, and a
- * V3_READ also while the link to the store is lost. */
+ * asked ahead, or else from a new request. A request is repeated while the store is busy, and if
+ * its kind allows it, also while the link to the store is lost. */
 #include "rpc_impl.h"
 
 #include <errno.h>
@@ -78,12 +78,12 @@ static bool is_worth_repeating(const struct rpc_request *q, unsigned waited_ms)
     if (a->error.code == V3_REFUSED) {
         return waited_ms < patience_ms(a->error.cause);
     }
-    return a->kind == V3_READ && a->is_lost && rpc_may_return(q->rpc);
+    return v3_kind_repeats(a->kind) && a->is_lost && rpc_may_return(q->rpc);
 }
 
 static bool heeds_interrupts(const struct rpc_request *q)
 {
-    return q->answer.kind == V3_READ && !q->rpc->defers_interrupts;
+    return v3_kind_repeats(q->answer.kind) && !q->rpc->defers_interrupts;
 }
 
 bool rpc_await(struct rpc_request *q, int wait_ms)
@@ -187,7 +187,9 @@ void rpc_call_ahead(struct rpc *c, const char *path, json_t *request_consume)
 
     decree_assert(!read_ahead_is_write(path, request));
     if (find_ahead(c, path, request) == NULL) {
-        struct rpc_request *q = rpc_start(c, V3_READ, path, json_incref(request));
+        /* The first request for the key that seals secrets also makes this key. */
+        const enum v3_kind kind = v3_is_read(path, request) ? V3_READ : V3_HARMLESS;
+        struct rpc_request *q = rpc_start(c, kind, path, json_incref(request));
 
         LIST_ADD(c->ahead, c->n_ahead) = q;
     }
@@ -285,13 +287,14 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     return r != 0 ? r : send_and_wait(c, kind, path, json_incref(request), ret, reterr);
 }
 
-int rpc_tidy_up(struct rpc *c, const char *path, json_t *request_consume, json_t **ret)
+int rpc_tidy_up(
+    struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume, json_t **ret)
 {
     const bool deferred = c->defers_interrupts;
     int r;
 
     c->defers_interrupts = true;
-    r = rpc_call(c, V3_READ, path, request_consume, ret, NULL);
+    r = rpc_call(c, kind, path, request_consume, ret, NULL);
     c->defers_interrupts = deferred;
     return r;
 }

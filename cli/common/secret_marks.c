@@ -113,7 +113,7 @@ static int change(struct rpc *rpc, const char *prefix, bool is_wanted, struct er
                 SECRET_MARKS_BYTES_MAX);
         }
         /* After a repeated addition, the next round finds the mark. */
-        r = rpc_call(rpc, is_wanted ? V3_READ : V3_WRITE, "/kv/txn",
+        r = rpc_call(rpc, is_wanted ? V3_HARMLESS : V3_WRITE, "/kv/txn",
             json_pack("{s:[o], s:[o]}", "compare", v3_compare_mod(marks_key(), "EQUAL", revision),
                 "success", v3_put_operation(BYTES_LITERAL(SECRET_MARKS), strbuf_bytes(&after), 0)),
             &reply, reterr);

@@ -109,7 +109,7 @@ static bool shut_out(struct cli *cli, const char *name)
     if (rpc_call(cli->rpc, V3_READ, "/auth/ca", json_object(), NULL, NULL) == V3_REFUSED) {
         return false;
     }
-    if (rpc_call(cli->rpc, V3_READ, "/kv/txn",
+    if (rpc_call(cli->rpc, V3_WRITE, "/kv/txn",
             json_pack("{s:[o, o]}", "success", delete_op(denied),
                 v3_put_operation(bytes_str(forgotten), BYTES_LITERAL(""), 0)),
             &reply, &e) != 0 &&

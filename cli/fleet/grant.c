@@ -25,11 +25,14 @@ int grant_outcome(const struct grant *g, struct err *reterr)
 bool grant_call(
     struct grant *g, const char *path, json_t *request_consume, int harmless, json_t **ret)
 {
+    /* The late copy of a grant could bring a revoked permission back. */
+    const enum v3_kind kind = v3_is_read(path, request_consume) ? V3_READ : V3_WRITE;
+
     if (g->outcome != 0) {
         json_decref(request_consume);
         return false;
     }
-    g->outcome = rpc_call(g->rpc, V3_READ, path, request_consume, ret, &g->err);
+    g->outcome = rpc_call(g->rpc, kind, path, request_consume, ret, &g->err);
     if (g->outcome == V3_REFUSED && harmless != 0 && g->err.cause == harmless) {
         g->outcome = 0;
         err_clear(&g->err);

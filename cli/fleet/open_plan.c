@@ -115,38 +115,52 @@ static int next_result(struct open_plan *p, uint64_t deadline_ms, json_t **ret, 
     return rpc_stream_next(p->stream, (int)(until_ms - MIN(until_ms, now)), ret, reterr);
 }
 
+static const json_t *range_at(const json_t *reply, size_t position)
+{
+    const json_t *response = json_array_get(json_object_get(reply, "responses"), position);
+
+    return json_object_get(json_object_get(response, "response_range"), "kvs");
+}
+
 /* No host answers during a bake, so the store may have compacted the history since the last answer.
- * A lost answer stays unnoticed here; each host must answer again at the end of the bake. */
+ * The present keys then replace the events: the newer answers, and a list of all answers, which
+ * shows the hosts that have lost theirs. */
 static int read_missed(struct open_plan *p, json_t **ret, struct err *reterr)
 {
-    json_t *range = v3_keys(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(PLAN_ANSWERS_END));
+    json_t *newer = v3_keys(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(PLAN_ANSWERS_END));
+    json_t *all = json_copy(newer);
     json_auto_t *reply = NULL;
-    const json_t *found;
     int r;
 
     p->stream = rpc_stream_free(p->stream);
-    json_object_update_new(range,
+    json_object_update_new(newer,
         json_pack("{s:o, s:s, s:s}", "min_mod_revision", v3_from_int(p->seen + 1), "sort_target",
             "MOD", "sort_order", "ASCEND"));
+    json_object_set_new(all, "keys_only", json_true());
     r = rpc_call(p->rpc, V3_READ, "/kv/txn",
-        json_pack(
-            "{s:[o], s:[{s:o}]}", "compare", open_plan_guard(p), "success", "request_range", range),
+        json_pack("{s:[o], s:[{s:o}, {s:o}]}", "compare", open_plan_guard(p), "success",
+            "request_range", newer, "request_range", all),
         &reply, reterr);
     if (r != 0 || !v3_bool(reply, "succeeded")) {
         return r != 0 ? r : open_plan_say_ended(p, reterr);
     }
     p->read_revision = v3_revision(reply);
-    found =
-        json_object_get(json_array_get(json_object_get(reply, "responses"), 0), "response_range");
     *ret = json_array();
-    v3_for_each (kv, json_object_get(found, "kvs")) {
+    v3_for_each (kv, range_at(reply, 0)) {
         json_array_append_new(*ret, json_pack("{s:O}", "kv", kv));
+    }
+    p->answering = json_object();
+    v3_for_each (kv, range_at(reply, 1)) {
+        _cleanup_free_ char *host = open_plan_host_of(kv);
+
+        json_object_set_new_nocheck(p->answering, host, json_true());
     }
     return 0;
 }
 
 static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
 {
+    json_decref(TAKE_PTR(p->answering));
     while (*ret == NULL && clock_boot_ms() < deadline_ms) {
         json_auto_t *result = NULL;
         int r = next_result(p, deadline_ms, &result, reterr);
@@ -210,7 +224,7 @@ static int list_newest(struct open_plan *p, int64_t *ret_revision, struct err *r
 static int put_marker(struct open_plan *p, int64_t *revision, struct err *reterr)
 {
     json_auto_t *reply = NULL;
-    const int r = rpc_call(p->rpc, V3_READ, "/kv/txn",
+    const int r = rpc_call(p->rpc, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o], s:[o]}", "compare", open_plan_guard(p), "success",
             v3_put_operation(BYTES_LITERAL(PLAN_ANSWERS), BYTES_LITERAL(""), p->lease)),
         &reply, reterr);
@@ -326,9 +340,7 @@ int open_plan_make_way(struct open_plan *p, struct err *reterr)
  */
 static int64_t number_in(const struct open_plan *p, const json_t *reply)
 {
-    const json_t *response = json_array_get(json_object_get(reply, "responses"), 0);
-    const json_t *kv =
-        json_array_get(json_object_get(json_object_get(response, "response_range"), "kvs"), 0);
+    const json_t *kv = json_array_get(range_at(reply, 0), 0);
 
     if (v3_bool(reply, "succeeded")) {
         return v3_revision(reply);
@@ -393,6 +405,7 @@ void open_plan_end(struct open_plan *p)
 {
     p->stream = rpc_stream_free(p->stream);
     (void)plan_lease_revoke(p->renewals);
+    json_decref(p->answering);
     *p = (struct open_plan){.rpc = p->rpc,
         .queue = p->queue,
         .progress = p->progress,

@@ -19,6 +19,9 @@ struct open_plan {
     int64_t number;      /* 0: it is not open */
     int64_t last_number; /* stays after its end */
     int64_t seen;        /* the watch goes on after this revision; the caller moves it on */
+    /* Owned. NULL unless the last open_plan_answers has met a compaction, and so lacks deletions.
+     * Then its members are the hosts that still have an answer. */
+    json_t *answering;
 
     /* Private. */
     struct plan_lease *renewals;

@@ -80,7 +80,7 @@ static int send_for(const struct targets *t, enum delivery last,
                 add(&t->all[i], operations);
             }
         }
-        r = rpc_call(t->cli->rpc, V3_READ, "/kv/txn", json_pack("{s:O}", "success", operations),
+        r = rpc_call(t->cli->rpc, V3_FENCED, "/kv/txn", json_pack("{s:O}", "success", operations),
             NULL, reterr);
     }
     return r;

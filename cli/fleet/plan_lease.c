@@ -41,8 +41,8 @@ static void renew(uv_timer_t *timer)
 int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr)
 {
     json_auto_t *reply = NULL;
-    const int r =
-        rpc_call(rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", ttl_s), &reply, reterr);
+    const int r = rpc_call(
+        rpc, V3_HARMLESS, "/lease/grant", json_pack("{s:i}", "TTL", ttl_s), &reply, reterr);
     struct plan_lease *l;
 
     if (r != 0) {
@@ -80,7 +80,8 @@ struct plan_lease *plan_lease_revoke(struct plan_lease *l)
     }
     l->request = v3_cancel(l->request);
     (void)uv_timer_stop(&l->timer);
-    (void)rpc_tidy_up(l->rpc, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(l->id)), NULL);
+    (void)rpc_tidy_up(
+        l->rpc, V3_HARMLESS, "/lease/revoke", json_pack("{s:o}", "ID", v3_from_int(l->id)), NULL);
     uv_close((uv_handle_t *)&l->timer, on_closed);
     return NULL;
 }

@@ -118,7 +118,7 @@ static int take_ticket(struct plan_queue *q, struct rpc *rpc, struct err *reterr
         return r;
     }
     key = xasprintf(PLAN_TICKETS "%" PRId64, q->ticket->id);
-    r = rpc_call(rpc, V3_READ, "/kv/txn",
+    r = rpc_call(rpc, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o]}", "success",
             v3_put_operation(bytes_str(key), bytes_str(value), q->ticket->id)),
         &reply, reterr);
@@ -212,7 +212,7 @@ static void tell(struct rpc *rpc, const struct others *others, struct told *told
 
 static int close_plan(struct rpc *rpc, const struct others *others, struct err *reterr)
 {
-    return rpc_call(rpc, V3_READ, "/kv/txn",
+    return rpc_call(rpc, V3_HARMLESS, "/kv/txn",
         json_pack("{s:[o], s:[{s:o}]}", "compare",
             v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), others->lease), "success",
             "request_delete_range", v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0})),

@@ -205,7 +205,7 @@ static int try_asking(struct asking *a, struct err *reterr)
 {
     json_auto_t *lease = NULL;
     int r = rpc_call(
-        a->rpc, V3_READ, "/lease/grant", json_pack("{s:i}", "TTL", PLAN_TTL_S), &lease, reterr);
+        a->rpc, V3_HARMLESS, "/lease/grant", json_pack("{s:i}", "TTL", PLAN_TTL_S), &lease, reterr);
 
     if (r != 0) {
         return r;

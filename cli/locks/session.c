@@ -107,10 +107,11 @@ static int insist(struct rpc *rpc, uint64_t limit_ms, const char *path, json_t *
     json_t **ret, struct err *reterr)
 {
     json_auto_t *request = request_consume;
+    const enum v3_kind kind = v3_is_read(path, request) ? V3_READ : V3_HARMLESS;
     uint64_t until_ms = clock_boot_ms() + limit_ms;
 
     for (bool is_first = true;; is_first = false) {
-        int r = rpc_call(rpc, V3_READ, path, json_incref(request), ret, reterr);
+        int r = rpc_call(rpc, kind, path, json_incref(request), ret, reterr);
 
         if (r == RPC_INTERRUPTED) {
             /* A signal must not prevent the release. Only writes wait in spite of it. */

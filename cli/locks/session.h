@@ -48,7 +48,7 @@ uint64_t session_deadline_ms(const struct session *s);
 /* The time from SIGTERM to SIGKILL. */
 uint64_t session_grace_ms(const struct session *s);
 
-/* As rpc_call, for a request that may be carried out twice. Repeats it for up to a TTL while the
+/* As rpc_call, for a read or a V3_HARMLESS write. Repeats it for up to a TTL while the
  * store is unreachable. */
 int session_call(
     struct session *s, const char *path, json_t *request_consume, json_t **ret, struct err *reterr);

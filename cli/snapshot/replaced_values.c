@@ -17,7 +17,7 @@ int replaced_values_seal(
     _cleanup_tree_ struct tree all = {0};
     const int r = rpc_is_etcd(rpc)
         ? etcd_seal_key(rpc, &reply, reterr)
-        : rpc_call(rpc, V3_READ, REPLACED_KEY_PATH, json_object(), &reply, reterr);
+        : rpc_call(rpc, V3_HARMLESS, REPLACED_KEY_PATH, json_object(), &reply, reterr);
     const struct bytes public_key = v3_bytes(reply, "public_key", &memory);
 
     if (r != 0) {

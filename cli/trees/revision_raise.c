@@ -29,7 +29,7 @@ static int jump(struct rpc *rpc, int64_t goal, struct err *reterr)
 
     do {
         err_clear(reterr);
-        r = rpc_call(rpc, V3_READ, "/kv/compaction",
+        r = rpc_call(rpc, V3_HARMLESS, "/kv/compaction",
             json_pack("{s:o, s:o}", "revision", v3_from_uint(INT64_MAX), "raise_to",
                 v3_from_uint((uint64_t)goal)),
             NULL, reterr);

@@ -1,7 +1,10 @@
 /* One request at a time: the lease if it is due, else the first changed key. A put compares first,
  * so that a repetition wakes no watcher. All keys are put again from time to time: somebody may
  * have deleted them, or restored a backup. A refused key is put aside until the next renewal, and
- * holds up no other key. A farewell has a lease of its own, which nobody renews. */
+ * holds up no other key. A farewell has a lease of its own, which nobody renews.
+ *
+ * The guard's key is the fence of all writes. Without a guard, the writer has no key but its
+ * instances, so each is its own fence. A farewell keeps such a key from comparing as new. */
 #include "catalog_writer.h"
 
 #include "catalog.h"
@@ -19,7 +22,10 @@ struct entry {
     struct list link, queue_link;
     char *key, *value; /* owned; a value of NULL deletes the key */
     char *refusal;     /* owned; or NULL */
+    char *farewell;    /* owned; NULL unless it is an instance on the writer's lease */
     bool is_leased;
+    bool is_written; /* since the writer cares for it */
+    struct fence fence;
 };
 
 struct catalog_writer {
@@ -37,7 +43,8 @@ struct catalog_writer {
     char *failure;                /* owned; of the last request, or NULL */
     bool is_look_due, is_paused;
     struct catalog_guard guard;
-    bool is_barred; /* by the guard, at the last write */
+    struct fence fence; /* with the guard's key */
+    bool is_barred;     /* by the guard, at the last write */
 };
 
 static void step(uv_timer_t *timer);
@@ -56,6 +63,7 @@ static void entry_free(struct entry *e)
     free(e->key);
     free(e->value);
     free(e->refusal);
+    free(e->farewell);
     free(e);
 }
 
@@ -128,6 +136,7 @@ static void on_written(void *data, const struct v3_reply *reply)
     if (w->is_barred) {
         (void)uv_timer_start(&w->timer, step, RENEW_MS / 2, RETRY_MS);
     }
+    e->is_written = e->is_written || told.outcome == V3_OK;
     free(e->refusal);
     e->refusal = told.outcome == V3_REFUSED ? xasprintf("%s: %s", key, told.reason) : NULL;
     if (list_empty(&e->queue_link)) {
@@ -151,14 +160,18 @@ static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
 
     /* A successor may have put the key on its own lease. */
     if (e->value == NULL && is_instance(e) && w->farewell_lease > 0) {
-        _cleanup_free_ char *farewell = catalog_farewell(e->key);
-
         return json_pack("{s:[o], s:[o]}", "compare", same_lease, "success",
-            v3_put_operation(bytes_str(e->key), bytes_str(farewell), w->farewell_lease));
+            v3_put_operation(bytes_str(e->key), bytes_str(e->farewell), w->farewell_lease));
     }
     if (e->value == NULL) {
         return json_pack("{s:[o], s:[{s:{s:O}}]}", "compare", same_lease, "success",
             "request_delete_range", "key", key);
+    }
+    /* A drain may have left a farewell on its way, which holds while the key is unchanged. */
+    if (is_instance(e) && !e->is_written) {
+        json_decref(same_lease);
+        return json_pack(
+            "{s:[o]}", "success", v3_put_operation(bytes_str(e->key), bytes_str(e->value), lease));
     }
     return json_pack("{s:[o, {s:O, s:s, s:o}], s:[o]}", "compare", same_lease, "key", key, "target",
         "VALUE", "value", v3_from_bytes(bytes_str(e->value)), "failure",
@@ -199,7 +212,7 @@ static void look_for_leased_keys(struct catalog_writer *w)
         const struct entry *e = list_entry(it, struct entry, link);
 
         if (e->is_leased && e->refusal == NULL && json_array_size(compares) < COMPARES_MAX) {
-            _cleanup_free_ char *gone = is_instance(e) ? catalog_farewell(e->key) : xstrdup("-");
+            const char *gone = is_instance(e) ? e->farewell : "-";
 
             (void)json_array_append_new(compares, differs(e->key, gone));
         }
@@ -209,19 +222,39 @@ static void look_for_leased_keys(struct catalog_writer *w)
         w->client, V3_READ, "/kv/txn", json_pack("{s:o}", "compare", compares), on_looked, w);
 }
 
+static struct fence *fence_of(struct catalog_writer *w, struct entry *e)
+{
+    if (w->guard.key != NULL) {
+        return &w->fence;
+    }
+    e->fence.key = e->key;
+    e->fence.lease = w->lease;
+    return &e->fence;
+}
+
 static void write_next(struct catalog_writer *w)
 {
     struct entry *e = list_entry(w->changed.next, struct entry, queue_link);
 
     if (e->value == NULL && is_instance(e) && w->farewell_lease == 0) {
-        w->request = v3_post(w->client, V3_READ, "/lease/grant",
+        w->request = v3_post(w->client, V3_HARMLESS, "/lease/grant",
             json_pack("{s:i}", "TTL", CATALOG_FAREWELL_TTL_S), on_farewell_lease, w);
         return;
     }
     w->sent = e;
     list_del(&e->queue_link);
     w->request =
-        v3_post(w->client, V3_READ, "/kv/txn", guarded(&w->guard, txn_of(w, e)), on_written, w);
+        v3_post_fenced(w->client, fence_of(w, e), guarded(&w->guard, txn_of(w, e)), on_written, w);
+}
+
+static struct v3_request *request_lease(struct catalog_writer *w)
+{
+    if (w->lease == 0) {
+        return v3_post(w->client, V3_HARMLESS, "/lease/grant",
+            json_pack("{s:i}", "TTL", CATALOG_ALIVE_TTL_S), on_lease, w);
+    }
+    return v3_post(w->client, V3_READ, "/lease/keepalive",
+        json_pack("{s:o}", "ID", v3_from_int(w->lease)), on_lease, w);
 }
 
 static void step(uv_timer_t *timer)
@@ -236,11 +269,7 @@ static void step(uv_timer_t *timer)
         (void)uv_timer_stop(timer);
     } else if (w->lease == 0 || now_ms >= w->renew_ms) {
         w->renew_ms = now_ms + RENEW_MS;
-        w->request =
-            v3_post(w->client, V3_READ, w->lease == 0 ? "/lease/grant" : "/lease/keepalive",
-                w->lease == 0 ? json_pack("{s:i}", "TTL", CATALOG_ALIVE_TTL_S)
-                              : json_pack("{s:o}", "ID", v3_from_int(w->lease)),
-                on_lease, w);
+        w->request = request_lease(w);
     } else if (now_ms >= w->repeat_ms) {
         w->repeat_ms = now_ms + REPEAT_MS;
         list_for_each (it, &w->entries) {
@@ -283,6 +312,7 @@ static struct entry *find_or_add(struct catalog_writer *w, const char *key, bool
 void catalog_writer_guard(struct catalog_writer *w, struct catalog_guard guard)
 {
     w->guard = guard;
+    w->fence.key = guard.key;
 }
 
 void catalog_writer_pause(struct catalog_writer *w, bool is_paused)
@@ -300,6 +330,8 @@ void catalog_writer_put(
     struct entry *e = find_or_add(w, key, is_leased);
 
     e->is_leased = is_leased;
+    free(e->farewell);
+    e->fence.value = e->farewell = is_instance(e) ? catalog_farewell(key) : NULL;
     if (e->value == NULL || e->refusal != NULL || strcmp(e->value, value) != 0) {
         free(e->value);
         e->value = xstrdup(value);
@@ -389,10 +421,10 @@ static void on_closed(uv_handle_t *handle)
 struct catalog_writer *catalog_writer_free(struct catalog_writer *w)
 {
     if (w != NULL) {
+        v3_cancel(w->request);
         list_for_each_safe (it, &w->entries) {
             entry_free(list_entry(it, struct entry, link));
         }
-        v3_cancel(w->request);
         free(w->failure);
         uv_close((uv_handle_t *)&w->timer, on_closed);
     }

@@ -3,8 +3,9 @@
  *                               └──────────────────────────────┘
  *
  * The put holds only while the other instance is unchanged. So a service keeps one instance, even
- * if all its hosts drain at the same moment. Without the store, the proxies cannot learn of a
- * farewell anyway, and the program reloads without a drain. */
+ * if all its hosts drain at the same moment. The own instance must be unchanged too, so a late copy
+ * of the put cannot remove an instance that has returned. Without the store, the proxies cannot
+ * learn of a farewell anyway, and the program reloads without a drain. */
 #include "drain.h"
 
 #include "catalog.h"
@@ -26,9 +27,10 @@ struct drain {
     bool has_left, is_over;
 };
 
-static void post(struct drain *d, const char *path, json_t *body_consume, v3_reply_cb on_reply)
+static void post(struct drain *d, enum v3_kind kind, const char *path, json_t *body_consume,
+    v3_reply_cb on_reply)
 {
-    d->request = v3_post(announcer_client(d->announcer), V3_READ, path, body_consume, on_reply, d);
+    d->request = v3_post(announcer_client(d->announcer), kind, path, body_consume, on_reply, d);
 }
 
 static void stay(struct drain *d, const char *why)
@@ -84,14 +86,16 @@ static void on_farewell(void *data, const struct v3_reply *reply)
     (void)uv_timer_start(&d->timer, on_timer, d->wait_ms, 0);
 }
 
-static void put_farewell(struct drain *d, const struct catalog_instance *other)
+static void put_farewell(struct drain *d, const struct catalog_instance *other, int64_t revision)
 {
     _cleanup_free_ char *key = catalog_instance_key(other), *farewell = catalog_farewell(d->key);
     json_t *is_unchanged =
         v3_compare_mod(v3_keys(bytes_str(key), (struct bytes){0}), "EQUAL", other->revisions.mod);
+    json_t *has_not_returned =
+        v3_compare_mod(v3_keys(bytes_str(d->key), (struct bytes){0}), "LESS", revision + 1);
 
-    post(d, "/kv/txn",
-        json_pack("{s:[o], s:[o]}", "compare", is_unchanged, "success",
+    post(d, V3_HARMLESS, "/kv/txn",
+        json_pack("{s:[o, o], s:[o]}", "compare", is_unchanged, has_not_returned, "success",
             v3_put_operation(bytes_str(d->key), bytes_str(farewell), d->lease)),
         on_farewell);
 }
@@ -135,7 +139,7 @@ static void on_instances(void *data, const struct v3_reply *reply)
     catalog_view_finish(&view);
     other = find_healthy(&view);
     if (other != NULL) {
-        put_farewell(d, other);
+        put_farewell(d, other, v3_revision(reply->body));
     } else if (v3_bool(reply->body, "more")) {
         read_instances(d, strbuf_bytes(&key));
     } else {
@@ -155,7 +159,7 @@ static void read_instances(struct drain *d, struct bytes after)
     scope_end(bytes_str(prefix), &end);
     range = v3_keys(strbuf_bytes(&start), strbuf_bytes(&end));
     (void)json_object_set_new(range, "limit", json_integer(PAGE_INSTANCES));
-    post(d, "/kv/range", range, on_instances);
+    post(d, V3_READ, "/kv/range", range, on_instances);
 }
 
 static void on_lease(void *data, const struct v3_reply *reply)
@@ -189,7 +193,8 @@ struct drain *drain_begin(struct announcer *a, const struct announce_spec *spec,
     (void)uv_timer_init(announcer_loop(a), &d->timer);
     d->timer.data = d;
     (void)uv_timer_start(&d->timer, on_timer, LEAVE_MS, 0);
-    post(d, "/lease/grant", json_pack("{s:i}", "TTL", CATALOG_FAREWELL_TTL_S), on_lease);
+    post(d, V3_HARMLESS, "/lease/grant", json_pack("{s:i}", "TTL", CATALOG_FAREWELL_TTL_S),
+        on_lease);
     return d;
 }
 
