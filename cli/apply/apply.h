@@ -20,6 +20,7 @@
 /* Of apply_grants.c. */
 struct apply_grants {
     struct role_edits edits; /* before the write */
+    uint64_t auth_revision;  /* after the last edit */
     bool needs_root;
     bool is_prepared; /* for the plan */
     bool has_marked;  /* the new secrets */

@@ -12,6 +12,12 @@
 #include "secret_marks.h"
 #include "snapshot_roles.h"
 
+static int send_edits(struct apply *a, struct role_edits *edits)
+{
+    a->grants.auth_revision = MAX(a->grants.auth_revision, a->store.auth_revision);
+    return role_edits_send(edits, &a->grants.auth_revision, a->cli->rpc, &a->error);
+}
+
 /* is_early: only the groups with hosts get their permissions. */
 static int prepare_roles(struct apply *a, struct role_changes changes, bool is_early)
 {
@@ -23,11 +29,11 @@ static int prepare_roles(struct apply *a, struct role_changes changes, bool is_e
             role_edits_add(edits, c->group, c->grants, false);
         }
     }
-    r = role_edits_send(edits, a->cli->rpc, &a->error);
+    r = send_edits(a, edits);
     for (const struct role_change *c = changes.all; c < changes.all + changes.n && r == 0; c++) {
         role_edits_add(edits, c->group, c->leaks, true);
     }
-    r = r != 0 ? r : role_edits_send(edits, a->cli->rpc, &a->error);
+    r = r != 0 ? r : send_edits(a, edits);
     if (r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
         a->grants.needs_root = true;
         return err_set(&a->error, r,
@@ -189,7 +195,7 @@ static int settle_roles(struct apply *a, int64_t revision, struct role_edits *ed
     if (v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") != revision) {
         return r;
     }
-    return r != 0 ? r : role_edits_send(edits, a->cli->rpc, &a->error);
+    return r != 0 ? r : send_edits(a, edits);
 }
 
 void apply_prepare_undo(struct apply *a)

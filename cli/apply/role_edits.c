@@ -1,12 +1,18 @@
 /* A member takes many edits in one call (site.proto). etcd's calls for a single edit tell why one
- * has failed, and serve members before release 0.7.0. */
+ * has failed, and serve members before release 0.7.0.
+ *
+ * Only the first kind of call has a condition that turns its late copy back, so only this kind is
+ * repeated after a lost reply. */
 #include "role_edits.h"
 
 #include "changeset.h"
 #include "grant.h"
 #include "scope.h"
 
-enum { EDITS_PER_CALL = 100 };
+enum {
+    EDITS_PER_CALL = 100,
+    OUTDATED_MAX = 3, /* calls in a row; each joining host changes the roles too */
+};
 
 void role_edits_deinit(struct role_edits *e)
 {
@@ -75,7 +81,7 @@ static int send_for_key(struct role_edit edit, const char *key, struct rpc *rpc,
     int r;
 
     edit.key = key;
-    r = rpc_call(rpc, V3_READ, path, request_of(&edit), NULL, reterr);
+    r = rpc_call(rpc, V3_WRITE, path, request_of(&edit), NULL, reterr);
     return r == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_NOT_GRANTED ? 0 : r;
 }
 
@@ -93,8 +99,27 @@ static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
     return r;
 }
 
+/* A call that finds newer roles does nothing, and is sent again with their revision. */
+static int call_many(
+    json_t *list, uint64_t *auth_revision, struct rpc *rpc, json_t **ret, struct err *reterr)
+{
+    for (int n_outdated = 0;; n_outdated++) {
+        const uint64_t known = *auth_revision;
+        const int r = rpc_call(rpc, V3_HARMLESS, "/site/edit-roles",
+            json_pack("{s:O, s:o}", "edits", list, "auth_revision", v3_from_uint(known)), ret,
+            reterr);
+
+        *auth_revision = MAX(known, v3_uint(*ret, "auth_revision"));
+        if (*auth_revision == known || v3_uint(*ret, "done") > 0 || n_outdated == OUTDATED_MAX) {
+            return r;
+        }
+        json_decref(TAKE_PTR(*ret));
+    }
+}
+
 /* The edits that the member has not reached stay open. */
-static int send_many(struct role_edit *edits, size_t n, struct rpc *rpc, struct err *reterr)
+static int send_many(
+    struct role_edit *edits, size_t n, uint64_t *auth_revision, struct rpc *rpc, struct err *reterr)
 {
     json_auto_t *list = json_array(), *reply = NULL;
     int r;
@@ -104,8 +129,7 @@ static int send_many(struct role_edit *edits, size_t n, struct rpc *rpc, struct 
 
         json_array_append_new(list, json_pack("{s:o}", verb, request_of(&edits[i])));
     }
-    r = rpc_call(
-        rpc, V3_READ, "/site/edit-roles", json_pack("{s:O}", "edits", list), &reply, reterr);
+    r = call_many(list, auth_revision, rpc, &reply, reterr);
     for (size_t i = 0; i < n && r != V3_REFUSED; i++) {
         if (r != 0) {
             edits[i].state = EDIT_UNSURE;
@@ -116,7 +140,8 @@ static int send_many(struct role_edit *edits, size_t n, struct rpc *rpc, struct 
     return r;
 }
 
-int role_edits_send(struct role_edits *e, struct rpc *rpc, struct err *reterr)
+int role_edits_send(
+    struct role_edits *e, uint64_t *auth_revision, struct rpc *rpc, struct err *reterr)
 {
     bool sends_many = true;
     int outcome = 0;
@@ -128,7 +153,7 @@ int role_edits_send(struct role_edits *e, struct rpc *rpc, struct err *reterr)
         int r = 0;
 
         if (edit->state == EDIT_OPEN && sends_many) {
-            r = send_many(edit, MIN(e->n - i, (size_t)EDITS_PER_CALL), rpc, &err);
+            r = send_many(edit, MIN(e->n - i, (size_t)EDITS_PER_CALL), auth_revision, rpc, &err);
             sends_many = r == 0;
         }
         if (edit->state == EDIT_OPEN) {

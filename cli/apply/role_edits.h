@@ -23,7 +23,9 @@ void role_edits_deinit(struct role_edits *e);
 void role_edits_add(struct role_edits *e, const char *group, struct texts keys, bool revokes);
 /* Adds the opposite of each edit that may have happened, the last edit first. */
 void role_edits_add_undo(struct role_edits *e, const struct role_edits *done);
-/* Sends the open edits in their order. A denial stops no other edit. Outcomes as rpc_call. */
-int role_edits_send(struct role_edits *e, struct rpc *rpc, struct err *reterr);
+/* Sends the open edits in their order. A denial stops no other edit. Outcomes as rpc_call.
+ * *auth_revision: the newest revision of the roles that the command knows; it is kept current. */
+int role_edits_send(
+    struct role_edits *e, uint64_t *auth_revision, struct rpc *rpc, struct err *reterr);
 
 #endif

@@ -17,6 +17,7 @@ static void answer(struct exchange *ex)
     struct pbw w;
 
     pbw_init(&w, 0);
+    pbw_u64(&w, 2, auth_revision(store_auth(api_store(ex))));
     pbw_u64(&w, 1, rpc_of(ex)->n_steps);
     rpc_send(ex, &w);
 }
@@ -51,6 +52,14 @@ static const ProtobufCMessage *next_edit(const struct rpc *rpc)
     return edit->revoke != NULL ? &edit->revoke->base : NULL;
 }
 
+/* A member that lags may not know of the newer change. But the entry of an edit has this member's
+ * revision, and is rejected if that is old. */
+static bool is_outdated(struct exchange *ex, const Decreepb__EditRolesRequest *request)
+{
+    return request->auth_revision != 0 &&
+        request->auth_revision < auth_revision(store_auth(api_store(ex)));
+}
+
 static void submit_next(struct exchange *ex)
 {
     struct rpc *rpc = rpc_of(ex);
@@ -71,6 +80,10 @@ void role_edits_call(struct exchange *ex, ProtobufCMessage *request)
         return;
     }
     intake_set_phase(ex, PHASE_REPLYING);
+    if (is_outdated(ex, (const Decreepb__EditRolesRequest *)request)) {
+        answer(ex);
+        return;
+    }
     rpc_of(ex)->request = request;
     submit_next(ex);
 }
