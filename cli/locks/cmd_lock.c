@@ -167,9 +167,14 @@ static int run_group(struct cli *cli, const struct args *args)
     if (r == 0 && args_has(args, FLAG_RELEASE)) {
         r = release_group(&l, args, &result, &e);
     } else if (r == 0) {
-        r = l.session != NULL ? 0 : lock_join(&l, 0, value, &e);
+        const bool is_new = l.session == NULL;
+
+        r = is_new ? lock_join(&l, 0, value, &e) : 0;
         r = r != 0 ? r : lock_await(&l, wishes.until_ms, &e);
         r = r != 0 || !wishes.lasts ? r : lasting_lock_keep(&l, self, &e);
+        if (r == 0 && wishes.lasts && is_new) {
+            r = lasting_lock_drop_lease(&l, &e);
+        }
         /* Also if the command fails: the shutdown that it has begun may end it. */
         l.stays = l.stays || r == 0;
         r = r != 0 || args->n_rest == 0 ? r : lock_run(&l, args->rest, &result, &e);

@@ -28,20 +28,33 @@ int lasting_lock_keep(struct lock *l, const json_t *self, struct err *reterr)
 }
 
 /* The session has no key of its own. It lets the guard notice a deletion of the holder's key. */
+static int open_bare_session(struct lock *l, struct err *reterr)
+{
+    const int r = session_open(l->rpc, l->ttl_ms, 0, &l->session, reterr);
+
+    if (r == 0) {
+        session_require_key(l->session, l->key);
+    }
+    return r;
+}
+
+int lasting_lock_drop_lease(struct lock *l, struct err *reterr)
+{
+    const int r = session_revoke(l->session, reterr);
+
+    l->session = session_free(l->session);
+    return r != 0 ? r : open_bare_session(l, reterr);
+}
+
 int lasting_lock_resume(struct lock *l, const json_t *kv, struct err *reterr)
 {
     struct strbuf key = {0};
-    int r;
 
     (void)v3_append_bytes(kv, "key", &key);
     l->key = strbuf_take_cstr(&key);
     l->token = v3_int(kv, "create_revision");
     rpc_catch_interrupts(l->rpc);
-    r = session_open(l->rpc, l->ttl_ms, 0, &l->session, reterr);
-    if (r == 0) {
-        session_require_key(l->session, l->key);
-    }
-    return r;
+    return open_bare_session(l, reterr);
 }
 
 /* Appends the value of each holder, with its "key" and the name of its "lock". */

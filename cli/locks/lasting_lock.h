@@ -8,6 +8,9 @@
 
 /* After lock_await: takes the lease from the key. self: the value of the key. */
 int lasting_lock_keep(struct lock *l, const json_t *self, struct err *reterr);
+/* After lasting_lock_keep: revokes the lease with which this command has joined the queue. Else a
+ * late copy of its first request could bring the key back after a release. */
+int lasting_lock_drop_lease(struct lock *l, struct err *reterr);
 /* In place of lock_join: takes over a key without a lease. */
 int lasting_lock_resume(struct lock *l, const json_t *kv, struct err *reterr);
 /* Frees all such locks of a host. Sets *found if there were any. */

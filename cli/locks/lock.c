@@ -217,6 +217,7 @@ static json_t *watch_of(const struct lock *l, const json_t *kvs, const struct pl
 int lock_join(struct lock *l, int64_t lease, const char *value, struct err *reterr)
 {
     json_auto_t *reply = NULL;
+    const json_t *found;
     int r;
 
     rpc_catch_interrupts(l->rpc);
@@ -226,15 +227,18 @@ int lock_join(struct lock *l, int64_t lease, const char *value, struct err *rete
     }
     lease = session_lease(l->session);
     l->key = xasprintf("%s/%" PRIx64, l->name, lease);
-    /* A repeated put keeps the create revision, and so the place. */
-    r = session_call(l->session, "/kv/put",
-        json_pack("{s:o, s:o, s:o, s:b}", "key", v3_from_bytes(bytes_str(l->key)), "value",
-            v3_from_bytes(bytes_str(value)), "lease", v3_from_int(lease), "prev_kv", 1),
+    /* A late copy must not give the key its lease back, so an existing key stays as it is. */
+    r = session_call(l->session, "/kv/txn",
+        json_pack("{s:[o], s:[o], s:[{s:o}]}", "compare",
+            v3_compare_mod(v3_keys(bytes_str(l->key), (struct bytes){0}), "EQUAL", 0), "success",
+            v3_put_operation(bytes_str(l->key), bytes_str(value), lease), "failure",
+            "request_range", v3_keys(bytes_str(l->key), (struct bytes){0})),
         &reply, reterr);
     if (r != 0) {
         return r;
     }
-    l->token = v3_int(json_object_get(reply, "prev_kv"), "create_revision");
+    found = json_object_get(json_array_get(json_object_get(reply, "responses"), 0), "response_range");
+    l->token = v3_int(json_array_get(json_object_get(found, "kvs"), 0), "create_revision");
     l->token = l->token != 0 ? l->token : v3_revision(reply);
     session_require_key(l->session, l->key);
     return 0;
