@@ -57,10 +57,10 @@ decree_library(agent
         runner/runner_pages.c runner/runner_reloads.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
-        plan/extra_files.c plan/planner.c plan/proposal.c plan/why.c
+        plan/extra_files.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
-        turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c turn/turn_shell.c
+        turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c plan/proposal_rules.c turn/turn_shell.c
         agent_life.c downgrade.c readiness.c signals.c
     LIBS decree_notify decree_pin_file decree_render
     PRIVATE_LIBS decree_cert)

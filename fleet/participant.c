@@ -86,10 +86,10 @@ static bool has_untested_put(const struct participant_facts *f)
         f->put_revision > f->call->tested_revision;
 }
 
-/* A baseline has its own time limits. */
+/* A baseline has its own time limits, and so has the read of the proposal. */
 static bool awaits_rest(const struct participant *p, const struct participant_facts *f)
 {
-    return p->state == PARTICIPANT_READING || (p->state == PARTICIPANT_BORROWING && !f->is_at_rest);
+    return p->state == PARTICIPANT_BORROWING && !f->is_at_rest;
 }
 
 /* All agents may stop together, as in an upgrade. Only the first wave can then restart at once. */
@@ -234,6 +234,7 @@ static enum participant_work go_on(struct participant *p, const struct participa
 {
     switch (p->state) {
     case PARTICIPANT_READING:
+        p->began_ms = f->now_ms;
         return f->is_read ? move(p, PARTICIPANT_BORROWING, PARTICIPANT_BORROW) : PARTICIPANT_WAIT;
     case PARTICIPANT_BORROWING:
         return step_borrowing(p, f);

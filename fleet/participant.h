@@ -123,7 +123,7 @@ struct participant {
     const char *cause; /* static; NULL: the shell knows the failed service */
     bool is_answered;  /* after a result beyond CALL_PASSED */
 
-    uint64_t began_ms;   /* of the turn; from the swap on, of the swap */
+    uint64_t began_ms;   /* of the borrowing; from the swap on, of the swap */
     uint64_t install_ms; /* from the swap until the changed services had passed */
     uint64_t test_at_ms; /* the end of the settling, or the next sweep; 0: none */
     uint64_t sweep_interval_ms;

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "catalog_keys.h"
-#include "grpc.h"
+#include "clock.h"
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
@@ -41,6 +41,37 @@ static const struct host_site *present_site(const struct proposal *p)
 static struct host_site *spare_site(const struct proposal *p)
 {
     return site_follower_spare(p->env.set->runners.feeds->site);
+}
+
+static void read_values(struct proposal *p);
+
+/* The proposal keeps no services, so no check runs and no file changes. */
+static void refuse(struct proposal *p, const char *cause, enum plan_control control)
+{
+    for (; p->n > 0; p->n--) {
+        (void)service_free(p->services[p->n - 1].s);
+    }
+    p->is_refused = true;
+    p->env.handler.on_fault(p->env.handler.data,
+        &(struct plan_line){
+            .service = "", .result = PLAN_REFUSED, .reason.cause = cause, .control = control});
+    go_on(p, read_values, 0);
+}
+
+/* Returns false if the read goes on. */
+static bool gives_up(struct proposal *p, enum read_failure failure, const char *error)
+{
+    const enum read_remedy remedy = read_errors_add(&p->errors, failure, clock_boot_ms());
+
+    if (remedy == READ_AS_BROKEN_HOST) {
+        p->env.handler.done(p->env.handler.data, error);
+    } else if (remedy == READ_FAILS_PLAN) {
+        _cleanup_free_ char *cause =
+            xasprintf("cannot read the proposal from the store: %s", error);
+
+        refuse(p, cause, PLAN_CONTROL_NONE);
+    }
+    return remedy != READ_AGAIN;
 }
 
 /* ---- values ---- */
@@ -77,7 +108,8 @@ static void finish(struct proposal *p)
 
 static void fetch_proposed(struct proposal *p);
 
-static void take_proposed(struct proposal *p, const json_t *range)
+/* Returns false if somebody has changed a key of the plan. */
+static bool take_proposed(struct proposal *p, const json_t *range)
 {
     const size_t skip = strlen(PLAN_VALUES);
 
@@ -85,12 +117,30 @@ static void take_proposed(struct proposal *p, const json_t *range)
         _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
         const struct bytes key = v3_bytes(kv, "key", &key_memory);
         const struct bytes value = v3_bytes(kv, "value", &value_memory);
+        const enum proposed_origin origin = proposed_value_origin(p->env.number, kv);
 
-        if (key.len > skip && value.len > 0) {
+        if (origin == PROPOSED_AND_CHANGED) {
+            return false;
+        }
+        if (origin == PROPOSED_BY_PLAN && key.len > skip && value.len > 0) {
             tree_add(
                 &p->proposed, (struct tree_entry){.key = bytes_skip(key, skip), .value = value});
         }
     }
+    return true;
+}
+
+static void take_proposed_ranges(struct proposal *p, const json_t *reply)
+{
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        if (!take_proposed(p, json_object_get(response, "response_range"))) {
+            refuse(p, "somebody has changed a proposed value below " PLAN_VALUES "; try again",
+                PLAN_CONTROL_NONE);
+            return;
+        }
+    }
+    p->n_fetched += REGIONS_MAX;
+    fetch_proposed(p);
 }
 
 static void on_proposed(void *data, const struct v3_reply *reply)
@@ -98,38 +148,18 @@ static void on_proposed(void *data, const struct v3_reply *reply)
     struct proposal *p = data;
 
     p->request = NULL;
-    if (reply->outcome == V3_OK) {
-        v3_for_each (response, json_object_get(reply->body, "responses")) {
-            take_proposed(p, json_object_get(response, "response_range"));
-        }
-        p->n_fetched += REGIONS_MAX;
-        fetch_proposed(p);
+    if (v3_bool(reply->body, "succeeded")) {
+        take_proposed_ranges(p, reply->body);
+        return;
+    }
+    if (reply->outcome == V3_OK) { /* the plan has ended, and the owner will hear of that */
+        go_on(p, fetch_proposed, RETRY_MS);
         return;
     }
     log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->env.number);
-    if (reply->code == DECREE_EPERMISSION_DENIED || reply->grpc_code == GRPC_OUT_OF_RANGE) {
-        p->env.handler.done(p->env.handler.data, reply->error);
-    } else {
+    if (!gives_up(p, read_failure_of(reply), reply->error)) {
         go_on(p, fetch_proposed, RETRY_MS);
     }
-}
-
-static json_t *proposed_key(struct bytes key)
-{
-    _cleanup_strbuf_ struct strbuf all = {0};
-
-    strbuf_append_str(&all, PLAN_VALUES);
-    strbuf_append_bytes(&all, key);
-    return v3_from_bytes(strbuf_bytes(&all));
-}
-
-/* Only the transaction of the plan counts, so no other user can add to it or alter it. */
-static json_t *proposed_range(const struct proposal *p, size_t region)
-{
-    return json_pack("{s:{s:o, s:o, s:o, s:o}}", "request_range", "key",
-        proposed_key(mirror_region_start(p->values, region)), "range_end",
-        proposed_key(mirror_region_end(p->values, region)), "revision", v3_from_int(p->env.number),
-        "min_mod_revision", v3_from_int(p->env.number));
 }
 
 static void fetch_proposed(struct proposal *p)
@@ -144,13 +174,19 @@ static void fetch_proposed(struct proposal *p)
     }
     reads = json_array();
     for (size_t i = p->n_fetched; i < MIN(n_regions, p->n_fetched + REGIONS_MAX); i++) {
+        const struct bytes start = mirror_region_start(p->values, i);
+
         /* A plan proposes no instances, and a host may not read their place in it. */
-        if (!bytes_starts_with(mirror_region_start(p->values, i), BYTES_LITERAL(CATALOG_KEYS))) {
-            (void)json_array_append_new(reads, proposed_range(p, i));
+        if (!bytes_starts_with(start, BYTES_LITERAL(CATALOG_KEYS))) {
+            (void)json_array_append_new(
+                reads, proposed_values_read(p->env.number, start, mirror_region_end(p->values, i)));
         }
     }
+    /* The proposed keys end with the plan, and their absence must not pass for a proposal. */
     p->request = v3_post(source_client(p->env.set->source), V3_READ, "/kv/txn",
-        json_pack("{s:o}", "success", reads), on_proposed, p);
+        json_pack("{s:[o], s:o}", "compare",
+            v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), p->env.lease), "success", reads),
+        on_proposed, p);
 }
 
 static void on_changed(void *data, size_t group _unused_, struct bytes key)
@@ -167,8 +203,6 @@ static void on_read(void *data)
 {
     go_on(data, fetch_proposed, 0);
 }
-
-static void read_values(struct proposal *p);
 
 /* A deployer may have granted "/web/" without the key "/web". */
 static void survey_rights(struct proposal *p)
@@ -377,20 +411,15 @@ static void load_site(struct proposal *p)
     add_present_services(p, &c);
 }
 
-/* The proposal gets no services, so no check runs. A host that refuses the current version too, or
- * may have a wrong clock, is no judge of the proposal. */
+/* A host that refuses the current version too, or may have a wrong clock, is no judge of the
+ * proposal. */
 static void refuse_site(struct proposal *p, enum pin_result result)
 {
     const bool may_be_at_fault =
         result == PIN_AHEAD || pin_refuses(site_follower_pin(p->env.set->runners.feeds->site));
 
-    p->is_refused = true;
-    p->env.handler.on_fault(p->env.handler.data,
-        &(struct plan_line){.service = "",
-            .result = PLAN_REFUSED,
-            .reason.cause = pin_refusal_text(result),
-            .control = may_be_at_fault ? PLAN_CONTROL_FAILED : PLAN_CONTROL_PASSED});
-    go_on(p, read_values, 0);
+    refuse(
+        p, pin_refusal_text(result), may_be_at_fault ? PLAN_CONTROL_FAILED : PLAN_CONTROL_PASSED);
 }
 
 static void read_site(struct proposal *p);
@@ -400,6 +429,10 @@ static void on_site(void *data, struct site_result *result)
     struct proposal *p = data;
 
     p->read = NULL;
+    /* The first read trusts the groups that the host knows, so its failure says little. */
+    if (result->failure != NULL && p->has_failed && gives_up(p, result->cause, result->failure)) {
+        return;
+    }
     if (result->failure != NULL || result->site.read_revision < p->env.number) {
         go_on(p, read_site, p->has_failed ? RETRY_MS : SITE_RETRY_MS);
         p->has_failed = true;
@@ -488,6 +521,7 @@ bool proposal_may_install(const struct proposal *p)
 
 void proposal_read_again(struct proposal *p, struct proposal_handler handler)
 {
+    decree_assert(!p->is_refused);
     p->env.handler = handler;
     p->env.lacks_values = true; /* `proposed` has them all */
     go_on(p, read_values, 0);

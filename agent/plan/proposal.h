@@ -5,6 +5,7 @@
 
 #include "mirror_update.h"
 #include "plan_answer.h"
+#include "proposal_rules.h"
 #include "service_set.h"
 
 /* Its functions are called later. */
@@ -12,8 +13,8 @@ struct proposal_handler {
     bool (*is_wanted)(void *data, const struct service *s, bool is_new);
     /* A wrong or denied service. */
     void (*on_fault)(void *data, const struct plan_line *line);
-    /* Once for each read. failure: why the proposal cannot be read; else NULL. A silent store is
-     * asked again and again. */
+    /* Once for each read. failure: why the host may not read the proposal; else NULL. A silent
+     * store is asked again and again. */
     void (*done)(void *data, const char *failure);
     void *data;
 };
@@ -45,7 +46,7 @@ struct proposal {
     json_t *reader;             /* SITE_PROPOSED_READER; or NULL */
     char **leaving;             /* present services which go, or give a file to another service */
     size_t n_leaving;
-    bool is_refused; /* by the pin; it has no services then */
+    bool is_refused; /* by the pin, or since it cannot be read; it has no services then */
 
     /* Private. */
     struct proposal_env env;
@@ -62,6 +63,7 @@ struct proposal {
     bool was_denied;      /* a read of the values */
     struct tree proposed; /* the values in the first n_fetched regions of the mirror */
     size_t n_fetched;
+    struct read_errors errors;
 };
 
 struct proposal *proposal_read(const struct proposal_env *env);

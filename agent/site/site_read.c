@@ -164,14 +164,23 @@ static void pass_gate(struct site_read *r)
     statements_deinit(&offer.proposed);
 }
 
-static void finish(struct site_read *r, const char *failure)
+static void finish(struct site_read *r, enum read_failure cause, const char *failure)
 {
     if (failure == NULL) {
         pass_gate(r);
     }
+    r->result.cause = cause;
     r->result.failure = failure;
     r->env.done(r->env.data, &r->result);
     site_read_cancel(r);
+}
+
+enum read_failure read_failure_of(const struct v3_reply *reply)
+{
+    if (reply->code == DECREE_EPERMISSION_DENIED) {
+        return READ_DENIED;
+    }
+    return reply->answered ? READ_STORE_ERROR : READ_NO_CONTACT;
 }
 
 /* ---- questions ---- */
@@ -443,7 +452,7 @@ static void ask_next_bundle(struct site_read *r)
     }
     s->groups_revision =
         r->result.lack == NULL && !r->result.has_unpinned_groups ? r->membership_revision : 0;
-    finish(r, NULL);
+    finish(r, READ_NO_FAILURE, NULL);
 }
 
 /* ---- answers ---- */
@@ -490,7 +499,7 @@ static void take_groups(struct site_read *r, const json_t *body)
         r->index = 0;
         ask_auth(r);
     } else {
-        finish(r, NULL);
+        finish(r, READ_NO_FAILURE, NULL);
     }
 }
 
@@ -500,7 +509,8 @@ static void take_fetched(struct site_read *r, struct buf *stored_consume)
 
     if (strcmp(id_of(stored_consume).text, v3_text(current, "bundle")) != 0) {
         (void)buf_unref(stored_consume);
-        finish(r, "the bundle of a group does not match its digest; apply a change of its files");
+        finish(r, READ_STORE_ERROR,
+            "the bundle of a group does not match its digest; apply a change of its files");
     } else if (take_stored(r, stored_consume)) {
         ask_next_bundle(r);
     }
@@ -512,7 +522,8 @@ static void take_bundle_reply(struct site_read *r, const json_t *body)
                                                   : pieces_take_reply(&r->pieces, body);
 
     if (!is_found) {
-        finish(r, "the bundle of a group is missing; if this lasts, run decree apply again");
+        finish(r, READ_STORE_ERROR,
+            "the bundle of a group is missing; if this lasts, run decree apply again");
     } else if (r->state == READ_BUNDLE) {
         take_fetched(r, site_bundle_result(body, 0));
     } else if (join_pieces(r)) {
@@ -529,7 +540,7 @@ static void lack_auth(struct site_read *r, const json_t *body, const char *lack)
     r->result.pause = (struct operator_hold){0};
     s->read_revision = revision;
     r->result.lack = lack;
-    finish(r, NULL);
+    finish(r, READ_NO_FAILURE, NULL);
 }
 
 static void take_auth(struct site_read *r)
@@ -565,7 +576,7 @@ static void take_kind(struct site_read *r, const struct v3_reply *reply)
     } else if (reply->outcome == V3_REFUSED || reply->code == DECREE_EUNIMPLEMENTED) {
         v3_client_note_store(r->env.client, V3_STORE_ETCD);
     } else {
-        finish(r, reply->error);
+        finish(r, read_failure_of(reply), reply->error);
         return;
     }
     follow_kind(r);
@@ -578,7 +589,7 @@ static void take_auth_reply(struct site_read *r, const struct v3_reply *reply)
     } else if (reply->code == DECREE_EUNIMPLEMENTED && r->state == READ_AUTH) {
         ask(r, READ_ETCD_AUTH, "/auth/role/list", json_object());
     } else if (reply->outcome != V3_OK) {
-        finish(r, reply->error);
+        finish(r, read_failure_of(reply), reply->error);
     } else if (r->state == READ_ETCD_AUTH) {
         lack_auth(r, reply->body,
             "etcd has no authentication, or this host logs in as root; see decree site enable and "
@@ -597,11 +608,11 @@ static void take_etcd_role(struct site_read *r, const struct v3_reply *reply)
     } else if (reply->code == DECREE_EPERMISSION_DENIED || reply->code == DECREE_EROLE_NOT_FOUND) {
         v3_client_note_store(
             r->env.client, V3_STORE_UNKNOWN); /* the store may have been replaced */
-        finish(r,
+        finish(r, READ_DENIED,
             "this host lacks the role " SITE_ETCD_ROLE ". On etcd, root must run decree site "
             "enable, and then decree group add");
     } else {
-        finish(r, reply->error);
+        finish(r, read_failure_of(reply), reply->error);
     }
 }
 
@@ -619,7 +630,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     } else if (r->state == READ_ETCD_ROLE) {
         take_etcd_role(r, reply);
     } else if (!is_answer(r, reply)) {
-        finish(r, reply->error);
+        finish(r, read_failure_of(reply), reply->error);
     } else if (r->state == READ_GROUPS ||
         (r->state == READ_CURRENT && v3_int(kv, "mod_revision") != r->membership_revision)) {
         take_groups(r, reply->body);

@@ -8,12 +8,22 @@
 
 struct site_read;
 
+enum read_failure {
+    READ_NO_FAILURE,
+    READ_NO_CONTACT,
+    READ_DENIED,
+    READ_STORE_ERROR, /* the store has answered with an error, or lacks a part of the site */
+};
+
+enum read_failure read_failure_of(const struct v3_reply *reply);
+
 struct site_result {
     struct host_site site; /* the callback may take it */
     json_t *reader;        /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
     const char *failure;   /* not NULL: there is no result */
-    enum pin_result pin;   /* after a refusal, nothing may use the bundles or the groups */
-    bool is_for_plan;      /* both as in struct pin_verdict */
+    enum read_failure cause;
+    enum pin_result pin; /* after a refusal, nothing may use the bundles or the groups */
+    bool is_for_plan;    /* both as in struct pin_verdict */
     int64_t serial;
     bool has_unpinned_groups;   /* the site lacks them */
     int64_t restored_revision;  /* of the newest SITE_RESTORED of its groups; 0: none */

@@ -54,6 +54,11 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
     r = rpc_call(a->plan->rpc, V3_READ, "/kv/range",
         json_pack("{s:o, s:o}", "key", v3_from_bytes(key), "revision", v3_from_int(a->plan->seen)),
         &reply, reterr);
+    /* The history outlasts the lease of a diff, and the diff may outlast the history. */
+    if (r == V3_REFUSED && reterr->cause == DECREE_ECOMPACTED) {
+        r = rpc_call(
+            a->plan->rpc, V3_READ, "/kv/range", v3_keys(key, (struct bytes){0}), &reply, reterr);
+    }
     if (r != 0) {
         err_prefix(
             reterr, "cannot read a diff (it needs permission to read all keys of the service)");

@@ -1,0 +1,48 @@
+/* A bake may outlast the store's history, so the host reads the present keys. They live as long as
+ * the plan, and their revisions show who has written them.
+ *
+ * A fault of the store is no state of a host. The command skips a broken host, which then takes the
+ * written version untested. So only a denial makes a host broken. After an error it tries again,
+ * and then fails the plan. Without contact it keeps trying, until its lease tells the command. */
+#include "proposal_rules.h"
+
+#include "plan_keys.h"
+
+enum { ERRORS_MS = 15 * 1000 }; /* several elections */
+
+static json_t *proposed_key(struct bytes key)
+{
+    _cleanup_strbuf_ struct strbuf all = {0};
+
+    strbuf_append_str(&all, PLAN_VALUES);
+    strbuf_append_bytes(&all, key);
+    return v3_from_bytes(strbuf_bytes(&all));
+}
+
+json_t *proposed_values_read(int64_t plan, struct bytes start, struct bytes end)
+{
+    return json_pack("{s:{s:o, s:o, s:o}}", "request_range", "key", proposed_key(start),
+        "range_end", proposed_key(end), "min_mod_revision", v3_from_int(plan));
+}
+
+enum proposed_origin proposed_value_origin(int64_t plan, const json_t *kv)
+{
+    if (v3_int(kv, "create_revision") > plan) {
+        return PROPOSED_BY_STRANGER;
+    }
+    return v3_int(kv, "mod_revision") == plan ? PROPOSED_BY_PLAN : PROPOSED_AND_CHANGED;
+}
+
+enum read_remedy read_errors_add(struct read_errors *e, enum read_failure failure, uint64_t now_ms)
+{
+    if (failure == READ_DENIED) {
+        return READ_AS_BROKEN_HOST;
+    }
+    if (failure == READ_NO_CONTACT) {
+        return READ_AGAIN;
+    }
+    if (e->first_ms == 0) {
+        e->first_ms = now_ms;
+    }
+    return now_ms - e->first_ms < ERRORS_MS ? READ_AGAIN : READ_FAILS_PLAN;
+}

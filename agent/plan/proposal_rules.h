@@ -1,0 +1,31 @@
+/* How a host reads the proposed values of a plan, and what it does about the store's errors. No
+ * I/O: proposal.c does the reads on a host, and tests/fleet in a simulation. */
+#ifndef DECREE_AGENT_PROPOSAL_RULES_H
+#define DECREE_AGENT_PROPOSAL_RULES_H
+
+#include "site_read.h"
+
+/* An operation for a txn, the caller's. It reads what the plan proposes for [start, end). */
+json_t *proposed_values_read(int64_t plan, struct bytes start, struct bytes end);
+
+enum proposed_origin {
+    PROPOSED_BY_PLAN,
+    PROPOSED_BY_STRANGER, /* a key that was added later, and is ignored */
+    PROPOSED_AND_CHANGED, /* the plan's value is lost */
+};
+/* kv: a pair from the reply to that read. */
+enum proposed_origin proposed_value_origin(int64_t plan, const json_t *kv);
+
+/* Begin with {0}. */
+struct read_errors {
+    uint64_t first_ms; /* 0: the store has answered with none */
+};
+
+enum read_remedy {
+    READ_AGAIN,
+    READ_AS_BROKEN_HOST, /* the host ends the read, and the apply may go on without it */
+    READ_FAILS_PLAN,
+};
+enum read_remedy read_errors_add(struct read_errors *e, enum read_failure failure, uint64_t now_ms);
+
+#endif
