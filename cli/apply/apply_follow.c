@@ -51,6 +51,16 @@ static bool is_mute(const struct apply *a, const char *name, const struct apply_
     return !asked->is_working && !asked->is_old;
 }
 
+static bool is_held_by_any_host(const struct apply *a)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (apply_host_changes(h) && h->turn.state == TURN_HOLDING) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* record may be NULL. */
 static struct texts refused_services(struct apply *a, const struct host_record *record)
 {
@@ -218,6 +228,7 @@ struct followed apply_follow(struct apply *a)
     hosts = list_hosts(a, &arrival.n_site_hosts);
     arrival.site_hosts = hosts;
     arrival.version = result->version;
+    arrival.is_untested = result->is_written && !is_held_by_any_host(a);
     arrival.signer = result->is_written ? a->record.signer : NULL;
     result->signer = arrival.signer;
     describe_change(a, &arrival);

@@ -92,6 +92,9 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
         .state = answer->state,
         .output = output};
 
+    if (result == RESULT_GOING_BACK && a->commit.is_unsure) {
+        return; /* if the version is written, the host keeps it */
+    }
     if (result == RESULT_BACK && row.service[0] == '\0') { /* the command knows why */
         row.reason = "";
     }
@@ -320,6 +323,16 @@ static void look_at_gate(struct shell *s)
     coordinator_gate_ended(&a->turns, status == 0);
 }
 
+/* The end of an answer may have hidden a refusal, and a compaction may have hidden both. */
+static void take_hidden_losses(struct apply *a)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (json_object_get(a->plan.answering, h->candidate.host) == NULL) {
+            coordinator_take_loss(&a->turns, h, clock_boot_ms());
+        }
+    }
+}
+
 /* Waits for the next answers, until the deadline. */
 static int take_answers(struct shell *s, uint64_t deadline_ms)
 {
@@ -328,6 +341,9 @@ static int take_answers(struct shell *s, uint64_t deadline_ms)
 
     v3_for_each (event, events) {
         take_event(s, event);
+    }
+    if (s->a->plan.answering != NULL) {
+        take_hidden_losses(s->a);
     }
     return r;
 }

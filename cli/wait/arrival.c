@@ -294,6 +294,11 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
         (void)printf("The change concerns no host.\n");
         return;
     }
+    if (w->a->is_untested && all->counts[ARRIVAL_ARRIVED] == 0) {
+        colour_print_state(stdout, BYTES_LITERAL("untested"));
+        (void)printf(
+            " version %" PRId64 " is stored, but no running host has taken it\n", w->a->version);
+    }
     (void)printf("%s %" PRId64 " is live on %zu of %zu host%s",
         w->a->version != 0 ? "Version" : "Revision",
         w->a->version != 0 ? w->a->version : all->change->revision, all->counts[ARRIVAL_ARRIVED],

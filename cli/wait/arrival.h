@@ -18,6 +18,7 @@ struct arrival {
     const char *signer;  /* of that version, or NULL */
     uint64_t timeout_ms; /* 0: the hosts are judged as they are */
     bool is_wanted, is_strict;
+    bool is_untested; /* the version is new, and no host has tested it before its write */
 
     /* Found. */
     enum outcome outcome;
