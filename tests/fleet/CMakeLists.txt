@@ -1,7 +1,8 @@
 # The simulator for fleets (fleet.h and apply_sim.h).
 decree_library(fleet_model
     SOURCES apply_sim_command.c apply_sim_hold.c apply_sim_host.c apply_sim_judge.c apply_sim_service.c
-        apply_sim_world.c fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c fleet_world.c
+        apply_sim_store.c apply_sim_world.c fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c
+        fleet_world.c late_writer.c
     LIBS decree_agent m)
 target_include_directories(decree_fleet_model PRIVATE ../sim)
 decree_executable(fleet_sim SOURCES $<TARGET_OBJECTS:decree_fleet_model> LIBS decree_agent m)
@@ -23,7 +24,7 @@ function(planted_source name file edit)
         DEPENDS ${source} VERBATIM)
 endfunction()
 
-# The simulator must find such a bug. A further argument is the first seed.
+# The simulator must find such a bug. Further arguments go to fleet_sim.
 function(planted_bug name promise file edit)
     planted_source(${name} ${file} "${edit}")
     add_executable(fleet_${name} EXCLUDE_FROM_ALL ${name}.c $<TARGET_OBJECTS:decree_fleet_model>)
@@ -71,3 +72,11 @@ planted_bug(witnesses_are_not_asked_again write fleet/coordinator.c "s/c->is_con
 planted_bug(bake_ends_at_once bake fleet/coordinator.c "s/if (now_ms < w->ends_ms) {/if (false) {/")
 planted_bug(paused_host_takes_its_turn pause fleet/participant.c "s/if (f->is_paused) {/if (false) {/")
 planted_bug(silence_is_consent consent fleet/turnout.c "s/2 . (g->n_mute/(g->n_mute/")
+
+# The fence stays where it is. Each simulator must find that by itself.
+set(fence_stays "s/f->is_doubted = true/f->is_doubted = false/")
+planted_bug(late_copy_stops_a_put "(progress|harm)" client/fence.c "${fence_stays}" 1 puts)
+planted_bug(late_copy_stalls_an_apply veto client/fence.c "${fence_stays}" 1 applies)
+planted_bug(late_copy_restores_a_pass write client/fence.c "${fence_stays}" 711 applies)
+planted_bug(proposal_is_read_from_history veto agent/plan/proposal_rules.c "s/min_mod_revision/revision/")
+planted_bug(error_of_the_store_skips_a_host skip agent/plan/proposal_rules.c "s/: READ_FAILS_PLAN/: READ_AS_BROKEN_HOST/")

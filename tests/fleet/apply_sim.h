@@ -5,14 +5,16 @@
  *
  * apply_sim_service.c has the services and the shell of their cycles, apply_sim_hold.c the shell of
  * their holds, apply_sim_host.c that of the participant, apply_sim_command.c that of the
- * coordinator, and apply_sim_world.c the seed. */
+ * coordinator, apply_sim_store.c the store's troubles, and apply_sim_world.c the seed. */
 #ifndef DECREE_TESTS_APPLY_SIM_H
 #define DECREE_TESTS_APPLY_SIM_H
 
 #include "chance.h"
 #include "coordinator.h"
 #include "late_rules.h"
+#include "late_writer.h"
 #include "leftovers.h"
+#include "proposal_rules.h"
 
 enum {
     SIM_HOSTS_MAX = 12,
@@ -20,6 +22,7 @@ enum {
     SIM_SERVICES = 2,
     SIM_ZONES = 3,
     SIM_EVENTS_MAX = 4096,
+    SIM_COPIES_MAX = 64,
     SIM_TICK_MS = 50,
     SIM_VERIFY_MS = 3000,
     SIM_PLAN = 100, /* its number, and the revision of the values before any put */
@@ -101,7 +104,9 @@ struct sim_agent {
     enum apply_fate fate;
     uint64_t renewed_ms;
     bool is_reading, is_read, is_watching, is_late;
-    unsigned backend; /* as far as it knows */
+    struct read_errors errors;
+    enum changes_state trouble; /* after it has given the read up */
+    unsigned backend;           /* as far as it knows */
     enum hold_goal goal;
     const char *failed_service;
     struct monitor connection;
@@ -116,6 +121,7 @@ struct sim_host {
     struct sim_service services[SIM_SERVICES];
     struct sim_agent agent;
     struct sim_keys keys;
+    struct late_writer writer;
     uint64_t away_until_ms; /* its agent does not run */
     uint64_t cut_until_ms;
     bool is_paused;
@@ -146,7 +152,29 @@ struct sim_command {
     size_t n_events, n_seen;
     uint64_t gate_ends_ms; /* 0: no gate runs */
     bool is_killed, has_ended;
+    struct late_writer writer;
     struct arena memory;
+};
+
+/* An abandoned write on its way: the call of a host, or its answer. */
+struct sim_copy {
+    struct sim_host *host;
+    bool is_call;
+    struct host_call call;
+    struct call_answer answer;
+    struct fence_attempt attempt;
+    uint64_t due_ms;
+};
+
+struct sim_store {
+    struct chance chance;
+    bool delays_writes, compacts;
+    struct sim_copy copies[SIM_COPIES_MAX];
+    size_t n_copies;
+    int64_t compacted_revision;
+    const struct sim_host *erring_host; /* its reads get errors; or NULL */
+    bool errs_for_ever;
+    uint64_t errors_end_ms;
 };
 
 /* Over all seeds: a run without these events has tested nothing. */
@@ -155,6 +183,7 @@ struct apply_totals {
     unsigned killed, outdated, lost, stopped_in_bake, paused;
     unsigned refreshed, drained, restarted, resumed, late, failed_late;
     unsigned slow_rollbacks, started_after_failure;
+    unsigned fenced_copies, compacted_answers, failed_reads;
 };
 
 /* What the seed has chosen, apart from the hosts. */
@@ -185,6 +214,7 @@ struct sim {
     struct sim_host hosts[SIM_HOSTS_MAX];
     unsigned n_hosts;
     struct sim_command command;
+    struct sim_store store;
     uint64_t plan_ends_ms;
     bool is_written;
     int64_t revision;
@@ -228,6 +258,7 @@ void sim_holds_finish(struct sim *sim, struct sim_host *h);
 _printf_(2, 3) void sim_trace(const struct sim *sim, const char *format, ...);
 _printf_(2, 3) void sim_violate(struct sim *sim, const char *format, ...);
 void sim_judge_reload(struct sim *sim, const struct sim_host *h, const struct sim_service *s);
+void sim_judge_result(struct sim *sim, const struct sim_host *h, enum turn_result result);
 void sim_judge_tick(struct sim *sim);
 void sim_judge_write(struct sim *sim);
 void sim_judge_end(struct sim *sim);
@@ -244,6 +275,18 @@ void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms);
 void sim_command_start(struct sim *sim);
 void sim_command_tick(struct sim *sim);
 void sim_command_end(struct sim *sim);
+
+/* ---- apply_sim_store.c ---- */
+
+void sim_store_start(struct sim *sim);
+void sim_store_tick(struct sim *sim);
+/* Call it before each write. True: the writer has got no reply, and the copy arrives later. */
+bool sim_store_delays(struct sim *sim, struct late_writer *writer, struct sim_copy copy);
+/* answer: NULL for the end of its lease. */
+void sim_store_add_event(
+    struct sim *sim, const struct sim_host *h, const struct call_answer *answer);
+/* Whether the host's read of the proposal gets an error now. */
+bool sim_store_rejects_read(const struct sim *sim, const struct sim_host *h);
 
 /* ---- apply_sim_world.c ---- */
 

@@ -49,6 +49,7 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
 
     sim_trace(sim, "command: %s is %s %s", h->candidate.host, turn_result_names[result],
         cause != NULL ? cause : "");
+    sim_judge_result(sim, &sim->hosts[h - sim->command.table], result);
     sim->totals->lost += result == RESULT_LOST;
 }
 
@@ -112,7 +113,13 @@ static void set_calls(struct sim *sim, struct host_list list, bool has_call)
     for (size_t i = 0; i < list.n; i++) {
         const struct host_call *call = &list.hosts[i]->turn.call;
         struct sim_host *h = &sim->hosts[list.hosts[i] - sim->command.table];
+        const struct sim_copy copy = {h, .is_call = true, .call = *call};
 
+        if (has_call) {
+            while (sim_store_delays(sim, &sim->command.writer, copy)) {}
+        } else {
+            late_writer_send(&sim->command.writer);
+        }
         sim_trace(sim, "command: %s %s, role %d, round %d%s", has_call ? "calls" : "withdraws",
             h->name, call->role, (int)call->round, call->is_called_off ? ", off" : "");
         h->keys.has_call = has_call;

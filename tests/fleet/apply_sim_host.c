@@ -6,24 +6,15 @@ enum { STORE_TIMEOUT_MS = 10 * 1000, REACH_PERMILLE = 500 };
 
 /* ---- the store ---- */
 
-static void add_event(struct sim *sim, const struct sim_host *h, const struct call_answer *answer)
-{
-    struct sim_command *c = &sim->command;
-
-    decree_assert(c->n_events < SIM_EVENTS_MAX);
-    c->events[c->n_events++] = (struct sim_event){.host = (unsigned)(h - sim->hosts),
-        .is_loss = answer == NULL,
-        .answer = answer != NULL ? *answer : (struct call_answer){0}};
-}
-
 static void put_answer(struct sim *sim, struct sim_host *h, struct call_answer answer)
 {
     answer.plan = SIM_PLAN;
     answer.turn = h->agent.call.turn;
+    while (sim_store_delays(sim, &h->writer, (struct sim_copy){h, .answer = answer})) {}
     sim_trace(sim, "%s answers %s", h->name, call_result_names[answer.result]);
     sim->totals->outdated += answer.result == CALL_OUTDATED;
     h->keys.has_answer = true;
-    add_event(sim, h, &answer);
+    sim_store_add_event(sim, h, &answer);
 }
 
 static uint64_t lease_ms(const struct sim_host *h)
@@ -35,7 +26,7 @@ static void expire_lease(struct sim *sim, struct sim_host *h)
 {
     if (h->keys.has_answer && sim->now_ms - h->keys.renewed_ms >= lease_ms(h)) {
         h->keys.has_answer = false;
-        add_event(sim, h, NULL);
+        sim_store_add_event(sim, h, NULL);
     }
 }
 
@@ -45,6 +36,8 @@ static void begin_turn(struct sim_agent *a, const struct host_call *call)
     a->call = *call;
     a->fate = FATE_OPEN;
     a->is_reading = a->is_read = false;
+    a->errors = (struct read_errors){0};
+    a->trouble = CHANGES_NONE;
     a->failed_service = NULL;
 }
 
@@ -99,6 +92,25 @@ static void claim(struct sim *sim, struct sim_host *h)
     put_answer(sim, h, (struct call_answer){.result = CALL_CLAIMED, .service = ""});
 }
 
+static void read_proposal(struct sim *sim, struct sim_host *h)
+{
+    struct sim_agent *a = &h->agent;
+    const bool has_proposal = a->call.role != CALL_WITNESS && !a->call.is_restart;
+    enum read_remedy remedy;
+
+    if (!has_proposal || !sim_store_rejects_read(sim, h)) {
+        a->is_read = true;
+        h->has_put = sim->revision > SIM_PLAN;
+        return;
+    }
+    remedy = read_errors_add(&a->errors, READ_STORE_ERROR, sim->now_ms);
+    if (remedy != READ_AGAIN) {
+        sim->totals->failed_reads++;
+        a->is_reading = false;
+        a->trouble = remedy == READ_FAILS_PLAN ? CHANGES_FAILED : CHANGES_UNFIT;
+    }
+}
+
 static void reach_store(struct sim *sim, struct sim_host *h)
 {
     struct sim_agent *a = &h->agent;
@@ -132,8 +144,7 @@ static void reach_store(struct sim *sim, struct sim_host *h)
         a->call.is_called_off = h->keys.call.is_called_off;
     }
     if (a->is_reading && !a->is_read) {
-        a->is_read = true;
-        h->has_put = sim->revision > SIM_PLAN;
+        read_proposal(sim, h);
     }
 }
 
@@ -241,6 +252,8 @@ static void begin_end(struct sim *sim, struct sim_host *h, enum hold_goal goal)
 
     sim_trace(sim, "%s ends its turn with goal %d", h->name, goal);
     a->goal = goal;
+    a->is_reading = false;
+    a->trouble = CHANGES_NONE;
     a->is_watching = false;
     monitor_deinit(&a->connection);
     a->connection = (struct monitor){0};
@@ -321,7 +334,7 @@ static enum participant_work step(struct sim *sim, struct sim_host *h)
         .is_read = a->is_read,
         .put_revision = SIM_PLAN + h->has_put,
         .is_at_rest = a->is_watching,
-        .changes = changes,
+        .changes = MAX(changes, a->trouble),
         .health = health,
         .settle_ms = sim->scene.settle_ms,
         .has_version = true};
@@ -374,6 +387,7 @@ static void start_agent(struct sim *sim, struct sim_host *h)
 
     h->left_call = (struct host_call){0};
     h->away_until_ms = 0;
+    late_writer_start(&h->writer);
     for (unsigned i = 0; i < h->n_services; i++) {
         cycle_init(&h->services[i].runner.cycle, chance_next(&sim->chance));
         if (!texts_have(left.services, sim_service_names[i])) {

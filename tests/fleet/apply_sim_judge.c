@@ -5,6 +5,7 @@
  * - write: At the write, each host that the command counts has the version, and no more hosts have
  *   failed than max_failures allows. No fault is overlooked that a test could have shown.
  * - consent: No version is written unless half of the hosts of each group have taken part.
+ * - skip: No healthy host is skipped, whatever the store compacts or answers.
  * - harm: A fault that each host would meet harms one host of a kind, also if a put brings it.
  * - veto: A good version reaches all healthy hosts, whatever was broken before.
  * - pace: Restarts never take a whole group down, also when the command is killed.
@@ -108,6 +109,16 @@ void sim_judge_reload(struct sim *sim, const struct sim_host *h, const struct si
     }
     if (h->is_spared && !sim->command.has_ended && sim->command.machine.stop == APPLY_GOES_ON) {
         sim_violate(sim, "restart: %s restarts together with its agent", h->name);
+    }
+}
+
+void sim_judge_result(struct sim *sim, const struct sim_host *h, enum turn_result result)
+{
+    const bool is_skipped = result == RESULT_SKIPPED || result == RESULT_BROKEN;
+
+    if (is_skipped && sim_changes(h) && was_healthy(h) && !has_trouble(sim) &&
+        !sim->scene.has_fault) {
+        sim_violate(sim, "skip: %s is skipped, although it is healthy", h->name);
     }
 }
 
@@ -246,6 +257,8 @@ static void judge_holder(struct sim *sim, const struct sim_host *h)
     }
     if (h->agent.machine.state == PARTICIPANT_RETURNING || !has_all_files(h, true)) {
         sim_violate(sim, "write: %s does not hold the version", h->name);
+    } else if (h->agent.machine.result != CALL_PASSED) {
+        sim_violate(sim, "write: %s has taken its pass back", h->name);
     } else if (is_long_dead(sim, h) || (h->is_shut_in && sim_changes(h))) {
         sim_violate(sim, "write: %s has failed unnoticed", h->name);
     }
@@ -326,6 +339,9 @@ void sim_judge_write(struct sim *sim)
 static bool must_succeed(struct sim *sim)
 {
     if (sim->scene.has_fault || sim->scene.gate_says_no || sim->command.is_killed) {
+        return false;
+    }
+    if (sim->store.errs_for_ever) {
         return false;
     }
     sim_for_each_host (h, sim) {

@@ -280,9 +280,11 @@ bool apply_sim_run(uint64_t seed, bool is_traced, struct apply_totals *counts)
     sim->plan_ends_ms = SIM_NEVER;
     sim->revision = SIM_PLAN;
     make_scene(sim);
+    sim_store_start(sim);
     sim_command_start(sim);
     for (; !is_at_rest(sim) && !sim->has_failed; sim->now_ms += SIM_TICK_MS) {
         happen(sim);
+        sim_store_tick(sim);
         sim_command_tick(sim);
         sim_for_each_host (h, sim) {
             sim_host_tick(sim, h);

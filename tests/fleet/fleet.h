@@ -18,6 +18,7 @@
 
 #include "chance.h"
 #include "cycle.h"
+#include "late_writer.h"
 
 enum {
     HOSTS_MAX = 50,
@@ -87,7 +88,14 @@ struct turns {
     uint64_t waits_since_ms, free_since_ms, verdict_at_ms;
 };
 
-enum alarm { ALARM_NEWS, ALARM_WORK, ALARM_TIMER, ALARM_RECHECK, ALARM_TURNS, ALARMS };
+/* A step, with the conditions of its txn. */
+struct turn_write {
+    struct rollout_step step;
+    unsigned group;
+    int64_t view_revision, record_revision;
+};
+
+enum alarm { ALARM_NEWS, ALARM_WORK, ALARM_TIMER, ALARM_RECHECK, ALARM_TURNS, ALARM_COPY, ALARMS };
 
 struct host {
     unsigned number;
@@ -97,6 +105,9 @@ struct host {
     unsigned unread, overridden;            /* bits of shared keys, by its own keys */
     struct machine machine;
     struct turns turns;
+    struct late_writer writer;
+    struct turn_write copy; /* an abandoned write, which arrives with ALARM_COPY */
+    struct fence_attempt copy_attempt;
 
     struct cycle cycle;
     bool has_kept_templates;
@@ -108,7 +119,8 @@ struct host {
 
 struct world {
     uint64_t seed, now_ms;
-    struct chance chance;
+    struct chance chance, network;
+    bool delays_writes;
     bool is_traced, has_failed;
     bool has_own_keys;
     bool ends_hosts; /* a deadly mistake takes the whole host along */
@@ -129,7 +141,7 @@ struct world {
 
 /* Over all seeds: a run without these events has tested nothing. */
 struct totals {
-    uint64_t steps, taken, harmed, second_victims, holds, pasts, unhealthy, versions;
+    uint64_t steps, taken, harmed, second_victims, holds, pasts, unhealthy, versions, fenced_copies;
 };
 extern struct totals totals;
 
@@ -143,8 +155,9 @@ void store_put_version(struct world *w, unsigned mask, const uint8_t values[KEYS
 /* NULL if the revision is compacted. */
 struct inputs *store_inputs(const struct world *w, const struct host *h, int64_t revision);
 void store_read(const struct world *w, struct host *h);
-/* As rollout_txn_make. Returns whether the conditions have held. */
+/* As rollout_txn_make. Returns whether the conditions have held. Some writes are sent twice. */
 bool store_write(struct world *w, struct host *h, const struct rollout_step *s);
+void store_deliver_copy(struct world *w, struct host *h);
 void store_drop_keys(struct world *w, const struct host *h);
 void store_order(struct world *w, unsigned group, enum rollout_order order);
 

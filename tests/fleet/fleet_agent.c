@@ -67,6 +67,7 @@ void host_start(struct world *w, struct host *h)
     h->lease_end_ms = NEVER;
     h->frozen_until_ms = 0;
     clear_alarms(h);
+    late_writer_start(&h->writer);
     cycle_init(&h->cycle, chance_next(&w->chance));
     configure(w, h, h->machine.kept);
     host_tell(w, h, 1);
@@ -182,6 +183,9 @@ static bool event_of(struct world *w, struct host *h, enum alarm alarm, struct c
         *ret = (struct cycle_event){
             .kind = EVENT_RECHECKED, .ok = machine_serves(w, &h->machine), .reason.cause = "down"};
         break;
+    case ALARM_COPY:
+        store_deliver_copy(w, h);
+        return false;
     default:
         return turns_step(w, h, ret);
     }

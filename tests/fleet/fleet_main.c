@@ -1,6 +1,6 @@
-/* fleet_sim SEEDS [FIRST]: runs so many seeds, up to the first failure. Each seed makes a fleet
- * that gets puts (fleet.h), and a fleet that gets an apply (apply_sim.h). A single seed prints each
- * event. */
+/* fleet_sim SEEDS [FIRST [puts|applies]]: runs so many seeds, up to the first failure. Each seed
+ * makes a fleet that gets puts (fleet.h), and a fleet that gets an apply (apply_sim.h). The last
+ * word chooses one of them. A single seed prints each event. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -29,6 +29,9 @@ static void print_totals(const struct apply_totals *t)
         t->refreshed, t->drained, t->resumed, t->late, t->failed_late, t->restarted);
     (void)printf("units: %u rollbacks with a stop, %u starts after a failed write\n",
         t->slow_rollbacks, t->started_after_failure);
+    (void)printf("store: %" PRIu64 " late copies turned back in puts and %u in applies, %u answers "
+                 "hidden by a compaction, %u reads given up\n",
+        totals.fenced_copies, t->fenced_copies, t->compacted_answers, t->failed_reads);
 }
 
 static bool has_all_events(const struct apply_totals *t)
@@ -37,7 +40,8 @@ static bool has_all_events(const struct apply_totals *t)
         totals.versions, t->written, t->partial, t->stopped_by_canary, t->stopped_by_follower,
         t->stopped_by_witness, t->killed, t->outdated, t->lost, t->paused, t->stopped_in_bake,
         t->refreshed, t->drained, t->resumed, t->late, t->failed_late, t->restarted,
-        t->slow_rollbacks};
+        t->slow_rollbacks, totals.fenced_copies, t->fenced_copies, t->compacted_answers,
+        t->failed_reads};
 
     for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
         if (counts[i] == 0) {
@@ -51,19 +55,29 @@ int main(int argc, char **argv)
 {
     uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : 1;
+    const char *only = argc > 3 ? argv[3] : "";
     uint64_t n = 0, n_failed = 0;
     struct apply_totals applies = {0};
 
     if (count == 0) {
-        (void)fputs("usage: fleet_sim SEEDS [FIRST]; with 1 seed it prints each event\n", stderr);
+        (void)fputs(
+            "usage: fleet_sim SEEDS [FIRST [puts|applies]]; with 1 seed it prints each event\n",
+            stderr);
         return 2;
     }
     log_set_level(LOG_LEVEL_ERROR);
     for (; n < count && n_failed == 0; n++) {
-        n_failed += !world_run(first + n, count == 1);
-        n_failed += !apply_sim_run(first + n, count == 1, &applies);
+        if (strcmp(only, "applies") != 0) {
+            n_failed += !world_run(first + n, count == 1);
+        }
+        if (strcmp(only, "puts") != 0) {
+            n_failed += !apply_sim_run(first + n, count == 1, &applies);
+        }
     }
     (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations\n", n, n_failed);
     print_totals(&applies);
-    return n_failed > 0 || (n >= SEEDS_FOR_ALL_EVENTS && !has_all_events(&applies));
+    if (n_failed > 0) {
+        return 1;
+    }
+    return n >= SEEDS_FOR_ALL_EVENTS && only[0] == '\0' && !has_all_events(&applies);
 }

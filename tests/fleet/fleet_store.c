@@ -109,20 +109,21 @@ static void write_record(struct world *w, struct group *g, const struct rollout_
     }
 }
 
-bool store_write(struct world *w, struct host *h, const struct rollout_step *s)
+static bool carry_out(struct world *w, const struct host *h, const struct turn_write *write)
 {
-    struct group *g = &w->groups[h->group];
-    bool is_unchanged = g->record.mod_revision == h->turns.view.record.mod_revision;
+    const struct rollout_step *s = &write->step;
+    struct group *g = &w->groups[write->group];
+    bool is_unchanged = g->record.mod_revision == write->record_revision;
 
     for (unsigned i = 0; i < w->n_hosts; i++) {
-        is_unchanged = is_unchanged &&
-            (!g->keys[i].has_slot || g->slot_revisions[i] <= h->turns.view_revision);
+        is_unchanged =
+            is_unchanged && (!g->keys[i].has_slot || g->slot_revisions[i] <= write->view_revision);
     }
     if (!is_unchanged && (s->writes_record || s->keys.has_slot)) {
         return false;
     }
     w->revision++;
-    trace(w, "h%u in group %u: listed %d, queued %d, slot %d", h->number, h->group,
+    trace(w, "h%u in group %u: listed %d, queued %d, slot %d", h->number, write->group,
         s->keys.is_listed, s->keys.is_queued, s->keys.has_slot);
     if (!g->keys[h->number].has_slot) {
         g->slot_revisions[h->number] = w->revision;
@@ -131,8 +132,34 @@ bool store_write(struct world *w, struct host *h, const struct rollout_step *s)
     if (s->writes_record) {
         write_record(w, g, &s->record);
     }
-    announce(w, h->group);
+    announce(w, write->group);
     return true;
+}
+
+bool store_write(struct world *w, struct host *h, const struct rollout_step *s)
+{
+    enum { ABANDON_PERMILLE = 200 };
+    const struct turn_write write = {
+        *s, h->group, h->turns.view_revision, h->turns.view.record.mod_revision};
+    const bool has_copy = h->alarms_ms[ALARM_COPY] != NEVER;
+
+    if (w->delays_writes && !has_copy && chance_permille(&w->network, ABANDON_PERMILLE)) {
+        h->copy = write;
+        h->copy_attempt = late_writer_abandon(&h->writer);
+        h->alarms_ms[ALARM_COPY] = w->now_ms + chance_below(&w->network, LATE_COPY_MS_MAX);
+    }
+    late_writer_send(&h->writer);
+    return carry_out(w, h, &write);
+}
+
+void store_deliver_copy(struct world *w, struct host *h)
+{
+    if (late_writer_lets_land(&h->writer, h->copy_attempt)) {
+        trace(w, "a late write of h%u lands", h->number);
+        (void)carry_out(w, h, &h->copy);
+    } else {
+        totals.fenced_copies++;
+    }
 }
 
 void store_drop_keys(struct world *w, const struct host *h)

@@ -407,6 +407,8 @@ bool world_run(uint64_t seed, bool is_traced)
 
     w->seed = seed;
     w->chance = chance_of(seed, 0);
+    w->network = chance_of(seed, 3);
+    w->delays_writes = chance_below(&w->network, 2) == 0;
     w->is_traced = is_traced;
     w->policy = policies[below(w, ARRAY_SIZE(policies))];
     w->now_ms = 1; /* 0 is no time */
