@@ -70,3 +70,9 @@ set(on_etcd etcd_sites.OptIn etcd_sites.Commands etcd_sites.Refusals etcd_sites.
 decree_python_test(integration/etcd_sites "${on_etcd}")
 decree_python_test(integration/etcd_sites_3_5 "${on_etcd};etcd_sites.Limits" LONG TIMEOUT 900 ENV DECREE_TEST_ETCD=3.5)
 decree_python_test(integration/etcd_sites_previous etcd_sites.OldAgents LONG TIMEOUT 3600) # builds the release
+foreach(part Compactions LateCopies LastLines)
+    string(TOLOWER ${part} name)
+    decree_python_test(integration/store_faults_${name} store_faults.${part})
+endforeach()
+decree_python_test(integration/store_faults_etcd store_faults.OnEtcd LONG)
+decree_python_test(integration/store_faults_previous store_faults.PreviousRelease LONG TIMEOUT 3600) # builds the release

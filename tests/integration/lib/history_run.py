@@ -158,6 +158,10 @@ class Run:
             assert reloads == [host.n_reloads() for host in self.running()], "a new name has caused a reload"
         assert not self.lab.report("--prune", *flags)["written"], "the same apply again has written a version"
 
+    def apply_while_compacting(self, edits, *flags):
+        with self.lab.compacting():
+            self.apply(edits, *flags)
+
     def bad_apply(self, edits, fault):
         before = [(host.files(), host.modes()) for host in self.running()]
         self.write(self.site.edited(edits), POISON[fault])

@@ -102,7 +102,7 @@ class Generator:
         paths = sorted(path for s in self.sites[-1].sections.values() for path in s.paths())
         flag = self.pick(["", "", "", " --remove-files", " --remove-files", " --keep-files", " --write-first"])
         steps = {
-            "apply": lambda: f"apply{flag}: {self.edits()}",
+            "apply": lambda: f"{'apply' if n % 5 else 'apply_while_compacting'}{flag}: {self.edits()}",
             "bad": lambda: f"bad_apply {self.pick(['check', 'verify', 'gate', 'gate'])}: {self.edits(stays=False)}",
             "crash": lambda: f"crash_in_apply {host} {self.chance.randrange(1, 12)}: {self.edits()}",
             "revert": self.revert,

@@ -45,6 +45,7 @@ class FlakyLink(LongLink):
     def __init__(self, target_port):
         self.sent = self.received = 0
         self.replies_left = -1  # the reply after so many is lost
+        self.loses_all_after = lambda: False  # is asked before each reply
         super().__init__(target_port, 0)
 
     def pump(self, source, sink):
@@ -52,6 +53,9 @@ class FlakyLink(LongLink):
             is_reply = source.getpeername()[1] == self.target_port
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(65536):
+                if is_reply and self.loses_all_after():
+                    self.cut()
+                    break
                 if is_reply:
                     self.received += len(data)
                     self.replies_left -= 1

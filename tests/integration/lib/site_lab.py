@@ -9,8 +9,9 @@ import pty
 import shutil
 import ssl
 import subprocess
+import threading
 
-from cluster import decree, end_process, environment, program, until
+from cluster import NO_ANSWER, b64, decree, end_process, environment, program, until
 from secure_lab import Agent, Lab, flags, read
 from site_folder import write_files
 
@@ -92,10 +93,10 @@ class SiteLab(Lab):
         self.cleanups.callback(end_process, process)
         return process
 
-    def asking(self):
+    def asking(self, *words):
         """Runs an apply up to its question. Returns a function that answers, and gives output and exit code."""
         ours, theirs = pty.openpty()
-        process, told = self.start_apply(stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT), b""
+        process, told = self.start_apply(*words, stdin=theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT), b""
         os.close(theirs)
         self.cleanups.callback(os.close, ours)
         while b"[y/N]" not in told:
@@ -138,6 +139,27 @@ class SiteLab(Lab):
 
     def versions(self):
         return [v["version"] for v in json.loads(self.root("site", "log", "-o", "json"))["versions"]]
+
+    def compact(self):
+        """Drops the whole history. That may have happened already."""
+        with contextlib.suppress(*NO_ANSWER):
+            revision = self.store.call("/v3/kv/range", {"key": b64("/")})["header"]["revision"]
+            self.store.call("/v3/kv/compaction", {"revision": revision})
+
+    @contextlib.contextmanager
+    def compacting(self, pause_s=0.05):
+        ended = threading.Event()
+
+        def repeat():
+            while not ended.wait(pause_s):
+                self.compact()
+        thread = threading.Thread(target=repeat)
+        thread.start()
+        try:
+            yield
+        finally:
+            ended.set()
+            thread.join()
 
     def metrics(self):
         member = self.store
