@@ -102,7 +102,7 @@ class Compactions(FaultCase):
     def test_a_host_that_cannot_read_the_proposal_fails_the_apply(self):
         self.lab.write({"web/templates/app": "v2\n" * 100_000, "site.conf": "large_files = yes\n"})
         process = self.hold_before_new_agent()
-        for key in re.findall(r"\S*/piece/\S*", self.lab.root("get", "--prefix", "--keys-only", "_decree/")):
+        for key in re.findall(r"\S*/pieces?/\S*", self.lab.root("get", "--prefix", "--keys-only", "_decree/")):
             self.lab.root("del", key)
         self.expect_end(process, REFUSED, "failed +b: .*cannot read the proposal from the store: ")
         self.assertEqual(self.lab.files(), ["v1 one"] * 2)
