@@ -107,7 +107,7 @@ class OutageFleet(SiteLab):
         return json.loads(self.value(f"_decree/plan/answers/{host.name}") or "{}").get("result")
 
     def states(self):
-        return [h["state"] for h in json.loads(self.root("hosts", "-o", "json"))["hosts"] if h["host"].startswith("web")]
+        return [h["state"] for h in json.loads(self.store.attempt("hosts", "-o", "json").stdout)["hosts"] if h["host"].startswith("web")]
 
     def stall(self, host):
         return stalled(self.links, host.machine.address)
