@@ -572,7 +572,7 @@ static void take_answer(struct v3_request *r, json_t *answer)
 {
     struct fence_reply fenced;
 
-    if (r->fence != NULL && !fence_txn_read(answer, r->attempt, &fenced)) {
+    if (r->fence != NULL && !fence_txn_take(answer, r->attempt, &fenced)) {
         pass_on(r, UNSURE, "its reply does not fit the txn");
         return;
     }
@@ -581,7 +581,7 @@ static void take_answer(struct v3_request *r, json_t *answer)
         return;
     }
     finish(r,
-        (struct v3_reply){.body = fence_txn_unwrap(answer, r->attempt),
+        (struct v3_reply){.body = answer,
             .error = r->why.len > 0 ? strbuf_cstr(&r->why) : NULL,
             .answered = true});
 }

@@ -51,11 +51,11 @@ bool fence_end(struct fence *f, struct fence_attempt attempt, struct fence_reply
 
 /* ---- fence_txn.c ---- */
 
-/* The body of "/kv/txn" for an attempt to send `txn`; the caller's. */
+/* The body of "/kv/txn" for an attempt to send `txn`; the caller's. The failure branch of `txn`
+ * also runs when the fence turns the write back, so it may only read. */
 json_t *fence_txn_make(const struct fence *f, struct fence_attempt attempt, json_t *txn);
-/* Returns false if the body is no reply to such a request. */
-bool fence_txn_read(const json_t *body, struct fence_attempt attempt, struct fence_reply *ret);
-/* The reply to `txn` itself, once the write is done. It belongs to the body. */
-json_t *fence_txn_unwrap(json_t *body, struct fence_attempt attempt);
+/* Takes the fence's part out of the reply, which leaves the reply to `txn`. Returns false if the
+ * body is no reply to such a request. */
+bool fence_txn_take(json_t *body, struct fence_attempt attempt, struct fence_reply *ret);
 
 #endif

@@ -281,7 +281,7 @@ json_t *v3_from_int(int64_t v);
 json_t *v3_from_uint(uint64_t v);
 /* {"key", "range_end"}, the beginning of most requests. An empty end names a single key. */
 json_t *v3_keys(struct bytes start, struct bytes end);
-/* A compare of the last change of these keys. result: "EQUAL", "LESS" or "GREATER". */
+/* A compare of the last change of these keys. result: "EQUAL", "NOT_EQUAL", "LESS" or "GREATER". */
 json_t *v3_compare_mod(json_t *keys_consume, const char *result, int64_t revision);
 /* A compare of the lease of a key; 0 stands for no lease, and for no key. */
 json_t *v3_compare_lease(struct bytes key, int64_t lease);

@@ -24,7 +24,7 @@ struct entry {
     char *refusal;     /* owned; or NULL */
     char *farewell;    /* owned; NULL unless it is an instance on the writer's lease */
     bool is_leased;
-    bool is_written; /* since the writer cares for it */
+    int64_t written_revision; /* of the put of this value, on the current lease; 0: unknown */
     struct fence fence;
 };
 
@@ -86,6 +86,9 @@ static void on_lease(void *data, const struct v3_reply *reply)
     } else if (w->lease == 0) {
         w->lease = v3_int(reply->body, "ID");
         w->repeat_ms = 0;
+        list_for_each (it, &w->entries) {
+            list_entry(it, struct entry, link)->written_revision = 0;
+        }
     } else if (v3_int(result != NULL ? result : reply->body, "TTL") <= 0) {
         w->lease = 0;
     } else {
@@ -113,6 +116,13 @@ static void on_farewell_lease(void *data, const struct v3_reply *reply)
     w->farewell_lease = reply->outcome == V3_REFUSED ? -1 : v3_int(reply->body, "ID");
 }
 
+static bool has_guard_held(const json_t *reply)
+{
+    const json_t *response = json_array_get(json_object_get(reply, "responses"), 0);
+
+    return v3_bool(json_object_get(response, "response_txn"), "succeeded");
+}
+
 static void on_written(void *data, const struct v3_reply *reply)
 {
     struct catalog_writer *w = data;
@@ -121,7 +131,7 @@ static void on_written(void *data, const struct v3_reply *reply)
     struct v3_reply told = *reply;
 
     if (told.outcome == V3_OK) {
-        w->is_barred = w->guard.key != NULL && v3_bool(told.body, "succeeded");
+        w->is_barred = w->guard.key != NULL && has_guard_held(told.body);
     }
     if (told.outcome == V3_OK && w->is_barred) {
         told = (struct v3_reply){
@@ -136,7 +146,9 @@ static void on_written(void *data, const struct v3_reply *reply)
     if (w->is_barred) {
         (void)uv_timer_start(&w->timer, step, RENEW_MS / 2, RETRY_MS);
     }
-    e->is_written = e->is_written || told.outcome == V3_OK;
+    if (told.outcome == V3_OK && v3_bool(told.body, "succeeded") && list_empty(&e->queue_link)) {
+        e->written_revision = v3_revision(told.body);
+    }
     free(e->refusal);
     e->refusal = told.outcome == V3_REFUSED ? xasprintf("%s: %s", key, told.reason) : NULL;
     if (list_empty(&e->queue_link)) {
@@ -149,6 +161,21 @@ static void on_written(void *data, const struct v3_reply *reply)
         }
     }
     w->on_reply(w->data, told.outcome == V3_UNREACHABLE ? NULL : key, &told);
+}
+
+/* The first put always changes the key. A drain may have left a farewell on its way, which holds
+ * while the key is unchanged. */
+static json_t *unguarded_put(const struct catalog_writer *w, const struct entry *e)
+{
+    json_t *compares = json_array();
+
+    if (e->written_revision != 0) {
+        (void)json_array_append_new(compares,
+            v3_compare_mod(
+                v3_keys(bytes_str(e->key), (struct bytes){0}), "NOT_EQUAL", e->written_revision));
+    }
+    return json_pack("{s:o, s:[o]}", "compare", compares, "success",
+        v3_put_operation(bytes_str(e->key), bytes_str(e->value), e->is_leased ? w->lease : 0));
 }
 
 static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
@@ -167,12 +194,6 @@ static json_t *txn_of(const struct catalog_writer *w, const struct entry *e)
         return json_pack("{s:[o], s:[{s:{s:O}}]}", "compare", same_lease, "success",
             "request_delete_range", "key", key);
     }
-    /* A drain may have left a farewell on its way, which holds while the key is unchanged. */
-    if (is_instance(e) && !e->is_written) {
-        json_decref(same_lease);
-        return json_pack(
-            "{s:[o]}", "success", v3_put_operation(bytes_str(e->key), bytes_str(e->value), lease));
-    }
     return json_pack("{s:[o, {s:O, s:s, s:o}], s:[o]}", "compare", same_lease, "key", key, "target",
         "VALUE", "value", v3_from_bytes(bytes_str(e->value)), "failure",
         v3_put_operation(bytes_str(e->key), bytes_str(e->value), lease));
@@ -185,12 +206,17 @@ static json_t *differs(const char *key, const char *value)
         "VALUE", "result", "NOT_EQUAL", "value", v3_from_bytes(bytes_str(value)));
 }
 
-static json_t *guarded(const struct catalog_guard *g, json_t *txn_consume)
+/* A fenced txn may write only after a success, so the guard's txn is nested in another. */
+static json_t *request_of(const struct catalog_writer *w, const struct entry *e)
 {
-    return g->key == NULL
-        ? txn_consume
-        : json_pack("{s:[o, o], s:[{s:o}]}", "compare", differs(g->key, g->values[0]),
-              differs(g->key, g->values[1]), "failure", "request_txn", txn_consume);
+    const struct catalog_guard *g = &w->guard;
+
+    if (g->key == NULL) {
+        return e->value != NULL ? unguarded_put(w, e) : txn_of(w, e);
+    }
+    return json_pack("{s:[{s:{s:[o, o], s:[{s:o}]}}]}", "success", "request_txn", "compare",
+        differs(g->key, g->values[0]), differs(g->key, g->values[1]), "failure", "request_txn",
+        txn_of(w, e));
 }
 
 static void on_looked(void *data, const struct v3_reply *reply)
@@ -243,8 +269,7 @@ static void write_next(struct catalog_writer *w)
     }
     w->sent = e;
     list_del(&e->queue_link);
-    w->request =
-        v3_post_fenced(w->client, fence_of(w, e), guarded(&w->guard, txn_of(w, e)), on_written, w);
+    w->request = v3_post_fenced(w->client, fence_of(w, e), request_of(w, e), on_written, w);
 }
 
 static struct v3_request *request_lease(struct catalog_writer *w)
@@ -335,6 +360,7 @@ void catalog_writer_put(
     if (e->value == NULL || e->refusal != NULL || strcmp(e->value, value) != 0) {
         free(e->value);
         e->value = xstrdup(value);
+        e->written_revision = 0;
         enqueue(w, e);
     }
 }
