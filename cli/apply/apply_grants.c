@@ -12,10 +12,41 @@
 #include "secret_marks.h"
 #include "snapshot_roles.h"
 
-static int send_edits(struct apply *a, struct role_edits *edits)
+enum { ANY_VERSION = -1 };
+
+static int is_newest_version(struct apply *a, int64_t revision, bool *ret)
 {
+    json_auto_t *reply = NULL;
+    const int r = rpc_call(a->cli->rpc, V3_READ, "/kv/range",
+        v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, &a->error);
+
+    *ret = v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") == revision;
+    return r;
+}
+
+/* Sends the edits while the newest version has this revision. A later version may need the roles as
+ * they are. Each joining host changes the roles too, so it takes several tries in a growing fleet.
+ */
+static int send_edits(struct apply *a, struct role_edits *edits, int64_t revision)
+{
+    enum { TRIES_MAX = 50 };
+
     a->grants.auth_revision = MAX(a->grants.auth_revision, a->store.auth_revision);
-    return role_edits_send(edits, &a->grants.auth_revision, a->cli->rpc, &a->error);
+    for (int n = 0; n < TRIES_MAX; n++) {
+        bool is_wanted = true;
+        int r = revision != ANY_VERSION ? is_newest_version(a, revision, &is_wanted) : 0;
+
+        if (r != 0 || !is_wanted) {
+            return r;
+        }
+        r = role_edits_send(edits, &a->grants.auth_revision, a->cli->rpc, &a->error);
+        if (r != ROLE_EDITS_OUTDATED) {
+            return r;
+        }
+    }
+    return err_set(&a->error, CMD_SAID_NO,
+        "users or roles change all the time, so the permissions of the groups cannot be changed; "
+        "run the command again when fewer hosts join");
 }
 
 /* is_early: only the groups with hosts get their permissions. */
@@ -29,11 +60,11 @@ static int prepare_roles(struct apply *a, struct role_changes changes, bool is_e
             role_edits_add(edits, c->group, c->grants, false);
         }
     }
-    r = send_edits(a, edits);
+    r = send_edits(a, edits, ANY_VERSION);
     for (const struct role_change *c = changes.all; c < changes.all + changes.n && r == 0; c++) {
         role_edits_add(edits, c->group, c->leaks, true);
     }
-    r = r != 0 ? r : send_edits(a, edits);
+    r = r != 0 ? r : send_edits(a, edits, ANY_VERSION);
     if (r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
         a->grants.needs_root = true;
         return err_set(&a->error, r,
@@ -181,23 +212,6 @@ int apply_grant(struct apply *a)
 
 /* ---- afterwards ---- */
 
-/* A later version may need the roles as they are. */
-static int settle_roles(struct apply *a, int64_t revision, struct role_edits *edits)
-{
-    json_auto_t *reply = NULL;
-    int r;
-
-    if (edits->n == 0) {
-        return 0;
-    }
-    r = rpc_call(a->cli->rpc, V3_READ, "/kv/range",
-        v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, &a->error);
-    if (v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") != revision) {
-        return r;
-    }
-    return r != 0 ? r : send_edits(a, edits);
-}
-
 void apply_prepare_undo(struct apply *a)
 {
     struct read_list reads = {0};
@@ -220,8 +234,11 @@ int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret)
     if (!is_current) {
         role_edits_add_undo(ret, &a->grants.edits);
     }
+    if (ret->n == 0) {
+        return 0;
+    }
     rpc_defer_interrupts(a->cli->rpc, true);
-    r = settle_roles(a, is_current ? a->result.revision : a->store.head->revision, ret);
+    r = send_edits(a, ret, is_current ? a->result.revision : a->store.head->revision);
     rpc_defer_interrupts(a->cli->rpc, false);
     return r;
 }

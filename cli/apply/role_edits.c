@@ -9,10 +9,7 @@
 #include "grant.h"
 #include "scope.h"
 
-enum {
-    EDITS_PER_CALL = 100,
-    OUTDATED_MAX = 3, /* calls in a row; each joining host changes the roles too */
-};
+enum { EDITS_PER_CALL = 100 };
 
 void role_edits_deinit(struct role_edits *e)
 {
@@ -99,24 +96,6 @@ static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
     return r;
 }
 
-/* A call that finds newer roles does nothing, and is sent again with their revision. */
-static int call_many(
-    json_t *list, uint64_t *auth_revision, struct rpc *rpc, json_t **ret, struct err *reterr)
-{
-    for (int n_outdated = 0;; n_outdated++) {
-        const uint64_t known = *auth_revision;
-        const int r = rpc_call(rpc, V3_HARMLESS, "/site/edit-roles",
-            json_pack("{s:O, s:o}", "edits", list, "auth_revision", v3_from_uint(known)), ret,
-            reterr);
-
-        *auth_revision = MAX(known, v3_uint(*ret, "auth_revision"));
-        if (*auth_revision == known || v3_uint(*ret, "done") > 0 || n_outdated == OUTDATED_MAX) {
-            return r;
-        }
-        json_decref(TAKE_PTR(*ret));
-    }
-}
-
 /* The edits that the member has not reached stay open. */
 static int send_many(
     struct role_edit *edits, size_t n, uint64_t *auth_revision, struct rpc *rpc, struct err *reterr)
@@ -129,7 +108,10 @@ static int send_many(
 
         json_array_append_new(list, json_pack("{s:o}", verb, request_of(&edits[i])));
     }
-    r = call_many(list, auth_revision, rpc, &reply, reterr);
+    r = rpc_call(rpc, V3_HARMLESS, "/site/edit-roles",
+        json_pack("{s:O, s:o}", "edits", list, "auth_revision", v3_from_uint(*auth_revision)),
+        &reply, reterr);
+    *auth_revision = MAX(*auth_revision, v3_uint(reply, "auth_revision"));
     for (size_t i = 0; i < n && r != V3_REFUSED; i++) {
         if (r != 0) {
             edits[i].state = EDIT_UNSURE;
@@ -153,8 +135,13 @@ int role_edits_send(
         int r = 0;
 
         if (edit->state == EDIT_OPEN && sends_many) {
+            const uint64_t known = *auth_revision;
+
             r = send_many(edit, MIN(e->n - i, (size_t)EDITS_PER_CALL), auth_revision, rpc, &err);
             sends_many = r == 0;
+            if (edit->state == EDIT_OPEN && *auth_revision != known) {
+                return ROLE_EDITS_OUTDATED;
+            }
         }
         if (edit->state == EDIT_OPEN) {
             r = send_one(edit, rpc, &err);

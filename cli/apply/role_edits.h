@@ -2,8 +2,8 @@
 #ifndef DECREE_CLI_ROLE_EDITS_H
 #define DECREE_CLI_ROLE_EDITS_H
 
+#include "commands.h"
 #include "fleet_json.h"
-#include "rpc.h"
 
 struct role_edit {
     const char *group, *key; /* borrowed; a prefix ends with a slash */
@@ -23,6 +23,10 @@ void role_edits_deinit(struct role_edits *e);
 void role_edits_add(struct role_edits *e, const char *group, struct texts keys, bool revokes);
 /* Adds the opposite of each edit that may have happened, the last edit first. */
 void role_edits_add_undo(struct role_edits *e, const struct role_edits *done);
+/* Beside the outcomes of rpc_call: somebody else has changed a user or a role, so some edits are
+ * still open. Send them again if they are still wanted. */
+enum { ROLE_EDITS_OUTDATED = CMD_SAID_NO + 1 };
+
 /* Sends the open edits in their order. A denial stops no other edit. Outcomes as rpc_call.
  * *auth_revision: the newest revision of the roles that the command knows; it is kept current. */
 int role_edits_send(
