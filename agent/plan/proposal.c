@@ -7,7 +7,6 @@
 #include <inttypes.h>
 
 #include "catalog_keys.h"
-#include "clock.h"
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
@@ -15,7 +14,6 @@
 #include "site_read.h"
 
 enum {
-    RETRY_MS = 1000,
     SITE_RETRY_MS = 100,
     REGIONS_MAX = 16, /* in a txn; an etcd may allow few operations */
 };
@@ -61,7 +59,7 @@ static void refuse(struct proposal *p, const char *cause, enum plan_control cont
 /* Returns false if the read goes on. */
 static bool gives_up(struct proposal *p, enum read_failure failure, const char *error)
 {
-    const enum read_remedy remedy = read_errors_add(&p->errors, failure, clock_boot_ms());
+    const enum read_remedy remedy = read_remedy_for(failure, &p->n_errors);
 
     if (remedy == READ_AS_BROKEN_HOST) {
         p->env.handler.done(p->env.handler.data, error);
@@ -153,12 +151,12 @@ static void on_proposed(void *data, const struct v3_reply *reply)
         return;
     }
     if (reply->outcome == V3_OK) { /* the plan has ended, and the owner will hear of that */
-        go_on(p, fetch_proposed, RETRY_MS);
+        go_on(p, fetch_proposed, READ_AGAIN_MS);
         return;
     }
     log_warn("cannot answer a plan: %s plan=%" PRId64, reply->error, p->env.number);
     if (!gives_up(p, read_failure_of(reply), reply->error)) {
-        go_on(p, fetch_proposed, RETRY_MS);
+        go_on(p, fetch_proposed, READ_AGAIN_MS);
     }
 }
 
@@ -211,7 +209,7 @@ static void survey_rights(struct proposal *p)
     for (const struct proposed_service *x = p->services; x < p->services + p->n; x++) {
         rights_doubt_proposed(source_rights(p->env.set->source), x->s);
     }
-    go_on(p, read_values, p->was_denied ? RETRY_MS : SITE_RETRY_MS);
+    go_on(p, read_values, p->was_denied ? READ_AGAIN_MS : SITE_RETRY_MS);
     p->was_denied = true;
 }
 
@@ -220,18 +218,22 @@ static void on_denied(void *data)
     go_on(data, survey_rights, 0);
 }
 
-/* The agent's own sync deals with other troubles. */
 static void ignore(void *data _unused_) {}
-static void ignore_contact(
-    void *data _unused_, enum sync_contact contact _unused_, const char *error _unused_)
+
+/* Without contact the sync goes on by itself. It tells only the first of several errors, so a new
+ * sync takes its place. */
+static void on_contact(void *data, enum sync_contact contact _unused_, const char *error)
 {
+    if (error != NULL && v3_error_code(error) != 0 && !gives_up(data, READ_STORE_ERROR, error)) {
+        go_on(data, read_values, READ_AGAIN_MS);
+    }
 }
 
 static void read_all_values(struct proposal *p)
 {
     static const struct sync_handler handler = {.on_settled = on_read,
         .on_loaded = ignore,
-        .on_contact = ignore_contact,
+        .on_contact = on_contact,
         .on_denied = on_denied};
 
     p->sync = sync_new(p->timer.loop, source_client(p->env.set->source), p->values, &handler, p);
@@ -268,6 +270,7 @@ static void read_values(struct proposal *p)
     _cleanup_free_ char **scopes = NULL;
     size_t n = 0;
 
+    p->sync = sync_free(p->sync);
     for (const struct proposed_service *x = p->services; x < p->services + p->n; x++) {
         _cleanup_free_ char *denial = source_denial(p->env.set->source, x->s);
 
@@ -434,7 +437,7 @@ static void on_site(void *data, struct site_result *result)
         return;
     }
     if (result->failure != NULL || result->site.read_revision < p->env.number) {
-        go_on(p, read_site, p->has_failed ? RETRY_MS : SITE_RETRY_MS);
+        go_on(p, read_site, p->has_failed ? READ_AGAIN_MS : SITE_RETRY_MS);
         p->has_failed = true;
         return;
     }

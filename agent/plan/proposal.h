@@ -63,7 +63,7 @@ struct proposal {
     bool was_denied;      /* a read of the values */
     struct tree proposed; /* the values in the first n_fetched regions of the mirror */
     size_t n_fetched;
-    struct read_errors errors;
+    unsigned n_errors; /* of the store */
 };
 
 struct proposal *proposal_read(const struct proposal_env *env);

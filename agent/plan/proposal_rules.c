@@ -8,7 +8,7 @@
 
 #include "plan_keys.h"
 
-enum { ERRORS_MS = 15 * 1000 }; /* several elections */
+enum { ERRORS_MAX = 15 }; /* with a second between them, they outlast several elections */
 
 static json_t *proposed_key(struct bytes key)
 {
@@ -33,7 +33,7 @@ enum proposed_origin proposed_value_origin(int64_t plan, const json_t *kv)
     return v3_int(kv, "mod_revision") == plan ? PROPOSED_BY_PLAN : PROPOSED_AND_CHANGED;
 }
 
-enum read_remedy read_errors_add(struct read_errors *e, enum read_failure failure, uint64_t now_ms)
+enum read_remedy read_remedy_for(enum read_failure failure, unsigned *n_errors)
 {
     if (failure == READ_DENIED) {
         return READ_AS_BROKEN_HOST;
@@ -41,8 +41,5 @@ enum read_remedy read_errors_add(struct read_errors *e, enum read_failure failur
     if (failure == READ_NO_CONTACT) {
         return READ_AGAIN;
     }
-    if (e->first_ms == 0) {
-        e->first_ms = now_ms;
-    }
-    return now_ms - e->first_ms < ERRORS_MS ? READ_AGAIN : READ_FAILS_PLAN;
+    return ++*n_errors < ERRORS_MAX ? READ_AGAIN : READ_FAILS_PLAN;
 }

@@ -16,16 +16,14 @@ enum proposed_origin {
 /* kv: a pair from the reply to that read. */
 enum proposed_origin proposed_value_origin(int64_t plan, const json_t *kv);
 
-/* Begin with {0}. */
-struct read_errors {
-    uint64_t first_ms; /* 0: the store has answered with none */
-};
+enum { READ_AGAIN_MS = 1000 };
 
 enum read_remedy {
     READ_AGAIN,
     READ_AS_BROKEN_HOST, /* the host ends the read, and the apply may go on without it */
     READ_FAILS_PLAN,
 };
-enum read_remedy read_errors_add(struct read_errors *e, enum read_failure failure, uint64_t now_ms);
+/* *n_errors counts the store's errors for this proposal, from 0. */
+enum read_remedy read_remedy_for(enum read_failure failure, unsigned *n_errors);
 
 #endif

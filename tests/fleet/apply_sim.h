@@ -104,7 +104,8 @@ struct sim_agent {
     enum apply_fate fate;
     uint64_t renewed_ms;
     bool is_reading, is_read, is_watching, is_late;
-    struct read_errors errors;
+    unsigned n_errors;
+    uint64_t read_at_ms;
     enum changes_state trouble; /* after it has given the read up */
     unsigned backend;           /* as far as it knows */
     enum hold_goal goal;

@@ -36,7 +36,7 @@ static void begin_turn(struct sim_agent *a, const struct host_call *call)
     a->call = *call;
     a->fate = FATE_OPEN;
     a->is_reading = a->is_read = false;
-    a->errors = (struct read_errors){0};
+    a->n_errors = 0;
     a->trouble = CHANGES_NONE;
     a->failed_service = NULL;
 }
@@ -103,7 +103,8 @@ static void read_proposal(struct sim *sim, struct sim_host *h)
         h->has_put = sim->revision > SIM_PLAN;
         return;
     }
-    remedy = read_errors_add(&a->errors, READ_STORE_ERROR, sim->now_ms);
+    a->read_at_ms = sim->now_ms + READ_AGAIN_MS;
+    remedy = read_remedy_for(READ_STORE_ERROR, &a->n_errors);
     if (remedy != READ_AGAIN) {
         sim->totals->failed_reads++;
         a->is_reading = false;
@@ -143,7 +144,7 @@ static void reach_store(struct sim *sim, struct sim_host *h)
         a->call.round = h->keys.call.round;
         a->call.is_called_off = h->keys.call.is_called_off;
     }
-    if (a->is_reading && !a->is_read) {
+    if (a->is_reading && !a->is_read && sim->now_ms >= a->read_at_ms) {
         read_proposal(sim, h);
     }
 }
