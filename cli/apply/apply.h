@@ -290,6 +290,12 @@ void apply_name_untested(struct apply *a);
 /* The value of SITE_PROOF, the caller's. */
 char *apply_proof(const struct apply *a, const struct site_group *g);
 
+/* ---- apply_proposed.c ---- */
+
+void apply_read_proposed_ahead(struct apply *a);
+/* Fails if a proposed value of the open plan is changed or gone. */
+int apply_check_proposed(struct apply *a);
+
 /* ---- apply_commit.c ---- */
 
 /* Whether another apply has written a version since the comparison. */

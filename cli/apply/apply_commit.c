@@ -430,6 +430,20 @@ static void read_before_write(struct apply *a)
         rpc_call_ahead(a->cli->rpc, REPLACED_KEY_PATH, json_object());
     }
     values_read_ahead(a->cli->rpc, &a->change.writes);
+    apply_read_proposed_ahead(a);
+}
+
+/* The proposed values also end with the plan, and that has another message. */
+static int check_proposal(struct apply *a)
+{
+    const int r = apply_check_proposed(a);
+    int plan_outcome;
+
+    if (r != CMD_SAID_NO) {
+        return r;
+    }
+    plan_outcome = check_plan(a);
+    return plan_outcome != 0 ? plan_outcome : r;
 }
 
 int apply_commit(struct apply *a)
@@ -466,6 +480,7 @@ int apply_commit(struct apply *a)
     add_notices(a, further);
     signed_scopes_write(&a->change.site, a->change.signing.is_on, further);
     r = check_freeze(a);
+    r = r != 0 || a->commit.is_unsure ? r : check_proposal(a);
     r = r != 0 ? r : apply_grant(a);
     r = r != 0 ? r : apply_write_parts(a, further);
     r = r != 0 ? r : signed_store_copy_history(&a->change.signing.store, a->cli->rpc, &a->error);

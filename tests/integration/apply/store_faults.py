@@ -99,6 +99,13 @@ class Compactions(FaultCase):
         self.expect_end(process, 0, "live on 2 of 2")
         self.assertEqual(self.harmed("three"), [])
 
+    def test_a_deleted_proposal_is_not_written(self):
+        process = self.hold_before_new_agent()
+        self.lab.root("del", f"{PROPOSED}/web/a")
+        self.expect_end(process, 1, "somebody has changed a proposed value")
+        self.assertEqual(self.lab.versions(), [1])
+        self.wait_for_files(["v1 one"] * 2)
+
     def test_a_host_that_cannot_read_the_proposal_fails_the_apply(self):
         self.lab.write({"web/templates/app": "v2\n" * 100_000, "site.conf": "large_files = yes\n"})
         process = self.hold_before_new_agent()
