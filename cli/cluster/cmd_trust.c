@@ -1,5 +1,5 @@
 /* token and ca: the commands for a cluster with its own CA. A token's secret is made here, and only
- * its digest goes to the store. All calls may be repeated, so they count as reads. */
+ * its digest goes to the store. */
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>

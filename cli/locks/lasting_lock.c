@@ -40,10 +40,14 @@ static int open_bare_session(struct lock *l, struct err *reterr)
 
 int lasting_lock_drop_lease(struct lock *l, struct err *reterr)
 {
-    const int r = session_revoke(l->session, reterr);
+    int r = session_revoke(l->session, reterr);
 
     l->session = session_free(l->session);
-    return r != 0 ? r : open_bare_session(l, reterr);
+    r = r != 0 ? r : open_bare_session(l, reterr);
+    if (r != 0 && r != RPC_INTERRUPTED) {
+        err_prefix(reterr, "this host holds %s until its --release, but cannot go on", l->name);
+    }
+    return r;
 }
 
 int lasting_lock_resume(struct lock *l, const json_t *kv, struct err *reterr)
