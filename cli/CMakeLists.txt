@@ -1,54 +1,74 @@
-set(layers ssh common wait keys trees locks catalog fleet site origin changeset snapshot survey adopt apply cluster install page .)
+set(layers
+    ssh common wait keys trees locks catalog fleet site origin changeset snapshot survey adopt apply cluster install
+    page .)
 
-# The command line: the client, and of the agent only its reader of services. The commands are a
-# library of their own so that unit tests can reach the parsers.
+# The command line: the client, and of the agent only its reader of services. All of it is a library, so
+# that unit tests can reach the parsers.
 decree_library(cli
-    SOURCES
-        common/command_line.c common/commands.c common/login.c common/put_batch.c common/rpc.c common/values_txn.c common/selection.c
-        common/child.c common/colour.c common/table_layout.c
-        common/progress.c common/table.c common/this_host.c common/secret_marks.c common/key_pages.c
-        common/login_reach.c common/login_variable.c common/read_ahead.c common/rpc_batch.c common/rpc_call.c
-        common/etcd_lacks.c common/store_kind.c fleet/cmd_hosts_add.c fleet/cmd_site_enable.c fleet/etcd_users.c
-        common/chosen_cluster.c common/hint.c common/site_place.c common/cluster_name.c common/kept_logins.c common/named_login.c
-        wait/arrival.c wait/awaited_write.c wait/brief_hosts.c wait/host_watch.c wait/idle_write.c
-        keys/cmd_kv.c keys/cmd_lease.c keys/cmd_log.c keys/cmd_txn.c keys/cmd_watch.c
-        keys/cmd_secret.c keys/host_layers.c keys/since.c keys/txn_parse.c keys/txn_text.c
-        trees/bbolt.c trees/changes.c trees/changes_commit.c trees/cmd_edit.c trees/cmd_tree.c
-        trees/tree_etcd.c trees/tree_files.c trees/tree_store.c trees/tree_text.c
-        trees/import_zookeeper.c trees/leftovers.c trees/tree_secrets.c trees/encrypted.c
-        locks/cmd_jobs.c locks/cmd_lock.c locks/cmd_locks.c
-        locks/cmd_once.c locks/guard.c locks/lock.c locks/output_tail.c
-        locks/lasting_lock.c locks/once_calendar.c locks/run_as.c locks/session.c locks/slot.c
-        locks/descendants.c locks/job_elsewhere.c locks/job_forget.c locks/job_losses.c locks/job_request.c locks/job_rows.c locks/job_start.c
-        locks/once_local.c locks/once_run.c locks/once_section.c locks/once_turn.c
-        catalog/cmd_announce.c catalog/cmd_catalog.c
-        fleet/cmd_agent.c fleet/cmd_hosts.c fleet/cmd_plan.c fleet/cmd_rollout.c fleet/fleet.c
-        fleet/cmd_hosts_forget.c fleet/cmd_hosts_grant.c fleet/lag.c fleet/lone_hosts.c
-        fleet/open_plan.c fleet/plan_answers.c fleet/plan_ask.c fleet/reverts.c fleet/rollouts.c
-        fleet/drift_rows.c fleet/plan_lease.c fleet/plan_queue.c fleet/user_name.c
-        fleet/failed_checks.c fleet/why_inquiry.c fleet/why_ask.c fleet/why_jobs.c fleet/wide_grant.c fleet/fleet_pages.c fleet/host_rows.c
-        fleet/cmd_group.c fleet/cmd_group_hosts.c fleet/grant.c fleet/groups.c fleet/group_overlap.c fleet/overview.c
-        fleet/hosts_table.c fleet/last_change.c fleet/site_state.c fleet/site_words.c
-        fleet/cluster_troubles.c fleet/cmd_services.c fleet/site_history.c fleet/cmd_pause.c fleet/hold_order.c fleet/pause_local.c fleet/pause_remote.c
-        cluster/cmd_auth.c cluster/cmd_connect.c cluster/cmd_maintenance.c cluster/cmd_member.c cluster/cmd_replace.c
-        cluster/cmd_snapshot.c cluster/cmd_status.c cluster/cmd_trust.c cluster/member.c
-        cluster/cmd_program.c cluster/program_lines.c trees/revision_raise.c
-        cluster/cmd_consul_token.c fleet/cmd_catalog_allow.c trees/tree_consul.c
-        cluster/backup_file.c cluster/backup_dir.c cluster/backup_report.c cluster/cmd_backup.c
-        cluster/cmd_backup_restore.c cluster/backup_disk.c cluster/new_file.c cluster/store_user.c
-        cluster/cluster_options.c cluster/member_removal.c cluster/member_start.c cluster/status_brief.c
-        command_table.c dispatch.c
+    SOURCES command_table.c dispatch.c
     LIBS decree_client decree_fleet
-    PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format
+    PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format decree_pin_file decree_render
         PkgConfig::CRYPTO PkgConfig::YAML)
+
+function(cli_sources directory)
+    list(TRANSFORM ARGN PREPEND ${directory}/)
+    target_sources(decree_cli PRIVATE ${ARGN})
+endfunction()
+cli_sources(common
+    child.c chosen_cluster.c cluster_name.c colour.c command_line.c commands.c etcd_lacks.c hint.c kept_logins.c
+    key_pages.c log_walk.c login.c login_reach.c login_variable.c named_login.c progress.c put_batch.c read_ahead.c
+    rpc.c rpc_batch.c rpc_call.c secret_marks.c selection.c site_place.c store_kind.c table.c table_layout.c
+    this_host.c values_txn.c)
+cli_sources(wait
+    arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c)
+cli_sources(keys
+    cmd_kv.c cmd_lease.c cmd_log.c cmd_secret.c cmd_txn.c cmd_watch.c host_layers.c since.c txn_parse.c txn_text.c)
+cli_sources(trees
+    bbolt.c changes.c changes_commit.c cmd_edit.c cmd_tree.c encrypted.c import_zookeeper.c leftovers.c
+    revision_raise.c tree_consul.c tree_etcd.c tree_files.c tree_secrets.c tree_store.c tree_text.c)
+cli_sources(locks
+    cmd_jobs.c cmd_lock.c cmd_locks.c cmd_once.c descendants.c guard.c job_elsewhere.c job_forget.c job_losses.c
+    job_request.c job_rows.c job_start.c lasting_lock.c lock.c once_calendar.c once_local.c once_run.c once_section.c
+    once_turn.c output_tail.c run_as.c session.c slot.c)
+cli_sources(catalog
+    cmd_announce.c cmd_catalog.c)
+cli_sources(fleet
+    cluster_troubles.c cmd_agent.c cmd_catalog_allow.c cmd_group.c cmd_group_hosts.c cmd_hosts.c cmd_hosts_add.c
+    cmd_hosts_forget.c cmd_hosts_grant.c cmd_pause.c cmd_plan.c cmd_rollout.c cmd_services.c cmd_site_enable.c
+    drift_rows.c etcd_users.c failed_checks.c fleet.c fleet_pages.c grant.c group_overlap.c groups.c hold_order.c
+    host_rows.c hosts_table.c lag.c last_change.c lone_hosts.c open_plan.c overview.c pause_local.c pause_remote.c
+    plan_answers.c plan_ask.c plan_lease.c plan_queue.c reverts.c rollouts.c site_history.c site_state.c site_words.c
+    user_name.c why_ask.c why_inquiry.c why_jobs.c wide_grant.c)
+cli_sources(site
+    adoption_pages.c checkout.c cmd_pin.c cmd_put.c cmd_site.c cmd_site_check.c cmd_site_cluster.c cmd_site_export.c
+    cmd_site_freeze.c cmd_site_log.c cmd_unsign.c fleet_facts.c hidden_changes.c host_files.c ignored_write.c
+    job_mistakes.c line_merge.c list_diff.c masked_diff.c offline.c offline_render.c outcomes.c rendered_diff.c
+    section_keys.c signed_scopes.c signed_store.c signed_store_calls.c signer_line.c signing_key.c site.c
+    site_braces.c site_check.c site_clusters.c site_conf.c site_defaults.c site_derived.c site_diff.c
+    site_difference.c site_directory.c site_free_keys.c site_freeze.c site_inference.c site_jobs.c site_keep.c
+    site_layers.c site_lint.c site_lists.c site_message.c site_missing_keys.c site_news.c site_pack.c site_preview.c
+    site_references.c site_secrets.c site_signers.c site_typos.c site_undecided.c site_undo.c site_values.c
+    token_pin.c value_reads.c version_lookup.c versions.c)
+cli_sources(origin
+    cmd_hosts_show.c cmd_show.c cmd_why.c host_view.c live_site.c site_uses.c value_rows.c why_path.c)
+cli_sources(snapshot
+    etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
+cli_sources(apply
+    apply.c apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_flags.c apply_follow.c
+    apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_preview.c
+    apply_proof.c apply_proposed.c apply_publish.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
+    apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_steps.c apply_stop.c apply_turns.c
+    apply_waves.c change_rows.c cmd_accept.c cmd_apply.c cmd_restart.c cmd_rollback.c cmd_site_plan.c gate.c
+    group_conflicts.c lockout.c login_files.c role_edits.c turn_rows.c value_origins.c)
+cli_sources(cluster
+    backup_dir.c backup_disk.c backup_file.c backup_report.c cluster_options.c cmd_auth.c cmd_backup.c
+    cmd_backup_restore.c cmd_connect.c cmd_consul_token.c cmd_login.c cmd_maintenance.c cmd_member.c cmd_program.c
+    cmd_replace.c cmd_snapshot.c cmd_status.c cmd_token.c cmd_trust.c member.c member_removal.c member_start.c
+    new_file.c program_lines.c status_brief.c store_user.c)
 add_subdirectory(ssh)
-add_subdirectory(site)
-add_subdirectory(origin)
 add_subdirectory(changeset)
-add_subdirectory(snapshot)
 add_subdirectory(survey)
 add_subdirectory(adopt)
-add_subdirectory(apply)
 add_subdirectory(install)
 add_subdirectory(page)
 

@@ -583,7 +583,7 @@ static int log_in(struct cli *cli, const struct args *args)
     return login_with_password(cli, args);
 }
 
-static int run_login(struct cli *cli, const struct args *args)
+int login_run(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
 
@@ -595,28 +595,3 @@ static int run_login(struct cli *cli, const struct args *args)
     }
     return cmd_fail(err_set(&e, -EINVAL, "not enough arguments: decree login NAME|TOKEN"), &e);
 }
-
-const struct command cmd_login = {
-    .name = "login",
-    .usage = "[NAME|TOKEN]",
-    .summary = "log in, for later commands at any member of the cluster",
-    .details = "Asks for the password. Keeps a token in ~/.config/decree/login, but not the\n"
-               "password. The token ends by itself after a day without use, and when the\n"
-               "password changes.\n"
-               "\n"
-               "With a TOKEN of decree token create --for USER, it keeps a certificate and the\n"
-               "endpoints in ~/.config/decree/credentials. Later commands need no flags, and\n"
-               "renew the certificate. Remove ~/.config/decree to log out. With - for TOKEN,\n"
-               "it reads the token from standard input.\n"
-               "\n"
-               "Logins at other clusters stay. --to or --endpoints chooses among them, and\n"
-               "otherwise the newest certificate serves. XDG_CONFIG_HOME replaces ~/.config.\n"
-               "\n"
-               "A login keeps the hosts of --ssh. Without an argument, --to makes a login the\n"
-               "default, and --ssh changes its SSH hosts.\n"
-               "\n"
-               "For CI, --print gives the same login as a single value. Any command uses it if\n"
-               "it is in the variable DECREE_LOGIN.\n",
-    .flags = {FLAG(PRINT_LOGIN)},
-    .run = run_login,
-};

@@ -23,6 +23,8 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr);
 /* Trades a user's token for a value of DECREE_LOGIN, and prints it. Returns the exit code. */
 int login_print(const struct cli *cli, const char *text);
 
+/* Runs `decree login`. Returns the exit code. */
+int login_run(struct cli *cli, const struct args *args);
 /* Whether the argument of `decree login` is a token, and no name. */
 bool login_is_token(const char *word);
 

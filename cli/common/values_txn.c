@@ -18,6 +18,19 @@ json_t *txn_nest(json_t *list_consume)
     return ret;
 }
 
+void txn_add_nested(json_t *list, json_t *operation_consume)
+{
+    enum { GROUP_MAX = 100 }; /* the rest of TXN_OPS_MAX is for the groups themselves */
+    const json_t *last = json_array_get(list, json_array_size(list) - 1);
+    json_t *group = json_object_get(json_object_get(last, "request_txn"), "success");
+
+    if (group == NULL || json_array_size(group) == GROUP_MAX) {
+        group = json_array();
+        json_array_append_new(list, json_pack("{s:{s:o}}", "request_txn", "success", group));
+    }
+    json_array_append_new(group, operation_consume);
+}
+
 /* A put has no field for a lease, since the fields of a request are limited. */
 void values_txn_add(json_t *list, const struct tree_entry *e)
 {

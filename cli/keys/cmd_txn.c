@@ -71,19 +71,6 @@ int txn_read(json_t *request, struct err *reterr)
         : txn_text_read(request, strbuf_bytes(&text), reterr);
 }
 
-void txn_add_nested(json_t *list, json_t *operation_consume)
-{
-    enum { GROUP_MAX = 100 }; /* the rest of TXN_OPS_MAX is for the groups themselves */
-    const json_t *last = json_array_get(list, json_array_size(list) - 1);
-    json_t *group = json_object_get(json_object_get(last, "request_txn"), "success");
-
-    if (group == NULL || json_array_size(group) == GROUP_MAX) {
-        group = json_array();
-        json_array_append_new(list, json_pack("{s:{s:o}}", "request_txn", "success", group));
-    }
-    json_array_append_new(group, operation_consume);
-}
-
 static void print_response(const struct cli *cli, const json_t *response)
 {
     static const struct args plain = {0};

@@ -5,6 +5,8 @@
 
 #include "rpc.h"
 
+/* The range of its key; the caller's. */
+json_t *site_freeze_key(void);
 /* Returns CMD_SAID_NO with the reason while the site is frozen; else as rpc_call. */
 int site_freeze_check(struct rpc *rpc, struct err *reterr);
 /* The same for a value of SITE_FREEZE, which may be empty. */
