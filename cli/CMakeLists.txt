@@ -1,6 +1,7 @@
 set(layers
-    ssh common wait keys trees locks catalog fleet site origin changeset snapshot survey adopt apply cluster install
-    page .)
+    ssh common wait trees locks fleet site origin changeset snapshot survey adopt apply cluster install page
+    commands/keys commands/coordinate commands/join commands/access commands/inspect commands/cluster commands/deploy
+    commands .)
 
 # The command line: the client, and of the agent only its reader of services. All of it is a library, so
 # that unit tests can reach the parsers.
@@ -21,36 +22,29 @@ cli_sources(common
     this_host.c values_txn.c)
 cli_sources(wait
     arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c)
-cli_sources(keys
-    cmd_kv.c cmd_lease.c cmd_log.c cmd_secret.c cmd_txn.c cmd_watch.c host_layers.c since.c txn_parse.c txn_text.c)
 cli_sources(trees
-    bbolt.c changes.c changes_commit.c cmd_edit.c cmd_tree.c encrypted.c import_zookeeper.c leftovers.c
-    revision_raise.c tree_consul.c tree_etcd.c tree_files.c tree_secrets.c tree_store.c tree_text.c)
+    bbolt.c changes.c changes_commit.c encrypted.c import_zookeeper.c leftovers.c revision_raise.c tree_consul.c
+    tree_etcd.c tree_files.c tree_secrets.c tree_store.c tree_text.c)
 cli_sources(locks
-    cmd_jobs.c cmd_lock.c cmd_locks.c cmd_once.c descendants.c guard.c job_elsewhere.c job_forget.c job_losses.c
-    job_request.c job_rows.c job_start.c lasting_lock.c lock.c once_calendar.c once_local.c once_run.c once_section.c
-    once_turn.c output_tail.c run_as.c session.c slot.c)
-cli_sources(catalog
-    cmd_announce.c cmd_catalog.c)
+    descendants.c guard.c job_elsewhere.c job_forget.c job_losses.c job_request.c job_rows.c job_start.c
+    lasting_lock.c lock.c once_calendar.c once_local.c once_run.c once_section.c once_turn.c output_tail.c run_as.c
+    session.c slot.c)
 cli_sources(fleet
-    cluster_troubles.c cmd_agent.c cmd_catalog_allow.c cmd_group.c cmd_group_hosts.c cmd_hosts.c cmd_hosts_add.c
-    cmd_hosts_forget.c cmd_hosts_grant.c cmd_pause.c cmd_plan.c cmd_rollout.c cmd_services.c cmd_site_enable.c
-    drift_rows.c etcd_users.c failed_checks.c fleet.c fleet_pages.c grant.c group_overlap.c groups.c hold_order.c
-    host_rows.c hosts_table.c lag.c last_change.c lone_hosts.c open_plan.c overview.c pause_local.c pause_remote.c
+    cluster_troubles.c drift_rows.c etcd_users.c failed_checks.c fleet.c fleet_pages.c grant.c group_overlap.c
+    groups.c hold_order.c lag.c last_change.c lone_hosts.c open_plan.c overview.c pause_local.c pause_remote.c
     plan_answers.c plan_ask.c plan_lease.c plan_queue.c reverts.c rollouts.c site_history.c site_state.c site_words.c
     user_name.c why_ask.c why_inquiry.c why_jobs.c wide_grant.c)
 cli_sources(site
-    adoption_pages.c checkout.c cmd_pin.c cmd_put.c cmd_site.c cmd_site_check.c cmd_site_cluster.c cmd_site_export.c
-    cmd_site_freeze.c cmd_site_log.c cmd_unsign.c fleet_facts.c hidden_changes.c host_files.c ignored_write.c
-    job_mistakes.c line_merge.c list_diff.c masked_diff.c offline.c offline_render.c outcomes.c rendered_diff.c
-    section_keys.c signed_scopes.c signed_store.c signed_store_calls.c signer_line.c signing_key.c site.c
-    site_braces.c site_check.c site_clusters.c site_conf.c site_defaults.c site_derived.c site_diff.c
-    site_difference.c site_directory.c site_free_keys.c site_freeze.c site_inference.c site_jobs.c site_keep.c
-    site_layers.c site_lint.c site_lists.c site_message.c site_missing_keys.c site_news.c site_pack.c site_preview.c
-    site_references.c site_secrets.c site_signers.c site_typos.c site_undecided.c site_undo.c site_values.c
-    token_pin.c value_reads.c version_lookup.c versions.c)
+    adoption_pages.c checkout.c fleet_facts.c hidden_changes.c host_files.c ignored_write.c job_mistakes.c
+    line_merge.c list_diff.c masked_diff.c offline.c offline_render.c outcomes.c rendered_diff.c section_keys.c
+    signed_scopes.c signed_store.c signed_store_calls.c signer_line.c signing_key.c site.c site_braces.c site_check.c
+    site_clusters.c site_conf.c site_defaults.c site_derived.c site_diff.c site_difference.c site_directory.c
+    site_free_keys.c site_freeze.c site_inference.c site_jobs.c site_keep.c site_layers.c site_lint.c site_lists.c
+    site_message.c site_missing_keys.c site_news.c site_pack.c site_preview.c site_references.c site_secrets.c
+    site_signers.c site_typos.c site_undecided.c site_undo.c site_values.c token_pin.c value_reads.c version_lookup.c
+    versions.c)
 cli_sources(origin
-    cmd_hosts_show.c cmd_show.c cmd_why.c host_view.c live_site.c site_uses.c value_rows.c why_path.c)
+    host_view.c live_site.c site_uses.c value_rows.c why_path.c)
 cli_sources(snapshot
     etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
 cli_sources(apply
@@ -58,13 +52,32 @@ cli_sources(apply
     apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
     apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_steps.c apply_stop.c apply_turns.c
-    apply_waves.c change_rows.c cmd_accept.c cmd_apply.c cmd_restart.c cmd_rollback.c cmd_site_plan.c gate.c
-    group_conflicts.c lockout.c login_files.c role_edits.c turn_rows.c value_origins.c)
+    apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c turn_rows.c
+    value_origins.c)
 cli_sources(cluster
-    backup_dir.c backup_disk.c backup_file.c backup_report.c cluster_options.c cmd_auth.c cmd_backup.c
-    cmd_backup_restore.c cmd_connect.c cmd_consul_token.c cmd_login.c cmd_maintenance.c cmd_member.c cmd_program.c
-    cmd_replace.c cmd_snapshot.c cmd_status.c cmd_token.c cmd_trust.c member.c member_removal.c member_start.c
-    new_file.c program_lines.c status_brief.c store_user.c)
+    cluster_options.c member.c new_file.c)
+cli_sources(commands/keys
+    cmd_edit.c cmd_kv.c cmd_lease.c cmd_log.c cmd_plan.c cmd_put.c cmd_secret.c cmd_tree.c cmd_txn.c cmd_watch.c
+    host_layers.c since.c txn_parse.c txn_text.c)
+cli_sources(commands/coordinate
+    cmd_announce.c cmd_catalog.c cmd_catalog_allow.c cmd_jobs.c cmd_lock.c cmd_locks.c cmd_once.c)
+cli_sources(commands/join
+    cmd_group.c cmd_group_hosts.c cmd_hosts_add.c cmd_hosts_forget.c cmd_hosts_grant.c cmd_install.c cmd_token.c)
+cli_sources(commands/access
+    cmd_auth.c cmd_connect.c cmd_consul_token.c cmd_login.c cmd_program.c cmd_trust.c program_lines.c)
+cli_sources(commands/inspect
+    cmd_agent.c cmd_hosts.c cmd_hosts_show.c cmd_page.c cmd_rollout.c cmd_services.c cmd_show.c cmd_why.c host_rows.c
+    hosts_table.c)
+cli_sources(commands/cluster
+    backup_dir.c backup_disk.c backup_file.c backup_report.c cmd_accept.c cmd_backup.c cmd_backup_restore.c
+    cmd_maintenance.c cmd_member.c cmd_replace.c cmd_snapshot.c cmd_status.c member_removal.c member_start.c
+    status_brief.c store_user.c)
+cli_sources(commands/deploy
+    cmd_adopt.c cmd_apply.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c cmd_site.c cmd_site_check.c
+    cmd_site_cluster.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_init.c cmd_site_log.c
+    cmd_site_plan.c cmd_unsign.c)
+cli_sources(commands
+    cmd_version.c)
 add_subdirectory(ssh)
 add_subdirectory(changeset)
 add_subdirectory(survey)
