@@ -1,7 +1,7 @@
 set(layers
-    ssh common wait trees locks fleet site origin changeset snapshot survey adopt apply cluster install page
-    commands/keys commands/coordinate commands/join commands/access commands/inspect commands/cluster commands/deploy
-    commands .)
+    ssh common wait trees locks fleet site checks versions signing origin changeset snapshot survey adopt apply
+    cluster install page commands/keys commands/coordinate commands/join commands/access commands/inspect
+    commands/cluster commands/deploy commands .)
 
 # The command line: the client, and of the agent only its reader of services. All of it is a library, so
 # that unit tests can reach the parsers.
@@ -35,14 +35,18 @@ cli_sources(fleet
     plan_answers.c plan_ask.c plan_lease.c plan_queue.c reverts.c rollouts.c site_history.c site_state.c site_words.c
     user_name.c why_ask.c why_inquiry.c why_jobs.c wide_grant.c)
 cli_sources(site
-    adoption_pages.c checkout.c fleet_facts.c hidden_changes.c host_files.c ignored_write.c job_mistakes.c
-    line_merge.c list_diff.c masked_diff.c offline.c offline_render.c outcomes.c rendered_diff.c section_keys.c
-    signed_scopes.c signed_store.c signed_store_calls.c signer_line.c signing_key.c site.c site_braces.c site_check.c
-    site_clusters.c site_conf.c site_defaults.c site_derived.c site_diff.c site_difference.c site_directory.c
-    site_free_keys.c site_freeze.c site_inference.c site_jobs.c site_keep.c site_layers.c site_lint.c site_lists.c
-    site_message.c site_missing_keys.c site_news.c site_pack.c site_preview.c site_references.c site_secrets.c
-    site_signers.c site_typos.c site_undecided.c site_undo.c site_values.c token_pin.c value_reads.c version_lookup.c
-    versions.c)
+    section_keys.c signer_line.c site.c site_clusters.c site_conf.c site_defaults.c site_derived.c site_directory.c
+    site_free_keys.c site_freeze.c site_inference.c site_keep.c site_lists.c site_news.c site_references.c
+    site_secrets.c site_signers.c site_values.c)
+cli_sources(checks
+    adoption_pages.c fleet_facts.c host_files.c job_mistakes.c offline.c offline_render.c rendered_diff.c
+    site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
+    site_typos.c site_undecided.c)
+cli_sources(versions
+    checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c site_diff.c site_difference.c
+    site_pack.c site_undo.c value_reads.c version_lookup.c versions.c)
+cli_sources(signing
+    ignored_write.c signed_scopes.c signed_store.c signed_store_calls.c signing_key.c token_pin.c)
 cli_sources(origin
     host_view.c live_site.c site_uses.c value_rows.c why_path.c)
 cli_sources(snapshot

@@ -1,5 +1,5 @@
 /* The record of an apply: of a written version, or of an apply without a write. It is a
- * JSON object without any value of the site. cli/site/versions.h has the keys. The texts of a
+ * JSON object without any value of the site. cli/versions/versions.h has the keys. The texts of a
  * reader lie in its arena, and an absent text is "". A writer may also give NULL. */
 #ifndef DECREE_FLEET_VERSION_RECORD_H
 #define DECREE_FLEET_VERSION_RECORD_H

@@ -2,7 +2,7 @@
  *
  *     VERSIONS_HEAD              the number of the present version. Each apply compares it
  *     VERSIONS_LOG NUMBER        the record of each kept version
- *     VERSIONS_PARTS DIGEST/N    its packed files (cli/site/site_pack.h), written before it
+ *     VERSIONS_PARTS DIGEST/N    its packed files (cli/versions/site_pack.h), written before it
  *     VERSIONS_OUTCOMES NUMBER   the name of its outcome (fleet/version_outcome.h)
  *     VERSIONS_REPLACED NUMBER   the secrets and puts that it has replaced, as a packed tree. Each
  *                                value is sealed for the members (store/api/v3/seal_calls.c)

@@ -6,7 +6,7 @@ const RESULT_TONES = {arrived: "good", passed: "good", restarted: "good", refuse
 const TROUBLES = ["failed", "held", "broken", "silent", "paused"]; // the worst first
 const STEP_NAMES = {plan: "Plan", canary: "Canaries", wave: "Wave", witness: "Witnesses", write: "After the write"};
 const SUMMARY_CHIPS_MAX = 12;
-const ACTION_COLUMNS = 9; // before the key in a line of cli/site/site_diff.h
+const ACTION_COLUMNS = 9; // before the key in a line of cli/versions/site_diff.h
 
 const toneOf = word => Object.hasOwn(RESULT_TONES, word) ? RESULT_TONES[word] : "quiet";
 const stateOf = word => h(`span.state.${toneOf(word)}`, word);
