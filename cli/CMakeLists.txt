@@ -1,7 +1,7 @@
 set(layers
-    ssh common wait trees locks fleet site checks versions signing origin changeset snapshot survey adopt apply
-    cluster install page commands/keys commands/coordinate commands/join commands/access commands/inspect
-    commands/cluster commands/deploy commands .)
+    ssh calls common login wait trees locks jobs fleet groups plans pauses site checks versions signing origin
+    changeset/input changeset snapshot survey adopt apply cluster install page commands/keys commands/coordinate
+    commands/join commands/access commands/inspect commands/cluster commands/deploy commands .)
 
 # The command line: the client, and of the agent only its reader of services. All of it is a library, so
 # that unit tests can reach the parsers.
@@ -15,29 +15,36 @@ function(cli_sources directory)
     list(TRANSFORM ARGN PREPEND ${directory}/)
     target_sources(decree_cli PRIVATE ${ARGN})
 endfunction()
+cli_sources(calls
+    etcd_lacks.c key_pages.c read_ahead.c rpc.c rpc_batch.c rpc_call.c store_kind.c)
 cli_sources(common
-    child.c chosen_cluster.c cluster_name.c colour.c command_line.c commands.c etcd_lacks.c hint.c kept_logins.c
-    key_pages.c log_walk.c login.c login_reach.c login_variable.c named_login.c progress.c put_batch.c read_ahead.c
-    rpc.c rpc_batch.c rpc_call.c secret_marks.c selection.c site_place.c store_kind.c table.c table_layout.c
-    this_host.c values_txn.c)
+    child.c cluster_name.c colour.c command_line.c commands.c hint.c log_walk.c progress.c put_batch.c secret_marks.c
+    selection.c site_place.c table.c table_layout.c this_host.c values_txn.c)
+cli_sources(login
+    chosen_cluster.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
 cli_sources(wait
     arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c)
 cli_sources(trees
     bbolt.c changes.c changes_commit.c encrypted.c import_zookeeper.c leftovers.c revision_raise.c tree_consul.c
     tree_etcd.c tree_files.c tree_secrets.c tree_store.c tree_text.c)
 cli_sources(locks
-    descendants.c guard.c job_elsewhere.c job_forget.c job_losses.c job_request.c job_rows.c job_start.c
-    lasting_lock.c lock.c once_calendar.c once_local.c once_run.c once_section.c once_turn.c output_tail.c run_as.c
-    session.c slot.c)
+    descendants.c guard.c lasting_lock.c lock.c output_tail.c run_as.c session.c slot.c)
+cli_sources(jobs
+    job_elsewhere.c job_forget.c job_losses.c job_request.c job_rows.c job_start.c once_calendar.c once_local.c
+    once_run.c once_section.c once_turn.c)
 cli_sources(fleet
-    cluster_troubles.c drift_rows.c etcd_users.c failed_checks.c fleet.c fleet_pages.c grant.c group_overlap.c
-    groups.c hold_order.c lag.c last_change.c lone_hosts.c open_plan.c overview.c pause_local.c pause_remote.c
-    plan_answers.c plan_ask.c plan_lease.c plan_queue.c reverts.c rollouts.c site_history.c site_state.c site_words.c
-    user_name.c why_ask.c why_inquiry.c why_jobs.c wide_grant.c)
+    cluster_troubles.c fleet.c fleet_pages.c lag.c last_change.c lone_hosts.c overview.c reverts.c rollouts.c
+    site_history.c site_state.c site_words.c user_name.c why_ask.c why_inquiry.c why_jobs.c)
+cli_sources(groups
+    etcd_users.c grant.c group_overlap.c groups.c wide_grant.c)
+cli_sources(plans
+    drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c)
+cli_sources(pauses
+    hold_order.c pause_local.c pause_remote.c site_freeze.c)
 cli_sources(site
     section_keys.c signer_line.c site.c site_clusters.c site_conf.c site_defaults.c site_derived.c site_directory.c
-    site_free_keys.c site_freeze.c site_inference.c site_keep.c site_lists.c site_news.c site_references.c
-    site_secrets.c site_signers.c site_values.c)
+    site_free_keys.c site_inference.c site_keep.c site_lists.c site_news.c site_references.c site_secrets.c
+    site_signers.c site_values.c)
 cli_sources(checks
     adoption_pages.c fleet_facts.c host_files.c job_mistakes.c offline.c offline_render.c rendered_diff.c
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c

@@ -21,7 +21,7 @@
  *                         GROUP is the first of the host's groups in the alphabet
  *     PLAN_ANSWERS HOST   its claim, then its results. The host renews the lease of this key
  *
- * Applies that wait for the lock go in the order of their tickets (cli/fleet/plan_queue.h):
+ * Applies that wait for the lock go in the order of their tickets (cli/plans/plan_queue.h):
  *
  *     PLAN_TICKETS LEASE  empty, or "revert" for a command that passes the others
  *

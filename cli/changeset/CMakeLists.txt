@@ -1,8 +1,8 @@
 # The decisions of an apply; in the library of the command line.
 set(sources
-    changeset.c doubts.c etcd_limits.c given_up_files.c needs.c notices.c old_agents.c policy.c reach.c replaced.c
-    restore.c returns.c roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c snapshot.c
-    snapshot_build.c target.c trust.c unknown_hosts.c values.c way_back.c)
+    changeset.c doubts.c etcd_limits.c given_up_files.c notices.c old_agents.c reach.c replaced.c restore.c returns.c
+    roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c target.c trust.c unknown_hosts.c values.c
+    way_back.c input/needs.c input/policy.c input/snapshot.c input/snapshot_build.c)
 target_sources(decree_cli PRIVATE ${sources})
 
 # These sources do not see cli/common, so a header that calls the store or prints does not compile.
@@ -10,7 +10,7 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(visible . input ../signing ../versions ../checks ../site ../groups ../fleet)
 list(TRANSFORM visible PREPEND ${here}/)
 set_source_files_properties(${sources} TARGET_DIRECTORY decree_cli PROPERTIES
-    INCLUDE_DIRECTORIES "${visible}" COMPILE_OPTIONS "-include;${here}/pure.h")
+    INCLUDE_DIRECTORIES "${visible}" COMPILE_OPTIONS "-include;${here}/input/pure.h")
 
 if(DECREE_TESTS)
     set(model ${CMAKE_SOURCE_DIR}/tests/support/cli)

@@ -1,5 +1,5 @@
 /* decree rollback is an apply of an earlier version. cli/changeset/way_back.c chooses that version,
- * and cli/changeset/policy.h lists what differs from an apply. */
+ * and cli/changeset/input/policy.h lists what differs from an apply. */
 #include "apply_command.h"
 
 static int run_revert(struct cli *cli, const struct args *args)

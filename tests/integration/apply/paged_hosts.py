@@ -1,4 +1,4 @@
-"""Commands in a fleet that fills several pages (cli/common/key_pages.h)."""
+"""Commands in a fleet that fills several pages (cli/calls/key_pages.h)."""
 
 import json
 import subprocess
