@@ -68,25 +68,25 @@ cli_sources(apply
 cli_sources(cluster
     cluster_options.c member.c new_file.c)
 cli_sources(commands/keys
-    cmd_edit.c cmd_kv.c cmd_lease.c cmd_log.c cmd_plan.c cmd_put.c cmd_secret.c cmd_tree.c cmd_txn.c cmd_watch.c
+    cmd_edit.c cmd_kv.c cmd_lease.c cmd_log.c cmd_plan.c cmd_put_del.c cmd_secret.c cmd_tree.c cmd_txn.c cmd_watch.c
     host_layers.c since.c txn_parse.c txn_text.c)
 cli_sources(commands/coordinate
     cmd_announce.c cmd_catalog.c cmd_catalog_allow.c cmd_jobs.c cmd_lock.c cmd_locks.c cmd_once.c)
 cli_sources(commands/join
-    cmd_group.c cmd_group_hosts.c cmd_hosts_add.c cmd_hosts_forget.c cmd_hosts_grant.c cmd_install.c cmd_token.c)
+    cmd_group.c cmd_group_hosts.c cmd_hosts_add.c cmd_hosts_forget.c cmd_hosts_grant.c cmd_install_hosts.c cmd_token.c)
 cli_sources(commands/access
     cmd_auth.c cmd_connect.c cmd_consul_token.c cmd_login.c cmd_program.c cmd_trust.c program_lines.c)
 cli_sources(commands/inspect
     cmd_agent.c cmd_hosts.c cmd_hosts_show.c cmd_page.c cmd_rollout.c cmd_services.c cmd_show.c cmd_why.c host_rows.c
     hosts_table.c)
 cli_sources(commands/cluster
-    backup_dir.c backup_disk.c backup_file.c backup_report.c cmd_accept.c cmd_backup.c cmd_backup_restore.c
+    backup_dir.c backup_disk.c backup_file.c backup_report.c cmd_backup.c cmd_backup_accept.c cmd_backup_restore.c
     cmd_maintenance.c cmd_member.c cmd_replace.c cmd_snapshot.c cmd_status.c member_removal.c member_start.c
     status_brief.c store_user.c)
 cli_sources(commands/deploy
-    cmd_adopt.c cmd_apply.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c cmd_site.c cmd_site_check.c
-    cmd_site_cluster.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_init.c cmd_site_log.c
-    cmd_site_plan.c cmd_unsign.c)
+    cmd_adopt.c cmd_apply.c cmd_check_render.c cmd_init.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c
+    cmd_site_cluster.c cmd_site_diff.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_log.c
+    cmd_site_plan.c cmd_site_unsign.c)
 cli_sources(commands
     cmd_version.c)
 add_subdirectory(ssh)
