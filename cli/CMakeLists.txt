@@ -1,12 +1,12 @@
 set(layers
     ssh calls common login wait trees locks jobs fleet groups plans pauses site checks versions signing origin
     changeset/input changeset snapshot survey adopt apply cluster install page commands/keys commands/coordinate
-    commands/join commands/access commands/inspect commands/cluster commands/deploy commands .)
+    commands/join commands/access commands/inspect commands/cluster commands/deploy .)
 
 # The command line: the client, and of the agent only its reader of services. All of it is a library, so
 # that unit tests can reach the parsers.
 decree_library(cli
-    SOURCES command_table.c dispatch.c
+    SOURCES cmd_version.c command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format decree_pin_file decree_render
         PkgConfig::CRYPTO PkgConfig::YAML)
@@ -87,8 +87,6 @@ cli_sources(commands/deploy
     cmd_adopt.c cmd_apply.c cmd_check_render.c cmd_init.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c
     cmd_site_cluster.c cmd_site_diff.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_log.c
     cmd_site_plan.c cmd_site_unsign.c)
-cli_sources(commands
-    cmd_version.c)
 add_subdirectory(ssh)
 add_subdirectory(changeset)
 add_subdirectory(survey)

@@ -4,12 +4,14 @@
 
 #include <string.h>
 
-#include "cmd_catalog_allow.h"
-#include "cmd_consul_token.h"
-#include "cmd_etcd.h"
-#include "cmd_group.h"
-#include "cmd_site.h"
+#include "access_commands.h"
+#include "cluster_commands.h"
 #include "commands.h"
+#include "coordinate_commands.h"
+#include "deploy_commands.h"
+#include "inspect_commands.h"
+#include "join_commands.h"
+#include "keys_commands.h"
 
 const struct command cmd_help = {
     .name = "help",

@@ -16,7 +16,7 @@ struct command_row {
 extern const struct command_row commands[];
 
 /* It has no `run`, since it needs no store: main calls help_explain. */
-extern const struct command cmd_help;
+extern const struct command cmd_help, cmd_version;
 
 /* Finds the command with the longest name at the start of the words: "group add" before "group".
  * Returns NULL if there is none. */

@@ -5,15 +5,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "access_commands.h"
 #include "chosen_cluster.h"
+#include "cluster_commands.h"
 #include "cluster_name.h"
-#include "cmd_site.h"
 #include "command_table.h"
 #include "commands.h"
 #include "complete.h"
+#include "coordinate_commands.h"
+#include "deploy_commands.h"
 #include "dispatch.h"
 #include "help.h"
 #include "hint.h"
+#include "join_commands.h"
 #include "log.h"
 #include "login.h"
 #include "login_reach.h"

@@ -8,9 +8,13 @@
 
 #include "alloc.h"
 #include "buf.h"
+#include "cluster_commands.h"
 #include "command_table.h"
 #include "commands.h"
+#include "deploy_commands.h"
 #include "hint.h"
+#include "inspect_commands.h"
+#include "keys_commands.h"
 #include "suggest.h"
 
 static bool group_help_wanted(int n, char *const *words, const struct args *a)

@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "commands.h"
-#include "hint.h"
+#include "access_commands.h"
 #include "fleet_pages.h"
 #include "grant.h"
+#include "hint.h"
+#include "join_commands.h"
+#include "keys_commands.h"
 #include "login.h"
 #include "store_kind.h"
 #include "table.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "commands.h"
+#include "access_commands.h"
 #include "connect_server.h"
 #include "this_host.h"
 

@@ -1,12 +1,11 @@
 /* consul-token: a token is a role that carries its hash (consul_keys.h). The secret never leaves
  * this command. An existing token comes from a file, so that no list of processes shows it. */
-#include "cmd_consul_token.h"
 
 #include <errno.h>
 #include <openssl/rand.h>
 
+#include "access_commands.h"
 #include "cert.h"
-#include "commands.h"
 #include "consul_keys.h"
 #include "grant.h"
 #include "saved_text.h"

@@ -1,5 +1,5 @@
 /* decree login. Every command needs its parts, so they are in cli/login. */
-#include "commands.h"
+#include "access_commands.h"
 #include "login.h"
 
 const struct command cmd_login = {

@@ -6,9 +6,10 @@
 #include <errno.h>
 #include <openssl/rand.h>
 
-#include "commands.h"
+#include "access_commands.h"
 #include "fleet_keys.h"
 #include "hint.h"
+#include "join_commands.h"
 #include "member.h"
 #include "program_lines.h"
 #include "selection.h"

@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "access_commands.h"
 #include "cert.h"
-#include "commands.h"
 #include "hint.h"
 #include "joining.h"
 

@@ -16,6 +16,7 @@
 #include "cert.h"
 #include "child.h"
 #include "clock.h"
+#include "cluster_commands.h"
 #include "cluster_options.h"
 #include "cmd_snapshot.h"
 #include "file.h"

@@ -3,6 +3,7 @@
  * version. */
 #include "apply.h"
 #include "arrival.h"
+#include "cluster_commands.h"
 
 /* Appends the groups whose hosts may have a newer site. */
 static int find_waiting_groups(struct cli *cli, json_t *ret_groups)

@@ -13,6 +13,7 @@
 
 #include "backup_file.h"
 #include "child.h"
+#include "cluster_commands.h"
 #include "file.h"
 #include "fleet_keys.h"
 #include "ini_file.h"

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster_commands.h"
 #include "log.h"
 #include "member.h"
 #include "table.h"

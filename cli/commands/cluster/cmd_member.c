@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster_commands.h"
 #include "member.h"
 #include "member_removal.h"
 #include "table.h"

@@ -15,6 +15,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "cluster_commands.h"
 #include "member.h"
 #include "member_removal.h"
 

@@ -19,6 +19,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "cluster_commands.h"
 #include "file.h"
 #include "new_file.h"
 #include "store_user.h"

@@ -9,6 +9,7 @@
 #include "fleet_pages.h"
 #include "grant.h"
 #include "hint.h"
+#include "join_commands.h"
 #include "member.h"
 #include "shell_word.h"
 #include "table.h"

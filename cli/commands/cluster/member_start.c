@@ -6,6 +6,7 @@
 #include "cluster_options.h"
 #include "fleet_pages.h"
 #include "groups.h"
+#include "join_commands.h"
 #include "member.h"
 #include "shell_word.h"
 #include "site_keys.h"

@@ -10,7 +10,7 @@
 #include "announcer.h"
 #include "catalog.h"
 #include "cert.h"
-#include "commands.h"
+#include "coordinate_commands.h"
 #include "file.h"
 #include "guard.h"
 #include "log.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "catalog.h"
-#include "commands.h"
+#include "coordinate_commands.h"
 #include "hint.h"
 #include "table.h"
 

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "catalog.h"
-#include "commands.h"
+#include "coordinate_commands.h"
 #include "grant.h"
 #include "site_keys.h"
 

@@ -6,8 +6,6 @@
 
 #include "command_line.h"
 
-extern const struct command cmd_catalog_allow;
-
 /* Appends the prefixes for a list such as "web,api" or "*". Returns 0 or -EINVAL. */
 int catalog_allow_prefixes(const char *services, json_t *prefixes, struct err *reterr);
 

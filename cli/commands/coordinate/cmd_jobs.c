@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "coordinate_commands.h"
 #include "hint.h"
 #include "job_losses.h"
 #include "job_rows.h"

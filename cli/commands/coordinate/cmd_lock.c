@@ -3,8 +3,10 @@
 #include <errno.h>
 
 #include "clock.h"
+#include "coordinate_commands.h"
 #include "crc32c.h"
 #include "file.h"
+#include "keys_commands.h"
 #include "lasting_lock.h"
 
 enum {

@@ -3,6 +3,7 @@
  * reads each queue, and applies the rule of lock.h. */
 #include <inttypes.h>
 
+#include "coordinate_commands.h"
 #include "lock.h"
 #include "selection.h"
 #include "table.h"

@@ -1,6 +1,7 @@
 /* once: reads the flags, takes the turn (once_turn.c), and runs the command (once_run.c). */
 #include <errno.h>
 
+#include "coordinate_commands.h"
 #include "duration.h"
 #include "once_job.h"
 #include "run_as.h"

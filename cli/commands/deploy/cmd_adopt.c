@@ -7,7 +7,7 @@
 #include "adopt_state.h"
 #include "adoption_name.h"
 #include "chosen_cluster.h"
-#include "cmd_site.h"
+#include "deploy_commands.h"
 #include "escape.h"
 #include "live_version.h"
 #include "path_clean.h"

@@ -1,5 +1,6 @@
 /* decree apply. Its steps begin in cli/apply/apply_run.c. */
 #include "apply_command.h"
+#include "deploy_commands.h"
 
 static int run_apply(struct cli *cli, const struct args *args)
 {

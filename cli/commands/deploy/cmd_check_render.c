@@ -4,9 +4,8 @@
 #include <sys/stat.h>
 
 #include "arena.h"
-#include "cmd_site.h"
 #include "colour.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "escape.h"
 #include "fleet_json.h"
 #include "groups.h"

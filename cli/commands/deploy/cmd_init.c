@@ -5,8 +5,7 @@
 #include <sys/stat.h>
 
 #include "chosen_cluster.h"
-#include "cmd_site.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "file.h"
 #include "init_from.h"
 #include "server_survey.h"

@@ -1,7 +1,7 @@
 /* pause and unpause: finds the hosts that the command line names. */
 #include <errno.h>
 
-#include "commands.h"
+#include "deploy_commands.h"
 #include "groups.h"
 #include "hold_order.h"
 #include "pause_orders.h"

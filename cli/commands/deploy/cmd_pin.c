@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "agent_identity.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "file.h"
 #include "groups.h"
 #include "pin_file.h"

@@ -5,6 +5,7 @@
 
 #include "apply.h"
 #include "chosen_cluster.h"
+#include "deploy_commands.h"
 #include "outcomes.h"
 #include "plan_ask.h"
 

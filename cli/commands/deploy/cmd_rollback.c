@@ -1,6 +1,7 @@
 /* decree rollback is an apply of an earlier version. cli/changeset/way_back.c chooses that version,
  * and cli/changeset/input/policy.h lists what differs from an apply. */
 #include "apply_command.h"
+#include "deploy_commands.h"
 
 static int run_revert(struct cli *cli, const struct args *args)
 {

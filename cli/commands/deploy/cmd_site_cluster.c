@@ -3,7 +3,7 @@
 
 #include "cluster_keys.h"
 #include "cluster_name.h"
-#include "commands.h"
+#include "deploy_commands.h"
 
 static int show(struct cli *cli)
 {

@@ -6,8 +6,7 @@
 
 #include "catalog_keys.h"
 #include "cluster_keys.h"
-#include "cmd_etcd.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "etcd_users.h"
 #include "grant.h"
 #include "groups.h"

@@ -6,9 +6,8 @@
 
 #include "changes.h"
 #include "cluster_name.h"
-#include "cmd_site.h"
 #include "colour.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "link_mark.h"
 #include "place.h"
 #include "secret_marks.h"

@@ -1,6 +1,6 @@
 /* site freeze and site unfreeze. */
 #include "clock.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "groups.h"
 #include "hold_order.h"
 #include "site_freeze.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "colour.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "secret_marks.h"
 #include "since.h"
 #include "site_diff.h"

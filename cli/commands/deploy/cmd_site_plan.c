@@ -1,5 +1,6 @@
 /* decree plan is an apply with --dry-run. The plans for single keys are in cmd_plan.c. */
 #include "apply_command.h"
+#include "deploy_commands.h"
 
 static int run_plan(struct cli *cli, const struct args *args)
 {

@@ -5,7 +5,7 @@
 
 #include "clock.h"
 #include "cluster_name.h"
-#include "commands.h"
+#include "deploy_commands.h"
 #include "fleet_pages.h"
 #include "groups.h"
 #include "progress.h"

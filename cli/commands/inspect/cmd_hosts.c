@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "commands.h"
 #include "fleet.h"
 #include "hosts_table.h"
+#include "inspect_commands.h"
 
 static void print_json_counts(const struct host_rows *all)
 {

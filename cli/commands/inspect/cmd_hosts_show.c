@@ -2,11 +2,11 @@
 #include <inttypes.h>
 
 #include "clock.h"
-#include "commands.h"
 #include "fleet_pages.h"
 #include "hint.h"
 #include "host_rows.h"
 #include "host_view.h"
+#include "inspect_commands.h"
 #include "shell_word.h"
 #include "site_words.h"
 #include "table.h"

@@ -4,8 +4,8 @@
 #include <signal.h>
 
 #include "child.h"
-#include "commands.h"
 #include "file.h"
+#include "inspect_commands.h"
 #include "page_server.h"
 
 #define FILE_ENDING ".html"

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "commands.h"
 #include "fleet_keys.h"
 #include "hint.h"
+#include "inspect_commands.h"
 #include "reverts.h"
 #include "rollouts.h"
 #include "shell_word.h"

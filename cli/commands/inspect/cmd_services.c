@@ -1,8 +1,8 @@
 /* services: a row for each service, from the records of the hosts. */
 #include "cmd_services.h"
 
-#include "commands.h"
 #include "fleet_pages.h"
+#include "inspect_commands.h"
 #include "progress.h"
 #include "table.h"
 #include "tree.h"

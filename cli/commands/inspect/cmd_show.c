@@ -1,7 +1,7 @@
 /* show: lists or prints the files of a host, as the live version renders them. */
-#include "commands.h"
 #include "hint.h"
 #include "host_view.h"
+#include "inspect_commands.h"
 #include "table.h"
 
 static void print_files(const json_t *files)

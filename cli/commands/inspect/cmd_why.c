@@ -4,10 +4,11 @@
 
 #include "clock.h"
 #include "cmd_services.h"
-#include "commands.h"
+#include "coordinate_commands.h"
 #include "failed_checks.h"
 #include "fleet_pages.h"
 #include "hint.h"
+#include "inspect_commands.h"
 #include "job_record.h"
 #include "job_rows.h"
 #include "last_change.h"

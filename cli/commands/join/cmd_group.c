@@ -7,6 +7,7 @@
 #include "grant.h"
 #include "groups.h"
 #include "hint.h"
+#include "join_commands.h"
 #include "overview.h"
 #include "site_keys.h"
 #include "store_kind.h"

@@ -5,9 +5,6 @@
 #include "commands.h"
 #include "host_record.h"
 
-extern const struct command cmd_group, cmd_group_show, cmd_group_add, cmd_group_remove,
-    cmd_group_delete;
-
 /* Takes a host out of all groups, and frees its name; its values stay. Outcomes as rpc_call. */
 int group_forget_host(struct cli *cli, const char *host, bool *ret_found, struct err *reterr);
 /* Tells the user what to do if the record of a host (may be NULL) lacks its consent. */

@@ -10,6 +10,7 @@
 #include "groups.h"
 #include "hint.h"
 #include "job_forget.h"
+#include "join_commands.h"
 #include "plan_ask.h"
 #include "secret_marks.h"
 #include "site_keys.h"

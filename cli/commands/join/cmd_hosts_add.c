@@ -3,11 +3,10 @@
 #include <errno.h>
 #include <openssl/rand.h>
 
-#include "cmd_etcd.h"
-#include "commands.h"
 #include "grant.h"
 #include "groups.h"
 #include "hint.h"
+#include "join_commands.h"
 #include "joining.h"
 
 enum { PASSWORD_BYTES = 24 };

@@ -9,6 +9,7 @@
 #include "fleet_pages.h"
 #include "hint.h"
 #include "job_forget.h"
+#include "join_commands.h"
 #include "lasting_lock.h"
 #include "store_kind.h"
 #include "table.h"

@@ -2,9 +2,9 @@
  * go into the role host:NAME, which a host without a token gets here. */
 #include <errno.h>
 
-#include "commands.h"
 #include "fleet_keys.h"
 #include "grant.h"
+#include "join_commands.h"
 #include "shell_word.h"
 #include "store_kind.h"
 #include "table.h"

@@ -9,11 +9,11 @@
 #include <pwd.h>
 
 #include "cluster_name.h"
-#include "commands.h"
 #include "escape.h"
 #include "file.h"
 #include "groups.h"
 #include "installer.h"
+#include "join_commands.h"
 #include "release.h"
 #include "shell_word.h"
 #include "ssh_process.h"

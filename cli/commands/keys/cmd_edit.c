@@ -11,6 +11,7 @@
 #include "changes.h"
 #include "file.h"
 #include "hint.h"
+#include "keys_commands.h"
 #include "tree_store.h"
 #include "tree_text.h"
 

@@ -8,8 +8,9 @@
 #include <string.h>
 
 #include "buf.h"
-#include "selection.h"
 #include "host_layers.h"
+#include "keys_commands.h"
+#include "selection.h"
 #include "table.h"
 
 /* One zero byte. As range_end it means "to the end", as key with this range_end "everything". */

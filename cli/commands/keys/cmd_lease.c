@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "clock.h"
-#include "commands.h"
 #include "duration.h"
+#include "keys_commands.h"
 #include "table.h"
 
 static int read_id(const struct args *args, int64_t *ret)

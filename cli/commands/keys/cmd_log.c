@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "hint.h"
+#include "keys_commands.h"
 #include "secret_marks.h"
 #include "selection.h"
 #include "since.h"

@@ -10,6 +10,7 @@
 #include "changes.h"
 #include "failed_checks.h"
 #include "fleet_pages.h"
+#include "keys_commands.h"
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "request_limits.h"

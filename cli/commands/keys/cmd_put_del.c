@@ -6,9 +6,9 @@
  *
  * The journal would note a denial for each txn of another user. So a program's login always reads,
  * although with a single endpoint the read costs a round trip. */
-#include "commands.h"
 #include "file.h"
 #include "ignored_write.h"
+#include "keys_commands.h"
 #include "signing_keys.h"
 
 #define LOGIN_LIMITED "limited" /* a file of a kept login that was denied the txn */

@@ -1,5 +1,5 @@
 /* secret add, secret remove and secret list: the marks of secret keys (docs/guides/secrets.md). */
-#include "commands.h"
+#include "keys_commands.h"
 #include "secret_marks.h"
 #include "table.h"
 

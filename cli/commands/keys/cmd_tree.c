@@ -6,6 +6,7 @@
 
 #include "changes.h"
 #include "import_zookeeper.h"
+#include "keys_commands.h"
 #include "revision_raise.h"
 #include "tree_consul.h"
 #include "tree_etcd.h"

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "awaited_write.h"
+#include "keys_commands.h"
 #include "txn_text.h"
 
 /* A program may keep its pipe open behind the third block, and wait for the answer. */

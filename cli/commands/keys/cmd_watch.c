@@ -14,6 +14,7 @@
 #include "alloc.h"
 #include "backoff.h"
 #include "file.h"
+#include "keys_commands.h"
 #include "table.h"
 
 static const struct backoff reconnect = {.min_ms = 100, .max_ms = 5000};

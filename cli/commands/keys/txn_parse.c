@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "awaited_write.h"
 #include "alloc.h"
+#include "awaited_write.h"
 #include "buf.h"
-#include "commands.h"
+#include "keys_commands.h"
 #include "v3.h"
 
 static const struct command put_line = {PUT_SYNTAX()}, del_line = {DEL_SYNTAX()};

@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster_commands.h"
 #include "command_table.h"
 #include "commands.h"
 #include "dispatch.h"
+#include "keys_commands.h"
 #include "table.h"
 #include "txn_parse.h"
 #include "v3.h"

@@ -3,6 +3,7 @@
 #include <libgen.h>
 
 #include "bundle.h"
+#include "command_table.h"
 #include "commands.h"
 #include "commit.h"
 #include "escape.h"
