@@ -15,13 +15,13 @@ decree_library(services
         config/config_hosts.c config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_generated.c config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
-        config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/pages.c
+        config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/verify_pages.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial
     PRIVATE_LIBS decree_cert)
 # Renders a service from a mirror. Also for `decree site render`.
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
-        render/hook_values.c render/lookups.c render/machine_facts.c render/members.c render/minimums.c render/readset.c
+        render/hook_values.c render/lookups.c render/machine_facts.c render/set_members.c render/minimums.c render/readset.c
         render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c render/url_values.c
         render/mask.c render/line_quote.c render/mask_search.c render/signed_render.c
     LIBS decree_consul_mirror decree_fleet decree_services
@@ -44,12 +44,12 @@ decree_library(agent
         render/local_values.c render/marks.c
         render/preview.c
         site/host_site.c site/older_store.c site/site_gate.c site/site_read.c
-        source/feed.c source/host_pause.c source/origins.c source/rights.c source/site_follower.c source/source.c
+        source/feed.c source/host_pause.c source/origins.c source/host_rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
         change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
-        change/instance_check.c change/job_check.c change/kept_values.c change/renderer.c
+        change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/setups.c change/shrink_guard.c change/template_edits.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c

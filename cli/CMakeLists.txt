@@ -25,7 +25,7 @@ cli_sources(login
 cli_sources(wait
     arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c)
 cli_sources(trees
-    bbolt.c changes.c changes_commit.c encrypted.c import_zookeeper.c leftovers.c revision_raise.c tree_consul.c
+    bbolt.c changes.c changes_commit.c encrypted.c import_zookeeper.c revision_raise.c stray_files.c tree_consul.c
     tree_etcd.c tree_files.c tree_secrets.c tree_store.c tree_text.c)
 cli_sources(locks
     descendants.c guard.c lasting_lock.c lock.c output_tail.c run_as.c session.c slot.c)
@@ -46,7 +46,7 @@ cli_sources(site
     site_free_keys.c site_inference.c site_keep.c site_lists.c site_news.c site_references.c site_secrets.c
     site_signers.c site_values.c)
 cli_sources(checks
-    adoption_pages.c fleet_facts.c host_files.c job_mistakes.c offline.c offline_render.c rendered_diff.c
+    adoption_pages.c fleet_facts.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
     site_typos.c site_undecided.c)
 cli_sources(versions
@@ -59,12 +59,12 @@ cli_sources(origin
 cli_sources(snapshot
     etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
 cli_sources(apply
-    apply.c apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_flags.c apply_follow.c
+    apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_flags.c apply_follow.c
     apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
-    apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_steps.c apply_stop.c apply_turns.c
-    apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c turn_rows.c
-    value_origins.c)
+    apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
+    apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
+    turn_rows.c value_origins.c)
 cli_sources(cluster
     cluster_options.c member.c new_file.c)
 cli_sources(commands/keys

@@ -4,7 +4,7 @@
 #define DECREE_AGENT_PAGE_PROBE_H
 
 #include "http.h"
-#include "pages.h"
+#include "verify_pages.h"
 
 struct page_probe;
 

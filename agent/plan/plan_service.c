@@ -16,7 +16,7 @@
 #include "edit_advice.h"
 #include "host_record.h"
 #include "job_check.h"
-#include "kept_values.h"
+#include "saved_values.h"
 #include "plan_files.h"
 #include "rejected_lines.h"
 #include "reloads.h"

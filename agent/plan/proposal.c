@@ -7,10 +7,10 @@
 #include <inttypes.h>
 
 #include "catalog_keys.h"
+#include "host_rights.h"
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
-#include "rights.h"
 #include "site_read.h"
 
 enum {

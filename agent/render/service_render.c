@@ -8,7 +8,7 @@
 #include "crc32c.h"
 #include "gopath.h"
 #include "hook_values.h"
-#include "members.h"
+#include "set_members.h"
 #include "minimums.h"
 #include "replace.h"
 #include "service_impl.h"

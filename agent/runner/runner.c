@@ -5,9 +5,9 @@
 
 #include "clock.h"
 #include "drain.h"
-#include "kept_values.h"
 #include "log.h"
 #include "runner_impl.h"
+#include "saved_values.h"
 #include "service_facts.h"
 
 /* ---- the end ---- */

@@ -1,7 +1,7 @@
 /* Keeps the stored definitions of a service, and the rollout and the kept values that belong to
  * them. A new definition waits for the next round, so a round never mixes two of them. */
-#include "kept_values.h"
 #include "runner_impl.h"
+#include "saved_values.h"
 #include "service_inputs.h"
 
 /* ---- the rollout ---- */

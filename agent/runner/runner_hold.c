@@ -2,8 +2,8 @@
  * rollback the service is where it was, and after a commit only the kept values move on. */
 #include "clock.h"
 #include "drain.h"
-#include "kept_values.h"
 #include "runner_impl.h"
+#include "saved_values.h"
 #include "service_inputs.h"
 
 void runner_hold(struct runner *r)

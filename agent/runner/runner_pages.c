@@ -1,4 +1,4 @@
-/* Runs a `verify` with URLs (pages.h). A *survey* asks all pages, and its answers become the
+/* Runs a `verify` with URLs (verify_pages.h). A *survey* asks all pages, and its answers become the
  * baseline of the next change. All other runs compare the pages with such a baseline.
  *
  * An apply has a baseline of its own, from the plan or from just before its swap. Later surveys

@@ -1,8 +1,8 @@
 /* What a runner shows of its service. A wrong configuration comes first, then a lack of values, and
  * then the outcome of the cycle. A paused host and a removed service need no values. */
 #include "clock.h"
-#include "kept_values.h"
 #include "runner_impl.h"
+#include "saved_values.h"
 #include "service_inputs.h"
 #include "signed_render.h"
 

@@ -1,9 +1,9 @@
 /* Reads and renders the values of a service, and turns the news of its feed into events. A changed
  * key wakes the cycle only if the last render has read it. */
 #include "clock.h"
-#include "kept_values.h"
 #include "log.h"
 #include "runner_impl.h"
+#include "saved_values.h"
 #include "scope.h"
 #include "service_inputs.h"
 

@@ -4,9 +4,9 @@
 
 #include "argv.h"
 #include "clock.h"
-#include "kept_values.h"
 #include "log.h"
 #include "preview.h"
+#include "saved_values.h"
 #include "service_facts.h"
 #include "service_watches.h"
 #include "state_queue.h"

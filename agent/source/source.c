@@ -6,10 +6,10 @@
 #include <errno.h>
 
 #include "host_call.h"
+#include "host_rights.h"
 #include "local_values.h"
 #include "log.h"
 #include "origins.h"
-#include "rights.h"
 #include "saver.h"
 #include "secret_keys.h"
 #include "service_inputs.h"

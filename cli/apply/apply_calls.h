@@ -1,9 +1,9 @@
 /* Writes the calls of an apply into the store (plan_keys.h). Functions have the outcomes of the
- * steps in apply.h, and may be repeated. */
+ * steps in apply_state.h, and may be repeated. */
 #ifndef DECREE_CLI_APPLY_CALLS_H
 #define DECREE_CLI_APPLY_CALLS_H
 
-#include "apply.h"
+#include "apply_state.h"
 #include "seal.h"
 
 /* Begin with the first member. */

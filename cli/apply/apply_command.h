@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_APPLY_COMMAND_H
 #define DECREE_CLI_APPLY_COMMAND_H
 
-#include "apply.h"
+#include "apply_state.h"
 
 /* Returns the exit code. */
 int apply_command_run(struct cli *cli, const struct args *args, enum apply_kind kind);

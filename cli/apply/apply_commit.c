@@ -9,7 +9,7 @@
  * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
 #include <inttypes.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "outcomes.h"
 #include "plan_keys.h"
 #include "replaced_values.h"

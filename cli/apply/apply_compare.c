@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "arrival.h"
 #include "checkout.h"
 #include "plan_keys.h"

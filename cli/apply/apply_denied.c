@@ -2,7 +2,7 @@
  * first part of the site's keys is tested by itself, with a write in a dead branch. The user gets
  * all missing permissions at once, as commands for root. They cover no secret that this apply does
  * not need. */
-#include "apply.h"
+#include "apply_state.h"
 #include "cert.h"
 #include "file.h"
 #include "hint.h"

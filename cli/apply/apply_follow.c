@@ -2,7 +2,7 @@
  * Most hosts have it already, and only need to say so. The wait is for the untested hosts. */
 #include <inttypes.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "arrival.h"
 #include "clock.h"
 #include "outcomes.h"

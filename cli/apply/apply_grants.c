@@ -7,7 +7,7 @@
  *     afterwards         revoke the rest; or undo all this, if nothing is written
  *
  * Each apply compares the roles anew, and so repairs them after an interrupted apply. */
-#include "apply.h"
+#include "apply_state.h"
 #include "groups.h"
 #include "secret_marks.h"
 #include "snapshot_roles.h"

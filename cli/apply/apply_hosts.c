@@ -4,7 +4,7 @@
  * Hosts are of a kind if they have the same groups, and if the version changes the same services on
  * the same ways through their templates. A host with a changed value of its own is a kind by
  * itself. */
-#include "apply.h"
+#include "apply_state.h"
 #include "splitmix.h"
 
 enum { SETTLE_MS_MAX = 24 * 3600 * 1000 };

@@ -1,6 +1,6 @@
 /* Finds the hosts that have joined or returned since the apply began. They have missed the plan, so
  * the site and the answers of the other hosts tell which of their services change. */
-#include "apply.h"
+#include "apply_state.h"
 #include "fleet_pages.h"
 #include "groups.h"
 

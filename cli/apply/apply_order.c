@@ -3,7 +3,7 @@
  * The hosts stand in the lines of late hosts, each with its label (FLEET_LATE). A host cannot see
  * the lines of other groups, so the command tells each group up to which label hosts may go. That
  * key has a lease: without the command, all hosts go. */
-#include "apply.h"
+#include "apply_state.h"
 #include "clock.h"
 #include "fleet_keys.h"
 #include "plan_lease.h"

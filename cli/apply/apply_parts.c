@@ -6,7 +6,7 @@
  * command's own txn fails. */
 #include <fnmatch.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "piece_keys.h"
 #include "put_batch.h"
 #include "site_pack.h"

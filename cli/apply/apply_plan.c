@@ -8,7 +8,7 @@
  * changes on each of them. */
 #include <errno.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "colour.h"
 #include "failed_checks.h"
 #include "participant.h"

@@ -1,7 +1,7 @@
 /* A plan counts lines, and people want to see them. A host's own diff costs a round trip, so the
  * command renders both versions itself, for the first host of each changed service. These lines
  * lack puts, the catalog and edits by hand, and so the heading names --diff. */
-#include "apply.h"
+#include "apply_state.h"
 #include "colour.h"
 #include "fleet_facts.h"
 #include "hint.h"

@@ -5,7 +5,7 @@
  * they have not answered, or if no canary stands for them. */
 #include <inttypes.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "site_derived.h"
 #include "version_proof.h"
 

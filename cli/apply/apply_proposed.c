@@ -2,7 +2,7 @@
  * that was never proposed. Any writer of a key may delete its proposed value, and the host would
  * then pass with the old value. So before the write, the command checks that the proposal is still
  * whole. */
-#include "apply.h"
+#include "apply_state.h"
 #include "plan_keys.h"
 #include "value_reads.h"
 

@@ -1,7 +1,7 @@
 /* Tells other people about this apply: its diff, and the result of each host (apply_report.h).
  * These writes only inform, so a failure is silent. */
-#include "apply.h"
 #include "apply_report.h"
+#include "apply_state.h"
 #include "clock.h"
 #include "outcomes.h"
 

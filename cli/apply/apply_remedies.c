@@ -1,6 +1,6 @@
 /* The last lines if the services are not back: a refused put is in its way,
  * or a program needs a start. */
-#include "apply.h"
+#include "apply_state.h"
 #include "fleet_pages.h"
 #include "last_change.h"
 #include "shell_word.h"

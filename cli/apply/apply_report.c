@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "change_rows.h"
 #include "group_conflicts.h"
 #include "site_diff.h"

@@ -10,7 +10,7 @@
  */
 #include <inttypes.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "outcomes.h"
 
 /* Of the failed applies, only the last of each user counts. Both records may be NULL. */

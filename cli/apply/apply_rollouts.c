@@ -2,7 +2,7 @@
  * have refused after its write, since another service may have been the cause. This is what `decree
  * rollout retry` does: one host goes first, and its failure only holds the change again. The apply
  * also deletes the rollouts of removed services. Neither step can fail it. */
-#include "apply.h"
+#include "apply_state.h"
 #include "clock.h"
 #include "fleet_keys.h"
 #include "rollouts.h"

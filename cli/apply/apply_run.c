@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "apply.h"
 #include "apply_setups.h"
+#include "apply_state.h"
 #include "outcomes.h"
 
 /* An unchanged site is applied again for edited files, and for hosts that have failed it. */

@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_APPLY_SETUPS_H
 #define DECREE_CLI_APPLY_SETUPS_H
 
-#include "apply.h"
+#include "apply_state.h"
 
 /* After the plan: the due setups, the checks that wait for them, and what a rollback leaves. */
 void apply_preview_setups(struct apply *a);

@@ -2,7 +2,7 @@
  * a statement is only `for plan`. */
 #include <inttypes.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "clock.h"
 #include "fleet_pages.h"
 #include "plan_keys.h"

@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "apply.h"
 #include "apply_setups.h"
+#include "apply_state.h"
 #include "brief_hosts.h"
 #include "change_rows.h"
 #include "outcomes.h"

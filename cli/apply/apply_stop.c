@@ -1,5 +1,5 @@
 /* Tells the operator why the hosts have stopped a version, and what to do next. */
-#include "apply.h"
+#include "apply_state.h"
 
 static const struct apply_host *failed_canary(const struct apply *a)
 {

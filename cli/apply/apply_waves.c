@@ -1,5 +1,5 @@
 /* The waves of an apply, as the options set them, and as they would go if no host failed. */
-#include "apply.h"
+#include "apply_state.h"
 #include "table.h"
 
 enum { WAVES_SHOWN_MAX = 30 }; /* -o json has all */

@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_LOCKOUT_H
 #define DECREE_CLI_LOCKOUT_H
 
-#include "apply.h"
+#include "apply_state.h"
 #include "login_probe.h"
 
 enum lockout_state {
@@ -30,7 +30,7 @@ struct lockout {
 };
 
 /* Before any host takes the version: chooses an SSH host and logs in, or prints a line `untested`.
- * Outcomes as the steps of apply.h. */
+ * Outcomes as the steps of apply_state.h. */
 int lockout_begin(struct lockout *l);
 /* Call it before each step of the coordinator, which it stops if the login fails. Outcomes as
  * above. */

@@ -10,7 +10,7 @@
 
 #include "clock.h"
 #include "plan_keys.h"
-#include "rpc_impl.h"
+#include "rpc_state.h"
 #include "tunnel.h"
 
 /* A longer reply is not for printing. */

@@ -2,7 +2,7 @@
  * in the window must fit through a slow link together. */
 #include "rpc_batch.h"
 
-#include "rpc_impl.h"
+#include "rpc_state.h"
 
 enum { WINDOW_REQUESTS = 100, WINDOW_KEYS = 4096 };
 

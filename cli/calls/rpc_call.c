@@ -1,7 +1,7 @@
 /* Waits for the answer to a call. The answer comes from an earlier request, if the command has
  * asked ahead, or else from a new request. A request is repeated while the store is busy, and if
  * its kind allows it, also while the link to the store is lost. */
-#include "rpc_impl.h"
+#include "rpc_state.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -2,7 +2,7 @@
 #ifndef DECREE_CLI_HOST_FILES_H
 #define DECREE_CLI_HOST_FILES_H
 
-#include "offline.h"
+#include "offline_site.h"
 
 /* All owned, but for the site. */
 struct host_files {

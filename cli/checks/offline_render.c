@@ -5,7 +5,7 @@
  * and its failure is certain unless this section has read something unknown. */
 #include <errno.h>
 
-#include "offline.h"
+#include "offline_site.h"
 #include "scope.h"
 #include "service_inputs.h"
 #include "site_derived.h"

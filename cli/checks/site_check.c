@@ -8,7 +8,7 @@
 #include <fcntl.h>
 
 #include "escape.h"
-#include "offline.h"
+#include "offline_site.h"
 #include "progress.h"
 #include "scope.h"
 #include "site_jobs.h"

@@ -12,9 +12,9 @@
 #include "escape.h"
 #include "file.h"
 #include "file_hosts.h"
-#include "leftovers.h"
 #include "link_mark.h"
 #include "site.h"
+#include "stray_files.h"
 #include "v3.h"
 
 enum use { USE_IGNORE, USE_MENTION, USE_WARN, USE_TAKE, USE_REFUSE };

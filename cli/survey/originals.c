@@ -12,10 +12,10 @@
 #include <sys/xattr.h>
 
 #include "fleet_json.h"
-#include "leftovers.h"
 #include "packages.h"
 #include "service.h"
 #include "site.h"
+#include "stray_files.h"
 
 enum {
     ENTRIES_MAX = 2 * SERVICE_FILES_MAX, /* with directories, and with files that are left out */

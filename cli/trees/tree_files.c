@@ -11,7 +11,7 @@
 #include "commands.h"
 #include "encrypted.h"
 #include "file.h"
-#include "leftovers.h"
+#include "stray_files.h"
 #include "table.h"
 #include "tree_text.h"
 

@@ -8,7 +8,7 @@
 #include "login.h"
 #include "pages.h"
 #include "v2.h"
-#include "v3.h"
+#include "v3_api.h"
 
 enum {
     LEADERLESS_MS = 3000, /* three times etcd's default */

@@ -4,7 +4,7 @@
 
 #include "encrypted.h"
 #include "host_site.h"
-#include "offline.h"
+#include "offline_site.h"
 #include "older_store.h"
 #include "site_derived.h"
 #include "tree_pack.h"

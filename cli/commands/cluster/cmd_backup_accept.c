@@ -1,7 +1,7 @@
 /* `decree backup accept` is a rollback to the stored version, if the store has gone back. It has
  * its own JSON and exit codes: scripts learn from `decree hosts` what the hosts make of the
  * version. */
-#include "apply.h"
+#include "apply_state.h"
 #include "arrival.h"
 #include "cluster_commands.h"
 

@@ -3,7 +3,7 @@
  * host restarts later. */
 #include <errno.h>
 
-#include "apply.h"
+#include "apply_state.h"
 #include "chosen_cluster.h"
 #include "deploy_commands.h"
 #include "outcomes.h"

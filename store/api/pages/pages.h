@@ -3,7 +3,7 @@
 #ifndef DECREE_STORE_API_PAGES_H
 #define DECREE_STORE_API_PAGES_H
 
-#include "v3.h"
+#include "v3_api.h"
 
 struct pages;
 

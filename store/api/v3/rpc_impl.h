@@ -7,7 +7,7 @@
 #include "json_scan.h"
 #include "reply_parts.h"
 #include "rpc.h"
-#include "v3.h"
+#include "v3_api.h"
 #include "watch_stream.h"
 
 #define PATRONI "Patroni/" /* its User-Agent, which gives no right */

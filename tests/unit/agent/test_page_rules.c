@@ -3,8 +3,8 @@
 #include "argv.h"
 #include "buf.h"
 #include "page_urls.h"
-#include "pages.h"
 #include "splitmix.h"
+#include "verify_pages.h"
 
 TEST(pages, a_wrong_url_gets_its_cause)
 {

@@ -8,7 +8,7 @@
  *
  * The store announces no grants, so the survey is repeated for denied scopes. BELOW is the usual
  * state of a whole fleet, and is not asked again: each denial is a line in the audit log. */
-#include "rights.h"
+#include "host_rights.h"
 
 #include "fleet_keys.h"
 #include "log.h"

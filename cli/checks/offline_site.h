@@ -1,6 +1,6 @@
 /* Renders the services of a site without a cluster, with the agent's loader and renderer. */
-#ifndef DECREE_CLI_OFFLINE_H
-#define DECREE_CLI_OFFLINE_H
+#ifndef DECREE_CLI_OFFLINE_SITE_H
+#define DECREE_CLI_OFFLINE_SITE_H
 
 #include "mask.h"
 #include "service_render.h"

@@ -1,6 +1,6 @@
 /* The file is not synced. Without it, a host asks for a turn with each change, until its files are
  * up to date again. */
-#include "kept_values.h"
+#include "saved_values.h"
 
 #include "codec.h"
 #include "record_store.h"

@@ -2,8 +2,8 @@
  * snapshot, cli/changeset decides, and the files here carry the change set out; apply_run.c has the
  * order. Each file below uses only the files before it. Each step returns 0, -EINVAL, CMD_SAID_NO
  * or an outcome of rpc_call, with a text in `error`. */
-#ifndef DECREE_CLI_APPLY_H
-#define DECREE_CLI_APPLY_H
+#ifndef DECREE_CLI_APPLY_STATE_H
+#define DECREE_CLI_APPLY_STATE_H
 
 #include "apply_flags.h"
 #include "apply_result.h"
@@ -118,7 +118,7 @@ static inline int64_t apply_number(const struct apply *a)
     return a->store.head->number + 1;
 }
 
-/* ---- apply.c ---- */
+/* ---- apply_state.c ---- */
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
 void apply_deinit(struct apply *a);

@@ -1,6 +1,6 @@
 /* A set has a member for each name directly below its key. A set whose template uses `value` takes
  * its members from that function instead, so the list of a host replaces the shared list. */
-#include "members.h"
+#include "set_members.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* The files that editors, patch, package managers and file managers leave in a directory. */
-#ifndef DECREE_CLI_LEFTOVERS_H
-#define DECREE_CLI_LEFTOVERS_H
+#ifndef DECREE_CLI_STRAY_FILES_H
+#define DECREE_CLI_STRAY_FILES_H
 
 #include "tree.h"
 

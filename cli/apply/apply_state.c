@@ -1,5 +1,5 @@
 /* The life of the state, and questions to the user. */
-#include "apply.h"
+#include "apply_state.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,6 +1,6 @@
 /* Shared by rpc.c, which has the loop and single requests, and rpc_call.c, which has the calls. */
-#ifndef DECREE_CLI_RPC_IMPL_H
-#define DECREE_CLI_RPC_IMPL_H
+#ifndef DECREE_CLI_RPC_STATE_H
+#define DECREE_CLI_RPC_STATE_H
 
 #include "etcd_lacks.h"
 #include "rpc.h"

@@ -1,6 +1,6 @@
 /* What this host may read. */
-#ifndef DECREE_AGENT_RIGHTS_H
-#define DECREE_AGENT_RIGHTS_H
+#ifndef DECREE_AGENT_HOST_RIGHTS_H
+#define DECREE_AGENT_HOST_RIGHTS_H
 
 #include "feed.h"
 

@@ -1,6 +1,6 @@
 /* etcd's v3 API, over gRPC, the JSON gateway and WebSocket. */
-#ifndef DECREE_STORE_API_V3_V3_H
-#define DECREE_STORE_API_V3_V3_H
+#ifndef DECREE_STORE_API_V3_V3_API_H
+#define DECREE_STORE_API_V3_V3_API_H
 
 #include "api_env.h"
 #include "grpc.h"

@@ -1,7 +1,7 @@
 /* The values of a service's present files on disk, and the templates that have rendered them. With
  * both, live keys can change while the rest of a change waits. */
-#ifndef DECREE_AGENT_KEPT_VALUES_H
-#define DECREE_AGENT_KEPT_VALUES_H
+#ifndef DECREE_AGENT_SAVED_VALUES_H
+#define DECREE_AGENT_SAVED_VALUES_H
 
 #include "inputs.h"
 #include "recall.h"

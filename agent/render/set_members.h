@@ -1,6 +1,6 @@
 /* The members of a set of files: their names, places and owners. */
-#ifndef DECREE_AGENT_MEMBERS_H
-#define DECREE_AGENT_MEMBERS_H
+#ifndef DECREE_AGENT_SET_MEMBERS_H
+#define DECREE_AGENT_SET_MEMBERS_H
 
 #include "service_render.h"
 

@@ -1,5 +1,5 @@
 /* Reads a site and its secrets, and makes the keys that an apply would write. */
-#include "offline.h"
+#include "offline_site.h"
 
 #include <errno.h>
 

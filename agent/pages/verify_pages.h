@@ -2,8 +2,8 @@
  *
  * A *baseline* is the list of answers from before a change. A page that has failed there may be
  * *excused*, so that the outage of one application leaves the others a working test. */
-#ifndef DECREE_AGENT_PAGES_H
-#define DECREE_AGENT_PAGES_H
+#ifndef DECREE_AGENT_VERIFY_PAGES_H
+#define DECREE_AGENT_VERIFY_PAGES_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* A certificate counts only if it was valid before the change, since many hosts have private or
  * self-signed certificates. It shows that a virtual host is lost although the default server
  * answers in its place. */
-#include "pages.h"
+#include "verify_pages.h"
 
 #include "buf.h"
 

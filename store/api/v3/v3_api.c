@@ -1,5 +1,5 @@
 /* The state of the API as a whole. rpc.c serves its requests. */
-#include "v3.h"
+#include "v3_api.h"
 
 #include "denied_hosts.h"
 #include "host_expiry.h"

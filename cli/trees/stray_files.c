@@ -1,6 +1,6 @@
 /* People also choose names such as "db.bak" for keys. So these endings mark a leftover only beside
  * the original file. */
-#include "leftovers.h"
+#include "stray_files.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>
