@@ -4,7 +4,8 @@
 
 #include "apply_state.h"
 
-/* After the plan: the due setups, the checks that wait for them, and what a rollback leaves. */
+/* After the plan: the due setups, the checks waiting for them, and the setups left by a rollback.
+ */
 void apply_preview_setups(struct apply *a);
 /* During the turns: names the hosts that have taken their call since the last time. */
 void apply_show_setups(struct apply *a);

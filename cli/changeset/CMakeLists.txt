@@ -5,7 +5,7 @@ set(sources
     way_back.c input/needs.c input/policy.c input/snapshot.c input/snapshot_build.c)
 target_sources(decree_cli PRIVATE ${sources})
 
-# These sources do not see cli/common, so a header that calls the store or prints does not compile.
+# These sources see neither cli/calls nor cli/common, so a header that calls the store or prints does not compile.
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(visible . input ../signing ../versions ../checks ../site ../groups ../fleet)
 list(TRANSFORM visible PREPEND ${here}/)

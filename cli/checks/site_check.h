@@ -1,5 +1,6 @@
-/* Checks and renders a site without a cluster. This header keeps the agent's types away from the
- * commands, since both have a struct command. */
+/* Finds the mistakes in a site without a cluster. The command renders each service with the agent's
+ * own code (offline_site.h), and then looks for likely mistakes that still render (site_lint.h).
+ * This header keeps the agent's types away from the commands, since both have a struct command. */
 #ifndef DECREE_CLI_SITE_CHECK_H
 #define DECREE_CLI_SITE_CHECK_H
 

@@ -1,5 +1,7 @@
-/* Groups of hosts (docs/guides/hosts.md). A group exists while its role exists; site_keys.h has the
- * keys. Functions that call the store have the outcomes of rpc_call. */
+/* A group is a named set of hosts that get the same services (docs/guides/hosts.md). In the store
+ * it is a role, whose permissions let its hosts read these services and their values. A group
+ * exists while its role exists; site_keys.h has the keys, and grant.h changes roles. Functions that
+ * call the store have the outcomes of rpc_call. */
 #ifndef DECREE_CLI_GROUPS_H
 #define DECREE_CLI_GROUPS_H
 

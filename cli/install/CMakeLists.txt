@@ -1,4 +1,4 @@
-# `decree install-hosts` and `decree version`; in the library of the command line.
+# The work of `decree install-hosts`; in the library of the command line.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS steps.sh)
 file(READ steps.sh steps HEX)
 string(REGEX REPLACE "(..)" "'\\\\x\\1'," steps "${steps}")

@@ -85,7 +85,7 @@ enum { INSTALL_MEMBERS_WANTED = 3 };
 struct install_offer {
     size_t n_seats;
     struct texts targets;  /* at most n_seats; for ssh, or else their own names */
-    struct texts unlisted; /* those targets that are not on the command line */
+    struct texts unlisted; /* the targets beyond the command line */
     bool is_complete;      /* it fills all seats, and the user has once named each target */
 };
 

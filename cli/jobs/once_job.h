@@ -1,4 +1,7 @@
-/* A call of `decree once`, as its parts share it. Outcomes are those of lock.h. */
+/* A job is a command that runs on a calendar, on one host of a group or on each. A timer of systemd
+ * starts `decree once` on all hosts. The host that gets the job's lock runs the command, and notes
+ * the run in the store. The files once_*.c do that, and share this header. The files job_*.c read
+ * these notes, or ask a host for a further run. Outcomes are those of lock.h. */
 #ifndef DECREE_CLI_ONCE_JOB_H
 #define DECREE_CLI_ONCE_JOB_H
 

@@ -1,5 +1,7 @@
-/* Brings an order of `decree pause` or `decree unpause` to agents (agent/source/host_pause.h). Both
- * functions print their results, and return the exit code. */
+/* During an incident, an operator can stop changes in two ways. A pause keeps the agents of some
+ * hosts from changing any file (agent/source/host_pause.h). A freeze makes the commands refuse each
+ * apply (site_freeze.h). This header brings a pause, or its end, to the agents: through the disk of
+ * this host, or through the store. Both functions print their results, and return the exit code. */
 #ifndef DECREE_CLI_PAUSE_ORDERS_H
 #define DECREE_CLI_PAUSE_ORDERS_H
 

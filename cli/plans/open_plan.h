@@ -1,5 +1,8 @@
-/* A plan in the store, for as long as this command renews its lease (plan_keys.h). Functions have
- * the outcomes of rpc_call, or CMD_SAID_NO. */
+/* A plan asks the running hosts for the effects of a change, before anything is written. The
+ * command puts the proposed change into the store, and each host answers with a key of its own
+ * (plan_keys.h). Only one plan is open at a time (plan_queue.h), and it stays open while this
+ * command renews its lease. plan_ask.h collects the answers. Functions have the outcomes of
+ * rpc_call, or CMD_SAID_NO. */
 #ifndef DECREE_CLI_OPEN_PLAN_H
 #define DECREE_CLI_OPEN_PLAN_H
 

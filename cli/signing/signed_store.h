@@ -1,4 +1,7 @@
-/* The statements in the groups of a store (site_keys.h), and which of them a command believes. */
+/* In a signed site, a person's SSH key signs a statement for each version. The statement lists the
+ * digests of what each group gets (fleet/statement.h), and hosts install nothing else. The store is
+ * not trusted, so this header reads the statements in its groups (site_keys.h), and finds out which
+ * of them the command may believe. signing_key.h makes a signature. */
 #ifndef DECREE_CLI_SIGNED_STORE_H
 #define DECREE_CLI_SIGNED_STORE_H
 

@@ -1,4 +1,8 @@
-/* Reads the versions of the site (version_keys.h). Functions have the outcomes of rpc_call. */
+/* Each apply stores the whole site as a numbered version (version_keys.h), so that a user can
+ * compare versions, export them, and roll back. This header reads them. site_diff.h compares two of
+ * them, and site_undo.h takes the changes of one version out of another. Functions have the
+ * outcomes of rpc_call.
+ */
 #ifndef DECREE_CLI_VERSIONS_H
 #define DECREE_CLI_VERSIONS_H
 

@@ -23,7 +23,7 @@ static inline bool host_watch_is_lost(const struct host_watch *w)
 /* Reads all records, or waits for news, at most for wait_ms. Outcomes as rpc_call. After
  * V3_UNREACHABLE the caller may go on. */
 int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr);
-/* A step that reads all records in any case. */
+/* A step with a read of all records in any case. */
 int host_watch_read(struct host_watch *w, struct err *reterr);
 /* May this user read the records? Outcomes as rpc_call. */
 int host_watch_try(struct rpc *rpc, struct err *reterr);

@@ -1,5 +1,7 @@
-/* The store as a command has read it, in types. cli/snapshot/ fills it, and the change set only
- * reads it. The first part is always there. The second part grows with the needs (needs.h). */
+/* The change set decides what an apply changes, and calls no store. Its input is the site, the
+ * user's flags (apply_options.h), the kind of command (policy.h), and this snapshot: the store as
+ * the command has read it. cli/snapshot/ fills it. The first part is always there. The second part
+ * grows whenever a decision names keys that it lacks (needs.h). */
 #ifndef DECREE_CLI_SNAPSHOT_H
 #define DECREE_CLI_SNAPSHOT_H
 
