@@ -2,6 +2,7 @@
  * table at the end has the order. */
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/random.h>
 
 #include "apply_state.h"
 #include "arrival.h"
@@ -89,6 +90,9 @@ static int read_wanted(struct apply *a)
     struct wanted w = {&a->options, a->cli->cluster, .can_ask = apply_can_ask(a)};
     int r = 0;
 
+    if (getrandom(w.seed.data, sizeof(w.seed.data), 0) != sizeof(w.seed.data)) {
+        decree_fatal("no random numbers for a salt");
+    }
     if (a->policy.reads_directory) {
         r = read_directory(a, &w);
         r = r != 0 ? r : read_secrets(a, &w);

@@ -13,6 +13,7 @@ void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const s
         .options = w->options,
         .cluster = w->cluster,
         .can_ask = w->can_ask,
+        .seed = w->seed,
         .policy = policy_of(w->options),
         .site = w->site,
         .record.checkout = w->checkout,

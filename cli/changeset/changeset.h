@@ -1,7 +1,8 @@
 /* What an apply or a rollback would change. It is a function of the wanted site, a snapshot of the
  * store and a policy. The text for people, the JSON and the transaction all derive from it.
  *
- * This directory calls no store and prints nothing: the build gives it no such header. So the
+ * This directory calls no store and prints nothing: the build gives it no such header. The time and
+ * the random numbers are input too. So the
  * decisions come in stages, and each stage first names the reads that it lacks:
  *
  *     changeset_begin(&c, &wanted, &snapshot);
@@ -26,6 +27,7 @@ struct wanted {
     const char *cluster;                 /* of --to, or NULL */
     bool can_ask;                        /* a person is at the terminal */
     struct checkout checkout;
+    struct digest seed;    /* random; all new salts derive from it */
     struct site site;      /* owned: the directory; empty for a rollback */
     struct shaped secrets; /* owned: of --secrets */
 };
@@ -131,6 +133,7 @@ struct changeset {
     const struct apply_options *options;
     const char *cluster;
     bool can_ask;
+    struct digest seed;
     struct policy policy;
 
     size_t n_stages; /* are done */

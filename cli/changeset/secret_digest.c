@@ -3,24 +3,21 @@
 #include "secret_digest.h"
 
 #include <openssl/evp.h>
-#include <openssl/rand.h>
 
-#include "digest.h"
 #include "macros.h"
 
 enum { SALT_DIGITS = 8, ROUNDS = 1000 };
 
-struct secret_digest secret_digest_make(struct bytes value, struct bytes earlier)
+struct secret_digest secret_digest_make(
+    struct bytes value, struct bytes earlier, struct digest new_salt)
 {
     struct secret_digest ret = {""};
     struct digest hash = {0};
 
     if (earlier.len == sizeof(ret.text) - 1) {
         memcpy(ret.text, earlier.data, SALT_DIGITS);
-    } else if (RAND_bytes(hash.data, sizeof(hash.data)) == 1) {
-        memcpy(ret.text, digest_id(&hash).text, SALT_DIGITS);
     } else {
-        return ret;
+        memcpy(ret.text, digest_id(&new_salt).text, SALT_DIGITS);
     }
     if (PKCS5_PBKDF2_HMAC(value.len > 0 ? (const char *)value.data : "", (int)value.len,
             (const uint8_t *)ret.text, SALT_DIGITS, ROUNDS, EVP_sha256(), sizeof(hash.data),
@@ -33,5 +30,6 @@ struct secret_digest secret_digest_make(struct bytes value, struct bytes earlier
 
 bool secret_digest_matches(struct bytes digest, struct bytes value)
 {
-    return digest.len > 0 && bytes_is(digest, secret_digest_make(value, digest).text);
+    return digest.len > 0 &&
+        bytes_is(digest, secret_digest_make(value, digest, (struct digest){0}).text);
 }

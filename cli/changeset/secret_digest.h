@@ -3,15 +3,16 @@
 #ifndef DECREE_CLI_SECRET_DIGEST_H
 #define DECREE_CLI_SECRET_DIGEST_H
 
-#include "bytes.h"
+#include "digest.h"
 
 struct secret_digest {
     char text[25]; /* in hex digits: the salt, and then the hash */
 };
 
 /* Takes the salt of an earlier digest of the same key, so equal values keep equal digests.
- * `earlier` may be empty. */
-struct secret_digest secret_digest_make(struct bytes value, struct bytes earlier);
+ * If `earlier` is empty, it takes the new salt. */
+struct secret_digest secret_digest_make(
+    struct bytes value, struct bytes earlier, struct digest new_salt);
 bool secret_digest_matches(struct bytes digest, struct bytes value);
 
 #endif

@@ -96,7 +96,7 @@ void secret_record_add(struct changeset *c, struct states s, bool is_written)
     struct secret_digest digest;
 
     if (!is_known || earlier.len == 0) {
-        digest = secret_digest_make(s.k.after->value, earlier);
+        digest = secret_digest_make(s.k.after->value, earlier, new_salt(c, s.k.key));
         secret.digest = digest.text;
     }
     if (same_value(s.k.before, s.k.after)) {

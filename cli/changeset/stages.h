@@ -32,6 +32,12 @@ static inline bool signs_secret(const struct changeset *c, struct bytes key)
 }
 
 /* A person will answer the questions. */
+/* Each name gets another salt, and no salt reveals the seed. */
+static inline struct digest new_salt(const struct changeset *c, struct bytes name)
+{
+    return value_list_salt(digest_bytes(&c->seed), name);
+}
+
 static inline bool asks_person(const struct changeset *c)
 {
     return c->can_ask && !c->options->has_consent && !c->options->is_dry_run;

@@ -24,7 +24,7 @@ static void take_statements(struct changeset *c)
             str_list_put(&store->groups, g->name);
         }
     }
-    signed_store_take(store, &c->store->listed, &c->store->group_values);
+    signed_store_take(store, &c->store->listed, &c->store->group_values, c->store->time_ms);
 }
 
 static bool is_site_of(struct changeset *c, const struct statement *s, const struct site *site)
@@ -61,11 +61,16 @@ static bool needs_renewal(const struct changeset *c)
     return !signed_store_is_whole(&c->signing.store, bytes_str(c->store->head->statement));
 }
 
+static struct sealed read_sealed(const struct changeset *c, const struct site *version)
+{
+    return sealed_read(version, new_salt(c, BYTES_LITERAL(SITE_SEALED_FILE)));
+}
+
 /* The secrets that the new version may keep. A marked value of the site stays too when it leaves,
  * but the marks in the store do not count. */
 static struct sealed secrets_of(const struct changeset *c, const struct site *version)
 {
-    struct sealed sealed = sealed_read(version);
+    struct sealed sealed = read_sealed(c, version);
 
     for (size_t i = 0; i < version->values.n; i++) {
         const struct tree_entry *e = &version->values.entries[i];
@@ -412,7 +417,7 @@ static int take_derived(struct changeset *c)
 {
     const struct site *after = c->policy.merges ? &c->back.after : &c->store->last;
     _cleanup_(sealed_history_deinit) struct sealed_history h = {
-        sealed_read(&c->back.before), sealed_read(after), sealed_read(&c->store->last)};
+        read_sealed(c, &c->back.before), read_sealed(c, after), read_sealed(c, &c->store->last)};
     struct signing *s = &c->signing;
 
     s->base = s->verified = &c->store->last;

@@ -103,7 +103,7 @@ static int refuse(const struct signed_scopes *scopes, struct bytes key, struct e
 static int check_with_site(const struct site *site, const struct tree *writes, struct err *reterr)
 {
     _cleanup_arena_ struct arena memory = {0};
-    _cleanup_sealed_ struct sealed sealed = sealed_read(site);
+    _cleanup_sealed_ struct sealed sealed = sealed_read(site, (struct digest){0});
     const struct signed_scopes scopes = signed_scopes_of(&memory, site);
 
     if (tree_find(&site->files, BYTES_LITERAL(SITE_SEALED_FILE)) == NULL) {

@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 
-#include "clock.h"
 #include "site_keys.h"
 
 void signed_store_deinit(struct signed_store *s)
@@ -50,8 +49,10 @@ void signed_store_choose_keys(const struct tree *listed, struct tree *ret)
     json_decref(seen);
 }
 
-void signed_store_take(struct signed_store *s, const struct tree *listed, const struct tree *found)
+void signed_store_take(
+    struct signed_store *s, const struct tree *listed, const struct tree *found, int64_t time_ms)
 {
+    s->time_ms = time_ms;
     for (const struct tree_entry *e = listed->entries; e < listed->entries + listed->n; e++) {
         const char *start = (const char *)e->key.data + strlen(SITE_GROUPS);
         const struct tree_entry *value = tree_find(found, e->key);
@@ -158,9 +159,10 @@ struct pin signed_store_signers(const struct signed_store *s, struct trust t)
 
 /* The signer of an entry may have left since, so any key counts. But an entry from the future must
  * not hide all later versions. */
-static bool entry_counts(struct trust t, const struct statement *entry)
+static bool entry_counts(
+    const struct signed_store *s, struct trust t, const struct statement *entry)
 {
-    return entry->serial <= (int64_t)clock_wall_ms() || trust_accepts(t, entry);
+    return entry->serial <= s->time_ms || trust_accepts(t, entry);
 }
 
 struct pairs signed_store_claimed_signers(const struct signed_store *s, struct trust t)
@@ -168,7 +170,7 @@ struct pairs signed_store_claimed_signers(const struct signed_store *s, struct t
     struct pairs signers = {0};
 
     for (size_t i = 0; i < s->history.n; i++) {
-        if (entry_counts(t, &s->history.items[i])) {
+        if (entry_counts(s, t, &s->history.items[i])) {
             signers = s->history.items[i].signers;
         }
     }
@@ -193,7 +195,7 @@ static int64_t last_off(const struct signed_store *s, struct trust t)
     for (size_t i = 0; i < s->history.n; i++) {
         const struct statement *entry = &s->history.items[i];
 
-        if (entry->purpose == STATEMENT_FOR_OFF && entry_counts(t, entry)) {
+        if (entry->purpose == STATEMENT_FOR_OFF && entry_counts(s, t, entry)) {
             serial = entry->serial;
         }
     }

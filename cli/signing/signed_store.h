@@ -14,6 +14,7 @@ struct signed_store {
     struct statements history, written;
     struct str_list groups; /* with any such key; the caller adds further groups */
     struct tree keys;       /* each SITE_SIGNED with its value, and each entry of the history */
+    int64_t time_ms;        /* when they were read */
     struct arena memory;
 };
 
@@ -22,7 +23,8 @@ void signed_store_deinit(struct signed_store *s);
 
 /* listed: keys below SITE_GROUPS. Adds the keys whose values signed_store_take needs, unsorted. */
 void signed_store_choose_keys(const struct tree *listed, struct tree *ret);
-void signed_store_take(struct signed_store *s, const struct tree *listed, const struct tree *found);
+void signed_store_take(
+    struct signed_store *s, const struct tree *listed, const struct tree *found, int64_t time_ms);
 /* Whether each group has this statement and the whole history. */
 bool signed_store_is_whole(const struct signed_store *s, struct bytes statement);
 /* The entries of the history that some group lacks, the caller's. */

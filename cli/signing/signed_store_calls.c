@@ -1,6 +1,7 @@
 /* The keys are listed first, since large bundles lie between the statements. */
 #include "signed_store_calls.h"
 
+#include "clock.h"
 #include "put_batch.h"
 #include "selection.h"
 
@@ -33,7 +34,7 @@ int signed_store_read(
 
     signed_store_choose_keys(&listed, &wanted);
     r = r != 0 ? r : values_read(rpc, &wanted, &found, reterr);
-    signed_store_take(s, &listed, &found);
+    signed_store_take(s, &listed, &found, (int64_t)clock_wall_ms());
     return r;
 }
 

@@ -5,8 +5,6 @@
  * host's list. */
 #include "site_lists.h"
 
-#include <sys/random.h>
-
 #include "cert.h"
 #include "replace.h"
 #include "scope.h"
@@ -38,14 +36,11 @@ static struct tree unpack_file(const struct site *s, const char *path)
     return t;
 }
 
-struct sealed sealed_read(const struct site *s)
+struct sealed sealed_read(const struct site *s, struct digest new_salt)
 {
     _cleanup_tree_ struct tree all = unpack_file(s, SITE_SEALED_FILE);
-    struct sealed ret = {0};
+    struct sealed ret = {.salt = new_salt};
 
-    if (getrandom(ret.salt.data, DIGEST_BYTES, 0) != DIGEST_BYTES) {
-        decree_fatal("no random numbers for a salt");
-    }
     for (size_t i = 0; i < all.n; i++) {
         const struct tree_entry *e = &all.entries[i];
 

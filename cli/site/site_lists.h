@@ -14,8 +14,8 @@ struct sealed {
 
 void sealed_deinit(struct sealed *s);
 #define _cleanup_sealed_ _cleanup_(sealed_deinit)
-/* A site without the file gives a new salt. */
-struct sealed sealed_read(const struct site *s);
+/* A site without the file gets the new salt. A caller that stores no digests may pass zeros. */
+struct sealed sealed_read(const struct site *s, struct digest new_salt);
 /* Leaves the secrets unsorted. */
 void sealed_add(struct sealed *s, const struct tree_entry *secret);
 

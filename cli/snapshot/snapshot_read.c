@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "clock.h"
 #include "cluster_keys.h"
 #include "cluster_name.h"
 #include "fleet_pages.h"
@@ -267,6 +268,7 @@ int snapshot_read_groups(struct snapshot *s, struct rpc *rpc, const struct first
     if (r != 0) {
         return r;
     }
+    s->time_ms = (int64_t)clock_wall_ms();
     snapshot_take_groups(s, f->lists_roles ? &f->roles : NULL);
     snapshot_take_roles(s, b.items[roles].reply);
     return 0;

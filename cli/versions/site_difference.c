@@ -77,8 +77,10 @@ struct site_difference site_difference_find(
     const struct site *before, const struct site *after, struct bytes marks)
 {
     static const struct site empty;
+    static const struct digest no_salt;
     const struct site *from = before != NULL ? before : &empty;
-    struct site_difference d = {.earlier = sealed_read(from), .later = sealed_read(after)};
+    struct site_difference d = {
+        .earlier = sealed_read(from, no_salt), .later = sealed_read(after, no_salt)};
     _cleanup_changes_ struct changes values = all_changes(&from->values, &after->values);
     _cleanup_changes_ struct changes secrets =
         all_changes(&d.earlier.secrets.values, &d.later.secrets.values);

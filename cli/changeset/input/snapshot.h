@@ -74,6 +74,7 @@ struct snapshot {
     const char *cluster; /* its name, or "" */
     const char *user;    /* of the command; "" if the member does not tell */
     struct bytes marks, freeze;
+    int64_t time_ms; /* by the clock of the command, after it has read the statements */
     bool is_on_etcd;
     bool is_busy; /* a plan is open, or a command waits for its turn */
 
