@@ -1,5 +1,5 @@
 # The simulator of a hostile store (signing_sim.h).
-set(signing_libs decree_cli decree_agent PkgConfig::CRYPTO)
+set(signing_libs decree_model_team decree_agent)
 decree_library(signing_model SOURCES signing_sim_hosts.c signing_sim_teams.c LIBS ${signing_libs})
 decree_executable(signing_sim SOURCES $<TARGET_OBJECTS:decree_signing_model> LIBS ${signing_libs})
 decree_test(signing/seeds NEEDS signing_sim COMMAND signing_sim 20)

@@ -1,13 +1,9 @@
 /* Makes versions with the command's code, and signs them as ssh-keygen does. */
-#include <arpa/inet.h>
-#include <openssl/evp.h>
-#include <openssl/sha.h>
-
-#include "base64.h"
 #include "signing_sim.h"
 #include "site_lists.h"
 #include "splitmix.h"
 #include "sshsig.h"
+#include "test_keys.h"
 
 const char *const cluster_names[CLUSTERS] = {"production", "staging"};
 const char *const group_names[GROUPS] = {"web", "edge"};
@@ -19,59 +15,6 @@ unsigned world_pick(struct world *w, size_t n)
 }
 
 /* ---- keys ---- */
-
-static void append_string(struct strbuf *out, struct bytes text)
-{
-    strbuf_append(out, &(uint32_t){htonl((uint32_t)text.len)}, sizeof(uint32_t));
-    strbuf_append_bytes(out, text);
-}
-
-static void append_typed(struct strbuf *out, const uint8_t *data, size_t len)
-{
-    _cleanup_strbuf_ struct strbuf blob = {0};
-
-    append_string(&blob, BYTES_LITERAL("ssh-ed25519"));
-    append_string(&blob, bytes_make(data, len));
-    append_string(out, strbuf_bytes(&blob));
-}
-
-static void append_signature(unsigned number, struct strbuf *text)
-{
-    static const char fields[] = "\0\0\0\6decree\0\0\0\0\0\0\0\6sha512";
-    uint8_t point[32] = {(uint8_t)number}, hash[SHA512_DIGEST_LENGTH], signature[64];
-    EVP_PKEY *key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, point, sizeof(point));
-    _cleanup_strbuf_ struct strbuf data = {0}, blob = {0};
-    EVP_MD_CTX *context = EVP_MD_CTX_new();
-
-    strbuf_append_str(&data, "SSHSIG");
-    strbuf_append_bytes(&data, BYTES_LITERAL(fields));
-    append_string(&data, bytes_make(SHA512(text->data, text->len, hash), sizeof(hash)));
-    (void)EVP_PKEY_get_raw_public_key(key, point, &(size_t){sizeof(point)});
-    (void)EVP_DigestSignInit(context, NULL, NULL, NULL, key);
-    (void)EVP_DigestSign(context, signature, &(size_t){sizeof(signature)}, data.data, data.len);
-    strbuf_append_bytes(&blob, BYTES_LITERAL("SSHSIG\0\0\0\1"));
-    append_typed(&blob, point, sizeof(point));
-    strbuf_append_bytes(&blob, BYTES_LITERAL(fields));
-    append_typed(&blob, signature, sizeof(signature));
-    strbuf_append_str(text, SSHSIG_BEGIN);
-    base64_encode(text, strbuf_bytes(&blob));
-    strbuf_append_str(text, "\n-----END SSH SIGNATURE-----\n");
-    EVP_MD_CTX_free(context);
-    EVP_PKEY_free(key);
-}
-
-static const char *fingerprint_of(unsigned key)
-{
-    static struct ssh_fingerprint known[KEYS];
-    _cleanup_strbuf_ struct strbuf text = {0};
-
-    if (known[key].text[0] == '\0') {
-        append_signature(key, &text);
-        (void)sshsig_verify(
-            (struct sshsig){STATEMENT_NAMESPACE, .armored = strbuf_bytes(&text)}, &known[key]);
-    }
-    return known[key].text;
-}
 
 static unsigned pick_key(struct world *w, unsigned keys)
 {
@@ -160,13 +103,13 @@ static void sign(struct world *w, struct deed deed, struct signing how)
     }
     for (unsigned key = 0; key < KEYS && how.purpose != STATEMENT_FOR_OFF; key++) {
         if ((how.signers >> key & 1) != 0) {
-            pairs_add(&w->memory, &s.signers, fingerprint_of(key), "name");
+            pairs_add(&w->memory, &s.signers, test_key_fingerprint(key), "name");
         } else if ((how.from >> key & 1) != 0) {
-            texts_add(&w->memory, &s.from, fingerprint_of(key));
+            texts_add(&w->memory, &s.from, test_key_fingerprint(key));
         }
     }
     statement_format(&s, &text);
-    append_signature(how.key, &text);
+    test_key_sign(how.key, &text);
     deed.statement = statement_read(&w->memory, strbuf_bytes(&text));
     deed.removed = team->removed;
     decree_assert(deed.statement.serial == w->now_ms && w->n_deeds < ARRAY_SIZE(w->deeds));

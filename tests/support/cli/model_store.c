@@ -3,6 +3,9 @@
 #include "scope.h"
 #include "tree_pack.h"
 
+#define START_MS INT64_C(1800000000000)
+enum { VERSION_INTERVAL_MS = 60 * 1000 };
+
 void model_store_deinit(struct model_store *m)
 {
     for (size_t i = 0; i < m->n_versions; i++) {
@@ -106,6 +109,8 @@ void model_store_read(const struct model_store *m, struct snapshot *ret)
     struct texts groups = {0};
 
     snapshot_init(ret);
+    ret->cluster = m->cluster != NULL ? m->cluster : "";
+    ret->time_ms = START_MS + (int64_t)m->n_versions * VERSION_INTERVAL_MS;
     model_store_list(m, SITE_KEYS, &keys);
     model_store_list(m, SITE_GROUPS, &ret->listed);
     model_store_list(m, SITE_GROUPS, &ret->group_values);
@@ -182,6 +187,8 @@ static void answer(const struct model_store *m, struct snapshot *s, const struct
         const size_t position = (size_t)(v->record - s->versions.all);
 
         s->kept[position].knows[v->fact] = true;
+        s->kept[position].is_newer_than_checkout = m->is_checkout_older;
+        s->kept[position].checkout_leaves_signers = m->checkout_leaves_signers;
         if (v->fact == VERSION_FILES) {
             read_files(m, s, position);
         } else if (v->fact == VERSION_REPLACED) {
@@ -239,7 +246,8 @@ static void commit_group(struct model_store *m, const struct changeset *c, const
     add_text(m, xasprintf(SITE_GROUPS "%s" SITE_CURRENT, name), current);
 }
 
-static void commit_record(struct model_store *m, const struct changeset *c)
+static void commit_record(
+    struct model_store *m, const struct changeset *c, const struct statement *statement)
 {
     const struct digest_id digest = site_digest(strbuf_bytes(&c->packed));
     char *change = (char[]){"a change"};
@@ -254,6 +262,7 @@ static void commit_record(struct model_store *m, const struct changeset *c)
     record.number = (int64_t)m->n_versions;
     record.digest = digest.text;
     record.author = "ann";
+    record.statement = statement->serial != 0 ? (const char *)statement->stored.data : NULL;
     record.release = "0.7.0";
     record.changes = (struct texts){.items = &change, .n = 1};
     text = version_record_format(&record);
@@ -263,8 +272,11 @@ static void commit_record(struct model_store *m, const struct changeset *c)
         m, version_key(VERSIONS_OUTCOMES, record.number), version_outcome_names[VERSION_ARRIVED]);
 }
 
-void model_store_commit(struct model_store *m, const struct changeset *c)
+void model_store_commit(
+    struct model_store *m, const struct changeset *c, const struct statement *statement)
 {
+    const struct signed_store *signatures = &c->signing.store;
+    _cleanup_tree_ struct tree signed_keys = signed_store_list_missing(signatures);
     _cleanup_strbuf_ struct strbuf marks = {0};
 
     m->revision++;
@@ -276,11 +288,16 @@ void model_store_commit(struct model_store *m, const struct changeset *c)
     for (size_t i = 0; i < c->writes.n; i++) {
         add(m, c->writes.entries[i]);
     }
+    signed_store_list_writes(
+        signatures, statement, c->signing.renews && c->policy.reads_directory, &signed_keys);
+    for (size_t i = 0; i < signed_keys.n; i++) {
+        add(m, signed_keys.entries[i]);
+    }
     for (size_t i = 0; i < c->roles.n; i++) {
         commit_role(m, &c->roles.all[i]);
         commit_group(m, c, c->roles.all[i].group);
     }
     LIST_ADD(m->files, m->n_versions) = (struct tree){0};
     tree_add_all(&m->files[m->n_versions - 1], &c->site.files);
-    commit_record(m, c);
+    commit_record(m, c, statement);
 }

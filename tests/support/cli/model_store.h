@@ -11,9 +11,12 @@ struct model_store {
     int64_t revision, compacted;
     struct tree *files; /* of each version */
     size_t n_versions;
-    json_t *roles;      /* {GROUP: {KEY: true}} */
-    bool is_old;        /* its versions keep no replaced values, as before release 0.7.0 */
-    const char *denied; /* borrowed: the user may not read this prefix; or NULL */
+    json_t *roles;       /* {GROUP: {KEY: true}} */
+    bool is_old;         /* its versions keep no replaced values, as before release 0.7.0 */
+    const char *denied;  /* borrowed: the user may not read this prefix; or NULL */
+    const char *cluster; /* borrowed: its name; or NULL */
+    /* The answers of git about the user's checkout, for each version. */
+    bool is_checkout_older, checkout_leaves_signers;
 };
 
 void model_store_deinit(struct model_store *m);
@@ -27,6 +30,8 @@ void model_store_list(const struct model_store *m, const char *prefix, struct tr
 void model_store_read(const struct model_store *m, struct snapshot *ret);
 /* As changeset_decide, but answers the needs. A denied value is a refusal. */
 int model_store_decide(const struct model_store *m, struct snapshot *s, struct changeset *c);
-void model_store_commit(struct model_store *m, const struct changeset *c);
+/* statement: its serial is 0 for an unsigned version. */
+void model_store_commit(
+    struct model_store *m, const struct changeset *c, const struct statement *statement);
 
 #endif

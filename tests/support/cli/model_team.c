@@ -1,5 +1,6 @@
 #include "model_team.h"
 
+#include "model_signer.h"
 #include "site_derived.h"
 
 /* ---- the decisions as text ---- */
@@ -86,9 +87,20 @@ static void take_word(
         bool *flag;
     } flags[] = {{"--overwrite", &o->overwrites}, {"--prune", &o->prunes},
         {"--keep-secrets", &o->keeps_secrets}, {"--remove-files", &o->removes_files},
-        {"--only", &o->undoes_alone}, {"--dry-run", &o->is_dry_run},
+        {"--only", &o->undoes_alone}, {"--dry-run", &o->is_dry_run}, {"--yes", &o->has_consent},
+        {"--write-first", &o->writes_first}, {"--no-plan", &o->skips_checks},
         {"--at-terminal", &w->can_ask}};
+    struct bytes value = word;
+    const struct bytes name = bytes_cut(&value, '=');
 
+    if (bytes_is(name, "--restore-signer")) {
+        o->restored_signers = keep(t, value);
+        return;
+    }
+    if (bytes_is(name, "--to")) {
+        w->cluster = keep(t, value);
+        return;
+    }
     if (word.data[0] == '/') {
         const struct bytes key = bytes_cut(&word, '=');
 
@@ -106,11 +118,27 @@ static void take_word(
     o->target = keep(t, word);
 }
 
+static void sign_and_commit(struct model_team *t, struct changeset *c, struct strbuf *out)
+{
+    const struct statement statement =
+        c->signing.is_on ? model_signer_sign(c, t->user) : (struct statement){0};
+
+    if (c->signing.objection != NULL) {
+        strbuf_printf(out, "refused: %s\n", c->signing.objection);
+    } else if (c->signing.is_on && statement.serial == 0) {
+        strbuf_printf(out, "refused: %s may not sign\n", t->user);
+    } else {
+        model_store_commit(&t->store, c, &statement);
+        strbuf_printf(out, "version %zu\n", t->store.n_versions);
+    }
+}
+
 static void change(
     struct model_team *t, enum apply_kind kind, struct bytes words, struct strbuf *out)
 {
     struct apply_options o = {.kind = kind, .directory = "site"};
-    struct wanted w = {.options = &o, .checkout = {"", "", false}};
+    struct wanted w = {
+        .options = &o, .checkout = {"c0ffee", "", false}, .seed.data = {(uint8_t)t->store.n_versions}};
     struct snapshot s;
     struct changeset c;
     int r;
@@ -123,17 +151,18 @@ static void change(
     if (kind == APPLY_WRITES) {
         tree_add_all(&w.site.files, &t->directory);
         decree_assert(site_infer_keys(&w.site, s.marks, NULL) == 0 && w.site.faults.len == 0);
+        decree_assert(site_signers_parse(&w.site, NULL) == 0);
     }
     changeset_begin(&c, &w, &s);
     r = model_store_decide(&t->store, &s, &c);
     say_decisions(&c, out);
+    model_signer_say(&c, out);
     if (r != 0) {
         strbuf_printf(out, "refused: %s\n", c.refusal.text);
     } else if (!c.is_changed) {
         strbuf_append_str(out, "unchanged\n");
     } else if (c.policy.writes) {
-        model_store_commit(&t->store, &c);
-        strbuf_printf(out, "version %zu\n", t->store.n_versions);
+        sign_and_commit(t, &c, out);
     }
     changeset_deinit(&c);
     snapshot_deinit(&s);
@@ -141,7 +170,7 @@ static void change(
 
 /* ---- the other commands ---- */
 
-static void write_file(struct model_team *t, struct bytes words)
+static void write_file(struct tree *files, struct bytes words)
 {
     const struct bytes path = bytes_cut(&words, ' ');
     const bool is_deleted = words.len == 0;
@@ -154,9 +183,26 @@ static void write_file(struct model_team *t, struct bytes words)
         strbuf_printf(&text, "%.*s\n", (int)len, (const char *)words.data);
         words = bytes_make(words.data + used, words.len - used);
     }
-    tree_add(
-        &t->directory, (struct tree_entry){path, strbuf_bytes(&text), .is_deleted = is_deleted});
+    tree_add(files, (struct tree_entry){path, strbuf_bytes(&text), .is_deleted = is_deleted});
+    (void)tree_sort(files);
+}
+
+static void write_signers(struct model_team *t, struct bytes names)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    model_signer_list(names, &text);
+    tree_add(&t->directory,
+        (struct tree_entry){.key = BYTES_LITERAL(SITE_SIGNERS_FILE), .value = strbuf_bytes(&text)});
     (void)tree_sort(&t->directory);
+}
+
+static void tamper(struct model_team *t, struct bytes words)
+{
+    const size_t version = strtoul(keep(t, bytes_cut(&words, ' ')), NULL, 10);
+
+    decree_assert(version >= 1 && version <= t->store.n_versions);
+    write_file(&t->store.files[version - 1], words);
 }
 
 static void put(struct model_team *t, struct bytes verb, struct bytes words)
@@ -189,7 +235,18 @@ void model_team_run(struct model_team *t, struct bytes command, struct strbuf *o
     } else if (bytes_is(verb, "rollback")) {
         change(t, APPLY_REVERTS, command, out);
     } else if (bytes_is(verb, "file")) {
-        write_file(t, command);
+        write_file(&t->directory, command);
+    } else if (bytes_is(verb, "signers")) {
+        write_signers(t, command);
+    } else if (bytes_is(verb, "as")) {
+        t->user = keep(t, command);
+    } else if (bytes_is(verb, "cluster")) {
+        t->store.cluster = keep(t, command);
+    } else if (bytes_is(verb, "checkout")) {
+        t->store.is_checkout_older = bytes_is(command, "older");
+        t->store.checkout_leaves_signers = bytes_is(command, "stale");
+    } else if (bytes_is(verb, "tamper")) {
+        tamper(t, command);
     } else if (bytes_is(verb, "compact")) {
         t->store.compacted = ++t->store.revision;
     } else if (bytes_is(verb, "deny")) {
@@ -212,7 +269,7 @@ void model_team_begin(struct model_team *t)
         "apply"};
     _cleanup_strbuf_ struct strbuf unused = {0};
 
-    *t = (struct model_team){0};
+    *t = (struct model_team){.user = "ann"};
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         model_team_run(t, bytes_str(commands[i]), &unused);
     }

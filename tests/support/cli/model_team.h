@@ -5,6 +5,11 @@
  *     compact
  *     deny PREFIX          from now on, the user may not read these keys
  *     release 0.6.0        or 0.7.0: the release that writes the next versions
+ *     cluster NAME         names the cluster
+ *     signers NAME…        writes this file of the directory
+ *     as NAME              this person signs from now on; at first it is ann
+ *     checkout older       or `checkout stale`: it lacks a change of signers
+ *     tamper N PATH TEXT   the store changes a file of version N
  *     apply [FLAG…] [KEY=SECRET…]
  *     rollback [VERSION] [FLAG…]
  *     values               shows the store
@@ -19,6 +24,7 @@
 struct model_team {
     struct model_store store;
     struct tree directory;
+    const char *user;
     struct arena memory;
 };
 
