@@ -15,7 +15,7 @@ set_source_files_properties(${sources} TARGET_DIRECTORY decree_cli PROPERTIES
 if(DECREE_TESTS)
     set(model ${CMAKE_SOURCE_DIR}/tests/support/cli)
     add_library(decree_model_team STATIC EXCLUDE_FROM_ALL
-        ${model}/model_signer.c ${model}/model_store.c ${model}/model_team.c ${model}/test_keys.c)
+        ${model}/model_signer.c ${model}/model_store.c ${model}/model_team.c ${model}/fixed_keys.c)
     target_include_directories(decree_model_team PUBLIC ${model})
     target_compile_options(decree_model_team PRIVATE ${warnings})
     target_link_libraries(decree_model_team PUBLIC decree_cli PkgConfig::CRYPTO)

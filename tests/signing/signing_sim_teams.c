@@ -1,9 +1,9 @@
 /* Makes versions with the command's code, and signs them as ssh-keygen does. */
+#include "fixed_keys.h"
 #include "signing_sim.h"
 #include "site_lists.h"
 #include "splitmix.h"
 #include "sshsig.h"
-#include "test_keys.h"
 
 const char *const cluster_names[CLUSTERS] = {"production", "staging"};
 const char *const group_names[GROUPS] = {"web", "edge"};

@@ -1,7 +1,7 @@
 #include "model_signer.h"
 
+#include "fixed_keys.h"
 #include "site_pack.h"
-#include "test_keys.h"
 
 static unsigned key_of(struct bytes name)
 {

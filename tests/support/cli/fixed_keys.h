@@ -1,6 +1,6 @@
 /* Fixed Ed25519 keys with the numbers below TEST_KEYS. They sign as ssh-keygen does. */
-#ifndef DECREE_TESTS_TEST_KEYS_H
-#define DECREE_TESTS_TEST_KEYS_H
+#ifndef DECREE_TESTS_FIXED_KEYS_H
+#define DECREE_TESTS_FIXED_KEYS_H
 
 #include "buf.h"
 

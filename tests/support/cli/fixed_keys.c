@@ -1,4 +1,4 @@
-#include "test_keys.h"
+#include "fixed_keys.h"
 
 #include <arpa/inet.h>
 #include <openssl/evp.h>
