@@ -40,7 +40,8 @@ decree_executable(unreadable_entry SOURCES integration/lib/unreadable_entry.c LI
 
 # NAME.py below tests/integration runs as integration/NAME. All its directories are one search path
 # for modules. Further arguments go to decree_test.
-file(GLOB python_path ${here}/integration/*)
+file(GLOB python_path ${here}/integration/* ${here}/integration/apply/*)
+list(FILTER python_path EXCLUDE REGEX "[.]cmake$")
 list(JOIN python_path ":" python_path)
 function(decree_python_test name cases)
     decree_test(${name} ${ARGN} NEEDS ${programs}

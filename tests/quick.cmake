@@ -8,7 +8,7 @@ endfunction()
 
 quick_test(apply
     apply_canaries.Canaries.test_each_kind_has_a_canary_and_all_go_back_together
-    apply_reverts.Reverts.test_added_files_go_and_adopted_files_and_modes_come_back)
+    rollback_files.Reverts.test_added_files_go_and_adopted_files_and_modes_come_back)
 quick_test(templates
     rendering.Files.test_a_file_without_keys_has_the_facts_of_its_host
     rendering.Dialect.test_computed_names_are_followed_and_a_missing_key_is_a_state

@@ -1,5 +1,5 @@
 /* The requests of an agent in the group web, with the services s0 to s4, when the template of s0
- * changes. tests/integration/apply/simulated_host.py compares them with a real agent's. */
+ * changes. tests/integration/apply/costs/simulated_host.py compares them with a real agent's. */
 #ifndef DECREE_BENCH_HOST_REQUESTS_H
 #define DECREE_BENCH_HOST_REQUESTS_H
 

@@ -1,7 +1,7 @@
-foreach(name apply_adoption apply_bakes apply_canaries apply_commands apply_files apply_gates apply_hosts apply_large
+foreach(name handmade_files apply_bakes apply_canaries apply_commands apply_files apply_gates apply_hosts apply_large
         apply_layers apply_outcomes apply_plain own_files
-        apply_reverts apply_values apply_verdicts apply_versions apply_waves failed_unit last_good_list paged_hosts
-        paused_hosts restarts site_check site_values what_happened)
+        rollback_files apply_values apply_verdicts apply_versions apply_waves failed_unit last_good_list paged_hosts
+        paused_hosts restarts site_check site_values hosts_status_why)
     decree_integration_test(${name})
 endforeach()
 decree_python_test(integration/drill drill.Drill TIMEOUT 900)
@@ -16,7 +16,7 @@ decree_integration_test(bakes_under_load LONG TIMEOUT 900)
 decree_integration_test(drained_restarts LONG TIMEOUT 900)
 decree_integration_test(broken_nginx LONG TIMEOUT 900)
 decree_integration_test(long_bakes LONG TIMEOUT 900)
-foreach(name apply_conditions apply_secrets site_references site_rendered site_traps)
+foreach(name apply_conditions renewed_secrets site_references site_rendered site_traps)
     decree_integration_test(${name})
 endforeach()
 decree_integration_test(ansible_forms LONG)
@@ -25,10 +25,10 @@ foreach(name absent_hosts crashing_units held_versions late_hosts waiting_applie
     decree_integration_test(${name})
 endforeach()
 decree_integration_test(apply_drift)
-decree_integration_test(site_from)
+decree_integration_test(init_from)
 decree_integration_test(adoption_guide)
 decree_integration_test(adoption_over_ssh)
-decree_integration_test(fetched_changes)
+decree_integration_test(adopt_rules)
 decree_integration_test(differing_programs LONG TIMEOUT 900)
 decree_integration_test(differing_servers)
 foreach(seed 101 151)
@@ -46,7 +46,7 @@ decree_integration_test(disturbed_checks)
 decree_integration_test(released_sites LONG TIMEOUT 1800) # builds a release
 decree_integration_test(mixed_fleet LONG TIMEOUT 1800) # builds a release
 decree_integration_test(summaries_page LONG)
-decree_integration_test(daily_use)
+decree_integration_test(short_commands)
 decree_integration_test(rollback_rules)
 decree_python_test(integration/deployer_grants deployer_grants.Grants)
 decree_python_test(integration/deployer_grants_previous deployer_grants.OlderMembers LONG TIMEOUT 3600) # builds the release
@@ -58,13 +58,13 @@ endforeach()
 decree_integration_test(harmless_edits)
 decree_python_test(integration/old_secrets old_secrets.OldSecrets)
 decree_python_test(integration/old_secrets_previous old_secrets.PreviousRelease LONG TIMEOUT 3600) # builds the release
-decree_integration_test(undone_versions)
-foreach(name cluster_troubles first_guesses inferred_keys site_messages)
+decree_integration_test(rollback_only)
+foreach(name cluster_troubles status_log_diff inferred_keys site_messages)
     decree_integration_test(${name})
 endforeach()
-decree_python_test(integration/origins_plans origins.Plans)
-decree_python_test(integration/origins_why origins.Why)
-decree_python_test(integration/origins_previous origins.PreviousRelease LONG TIMEOUT 3600) # builds the release
+decree_python_test(integration/origins_plans why_origins.Plans)
+decree_python_test(integration/origins_why why_origins.Why)
+decree_python_test(integration/origins_previous why_origins.PreviousRelease LONG TIMEOUT 3600) # builds the release
 decree_integration_test(etcd_guide)
 set(on_etcd etcd_sites.OptIn etcd_sites.Commands etcd_sites.Refusals etcd_sites.Secrets)
 decree_python_test(integration/etcd_sites "${on_etcd}")

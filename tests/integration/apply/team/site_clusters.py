@@ -14,7 +14,7 @@ from cluster import environment, program
 from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
 
-GUIDE = pathlib.Path(__file__).parents[3] / "docs/guides/staging.md"
+GUIDE = pathlib.Path(__file__).parents[4] / "docs/guides/staging.md"
 CONF = "clusters = staging, production\n"
 COMMIT = "git add site && git -c user.name=ci -c user.email=ci@example.org commit -qm "
 

@@ -13,7 +13,7 @@ from cluster import until
 from site_folder import write_files
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
-SOURCE = pathlib.Path(__file__).parents[3]
+SOURCE = pathlib.Path(__file__).parents[4]
 PASSWORD = '{{value "/web/private/pw"}}'
 SEALED = "ENC[AES256_GCM,data:AAAA,iv:AAAA,tag:AAAA,type:str]"
 ENCRYPTED = [("sops --decrypt", f"web:\n  private:\n    pw: {SEALED}\nsops:\n  kms: []\n  mac: {SEALED}\n"),
