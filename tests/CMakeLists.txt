@@ -41,7 +41,6 @@ decree_executable(unreadable_entry SOURCES integration/lib/unreadable_entry.c LI
 # NAME.py below tests/integration runs as integration/NAME. All its directories are one search path
 # for modules. Further arguments go to decree_test.
 file(GLOB python_path ${here}/integration/* ${here}/integration/apply/*)
-list(FILTER python_path EXCLUDE REGEX "[.]cmake$")
 list(JOIN python_path ":" python_path)
 function(decree_python_test name cases)
     decree_test(${name} ${ARGN} NEEDS ${programs}
@@ -88,9 +87,6 @@ decree_integration_test(rollout_waits LONG TIMEOUT 1800)
 decree_integration_test(manuals LONG NEEDS manuals)
 decree_integration_test(log_cut LONG NEEDS unreadable_entry)
 decree_integration_test(v2_history LONG NEEDS history_check)
-decree_integration_test(absent_members)
-decree_integration_test(absent_members_long LONG TIMEOUT 900)
-decree_integration_test(error_rate_gate LONG)
 decree_integration_test(first_boot LONG)
 decree_integration_test(installed RELEASE programs)
 decree_integration_test(packages RELEASE programs)
@@ -105,7 +101,7 @@ decree_integration_test(disk_faults ALONE NEEDS disk_shim)
 decree_integration_test(watch_memory ALONE)
 
 # A directory may list its own tests.
-file(GLOB own_lists CONFIGURE_DEPENDS integration/*/tests.cmake)
+file(GLOB own_lists CONFIGURE_DEPENDS integration/*/tests.cmake integration/apply/*/tests.cmake)
 foreach(list ${own_lists})
     include(${list})
 endforeach()

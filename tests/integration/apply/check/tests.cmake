@@ -1,0 +1,6 @@
+decree_integration_test(site_check)
+decree_integration_test(site_messages)
+decree_integration_test(site_references)
+decree_integration_test(site_rendered)
+decree_integration_test(site_traps)
+decree_integration_test(site_values)

@@ -1,0 +1,7 @@
+decree_integration_test(apply_conditions)
+decree_integration_test(apply_drift)
+decree_integration_test(apply_files)
+decree_integration_test(apply_plain)
+decree_integration_test(apply_values)
+decree_integration_test(inferred_keys)
+decree_integration_test(own_files)

@@ -1,0 +1,12 @@
+decree_integration_test(failed_unit)
+decree_integration_test(hosts_status_why)
+decree_integration_test(paused_hosts)
+decree_integration_test(restarts)
+decree_integration_test(status_log_diff)
+decree_integration_test(paced_restarts LONG)
+decree_integration_test(drained_restarts LONG TIMEOUT 900)
+decree_integration_test(broken_nginx LONG TIMEOUT 900)
+decree_integration_test(summaries_page LONG)
+decree_python_test(integration/origins_plans why_origins.Plans)
+decree_python_test(integration/origins_why why_origins.Why)
+decree_python_test(integration/origins_previous why_origins.PreviousRelease LONG TIMEOUT 3600) # builds the release
