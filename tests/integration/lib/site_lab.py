@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import pty
+import re
 import shutil
 import ssl
 import subprocess
@@ -17,6 +18,8 @@ from site_folder import write_files
 
 LIMIT_S = 60
 REFUSED, TIME_IS_OVER = 6, 7
+# A command prints these lines only if it waits for some seconds, so a test that saw them would judge a time.
+PROGRESS_LINE = re.compile(r"^.* \(\d+ of \d+ hosts have the change\)\n", re.MULTILINE)
 
 
 class SiteLab(Lab):
@@ -77,7 +80,7 @@ class SiteLab(Lab):
     def run(self, *words, code=0, user=None, **more):
         done = decree(*words, *user, endpoints=self.store.url) if user else self.store.attempt(*words, **more)
         assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
-        return done.stdout + ("" if "json" in words else done.stderr)
+        return PROGRESS_LINE.sub("", done.stdout) + ("" if "json" in words else done.stderr)
 
     def apply(self, *words, **more):
         return self.run("apply", str(self.site), "--yes", "--wait-timeout=40s", *words, **more)
