@@ -159,23 +159,31 @@ function(decree_executable name)
 endfunction()
 
 # Each test is added here. tests/run chooses tests by their labels, and builds what the labels name.
-# A test has one level, quick, ci or long, and also runs in the higher levels.
-#   QUICK    already in `tests/run`         LONG     only in `tests/run --long`
-#   NEEDS    targets of this build          RELEASE  targets of the release build; implies LONG
-#   ALONE    judges a time, so nothing runs beside it
+# A test belongs to one run: to `tests/run --ci`, unless one of the first four words names another.
+#   QUICK    already in a plain `tests/run`
+#   LONG     in --features: cases that are too slow for CI
+#   BUILDS   in --builds: builds Decree with another compiler, or for another system
+#   SOAK     in --soak: more seeds or rounds of another test, planted bugs, chaos and load
+#   NEEDS    targets of this build
 #   PLAIN    targets of the quick build, which has no sanitizers
+#   RELEASE  targets of the release build; too slow for CI
+#   ALONE    judges a time, so nothing runs beside it; too slow for CI
 # A test that ends with 77 is skipped, and prints "skipped: REASON".
 function(decree_test name)
     if(NOT DECREE_TESTS)
         return()
     endif()
-    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;LONG;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;PLAIN;RELEASE;ENV;COMMAND")
+    cmake_parse_arguments(PARSE_ARGV 1 arg "QUICK;LONG;BUILDS;SOAK;ALONE" "TIMEOUT;DIRECTORY" "NEEDS;PLAIN;RELEASE;ENV;COMMAND")
     list(TRANSFORM arg_NEEDS PREPEND test:)
     list(TRANSFORM arg_PLAIN PREPEND plain:)
     list(TRANSFORM arg_RELEASE PREPEND release:)
     set(labels ${arg_NEEDS} ${arg_PLAIN} ${arg_RELEASE})
-    if(arg_LONG OR arg_ALONE OR arg_RELEASE)
-        list(APPEND labels long)
+    if(arg_SOAK)
+        list(APPEND labels soak)
+    elseif(arg_BUILDS)
+        list(APPEND labels builds)
+    elseif(arg_LONG OR arg_ALONE OR arg_RELEASE)
+        list(APPEND labels features)
     elseif(arg_QUICK)
         list(APPEND labels quick)
     else()

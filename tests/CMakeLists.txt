@@ -91,8 +91,9 @@ decree_integration_test(first_boot LONG)
 decree_integration_test(installed RELEASE programs)
 decree_integration_test(packages RELEASE programs)
 decree_integration_test(tarball RELEASE programs TIMEOUT 1800)
-foreach(name other_libcs portable repeated_joins)
-    decree_integration_test(${name} RELEASE programs TIMEOUT 1800)
+decree_integration_test(repeated_joins RELEASE programs TIMEOUT 1800)
+foreach(name other_libcs portable)
+    decree_integration_test(${name} BUILDS RELEASE programs TIMEOUT 1800)
 endforeach()
 decree_integration_test(whole_release LONG TIMEOUT 2400)
 set_tests_properties(integration/whole_release PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
@@ -121,15 +122,15 @@ set_tests_properties(integration/upgrade_short PROPERTIES COST 100) # builds the
 # ---- other compilers and systems ----
 
 foreach(kind tsan sim clang debian13 armhf arm64)
-    decree_test(build/${kind} LONG TIMEOUT 2400 COMMAND ${here}/other-build ${kind})
+    decree_test(build/${kind} BUILDS TIMEOUT 2400 COMMAND ${here}/other-build ${kind})
     set_tests_properties(build/${kind} PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
 endforeach()
 
 # ---- short runs of the programs in tests/chaos and tests/bench ----
 
 # They are skipped without root, network namespaces or loop mounts. Sanitizers distort time and memory.
-set(sanitized LONG NEEDS ${programs} history_check ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin COMMAND ${python})
-set(released RELEASE ${programs} decree-bench ENV DECREE_BIN=${release_bin} COMMAND ${python})
+set(sanitized SOAK NEEDS ${programs} history_check ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin COMMAND ${python})
+set(released SOAK RELEASE ${programs} decree-bench ENV DECREE_BIN=${release_bin} COMMAND ${python})
 
 decree_test(integration/chaos ${sanitized} ${here}/chaos/chaos --minutes 1.1 --callers 2 --shortest 0.6
     --longest 2 --options "--snapshot-count=500 --heartbeat-interval=30 --election-timeout=300")

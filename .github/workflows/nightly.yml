@@ -16,8 +16,12 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - name: tests
-            command: tests/run --long
+          - name: features
+            command: tests/run --ci --features
+          - name: builds
+            command: tests/run --builds
+          - name: soak
+            command: tests/run --soak
           - name: fuzzers
             command: tests/fuzz/run --seconds 120 -j "$(nproc)"
           # Each night has other seeds.

@@ -29,7 +29,7 @@ function(planted_bug name promise file edit)
     planted_source(${name} ${file} "${edit}")
     add_executable(fleet_${name} EXCLUDE_FROM_ALL ${name}.c $<TARGET_OBJECTS:decree_fleet_model>)
     target_link_libraries(fleet_${name} decree_agent m)
-    decree_test(fleet/${name} LONG NEEDS fleet_${name} COMMAND fleet_${name} 5000 ${ARGN})
+    decree_test(fleet/${name} SOAK NEEDS fleet_${name} COMMAND fleet_${name} 5000 ${ARGN})
     set_tests_properties(fleet/${name} PROPERTIES PASS_REGULAR_EXPRESSION "FAILED: ${promise}")
 endfunction()
 

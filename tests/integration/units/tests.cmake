@@ -6,7 +6,7 @@ decree_integration_test(unit_advice)
 foreach(disks ext4 xfs ext4,ext4 xfs,xfs)
     string(REPLACE "," "_" name ${disks})
     string(LENGTH ${disks} seed)
-    decree_python_test(integration/random_units_${name} random_units LONG TIMEOUT 3600
+    decree_python_test(integration/random_units_${name} random_units SOAK TIMEOUT 3600
         ENV DECREE_STEPS=50 DECREE_DISKS=${disks} DECREE_SEED=${seed})
 endforeach()
 decree_integration_test(slow_systemd LONG)
