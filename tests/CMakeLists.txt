@@ -57,7 +57,7 @@ include(quick.cmake)
 # tests judges a time.
 file(GLOB main_job CONFIGURE_DEPENDS integration/agent/*.py)
 list(TRANSFORM main_job REPLACE ".*/(.*)[.]py" "\\1")
-foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli_watch decreed_refuses
+foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli_users cli_watch decreed_refuses
         journal newer_formats saved_files)
     decree_integration_test(${name})
 endforeach()

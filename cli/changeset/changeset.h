@@ -1,8 +1,8 @@
 /* What an apply or a rollback would change. It is a function of the wanted site, a snapshot of the
- * store and a policy. The text for people, the JSON and the transaction all derive from it.
+ * store and a policy. The time and the random numbers are input too. The text for people, the JSON
+ * and the transaction all derive from it.
  *
- * This directory calls no store and prints nothing: the build gives it no such header. The time and
- * the random numbers are input too. So the
+ * This directory calls no store and prints nothing: the build gives it no such header. So the
  * decisions come in stages, and each stage first names the reads that it lacks:
  *
  *     changeset_begin(&c, &wanted, &snapshot);

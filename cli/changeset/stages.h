@@ -31,13 +31,13 @@ static inline bool signs_secret(const struct changeset *c, struct bytes key)
     return c->signing.is_on && !site_is_unsigned_key(&c->site, key);
 }
 
-/* A person will answer the questions. */
 /* Each name gets another salt, and no salt reveals the seed. */
 static inline struct digest new_salt(const struct changeset *c, struct bytes name)
 {
     return value_list_salt(digest_bytes(&c->seed), name);
 }
 
+/* A person will answer the questions. */
 static inline bool asks_person(const struct changeset *c)
 {
     return c->can_ask && !c->options->has_consent && !c->options->is_dry_run;

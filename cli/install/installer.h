@@ -1,5 +1,5 @@
-/* The shell around install_plan.h. cmd_install.c has the order of the work, and each file below
- * uses only the files before it. A function that returns false has told the user why. */
+/* The shell around install_plan.h. cmd_install_hosts.c has the order of the work, and each file
+ * below uses only the files before it. A function that returns false has told the user why. */
 #ifndef DECREE_CLI_INSTALLER_H
 #define DECREE_CLI_INSTALLER_H
 

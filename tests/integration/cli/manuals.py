@@ -41,7 +41,7 @@ class Pages(unittest.TestCase):
                 pages[name] = shown.stdout
         options = r'X\(\w+, "([\w-]+)", FOR_(?:STORE|BOTH|MEMBER|AGENT)\b'
         for page, form, pattern, files in (
-                ("decree.1", "{}", r'struct command cmd_\w+ = {\s*\.name = "(.+?)"', "cli/*/*.c"),
+                ("decree.1", "{}", r'struct command cmd_\w+ = {\s*\.name = "(.+?)"', "cli/commands/*/*.c"),
                 ("decree.1", "(-., )?--{}", r'X\(\w+, "([\w-]+)"', "cli/common/command_line.h"),
                 ("decreed.8", "--{}", options, "daemon/options/options.h"),
                 ("decree.conf.5", "{} =", '(?!X.CONFIG_FILE)' + options, "daemon/options/options.h"),

@@ -1,4 +1,4 @@
-// ---- a single host, as in cli/fleet/cmd_hosts_show.c ----
+// ---- a single host, as in cli/commands/inspect/cmd_hosts_show.c ----
 
 const HOST_APPLIES_MAX = 10;
 
