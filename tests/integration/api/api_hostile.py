@@ -571,9 +571,10 @@ class Hostile(unittest.TestCase):
         until(30, "all watches", lambda: self.has_watchers(len(bodies)))
         for i in range(8):
             c.send(request(7001 + 2 * i, b"/etcdserverpb.KV/Put", frame(field(1, b"k") + field(2, b"<v%d>" % i))))
-            left, acks = len(bodies), 0
+            left, acks, sent_at = len(bodies), 0, None
             while left > 0:
-                if acks == 0 and left % 300 == 100:
+                if acks == 0 and left % 300 == 100 and left != sent_at:  # more frames during a slow put would be a flood
+                    sent_at = left
                     c.send(h2(SETTINGS, 0, 0, struct.pack(">HI", 4, 70_000 + left)))
                     acks = 1
                 kind, _, stream, payload = c.frame()
