@@ -5,6 +5,7 @@
     random_histories.py 1-9 --signed   runs seeds with a signed site
     random_histories.py 1-9 --team     runs seeds in which three users apply and roll back; --signed-team signs their site
     random_histories.py 1-9 --etcd     runs seeds on three members of the first etcd on the PATH, with TLS
+    random_histories.py 1-9 --rollbacks [signed|etcd]   runs seeds with puts and secrets between versions and their rollbacks
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
     random_histories.py FILE --record DIR   writes the output and the writes of each command to DIR; compare two builds with diff -r
@@ -29,6 +30,7 @@ import machine
 from etcd_lab import EtcdLab, use_etcd_3_5
 from history_etcd import EtcdRun, etcd_history_of
 from history_record import recording
+from history_rollback import RollbackRun, rollback_history_of
 from history_run import Run
 from history_signed import SignedRun
 from history_signed_team import SignedTeamRun, signed_team_history_of
@@ -46,6 +48,8 @@ def failure_of(history, shows_logs=False, record=None):
     make_run = as_team if "team" in history else alone
     if "etcd" in history:
         make_lab, make_run = functools.partial(EtcdLab, 3, has_tls=True), EtcdRun
+    if "rollbacks" in history:
+        make_run = functools.partial(RollbackRun, is_signed="signed" in history, is_on_etcd="etcd" in history)
     try:
         with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
             run = make_run(lab)
@@ -93,9 +97,14 @@ class Histories(unittest.TestCase):
     def test_signed_team_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), signed_team_history_of)
 
+    def test_rollback_histories_hold(self):
+        for kind in "", "signed":
+            self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), functools.partial(rollback_history_of, kind=kind))
+
     def test_etcd_histories_hold(self):
         with use_etcd_3_5():
             self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), etcd_history_of)
+            self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), functools.partial(rollback_history_of, kind="etcd"))
 
     def test_the_histories_of_fixed_bugs_hold(self):
         self.hold(sorted(pathlib.Path(__file__).with_name("scripts").iterdir()))
@@ -112,7 +121,10 @@ def main():
     parser.add_argument("--team", dest="generate", action="store_const", const=team_history_of)
     parser.add_argument("--signed-team", dest="generate", action="store_const", const=signed_team_history_of)
     parser.add_argument("--etcd", dest="generate", action="store_const", const=etcd_history_of)
+    parser.add_argument("--rollbacks", nargs="?", const="", choices=["", "signed", "etcd"])
     args = parser.parse_args()
+    if args.rollbacks is not None:
+        args.generate = functools.partial(rollback_history_of, kind=args.rollbacks)
     if args.record:
         args.record.mkdir(parents=True, exist_ok=True)
     with concurrent.futures.ProcessPoolExecutor(args.j) as pool:

@@ -42,7 +42,7 @@ class TeamRun:
         self.lab, self.done, self.has_urls, self.is_frozen = lab, [], True, False
         self.versions, self.failed = {}, set()  # the sites by their numbers; the users whose last apply has failed
         self.is_forced = False
-        self.fixes, self.copied = {}, []  # the directory's value of `fix`, by version; (version, value, the put in its place)
+        self.fixes = {}  # the directory's value of `fix`, by version
         self.applied = set()  # the versions that are no rollbacks
         self.link = FlakyLink(lab.store.client_port)  # of the CI job
         lab.cleanups.callback(self.link.close)
@@ -109,9 +109,7 @@ class TeamRun:
                 assert "permission denied" in done.stderr, f"{name} may read {SECRET}: {done.stdout}{done.stderr}"
 
     def take_version(self, site, fix):
-        number, last = self.lab.versions()[0], self.fixes.get(max(self.versions, default=0), self.site.fix)
-        if self.site.fix != last and (fix, site.fix) != (last, self.site.fix):
-            self.copied.append((number, last, self.site.fix))
+        number = self.lab.versions()[0]
         self.versions[number], self.fixes[number] = site, fix
         self.check()
         self.check_secret()
@@ -204,16 +202,6 @@ class TeamRun:
         revision = json.loads(self.lab.root("put", "/elsewhere", "", "-o", "json"))["header"]["revision"]
         self.lab.root("compact", str(revision))
 
-    def has_put(self):
-        return self.site.fix != self.fixes[max(self.versions)]
-
-    def as_it_ran(self, number):
-        """A put that has stood in place of its value returns, or stays."""
-        own = self.fixes[number]
-        puts = [put for version, value, put in self.copied if version > number and value == own]
-        standing = self.site.fix if own == self.fixes[max(self.versions)] else own
-        return dataclasses.replace(self.versions[number], fix=puts[0] if puts else standing)
-
     def changes_of(self, number):
         before, after = (dataclasses.replace(self.versions[n], fix=self.fixes[n]) for n in (number - 1, number))
         old, new = ({**site.files("", 0, True), SECRET: site.password} for site in (before, after))
@@ -246,11 +234,9 @@ class TeamRun:
             words = ["rollback"]
         self.compact()
         done = self.run(who, *words)
-        if done.returncode == 1 and self.has_put() and "conflict /page/fix" in done.stdout:
-            done = self.run(who, *self.advice(done.stdout))
         named = re.search(r"Rolling back to version (\d+)", done.stdout)
         assert named and (distance or int(named[1]) >= earlier[-1]), f"the target is not version {earlier[-1]}:\n{done.stdout}"
-        target, before = self.as_it_ran(int(named[1])), max(self.versions)
+        target, before = self.versions[int(named[1])], max(self.versions)
         self.is_forced = self.harms(self.site, target)
         assert done.returncode == (REFUSED if self.is_forced else 0), f"it exits with {done.returncode}:\n{done.stdout}"
         if self.is_forced:
