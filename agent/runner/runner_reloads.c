@@ -12,10 +12,15 @@
 #include "unit_helper.h"
 
 /* A rollback does not depend on the commands of the version. But without other commands it tries
- * them, and ignores their failure. */
+ * them, and ignores their failure. A hook of `keys` is left out, since it would lack its keys. */
 static bool borrows_reload(const struct runner *r)
 {
-    return r->terms.undone != NULL && !service_is_told(r->s);
+    const struct change *undone = r->terms.undone;
+
+    if (undone == NULL || service_is_told(r->s)) {
+        return false;
+    }
+    return undone->s == NULL || service_file_for(undone->s, PURPOSE_KEYS) == NULL;
 }
 
 static const struct reload *current(const struct runner *r)

@@ -265,6 +265,16 @@ class InSite(unittest.TestCase):
             [{"/flags/a": "1", "/flags/gone": "x", "/flags/list/0": "x", "/flags/list/1": "y", "/flags/list/2": "z", "/flags/url": "http://1/"}],
             [{"/flags/a": "2", "/flags/list/0": "w", "/flags/url": "http://2/"}]])
 
+    def test_a_first_hook_does_not_run_in_the_rollback_of_its_apply(self):
+        lab, top = self.lab, self.lab.folder + "/{{.host}}"
+        section = f"[file plain]\nsrc = app\ndest = {top}/plain\n"
+        self.set_flags("{a: 1}")
+        lab.write({"web/conf.d/plain.conf": section})
+        lab.apply()
+        lab.write({"web/conf.d/plain.conf": f'[service]\nshell = yes\nkeys = /flags\nreload = echo "${{DECREE_CHANGED:+keys}}" >>{top}/told\n{section}'})
+        lab.apply("--gate=false", code=REFUSED)
+        self.assertEqual([path.read_text() for path in pathlib.Path(lab.folder).glob("*/told")], ["keys\n"])
+
     def test_a_bad_value_stops_at_the_canary_and_a_rollback_lists_its_keys(self):
         lab = self.lab
         self.set_flags("{a: deadly}")
