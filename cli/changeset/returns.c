@@ -1,6 +1,7 @@
 /* Finds out whether the new version brings back a version after its rollback. This happens
- * when a directory still has the bad change. Several rollbacks in a row have each left a version.
- */
+ * when a directory still has all the undone lines, whatever else was edited. Several rollbacks in a
+ * row have each left a version. */
+#include "line_merge.h"
 #include "secret_digest.h"
 #include "stages.h"
 
@@ -14,21 +15,81 @@ struct four_trees {
     const struct tree *left, *rollback, *current, *wanted;
 };
 
-static void count_undone(struct four_trees t, const struct tree *keys, struct undone *undone)
-{
-    for (size_t i = 0; i < keys->n; i++) {
-        const struct bytes key = keys->entries[i].key;
-        const char *path = (const char *)key.data;
-        const bool is_file = path[0] != '/';
-        const struct tree_entry *left = tree_find(t.left, key);
+/* Of one file or value. Each may be NULL. */
+struct four_entries {
+    const struct tree_entry *left, *rollback, *current, *wanted;
+};
 
-        if (is_file && (site_is_own_file(path) || site_is_values_file(path))) {
-            continue;
-        }
-        if (!same_value(left, tree_find(t.rollback, key)) &&
-            !same_value(left, tree_find(t.current, key))) {
+static void count_whole(struct four_entries e, struct undone *undone)
+{
+    if (!same_value(e.left, e.current)) {
+        undone->n++;
+        undone->n_repeated += same_value(e.left, e.wanted);
+    }
+}
+
+/* An absent file has no lines. Inferred keys follow from other lines, so they do not count. */
+static struct bytes lines_of(const struct tree_entry *e, struct strbuf *memory)
+{
+    if (e != NULL) {
+        site_drop_inferred_lines(e, memory);
+    }
+    if (e != NULL && (memory->len == 0 || memory->data[memory->len - 1] != '\n')) {
+        strbuf_append_char(memory, '\n');
+    }
+    return bytes_make(strbuf_cstr(memory), memory->len);
+}
+
+static void count_lines(struct four_entries e, struct undone *undone)
+{
+    _cleanup_strbuf_ struct strbuf a = {0}, b = {0}, c = {0}, d = {0};
+    const struct bytes left = lines_of(e.left, &a);
+    _cleanup_line_edit_ struct line_edit back = line_edit_make(left, lines_of(e.rollback, &b));
+    _cleanup_line_edit_ struct line_edit current = line_edit_make(left, lines_of(e.current, &c));
+    _cleanup_line_edit_ struct line_edit wanted = line_edit_make(left, lines_of(e.wanted, &d));
+
+    for (size_t i = 0; i < back.n; i++) {
+        if (line_edit_meets(&current, &back.all[i])) {
             undone->n++;
-            undone->n_repeated += same_value(left, tree_find(t.wanted, key));
+            undone->n_repeated += !line_edit_meets(&wanted, &back.all[i]);
+        }
+    }
+}
+
+static bool is_binary(const struct tree_entry *e)
+{
+    return e != NULL && e->value.len > 0 && memchr(e->value.data, 0, e->value.len) != NULL;
+}
+
+static void count_key(struct four_trees t, struct bytes key, struct undone *undone)
+{
+    const char *path = (const char *)key.data;
+    const bool is_file = path[0] != '/';
+    const struct four_entries e = {tree_find(t.left, key), tree_find(t.rollback, key),
+        tree_find(t.current, key), tree_find(t.wanted, key)};
+
+    if (is_file && (site_is_own_file(path) || site_is_values_file(path))) {
+        return;
+    }
+    if (same_value(e.left, e.rollback)) {
+        return;
+    }
+    if (e.left == NULL || is_binary(e.left) || is_binary(e.rollback) || is_binary(e.current) ||
+        is_binary(e.wanted)) {
+        count_whole(e, undone);
+    } else {
+        count_lines(e, undone);
+    }
+}
+
+static void count_undone(struct four_trees t, struct undone *undone)
+{
+    for (size_t i = 0; i < t.left->n; i++) {
+        count_key(t, t.left->entries[i].key, undone);
+    }
+    for (size_t i = 0; i < t.rollback->n; i++) {
+        if (tree_find(t.left, t.rollback->entries[i].key) == NULL) {
+            count_key(t, t.rollback->entries[i].key, undone);
         }
     }
 }
@@ -62,10 +123,8 @@ static bool repeats_all_changes(struct changeset *c, const struct version_record
         (back != last && snapshot_load_site(c->store, rollback, &earlier, NULL) != 0)) {
         return false;
     }
-    count_undone(files, files.left, &undone);
-    count_undone(files, files.rollback, &undone);
-    count_undone(values, values.left, &undone);
-    count_undone(values, values.rollback, &undone);
+    count_undone(files, &undone);
+    count_undone(values, &undone);
     count_secrets(c, &left.secrets.values, &undone);
     return undone.n > 0 && undone.n_repeated == undone.n;
 }

@@ -203,6 +203,22 @@ bool site_is_inferred_line(const char *path, struct bytes line)
     return is_service_file(path) && bytes_find(line, BYTES_LITERAL(COMMENT), 0) < line.len;
 }
 
+/* Before the end of the file, the line has usually taken the place of a blank line. */
+void site_drop_inferred_lines(const struct tree_entry *file, struct strbuf *out)
+{
+    for (struct bytes rest = file->value; rest.len > 0;) {
+        struct bytes line = rest;
+
+        (void)bytes_cut(&rest, '\n');
+        line.len -= rest.len;
+        if (!site_is_inferred_line((const char *)file->key.data, line)) {
+            strbuf_append_bytes(out, line);
+        } else if (rest.len > 0) {
+            strbuf_append_char(out, '\n');
+        }
+    }
+}
+
 int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *reterr)
 {
     _cleanup_tree_ struct tree originals = {0};

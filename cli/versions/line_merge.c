@@ -3,14 +3,16 @@
 #include "line_merge.h"
 
 #include "alloc.h"
-#include "diff.h"
 
-struct edit {
-    struct diff_change *all; /* owned */
-    size_t n, next;
-};
+struct line_edit line_edit_make(struct bytes base, struct bytes edited)
+{
+    struct line_edit e = {0};
 
-static void edit_deinit(struct edit *e)
+    e.all = diff_changes(base, edited, &e.n);
+    return e;
+}
+
+void line_edit_deinit(struct line_edit *e)
 {
     free(e->all);
 }
@@ -28,6 +30,39 @@ static size_t count_lines(struct bytes text)
 static const uint8_t *end_of(const struct diff_change *c)
 {
     return c->before.data + c->before.len;
+}
+
+static bool has_line(struct bytes text, struct bytes line)
+{
+    while (text.len > 0) {
+        if (bytes_eq(bytes_cut(&text, '\n'), line)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool share_line(struct bytes a, struct bytes b)
+{
+    while (a.len > 0) {
+        if (has_line(b, bytes_cut(&a, '\n'))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool line_edit_meets(const struct line_edit *e, const struct diff_change *change)
+{
+    for (const struct diff_change *own = e->all; own < e->all + e->n; own++) {
+        const uint8_t *start = MAX(own->before.data, change->before.data);
+        const uint8_t *end = MIN(end_of(own), end_of(change));
+
+        if (start < end || (start == end && share_line(own->after, change->after))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_same(const struct diff_change *a, const struct diff_change *b)
@@ -50,7 +85,7 @@ static bool conflicts(const struct diff_change *first, const struct diff_change 
 }
 
 /* NULL at the end. */
-static const struct diff_change *next_of(const struct edit *e)
+static const struct diff_change *next_of(const struct line_edit *e)
 {
     return e->next < e->n ? &e->all[e->next] : NULL;
 }
@@ -63,14 +98,13 @@ static bool goes_first(const struct diff_change *a, const struct diff_change *b)
 bool line_merge(
     struct bytes base, const struct bytes edits[2], struct strbuf *out, size_t *ret_line)
 {
-    _cleanup_(edit_deinit) struct edit a = {0}, b = {0};
+    _cleanup_line_edit_ struct line_edit a = line_edit_make(base, edits[0]);
+    _cleanup_line_edit_ struct line_edit b = line_edit_make(base, edits[1]);
     const uint8_t *done = base.data;
 
-    a.all = diff_changes(base, edits[0], &a.n);
-    b.all = diff_changes(base, edits[1], &b.n);
     while (next_of(&a) != NULL || next_of(&b) != NULL) {
-        struct edit *early = goes_first(next_of(&a), next_of(&b)) ? &a : &b;
-        struct edit *late = early == &a ? &b : &a;
+        struct line_edit *early = goes_first(next_of(&a), next_of(&b)) ? &a : &b;
+        struct line_edit *late = early == &a ? &b : &a;
         const struct diff_change *first = &early->all[early->next++], *second = next_of(late);
 
         if (second != NULL && is_same(first, second)) {

@@ -13,7 +13,7 @@ enum { BEFORE, AFTER, NOW, N_SIDES };
 /* A file without some of its lines. */
 struct stripped {
     bool exists;
-    struct strbuf text, marks;
+    struct strbuf text;
 };
 
 static bool is_mark(struct bytes line)
@@ -29,24 +29,80 @@ static bool is_mark(struct bytes line)
     return *name == '=' || *name == ':';
 }
 
+/* With its line break. */
+static struct bytes cut_line(struct bytes *rest)
+{
+    const struct bytes all = *rest;
+
+    (void)bytes_cut(rest, '\n');
+    return bytes_make(all.data, all.len - rest->len);
+}
+
+static void drop_marks(struct bytes conf, struct strbuf *out)
+{
+    while (conf.len > 0) {
+        const struct bytes line = cut_line(&conf);
+
+        if (!is_mark(line)) {
+            strbuf_append_bytes(out, line);
+        }
+    }
+}
+
 static struct stripped strip(const struct tree_entry *file, bool infers)
 {
     struct stripped ret = {.exists = file != NULL};
 
     strbuf_append_str(&ret.text, "");
-    for (struct bytes rest = file != NULL ? file->value : (struct bytes){0}; rest.len > 0;) {
-        struct bytes line = rest;
-
-        (void)bytes_cut(&rest, '\n');
-        line.len -= rest.len;
-        if (bytes_is(file->key, SITE_CONF_FILE) && is_mark(line)) {
-            strbuf_printf(&ret.marks, "%.*s\n", (int)bytes_find(line, BYTES_LITERAL("\n"), 0),
-                (const char *)line.data);
-        } else if (!infers || !site_is_inferred_line((const char *)file->key.data, line)) {
-            strbuf_append_bytes(&ret.text, line);
-        }
+    if (file == NULL) {
+        return ret;
+    }
+    if (bytes_is(file->key, SITE_CONF_FILE)) {
+        drop_marks(file->value, &ret.text);
+    } else if (infers) {
+        site_drop_inferred_lines(file, &ret.text);
+    } else {
+        strbuf_append_bytes(&ret.text, file->value);
     }
     return ret;
+}
+
+/* The last line so far may lack its line break. */
+static void append_lines(struct strbuf *out, struct bytes lines)
+{
+    if (lines.len > 0 && out->len > 0 && out->data[out->len - 1] != '\n') {
+        strbuf_append_char(out, '\n');
+    }
+    strbuf_append_bytes(out, lines);
+}
+
+/* Repeats the change from `stripped` to `merged` in the whole site.conf, so that each mark keeps
+ * its place among the other lines. */
+static void merge_around_marks(
+    struct bytes conf, struct bytes stripped, struct bytes merged, struct strbuf *out)
+{
+    _cleanup_line_edit_ struct line_edit edit = line_edit_make(stripped, merged);
+    const uint8_t *at = stripped.data, *removed_until = at;
+
+    while (conf.len > 0) {
+        const struct bytes line = cut_line(&conf);
+
+        if (is_mark(line)) {
+            append_lines(out, line);
+            continue;
+        }
+        if (edit.next < edit.n && edit.all[edit.next].before.data == at) {
+            removed_until = at + edit.all[edit.next].before.len;
+            append_lines(out, edit.all[edit.next++].after);
+        }
+        if (at >= removed_until) {
+            append_lines(out, line);
+        }
+        at += line.len;
+    }
+    if (edit.next < edit.n) {
+        append_lines(out, edit.all[edit.next].after);
+    }
 }
 
 static struct bytes text_of(struct stripped *s)
@@ -78,10 +134,11 @@ static int merge_lines(
     return 0;
 }
 
-static int merge_sides(
-    struct bytes path, struct stripped sides[N_SIDES], struct tree *ret, struct err *reterr)
+/* now: the current file, or NULL. */
+static int merge_sides(struct bytes path, struct stripped sides[N_SIDES],
+    const struct tree_entry *now, struct tree *ret, struct err *reterr)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_strbuf_ struct strbuf text = {0}, conf = {0};
     bool exists = true;
 
     if (are_equal(&sides[BEFORE], &sides[AFTER]) || are_equal(&sides[BEFORE], &sides[NOW])) {
@@ -93,9 +150,12 @@ static int merge_sides(
     } else if (merge_lines(path, sides, &text, reterr) != 0) {
         return -EINVAL;
     }
-    strbuf_append_bytes(&sides[NOW].marks, strbuf_bytes(&text));
-    if (exists) {
-        tree_add(ret, (struct tree_entry){.key = path, .value = strbuf_bytes(&sides[NOW].marks)});
+    if (now != NULL && bytes_is(path, SITE_CONF_FILE)) {
+        merge_around_marks(
+            now->value, text_of(&sides[NOW]), bytes_make(strbuf_cstr(&text), text.len), &conf);
+        tree_add(ret, (struct tree_entry){.key = path, .value = strbuf_bytes(&conf)});
+    } else if (exists) {
+        tree_add(ret, (struct tree_entry){.key = path, .value = strbuf_bytes(&text)});
     }
     return 0;
 }
@@ -113,13 +173,12 @@ static int merge_file(const struct site *const sites[N_SIDES], struct bytes path
         sides[i].exists |= is_conf; /* its absence means the same as an empty file */
     }
     if (!is_conf || !are_equal(&sides[BEFORE], &sides[AFTER])) {
-        r = merge_sides(path, sides, ret, reterr);
+        r = merge_sides(path, sides, now, ret, reterr);
     } else if (now != NULL) {
         tree_add(ret, *now);
     }
     for (size_t i = 0; i < N_SIDES; i++) {
         strbuf_deinit(&sides[i].text);
-        strbuf_deinit(&sides[i].marks);
     }
     return r;
 }
