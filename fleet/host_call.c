@@ -36,6 +36,7 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .is_revert = field_flag(json, "revert"),
         .overwrites_edits = !field_flag(json, "keeps_edits"),
         .reverts_to = field_count(json, "reverts_to"),
+        .reverts_until = field_count(json, "reverts_until"),
         .repairs = field_flag(json, "repair"),
         .is_restart = field_flag(json, "restart"),
         .has_bakes = field_flag(json, "bakes"),
@@ -64,6 +65,7 @@ char *host_call_format(const struct host_call *call)
     field_set_flag(json, "revert", call->is_revert);
     field_set_flag(json, "keeps_edits", !call->overwrites_edits);
     field_set_count(json, "reverts_to", call->reverts_to);
+    field_set_count(json, "reverts_until", call->reverts_until);
     field_set_flag(json, "repair", call->repairs);
     field_set_flag(json, "restart", call->is_restart);
     field_set_flag(json, "bakes", call->has_bakes);

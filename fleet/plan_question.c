@@ -89,6 +89,7 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .is_revert = field_flag(json, "revert"),
         .overwrites_edits = !field_flag(json, "keeps_edits"),
         .reverts_to = field_count(json, "reverts_to"),
+        .reverts_until = field_count(json, "reverts_until"),
         .is_unchecked = field_flag(json, "unchecked"),
         .may_ignore_keys = field_flag(json, "may_ignore"),
         .repairs = field_flag(json, "repair"),
@@ -148,6 +149,7 @@ char *plan_question_format(const struct plan_question *q)
     field_set_flag(json, "revert", q->is_revert);
     field_set_flag(json, "keeps_edits", !q->overwrites_edits);
     field_set_count(json, "reverts_to", q->reverts_to);
+    field_set_count(json, "reverts_until", q->reverts_until);
     field_set_flag(json, "unchecked", q->is_unchecked);
     field_set_flag(json, "may_ignore", q->may_ignore_keys);
     field_set_flag(json, "repair", q->repairs);

@@ -60,6 +60,7 @@ struct plan_question {
     bool is_unchecked;     /* no check runs */
     bool may_ignore_keys;  /* signing may begin for a key that differs from the site */
     int64_t reverts_to;    /* as in struct version_place */
+    int64_t reverts_until; /* likewise */
     bool overwrites_edits; /* likewise */
     bool repairs;          /* edited files are written again */
 

@@ -27,6 +27,7 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
         .versions = field_texts(a, json, "versions"),
         .is_revert = field_flag(json, "revert"),
         .reverts_to = field_count(json, "reverts_to"),
+        .reverts_until = field_count(json, "reverts_until"),
         .repairs = field_flag(json, "repair"),
         .services = field_texts(a, json, "services"),
         .except = field_texts(a, json, "except"),
@@ -56,6 +57,7 @@ char *version_proof_format(const struct version_proof *p)
     field_set_count(json, "hosts", p->n_hosts);
     field_set_texts(json, "failed", p->failed);
     field_set_count(json, "reverts_to", p->reverts_to);
+    field_set_count(json, "reverts_until", p->reverts_until);
     return json_take_text(json);
 }
 

@@ -13,6 +13,7 @@ struct version_proof {
     bool is_forced; /* a revert with --write-first: all hosts take it untested, as late hosts */
     struct texts versions; /* if forced: the revisions of the earlier versions */
     int64_t reverts_to;    /* as in struct version_place */
+    int64_t reverts_until; /* likewise */
     bool repairs;          /* hosts write the files again that were edited before this version */
     struct texts services; /* they need no further canary ... */
     struct texts except;   /* ... but on these hosts */

@@ -257,10 +257,7 @@ bool change_paths_load_edit(const struct change *c, struct change_file *f, uint6
     if (edit == NULL || !edit->is_set || edit->rendered != rendered) {
         return false;
     }
-    if (edit->replaced_at < c->version.reverts_to || edit->replaced_at >= c->version.planned_at) {
-        return false;
-    }
-    return load_saved(c, f, edit);
+    return version_place_undoes(c->version, edit->replaced_at) && load_saved(c, f, edit);
 }
 
 static bool is_saved_file_live(

@@ -83,7 +83,8 @@ struct version_place host_site_version_place(
         return (struct version_place){0};
     }
     return (struct version_place){.planned_at = p->plan != 0 ? p->plan : p->revision - 1,
-        .reverts_to = p->repairs ? 0 : p->reverts_to};
+        .reverts_to = p->repairs ? 0 : p->reverts_to,
+        .reverts_until = p->reverts_until};
 }
 
 bool host_site_had_version(const struct host_site *s, const char *group)

@@ -12,6 +12,7 @@ struct host_call late_call(const struct version_proof *proof, const char *host)
         .is_revert = proof->is_revert,
         .is_forced = proof->is_forced,
         .reverts_to = proof->reverts_to,
+        .reverts_until = proof->reverts_until,
         .repairs = proof->repairs,
         .role = CALL_FOLLOWER,
         .insists = true};
