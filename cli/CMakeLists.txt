@@ -73,7 +73,8 @@ cli_sources(commands/keys
 cli_sources(commands/coordinate
     cmd_announce.c cmd_catalog.c cmd_catalog_allow.c cmd_jobs.c cmd_lock.c cmd_locks.c cmd_once.c)
 cli_sources(commands/join
-    cmd_group.c cmd_group_add_remove.c cmd_hosts_add.c cmd_hosts_forget.c cmd_hosts_grant.c cmd_install_hosts.c cmd_token.c)
+    cmd_group.c cmd_group_add_remove.c cmd_hosts_add.c cmd_hosts_forget.c cmd_hosts_grant.c cmd_install_hosts.c
+    cmd_token.c)
 cli_sources(commands/access
     cmd_auth.c cmd_connect.c cmd_consul_token.c cmd_login.c cmd_program.c cmd_trust.c program_lines.c)
 cli_sources(commands/inspect

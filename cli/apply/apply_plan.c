@@ -188,6 +188,7 @@ static struct plan_question question_of(struct apply *a)
         .tries_refused = !o->writes_first,
         .is_revert = a->policy.is_lenient,
         .reverts_to = a->change.back.revision,
+        .reverts_until = a->change.back.until,
         .is_unchecked = o->skips_checks,
         .may_ignore_keys = o->overwrites || a->policy.is_lenient,
         .repairs = o->repairs,

@@ -285,6 +285,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
         .is_revert = a->policy.is_lenient,
         .is_forced = a->policy.is_forced,
         .reverts_to = a->change.back.revision,
+        .reverts_until = a->change.back.until,
         .repairs = a->options.repairs,
         .n_hosts = count_hosts(a, g->name)};
     const json_t *unused;

@@ -162,7 +162,7 @@ static int check_conflicts(struct changeset *c)
         _cleanup_free_ char *command = rollback_same_command(c, "--overwrite");
 
         return refuse(c,
-            "somebody has changed the keys in conflict since the last version. Nothing is "
+            "somebody has changed the keys in conflict since a version last wrote them. Nothing is "
             "written.\nTo roll them back too: %s",
             command);
     }
@@ -200,8 +200,10 @@ static const struct stage {
     {NULL, target_keep_services},
     {NULL, target_narrow_keys},
     {NULL, target_announce},
-    {restore_need, restore_values},
+    {puts_need, puts_restore},
+    {restore_need, restore_secrets},
     {NULL, files_give_up},
+    {NULL, files_check_partial},
     {NULL, check_overlap},
     {NULL, secrets_check_supplied},
     {secrets_need, secrets_decide},

@@ -12,6 +12,7 @@ struct listing {
     const struct site_group *last, *wanted; /* `wanted` may be NULL */
     bool is_same_site;                      /* all other files equal those of the last version */
     struct given_up earlier, of_target; /* of the last version, and of the target of a rollback */
+    struct given_up of_before;          /* of the version before the one that --only undoes */
     struct given_up next;               /* it borrows its dests */
     size_t n_new;
 };
@@ -261,9 +262,19 @@ static void note_file(const struct listing *l, enum file_fate fate, const char *
         (struct file_change){fate, text_keep(&c->memory, l->group), text_keep(&c->memory, dest)};
 }
 
+/* A partial rollback follows its target only for the dests that it takes out of the site. */
+static const struct given_up *list_of_target(const struct listing *l, const char *dest)
+{
+    const bool is_undone = attrs_of(l->last, dest) != NULL && attrs_of(l->wanted, dest) == NULL;
+
+    return way_back_is_partial(l->c) && is_undone ? &l->of_before : &l->of_target;
+}
+
 static void note_removal(const struct listing *l, const char *dest)
 {
-    note_file(l, is_kept_in(&l->of_target, dest) ? FILE_KEPT_AS_BEFORE : FILE_REMOVED, dest);
+    const bool was_kept = is_kept_in(list_of_target(l, dest), dest);
+
+    note_file(l, was_kept ? FILE_KEPT_AS_BEFORE : FILE_REMOVED, dest);
 }
 
 static void give_up(struct listing *l, const char *section, const char *dest)
@@ -360,8 +371,10 @@ static void give_up_conditional(struct listing *l)
 
 static bool is_gone_in_target(const struct listing *l, const char *dest)
 {
-    for (size_t i = 0; i < l->of_target.n; i++) {
-        if (l->of_target.lines[i].is_gone && strcmp(l->of_target.lines[i].dest, dest) == 0) {
+    const struct given_up *list = list_of_target(l, dest);
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (list->lines[i].is_gone && strcmp(list->lines[i].dest, dest) == 0) {
             return true;
         }
     }
@@ -376,7 +389,8 @@ static int64_t revision_of_target(const struct listing *l)
     if (list->n > 0 && list->lines[list->n - 1].kind == GIVEN_UP_BACK) {
         return list->lines[list->n - 1].revision;
     }
-    return l->c->back.revision;
+    /* After a partial rollback, the hosts keep what the later versions have done to their files. */
+    return way_back_is_partial(l->c) ? l->c->store->head->revision : l->c->back.revision;
 }
 
 /* Whether only a later version has kept the files of this line. */
@@ -465,6 +479,12 @@ static bool is_needed(const struct listing *l)
     return false;
 }
 
+/* A merge has the lists of the current version. If it undoes that version, the target's count. */
+static const struct site *site_with_lists(const struct changeset *c)
+{
+    return c->policy.merges && !way_back_is_partial(c) ? &c->back.before : &c->site;
+}
+
 static void add_list(struct listing l, struct tree *lists)
 {
     _cleanup_free_ char *path = xasprintf("%s/" SITE_GIVEN_UP, l.group);
@@ -476,7 +496,8 @@ static void add_list(struct listing l, struct tree *lists)
         return;
     }
     l.earlier = read_list(&l.c->store->last, path);
-    l.of_target = read_list(&l.c->site, path);
+    l.of_target = read_list(site_with_lists(l.c), path);
+    l.of_before = read_list(&l.c->back.before, path);
     list_lines(&l);
     n_max = l.n_new > 0 ? MAX(l.n_new, (size_t)LINES_MAX) : l.next.n;
     for (size_t i = l.next.n - MIN(l.next.n, n_max); i < l.next.n; i++) {
@@ -487,6 +508,7 @@ static void add_list(struct listing l, struct tree *lists)
     }
     given_up_deinit(&l.earlier);
     given_up_deinit(&l.of_target);
+    given_up_deinit(&l.of_before);
     given_up_deinit(&l.next);
 }
 
@@ -509,12 +531,13 @@ static bool has_files_of(const struct changeset *c, const struct site *s, const 
 int files_give_up(struct changeset *c)
 {
     static const struct site_group no_group;
+    const struct site *wanted = site_with_lists(c);
     const size_t n_files = c->site.files.n;
     struct listing l = {.c = c};
     _cleanup_tree_ struct tree lists = {0};
 
-    l.is_same_site = !c->store->reach.has_gone_back && has_files_of(c, &c->site, &c->store->last) &&
-        has_files_of(c, &c->store->last, &c->site);
+    l.is_same_site = !c->store->reach.has_gone_back && has_files_of(c, wanted, &c->store->last) &&
+        has_files_of(c, &c->store->last, wanted);
     for (size_t i = 0; i < c->store->last.n_groups; i++) {
         l.last = &c->store->last.groups[i];
         l.group = l.last->name;
@@ -542,4 +565,20 @@ int files_give_up(struct changeset *c)
     }
     tree_add_all(&c->site.files, &lists);
     return site_parse(&c->site, &c->refusal);
+}
+
+/* A list names a single version for all its dests, so a partial rollback cannot ask the hosts for
+ * the files that they had before the undone version. */
+int files_check_partial(struct changeset *c)
+{
+    for (size_t i = 0; i < c->n_files && way_back_is_partial(c); i++) {
+        _cleanup_free_ char *dest = text_escaped(bytes_str(c->files[i].dest));
+
+        if (c->files[i].fate == FILE_KEPT_AS_BEFORE) {
+            (void)refuse(
+                c, "it manages %s again, which the hosts had kept from an earlier version", dest);
+            return way_back_refuse_merge(c);
+        }
+    }
+    return 0;
 }

@@ -25,6 +25,10 @@ static bool sees_key(const struct changeset *c, const struct site_group *g, stru
 
 bool changeset_concerns_group(const struct changeset *c, const struct site_group *g)
 {
+    /* An undone version may have overwritten an edit by hand, as with --repair. */
+    if (c->policy.goes_back && snapshot_group(c->store, g->name)->changed_at > c->back.revision) {
+        return true;
+    }
     if (changeset_changes_group(c, g) || role_changes_find(c->roles, g->name).grants.n > 0) {
         return true;
     }

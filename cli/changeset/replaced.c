@@ -1,10 +1,13 @@
-/* A version keeps each replaced value, unless the files of the version before have it: all
- * secrets, and the puts standing in place of the site's values. The command seals them.
+/* A version keeps the values that the files of the version before do not have: each secret and each
+ * put that it replaces, and the puts that stand on the site's plain values. The command seals them.
  *
- * An entry names its *base*, the site's own value at that time. A rollback takes the oldest entry
- * of the undone versions whose base is the target's value. So a put returns only together with the
- * value that it has overridden. An entry is the base, a line break, a letter, and the value. */
+ * An entry is its base, a line break, a letter, and the value. The *base* names the site's own
+ * value at that time, or is STANDS if the version leaves the key alone. Commands of release 0.7.0
+ * ignore such an entry, since no value has that name. */
 #include "secret_record.h"
+
+#define STANDS "stands"
+#define FIRST_RELEASE_WITH_STANDING_PUTS "0.8.0"
 
 enum { HAS_VALUE = 'v', IS_ABSENT = 'a', IS_GONE = 'g' };
 
@@ -77,19 +80,26 @@ void replaced_need(struct changeset *c, struct bytes key)
     }
 }
 
-static void keep(struct changeset *c, struct bytes key, struct past_value past)
+static void add_entry(
+    struct changeset *c, struct bytes key, const char *base, struct past_value past)
 {
     static const char letters[] = {
         [PAST_FOUND] = HAS_VALUE, [PAST_ABSENT] = IS_ABSENT, [PAST_GONE] = IS_GONE};
-    const struct site *last = &c->store->last;
-    _cleanup_free_ char *base =
-        base_of(tree_find(&last->secrets.values, key), tree_find(&last->values, key));
     _cleanup_strbuf_ struct strbuf entry = {0};
 
     decree_assert(past.state != PAST_UNREAD);
     strbuf_printf(&entry, "%s\n%c", base, letters[past.state]);
     strbuf_append_bytes(&entry, past.value);
     tree_add(&c->replaced, (struct tree_entry){.key = key, .value = strbuf_bytes(&entry)});
+}
+
+static void keep(struct changeset *c, struct bytes key, struct past_value past)
+{
+    const struct site *last = &c->store->last;
+    _cleanup_free_ char *base =
+        base_of(tree_find(&last->secrets.values, key), tree_find(&last->values, key));
+
+    add_entry(c, key, base, past);
 }
 
 static struct past_value past_of(const struct tree_entry *e)
@@ -114,53 +124,98 @@ static void note_secret(struct changeset *c, struct key_change k, const struct t
     }
 }
 
+static void note_plain(struct changeset *c, struct key_change k, bool is_written)
+{
+    const struct tree_entry *last = tree_find(&c->store->last.values, k.key);
+    const struct tree_entry *wanted = tree_find(&c->site.values, k.key);
+    const bool has_put = !same_value(k.before, last) && has_run(c->store, k.key, k.before);
+    const bool is_changed = is_written || !same_value(last, wanted);
+
+    if (has_put && is_changed) {
+        keep(c, k.key, past_of(k.before));
+    } else if (has_put && last != NULL && !is_secret(c, k.key)) {
+        add_entry(c, k.key, STANDS, past_of(k.before));
+    } else if (is_written && !same_value(k.after, wanted)) {
+        keep(c, k.key, past_of(last)); /* a rollback writes a put, which its files do not show */
+    }
+}
+
 void replaced_note(struct changeset *c, const struct states *s, bool is_written)
 {
     const struct key_change k = s->k;
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, k.key);
-    const struct tree_entry *last = tree_find(&c->store->last.values, k.key);
     const bool is_supplied = tree_find(&c->secrets.supplied.values, k.key) != NULL;
+    const bool is_adopted = same_value(k.before, k.after) && !is_as_recorded(recorded, k.before);
 
-    if (recorded != NULL || is_supplied) {
-        if (is_written || (same_value(k.before, k.after) && !is_as_recorded(recorded, k.before))) {
-            note_secret(c, k, recorded);
-        }
-        return;
-    }
-    if (same_value(k.before, last) || !has_run(c->store, k.key, k.before)) {
-        return;
-    }
-    if (is_written || !same_value(last, tree_find(&c->site.values, k.key))) {
-        keep(c, k.key, past_of(k.before));
+    if (recorded == NULL && !is_supplied) {
+        note_plain(c, k, is_written);
+    } else if (is_written || is_adopted) {
+        note_secret(c, k, recorded);
     }
 }
 
 /* ---- finding ---- */
 
-static struct past_value parse(struct bytes entry, const char *base)
+static bool has_base(const struct tree_entry *e, const char *base)
 {
-    if (!bytes_is(bytes_cut(&entry, '\n'), base) || entry.len == 0) {
-        return (struct past_value){.state = PAST_UNREAD};
-    }
+    struct bytes entry = e->value;
+
+    return bytes_is(bytes_cut(&entry, '\n'), base) && entry.len > 0;
+}
+
+static struct past_value value_of(const struct tree_entry *e)
+{
+    struct bytes entry = e->value;
+
+    (void)bytes_cut(&entry, '\n');
     if (entry.data[0] == HAS_VALUE) {
         return (struct past_value){PAST_FOUND, bytes_make(entry.data + 1, entry.len - 1)};
     }
     return (struct past_value){.state = entry.data[0] == IS_ABSENT ? PAST_ABSENT : PAST_GONE};
 }
 
-struct past_value replaced_find(const struct changeset *c, struct bytes key)
+static const struct tree_entry *entry_of(
+    const struct changeset *c, const struct version_record *v, struct bytes key)
 {
-    const struct site *target = c->policy.merges ? &c->back.before : &c->site;
-    _cleanup_free_ char *base =
-        base_of(tree_find(&c->back.secrets, key), tree_find(&target->values, key));
-    struct past_value oldest = {.state = PAST_UNREAD};
+    return tree_find(&snapshot_version(c->store, v)->replaced, key);
+}
+
+const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key)
+{
+    const struct version_record *oldest = NULL;
 
     for_each_undone(v, c)
     {
-        const struct tree_entry *e = tree_find(&snapshot_version(c->store, v)->replaced, key);
-        const struct past_value past = parse(e != NULL ? e->value : (struct bytes){0}, base);
+        const struct tree_entry *e = entry_of(c, v, key);
 
-        oldest = past.state != PAST_UNREAD ? past : oldest;
+        oldest = e != NULL && !has_base(e, STANDS) ? v : oldest;
     }
     return oldest;
+}
+
+const struct version_record *replaced_source(const struct changeset *c, struct bytes key)
+{
+    const struct version_record *next =
+        versions_get(&c->store->versions, c->back.target->number + 1);
+    const bool is_plain = tree_find(&way_back_target(c)->values, key) != NULL && !is_secret(c, key);
+    const bool has_all_puts =
+        next != NULL && strverscmp(next->release, FIRST_RELEASE_WITH_STANDING_PUTS) >= 0;
+
+    if (next != NULL && entry_of(c, next, key) != NULL) {
+        return next;
+    }
+    return is_plain && has_all_puts ? NULL : replaced_first_writer(c, key);
+}
+
+struct past_value replaced_find(const struct changeset *c, struct bytes key)
+{
+    const struct version_record *source = replaced_source(c, key);
+    const struct tree_entry *e = source != NULL ? entry_of(c, source, key) : NULL;
+    _cleanup_free_ char *base =
+        base_of(tree_find(&c->back.secrets, key), tree_find(&way_back_target(c)->values, key));
+
+    if (e != NULL && (has_base(e, base) || has_base(e, STANDS))) {
+        return value_of(e);
+    }
+    return (struct past_value){.state = PAST_UNREAD};
 }

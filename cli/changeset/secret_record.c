@@ -87,14 +87,30 @@ static void adopt_secret(struct changeset *c, struct key_change k)
     note_value(c, VALUE_SECRET_ADOPTED, k);
 }
 
+/* If a rollback restores a renewed secret, the result is the target's entry for it; else NULL. */
+static const struct tree_entry *find_renewed(const struct changeset *c, struct key_change k)
+{
+    const struct tree_entry *of_target = tree_find(&c->back.secrets, k.key);
+
+    if (of_target == NULL || of_target->value.len == 0 || signs_secret(c, k.key)) {
+        return NULL;
+    }
+    return secret_digest_matches(of_target->value, k.after->value) ? NULL : of_target;
+}
+
 void secret_record_add(struct changeset *c, struct states s, bool is_written)
 {
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, s.k.key);
     const struct bytes earlier = recorded != NULL ? recorded->value : (struct bytes){0};
     const bool is_known = recorded != NULL && !s.has_new_value;
     struct version_secret secret = {.key = s.k.key, .digest = (const char *)earlier.data};
+    const struct tree_entry *renewed = is_written ? find_renewed(c, s.k) : NULL;
     struct secret_digest digest;
 
+    if (renewed != NULL) {
+        note_secret(c, as_recorded(renewed));
+        return;
+    }
     if (!is_known || earlier.len == 0) {
         digest = secret_digest_make(s.k.after->value, earlier, new_salt(c, s.k.key));
         secret.digest = digest.text;

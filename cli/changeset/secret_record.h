@@ -9,6 +9,7 @@ struct states {
     struct key_change k; /* from the store to the new version */
     bool is_untouched;   /* since the last version */
     bool has_new_value;
+    bool is_conflict; /* if the key is not untouched, only --overwrite goes on */
 };
 
 /* For the next two functions. `recorded` may be NULL. */

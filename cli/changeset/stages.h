@@ -48,6 +48,16 @@ static inline bool asks_person(const struct changeset *c)
 void way_back_need(struct changeset *c);
 /* Makes the site of a rollback. */
 int way_back_load(struct changeset *c);
+/* The site of the target. Until the comparison, this is the new site, unless that is a merge. */
+const struct site *way_back_target(const struct changeset *c);
+/* Whether --only keeps any later version. */
+bool way_back_is_partial(const struct changeset *c);
+/* The version that has written this value of the store; NULL for a put, or if `now` is NULL. */
+const struct version_record *way_back_writer(
+    const struct changeset *c, const struct tree_entry *now);
+bool way_back_undoes(const struct changeset *c, const struct version_record *v);
+/* A merge stops for the cause in `refusal`. */
+int way_back_refuse_merge(struct changeset *c);
 /* A merge cannot undo the change of this secret. */
 int way_back_refuse_secret(struct changeset *c, struct bytes key);
 /* Makes `now` without the change from `before` to `after`, entry by entry. */
@@ -94,15 +104,28 @@ struct states;
 void replaced_need(struct changeset *c, struct bytes key);
 /* After the decision on this key: adds its present value to `replaced`, if a rollback needs it. */
 void replaced_note(struct changeset *c, const struct states *s, bool is_written);
-/* For a rollback: what the hosts had in place of the target's value. PAST_UNREAD: no undone version
- * has kept anything. PAST_GONE: only the store's history may have the target's secret. */
+/* The rest is for a rollback. The first undone version that has kept the value before its own
+ * write of this key; or NULL. */
+const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
+/* The undone version that has kept what the hosts had when the target ended; or NULL. */
+const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
+/* That value. PAST_UNREAD: there is none. PAST_GONE: only the store's history may have the target's
+ * secret. */
 struct past_value replaced_find(const struct changeset *c, struct bytes key);
 
-/* ---- restore.c ---- */
+/* ---- restore_puts.c ---- */
+
+void puts_need(struct changeset *c);
+/* Fills `back.puts`. */
+int puts_restore(struct changeset *c);
+/* Completes the states of a key for a rollback. */
+void puts_judge(const struct changeset *c, struct states *s);
+
+/* ---- restore_secrets.c ---- */
 
 void restore_need(struct changeset *c);
 /* Fills the supplied secrets, and the rest of `back`. */
-int restore_values(struct changeset *c);
+int restore_secrets(struct changeset *c);
 
 /* ---- doubts.c ---- */
 
@@ -124,6 +147,7 @@ int returns_check(struct changeset *c);
 
 /* Adds the lists of given-up files to the site (agent/config/given_up.h). */
 int files_give_up(struct changeset *c);
+int files_check_partial(struct changeset *c);
 
 /* ---- secrets.c ---- */
 
@@ -146,8 +170,6 @@ void signing_review(struct changeset *c);
 
 void values_need(struct changeset *c);
 int values_compare(struct changeset *c);
-/* Afterwards: the room that the changed values and the signatures need in the version's txn. */
-size_t values_count_bytes(const struct changeset *c);
 
 /* ---- etcd_limits.c ---- */
 

@@ -7,8 +7,8 @@
  * With --overwrite the new version always counts. A key of neither version is never touched, and a
  * key with a lease is never deleted. Versions hold no value from --secrets, only its revision and
  * its digest. Derived keys belong to the command, so the new version always counts for them. So it
- * does for signed keys, since no pinned host has taken a put. In a rollback, a put that returns
- * (restore.c) stands for the value of the new version. */
+ * does for signed keys, since no pinned host has taken a put. A rollback has a rule of its own
+ * (restore_puts.c). */
 
 #include "quantity.h"
 #include "secret_record.h"
@@ -36,13 +36,17 @@ static bool was_signed(const struct changeset *c, struct bytes key)
     if (c->signing.is_on && c->store->is_signed && site_signs_key(&c->store->last, key)) {
         return true;
     }
+    if (c->signing.is_on && c->policy.goes_back && site_signs_key(&c->site, key)) {
+        return true;
+    }
     return c->signing.base != NULL && site_signs_key(c->signing.base, key);
 }
 
 /* Returns whether the key is written. */
 static bool decide(struct changeset *c, struct states s)
 {
-    const bool may_write = s.is_untouched || c->options->overwrites || was_signed(c, s.k.key);
+    const bool overwrites = c->options->overwrites && (s.is_conflict || !c->policy.goes_back);
+    const bool may_write = s.is_untouched || overwrites || was_signed(c, s.k.key);
 
     if (same_value(s.k.before, s.k.after)) {
         return false;
@@ -52,8 +56,8 @@ static bool decide(struct changeset *c, struct states s)
         note_value(c, VALUE_WRITTEN, s.k);
         return true;
     }
-    note_value(c, s.has_new_value ? VALUE_CONFLICT : VALUE_KEPT, s.k);
-    c->n_conflicts += s.has_new_value;
+    note_value(c, s.is_conflict ? VALUE_CONFLICT : VALUE_KEPT, s.k);
+    c->n_conflicts += s.is_conflict;
     c->signing.n_ignored += !may_write && c->signing.is_on && site_signs_key(&c->site, s.k.key);
     return false;
 }
@@ -95,18 +99,6 @@ static void compare_derived(struct changeset *c, struct bytes key)
     }
 }
 
-/* A version may name a key that was there already, with the same value. Its rollback must leave it.
- */
-static bool is_from_version(const struct changeset *c, const struct tree_entry *now)
-{
-    for (size_t i = 0; i < c->store->versions.n; i++) {
-        if (c->store->versions.all[i].revision == now->revision) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct states states_of(struct changeset *c, struct bytes key)
 {
     const struct tree_entry *last = tree_find(&c->store->last.values, key);
@@ -114,27 +106,20 @@ static struct states states_of(struct changeset *c, struct bytes key)
     const struct tree_entry *wanted = tree_find(&c->site.values, key);
     const struct tree_entry *secret = tree_find(&c->secrets.supplied.values, key);
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
-    const struct tree_entry *put = tree_find(&c->back.puts, key);
     struct states s = {.k = {.key = key, .before = now, .after = secret != NULL ? secret : wanted}};
 
-    if (put != NULL && secret == NULL) {
-        s.k.after = put->is_skipped ? NULL : put;
-    }
-    if (recorded != NULL) {
-        s.is_untouched = secret_record_matches(c, recorded, now);
-    } else if (c->policy.goes_back && now != NULL && now->revision == c->store->head->revision) {
-        s.is_untouched = true; /* also for a put which the last rollback has restored */
-    } else if (c->policy.goes_back && now != NULL && s.k.after == NULL) {
-        s.is_untouched = is_from_version(c, now) && same_value(now, last);
-    } else {
-        s.is_untouched = same_value(now, last);
-    }
+    s.is_untouched =
+        recorded != NULL ? secret_record_matches(c, recorded, now) : same_value(now, last);
     if (secret != NULL) {
         s.has_new_value = secret_record_is_new(c, recorded, s.k);
     } else if (wanted != NULL) {
         s.has_new_value = !same_value(last, wanted);
     } else { /* a kept key would become a field of another item */
         s.has_new_value = secrets_replace_list(c, key);
+    }
+    s.is_conflict = s.has_new_value;
+    if (c->policy.goes_back) {
+        puts_judge(c, &s);
     }
     return s;
 }
@@ -171,11 +156,6 @@ static void compare_key(struct changeset *c, struct bytes key)
     const bool is_written = decide(c, s);
 
     replaced_note(c, &s, is_written);
-    if (tree_find(&c->back.puts, key) != NULL && same_value(s.k.before, s.k.after)) {
-        note_value(c, VALUE_KEPT,
-            (struct key_change){
-                .key = key, .before = s.k.before, .after = tree_find(&c->site.values, key)});
-    }
     if (tree_find(&c->secrets.supplied.values, key) != NULL) {
         secret_record_add(c, s, is_written);
         find_new_type(c, s.k);

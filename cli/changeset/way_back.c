@@ -109,6 +109,34 @@ size_t rollback_count_undone(const struct changeset *c)
     return n;
 }
 
+const struct site *way_back_target(const struct changeset *c)
+{
+    return c->policy.merges ? &c->back.before : &c->site;
+}
+
+bool way_back_is_partial(const struct changeset *c)
+{
+    return c->policy.merges && c->back.undone != c->store->head;
+}
+
+const struct version_record *way_back_writer(
+    const struct changeset *c, const struct tree_entry *now)
+{
+    const struct versions *all = &c->store->versions;
+
+    for (size_t i = 0; i < all->n && now != NULL; i++) {
+        if (all->all[i].revision == now->revision) {
+            return &all->all[i];
+        }
+    }
+    return NULL;
+}
+
+bool way_back_undoes(const struct changeset *c, const struct version_record *v)
+{
+    return v != NULL && v->number > c->back.target->number && v->number <= c->back.undone->number;
+}
+
 void way_back_need(struct changeset *c)
 {
     if (!c->policy.goes_back) {
@@ -147,8 +175,9 @@ static int load_target(struct changeset *c, const struct site *next, struct site
     return site_parse(ret, &c->refusal);
 }
 
-static void list_changed_secrets(struct way_back *back, const struct tree *later)
+static void list_changed_secrets(struct changeset *c, const struct tree *later)
 {
+    struct way_back *back = &c->back;
     struct tree *all = &back->changed_secrets;
 
     tree_add_all(all, later);
@@ -156,8 +185,10 @@ static void list_changed_secrets(struct way_back *back, const struct tree *later
     for (struct tree_entry *e = all->entries; e < all->entries + all->n; e++) {
         const struct tree_entry *before = tree_find(&back->secrets, e->key);
         const struct tree_entry *after = tree_find(later, e->key);
+        const bool has_same_record =
+            before != NULL && after != NULL && before->revision == after->revision;
 
-        e->is_deleted = before != NULL && after != NULL && before->revision == after->revision;
+        e->is_deleted = has_same_record && replaced_first_writer(c, e->key) == NULL;
     }
     (void)tree_sort(all);
 }
@@ -179,7 +210,7 @@ void tree_undo(
     (void)tree_sort(ret);
 }
 
-static int refuse_merge(struct changeset *c)
+int way_back_refuse_merge(struct changeset *c)
 {
     _cleanup_free_ char *cause = xstrdup(c->refusal.text);
     _cleanup_free_ char *command = rollback_command(c->options, c->back.target->number, NULL);
@@ -203,7 +234,7 @@ int way_back_refuse_secret(struct changeset *c, struct bytes key)
     _cleanup_free_ char *name = text_escaped(key);
 
     (void)refuse(c, "a later version has changed the secret %s again", name);
-    return refuse_merge(c);
+    return way_back_refuse_merge(c);
 }
 
 static int check_later_secrets(struct changeset *c)
@@ -233,24 +264,23 @@ static int merge(struct changeset *c)
         return r;
     }
     tree_add_all(&back->secrets, &back->before.secrets.values);
-    list_changed_secrets(back, &back->after.secrets.values);
+    list_changed_secrets(c, &back->after.secrets.values);
     if (site_undo(h, c->store->marks, &c->site, &c->refusal) != 0) {
-        return refuse_merge(c);
+        return way_back_refuse_merge(c);
     }
     if (c->site.faults.len > 0) {
         struct bytes faults = strbuf_bytes(&c->site.faults);
         const struct bytes first = bytes_cut(&faults, '\n');
 
         (void)refuse(c, "a later version builds on it (%.*s)", (int)first.len, first.data);
-        return refuse_merge(c);
+        return way_back_refuse_merge(c);
     }
     tree_undo(&h.before->secrets.values, &h.after->secrets.values, &h.now->secrets.values,
         &secrets.values);
     tree_undo(&h.before->secrets.shapes, &h.after->secrets.shapes, &h.now->secrets.shapes,
         &secrets.shapes);
     site_set_secrets(&c->site, &secrets);
-    /* The hosts keep what the later versions have done to their files. */
-    back->revision = c->store->head->revision;
+    back->until = back->undone->revision;
     c->record.checkout = c->store->head->checkout;
     c->record.checkout.has_changes = c->record.checkout.commit[0] != '\0';
     c->record.undone_alone = back->undone->number;
@@ -261,10 +291,9 @@ static int go_back(struct changeset *c)
 {
     const int r = load_target(c, &c->store->last, &c->site);
 
-    c->back.revision = MAX(c->back.target->revision, INT64_C(1));
     c->record.checkout = c->back.target->checkout;
     tree_add_all(&c->back.secrets, &c->site.secrets.values);
-    list_changed_secrets(&c->back, &c->store->last.secrets.values);
+    list_changed_secrets(c, &c->store->last.secrets.values);
     return r;
 }
 
@@ -279,6 +308,7 @@ int way_back_load(struct changeset *c)
         c->back.target = NULL;
         return c->refusal.code;
     }
+    c->back.revision = MAX(c->back.target->revision, INT64_C(1));
     c->record.left = c->back.target != head ? head->number : 0;
     return c->policy.merges ? merge(c) : go_back(c);
 }

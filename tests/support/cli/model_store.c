@@ -246,6 +246,19 @@ static void commit_group(struct model_store *m, const struct changeset *c, const
     add_text(m, xasprintf(SITE_GROUPS "%s" SITE_CURRENT, name), current);
 }
 
+/* Release 0.7.0 has kept no standing puts. */
+static void pack_replaced(const struct model_store *m, const struct tree *all, struct strbuf *ret)
+{
+    _cleanup_tree_ struct tree kept = {0};
+
+    for (const struct tree_entry *e = all->entries; e < all->entries + all->n; e++) {
+        if (m->release == NULL || !bytes_starts_with(e->value, BYTES_LITERAL("stands\n"))) {
+            tree_add(&kept, *e);
+        }
+    }
+    tree_pack(&kept, ret);
+}
+
 static void commit_record(
     struct model_store *m, const struct changeset *c, const struct statement *statement)
 {
@@ -256,14 +269,14 @@ static void commit_record(
     _cleanup_free_ char *key = version_key(VERSIONS_REPLACED, (int64_t)m->n_versions);
     _cleanup_strbuf_ struct strbuf replaced = {0};
 
-    tree_pack(&c->replaced, &replaced);
+    pack_replaced(m, &c->replaced, &replaced);
     add(m, (struct tree_entry){.key = bytes_str(key), .value = strbuf_bytes(&replaced)});
-    record.has_replaced = c->replaced.n > 0 && !m->is_old;
+    record.release = m->release != NULL ? m->release : "0.8.0";
+    record.has_replaced = c->replaced.n > 0 && strverscmp(record.release, "0.7.0") >= 0;
     record.number = (int64_t)m->n_versions;
     record.digest = digest.text;
     record.author = "ann";
     record.statement = statement->serial != 0 ? (const char *)statement->stored.data : NULL;
-    record.release = "0.7.0";
     record.changes = (struct texts){.items = &change, .n = 1};
     text = version_record_format(&record);
     add_text(m, version_key(VERSIONS_LOG, record.number), text);

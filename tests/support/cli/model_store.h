@@ -12,7 +12,7 @@ struct model_store {
     struct tree *files; /* of each version */
     size_t n_versions;
     json_t *roles;       /* {GROUP: {KEY: true}} */
-    bool is_old;         /* its versions keep no replaced values, as before release 0.7.0 */
+    const char *release; /* of the command; NULL: the present release */
     const char *denied;  /* borrowed: the user may not read this prefix; or NULL */
     const char *cluster; /* borrowed: its name; or NULL */
     /* The answers of git about the user's checkout, for each version. */

@@ -137,8 +137,9 @@ static void change(
     struct model_team *t, enum apply_kind kind, struct bytes words, struct strbuf *out)
 {
     struct apply_options o = {.kind = kind, .directory = "site"};
-    struct wanted w = {
-        .options = &o, .checkout = {"c0ffee", "", false}, .seed.data = {(uint8_t)t->store.n_versions}};
+    struct wanted w = {.options = &o,
+        .checkout = {"c0ffee", "", false},
+        .seed.data = {(uint8_t)t->store.n_versions}};
     struct snapshot s;
     struct changeset c;
     int r;
@@ -226,6 +227,17 @@ static void show_values(const struct model_team *t, struct strbuf *out)
     }
 }
 
+static void show_file(const struct model_team *t, struct bytes path, struct strbuf *out)
+{
+    struct bytes rest = tree_find(&t->store.files[t->store.n_versions - 1], path)->value;
+
+    while (rest.len > 0) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        strbuf_printf(out, "|%.*s\n", (int)line.len, (const char *)line.data);
+    }
+}
+
 void model_team_run(struct model_team *t, struct bytes command, struct strbuf *out)
 {
     const struct bytes verb = bytes_cut(&command, ' ');
@@ -252,7 +264,9 @@ void model_team_run(struct model_team *t, struct bytes command, struct strbuf *o
     } else if (bytes_is(verb, "deny")) {
         t->store.denied = keep(t, command);
     } else if (bytes_is(verb, "release")) {
-        t->store.is_old = bytes_is(command, "0.6.0");
+        t->store.release = bytes_is(command, "present") ? NULL : keep(t, command);
+    } else if (bytes_is(verb, "stored")) {
+        show_file(t, command, out);
     } else if (bytes_is(verb, "values")) {
         show_values(t, out);
     } else {

@@ -4,7 +4,7 @@
  *     put KEY VALUE        also `lease KEY VALUE` and `del KEY`
  *     compact
  *     deny PREFIX          from now on, the user may not read these keys
- *     release 0.6.0        or 0.7.0: the release that writes the next versions
+ *     release 0.6.0        or 0.7.0, or `present`: the release that writes the next versions
  *     cluster NAME         names the cluster
  *     signers NAME…        writes this file of the directory
  *     as NAME              this person signs from now on; at first it is ann
@@ -12,6 +12,7 @@
  *     tamper N PATH TEXT   the store changes a file of version N
  *     apply [FLAG…] [KEY=SECRET…]
  *     rollback [VERSION] [FLAG…]
+ *     stored PATH          shows a file of the current version
  *     values               shows the store
  *
  * At the start, version 1 has the group web. Its service reads /web, and /web/a is "one". */

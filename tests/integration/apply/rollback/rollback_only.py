@@ -87,6 +87,51 @@ class BesideGit(unittest.TestCase):
         self.assertGreaterEqual(n_of_both, 0.95 * n_of_git)
 
 
+class Edits(unittest.TestCase):
+    """The host has the files app and other, each from a group of its own."""
+
+    def setUp(self):
+        self.lab = lab = self.enterContext(SiteLab())
+        lab.write({"db/conf.d/other.conf": lab.service("other"), "db/templates/other": "other 1\n"})
+        host, = lab.join("a", groups="web,db")
+        lab.apply()
+        self.app, self.other = pathlib.Path(host.dir, "app"), pathlib.Path(host.dir, "other")
+
+    def version(self, files, *flags):
+        self.lab.write(files)
+        self.lab.apply(*flags)
+
+    def texts(self):
+        return self.app.read_text(), self.other.read_text()
+
+    def test_it_restores_the_edits_of_its_version_and_no_others(self):
+        self.app.write_text("edited app")
+        self.version({"web/templates/app": "v2\n"})
+        self.other.write_text("edited other")
+        self.version({}, "--repair")
+        self.lab.run("rollback", "--only", "2")
+        self.assertEqual(self.texts(), ("edited app", "other 1\n"))
+
+    def test_a_repaired_edit_returns_beside_the_change_of_another_group(self):
+        for words in ["--only", "2"], []:
+            self.other.write_text("edited other")
+            self.version({"web/templates/app": "v2\n"}, "--repair")
+            self.lab.run("rollback", *words)
+            self.assertEqual(self.texts(), ("v1 one\n", "edited other"))
+
+    def test_the_newest_version_brings_a_kept_file_back(self):
+        service = self.lab.service("app")
+        section = f"[file tls]\nsrc = tls\ndest = {self.app.parent}/tls\n"
+        self.version({"web/conf.d/app.conf": service + section, "web/templates/tls": "tls 1.2"})
+        self.version({"web/conf.d/app.conf": service})
+        self.version({"web/conf.d/app.conf": service + section, "web/templates/tls": "tls 1.3"})
+        self.lab.run("rollback", "--only", "4")
+        self.assertEqual(self.app.with_name("tls").read_text(), "tls 1.2")
+
+    def test_a_second_version_is_an_error(self):
+        self.assertIn("--only is given twice", self.lab.run("rollback", "--only", "2", "--only", "3", code=2))
+
+
 class Advice(unittest.TestCase):
     def setUp(self):
         self.lab = lab = self.enterContext(SiteLab())

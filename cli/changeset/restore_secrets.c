@@ -1,25 +1,19 @@
-/* Puts back the values replaced by the undone versions (replaced.c). If they have not kept a
- * secret, it comes from the history of the store. After a compaction, the rollback stops here.
+/* A rollback gives each secret what the first undone version to write it has replaced (replaced.c).
+ * If that version has kept nothing, the secret comes from the history of the store. After a
+ * compaction, the rollback then stops here.
  *
- * A secret stays if somebody has put it since the last version, or if the target cannot read it. */
+ * A secret stays if somebody has put it since a version last wrote it. An added secret also stays
+ * if no service of the target may read it, so that it is not lost. */
 #include "secret_digest.h"
-#include "site_derived.h"
 #include "stages.h"
 
-static const struct site *target_of(const struct changeset *c)
-{
-    return c->policy.merges ? &c->back.before : &c->site;
-}
-
-/* ---- secrets ---- */
-
+/* A host reads the layers of all its groups, so the layer of the key does not matter. */
 static bool target_may_read(const struct changeset *c, struct bytes key)
 {
-    const struct site *site = target_of(c);
-    const struct bytes layer = layered_key_parse(key).group;
+    const struct site *site = way_back_target(c);
 
     for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
-        if ((layer.len == 0 || bytes_is(layer, g->name)) && site_group_reader(g, key) != NULL) {
+        if (site_group_reader(g, key) != NULL) {
             return true;
         }
     }
@@ -59,32 +53,23 @@ static bool later_version_may_read(const struct changeset *c, struct bytes key)
     return false;
 }
 
-static bool is_written_by_version(const struct changeset *c, const struct tree_entry *now)
-{
-    const struct versions *all = &c->store->versions;
-
-    for (size_t i = 0; i < all->n && all->all[i].number > c->back.target->number; i++) {
-        if (all->all[i].revision == now->revision) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* If a version has adopted a put, only its kept entry tells what came before. */
 static bool is_of_versions(const struct changeset *c, struct bytes key)
 {
     const struct tree_entry *now = snapshot_value(c->store, key);
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
+    const struct version_record *writer = way_back_writer(c, now);
 
     if (now == NULL) {
         return recorded == NULL;
     }
-    if (recorded != NULL && now->revision == recorded->revision &&
-        replaced_find(c, key).state != PAST_UNREAD) {
+    if (recorded == NULL || now->revision != recorded->revision) {
+        return way_back_undoes(c, writer);
+    }
+    if (writer != NULL && writer->number > c->back.target->number) {
         return true;
     }
-    return is_written_by_version(c, now);
+    return replaced_find(c, key).state != PAST_UNREAD;
 }
 
 /* The hosts of a signed site have ignored each put. */
@@ -166,25 +151,41 @@ static struct past_value find_secret(const struct changeset *c, struct bytes key
     return is_acceptable(c, key, past) ? past : (struct past_value){.state = PAST_GONE};
 }
 
-static void restore_secret(struct changeset *c, struct bytes key, struct texts *lost)
+/* The secrets that stop the rollback. */
+struct obstacles {
+    struct texts lost, needed_later;
+};
+
+static void restore_secret(struct changeset *c, struct bytes key, struct obstacles *obstacles)
 {
     const struct past_value past = find_secret(c, key);
-    const struct tree_entry *fallback = tree_find(&target_of(c)->values, key);
+    const struct tree_entry *fallback = tree_find(&way_back_target(c)->values, key);
     const struct tree_entry e = {.key = key, .value = past.value};
     const bool is_default = fallback != NULL && bytes_eq(fallback->value, past.value);
-    const bool is_needed_later =
-        past.state == PAST_ABSENT && fallback == NULL && later_version_may_read(c, key);
     _cleanup_free_ char *name = text_escaped(key);
 
     if (past.state == PAST_FOUND && !is_default) {
         tree_add(&c->secrets.supplied.values, e);
-    } else if (!target_may_read(c, key) || is_needed_later) {
+    } else if (!target_may_read(c, key)) {
         tree_add(&c->back.present_secrets, e);
-    } else if (past.state != PAST_GONE) {
-        tree_add(&c->back.unwanted_secrets, e);
+    } else if (past.state == PAST_GONE) {
+        texts_add(&c->memory, &obstacles->lost, name);
+    } else if (later_version_may_read(c, key)) {
+        texts_add(&c->memory, &obstacles->needed_later, name);
     } else {
-        texts_add(&c->memory, lost, name);
+        tree_add(&c->back.unwanted_secrets, e);
     }
+}
+
+static int refuse_needed(struct changeset *c, struct texts needed)
+{
+    _cleanup_free_ char *names = texts_brief(needed);
+    _cleanup_free_ char *command = rollback_same_command(c, "--keep-secrets");
+
+    return refuse(c,
+        "version %" PRId64 " has added secrets for a service that has changed since, and may need "
+        "them now: %s. Nothing is written.\nTo undo all but the secrets: %s",
+        c->back.undone->number, names, command);
 }
 
 static int refuse_lost(struct changeset *c, struct texts lost)
@@ -208,14 +209,17 @@ static void keep_other_secrets(struct changeset *c, const struct tree *secrets)
     }
 }
 
-static int restore_secrets(struct changeset *c)
+int restore_secrets(struct changeset *c)
 {
     const struct tree *all = &c->back.changed_secrets;
-    struct texts lost = {0};
+    struct obstacles obstacles = {0};
 
+    if (!c->policy.goes_back) {
+        return 0;
+    }
     for (size_t i = 0; i < all->n; i++) {
         if (is_restored(c, all->entries[i].key)) {
-            restore_secret(c, all->entries[i].key, &lost);
+            restore_secret(c, all->entries[i].key, &obstacles);
         }
     }
     if (c->policy.merges) {
@@ -226,65 +230,8 @@ static int restore_secrets(struct changeset *c)
     (void)tree_sort(&c->back.unwanted_secrets);
     (void)tree_sort(&c->back.present_secrets);
     trust_current_secrets(c);
-    return lost.n > 0 ? refuse_lost(c, lost) : 0;
-}
-
-/* ---- puts ---- */
-
-/* The store may have forged an entry, so it must name a key that any put could set. */
-static bool may_return(const struct changeset *c, struct bytes key)
-{
-    const bool is_recorded = tree_find(&c->back.secrets, key) != NULL ||
-        tree_find(&c->store->last.secrets.values, key) != NULL;
-
-    if (!bytes_starts_with(key, BYTES_LITERAL("/")) || site_is_derived(key)) {
-        return false;
+    if (obstacles.lost.n > 0) {
+        return refuse_lost(c, obstacles.lost);
     }
-    if (c->signing.is_on && site_signs_key(&c->site, key)) {
-        return false;
-    }
-    if (is_recorded && site_find_given(&c->site, key) == NULL) {
-        return false;
-    }
-    return same_value(tree_find(&target_of(c)->values, key), tree_find(&c->site.values, key));
-}
-
-static void restore_put(struct changeset *c, const struct version_record *v, struct tree_entry kept)
-{
-    const struct past_value past = replaced_find(c, kept.key);
-    _cleanup_free_ char *name = text_escaped(kept.key);
-
-    if (past.state == PAST_FOUND || past.state == PAST_ABSENT) {
-        tree_add(&c->back.puts,
-            (struct tree_entry){kept.key, past.value, .is_skipped = past.state == PAST_ABSENT});
-    } else if (kept.value.len == 0 && !secret_is_marked(c->store->marks, kept.key)) {
-        notice_warning(c,
-            "version %" PRId64 " has replaced a put of %s, which this member cannot open for you. "
-            "The key gets the value of the site",
-            v->number, name);
-    }
-}
-
-static void restore_puts(struct changeset *c)
-{
-    for_each_undone(v, c)
-    {
-        const struct tree *kept = &snapshot_version(c->store, v)->replaced;
-
-        for (size_t i = 0; i < kept->n; i++) {
-            if (may_return(c, kept->entries[i].key)) {
-                restore_put(c, v, kept->entries[i]);
-            }
-        }
-    }
-    (void)tree_sort(&c->back.puts);
-}
-
-int restore_values(struct changeset *c)
-{
-    if (!c->policy.goes_back) {
-        return 0;
-    }
-    restore_puts(c);
-    return restore_secrets(c);
+    return obstacles.needed_later.n > 0 ? refuse_needed(c, obstacles.needed_later) : 0;
 }
