@@ -5,7 +5,8 @@
  *     VERSIONS_PARTS DIGEST/N    its packed files (cli/versions/site_pack.h), written before it
  *     VERSIONS_OUTCOMES NUMBER   the name of its outcome (fleet/version_outcome.h)
  *     VERSIONS_REPLACED NUMBER   the secrets and puts that it has replaced, as a packed tree. Each
- *                                value is sealed for the members (store/api/v3/seal_calls.c)
+ *                                value is sealed for the members (store/api/v3/seal_calls.c).
+ *                                A large tree lies in NUMBER/DIGEST/N, and this key has the digest
  *     VERSIONS_UNWRITTEN TIME    the record of an apply that has written nothing, or still runs
  *     VERSIONS_RESTARTS TIME     the same for `decree restart`
  *     VERSIONS_REPORTS TIME …    the diff of each record, and its results (fleet/apply_report.h)

@@ -124,34 +124,29 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
 
 /* ---- replaced values ---- */
 
-static int warn_of_loss(struct apply *a, const char *cause)
-{
-    _cleanup_free_ char *text = xasprintf(
-        "this version cannot keep the secrets and puts that it replaces, since %s. A rollback "
-        "finds these secrets only until the store compacts its history",
-        cause);
-
-    strbuf_clear(&a->commit.replaced);
-    err_clear(&a->error);
-    apply_say(a, "note: %s\n", text);
-    return 0;
-}
-
 static int seal_replaced(struct apply *a)
 {
     const struct changeset *c = &a->change;
     const size_t room = a->store.is_on_etcd ? VALUES_TXN_USUAL_BYTES_MAX : VALUES_TXN_BYTES_MAX;
+    struct strbuf *sealed = &a->commit.replaced;
     int r;
 
-    r = replaced_values_seal(a->cli->rpc, &c->replaced, &a->commit.replaced, &a->error);
+    strbuf_clear(sealed);
+    r = replaced_values_seal(a->cli->rpc, &c->replaced, sealed, &a->error);
     /* An unknown path or method has no cause. */
     if (r == V3_REFUSED && (a->error.cause == 0 || a->error.cause == DECREE_EUNIMPLEMENTED)) {
-        return warn_of_loss(a, "this member is older than release 0.7.0");
+        err_clear(&a->error);
+        apply_say(a,
+            "note: this version cannot keep the secrets and puts that it replaces, since this "
+            "member is older than release 0.7.0. A rollback finds these secrets only until the "
+            "store compacts its history\n");
+        return 0;
     }
-    if (a->commit.replaced.len + values_txn_bytes(&c->writes) > room) {
-        return warn_of_loss(a, "they do not fit into its transaction");
+    if (r != 0 || sealed->len + values_count_bytes(c) <= room) {
+        return r;
     }
-    return r;
+    return replaced_values_upload(
+        (struct put_batch){a->cli->rpc, 0, &a->progress}, apply_number(a), sealed, &a->error);
 }
 
 static bool must_seal(const struct apply *a)

@@ -4,6 +4,7 @@
 
 #include "etcd_seal.h"
 #include "seal.h"
+#include "site.h"
 #include "tree_pack.h"
 #include "version_keys.h"
 
@@ -39,24 +40,65 @@ int replaced_values_seal(
     return 0;
 }
 
+int replaced_values_upload(
+    struct put_batch batch, int64_t number, struct strbuf *sealed, struct err *reterr)
+{
+    const struct digest_id name = site_digest(strbuf_bytes(sealed));
+    _cleanup_free_ char *head = version_key(VERSIONS_REPLACED, number);
+    _cleanup_tree_ struct tree parts = {0};
+
+    for (size_t at = 0; at < sealed->len; at += SITE_PART_BYTES_MAX) {
+        _cleanup_free_ char *key = xasprintf("%s/%s/%03zu", head, name.text, parts.n);
+        const size_t len = MIN(sealed->len - at, (size_t)SITE_PART_BYTES_MAX);
+
+        tree_add(&parts,
+            (struct tree_entry){
+                .key = bytes_str(key), .value = bytes_make(sealed->data + at, len)});
+    }
+    strbuf_clear(sealed);
+    strbuf_append_str(sealed, name.text);
+    return put_batch_send(batch, &parts, reterr);
+}
+
 json_t *replaced_values_request(const struct version_record *record)
 {
     _cleanup_free_ char *key = version_key(VERSIONS_REPLACED, record->number);
+    _cleanup_free_ char *end = xasprintf("%s%c", key, '/' + 1);
 
-    return v3_keys(bytes_str(key), (struct bytes){0});
+    return v3_keys(bytes_str(key), bytes_str(end));
+}
+
+/* A rival apply with the same number may have left parts under another name. */
+static bool unpack(const struct version_record *record, const json_t *kvs, struct tree *ret)
+{
+    const json_t *head = json_array_get(kvs, 0);
+    _cleanup_free_ char *memory = NULL, *key = version_key(VERSIONS_REPLACED, record->number);
+    const struct bytes value = v3_bytes(head, "value", &memory);
+    _cleanup_free_ char *prefix = NULL;
+    _cleanup_strbuf_ struct strbuf joined = {0};
+
+    if (v3_int(head, "mod_revision") != record->revision || value.len == 0) {
+        return false;
+    }
+    prefix = xasprintf("%s/%.*s/", key, (int)value.len, (const char *)value.data);
+    v3_for_each (kv, kvs) {
+        _cleanup_free_ char *key_memory = NULL, *part_memory = NULL;
+
+        if (bytes_starts_with(v3_bytes(kv, "key", &key_memory), bytes_str(prefix))) {
+            strbuf_append_bytes(&joined, v3_bytes(kv, "value", &part_memory));
+        }
+    }
+    return tree_unpack(ret, joined.len > 0 ? strbuf_bytes(&joined) : value);
 }
 
 json_t *replaced_values_take_sealed(
     const struct version_record *record, const json_t *reply, struct tree *ret)
 {
-    const json_t *kv = json_array_get(json_object_get(reply, "kvs"), 0);
     json_t *requests = json_array(), *list = NULL;
-    _cleanup_free_ char *memory = NULL;
     _cleanup_tree_ struct tree all = {0};
     size_t bytes = 0;
 
-    if (v3_int(kv, "mod_revision") != record->revision ||
-        !tree_unpack(&all, v3_bytes(kv, "value", &memory))) {
+    if (!unpack(record, json_object_get(reply, "kvs"), &all)) {
         return requests;
     }
     for (const struct tree_entry *e = all.entries; e < all.entries + all.n; e++) {

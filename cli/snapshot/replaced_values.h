@@ -4,8 +4,7 @@
 #ifndef DECREE_CLI_REPLACED_VALUES_H
 #define DECREE_CLI_REPLACED_VALUES_H
 
-#include "rpc.h"
-#include "tree.h"
+#include "put_batch.h"
 #include "version_record.h"
 
 #define REPLACED_KEY_PATH "/site/seal-key" /* its request is empty */
@@ -14,6 +13,11 @@
 /* Appends the value of VERSIONS_REPLACED. Outcomes as rpc_call. */
 int replaced_values_seal(
     struct rpc *rpc, const struct tree *values, struct strbuf *ret, struct err *reterr);
+
+/* For a value that does not fit into the txn of its version: writes it in parts, and replaces it by
+ * their name. Outcomes as rpc_call. */
+int replaced_values_upload(
+    struct put_batch batch, int64_t number, struct strbuf *sealed, struct err *reterr);
 
 /* The range, the caller's. */
 json_t *replaced_values_request(const struct version_record *record);

@@ -4,14 +4,17 @@ import base64
 import contextlib
 import http.client
 import json
+import os
 import ssl
 import unittest
 from unittest import mock
 
 from cluster import Client, Refused, b64, decree, until
+from etcd_lab import EtcdLab
 from grpc_client import Connection
-from releases import EIGHTH, release
-from secure_lab import flags
+from releases import EIGHTH, PREVIOUS, release
+from secure_lab import flags, read
+from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
 
 OLD, NEW = "correct-horse-battery", "purple-monkey-dishwasher"
@@ -123,7 +126,51 @@ class OldSecrets(OldSecretsCase):
         self.assertEqual(self.kept_versions(), [2])
 
 
+class LargeRenewals(OldSecretsCase):
+    """The old and the new secrets together do not fit into the txn of a version."""
+
+    def renew(self, n, size):
+        texts = {f"c{i}": os.urandom(size // 2).hex() for i in range(n)}
+        write_files(self.lab.site.parent / "secrets/certs", texts)
+        self.lab.apply("--secrets", str(self.lab.site.parent / "secrets"))
+        return texts
+
+    def roll_back_renewal(self, lab, n, size):
+        self.lab = lab
+        lab.write({"site.conf": "secret = /certs/\n", "web/templates/cert": "{{.value}}",
+                   "web/conf.d/certs.conf": f"[files certs]\neach = /certs\nsrc = cert\ndest = {lab.folder}/{{{{.host}}}}/{{{{.name}}}}\n"})
+        host, = lab.join("a")
+        old = self.renew(n, size)
+        self.renew(n, size)
+        self.compact()
+        lab.run("rollback")
+        self.assertEqual([name for name, text in old.items() if read(host.dir, name) != text], [])
+
+    def test_on_decrees_store(self):
+        self.roll_back_renewal(self.enterContext(SiteLab()), 50, 100_000)
+
+    def test_on_etcd(self):
+        self.roll_back_renewal(self.enterContext(EtcdLab()), 150, 5600)
+
+
 class PreviousRelease(OldSecretsCase):
+    def test_each_release_rolls_back_the_secrets_and_puts_of_the_other(self):
+        with release(PREVIOUS):
+            self.begin(self.enterContext(SiteLab()))
+            self.supply(OLD)
+            self.lab.run("put", "/web/a", "standing")
+            self.supply(NEW)
+        lab = self.lab
+        self.compact()
+        lab.run("rollback", "1")
+        self.assertEqual((lab.files(), lab.value("/web/a")), ([OLD], "standing"))
+        self.supply("third")
+        lab.run("put", "/web/a", "one")
+        self.compact()
+        with release(PREVIOUS):
+            lab.run("rollback", "3")
+        self.assertEqual((lab.files(), lab.value("/web/a")), ([OLD], "one"))
+
     def test_an_old_member_keeps_nothing_and_a_new_member_does(self):
         with release(EIGHTH):
             self.begin(self.enterContext(SiteLab()))
