@@ -12,7 +12,7 @@ struct listing {
     const struct site_group *last, *wanted; /* `wanted` may be NULL */
     bool is_same_site;                      /* all other files equal those of the last version */
     struct given_up earlier, of_target; /* of the last version, and of the target of a rollback */
-    struct given_up of_before;          /* of the version before the one that --only undoes */
+    struct given_up of_before;          /* of the target of --only */
     struct given_up next;               /* it borrows its dests */
     size_t n_new;
 };

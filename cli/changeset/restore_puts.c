@@ -1,10 +1,10 @@
-/* A rollback undoes what the undone versions wrote. Each such key gets what the hosts had when the
- * target ended: the target's own value, or a put that stood in its place (replaced.c). A key that
- * somebody has put since a version last wrote it stays, and so do all other keys. */
+/* A rollback undoes the writes of the undone versions. Each such key gets its value from the end of
+ * the target: the target's own value, or a put standing in its place (replaced.c). A key stays if
+ * somebody has put it since a version last wrote it, and so do all other keys. */
 #include "secret_record.h"
 #include "site_derived.h"
 
-/* ---- what the hosts had ---- */
+/* ---- the values at the end of the target ---- */
 
 /* The store may have forged an entry, so it must name a key that any put could set. */
 static bool may_return(const struct changeset *c, struct bytes key)

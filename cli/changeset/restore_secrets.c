@@ -1,5 +1,5 @@
-/* A rollback gives each secret what the first undone version to write it has replaced (replaced.c).
- * If that version has kept nothing, the secret comes from the history of the store. After a
+/* A rollback gives each secret its value from before the first undone write (replaced.c).
+ * If the writing version has kept nothing, the secret comes from the history of the store. After a
  * compaction, the rollback then stops here.
  *
  * A secret stays if somebody has put it since a version last wrote it. An added secret also stays

@@ -107,7 +107,7 @@ void replaced_note(struct changeset *c, const struct states *s, bool is_written)
 /* The rest is for a rollback. The first undone version that has kept the value before its own
  * write of this key; or NULL. */
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
-/* The undone version that has kept what the hosts had when the target ended; or NULL. */
+/* The undone version with the key's value at the end of the target; or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
 /* That value. PAST_UNREAD: there is none. PAST_GONE: only the store's history may have the target's
  * secret. */
