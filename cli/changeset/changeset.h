@@ -79,7 +79,7 @@ struct role_changes {
 struct way_back {
     const struct version_record *target, *undone; /* NULL in an apply */
     int64_t revision;             /* hosts return to their files of this time; 0 in an apply */
-    int64_t until;                /* of a merge: they keep what has happened since this time */
+    int64_t until;                /* of a merge: their changes since this time stay */
     struct site before, after;    /* of a merge: the sites of `target` and `undone` */
     struct tree secrets;          /* of the target, as version_read_secrets has them */
     struct tree changed_secrets;  /* by the undone versions; only keys, as in the next two */
@@ -177,7 +177,7 @@ void changeset_deinit(struct changeset *c);
  * or CHANGESET_REFUSED or -EINVAL with `refusal`. */
 int changeset_decide(struct changeset *c);
 
-/* The room that the changed values and the signatures need in the version's txn. */
+/* The room for the changed values and the signatures in the version's txn. */
 size_t values_count_bytes(const struct changeset *c);
 
 /* ---- groups (reach.c) ---- */

@@ -262,7 +262,7 @@ static void note_file(const struct listing *l, enum file_fate fate, const char *
         (struct file_change){fate, text_keep(&c->memory, l->group), text_keep(&c->memory, dest)};
 }
 
-/* A partial rollback follows its target only for the dests that it takes out of the site. */
+/* A partial rollback follows its target only for the dests leaving the site. */
 static const struct given_up *list_of_target(const struct listing *l, const char *dest)
 {
     const bool is_undone = attrs_of(l->last, dest) != NULL && attrs_of(l->wanted, dest) == NULL;
@@ -389,7 +389,7 @@ static int64_t revision_of_target(const struct listing *l)
     if (list->n > 0 && list->lines[list->n - 1].kind == GIVEN_UP_BACK) {
         return list->lines[list->n - 1].revision;
     }
-    /* After a partial rollback, the hosts keep what the later versions have done to their files. */
+    /* After a partial rollback, the files keep the changes of the later versions. */
     return way_back_is_partial(l->c) ? l->c->store->head->revision : l->c->back.revision;
 }
 
@@ -568,7 +568,7 @@ int files_give_up(struct changeset *c)
 }
 
 /* A list names a single version for all its dests, so a partial rollback cannot ask the hosts for
- * the files that they had before the undone version. */
+ * their files from before the undone version. */
 int files_check_partial(struct changeset *c)
 {
     for (size_t i = 0; i < c->n_files && way_back_is_partial(c); i++) {

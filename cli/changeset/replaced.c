@@ -1,15 +1,16 @@
-/* A version keeps the values that the files of the version before do not have: each secret and each
- * put that it replaces, and the puts that stand on the site's plain values. The command seals them.
+/* A version keeps the values missing from the files of the version before: each secret and each
+ * put replaced by it, and the puts standing on the site's plain values. The command seals them.
  *
  * An entry is its base, a line break, a letter, and the value. The *base* names the site's own
  * value at that time, or is STANDS if the version leaves the key alone. Commands of release 0.7.0
- * ignore such an entry, since no value has that name. */
+ * ignore such an entry, since no value has that name. The letter HAS_DELETED also says that a
+ * rollback has deleted a value of its site, since an absent key has no revision. */
 #include "secret_record.h"
 
 #define STANDS "stands"
 #define FIRST_RELEASE_WITH_STANDING_PUTS "0.8.0"
 
-enum { HAS_VALUE = 'v', IS_ABSENT = 'a', IS_GONE = 'g' };
+enum { HAS_VALUE = 'v', IS_ABSENT = 'a', IS_GONE = 'g', HAS_DELETED = 'd' };
 
 /* Each entry may be NULL. The caller's. */
 static char *base_of(const struct tree_entry *secret, const struct tree_entry *value)
@@ -81,25 +82,36 @@ void replaced_need(struct changeset *c, struct bytes key)
 }
 
 static void add_entry(
-    struct changeset *c, struct bytes key, const char *base, struct past_value past)
+    struct changeset *c, struct bytes key, const char *base, char letter, struct bytes value)
 {
-    static const char letters[] = {
-        [PAST_FOUND] = HAS_VALUE, [PAST_ABSENT] = IS_ABSENT, [PAST_GONE] = IS_GONE};
     _cleanup_strbuf_ struct strbuf entry = {0};
 
-    decree_assert(past.state != PAST_UNREAD);
-    strbuf_printf(&entry, "%s\n%c", base, letters[past.state]);
-    strbuf_append_bytes(&entry, past.value);
+    strbuf_printf(&entry, "%s\n%c", base, letter);
+    strbuf_append_bytes(&entry, value);
     tree_add(&c->replaced, (struct tree_entry){.key = key, .value = strbuf_bytes(&entry)});
 }
 
-static void keep(struct changeset *c, struct bytes key, struct past_value past)
+static char letter_of(struct past_value past)
+{
+    static const char letters[] = {
+        [PAST_FOUND] = HAS_VALUE, [PAST_ABSENT] = IS_ABSENT, [PAST_GONE] = IS_GONE};
+
+    decree_assert(past.state != PAST_UNREAD);
+    return letters[past.state];
+}
+
+static void keep_as(struct changeset *c, struct bytes key, char letter, struct bytes value)
 {
     const struct site *last = &c->store->last;
     _cleanup_free_ char *base =
         base_of(tree_find(&last->secrets.values, key), tree_find(&last->values, key));
 
-    add_entry(c, key, base, past);
+    add_entry(c, key, base, letter, value);
+}
+
+static void keep(struct changeset *c, struct bytes key, struct past_value past)
+{
+    keep_as(c, key, letter_of(past), past.value);
 }
 
 static struct past_value past_of(const struct tree_entry *e)
@@ -130,13 +142,16 @@ static void note_plain(struct changeset *c, struct key_change k, bool is_written
     const struct tree_entry *wanted = tree_find(&c->site.values, k.key);
     const bool has_put = !same_value(k.before, last) && has_run(c->store, k.key, k.before);
     const bool is_changed = is_written || !same_value(last, wanted);
+    /* A rollback may write a put or a deletion, which its files do not show. */
+    const bool is_hidden = is_written && !same_value(k.after, wanted);
+    const struct past_value past = past_of(has_put ? k.before : last);
 
-    if (has_put && is_changed) {
-        keep(c, k.key, past_of(k.before));
-    } else if (has_put && last != NULL && !is_secret(c, k.key)) {
-        add_entry(c, k.key, STANDS, past_of(k.before));
-    } else if (is_written && !same_value(k.after, wanted)) {
-        keep(c, k.key, past_of(last)); /* a rollback writes a put, which its files do not show */
+    if (is_hidden && k.after == NULL && past.state == PAST_FOUND) {
+        keep_as(c, k.key, HAS_DELETED, past.value);
+    } else if (is_hidden || (has_put && is_changed)) {
+        keep(c, k.key, past);
+    } else if (has_put && last != NULL && !secret_is_marked(c->store->marks, k.key)) {
+        add_entry(c, k.key, STANDS, letter_of(past), past.value);
     }
 }
 
@@ -168,7 +183,7 @@ static struct past_value value_of(const struct tree_entry *e)
     struct bytes entry = e->value;
 
     (void)bytes_cut(&entry, '\n');
-    if (entry.data[0] == HAS_VALUE) {
+    if (entry.data[0] == HAS_VALUE || entry.data[0] == HAS_DELETED) {
         return (struct past_value){PAST_FOUND, bytes_make(entry.data + 1, entry.len - 1)};
     }
     return (struct past_value){.state = entry.data[0] == IS_ABSENT ? PAST_ABSENT : PAST_GONE};
@@ -193,11 +208,36 @@ const struct version_record *replaced_first_writer(const struct changeset *c, st
     return oldest;
 }
 
+bool replaced_is_deleted(const struct changeset *c, struct bytes key)
+{
+    for_each_undone(v, c)
+    {
+        const struct tree_entry *e = entry_of(c, v, key);
+        struct bytes entry = e != NULL ? e->value : (struct bytes){0};
+
+        if (e != NULL && !bytes_is(bytes_cut(&entry, '\n'), STANDS)) {
+            return entry.len > 0 && entry.data[0] == HAS_DELETED;
+        }
+    }
+    return false;
+}
+
+/* A mark has no date, unless the site has brought it since the target. */
+static bool was_secret(const struct changeset *c, struct bytes key)
+{
+    const struct strbuf *then = &way_back_target(c)->marks, *now = &c->store->last.marks;
+    const bool is_new = secret_is_marked(bytes_make(now->data, now->len), key) &&
+        !secret_is_marked(bytes_make(then->data, then->len), key);
+
+    return is_secret(c, key) && !is_new;
+}
+
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key)
 {
     const struct version_record *next =
         versions_get(&c->store->versions, c->back.target->number + 1);
-    const bool is_plain = tree_find(&way_back_target(c)->values, key) != NULL && !is_secret(c, key);
+    const bool is_plain =
+        tree_find(&way_back_target(c)->values, key) != NULL && !was_secret(c, key);
     const bool has_all_puts =
         next != NULL && strverscmp(next->release, FIRST_RELEASE_WITH_STANDING_PUTS) >= 0;
 

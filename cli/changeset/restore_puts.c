@@ -30,7 +30,7 @@ static bool has_put_of_target(
     return may_return(c, key) && replaced_source(c, key) == v;
 }
 
-/* The number of the newest undone version that has kept a put for this rollback; or 0. */
+/* The number of the newest undone version with a put for this rollback; or 0. */
 static int64_t newest_source(const struct changeset *c)
 {
     for_each_undone(v, c)
@@ -121,14 +121,14 @@ int puts_restore(struct changeset *c)
 
 /* ---- which keys get it ---- */
 
-/* A version also counts as the writer of a put that it has copied into the site. */
+/* A version also counts as the writer of a put after copying it into the site. */
 static bool is_left_by_undone(const struct changeset *c, struct key_change k)
 {
     const struct tree_entry *last = tree_find(&c->store->last.values, k.key);
     const struct version_record *writer = way_back_writer(c, k.before);
     const bool is_kept = replaced_first_writer(c, k.key) != NULL;
 
-    if (way_back_undoes(c, writer)) {
+    if (way_back_undoes(c, writer) || (k.before == NULL && replaced_is_deleted(c, k.key))) {
         return true;
     }
     if (!same_value(k.before, last)) {

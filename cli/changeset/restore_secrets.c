@@ -66,7 +66,11 @@ static bool is_of_versions(const struct changeset *c, struct bytes key)
     if (recorded == NULL || now->revision != recorded->revision) {
         return way_back_undoes(c, writer);
     }
-    if (writer != NULL && writer->number > c->back.target->number) {
+    /* A later version has written the supplied value again, so only a new value is undone. */
+    if (writer != NULL && writer->number > c->back.undone->number) {
+        return !version_secrets_equal(tree_find(&c->back.secrets, key), recorded);
+    }
+    if (way_back_undoes(c, writer)) {
         return true;
     }
     return replaced_find(c, key).state != PAST_UNREAD;
@@ -151,7 +155,7 @@ static struct past_value find_secret(const struct changeset *c, struct bytes key
     return is_acceptable(c, key, past) ? past : (struct past_value){.state = PAST_GONE};
 }
 
-/* The secrets that stop the rollback. */
+/* These secrets stop the rollback. */
 struct obstacles {
     struct texts lost, needed_later;
 };

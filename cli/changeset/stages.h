@@ -52,7 +52,7 @@ int way_back_load(struct changeset *c);
 const struct site *way_back_target(const struct changeset *c);
 /* Whether --only keeps any later version. */
 bool way_back_is_partial(const struct changeset *c);
-/* The version that has written this value of the store; NULL for a put, or if `now` is NULL. */
+/* The writer of this value of the store; NULL for a put, or if `now` is NULL. */
 const struct version_record *way_back_writer(
     const struct changeset *c, const struct tree_entry *now);
 bool way_back_undoes(const struct changeset *c, const struct version_record *v);
@@ -104,9 +104,11 @@ struct states;
 void replaced_need(struct changeset *c, struct bytes key);
 /* After the decision on this key: adds its present value to `replaced`, if a rollback needs it. */
 void replaced_note(struct changeset *c, const struct states *s, bool is_written);
-/* The rest is for a rollback. The first undone version that has kept the value before its own
+/* The rest is for a rollback. The first undone version with a kept value from before its own
  * write of this key; or NULL. */
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
+/* Whether the last undone write of this key has deleted a value of the site. */
+bool replaced_is_deleted(const struct changeset *c, struct bytes key);
 /* The undone version with the key's value at the end of the target; or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
 /* That value. PAST_UNREAD: there is none. PAST_GONE: only the store's history may have the target's

@@ -232,9 +232,14 @@ int way_back_refuse_merge(struct changeset *c)
 int way_back_refuse_secret(struct changeset *c, struct bytes key)
 {
     _cleanup_free_ char *name = text_escaped(key);
+    _cleanup_free_ char *command = rollback_same_command(c, "--keep-secrets");
+    _cleanup_free_ char *full = rollback_command(c->options, c->back.target->number, NULL);
 
-    (void)refuse(c, "a later version has changed the secret %s again", name);
-    return way_back_refuse_merge(c);
+    return refuse(c,
+        "version %" PRId64 " cannot be undone alone: a later version has changed the secret %s "
+        "again. Nothing is written.\nTo undo all but the secrets: %s\n"
+        "Or undo all later versions too: %s",
+        c->back.undone->number, name, command, full);
 }
 
 static int check_later_secrets(struct changeset *c)

@@ -88,7 +88,11 @@ static bool unpack(const struct version_record *record, const json_t *kvs, struc
             strbuf_append_bytes(&joined, v3_bytes(kv, "value", &part_memory));
         }
     }
-    return tree_unpack(ret, joined.len > 0 ? strbuf_bytes(&joined) : value);
+    if (joined.len == 0) {
+        return tree_unpack(ret, value);
+    }
+    return bytes_is(value, site_digest(strbuf_bytes(&joined)).text) &&
+        tree_unpack(ret, strbuf_bytes(&joined));
 }
 
 json_t *replaced_values_take_sealed(

@@ -14,7 +14,7 @@
 int replaced_values_seal(
     struct rpc *rpc, const struct tree *values, struct strbuf *ret, struct err *reterr);
 
-/* For a value that does not fit into the txn of its version: writes it in parts, and replaces it by
+/* For a value too large for the txn of its version: writes it in parts, and replaces it by
  * their name. Outcomes as rpc_call. */
 int replaced_values_upload(
     struct put_batch batch, int64_t number, struct strbuf *sealed, struct err *reterr);

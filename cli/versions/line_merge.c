@@ -32,33 +32,22 @@ static const uint8_t *end_of(const struct diff_change *c)
     return c->before.data + c->before.len;
 }
 
-static bool has_line(struct bytes text, struct bytes line)
+static bool has_lines(struct bytes text, struct bytes lines)
 {
-    while (text.len > 0) {
-        if (bytes_eq(bytes_cut(&text, '\n'), line)) {
-            return true;
-        }
-    }
-    return false;
+    return lines.len > 0 && bytes_find(text, lines, 0) < text.len;
 }
 
-static bool share_line(struct bytes a, struct bytes b)
+bool line_edit_meets(struct line_edit *e, const struct diff_change *change)
 {
-    while (a.len > 0) {
-        if (has_line(b, bytes_cut(&a, '\n'))) {
-            return true;
-        }
+    while (e->next < e->n && end_of(&e->all[e->next]) < change->before.data) {
+        e->next++;
     }
-    return false;
-}
+    for (size_t i = e->next; i < e->n && e->all[i].before.data <= end_of(change); i++) {
+        const struct diff_change *own = &e->all[i];
+        const bool overlaps =
+            MAX(own->before.data, change->before.data) < MIN(end_of(own), end_of(change));
 
-bool line_edit_meets(const struct line_edit *e, const struct diff_change *change)
-{
-    for (const struct diff_change *own = e->all; own < e->all + e->n; own++) {
-        const uint8_t *start = MAX(own->before.data, change->before.data);
-        const uint8_t *end = MIN(end_of(own), end_of(change));
-
-        if (start < end || (start == end && share_line(own->after, change->after))) {
+        if (overlaps || has_lines(own->after, change->after)) {
             return true;
         }
     }

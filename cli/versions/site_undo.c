@@ -76,7 +76,7 @@ static void append_lines(struct strbuf *out, struct bytes lines)
     strbuf_append_bytes(out, lines);
 }
 
-/* Repeats the change from `stripped` to `merged` in the whole site.conf, so that each mark keeps
+/* Repeats the change from `stripped` to `merged` in the whole site.conf, so each mark keeps
  * its place among the other lines. */
 static void merge_around_marks(
     struct bytes conf, struct bytes stripped, struct bytes merged, struct strbuf *out)
