@@ -78,7 +78,7 @@ foreach(name as_in_etcd program_logins relay_faults)
 endforeach()
 decree_integration_test(write_once)
 decree_python_test(integration/kill9_cluster_short kill9_cluster ENV DECREE_KILL9_SECONDS=20)
-decree_integration_test(builds LONG NEEDS ${gateways})
+decree_integration_test(builds BUILDS NEEDS ${gateways})
 decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
 decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}
@@ -95,7 +95,7 @@ decree_integration_test(repeated_joins RELEASE programs TIMEOUT 1800)
 foreach(name other_libcs portable)
     decree_integration_test(${name} BUILDS RELEASE programs TIMEOUT 1800)
 endforeach()
-decree_integration_test(whole_release LONG TIMEOUT 2400)
+decree_integration_test(whole_release BUILDS TIMEOUT 2400)
 set_tests_properties(integration/whole_release PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
 decree_integration_test(api_fair ALONE NEEDS decree-bench)
 decree_integration_test(disk_faults ALONE NEEDS disk_shim)
