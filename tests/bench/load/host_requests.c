@@ -17,7 +17,7 @@
 enum { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
 enum { OP_RANGE = 1, OP_PUT, OP_DELETE, OP_TXN };
 enum { RANGE_LIMIT = 3, RANGE_ORDER = 5, RANGE_KEYS_ONLY = 8, RANGE_MIN_MOD = 10, DESCEND = 2 };
-enum { TARGET_MOD = 2, TARGET_LEASE = 4 };
+enum { RESULT_GREATER = 1, TARGET_MOD = 2, TARGET_LEASE = 4 };
 enum { PAGE_KEYS = 1000, HOST_LEASE_S = 60, ANSWER_LEASE_S = 20 };
 
 struct keys {
@@ -158,6 +158,39 @@ static void add_guard(struct writer *w, const char *key, unsigned target, int64_
     add_text(w, 3, key);
     wire_number(&w->wire, 4 + target, number);
     wire_close(&w->wire);
+}
+
+/* An agent sends one write at a time, and compares the exact revision of its fence. The scripts of
+ * a simulated host overlap, so it only asks for the key. That costs the store the same. */
+static void add_fence(struct writer *w)
+{
+    static const struct keys sign[] = {{.start = SIGN}};
+
+    wire_open(&w->wire, TXN_COMPARE);
+    wire_number(&w->wire, 1, RESULT_GREATER);
+    wire_number(&w->wire, 2, TARGET_MOD);
+    add_text(w, 3, SIGN);
+    wire_number(&w->wire, 4 + TARGET_MOD, 0);
+    wire_close(&w->wire);
+    ADD_READS(w, sign, .keys_only = true);
+    ADD_READS(w, sign, .keys_only = true, .is_failure = true);
+}
+
+static bool is_fenced(enum host_request r)
+{
+    switch (r) {
+    case ASK_WORKING:
+    case ASK_ANSWER:
+    case ASK_CLAIM:
+    case ASK_RESULT:
+    case ASK_REPORT:
+    case ASK_LEAVE:
+    case ASK_JOIN:
+    case ASK_MOVE:
+        return true;
+    default:
+        return false;
+    }
 }
 
 /* ---- txns ---- */
@@ -304,6 +337,9 @@ static const char *add_message(struct writer *w, enum host_request r)
         return "/etcdserverpb.Lease/LeaseKeepAlive";
     default:
         add_txn(w, r);
+        if (is_fenced(r) && !w->host->samples->is_previous) {
+            add_fence(w);
+        }
         return "/etcdserverpb.KV/Txn";
     }
 }

@@ -43,11 +43,19 @@ def form_of(request, host):
     return text
 
 
+def is_of_fence(field):
+    return re.fullmatch(r"\w+\((request_range\(|(result=1 )?target=2 )key=_decree/alive/[^()]*\)+", text_of(*field))
+
+
 def parts_of(request):
-    """An agent joins the nested txns that are ready at the same moment."""
+    """An agent joins the nested txns that are ready at the same moment. A fence becomes a last field without details."""
     method, fields = request
-    is_nested = method == "Txn" and all(value[0][0] == "request_txn" for _, value in fields)
-    return [(method, [field]) for field in fields] if is_nested else [request]
+    if method != "Txn":
+        return [request]
+    own = [field for field in fields if not is_of_fence(field)]
+    fence = [("fence", len(fields) - len(own))] * (own != fields)
+    is_nested = all(value[0][0] == "request_txn" for _, value in own)
+    return [(method, [field, *fence]) for field in own] if is_nested else [(method, own + fence)]
 
 
 def forms_of(tap, host):
