@@ -4,7 +4,7 @@
 
 #include "site_keys.h"
 
-/* The scopes that the current version signs (cli/signing/signed_scopes.h). Each user may read it. */
+/* The signed scopes of the current version (signed_scopes.h). Each user may read it. */
 #define SIGNED_SCOPES SITE_KEYS "signed-scopes"
 /* With a lease: a running apply changes the signers, so tokens with pins must wait. */
 #define SIGNERS_CHANGING SITE_KEYS "signers-changing"
