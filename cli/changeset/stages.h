@@ -48,8 +48,13 @@ static inline bool asks_person(const struct changeset *c)
 void way_back_need(struct changeset *c);
 /* Makes the site of a rollback. */
 int way_back_load(struct changeset *c);
+
 /* The site of the target. Until the comparison, this is the new site, unless that is a merge. */
-const struct site *way_back_target(const struct changeset *c);
+static inline const struct site *way_back_target(const struct changeset *c)
+{
+    return c->policy.merges ? &c->back.before : &c->site;
+}
+
 /* Whether --only keeps any later version. */
 bool way_back_is_partial(const struct changeset *c);
 /* The writer of this value of the store; NULL for a put, or if `now` is NULL. */

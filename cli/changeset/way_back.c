@@ -109,11 +109,6 @@ size_t rollback_count_undone(const struct changeset *c)
     return n;
 }
 
-const struct site *way_back_target(const struct changeset *c)
-{
-    return c->policy.merges ? &c->back.before : &c->site;
-}
-
 bool way_back_is_partial(const struct changeset *c)
 {
     return c->policy.merges && c->back.undone != c->store->head;
