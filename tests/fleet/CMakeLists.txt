@@ -56,7 +56,7 @@ planted_bug(proof_covers_later_puts harm agent/cycle/cycle_values.c "s/kind == I
 planted_bug(rollback_commits whole agent/turn/hold.c "s/f->goal == GOAL_COMMIT/f->goal >= GOAL_COMMIT/" 10)
 planted_bug(rollback_forgets_its_reload whole agent/turn/hold.c "s/h->cycle->memory.last_reload = LAST_RELOAD_NONE;//")
 planted_bug(rollback_keeps_old_backends live agent/turn/hold.c "s/f->has_moved ?/false ?/")
-planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/")
+planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/" 73)
 planted_bug(rollback_does_not_drain drain agent/turn/hold.c "s/is_live_only = is_holding/is_live_only = h->state >= HOLD_HOLDING/")
 planted_bug(bake_ignores_the_instance write agent/turn/hold.c "s/|| !needs_instance(h)/|| true/")
 planted_bug(rollback_waits_for_a_stop "(units|live)" agent/turn/hold.c "s/h->state == HOLD_STOPPING_UNITS ?/false ?/")
