@@ -14,6 +14,7 @@ from simulated_fleet import Swarm, site_on
 
 LIMIT_S = 60
 JOINS_COHORT = r"put\(key=_decree/turns/_group/web/s0@COHORT/hosts/"
+LEAVES_COHORT = r"delete_range\(key=_decree/turns/_group/web/s0@COHORT/hosts/"
 # The first host of a cohort writes its record when it joins. If two hosts try, the second joins again.
 FOUNDS_COHORT = r"put\(key=_decree/rollouts/"
 # A timer sends these requests, or only the last host of a cohort does. A lease may serve two applies.
@@ -80,14 +81,14 @@ class Follower(unittest.TestCase):
         return self.enterContext(contextlib.closing(Tap(lab.store, tls)))
 
     def change_template(self, lab, taps, text):
-        """Returns the report of the apply. The last request of a host joins the new cohort."""
+        """Returns the report of the apply. At last a host leaves its old cohort and joins the new one, in any order."""
         for tap in taps.values():
             tap.requests.clear()
         lab.write({"web/templates/s0": text})
         report = lab.report("--strict")
         for host, tap in taps.items():
-            until(LIMIT_S, f"{host} joins the new cohort",
-                  lambda host=host, tap=tap: re.search(JOINS_COHORT, "".join(forms_of(tap, host))))
+            for move in JOINS_COHORT, LEAVES_COHORT:
+                until(LIMIT_S, f"{host} sends {move}", lambda host=host, tap=tap, move=move: re.search(move, "".join(forms_of(tap, host))))
         return report
 
     @machine.needs("trials")
