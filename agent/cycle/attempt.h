@@ -164,6 +164,9 @@ void attempt_start(const struct attempt_step *s);
 void attempt_step(const struct attempt_step *s, bool has_news);
 void attempt_deinit(struct attempt *a);
 
+/* The check has failed with the current files too, before the swap. So the cause lies with the
+ * host and may go away, and the failure must not hold the change for other hosts. */
+bool attempt_check_fails_anyway(const struct attempt *a);
 /* How long a change must wait until its restart may begin. */
 uint64_t attempt_restart_wait_ms(const struct attempt_memory *m, const struct cycle_facts *f);
 uint64_t attempt_backoff_ms(struct attempt_memory *m, const struct backoff *b, unsigned failures);

@@ -10,8 +10,7 @@ bool attempt_blames_change(const struct attempt *a)
     return a->health == HEALTH_UP || a->health == HEALTH_FALLEN;
 }
 
-/* The cause may lie with the host, and may go away. */
-static bool check_fails_anyway(const struct attempt *a)
+bool attempt_check_fails_anyway(const struct attempt *a)
 {
     return a->check.has_failed && a->check.has_failed_before_swap && !a->check.is_obsolete;
 }
@@ -22,7 +21,7 @@ static bool is_proof(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
-    if (check_fails_anyway(a)) {
+    if (attempt_check_fails_anyway(a)) {
         return false;
     }
     if (a->check.has_failed) {
@@ -144,7 +143,7 @@ void attempt_after_refuse(const struct attempt_step *s)
     } else if (a->stays_down || a->failure.state == SERVICE_BROKEN) {
         attempt_fail(s, a->stays_down ? SERVICE_DOWN : SERVICE_BROKEN,
             "cannot judge the new files, kept the previous ones");
-    } else if (check_fails_anyway(a)) {
+    } else if (attempt_check_fails_anyway(a)) {
         attempt_fail(
             s, a->failure.state, "the check refused the new files, kept the previous ones");
     } else {

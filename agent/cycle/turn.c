@@ -80,6 +80,14 @@ static bool has_loaded_files(const struct attempt *a)
     return !a->is_unproven && (a->files != FILES_PRESENT || a->staged.needs_reload);
 }
 
+static bool refuses_change(const struct attempt *a, enum service_state state)
+{
+    if (!is_refusal(state) || attempt_check_fails_anyway(a)) {
+        return false;
+    }
+    return !a->staged.is_first || a->health == HEALTH_UP;
+}
+
 static struct rollout_verdict verdict_of(
     const struct cycle *c, const struct cycle_facts *f, const struct finding *outcome)
 {
@@ -90,7 +98,7 @@ static struct rollout_verdict verdict_of(
         v.outcome = ROLLOUT_TAKEN;
     } else if (a->health == HEALTH_CANNOT_RELOAD && !a->staged.needs_reload) {
         v.outcome = ROLLOUT_UNSURE;
-    } else if (is_refusal(outcome->state) && (!a->staged.is_first || a->health == HEALTH_UP)) {
+    } else if (refuses_change(a, outcome->state)) {
         _cleanup_free_ char *sentence = reason_sentence(&outcome->reason, f->host);
 
         v.outcome = ROLLOUT_REFUSED;

@@ -50,6 +50,16 @@ class Canaries(Balancers):
         first.remove("defect")
         self.wait_files("three b0 b1 b2")
 
+    @machine.needs("trials")
+    def test_a_host_that_recovers_between_two_runs_of_its_check_takes_the_change(self):
+        """The check fails as long as `defect` has lines, and each run deletes a line."""
+        first, *_ = self.begin(*["shell = yes\ncheck = cd DIR; test ! -s defect || { sed -i 1d defect; false; }"] * 3)
+        for n in 3, 2, 1:
+            first.write("defect", "fails\n" * n)
+            self.put({"/app/mode": f"mode{n}"})
+            self.wait_files(f"mode{n} b0 b1 b2")
+            self.wait_turns("slots", 0)
+
     def test_hosts_that_were_all_broken_have_a_canary_again(self):
         for host in self.begin(*["check = test ! -e DIR/defect"] * 3):
             host.write("defect", "")
