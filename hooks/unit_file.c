@@ -67,7 +67,9 @@ bool unit_path_can_be_owned(const char *path)
     if (unit == NULL || !bytes_starts_with(bytes_str(path), BYTES_LITERAL(UNIT_FILE_DIRECTORY))) {
         return false;
     }
-    return matches(unit, "*[!-].@(service|timer|socket|path|target)");
+    /* A name that ends in a dash stands for all units with this prefix, but `-` is an instance too.
+     */
+    return matches(unit, "*@([!-]|\\@-).@(service|timer|socket|path|target)");
 }
 
 bool unit_name_is(const char *name, const char *kind)

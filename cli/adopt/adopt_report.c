@@ -4,7 +4,7 @@
 #include "progress.h"
 #include "table.h"
 
-enum { SHARED_LINES_MAX = 20 };
+enum { SHARED_LINES_MAX = 20, LACKING_LINES_MAX = 20 };
 
 struct report {
     const struct adopt *a;
@@ -89,24 +89,28 @@ static void name_shared(struct report *r, const struct adoption *a)
     add_rows(r, NULL, "shared", paths, false);
 }
 
+/* Adds the reasons of a server to paths, which is {PATH: {HOST: a text}}. */
+static void add_reasons(json_t *paths, const struct server *s, struct tree *reasons)
+{
+    (void)tree_sort(reasons);
+    for (size_t i = 0; i < reasons->n && s->why_skipped == NULL; i++) {
+        const char *path = (const char *)reasons->entries[i].key.data;
+
+        if (json_object_get(paths, path) == NULL) {
+            (void)json_object_set_new_nocheck(paths, path, json_object());
+        }
+        field_set_text(json_object_get(paths, path), s->survey.host,
+            (const char *)reasons->entries[i].value.data);
+    }
+}
+
 static void name_left_out(struct report *r, const struct adoption *a)
 {
     const size_t n_shipped = json_object_size(a->paths[ADOPTED_SHIPPED]);
     json_auto_t *paths = json_object();
 
     for (struct server *s = r->a->x.servers; s < r->a->x.servers + r->a->x.n_servers; s++) {
-        struct tree *all = &s->survey.originals.left_out;
-
-        (void)tree_sort(all);
-        for (size_t i = 0; i < all->n && s->why_skipped == NULL; i++) {
-            const char *path = (const char *)all->entries[i].key.data;
-
-            if (json_object_get(paths, path) == NULL) {
-                (void)json_object_set_new_nocheck(paths, path, json_object());
-            }
-            field_set_text(json_object_get(paths, path), s->survey.host,
-                (const char *)all->entries[i].value.data);
-        }
+        add_reasons(paths, s, &s->survey.originals.left_out);
     }
     add_rows(r, "left out", "left_out", paths, false);
     add_rows(r, NULL, "shipped", a->paths[ADOPTED_SHIPPED], false);
@@ -116,7 +120,9 @@ static void name_left_out(struct report *r, const struct adoption *a)
     }
 }
 
-static void name_lacking(struct report *r, const struct adoption *a)
+/* ---- a new host ---- */
+
+static void name_own_paths(struct report *r, const struct adoption *a)
 {
     json_auto_t *paths = json_array();
     _cleanup_free_ char *names = NULL;
@@ -135,6 +141,51 @@ static void name_lacking(struct report *r, const struct adoption *a)
     }
 }
 
+static void name_outside_paths(struct report *r)
+{
+    json_auto_t *paths = json_object();
+    json_t *by_host;
+    const char *path;
+    size_t n = 0;
+
+    for (struct server *s = r->a->x.servers; s < r->a->x.servers + r->a->x.n_servers; s++) {
+        add_reasons(paths, s, &s->survey.lacking);
+    }
+    add_rows(r, NULL, "lacking", paths, false);
+    json_object_foreach(paths, path, by_host)
+    {
+        const json_t *first = json_object_iter_value(json_object_iter(by_host));
+        _cleanup_free_ char *escaped = text_escaped(bytes_str(path));
+        _cleanup_free_ char *what =
+            text_escaped(bytes_str(first != NULL ? json_string_value(first) : ""));
+
+        if (n++ < LACKING_LINES_MAX) {
+            strbuf_printf(&r->text, "A new host would lack %s, %s.\n", escaped, what);
+        }
+    }
+    if (n > LACKING_LINES_MAX) {
+        strbuf_printf(
+            &r->text, "It would lack %zu more paths; -o json lists them.\n", n - LACKING_LINES_MAX);
+    }
+    strbuf_append_str(&r->text, n > 0 ? "Create such a path in a setup, or adopt it too.\n" : "");
+}
+
+static void suggest_lines(struct report *r, const struct server *first)
+{
+    const struct adopted_program *p = &first->survey.program;
+    const bool has_unit = adopted_program_needs_unit(p);
+
+    if (!first->adoption.has_units && (p->setup != NULL || has_unit)) {
+        strbuf_append_str(&r->text, "For a new host, remove the # before ");
+        strbuf_append_str(&r->text, p->setup != NULL ? "setup" : "");
+        if (has_unit) {
+            strbuf_printf(&r->text, "%s[unit %s]", p->setup != NULL ? " and " : "", p->unit);
+        }
+        strbuf_printf(&r->text, " in %s.\n", first->adoption.conf_path);
+    }
+    strbuf_append_str(&r->text, "Adoption takes no users, and nothing outside its path.\n");
+}
+
 static void name_paths(struct report *r, struct adoption *a)
 {
     name_shared(r, a);
@@ -151,7 +202,10 @@ static void name_paths(struct report *r, struct adoption *a)
             "again.\n");
     }
     init_report_other_owners(a, r->json, &r->text);
-    name_lacking(r, a);
+    name_own_paths(r, a);
+    if (a->n_files > 0) {
+        name_outside_paths(r);
+    }
 }
 
 /* ---- hosts ---- */
@@ -214,6 +268,7 @@ static void name_files(struct report *r)
         }
         init_report_own_names(&first->survey, r->json, &r->text);
         init_report_service(first, r->json, &r->text);
+        suggest_lines(r, first);
     }
     name_unread(r);
 }

@@ -201,6 +201,7 @@ static int draft_files(
         add_tree(&x);
     }
     adopt_paths(&x);
+    drafting_adopt_removals(&x);
     if (a->n_files == 0) {
         return in->root != NULL ? 0 : explain_emptiness(&x, reterr);
     }

@@ -43,5 +43,7 @@ json_t *drafting_list_tree(const struct drafting *x);
 /* ---- drafting_path.c ---- */
 
 void drafting_adopt_path(struct drafting *x, const char *dest);
+/* After all other paths: the defaults of packages that no host has get a section with `absent`. */
+void drafting_adopt_removals(struct drafting *x);
 
 #endif

@@ -257,3 +257,48 @@ void drafting_adopt_path(struct drafting *x, const char *dest)
     }
     note_results(x, &m, n_differing);
 }
+
+static bool is_removed_on_all_hosts(const struct drafting *x, struct bytes dest)
+{
+    for (size_t i = 0; i < x->in->n_hosts; i++) {
+        if (tree_find(&x->in->hosts[i].survey->removed, dest) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_in_site(const struct drafting *x, const char *dest)
+{
+    _cleanup_free_ char *source = given_source(&x->d, dest);
+
+    return draft_find(&x->d, dest, NULL) != NULL || given_file_is_handwritten(&x->d, dest) ||
+        path_merge_has_copy(&x->d, x->hosts_of_site, source);
+}
+
+void drafting_adopt_removals(struct drafting *x)
+{
+    const struct tree *first = &x->in->hosts[0].survey->removed;
+
+    for (size_t i = 0; i < x->in->n_hosts; i++) {
+        (void)tree_sort(&x->in->hosts[i].survey->removed);
+    }
+    for (size_t i = 0; i < first->n && x->in->may_share; i++) {
+        const char *dest = (const char *)first->entries[i].key.data;
+        _cleanup_free_ char *options = NULL;
+
+        if (!is_removed_on_all_hosts(x, bytes_str(dest)) || is_in_site(x, dest)) {
+            continue;
+        }
+        if (!section_can_quote(dest)) {
+            leave_out(x, dest, "a service file cannot spell its name");
+            continue;
+        }
+        options = section_options(&x->d, dest, &(struct server_file){0}, NULL);
+        section_append(&x->d, dest, NULL, options);
+        x->a->n_files++;
+        for (size_t k = 0; k < x->in->n_hosts; k++) {
+            note(x, ADOPTED_REMOVED, dest, name_of(&x->in->hosts[k]), "");
+        }
+    }
+}

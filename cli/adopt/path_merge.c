@@ -203,6 +203,17 @@ static void share(struct merging *x, const struct server_file *file)
     }
 }
 
+/* A host that loses its own copy then returns to the package's contents, and keeps a file. */
+static const struct host_path *find_shipped(const struct path_merge *m)
+{
+    for (const struct host_path *h = m->hosts; h < m->hosts + m->n; h++) {
+        if (h->is_shipped && !h->file.f->is_link) {
+            return h;
+        }
+    }
+    return NULL;
+}
+
 static void choose_shared(struct merging *x)
 {
     const struct path_merge *m = x->m;
@@ -218,6 +229,10 @@ static void choose_shared(struct merging *x)
     }
     if (m->may_share && n_holders == m->n && 2 * lead.n_same_contents > m->n) {
         share(x, &lead.host->file);
+        return;
+    }
+    if (m->may_share && !x->was_shared && find_shipped(m) != NULL) {
+        share(x, &find_shipped(m)->file);
         return;
     }
     /* A section with `copy` reaches only the hosts with a copy, so it needs no only_on. */

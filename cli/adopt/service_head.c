@@ -81,6 +81,7 @@ static void narrow_step(
 void service_head_narrow(struct adopted_program *all, const struct adopted_program *further,
     const char *host, struct arena *a)
 {
+    all->is_enabled = all->is_enabled && further->is_enabled;
     for (size_t i = 0; i < RECIPE_STEPS; i++) {
         if (i == RECIPE_VERIFY && all->is_proxy) {
             narrow_pages(all, further, a);
@@ -134,5 +135,8 @@ void service_head_write(const struct adopted_program *p, struct strbuf *out)
     }
     if (p->steps[RECIPE_VERIFY].line == NULL) {
         strbuf_append_str(out, p->is_proxy ? "# verify = https://NAME/PAGE\n" : VERIFY_HINT);
+    }
+    if (adopted_program_needs_unit(p)) { /* last, since it ends the section [service] */
+        strbuf_printf(out, "\n# [unit %s]\n", p->unit);
     }
 }

@@ -16,7 +16,10 @@
 
 #define PAGES_WORD "{pages}"
 
-enum { QUOTE_BYTES_MAX = 300 };
+enum {
+    QUOTE_BYTES_MAX = 300,
+    PORTS_MAX = 4, /* a port that does not answer costs a timeout */
+};
 
 static const char *keep_line(struct arena *a, char *text_consume)
 {
@@ -28,28 +31,33 @@ static const char *keep_line(struct arena *a, char *text_consume)
 /* ---- an unknown program ---- */
 
 /* Somebody may have stopped the unit on purpose. */
-static const char *guess_reload(struct originals *o)
+static struct adopted_program guess_program(struct originals *o)
 {
     const struct found_unit u = unit_search(&o->memory, o->top);
+    struct adopted_program p = {.unit = u.name};
     _cleanup_free_ char *word = NULL;
 
     if (u.name == NULL) {
-        return NULL;
+        return p;
     }
     word = shell_word(u.name);
-    return keep_line(
-        &o->memory, xasprintf("systemd:%srestart %s", u.is_active ? "" : "try-", word));
+    p.steps[RECIPE_RELOAD].line =
+        keep_line(&o->memory, xasprintf("systemd:%srestart %s", u.is_active ? "" : "try-", word));
+    return p;
 }
 
 /* ---- a recipe ---- */
 
-/* A word for a command, the caller's. */
-static char *find_unit(struct originals *o, const struct recipe_match *m, const char **ret_failure)
+/* Fills p->unit. Returns a word for a command, the caller's. The commands of a recipe without
+ * `units` name the unit themselves, and it has the name of the recipe. */
+static char *find_unit(struct originals *o, const struct recipe_match *m, struct adopted_program *p)
 {
     const struct texts patterns = m->recipe->lists[RECIPE_UNITS];
     struct texts names = {0};
-    const char *unit;
 
+    if (patterns.n == 0 && m->recipe->steps[RECIPE_RELOAD] != NULL) {
+        p->unit = keep_line(&o->memory, xasprintf("%s.service", m->recipe->name));
+    }
     if (patterns.n == 0) {
         return xstrdup("");
     }
@@ -58,12 +66,12 @@ static char *find_unit(struct originals *o, const struct recipe_match *m, const 
 
         texts_add(&o->memory, &names, name);
     }
-    unit = unit_search_among(&o->memory, o->top, names);
-    unit = unit != NULL ? unit : unit_search(&o->memory, o->top).name;
-    if (unit == NULL) {
-        *ret_failure = "systemd has no such unit, or does not run";
+    p->unit = unit_search_among(&o->memory, o->top, names);
+    p->unit = p->unit != NULL ? p->unit : unit_search(&o->memory, o->top).name;
+    if (p->unit == NULL) {
+        p->steps[RECIPE_RELOAD].failure = "systemd has no such unit, or does not run";
     }
-    return shell_word(unit != NULL ? unit : names.items[0]);
+    return shell_word(p->unit != NULL ? p->unit : names.items[0]);
 }
 
 static void choose_pages(
@@ -124,12 +132,43 @@ static void try_step(struct originals *o, const struct recipe_match *m, struct a
     }
 }
 
+/* The caller's. url has the form http://HOST[:PORT]/PATH. */
+static char *url_with_port(const char *url, unsigned long port)
+{
+    const char *host = url + strlen("http://");
+
+    return xasprintf("http://%.*s:%lu%s", (int)strcspn(host, ":/"), host, port, strchr(host, '/'));
+}
+
+/* The URL of the recipe has failed, so the program may listen on another port. */
+static void try_other_ports(
+    struct originals *o, const struct recipe_match *m, struct adopted_step *verify)
+{
+    _cleanup_free_ char *command = recipe_fill(m, m->recipe->ports);
+    _cleanup_strbuf_ struct strbuf output = {0};
+    char *rest;
+
+    free(line_trial_run(command, true, &output));
+    rest = (char *)strbuf_cstr(&output);
+    for (size_t i = 0; i < PORTS_MAX && verify->failure != NULL; i++) {
+        const unsigned long port = strtoul(rest, &rest, 10);
+        struct adopted_step other = {0};
+
+        if (port == 0) {
+            return;
+        }
+        other.line = keep_line(&o->memory, url_with_port(verify->line, port));
+        try_step(o, m, &other);
+        *verify = other.failure == NULL ? other : *verify;
+    }
+}
+
 static struct adopted_program follow_recipe(struct originals *o, const struct recipe_match *m)
 {
     const struct recipe *r = m->recipe;
     struct adopted_program p = {.recipe = r->name, .notes = r->notes, .has_shell = r->has_shell};
     _cleanup_(installed_proxy_deinit) struct installed_proxy proxy = installed_proxy_find(r->name);
-    _cleanup_free_ char *unit = find_unit(o, m, &p.steps[RECIPE_RELOAD].failure);
+    _cleanup_free_ char *unit = find_unit(o, m, &p);
 
     for (size_t i = 0; i < RECIPE_STEPS; i++) {
         _cleanup_free_ char *with_path = NULL, *with_unit = NULL;
@@ -149,6 +188,9 @@ static struct adopted_program follow_recipe(struct originals *o, const struct re
         if (i != RECIPE_RELOAD && geteuid() == 0) {
             try_step(o, m, &p.steps[i]);
         }
+    }
+    if (r->ports != NULL && p.steps[RECIPE_VERIFY].failure != NULL) {
+        try_other_ports(o, m, &p.steps[RECIPE_VERIFY]);
     }
     return p;
 }
@@ -172,15 +214,18 @@ static const char *find_setup(struct originals *o, const struct recipe_match *m)
 struct adopted_program adopted_program_find(struct originals *o)
 {
     const struct recipe_match m = recipes_match(&o->memory, &o->recipes, o->top);
-    struct adopted_program p = {0};
+    struct adopted_program p = m.recipe != NULL ? follow_recipe(o, &m) : guess_program(o);
 
-    if (m.recipe != NULL) {
-        p = follow_recipe(o, &m);
-    } else {
-        p.steps[RECIPE_RELOAD].line = guess_reload(o);
+    if (o->is_for_adopt) {
+        p.setup = find_setup(o, &m);
+        p.is_enabled = p.unit != NULL && unit_search_facts(&o->memory, p.unit).is_enabled;
     }
-    p.setup = o->is_for_adopt ? find_setup(o, &m) : NULL;
     return p;
+}
+
+bool adopted_program_needs_unit(const struct adopted_program *p)
+{
+    return p->is_enabled && p->unit != NULL;
 }
 
 bool adopted_program_is_undecided(const struct adopted_program *p)

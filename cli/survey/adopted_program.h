@@ -15,6 +15,8 @@ struct adopted_program {
             *quote; /* follows the failure, or is NULL. Not for git: it may have a password */
     } steps[RECIPE_STEPS];
     const char *setup; /* installs the program */
+    const char *unit;  /* of the program */
+    bool is_enabled;   /* that unit starts at each boot */
     struct texts notes;
     bool has_shell;
     bool is_proxy;
@@ -23,6 +25,8 @@ struct adopted_program {
 
 /* Runs check and verify on this machine, and never the reload. Blocks. */
 struct adopted_program adopted_program_find(struct originals *o);
+/* Whether a new host needs a section [unit], since the package may leave the unit off. */
+bool adopted_program_needs_unit(const struct adopted_program *p);
 /* Whether the user must still write the reload. */
 bool adopted_program_is_undecided(const struct adopted_program *p);
 

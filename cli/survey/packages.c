@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "file.h"
 #include "place.h"
+#include "scope.h"
 #include "shell_word.h"
 #include "subprocess.h"
 
@@ -15,6 +16,11 @@
     (void)subprocess_run((const char *const[]){__VA_ARGS__, NULL}, on_line, data)
 
 enum { MD5_DIGITS = 32 };
+
+static bool has_dpkg(void)
+{
+    return file_exists("/usr/bin", "dpkg-query");
+}
 
 /* ---- digests ---- */
 
@@ -69,7 +75,87 @@ bool packages_ship(const json_t *digests, const char *path, struct bytes content
     return strcmp(strbuf_cstr(&text), shipped) == 0;
 }
 
+/* ---- configuration files ---- */
+
+struct configuration {
+    struct bytes directory;
+    struct str_list paths;
+};
+
+static void add_configuration(struct configuration *c, struct bytes path)
+{
+    _cleanup_free_ char *text = xstrndup((const char *)path.data, path.len);
+
+    if (scope_covers(c->directory, path)) {
+        str_list_put(&c->paths, text);
+    }
+}
+
+/* " PATH DIGEST". A further word says that the package has dropped the file. */
+static void on_configuration(void *c, const char *line)
+{
+    struct bytes rest = bytes_str(line + strspn(line, " "));
+    const struct bytes path = bytes_cut(&rest, ' ');
+
+    (void)bytes_cut(&rest, ' ');
+    if (rest.len == 0) {
+        add_configuration(c, path);
+    }
+}
+
+/* "DIGEST  PATH" for each file that a script of a package has installed through ucf. */
+static void add_files_of_ucf(struct configuration *c)
+{
+    _cleanup_free_ char *text = file_load("/var/lib/ucf", "hashfile");
+
+    for (struct bytes rest = bytes_str(text != NULL ? text : ""); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        add_configuration(c, bytes_skip(line, bytes_find(line, BYTES_LITERAL("/"), 0)));
+    }
+}
+
+struct str_list packages_list_configuration(const char *directory)
+{
+    struct configuration c = {.directory = bytes_str(directory)};
+
+    if (has_dpkg()) {
+        ASK(on_configuration, &c, "dpkg-query", "-W", "-f", "${Conffiles}\n");
+        add_files_of_ucf(&c);
+    } else {
+        ASK(on_configuration, &c, "rpm", "-qac");
+    }
+    return c.paths;
+}
+
 /* ---- the package of a path ---- */
+
+/* "PACKAGE, PACKAGE: /PATH" */
+static void on_listed_path(void *listed, const char *line)
+{
+    const char *end = strstr(line, ": /");
+
+    if (end != NULL && strstr(line, "diversion ") == NULL) {
+        (void)json_object_set_new(listed, end + strlen(": "), json_true());
+    }
+}
+
+void packages_find_paths(const struct str_list *paths, json_t *listed)
+{
+    static const char *const of_dpkg[] = {"dpkg-query", "-S", NULL};
+    static const char *const of_rpm[] = {"rpm", "-qf", "--qf", "[rpm: %{FILENAMES}\n]", NULL};
+    _cleanup_free_ const char **argv = NULL;
+    size_t n = 0;
+
+    for (const char *const *word = has_dpkg() ? of_dpkg : of_rpm; *word != NULL; word++) {
+        LIST_ADD(argv, n) = *word;
+    }
+    for (size_t i = 0; i < paths->n; i++) {
+        LIST_ADD(argv, n) = paths->items[i];
+    }
+    LIST_ADD(argv, n) = NULL;
+    (void)subprocess_run(argv, on_listed_path, listed);
+}
 
 /* "PACKAGE, PACKAGE: /PATH" */
 static void on_owners(void *owners, const char *line)
@@ -82,11 +168,6 @@ static void on_owners(void *owners, const char *line)
 
         str_list_put_all(owners, &names);
     }
-}
-
-static bool has_dpkg(void)
-{
-    return file_exists("/usr/bin", "dpkg-query");
 }
 
 static struct str_list list_owners(const char *path)
@@ -117,13 +198,39 @@ static bool are_of_one_program(const struct str_list *packages)
     return true;
 }
 
+static void on_package(void *names, const char *line)
+{
+    static const char installed[] = "installed ";
+
+    if (strncmp(line, installed, strlen(installed)) == 0) {
+        str_list_put(names, line + strlen(installed));
+    }
+}
+
+static struct str_list match_packages(const char *patterns)
+{
+    _cleanup_str_list_ struct str_list words = str_list_split(patterns);
+    struct str_list names = {0};
+
+    for (size_t i = 0; i < words.n; i++) {
+        if (strchr(words.items[i], '*') == NULL) {
+            str_list_put(&names, words.items[i]);
+        } else {
+            ASK(on_package, &names, "dpkg-query", "-W", "-f", "${db:Status-Status} ${Package}\n",
+                words.items[i]);
+        }
+    }
+    return names;
+}
+
 char *packages_install_line(const char *path, const char *on_debian)
 {
+    const bool is_known = has_dpkg() && on_debian[0] != '\0';
     _cleanup_str_list_ struct str_list names =
-        has_dpkg() && on_debian[0] != '\0' ? str_list_split(on_debian) : list_owners(path);
+        is_known ? match_packages(on_debian) : list_owners(path);
     struct strbuf line = {0};
 
-    if (names.n == 0 || !are_of_one_program(&names)) {
+    if (names.n == 0 || (!is_known && !are_of_one_program(&names))) {
         return NULL;
     }
     strbuf_append_str(

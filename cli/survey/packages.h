@@ -10,8 +10,13 @@
 /* {PATH: the digest of the configuration file as its package ships it}, the caller's. */
 json_t *packages_read_digests(void);
 bool packages_ship(const json_t *digests, const char *path, struct bytes contents);
+/* Fills `listed` with {PATH: true} for those of the paths that belong to a package. */
+void packages_find_paths(const struct str_list *paths, json_t *listed);
+/* The configuration files below the directory that packages install. They may be missing. */
+struct str_list packages_list_configuration(const char *directory);
 /* A line of `setup` that installs the program of this path, the caller's; or NULL. on_debian: the
- * names of its packages there, or "" to ask for the owner of the path. */
+ * names of its packages there, or "" to ask for the owner of the path. A name with a star stands
+ * for all installed matches. */
 char *packages_install_line(const char *path, const char *on_debian);
 /* The names of the service units in the package that owns this path, or its nearest parent below
  * /etc. The list has no templates, and is empty for a directory of many programs. */

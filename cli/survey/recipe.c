@@ -16,8 +16,8 @@ extern const char *const recipe_texts[][2]; /* a name and a text; NULL-ended */
 
 const char *const recipe_step_names[RECIPE_STEPS] = {"check", "reload", "verify"};
 
-static const char *const list_names[RECIPE_LISTS] = {
-    "paths", "units", "packages", "host_files", "credentials", "access_rules", "foreign"};
+static const char *const list_names[RECIPE_LISTS] = {"paths", "units", "packages", "host_files",
+    "credentials", "access_rules", "foreign", "created", "defaults", "page_dirs"};
 
 /* ---- the file ---- */
 
@@ -41,6 +41,8 @@ static bool take_option(struct arena *a, struct ini *ini, struct recipe *r)
         r->steps[step] = text_keep(a, value);
     } else if (list >= 0) {
         add_words(a, &r->lists[list], value);
+    } else if (ini_name_is(ini, "ports") && r->ports == NULL) {
+        r->ports = text_keep(a, value);
     } else if (ini_name_is(ini, "note")) {
         texts_add(a, &r->notes, value);
     } else if (ini_name_is(ini, "shell") && ini_boolean(value) >= 0) {

@@ -16,6 +16,9 @@ enum recipe_list {
     RECIPE_CREDENTIALS,
     RECIPE_ACCESS_RULES,
     RECIPE_FOREIGN,
+    RECIPE_CREATED,
+    RECIPE_DEFAULTS,
+    RECIPE_PAGE_DIRS,
     RECIPE_LISTS
 };
 
@@ -23,6 +26,7 @@ enum recipe_list {
 struct recipe {
     const char *name;
     const char *steps[RECIPE_STEPS]; /* each may be NULL */
+    const char *ports;               /* a command for the shell, or NULL */
     struct texts lists[RECIPE_LISTS];
     struct texts notes;
     bool has_shell;

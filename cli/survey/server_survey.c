@@ -8,6 +8,7 @@
 #include "agent_identity.h"
 #include "crontab.h"
 #include "joining.h"
+#include "new_host.h"
 #include "own_names.h"
 #include "site_serial.h"
 #include "state_dir.h"
@@ -17,6 +18,8 @@ void server_survey_deinit(struct server_survey *s)
     originals_deinit(&s->originals);
     tree_deinit(&s->of_host);
     tree_deinit(&s->foreign);
+    tree_deinit(&s->removed);
+    tree_deinit(&s->lacking);
 }
 
 static void note_file(struct tree *list, const struct original *f, const char *why)
@@ -113,5 +116,9 @@ int server_survey_take(
     }
     s->program = adopted_program_find(o);
     look_at_files(s);
+    if (o->is_for_adopt) {
+        new_host_find_removed(o, &s->removed);
+        new_host_find_lacking(o, s->program.unit, &s->lacking);
+    }
     return 0;
 }

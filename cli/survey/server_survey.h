@@ -15,6 +15,8 @@ struct server_survey {
     struct adopted_program program;
     struct tree of_host;        /* the files with the host's name or address, with a sentence */
     struct tree foreign;        /* the files that the program does not read, likewise */
+    struct tree removed;        /* as from new_host_find_removed */
+    struct tree lacking;        /* as from new_host_find_lacking */
     const char *private_parent; /* closed to other users; or NULL */
     bool runs_a_site;
     bool is_for_jobs; /* then the path is a crontab, and `cron` replaces `program` */

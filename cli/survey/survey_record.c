@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "escape.h"
+#include "scope.h"
 #include "server_survey.h"
 #include "service.h"
 #include "v3.h"
@@ -68,6 +69,8 @@ static json_t *write_program(const struct adopted_program *p)
                 p->steps[i].failure, "quote", p->steps[i].quote));
     }
     field_set_text(record, "setup", p->setup);
+    field_set_text(record, "unit", p->unit);
+    field_set_flag(record, "enabled", p->is_enabled);
     field_set_texts(record, "notes", p->notes);
     field_set_flag(record, "shell", p->has_shell);
     field_set_flag(record, "proxy", p->is_proxy);
@@ -105,6 +108,8 @@ json_t *server_survey_write(const struct server_survey *s)
     (void)json_object_set_new(record, "left_out", write_reasons(&o->left_out));
     (void)json_object_set_new(record, "of_host", write_reasons(&s->of_host));
     (void)json_object_set_new(record, "foreign", write_reasons(&s->foreign));
+    (void)json_object_set_new(record, "removed", write_reasons(&s->removed));
+    (void)json_object_set_new(record, "lacking", write_reasons(&s->lacking));
     (void)json_object_set_new(record, "program", write_program(&s->program));
     (void)json_object_set_new(record, "cron", write_cron(&s->cron));
     field_set_text(record, "host", s->host);
@@ -157,6 +162,8 @@ static struct adopted_program read_program(struct arena *a, const json_t *record
 {
     struct adopted_program p = {.recipe = read_line(a, record, "recipe"),
         .setup = read_line(a, record, "setup"),
+        .unit = read_line(a, record, "unit"),
+        .is_enabled = field_flag(record, "enabled"),
         .notes = read_lines(a, record, "notes"),
         .has_shell = field_flag(record, "shell"),
         .is_proxy = field_flag(record, "proxy"),
@@ -307,6 +314,25 @@ static int read_tree(struct originals *o, const json_t *record, struct err *rete
     return originals_check_secrets(o, reterr);
 }
 
+/* Each of these paths becomes a section that deletes a file on all hosts. */
+static int read_removed(struct server_survey *s, const json_t *list, struct err *reterr)
+{
+    struct originals *o = &s->originals;
+
+    v3_for_each (entry, list) {
+        const char *path = read_path(&o->memory, entry);
+        const bool is_below_top = o->top_dir != NULL && strcmp(path, o->top) != 0 &&
+            scope_covers(bytes_str(o->top), bytes_str(path));
+
+        if (!is_below_top || !is_plain_path(path) || s->removed.n == SERVICE_FILES_MAX) {
+            return reject(o, entry, reterr);
+        }
+        tree_add(
+            &s->removed, (struct tree_entry){.key = bytes_str(path), .value = BYTES_LITERAL("")});
+    }
+    return 0;
+}
+
 int server_survey_read(struct server_survey *s, const json_t *record, struct err *reterr)
 {
     struct originals *o = &s->originals;
@@ -316,10 +342,14 @@ int server_survey_read(struct server_survey *s, const json_t *record, struct err
     read_reasons(&o->memory, json_object_get(record, "left_out"), &o->left_out);
     read_reasons(&o->memory, json_object_get(record, "of_host"), &s->of_host);
     read_reasons(&o->memory, json_object_get(record, "foreign"), &s->foreign);
+    read_reasons(&o->memory, json_object_get(record, "lacking"), &s->lacking);
     s->program = read_program(&o->memory, json_object_get(record, "program"));
     s->cron = read_cron(&o->memory, json_object_get(record, "cron"));
     s->host = read_line(&o->memory, record, "host");
     s->private_parent = read_line(&o->memory, record, "private_parent");
     s->runs_a_site = field_flag(record, "runs_a_site");
-    return read_tree(o, record, reterr);
+    if (read_tree(o, record, reterr) < 0) {
+        return -EINVAL;
+    }
+    return read_removed(s, json_object_get(record, "removed"), reterr);
 }

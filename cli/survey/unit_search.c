@@ -14,7 +14,8 @@
 #include "v3.h"
 
 #define PROPERTIES                                                                                 \
-    "Id,LoadState,ActiveState,Type,Transient,MainPID,ExecStart,EnvironmentFiles,CanReload"
+    "Id,LoadState,ActiveState,Type,Transient,MainPID,ExecStart,EnvironmentFiles,CanReload,"        \
+    "UnitFileState,FragmentPath,DropInPaths"
 #define SEPARATORS " =,;()\"'"
 
 enum { COMMAND_BYTES_MAX = 1 << 20 };
@@ -179,4 +180,16 @@ const char *unit_search_among(struct arena *a, const char *path, struct texts na
     unit = unit != NULL ? unit : find_first(units, "ActiveState", "active");
     unit = unit != NULL ? unit : find_first(units, "LoadState", "loaded");
     return unit != NULL ? field_text(a, unit, "Id") : NULL;
+}
+
+/* Debian keeps options in /etc/default, also if only a script of the unit reads them. */
+struct unit_facts unit_search_facts(struct arena *a, const char *name)
+{
+    json_auto_t *units = show_units(&name, 1);
+    const json_t *unit = json_array_get(units, 0);
+    _cleanup_free_ char *files = xasprintf("/etc/default/%.*s %s %s %s", (int)strcspn(name, "@."),
+        name, v3_text(unit, "EnvironmentFiles"), v3_text(unit, "FragmentPath"),
+        v3_text(unit, "DropInPaths"));
+
+    return (struct unit_facts){has(unit, "UnitFileState", "enabled"), text_keep(a, files)};
 }

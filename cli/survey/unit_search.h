@@ -15,4 +15,11 @@ struct found_unit unit_search(struct arena *a, const char *path);
  * unit, else the first installed unit. NULL if there is none. */
 const char *unit_search_among(struct arena *a, const char *path, struct texts names);
 
+struct unit_facts {
+    bool is_enabled;
+    const char *files; /* a text in the arena, with the paths of its definition and its options */
+};
+
+struct unit_facts unit_search_facts(struct arena *a, const char *name);
+
 #endif
