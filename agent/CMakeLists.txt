@@ -50,11 +50,11 @@ decree_library(agent
         change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
         change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
-        change/service_command.c change/service_facts.c change/setups.c change/shrink_guard.c change/template_edits.c
+        change/service_command.c change/service_facts.c change/foreign_path.c change/step_files.c change/setups.c change/shrink_guard.c change/template_edits.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
-        runner/runner_pages.c runner/runner_reloads.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
+        runner/runner_pages.c runner/runner_reloads.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c

@@ -41,6 +41,7 @@ static int by_turn(const void *a, const void *b)
     const struct host_kind *x = a, *y = b;
     int order = compare_stages(x->hosts[0], y->hosts[0]);
 
+    order = order != 0 ? order : y->has_prepared_host - x->has_prepared_host;
     order = order != 0 ? order : (x->n < y->n) - (x->n > y->n);
     return order != 0 ? order : strcmp(x->hosts[0]->host, y->hosts[0]->host);
 }
@@ -57,6 +58,7 @@ void canary_choice_sort(struct canary_choice *c)
             LIST_ADD(c->kinds, c->n_kinds) = (struct host_kind){.hosts = &c->hosts[i]};
         }
         c->kinds[c->n_kinds - 1].n++;
+        c->kinds[c->n_kinds - 1].has_prepared_host |= c->hosts[i]->is_prepared;
     }
     qsort(c->kinds, c->n_kinds, sizeof(*c->kinds), by_turn);
     for (size_t k = 0; k < c->n_kinds; k++) {
@@ -77,7 +79,10 @@ void canary_choice_deinit(struct canary_choice *c)
 
 static bool is_better(const struct candidate *a, const struct candidate *b)
 {
-    return a->state != b->state ? a->state < b->state : a->drawback < b->drawback;
+    if (a->state != b->state) {
+        return a->state < b->state;
+    }
+    return a->is_prepared != b->is_prepared ? a->is_prepared : a->drawback < b->drawback;
 }
 
 static struct candidate *best_of(const struct host_kind *k)

@@ -30,6 +30,8 @@ struct candidate {
     struct texts services; /* "GROUP/NAME" */
     enum candidate_state state;
     bool serves; /* a URL of a changed service works, so a failing host has something to lose */
+    /* A failed apply has run a setup there. Nothing undoes a setup, so the retry begins there. */
+    bool is_prepared;
     unsigned drawback; /* among hosts in the same state, the lowest number is the canary */
     size_t kind_index; /* found */
 };
@@ -37,7 +39,7 @@ struct candidate {
 struct host_kind {
     struct candidate **hosts;
     size_t n;
-    bool has_passed, is_under_way;
+    bool has_prepared_host, has_passed, is_under_way;
 };
 
 /* Begin with {0}, add the hosts, then sort. */

@@ -488,8 +488,10 @@ static unsigned drawback_of(const struct apply_host *h)
     const bool is_dead = h->candidate.state == CANDIDATE_FAILING && !h->candidate.serves;
     const unsigned n_failing_pages =
         is_dead ? UINT16_MAX : (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX - 1);
+    /* A rollback leaves all hosts prepared, but the failed host has the newest setup. */
+    const bool is_avoided = h->has_failed_before != h->candidate.is_prepared;
 
-    return 8U * n_failing_pages + 4U * h->has_failed_before + 2U * h->is_old + h->is_beside_member;
+    return 8U * n_failing_pages + 4U * is_avoided + 2U * h->is_old + h->is_beside_member;
 }
 
 void coordinator_init(struct coordinator *c)

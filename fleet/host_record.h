@@ -70,6 +70,9 @@ struct service_line {
     const char *apart_from; /* a host with this service in another cohort */
 };
 
+#define LEFT_SETUP_TEXT                                                                            \
+    "a rollback or a failed apply has left it for later. To run it, apply the unchanged site"
+
 /* The setup that runs on a host. It may belong to an apply that has ended. */
 struct host_setup {
     const char *service, *log_path;
@@ -94,6 +97,7 @@ struct host_head {
     struct operator_hold pause; /* the last order. After its time it is no longer set */
     bool is_pausing;            /* a reload or a rollback is still under way */
     struct host_setup setup;
+    struct texts left_setups; /* services whose setups a rollback or a failed apply has left */
 };
 
 /* A record with thousands of services does not list them all. */

@@ -50,6 +50,7 @@ static struct plan_canary read_canary(struct arena *a, const json_t *json)
         .restarts = field_flag(json, "restarts"),
         .is_unstarted = field_flag(json, "unstarted"),
         .has_own_change = field_flag(json, "own"),
+        .is_prepared = field_flag(json, "prepared"),
         .is_exempt = field_flag(json, "exempt"),
         .is_shrunk = field_flag(json, "shrunk")};
 }
@@ -181,6 +182,7 @@ static json_t *canary_json(const struct plan_canary *c)
     field_set_flag(json, "restarts", c->restarts);
     field_set_flag(json, "unstarted", c->is_unstarted);
     field_set_flag(json, "own", c->has_own_change);
+    field_set_flag(json, "prepared", c->is_prepared);
     field_set_flag(json, "exempt", c->is_exempt);
     field_set_flag(json, "shrunk", c->is_shrunk);
     return json;

@@ -37,6 +37,7 @@ struct plan_canary {
     bool restarts;       /* its reload restarts the program */
     bool is_unstarted;   /* the host has the service, but has never had working files */
     bool has_own_change; /* it reads a changed key that no other host has */
+    bool is_prepared;    /* a failed apply has run a setup of the service on this host */
     bool is_exempt;      /* rollout = all */
     bool is_shrunk;
 };

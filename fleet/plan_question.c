@@ -79,6 +79,7 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .wants_edits = field_flag(json, "edits"),
         .restart = field_text(a, json, "restart"),
         .retries = field_flag(json, "retry"),
+        .runs_setups = field_flag(json, "setups"),
         .diff_host = field_text(a, json, "diff"),
         .marks = field_text(a, json, "secrets"),
         .wants_control = field_flag(json, "control"),
@@ -139,6 +140,7 @@ char *plan_question_format(const struct plan_question *q)
     field_set_flag(json, "edits", q->wants_edits);
     field_set_text(json, "restart", q->restart);
     field_set_flag(json, "retry", q->retries);
+    field_set_flag(json, "setups", q->runs_setups);
     field_set_text(json, "diff", q->diff_host);
     field_set_text(json, "secrets", q->marks);
     field_set_flag(json, "control", q->wants_control);

@@ -47,6 +47,7 @@ struct plan_question {
     bool wants_edits;    /* all services of the site also answer for files edited by hand */
     const char *restart; /* only this service checks its present files; may be NULL or "" */
     bool retries;        /* the failed hosts of the current version answer too */
+    bool runs_setups;    /* the site is unchanged: services whose setup was left answer too */
 
     /* Their work. */
     const char *diff_host; /* this host sends diffs; may be NULL or "" */

@@ -4,10 +4,10 @@
  *     helper ──> keeper, in a session of its own ──> sh -e SERVICE.sh, in a group of its own
  *
  * The keeper holds the host's lock, and itself records the success. An operator ends a hanging
- * script by its group, which the keeper then takes as a failure. The directory has these files:
+ * script by its group, which the keeper then takes as a failure. Beside the records, the directory
+ * has these files:
  *
  *     lock         while it is locked: "GROUP SINCE SERVICE"
- *     ID.done      the script has succeeded
  *     SERVICE.sh, SERVICE.log, apt.conf */
 #include "setup.h"
 
@@ -18,13 +18,18 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/wait.h>
+#include <systemd/sd-daemon.h>
 
 #include "alloc.h"
+#include "apt_locks.h"
 #include "clock.h"
 #include "file.h"
+#include "setup_record.h"
+#include "str_list.h"
+#include "subprocess.h"
+#include "unit_file.h"
 
 #define LOCK "lock"
-#define DONE_SUFFIX ".done"
 #define APT_CONFIG "apt.conf"
 
 enum {
@@ -42,16 +47,10 @@ struct setup {
     const char *directory, *service, *id;
     int dir_fd;
     struct strbuf script;
+    uint64_t apt_deadline_ms;
 };
 
 /* ---- questions ---- */
-
-bool setup_has_succeeded(const char *directory, const char *id)
-{
-    _cleanup_free_ char *name = xasprintf("%s" DONE_SUFFIX, id);
-
-    return file_exists(directory, name);
-}
 
 struct setup_run setup_find_run(const char *directory)
 {
@@ -95,8 +94,23 @@ static int open_log(const struct setup *s, int flags)
     return openat(s->dir_fd, name, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
 }
 
-/* needrestart would restart the store, the agent, and the unit of this script. */
-static _noreturn_ void become_script(const struct setup *s, int lock_fd)
+/* A mask finds only whole lines of a secret, so the text begins with a line. */
+static struct bytes read_tail(const struct setup *s, uint8_t memory[TAIL_BYTES])
+{
+    _cleanup_close_ int log = open_log(s, O_RDONLY);
+    const off_t from = MAX(lseek(log, 0, SEEK_END) - TAIL_BYTES, (off_t)0);
+    const ssize_t n = pread(log, memory, TAIL_BYTES, from);
+    struct bytes text = bytes_make(memory, (size_t)MAX(n, (ssize_t)0));
+
+    if (from > 0) {
+        (void)bytes_cut(&text, '\n');
+    }
+    return text;
+}
+
+/* needrestart would restart the store, the agent, and the unit of this script. The wait for apt
+ * happens here, so that an operator can end it as any script. */
+static _noreturn_ void become_script(const struct setup *s, int lock_fd, bool awaits_apt)
 {
     _cleanup_free_ char *script = xasprintf("%s/%s.sh", s->directory, s->service);
     _cleanup_free_ char *apt = xasprintf("%s/" APT_CONFIG, s->directory);
@@ -109,7 +123,12 @@ static _noreturn_ void become_script(const struct setup *s, int lock_fd)
     (void)unsetenv("DECREE_VALUES"); /* that file comes after the setup */
     (void)signal(SIGPIPE, SIG_DFL);
     (void)setpgid(0, 0);
+    (void)!ftruncate(lock_fd, 0);
     (void)dprintf(lock_fd, "%d %" PRIu64 " %s", (int)getpid(), clock_wall_ms(), s->service);
+    if (awaits_apt) {
+        (void)dprintf(STDOUT_FILENO, "The setup waits for another apt, and then runs again.\n");
+        apt_locks_await(s->apt_deadline_ms);
+    }
     (void)execl("/bin/sh", "sh", "-e", script, NULL);
     give_up("start /bin/sh", errno);
 }
@@ -129,7 +148,8 @@ static int await(pid_t pid)
 
 static int take_lock(const struct setup *s)
 {
-    const int fd = openat(s->dir_fd, LOCK, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    const int fd =
+        openat(s->dir_fd, LOCK, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
 
     if (fd < 0 || flock(fd, LOCK_EX) < 0 || ftruncate(fd, 0) < 0) {
         give_up("take its lock", errno);
@@ -151,36 +171,97 @@ static void use_log(const struct setup *s)
     (void)dup2(log, STDERR_FILENO);
 }
 
-/* A power cut must not keep the record, and lose the work. */
-static void record_success(const struct setup *s)
+static void record(const struct setup *s, const char *id)
 {
-    _cleanup_free_ char *name = xasprintf("%s" DONE_SUFFIX, s->id);
-    _cleanup_close_ int root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc;
+    const int rc = setup_record_write(s->directory, s->service, id);
 
-    (void)syncfs(root);
-    rc = file_replace_at(s->dir_fd, name, strbuf_bytes(&s->script), &file_attrs_private, NULL);
     if (rc < 0) {
-        give_up("record its success", -rc);
+        give_up("write its record", -rc);
     }
 }
 
-static int keep(const struct setup *s)
+/* A power cut must not keep the record, and lose the work. */
+static void record_success(const struct setup *s)
 {
-    int lock_fd, code;
+    _cleanup_close_ int root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    (void)syncfs(root);
+    record(s, s->id);
+}
+
+static void on_unit(void *units, const char *line)
+{
+    _cleanup_free_ char *name = xstrndup(line, strcspn(line, " /"));
+
+    if (unit_name_is(name, ".service")) {
+        str_list_put(units, name);
+    }
+}
+
+static struct str_list list_active_units(void)
+{
+    static const char *const argv[] = {"systemctl", "list-units", "--type=service",
+        "--state=active,activating,reloading", "--plain", "--no-legend", "--full", NULL};
+    struct str_list units = {0};
+
+    if (sd_booted() > 0) {
+        (void)subprocess_run(argv, on_unit, &units);
+    }
+    return units;
+}
+
+static void record_started_units(const struct setup *s, const struct str_list *before)
+{
+    _cleanup_str_list_ struct str_list after = list_active_units();
+
+    for (size_t i = 0; i < after.n; i++) {
+        if (!str_list_has(before, after.items[i])) {
+            (void)setup_record_add_unit(s->directory, after.items[i]);
+        }
+    }
+}
+
+static int run_script(const struct setup *s, int lock_fd, bool awaits_apt)
+{
     pid_t script;
 
-    (void)setsid();
-    lock_fd = take_lock(s);
-    if (setup_has_succeeded(s->directory, s->id)) {
-        return 0;
-    }
     use_log(s);
     script = fork();
     if (script == 0) {
-        become_script(s, lock_fd);
+        become_script(s, lock_fd, awaits_apt);
     }
-    code = await(script);
+    return await(script);
+}
+
+/* An operator's signal ends a setup for good. */
+static bool has_met_other_apt(const struct setup *s, int code)
+{
+    uint8_t memory[TAIL_BYTES];
+
+    if (code == 0 || code > SIGNALED || clock_boot_ms() >= s->apt_deadline_ms) {
+        return false;
+    }
+    return apt_locks_are_blamed(read_tail(s, memory));
+}
+
+static int keep(struct setup *s)
+{
+    _cleanup_str_list_ struct str_list active = {0};
+    int lock_fd, code;
+
+    (void)setsid();
+    lock_fd = take_lock(s);
+    if (setup_record_is_done(s->directory, s->service, s->id)) {
+        return 0;
+    }
+    record(s, "");
+    active = list_active_units();
+    s->apt_deadline_ms = clock_boot_ms() + APT_LOCKS_WAIT_S * UINT64_C(1000);
+    code = run_script(s, lock_fd, false);
+    while (has_met_other_apt(s, code)) {
+        code = run_script(s, lock_fd, true);
+    }
+    record_started_units(s, &active); /* a failed script may have installed its package too */
     if (code == 0) {
         record_success(s);
     }
@@ -189,19 +270,12 @@ static int keep(const struct setup *s)
 
 /* ---- the helper ---- */
 
-/* A mask finds only whole lines of a secret, so the text begins with a line. */
 static void print_tail(const struct setup *s)
 {
-    _cleanup_close_ int log = open_log(s, O_RDONLY);
-    const off_t from = MAX(lseek(log, 0, SEEK_END) - TAIL_BYTES, (off_t)0);
     uint8_t memory[TAIL_BYTES];
-    const ssize_t n = pread(log, memory, sizeof(memory), from);
-    struct bytes text = bytes_make(memory, (size_t)MAX(n, (ssize_t)0));
+    struct bytes text = read_tail(s, memory);
     size_t n_lines = 0;
 
-    if (from > 0) {
-        (void)bytes_cut(&text, '\n');
-    }
     for (struct bytes rest = text; rest.len > 0; n_lines++) {
         (void)bytes_cut(&rest, '\n');
     }

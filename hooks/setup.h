@@ -1,4 +1,5 @@
-/* Runs the `setup` of a service, so that each text succeeds once on a host, and nothing cancels it:
+/* Runs the `setup` of a service, unless its record (setup_record.h) has this text. Nothing cancels
+ * it:
  *
  *     PROGRAM SETUP_WORD DIRECTORY SERVICE ID
  *
@@ -28,7 +29,6 @@ struct setup_run {
 };
 
 struct setup_run setup_find_run(const char *directory);
-bool setup_has_succeeded(const char *directory, const char *id);
 /* words: from SETUP_WORD on. */
 _noreturn_ void setup_main(char **words);
 

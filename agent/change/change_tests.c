@@ -122,21 +122,24 @@ const struct command *change_check_of(
     return c;
 }
 
+struct trial_file change_trial_file(const struct change_file *f)
+{
+    return (struct trial_file){.dest = f->dest,
+        .is_gone = f->kind == CHANGE_REMOVE,
+        .contents = f->huge_path == NULL ? f->contents : (struct bytes){0},
+        .source = f->huge_path,
+        .attrs = place_wanted_attrs(&f->now, &f->attrs),
+        .dirs = f->dirs,
+        .inherits = f->now.is_file && f->now.is_trusted};
+}
+
 struct trial_file *change_trial_files(const struct change *c)
 {
     struct trial_file *files = NULL;
 
     for (size_t i = 0, n = 0; i < c->n; i++) {
-        const struct change_file *f = &c->files[i];
-
-        if (f->kind != CHANGE_NONE && !f->is_left_out) {
-            LIST_ADD(files, n) = (struct trial_file){.dest = f->dest,
-                .is_gone = f->kind == CHANGE_REMOVE,
-                .contents = f->huge_path == NULL ? f->contents : (struct bytes){0},
-                .source = f->huge_path,
-                .attrs = place_wanted_attrs(&f->now, &f->attrs),
-                .dirs = f->dirs,
-                .inherits = f->now.is_file && f->now.is_trusted};
+        if (c->files[i].kind != CHANGE_NONE && !c->files[i].is_left_out) {
+            LIST_ADD(files, n) = change_trial_file(&c->files[i]);
         }
     }
     return files;
@@ -202,7 +205,8 @@ char *change_describe_kept(const struct change *c)
         if (change_file_is_masked(&c->files[i])) {
             return xasprintf("%s is masked, and is left alone", place_name(c->files[i].dest));
         }
-        if (change_file_must_stay(&c->files[i]) && c->files[i].now.exists && c->files[i].record->state == PATH_MANAGED) {
+        if (change_file_must_stay(&c->files[i]) && c->files[i].now.exists &&
+            c->files[i].record->state == PATH_MANAGED) {
             first = n++ == 0 ? c->files[i].dest : first;
         }
     }

@@ -18,6 +18,8 @@ const struct command *change_check_of(
 /* Lists the n_changed files for their checks; a file without a stage comes from memory. The
  * caller's. */
 struct trial_file *change_trial_files(const struct change *c);
+/* One of them. It borrows its texts from f. */
+struct trial_file change_trial_file(const struct change_file *f);
 bool command_names_src(const struct command *c);
 /* A change to these files; it borrows from them. */
 struct change change_of(

@@ -47,6 +47,35 @@ static bool runs_here(const struct check_run *run, const struct command *c)
     return command_names_src(c) == (run->place == CHECK_STAGED);
 }
 
+/* Other services go on meanwhile, so each command gets their files anew. */
+static const struct trial *make_whole_trial(struct check_run *run, struct step_files *others)
+{
+    struct trial_file *files;
+
+    if (run->list_step != NULL && !run->is_alone) {
+        run->list_step(run, others);
+    }
+    files = xcalloc(run->trial.n + others->n + 1, sizeof(*files));
+    for (size_t i = 0; i < run->trial.n + others->n; i++) {
+        files[i] = i < run->trial.n ? run->trial.files[i] : others->files[i - run->trial.n];
+    }
+    free((void *)run->whole.files);
+    run->whole = run->trial;
+    run->whole.files = files;
+    run->whole.n += others->n;
+    return &run->whole;
+}
+
+static void start_command(
+    struct check_run *run, const struct command *c, const struct change_file *f)
+{
+    _cleanup_(step_files_deinit) struct step_files others = {0};
+    const char *src = source_for(run, f); /* it adds to the trial */
+
+    service_command_start(&run->command, run->change->s, c, src, f != NULL ? f->dest : NULL,
+        run->place == CHECK_IN_TRIAL ? make_whole_trial(run, &others) : NULL, on_check);
+}
+
 static bool start_next(struct check_run *run)
 {
     const size_t last = run->place == CHECK_LIVE && run->is_blind ? 0 : run->rendered->n;
@@ -61,10 +90,7 @@ static bool start_next(struct check_run *run)
             i > 0 ? change_check_of(run->change, run->rendered, i - 1) : &run->change->s->check;
 
         if (c != NULL && c->argv != NULL && runs_here(run, c)) {
-            const char *dest = f != NULL ? f->dest : NULL;
-
-            service_command_start(&run->command, run->change->s, c, source_for(run, f), dest,
-                run->place == CHECK_IN_TRIAL ? &run->trial : NULL, on_check);
+            start_command(run, c, f);
             return true;
         }
     }
@@ -209,13 +235,24 @@ static bool has_failed_blindly(const struct check_run *run)
     return run->is_blind && run->next == 1 && run->sieve.next == 0;
 }
 
+/* A place that no trial can cover, such as a new file in /, must not cost other services theirs. */
+static bool repeat_alone(struct check_run *run)
+{
+    if (!run->command.is_impossible || run->is_canceled || run->whole.n == run->trial.n) {
+        return false;
+    }
+    run->is_alone = true;
+    run->next--;
+    return start_next(run);
+}
+
 static void on_check(struct service_command *command)
 {
     struct check_run *run = container_of(command, struct check_run, command);
     enum sieve_step step;
 
     remove_source(run);
-    if (is_doubtful(run) && repeat(run)) {
+    if (repeat_alone(run) || (is_doubtful(run) && repeat(run))) {
         return;
     }
     step = sift(run);
@@ -276,6 +313,7 @@ bool check_run_start(struct check_run *run, enum check_place place)
     run->place = place;
     run->next = 0;
     run->command.stamp = run->rendered->stamp;
+    run->command.paths = run->change->paths.wanted;
     run->n_tries_without_edits = 0;
     run->n_repetitions = 0;
     run->put_mark = file_put_mark();
@@ -325,7 +363,10 @@ void check_run_reset(struct check_run *run)
     remove_source(run);
     sieve_deinit(&run->sieve);
     free(TAKE_PTR(run->trial_files));
+    free((void *)run->whole.files);
+    run->whole = (struct trial){0};
     finding_clear(&run->failure);
     service_command_deinit(&run->command);
-    run->is_canceled = run->is_blind = false;
+    run->command.paths = NULL;
+    run->is_canceled = run->is_blind = run->is_alone = false;
 }

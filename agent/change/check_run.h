@@ -10,6 +10,7 @@
 #include "finding.h"
 #include "service_command.h"
 #include "sieve.h"
+#include "step_files.h"
 
 enum check_place {
     CHECK_IN_TRIAL, /* all checks; they see the new files in their places */
@@ -32,6 +33,8 @@ struct check_run {
     bool hides_causes; /* from the reason of a left-out file */
     void (*done)(struct check_run *run);
     bool is_known; /* the installed service has the same check; a new check may just be mistyped */
+    /* Adds the files that other services install in the same step. Or NULL. */
+    void (*list_step)(struct check_run *run, struct step_files *ret);
 
     /* Found. `command` has the details of the last check. */
     enum check_result result;
@@ -49,6 +52,8 @@ struct check_run {
     int output_fd; /* of the command, while it has none */
     struct trial_file *trial_files;
     struct trial trial;
+    struct trial whole; /* of the last command: `trial` and the rest of the step; owns its list */
+    bool is_alone;      /* the mounts for the rest of the step have failed */
     struct sieve sieve;
     struct check_source source;
 };

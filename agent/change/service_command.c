@@ -4,6 +4,7 @@
 
 #include "argv.h"
 #include "file.h"
+#include "foreign_path.h"
 #include "key_memory.h"
 #include "log.h"
 #include "manager.h"
@@ -61,6 +62,9 @@ static char *describe(struct service_command *c, const struct hook_result *r, st
     }
     if (lacks_program(c, r)) {
         strbuf_append_str(&text, " (a missing program can come from a setup)");
+    }
+    if (c->paths != NULL) {
+        foreign_path_explain(c->paths, c->s->name, output, &text);
     }
     if (output.len == 0 || c->output_fd < 0) {
         return strbuf_take_cstr(&text);
@@ -131,7 +135,8 @@ static void on_hook(void *data, const struct hook_result *whole)
     if (c->has_guard) {
         c->verdict = reload_guard_take_verdict(&r->output, &cause);
     }
-    c->is_blind = c->trial != NULL && (cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT)) || r->output_cut);
+    c->is_blind =
+        c->trial != NULL && (cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT)) || r->output_cut);
     c->running = NULL;
     c->ok = hook_ok(r);
     c->timed_out = r->outcome == HOOK_TIMED_OUT;
@@ -282,7 +287,8 @@ static struct str_list make_env(const struct service_command *c, const char *src
 
 static bool is_job(const char *word)
 {
-    return unit_job_is_named(word) || (unit_helper_is_named(word) && strcmp(word, UNITS_CHECK) != 0);
+    return unit_job_is_named(word) ||
+        (unit_helper_is_named(word) && strcmp(word, UNITS_CHECK) != 0);
 }
 
 void service_command_start(struct service_command *c, const struct service *s,
@@ -326,7 +332,8 @@ void service_command_start(struct service_command *c, const struct service *s,
     argv_free(argv);
 }
 
-void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c))
+void service_command_start_helper(struct service_command *c, const struct service *s,
+    const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c))
 {
     _cleanup_free_ char *word = xstrdup(verb);
     const struct command command = {(char *[]){word, NULL}, .timeout_ms = timeout_ms};
@@ -374,7 +381,8 @@ bool service_command_is_running(const struct service_command *c)
 
 static const char *failed_unit(const struct service_command *c)
 {
-    const char *mark = c->is_job && c->error != NULL ? strstr(c->error, MANAGER_FAILED_UNIT_TEXT) : NULL;
+    const char *mark =
+        c->is_job && c->error != NULL ? strstr(c->error, MANAGER_FAILED_UNIT_TEXT) : NULL;
     const char *unit = mark != NULL ? mark + strlen(MANAGER_FAILED_UNIT_TEXT) : "";
 
     return unit_job_is_unit_name(unit) ? unit : NULL;

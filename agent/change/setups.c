@@ -5,21 +5,56 @@
 #include "cert.h"
 #include "log.h"
 #include "record_store.h"
+#include "setup_record.h"
 
 enum { TICK_MS = 100 };
 
-static struct digest_id id_of(const struct service *s)
+static struct digest_id id_of_text(struct bytes text)
 {
-    const struct digest digest = cert_digest(service_setup(s));
+    const struct digest digest = cert_digest(text);
 
     return digest_id(&digest);
+}
+
+static struct digest_id id_of(const struct service *s)
+{
+    return id_of_text(service_setup(s));
+}
+
+/* Of the setup that has come with the current files of the service; or of an empty text. */
+static struct digest_id installed_id_of(const struct service *s)
+{
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    (void)file_read(service_file_for(s, PURPOSE_SETUP)->dest, SETUP_SCRIPT_MAX, &text, NULL);
+    return id_of_text(strbuf_bytes(&text));
 }
 
 /* ---- questions ---- */
 
 bool setups_lack(const struct setups *all, const struct service *s)
 {
-    return service_setup(s).len > 0 && !setup_has_succeeded(all->directory, id_of(s).text);
+    if (service_setup(s).len == 0) {
+        return false;
+    }
+    return !setup_record_is_done(all->directory, s->name, id_of(s).text);
+}
+
+/* A local service gets no apply that could run its setup later. */
+bool setups_is_left(const struct setups *all, const struct service *s)
+{
+    if (s->group == NULL || !setups_lack(all, s)) {
+        return false;
+    }
+    return strcmp(installed_id_of(s).text, id_of(s).text) == 0;
+}
+
+bool setups_is_prepared(const struct setups *all, const struct service *s)
+{
+    if (service_setup(s).len == 0 || !setup_record_exists(all->directory, s->name)) {
+        return false;
+    }
+    return !setup_record_is_done(all->directory, s->name, installed_id_of(s).text);
 }
 
 bool setups_has_failed(const struct setups *all, unsigned number)
@@ -37,7 +72,24 @@ bool setups_know_service(const struct state_dir *dir, const struct service *s)
     return record.revision != 0 && !record.is_off;
 }
 
+bool setups_awaits_first_files(const struct record_set *record)
+{
+    const bool has_never_loaded = record->is_owed && record->taken_ms == 0;
+
+    return record->revision == 0 || record->is_off || has_never_loaded;
+}
+
 /* ---- runs ---- */
+
+void setups_inherit(const struct setups *all, const struct service *s)
+{
+    if (service_setup(s).len == 0 || setup_record_exists(all->directory, s->name)) {
+        return;
+    }
+    if (!setups_lack(all, s)) {
+        (void)setup_record_write(all->directory, s->name, id_of(s).text);
+    }
+}
 
 static void look(struct setups *all)
 {

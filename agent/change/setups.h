@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_SETUPS_H
 #define DECREE_AGENT_SETUPS_H
 
+#include "record_set.h"
 #include "service_command.h"
 #include "setup.h"
 #include "state_dir.h"
@@ -30,8 +31,16 @@ void setups_init(struct setups *all, const char *state_dir);
 /* A running setup goes on. The loop must run once more. Accepts {0}. */
 void setups_close(struct setups *all);
 
-/* Whether s has a setup whose text has never succeeded on this host. */
+/* Whether s has a setup, unless the last setup that the host has started for s had this text and
+ * has succeeded. */
 bool setups_lack(const struct setups *all, const struct service *s);
+/* Whether the host has the files of s, and lacks its setup: a rollback or a failed apply has left
+ * the setup for later. */
+bool setups_is_left(const struct setups *all, const struct service *s);
+/* Whether the host has started a setup for s that does not belong to its current files. */
+bool setups_is_prepared(const struct setups *all, const struct service *s);
+/* Gives s a record of its own if its text has succeeded under another name, or in release 0.7.0. */
+void setups_inherit(const struct setups *all, const struct service *s);
 /* Starts the setup of s, unless another text runs. Returns the number of the run with its text,
  * which is n_begun; or 0. */
 unsigned setups_begin(struct setups *all, const struct service *s);
@@ -43,5 +52,7 @@ void setups_wait(struct setups *all);
 
 /* Whether the service has files on this host. It then takes a rollback without a setup. */
 bool setups_know_service(const struct state_dir *dir, const struct service *s);
+/* Whether the program of the service has never loaded any of its files. */
+bool setups_awaits_first_files(const struct record_set *record);
 
 #endif

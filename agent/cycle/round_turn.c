@@ -65,6 +65,7 @@ static void ask(struct round_step *s)
     wish->is_owed = staged->needs_reload;
     wish->is_shrunk = staged->is_shrunk;
     wish->is_proven = cycle_values_are_proven(&c->values, s->facts->proof, c->round.wanted);
+    wish->is_tested_version = s->facts->proof != NULL;
     /* No canary has seen the groups of a newcomer, but without files it has nothing to lose. */
     wish->is_proven = wish->is_proven && (wish->is_first || !s->facts->proof->is_newcomer);
     wish->is_revert = wish->is_proven && s->facts->proof->is_revert;

@@ -37,10 +37,31 @@ void other_dests_deinit(struct other_dests *o)
     tree_deinit(&o->sets);
 }
 
-bool service_has_tree(const struct service *s)
+static struct bytes top_of(const struct service_file *tree)
+{
+    return bytes_make(tree->dest, tree->dirs.from);
+}
+
+static bool is_new_tree(const struct service_file *f, const struct service *current)
+{
+    if (f->tree == NULL) {
+        return false;
+    }
+    for (size_t i = 0; current != NULL && i < current->n_files; i++) {
+        if (current->files[i].tree != NULL && bytes_eq(top_of(&current->files[i]), top_of(f))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool service_has_new_tree(const struct service *s, const struct service *current)
 {
     for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        if (f->tree != NULL) {
+        const bool is_same_tree = f > s->files && f->tree != NULL && f[-1].tree != NULL &&
+            strcmp(f->tree, f[-1].tree) == 0;
+
+        if (!is_same_tree && is_new_tree(f, current)) {
             return true;
         }
     }
@@ -80,15 +101,16 @@ static void walk_tree(const char *top, const struct other_dests *all, struct tre
     (void)fts_close(walk);
 }
 
-void extra_files_find(const struct change *c, struct other_dests *others, struct tree *ret)
+void extra_files_find(const struct change *c, const struct service *current,
+    struct other_dests *others, struct tree *ret)
 {
     _cleanup_tree_ struct tree tops = {0};
 
     for (size_t i = 0; i < c->paths.n_sets; i++) {
         const struct service_file *f = c->paths.sets[i];
 
-        if (f->tree != NULL) {
-            tree_add(&tops, (struct tree_entry){.key = bytes_make(f->dest, f->dirs.from)});
+        if (is_new_tree(f, current)) {
+            tree_add(&tops, (struct tree_entry){.key = top_of(f)});
         }
     }
     for (const struct change_file *f = c->files; f < c->files + c->n; f++) {

@@ -1,4 +1,5 @@
-/* Finds the files in the directories of a service's trees that no service manages. */
+/* Finds the files in the directories of a service's new trees that no service manages. Each later
+ * plan would list the same files of the package again. */
 #ifndef DECREE_AGENT_EXTRA_FILES_H
 #define DECREE_AGENT_EXTRA_FILES_H
 
@@ -13,8 +14,10 @@ struct other_dests {
 void other_dests_add(struct other_dests *o, const struct service *s, const struct service *other);
 void other_dests_deinit(struct other_dests *o);
 
-bool service_has_tree(const struct service *s);
+/* current: the host's definition of s, or NULL. */
+bool service_has_new_tree(const struct service *s, const struct service *current);
 /* Fills ret with the sorted paths. c has been compared; its files are added to `others`. Blocks. */
-void extra_files_find(const struct change *c, struct other_dests *others, struct tree *ret);
+void extra_files_find(const struct change *c, const struct service *current,
+    struct other_dests *others, struct tree *ret);
 
 #endif

@@ -9,6 +9,7 @@
 #include "plan_question.h"
 #include "service_command.h"
 #include "state_dir.h"
+#include "step_files.h"
 #include "tree.h"
 
 struct plan_service;
@@ -28,15 +29,20 @@ struct plan_service_env {
     bool repairs_drift; /* of all services */
     bool wants_diff;
     enum plan_sight sight;
-    bool is_new;          /* the definition is proposed too */
-    bool is_retried;      /* the host has failed the current version of it */
-    bool is_restart;      /* it only checks its present files */
-    bool sees_changes;    /* a changed key lies in its scopes */
-    bool is_retired;      /* it has no files any more */
+    bool is_new;       /* the definition is proposed too */
+    bool is_retried;   /* the host has failed the current version of it */
+    bool is_restart;   /* it only checks its present files */
+    bool sees_changes; /* a changed key lies in its scopes */
+    bool is_retired;   /* it has no files any more */
     bool has_new_commands;
     enum plan_setup setup;
+    bool is_prepared;           /* as in struct plan_canary */
     bool has_new_list;          /* of given-up files, which may give it work */
     struct wanted_paths *paths; /* borrowed, as the values are */
+    /* The changed files of the version, borrowed as the values are. NULL: it has no part in them.
+     */
+    struct step_files *step;
+    bool only_adds_to_step; /* it runs no check, and its line does not count */
     /* The keys with these reads that any current service ignores; sorted, and the caller's. */
     struct tree (*list_ignored)(void *data, const struct readset *reads);
     /* Called once, later. The line is borrowed; NULL if no file would change. */

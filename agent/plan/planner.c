@@ -4,6 +4,9 @@
  *            for a       the         service
  *            rollback    proposal    by service
  *
+ * A check must see the changed files of all services (step_files.h). So if a version may change
+ * several of them, a first pass over the services only gathers these files.
+ *
  * The plan of an apply also tests the health of the host meanwhile, and its proposal stays for the
  * call. The end of the plan ends each state. A failed request is repeated until then. */
 #include "planner.h"
@@ -16,6 +19,7 @@
 #include "plan_service.h"
 #include "scope.h"
 #include "seal.h"
+#include "service_facts.h"
 #include "signed_render.h"
 
 enum {
@@ -43,6 +47,8 @@ struct round {
     struct host_tests *tests;
     size_t n_tried;
     bool has_due_setup;
+    bool is_gathering; /* in the first pass */
+    struct step_files step;
     struct plan_answer_writer answer;
     struct tree diffs;
 };
@@ -93,6 +99,7 @@ static void end_round(struct planner *p)
     (void)host_tests_free(r->tests);
     json_decref(r->answer.lines);
     tree_deinit(&r->diffs);
+    step_files_deinit(&r->step);
     arena_deinit(&r->memory);
     *r = (struct round){0};
     p->env.on_idle(p->env.data);
@@ -178,7 +185,7 @@ static void on_tried(void *data, const struct plan_line *line, struct bytes diff
     struct planner *p = data;
 
     p->trying = NULL;
-    if (line != NULL) {
+    if (line != NULL && !p->round.is_gathering) {
         take_line(p, *line, diff);
     }
     if (p->round.state == PLANNER_TRYING) {
@@ -202,7 +209,8 @@ static bool sees_changes(const struct proposal *r, const struct service *s)
 /* A late host takes the next version as a whole, with the services of the version that it lacks. */
 static bool is_retried(const struct planner *p, const struct service *s)
 {
-    const struct service_entry *e = p->round.question.wants_control ? service_set_find(p->env.set, s->name) : NULL;
+    const struct service_entry *e =
+        p->round.question.wants_control ? service_set_find(p->env.set, s->name) : NULL;
 
     return e != NULL && service_set_awaits_version(e) != NULL;
 }
@@ -220,7 +228,8 @@ static bool is_restart(const struct plan_question *q)
     return q->restart[0] != '\0';
 }
 
-static void list_other_dests(const struct planner *p, const struct service *s, struct other_dests *ret)
+static void list_other_dests(
+    const struct planner *p, const struct service *s, struct other_dests *ret)
 {
     const struct proposal *x = p->round.proposal;
 
@@ -250,11 +259,27 @@ static struct tree list_ignored(void *data, const struct readset *reads)
     struct tree all = {0};
 
     service_set_for_each (e, p->env.set) {
-        _cleanup_tree_ struct tree keys = signed_render_ignored(e->feed->s, p->round.proposal->values, reads);
+        _cleanup_tree_ struct tree keys =
+            signed_render_ignored(e->feed->s, p->round.proposal->values, reads);
 
         tree_add_all(&all, &keys);
     }
     return all;
+}
+
+static bool wants_left_setup(const struct planner *p, const struct service *s)
+{
+    return p->round.question.runs_setups && setups_is_left(&p->env.set->setups, s);
+}
+
+static bool is_changed(const struct planner *p, const struct proposed_service *x)
+{
+    const bool is_put = !p->round.question.wants_control;
+
+    if (is_put && setups_is_left(&p->env.set->setups, x->s)) {
+        return false;
+    }
+    return x->is_new || is_retried(p, x->s) || sees_changes(p->round.proposal, x->s);
 }
 
 /* As runner_setup.c will decide in the turn. */
@@ -267,7 +292,7 @@ static bool is_setup_due(const struct planner *p, const struct proposed_service 
     if (x->is_retired || service_is_for_others(x->s) || !setups_lack(&set->setups, x->s)) {
         return false;
     }
-    if (!x->is_new && !is_retried(p, x->s) && !sees_changes(proposal, x->s)) {
+    if (!is_changed(p, x) && !wants_left_setup(p, x->s)) {
         return false;
     }
     if (x->s->when != NULL) {
@@ -302,56 +327,126 @@ static enum plan_setup setup_of(const struct planner *p, const struct proposed_s
     return is_setup_due(p, x) ? PLAN_SETUP_DUE : PLAN_SETUP_AWAITED;
 }
 
-/* Returns false if no service is left. */
-static bool try_next(struct planner *p, const char *host)
+static struct plan_service_env env_of(struct planner *p, const struct proposed_service *x)
 {
     struct round *r = &p->round;
     const struct plan_question *q = &r->question;
-    struct plan_service_env env = {.command = p->env.set->runners.command,
-        .dir = p->env.set->runners.dir,
+    const struct service_set *set = p->env.set;
+    const struct service_entry *e = service_set_find(set, x->s->name);
+    struct plan_service_env env = {.command = set->runners.command,
+        .dir = set->runners.dir,
         .values = r->proposal->values,
         .changed = &r->proposal->changed,
         .paths = r->proposal->paths,
         .question = q,
         .number = p->number,
-        .repairs_drift = p->env.set->runners.repairs_drift,
-        .wants_diff = strcmp(q->diff_host, host) == 0 && r->diffs.n < DIFFS_MAX,
+        .repairs_drift = set->runners.repairs_drift,
         .sight = sight_of(r->proposal),
+        .present = e != NULL ? e->feed->s : NULL,
+        .is_new = x->is_new,
+        .is_retired = x->is_retired,
+        .has_new_list = x->s->group != NULL && r->proposal->paths->digest != set->paths->digest,
+        .is_retried = is_retried(p, x->s),
+        .sees_changes = sees_changes(r->proposal, x->s),
+        .is_restart = is_restart(q),
+        .setup = setup_of(p, x),
+        .is_prepared = setups_is_prepared(&set->setups, x->s),
+        .step = service_is_tested_in_applies(x->s) ? &r->step : NULL,
+        .only_adds_to_step = r->is_gathering,
         .list_ignored = list_ignored,
         .done = on_tried,
         .data = p};
 
-    if (r->n_tried == 0) {
-        r->has_due_setup = !is_restart(q) && has_due_setup(p);
+    env.has_new_commands = x->is_new && service_set_has_new_commands(set, env.present, x->s);
+    if (env.setup == PLAN_SETUP_DUE && setups_is_left(&set->setups, x->s)) {
+        env.is_new = env.has_new_commands = true; /* as in the turn */
     }
+    return env;
+}
+
+static bool may_be_in_step(const struct plan_service_env *env)
+{
+    return env->step != NULL && (may_change(env) || env->question->repairs);
+}
+
+static bool needs_gathering(struct planner *p)
+{
+    const struct round *r = &p->round;
+    const struct plan_question *q = &r->question;
+    bool has_check = false;
+    size_t n = 0;
+
+    if (!q->wants_control || q->is_unchecked || is_restart(q)) {
+        return false;
+    }
+    for (size_t i = 0; i < r->proposal->n; i++) {
+        const struct proposed_service *x = &r->proposal->services[i];
+        const struct plan_service_env env = env_of(p, x);
+
+        if (may_be_in_step(&env)) {
+            n++;
+            has_check = has_check || (env.setup == PLAN_SETUP_NONE && service_has_check(x->s));
+        }
+    }
+    return n > 1 && has_check;
+}
+
+static bool needs_try(const struct plan_service_env *env, const struct service *s)
+{
+    if (env->only_adds_to_step) {
+        return may_be_in_step(env);
+    }
+    if (env->is_restart) {
+        return env->present == NULL || !env->present->is_off;
+    }
+    return may_change(env) || (env->question->wants_edits && s->group != NULL);
+}
+
+/* Returns false if the pass has no service left. */
+static bool try_next(struct planner *p, const char *host)
+{
+    struct round *r = &p->round;
+    const struct plan_question *q = &r->question;
+
     while (r->n_tried < r->proposal->n) {
         const struct proposed_service *x = &r->proposal->services[r->n_tried++];
-        const struct service_entry *e = service_set_find(p->env.set, x->s->name);
-        const bool may_be_edited = q->wants_edits && x->s->group != NULL;
+        struct plan_service_env env = env_of(p, x);
 
-        env.present = e != NULL ? e->feed->s : NULL;
-        env.is_new = x->is_new;
-        env.is_retired = x->is_retired;
-        env.has_new_commands = x->is_new && service_set_has_new_commands(p->env.set, env.present, x->s);
-        env.has_new_list = x->s->group != NULL && env.paths->digest != p->env.set->paths->digest;
-        env.is_retried = is_retried(p, x->s);
-        env.sees_changes = sees_changes(r->proposal, x->s);
-        env.is_restart = is_restart(q);
-        env.setup = setup_of(p, x);
-        if (env.is_restart && env.present != NULL && env.present->is_off) {
+        if (!needs_try(&env, x->s)) {
             continue;
         }
-        if (may_change(&env) || env.is_restart || may_be_edited) {
-            env.finds_extras = (may_be_edited || e == NULL) && service_has_tree(x->s);
-            if (env.finds_extras) {
-                list_other_dests(p, x->s, &env.others);
-            }
-            p->n_refs++;
-            p->trying = plan_service_start(&env, x->s);
-            return true;
+        if (!r->is_gathering) {
+            env.wants_diff = strcmp(q->diff_host, host) == 0 && r->diffs.n < DIFFS_MAX;
+            env.finds_extras = service_has_new_tree(x->s, env.present);
         }
+        if (env.finds_extras) {
+            list_other_dests(p, x->s, &env.others);
+        }
+        p->n_refs++;
+        p->trying = plan_service_start(&env, x->s);
+        return true;
     }
     return false;
+}
+
+/* Returns false if no service is left. */
+static bool go_on_trying(struct planner *p, const char *host)
+{
+    struct round *r = &p->round;
+
+    if (r->n_tried == 0) {
+        r->has_due_setup = !is_restart(&r->question) && has_due_setup(p);
+        r->is_gathering = needs_gathering(p);
+    }
+    if (try_next(p, host)) {
+        return true;
+    }
+    if (!r->is_gathering) {
+        return false;
+    }
+    r->is_gathering = false;
+    r->n_tried = 0;
+    return try_next(p, host);
 }
 
 /* ---- the answer ---- */
@@ -406,7 +501,8 @@ static void on_progress_timer(uv_timer_t *timer)
 {
     struct planner *p = timer->data;
     const char *host = reporter_held_name(p->env.reporter);
-    _cleanup_free_ char *text = plan_answer_format_working(p->number, p->round.state == PLANNER_WAITING);
+    _cleanup_free_ char *text =
+        plan_answer_format_working(p->number, p->round.state == PLANNER_WAITING);
 
     if (host != NULL && p->round.state != PLANNER_ANSWERING && !answer_is_under_way(&p->sender)) {
         answer_send(&p->sender, (struct answer){.host = host, .text = text});
@@ -445,7 +541,7 @@ static bool is_asked(void *data, const struct service *s, bool is_new)
     if (is_restart(q)) {
         return s->group != NULL && strcmp(s->name, q->restart) == 0 && is_in_named_group(p, q);
     }
-    if (is_new || is_retried(p, s)) {
+    if (is_new || is_retried(p, s) || wants_left_setup(p, s)) {
         return true;
     }
     return (s->group != NULL && q->wants_edits) || has_asked_scope(q, s);
@@ -513,7 +609,7 @@ static void step_trying(struct planner *p, const char *host)
 {
     const enum health_state health = host_tests_step(p->round.tests);
 
-    if (p->trying != NULL || try_next(p, host)) {
+    if (p->trying != NULL || go_on_trying(p, host)) {
         return;
     }
     /* "working" must not overtake the answer. */
@@ -553,8 +649,8 @@ static void begin_round(struct planner *p)
     r->question = plan_question_parse(&r->memory, strbuf_bytes(&open->value), open->mod_revision);
     r->plan_lease = open->lease;
     if (r->question.wants_progress) {
-        (void)uv_timer_start(
-            &p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS, r->question.is_patient ? PLAN_PATIENT_PROGRESS_MS : PLAN_PROGRESS_MS);
+        (void)uv_timer_start(&p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS,
+            r->question.is_patient ? PLAN_PATIENT_PROGRESS_MS : PLAN_PROGRESS_MS);
     } else {
         (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
     }

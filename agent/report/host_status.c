@@ -208,6 +208,20 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     host_record_add(w, &line, &e->memo);
 }
 
+static struct str_list list_left_setups(const struct service_set *set)
+{
+    struct str_list names = {0};
+
+    service_set_for_each (e, set) {
+        const bool is_gone = e->is_leaving || e->is_retiring || e->is_dropped || e->feed->s->is_off;
+
+        if (!is_gone && !e->feed->is_held && setups_is_left(&set->setups, e->feed->s)) {
+            str_list_put(&names, e->name);
+        }
+    }
+    return names;
+}
+
 /* The user of a host without a token, the caller's; or NULL. */
 static char *user_of(const struct agent_options *o)
 {
@@ -258,6 +272,7 @@ char *host_status_describe(
     _cleanup_free_ char *log = setup->exists
         ? xasprintf("%s/%s" SETUP_LOG_SUFFIX, set->setups.directory, setup->service)
         : NULL;
+    _cleanup_str_list_ struct str_list left = list_left_setups(set);
     bool lacks_rights = false, has_failed = false;
 
     for (size_t i = 0; i < set->n_faults; i++) {
@@ -297,5 +312,6 @@ char *host_status_describe(
             .has_failed_version = has_failed,
             .pause = pause->order,
             .is_pausing = pause->is_pausing,
-            .setup = {setup->service, log, setup->since_ms, setup->group}});
+            .setup = {setup->service, log, setup->since_ms, setup->group},
+            .left_setups = {(char *const *)left.items, left.n}});
 }

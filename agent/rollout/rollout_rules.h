@@ -69,6 +69,7 @@ struct rollout_wish {
     bool is_first;          /* the service has no files, and no values to make them from */
     bool is_owed;           /* the service has not taken its present files */
     bool is_shrunk;         /* it needs the operator's consent, unless it is covered */
+    bool is_tested_version; /* canaries have taken the service, perhaps in other groups */
     bool is_proven;         /* by the canaries of its version */
     bool is_revert;         /* of a proven version: failing hosts go at once */
     int64_t defined_at;     /* from the store: an earlier proof of new templates has ended; or 0 */

@@ -203,6 +203,13 @@ static void refuse(struct rollout_step *s, const struct rollout_host *h)
     r->reason = h->verdict.reason;
 }
 
+/* The service works on other hosts, and this host has never had it. So a failure probably lies with
+ * this host, and must not keep the files from the next new host. */
+static bool is_new_host(const struct rollout_record *r, const struct rollout_host *h)
+{
+    return h->kept == NULL && (r->accepted.revision != 0 || h->wish.is_tested_version);
+}
+
 void verdicts_tell(struct rollout_step *s, const struct rollout_host *h)
 {
     const struct rollout_record *r = &s->record;
@@ -215,10 +222,11 @@ void verdicts_tell(struct rollout_step *s, const struct rollout_host *h)
     /* The group has gone on in spite of this host. */
     bool is_overruled =
         h->has_refused || (r->order == ROLLOUT_RESUMED && strcmp(r->host.text, h->name.text) == 0);
+    bool may_hold = !is_new_host(r, h) && (is_canary || (is_free && !is_overruled));
 
     if (h->verdict.outcome == ROLLOUT_TAKEN && (is_canary || is_news)) {
         accept(s, h, c, !c->is_vague);
-    } else if (h->verdict.outcome == ROLLOUT_REFUSED && (is_canary || (is_free && !is_overruled))) {
+    } else if (h->verdict.outcome == ROLLOUT_REFUSED && may_hold) {
         refuse(s, h);
     }
     verdicts_pass(s, h);

@@ -114,6 +114,10 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     if ((notices & NOTICE_CANCEL) == 0) {
         return false;
     }
+    if (r->awaits_step) {
+        r->awaits_step = false;
+        return true;
+    }
     return r->cycle.attempt.state == ATTEMPT_DRAINING || instance_check_cancel(&r->instance);
 }
 
@@ -134,7 +138,7 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
     case WORK_CHECK:
     case WORK_CHECK_LATE:
         r->signs.verify.output_fd = -1;
-        return runner_check(r, a, ret);
+        return runner_check(r, ret);
     case WORK_CONTROL:
         check_run_control(&r->checks);
         break;

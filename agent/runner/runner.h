@@ -13,6 +13,7 @@
 #include "service_command.h"
 #include "service_render.h"
 #include "setups.h"
+#include "step_files.h"
 #include "unit_journal.h"
 
 struct runner;
@@ -38,6 +39,10 @@ struct runner_env {
     void (*preview)(void *data, const struct rendered *rendered);
     /* While it returns true, a reload waits a moment for runner_go_on. */
     bool (*others_write)(void *data);
+    /* While it returns true, the checks of a version wait for runner_check_step. */
+    bool (*others_stage)(void *data);
+    void (*list_step)(
+        void *data, struct step_files *ret);             /* by runner_add_to_step, for the others */
     const struct finding *(*awaits_version)(void *data); /* as in struct cycle_facts */
     struct wanted_paths *(*wanted_paths)(void *data);    /* borrowed; as in struct path_view */
     bool (*has_due_setup)(void *data, enum setup_circle circle); /* by runner_has_due_setup */
@@ -47,6 +52,7 @@ struct runner_env {
     /* The cycle has had an event. has_written: cycle_is_writing has ended. */
     void (*on_step)(void *data, bool has_written);
     void (*on_status)(void *data);
+    void (*on_kept)(void *data); /* its current files stay for good */
     /* A file of a tree or of a set, whose directory may be new. */
     void (*on_file)(void *data, const char *dest);
     void (*on_unit)(void *data, const char *unit); /* its crashes concern the service */
@@ -91,6 +97,15 @@ void runner_retire(struct runner *r);
 bool runner_yield(struct runner *r);
 /* `decree why` shows no earlier line of its journal. since_ms: since 1970. */
 void runner_skip_journal(struct runner *r, uint64_t since_ms);
+
+/* ---- the step of a turn (step_files.h) ---- */
+
+/* Whether it takes a version, and has yet to find its changed files. */
+bool runner_is_staging(const struct runner *r);
+/* Adds the files of a version that wait for the swap. They are valid until the loop runs. */
+void runner_add_to_step(const struct runner *r, struct step_files *step);
+/* All services have found their changed files. */
+void runner_check_step(struct runner *r);
 
 /* ---- its setup ---- */
 

@@ -1,5 +1,8 @@
 /* Runs the checks of a change: in a trial if the host allows that, and else around the swap. After
- * a failure, the sieve looks for new instances of the catalog that are to blame. */
+ * a failure, the sieve looks for new instances of the catalog that are to blame.
+ *
+ * In a turn, the trial also has the files of the version's other services. So no check begins
+ * before each of them has found its changed files, and none swaps before all checks have ended. */
 #include "change_swap.h"
 #include "log.h"
 #include "runner_impl.h"
@@ -96,24 +99,81 @@ static void on_checks(struct check_run *run)
     }
 }
 
-bool runner_check(struct runner *r, const struct cycle_action *a, struct cycle_event *ret)
+/* ---- the step ---- */
+
+bool runner_is_staging(const struct runner *r)
+{
+    if (!r->terms.is_new_version || cycle_is_halted(&r->cycle)) {
+        return false;
+    }
+    return r->cycle.state <= CYCLE_STAGING;
+}
+
+void runner_add_to_step(const struct runner *r, struct step_files *step)
+{
+    const struct cycle *c = &r->cycle;
+
+    if (r->terms.is_new_version && c->state == CYCLE_ATTEMPTING &&
+        c->attempt.state <= ATTEMPT_READY) {
+        step_files_add(step, &r->job.change);
+    }
+}
+
+static void list_step(struct check_run *run, struct step_files *ret)
+{
+    struct runner *r = container_of(run, struct runner, checks);
+
+    if (r->terms.is_new_version) {
+        r->env->list_step(r->data, ret);
+    }
+}
+
+/* A service without changed files runs a new check too. It needs a trial only for the step. */
+static enum check_place place_of_checks(struct runner *r)
+{
+    _cleanup_(step_files_deinit) struct step_files others = {0};
+
+    if (r->cycle.attempt.files != FILES_PRESENT) {
+        return CHECK_LIVE;
+    }
+    if (r->cycle.attempt.staged.as != STAGED_SAME) {
+        return CHECK_IN_TRIAL;
+    }
+    list_step(&r->checks, &others);
+    return others.n > 0 ? CHECK_IN_TRIAL : CHECK_LIVE;
+}
+
+bool runner_check(struct runner *r, struct cycle_event *ret)
 {
     const bool has_had_files = r->job.change.record.revision != 0;
 
+    r->awaits_step = r->terms.is_new_version && r->env->others_stage(r->data);
+    if (r->awaits_step) {
+        return false;
+    }
     r->checks.is_known = has_had_files && check_is_known(r->s, r->installed);
-    if (check_run_start(&r->checks, a->work == WORK_CHECK ? CHECK_IN_TRIAL : CHECK_LIVE)) {
+    if (check_run_start(&r->checks, place_of_checks(r))) {
         return false;
     }
     *ret = checks_event(r, true);
     return true;
 }
 
+void runner_check_step(struct runner *r)
+{
+    struct cycle_event e;
+
+    if (r->awaits_step && runner_check(r, &e)) {
+        runner_take(r, e);
+    }
+}
+
 void runner_init_checks(struct runner *r)
 {
     const struct runner_env *env = r->env;
 
-    r->checks =
-        (struct check_run){env->command, &r->job.change, &r->renderer.files, .done = on_checks};
+    r->checks = (struct check_run){env->command, &r->job.change, &r->renderer.files,
+        .done = on_checks, .list_step = list_step};
     r->sieve = (struct instance_sieve){.checks.command = env->command,
         .renderer = &r->renderer,
         .dir = env->dir,

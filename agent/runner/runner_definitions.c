@@ -179,6 +179,7 @@ void runner_note_stored(struct runner *r, unsigned notices)
     }
     if ((notices & (NOTICE_KEEP | NOTICE_CURRENT)) != 0) {
         service_replace(&r->installed, r->s);
+        r->env->on_kept(r->data);
     }
     if ((notices & NOTICE_CURRENT) != 0) {
         shrink_guard_end(&r->shrink);

@@ -58,6 +58,13 @@ struct runner_setup {
     unsigned run;    /* as from setups_begin */
 };
 
+/* Of the running reloads. All is owned. */
+struct runner_restarts {
+    struct command *commands;
+    size_t n;
+    struct str_list units;
+};
+
 struct runner_updates {
     struct proxy_update job;
     struct update_counts counts;
@@ -125,6 +132,7 @@ struct runner {
     /* runner_checks.c */
     struct check_run checks;
     struct instance_sieve sieve;
+    bool awaits_step; /* its checks wait until the other services have found their files */
 
     /* runner_commands.c */
     struct service_command command;
@@ -140,6 +148,9 @@ struct runner {
     struct key_memory *hook; /* owned; NULL unless the hook of `keys` runs */
     struct reload_evidence evidence;
     struct runner_updates updates;
+
+    /* runner_restarts.c */
+    struct runner_restarts restarts;
 
     /* runner_units.c */
     struct runner_units units;
@@ -216,7 +227,7 @@ void runner_start_job(struct runner *r, const struct cycle_action *a);
 /* ---- runner_checks.c ---- */
 
 void runner_init_checks(struct runner *r);
-bool runner_check(struct runner *r, const struct cycle_action *a, struct cycle_event *ret);
+bool runner_check(struct runner *r, struct cycle_event *ret);
 
 /* ---- runner_commands.c ---- */
 
@@ -241,6 +252,12 @@ void runner_deinit_pages(struct runner *r);
 bool runner_start_reload(struct runner *r, const struct cycle_action *a);
 void runner_clear_evidence(struct runner *r);
 void runner_deinit_reloads(struct runner *r);
+
+/* ---- runner_restarts.c ---- */
+
+/* After the reloads are chosen, and before the steps for units. */
+void runner_add_restarts(struct runner *r);
+void runner_deinit_restarts(struct runner *r);
 
 /* ---- runner_units.c ---- */
 

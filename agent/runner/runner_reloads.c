@@ -342,6 +342,7 @@ static void choose_reloads(struct runner *r, const struct cycle_action *a)
 bool runner_start_reload(struct runner *r, const struct cycle_action *a)
 {
     choose_reloads(r, a);
+    runner_add_restarts(r);
     runner_add_unit_steps(r);
     if (!r->terms.policy.is_live_only) { /* else the turn still needs the evidence of its version */
         runner_clear_evidence(r);
@@ -374,6 +375,7 @@ void runner_deinit_reloads(struct runner *r)
     r->hook = key_memory_leave(r->hook);
     runner_clear_evidence(r);
     reloads_deinit(&r->reloads);
+    runner_deinit_restarts(r);
     proxy_update_deinit(&r->updates.job);
     free(r->updates.why_reloaded);
 }

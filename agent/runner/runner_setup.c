@@ -5,7 +5,11 @@
  * And one service may install the program of another. So new definitions wait for all setups of
  * their version, which run in the order of their services' names. Other rounds wait for nothing.
  *
- * A late host only compares its files, and runs the setups in its turn. */
+ * A late host only compares its files, and runs the setups in its turn.
+ *
+ * A rollback runs no setup, since somebody is waiting for the files. The setup is then *left*: the
+ * host has the service's files, and has last started another text. A failed apply leaves it too. A
+ * left setup runs only with a version, and never for a put or a start of the agent. */
 #include "runner_impl.h"
 
 /* ---- whether a setup concerns the round ---- */
@@ -13,19 +17,15 @@
 static bool is_rollback(const struct runner *r)
 {
     if (runner_has_terms(r)) {
-        return r->terms.rollback != ROLLBACK_NONE;
+        return r->terms.leaves_setups;
     }
     return host_site_reverted_at(site_follower_site(r->env->feeds->site), r->s) != 0;
 }
 
-/* A rollback has brought this text without running it. The service's next version runs it. */
-static bool has_installed_text(const struct runner *r)
+/* Without a turn, a version shows only by another definition. */
+static bool takes_version(const struct runner *r)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
-    const char *path = service_file_for(r->s, PURPOSE_SETUP)->dest;
-
-    return file_read(path, SETUP_SCRIPT_MAX, &text, NULL) == 0 &&
-        bytes_eq(strbuf_bytes(&text), service_setup(r->s));
+    return runner_has_terms(r) || (r->installed != NULL && !service_equal(r->installed, r->s));
 }
 
 static bool skips_setups(const struct runner *r)
@@ -44,7 +44,7 @@ static bool needs_own_setup(const struct runner *r)
     if (!setups_lack(r->env->setups, r->s) || skips_setups(r)) {
         return false;
     }
-    return (runner_has_terms(r) && !r->terms.repairs) || !has_installed_text(r);
+    return takes_version(r) || !setups_is_left(r->env->setups, r->s);
 }
 
 static bool needs_other_setups(const struct runner *r)
@@ -70,9 +70,13 @@ static bool must_wait(struct runner *r)
 {
     struct runner_setup *x = &r->setup;
 
-    x->state = needs_own_setup(r) ? SETUP_DUE : SETUP_SETTLED;
-    if (x->state == SETUP_SETTLED) {
+    setups_inherit(r->env->setups, r->s);
+    if (!needs_own_setup(r)) {
+        x->state = SETUP_SETTLED;
         return needs_other_setups(r);
+    }
+    if (x->state != SETUP_FAILED) { /* no service waits for a repetition */
+        x->state = SETUP_DUE;
     }
     if (!r->env->has_due_setup(r->data, SETUPS_BEFORE)) {
         x->run = setups_begin(r->env->setups, r->s);
@@ -171,7 +175,10 @@ bool runner_has_due_setup(const struct runner *r)
     if (r->setup.state != SETUP_DUE || feed_trouble(&r->feed) != NULL) {
         return false;
     }
-    return is_late(r) || r->next != NULL || !cycle_is_at_rest(&r->cycle);
+    if (r->next != NULL || r->cycle.status.whole.state == SERVICE_WAITING) {
+        return true; /* its round has yet to begin */
+    }
+    return is_late(r) || !cycle_is_at_rest(&r->cycle);
 }
 
 bool runner_has_setup(const struct runner *r)

@@ -211,10 +211,36 @@ static bool others_write(void *data)
     return false;
 }
 
+static bool others_stage(void *data)
+{
+    service_set_for_each_with_guests (e, ((const struct service_entry *)data)->set) {
+        if (runner_is_staging(e->runner)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void list_step(void *data, struct step_files *ret)
+{
+    const struct service_entry *own = data;
+
+    service_set_for_each_with_guests (e, own->set) {
+        if (e != own) {
+            runner_add_to_step(e->runner, ret);
+        }
+    }
+}
+
 static void on_step(void *data, bool has_written)
 {
     const struct service_entry *own = data;
 
+    if (own->feed->is_held && !others_stage(data)) {
+        service_set_for_each_with_guests (e, own->set) {
+            runner_check_step(e->runner);
+        }
+    }
     if (has_written && may_share_program(own)) {
         service_set_for_each_with_guests (e, own->set) {
             runner_go_on(e->runner);
@@ -635,6 +661,8 @@ void service_set_init(struct service_set *set)
     list_init(&set->entries);
     env->preview = o->preview != PREVIEW_NONE ? preview : NULL;
     env->others_write = others_write;
+    env->others_stage = others_stage;
+    env->list_step = list_step;
     env->awaits_version = awaits_version;
     env->wanted_paths = wanted_paths;
     env->announced = announced;

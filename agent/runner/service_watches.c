@@ -1,6 +1,8 @@
 #include "service_watches.h"
 
+#include "record_store.h"
 #include "service_facts.h"
+#include "setup_record.h"
 
 /* ---- setups ---- */
 
@@ -39,6 +41,44 @@ static bool has_setups(void *data)
         }
     }
     return false;
+}
+
+static bool awaits_first_files_for(const struct service_entry *e, const char *unit)
+{
+    _cleanup_str_list_ struct str_list units = service_units(e->feed->s, UNIT_GETS_JOB);
+    _cleanup_record_set_ struct record_set record = {0};
+
+    if (e->is_leaving || e->feed->s->is_off || !str_list_has(&units, unit)) {
+        return false;
+    }
+    record = record_store_service(e->set->runners.dir, e->name);
+    return setups_awaits_first_files(&record);
+}
+
+static bool lacks_first_files(const struct service_set *set, const char *unit)
+{
+    service_set_for_each_with_guests (e, set) {
+        if (awaits_first_files_for(e, unit)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Once a started unit has the files of all its services, a later service must not restart it. */
+static void on_kept(void *data)
+{
+    const struct service_entry *own = data;
+    const char *directory = own->set->setups.directory;
+    _cleanup_str_list_ struct str_list units = service_units(own->feed->s, UNIT_GETS_JOB);
+
+    for (size_t i = 0; i < units.n; i++) {
+        const char *unit = units.items[i];
+
+        if (setup_record_has_unit(directory, unit) && !lacks_first_files(own->set, unit)) {
+            setup_record_remove_unit(directory, unit);
+        }
+    }
 }
 
 static bool on_setups_tick(struct setups *all)
@@ -159,6 +199,7 @@ void service_watches_start(struct service_set *set)
 
     env->has_due_setup = has_due_setup;
     env->has_setups = has_setups;
+    env->on_kept = on_kept;
     env->on_file = service_watches_add_file;
     env->on_unit = on_unit;
     init_setups(set);

@@ -104,6 +104,7 @@ static struct runner_terms terms_of_version(struct held_service *x)
         .is_retired = x->version.is_retired,
         .paths = x->version.paths,
         .rollback = x->version.rollback,
+        .leaves_setups = x->version.leaves_setups,
         .had_instance = x->machine.instance == BASELINE_PASSES};
 }
 
@@ -125,6 +126,15 @@ static void start(struct held_service *x, struct runner_terms terms, enum cycle_
     tell(x, kind);
 }
 
+/* Such a setup counts as a changed command, so a reload and a verify follow it. */
+static bool runs_left_setup(const struct held_service *x)
+{
+    if (x->version.leaves_setups || x->version.is_retired) {
+        return false;
+    }
+    return setups_is_left(&x->entry->set->setups, x->version.s);
+}
+
 static void install(struct held_service *x, const struct host_call *call)
 {
     const struct service *previous = previous_of(x);
@@ -139,6 +149,9 @@ static void install(struct held_service *x, const struct host_call *call)
         terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);
         terms.has_new_commands = service_set_has_new_commands(x->entry->set, previous, terms.s);
         terms.has_new_check = previous != NULL && !service_checks_alike(previous, terms.s);
+    }
+    if (runs_left_setup(x)) {
+        terms.is_proposed = terms.has_new_commands = true;
     }
     start(x, terms, EVENT_WAKE);
 }
@@ -275,6 +288,7 @@ void held_service_set_version(struct held_service *x, const struct service_versi
     runner_expect_setup(x->entry->runner, version->is_retired ? NULL : version->s);
     x->version.is_retired = version->is_retired;
     x->version.rollback = version->rollback;
+    x->version.leaves_setups = version->leaves_setups;
     wanted_paths_replace(&x->version.paths, version->paths);
 }
 

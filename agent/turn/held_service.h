@@ -12,6 +12,7 @@ struct service_version {
     bool is_retired;            /* the version lacks the service, and gives files up */
     struct wanted_paths *paths; /* or NULL */
     enum rollback_kind rollback;
+    bool leaves_setups; /* as in struct runner_terms */
 };
 
 /* The same for all services of a turn. */

@@ -214,7 +214,9 @@ void late_host_begin(struct late_host *l, struct holds *holds)
             &(struct service_version){.s = x->version.s,
                 .values = values,
                 .paths = e->set->paths,
-                .rollback = rollback_kind_of(l->call.is_revert, l->call.is_forced)});
+                .rollback = rollback_kind_of(l->call.is_revert, l->call.is_forced),
+                /* Nobody waits for a late host, but a forced rollback makes all hosts late. */
+                .leaves_setups = l->call.is_revert && l->call.is_forced});
     }
     hold_removed_services(l, holds);
     l->revision = l->takes_puts ? l->seen_revision : l->version_revision;

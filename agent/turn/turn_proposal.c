@@ -30,8 +30,9 @@ static int64_t hold_service(struct holds *h, const struct proposal *p,
 
         inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));
     }
-    held_service_set_version(
-        x, &(struct service_version){y->s, values, y->is_retired, p->paths, rollback});
+    held_service_set_version(x,
+        &(struct service_version){y->s, values, y->is_retired, p->paths, rollback,
+            .leaves_setups = rollback != ROLLBACK_NONE});
     return values != NULL && x->left == NULL ? put_revision_of(x, p->revision) : 0;
 }
 

@@ -106,6 +106,7 @@ static void add_service(struct apply *a, struct apply_host *h, const struct plan
     if (facts->order[0] != '\0' && is_earlier) {
         c->order = facts->order;
     }
+    c->is_prepared = c->is_prepared || facts->is_prepared;
     h->restarts = h->restarts || facts->restarts;
     h->runs_setup = h->runs_setup || line->setup == PLAN_SETUP_DUE;
     h->drain_ms = MAX(h->drain_ms, (uint64_t)MIN(facts->drain_ms, (int64_t)SETTLE_MS_MAX));

@@ -104,6 +104,9 @@ static bool is_asked(const struct apply *a, const char *host, struct texts group
         if (wants_edits(a) || (a->retries && texts_have(a->store.reach.failed, host))) {
             return true;
         }
+        if (a->runs_setups && record->head.left_setups.n > 0) {
+            return true;
+        }
     }
     for (size_t i = 0; i < groups.n; i++) {
         const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
@@ -180,6 +183,7 @@ static struct plan_question question_of(struct apply *a)
         .groups = propose_groups(a),
         .wants_edits = wants_edits(a),
         .retries = a->retries,
+        .runs_setups = a->runs_setups,
         .diff_host = o->skips_checks ? NULL : o->diff_host,
         .marks = strbuf_cstr(&a->change.marks),
         .wants_control = true,

@@ -11,7 +11,8 @@
 #include "apply_state.h"
 #include "outcomes.h"
 
-/* An unchanged site is applied again for edited files, and for hosts that have failed it. */
+/* An unchanged site is applied again for edited files, for hosts that have failed it, and for
+ * setups that were left for later. */
 static void find_work_on_hosts(struct apply *a)
 {
     const struct apply_options *o = &a->options;
@@ -25,6 +26,11 @@ static void find_work_on_hosts(struct apply *a)
     if (a->retries) {
         a->result.is_changed = true;
         apply_say(a, "The site is unchanged. The hosts that have failed it try again.\n");
+    }
+    a->runs_setups = !o->writes_first && !a->policy.goes_back && apply_has_left_setups(a);
+    if (a->runs_setups) {
+        a->result.is_changed = true;
+        apply_say(a, "The site is unchanged. The hosts run the setups that were left for later.\n");
     }
 }
 

@@ -66,6 +66,82 @@ static void name_lasting_setups(struct apply *a)
         a->result.setups);
 }
 
+bool apply_has_left_setups(const struct apply *a)
+{
+    for (size_t i = 0; i < a->store.fleet.n; i++) {
+        const struct host_record *host = a->store.fleet.hosts[i];
+
+        if (host->is_alive && !host->head.pause.is_set && host->head.left_setups.n > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_line(const struct plan_host *h, const char *service)
+{
+    for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {
+        const struct plan_line *line = &h->answer.lines[i];
+
+        if (strcmp(line->service, service) == 0 && line->canary.group != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A version that changes the service runs its setup, or removes the need for it. */
+static void name_left_setups(struct apply *a)
+{
+    json_auto_t *left = json_object();
+
+    for (size_t i = 0; i < a->store.fleet.n; i++) {
+        const struct host_head *host = &a->store.fleet.hosts[i]->head;
+
+        for (size_t k = 0; k < host->left_setups.n; k++) {
+            if (!has_line(plan_answers_find(&a->answers, host->name), host->left_setups.items[k])) {
+                add_host(left, host->left_setups.items[k], host->name);
+            }
+        }
+    }
+    say(a, "setup", left, LEFT_SETUP_TEXT, a->result.setups);
+}
+
+static const char *find_late_file(const struct apply *a, const struct plan_host *h)
+{
+    const struct texts groups = snapshot_groups_of(&a->store, h->name);
+    const char *dest = NULL;
+
+    for (size_t i = 0; i < groups.n && dest == NULL; i++) {
+        dest =
+            site_group_dest_below(site_find_group(&a->change.site, groups.items[i]), "/etc/apt/");
+    }
+    return dest;
+}
+
+/* Such a file may be on the current hosts already, but never on a new host. */
+static void note_late_file(struct apply *a)
+{
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        json_auto_t *due = json_object();
+        _cleanup_free_ char *text = NULL, *escaped = NULL;
+        const char *dest;
+
+        add_lines(due, h, PLAN_SETUP_DUE);
+        dest = json_object_size(due) > 0 ? find_late_file(a, h) : NULL;
+        if (dest == NULL) {
+            continue;
+        }
+        escaped = text_escaped(bytes_str(dest));
+        text = xasprintf("%s comes too late for a setup, since a host runs its setups before it "
+                         "gets any file. Let the setup write a repository or a pin",
+            escaped);
+        apply_say(a, "note: %s\n", text);
+        say(a, NULL, due, text, a->result.unproven);
+        return;
+    }
+}
+
 void apply_preview_setups(struct apply *a)
 {
     json_auto_t *due = json_object(), *waiting = json_object();
@@ -79,7 +155,10 @@ void apply_preview_setups(struct apply *a)
         a->result.unproven);
     say(a, "untested", waiting, "its checks wait for the setup of another service",
         a->result.unproven);
-    if (a->policy.goes_back && site_has_setups(&a->store.last)) {
+    note_late_file(a);
+    if (!a->policy.goes_back) {
+        name_left_setups(a);
+    } else if (site_has_setups(&a->store.last)) {
         name_lasting_setups(a);
     }
 }

@@ -4,6 +4,8 @@
 
 #include "apply_state.h"
 
+/* Whether a host that can take a version has a setup that was left for later. */
+bool apply_has_left_setups(const struct apply *a);
 /* After the plan: the due setups, the checks waiting for them, and the setups left by a rollback.
  */
 void apply_preview_setups(struct apply *a);

@@ -76,6 +76,7 @@ struct apply {
     struct cluster_troubles troubles;
     bool is_confirmed; /* a person has agreed to this very target */
     bool retries;      /* the site is unchanged, and its failed hosts try again */
+    bool runs_setups;  /* the site is unchanged, and hosts run the setups that were left */
     bool is_for_edits; /* the target equals the current version, as after --repair */
 
     /* On the hosts. */

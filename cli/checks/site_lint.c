@@ -576,6 +576,34 @@ static void note_unverified_proxy(struct lint *l, const struct service_file *f)
     }
 }
 
+/* YAML needs such quotes. They get only a note, since a here-document may have such a line. */
+static bool is_quoted_command(struct bytes line)
+{
+    const bool has_quotes = line.len > 2 && strchr("\"'", line.data[0]) != NULL;
+    const struct bytes rest = has_quotes ? bytes_skip(line, 1) : line;
+
+    if (!has_quotes || bytes_find(rest, bytes_make(line.data, 1), 0) != rest.len - 1) {
+        return false;
+    }
+    return bytes_find(rest, BYTES_LITERAL(" "), 0) < rest.len;
+}
+
+static void note_quoted_setup(struct lint *l, const struct service_file *f)
+{
+    struct bytes script = f->purpose == PURPOSE_SETUP ? service_setup(l->s) : (struct bytes){0};
+
+    while (script.len > 0) {
+        const struct bytes line = bytes_cut(&script, '\n');
+
+        if (is_quoted_command(line)) {
+            warn(l, (struct template_place){l->conf, (unsigned)f->line},
+                "setup = %.*s: quotes make the whole command the name of a program; remove the "
+                "quotes",
+                (int)line.len, (const char *)line.data);
+        }
+    }
+}
+
 static const char *why_unfit_for_url(const struct lint *l, struct bytes key)
 {
     if (secret_is_marked(strbuf_bytes(&l->site->marks), key)) {
@@ -639,6 +667,7 @@ void site_lint(struct site *s)
     }
     l = (struct lint){.site = s, .lines = json_object()};
     visit_files(&l, note_unverified_proxy);
+    visit_files(&l, note_quoted_setup);
     finish(&l, &s->notes);
     site_note_free_text(s);
 }

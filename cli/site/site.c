@@ -165,6 +165,20 @@ struct bytes site_group_setup(const struct site_group *g, const char *service)
     return (struct bytes){0};
 }
 
+const char *site_group_dest_below(const struct site_group *g, const char *directory)
+{
+    const json_t *unused;
+    const char *dest;
+
+    json_object_foreach(g != NULL ? g->dests : NULL, dest, unused)
+    {
+        if (bytes_starts_with(bytes_str(dest), bytes_str(directory))) {
+            return dest;
+        }
+    }
+    return NULL;
+}
+
 bool site_has_setups(const struct site *s)
 {
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {

@@ -149,6 +149,8 @@ const char *site_first_order(const struct site *s);
 bool site_group_can_restart(const struct site_group *g, const char *service);
 /* The script of the service; or no bytes. g may be NULL. */
 struct bytes site_group_setup(const struct site_group *g, const char *service);
+/* The first dest of the group that begins with the directory, or NULL. g may be NULL. */
+const char *site_group_dest_below(const struct site_group *g, const char *directory);
 bool site_has_setups(const struct site *s);
 /* The units in this command; the caller's. */
 struct str_list site_group_restarted_units(const struct site_group *g, const char *service);

@@ -95,7 +95,7 @@ static void print_updates(const struct service_line *s)
     }
 }
 
-static void print_service(const struct service_line *s, const json_t *files)
+static void print_service(const struct shown_host *h, const struct service_line *s)
 {
     (void)putchar('\n');
     print_field("service",
@@ -104,7 +104,10 @@ static void print_service(const struct service_line *s, const json_t *files)
     print_field("state", xstrdup(s->is_behind ? "behind" : s->state_name));
     print_field("since", time_of(s->since_ms));
     print_field("reason", reason_sentence(&s->reason, NULL));
-    print_field("files", files_of(s, files));
+    if (texts_have(h->record->head.left_setups, s->name)) {
+        print_field("setup", xstrdup(LEFT_SETUP_TEXT));
+    }
+    print_field("files", files_of(s, h->files));
     print_field("changed", time_of(s->file_changed_ms));
     print_field("reloaded", time_of(s->reloaded_ms));
     print_updates(s);
@@ -170,7 +173,7 @@ static void print_host(const struct shown_host *h, const json_t *applies)
         print_head(h);
     }
     host_record_for_each (s, h->record) {
-        print_service(s, h->files);
+        print_service(h, s);
     }
     print_applies(applies);
     if (h->record != NULL && (row->state == HOST_DOWN || row->state == HOST_REFUSED)) {

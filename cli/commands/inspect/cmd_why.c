@@ -182,9 +182,38 @@ static void name_silent_hosts(const struct fleet *fleet)
     }
 }
 
+/* They are no failures, so they leave -o json and the exit code alone. service NULL: all. */
+static void name_left_setups(const struct fleet *fleet, const char *service)
+{
+    json_auto_t *by_service = json_object();
+    const char *name;
+    json_t *hosts;
+
+    for (size_t i = 0; i < fleet->n; i++) {
+        const struct host_head *host = &fleet->hosts[i]->head;
+
+        for (size_t k = 0; k < host->left_setups.n; k++) {
+            name = host->left_setups.items[k];
+            if (json_object_get(by_service, name) == NULL) {
+                (void)json_object_set_new_nocheck(by_service, name, json_array());
+            }
+            (void)json_array_append_new(json_object_get(by_service, name), text_json(host->name));
+        }
+    }
+    json_object_foreach(by_service, name, hosts)
+    {
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        if (service == NULL || strcmp(service, name) == 0) {
+            hint_printf(stdout, "%s, %s: setup: " LEFT_SETUP_TEXT "\n", names, name);
+        }
+    }
+}
+
 static void print_past(
     struct cli *cli, const struct fleet *fleet, const struct args *args, bool is_well)
 {
+    name_left_setups(fleet, args->n_words > 1 ? args->words[1] : NULL);
     show_failed_apply(cli->rpc, fleet, args, is_well);
     if (fleet->has_majority) {
         failed_checks_show_dry_run(cli->rpc, fleet, args->n_words > 1 ? args->words[1] : NULL);

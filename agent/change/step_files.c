@@ -1,0 +1,74 @@
+/* A set with on_error = skip has no part in the checks of other services: its own check may still
+ * leave a bad file out, and that file must not fail them. */
+#include "step_files.h"
+
+#include "change_tests.h"
+
+static void add(struct step_files *step, struct trial_file file, const char *service)
+{
+    size_t n = step->n;
+
+    LIST_ADD(step->services, n) = service;
+    LIST_ADD(step->files, step->n) = file;
+}
+
+static bool may_be_left_out(const struct service *s, const struct change_file *f)
+{
+    if (f->set == NULL || f->kind == CHANGE_REMOVE) {
+        return false;
+    }
+    for (const struct service_file *x = s->files; x < s->files + s->n_files; x++) {
+        if (x->skips_failed && strcmp(service_file_pattern(x), f->section) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void step_files_add(struct step_files *step, const struct change *c)
+{
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->kind != CHANGE_NONE && !f->is_left_out && !may_be_left_out(c->s, f)) {
+            add(step, change_trial_file(f), c->s->name);
+        }
+    }
+}
+
+static const char *copy_text(struct step_files *step, const char *text)
+{
+    return text != NULL ? text_keep(&step->memory, text) : NULL;
+}
+
+void step_files_add_copies(struct step_files *step, const struct change *c)
+{
+    const char *service = copy_text(step, c->s->name);
+    const size_t first = step->n;
+
+    step_files_add(step, c);
+    for (size_t i = first; i < step->n; i++) {
+        struct trial_file *f = &step->files[i];
+
+        f->dest = copy_text(step, f->dest);
+        f->source = copy_text(step, f->source);
+        f->contents = arena_copy(&step->memory, f->contents);
+        step->services[i] = service;
+    }
+}
+
+void step_files_add_others(
+    struct step_files *step, const struct step_files *from, const char *service)
+{
+    for (size_t i = 0; i < from->n; i++) {
+        if (strcmp(from->services[i], service) != 0) {
+            add(step, from->files[i], from->services[i]);
+        }
+    }
+}
+
+void step_files_deinit(struct step_files *step)
+{
+    free(step->files);
+    free((void *)step->services);
+    arena_deinit(&step->memory);
+    *step = (struct step_files){0};
+}

@@ -1,0 +1,85 @@
+/* A package starts its daemon with its own defaults, and a reload may ignore a setting such as the
+ * listening address. So a unit that a setup has started is restarted with the first files of each
+ * service that reloads it. The restart replaces a reload that does nothing else, since a daemon may
+ * die of a signal just after its start. */
+#include "runner_impl.h"
+#include "setup_record.h"
+
+static bool has_first_files(const struct runner *r)
+{
+    if (r->terms.undone != NULL) { /* the restart with these files is undone */
+        return r->terms.is_retired;
+    }
+    return !runner_is_retired(r) && setups_awaits_first_files(&r->job.change.record);
+}
+
+static void add_restart(struct runner_restarts *all, const char *unit, bool leaves_stopped)
+{
+    char **argv = xcalloc(3, sizeof(*argv));
+    struct command command = {0};
+
+    argv[0] = xstrdup(leaves_stopped ? "systemd:try-restart" : "systemd:restart");
+    argv[1] = xstrdup(unit);
+    command_set(&command, argv);
+    str_list_put(&all->units, unit);
+    LIST_ADD(all->commands, all->n) = command;
+}
+
+static void find_restarts(struct runner *r, const struct unit_command *reload)
+{
+    for (const struct unit_use *use = reload->uses; use < reload->uses + reload->n; use++) {
+        if ((use->verb & UNIT_MAY_RELOAD) == 0 || str_list_has(&r->restarts.units, use->unit)) {
+            continue;
+        }
+        if (setup_record_has_unit(r->env->setups->directory, use->unit)) {
+            add_restart(&r->restarts, use->unit, reload->leaves_stopped);
+        }
+    }
+}
+
+static bool is_replaced(const struct runner_restarts *all, const struct unit_command *reload)
+{
+    for (size_t i = 0; i < reload->n; i++) {
+        if (!str_list_has(&all->units, reload->uses[i].unit)) {
+            return false;
+        }
+    }
+    return reload->n > 0 && !reload->does_more;
+}
+
+void runner_add_restarts(struct runner *r)
+{
+    struct reloads *reloads = &r->reloads;
+    struct reload *list = NULL;
+    size_t n = 0;
+
+    runner_deinit_restarts(r);
+    if (r->env->setups == NULL || r->terms.policy.is_restart || !has_first_files(r)) {
+        return;
+    }
+    for (size_t i = 0; i < reloads->n; i++) {
+        find_restarts(r, &reloads->list[i].command->units);
+    }
+    for (size_t i = 0; i < r->restarts.n; i++) {
+        r->restarts.commands[i].timeout_ms = r->s->reload.timeout_ms;
+        LIST_ADD(list, n) = (struct reload){.command = &r->restarts.commands[i]};
+    }
+    for (size_t i = 0; i < reloads->n; i++) {
+        if (!is_replaced(&r->restarts, &reloads->list[i].command->units)) {
+            LIST_ADD(list, n) = reloads->list[i];
+        }
+    }
+    free(reloads->list);
+    reloads->list = list;
+    reloads->n = n;
+}
+
+void runner_deinit_restarts(struct runner *r)
+{
+    for (size_t i = 0; i < r->restarts.n; i++) {
+        command_set(&r->restarts.commands[i], NULL);
+    }
+    free(r->restarts.commands);
+    str_list_deinit(&r->restarts.units);
+    r->restarts = (struct runner_restarts){0};
+}
