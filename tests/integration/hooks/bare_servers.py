@@ -1,6 +1,8 @@
 """Setups with real apt and systemd: the example `shop`, and each trap of a package manager."""
 
 import pathlib
+import re
+import textwrap
 import unittest
 
 from bare_fleet import LIMIT_S, BareFleet
@@ -217,6 +219,54 @@ class Traps(TrapCase):
         self.host.run("rm /gate")
         self.decree("put /flags/a new --wait")
         self.assertEqual([line.split('"')[7] for line in self.read("/usr/changes").splitlines()], ["old", "new"])
+
+
+class Guide(TrapCase):
+    def block(self, word):
+        blocks = re.findall(r"(?:^    .*\n(?:\n(?=    ))?)+", pathlib.Path(TOP, "docs/guides/setup.md").read_text("utf-8"), re.M)
+        return textwrap.dedent(next(block for block in blocks if word in block))
+
+    def test_a_repository_with_a_pin(self):
+        for version in "1", "2":
+            self.add_package("ticket", {"usr/share/ticket": version}, version)
+        self.operator.run("cd /srv/mirror; dpkg-scanpackages -m . >Packages; touch key.asc")
+        self.host.run(": >/etc/apt/sources.list; echo 'APT::Get::AllowUnauthenticated 1; Acquire::AllowInsecureRepositories 1;' >/etc/apt/apt.conf.d/unsigned")
+        self.write({"conf.d/ticket.conf": self.block("Pin-Priority").replace("https://apt.example.com", self.mirror)})
+        self.decree("apply --yes --strict")
+        self.assertEqual(self.read("/usr/share/ticket"), "1")
+
+    def test_users_from_values(self):
+        self.write({"conf.d/users.conf": self.block("systemd-sysusers"), "templates/users.tmpl": self.block("range value"), "values.yaml": "users: [ann, bob]\n"})
+        self.decree("apply --yes --strict")
+        self.assertRegex(self.host.run("getent passwd ann bob").stdout, "/home/ann:/bin/bash\n.*/home/bob:")
+
+    def test_a_setup_waits_for_another_update_and_download(self):
+        self.add_package("one", {"usr/share/one": "one"})
+        for n, lock in enumerate(("/var/lib/apt/lists/lock", "/var/cache/apt/archives/lock")):
+            self.host.run(f"""systemd-run -q -u other{n} -p Type=notify -p NotifyAccess=all python3 -c 'import fcntl, os, time
+f = open("{lock}", "w"); fcntl.lockf(f, fcntl.LOCK_EX); os.system("systemd-notify --ready"); time.sleep(900)'""")
+            self.write({"conf.d/one.conf": APT + f"--reinstall one # {n}\n"})
+            self.start_apply()
+            until(LIMIT_S, "the setup waits", lambda: "waits for another apt" in self.read("/var/lib/decree-agent/setups/one.log"), 0.2)
+            self.host.run(f"systemctl stop other{n}")
+            self.assertIn("is live on 1 of 1", self.await_apply())
+
+    def test_the_first_files_restart_the_daemon_of_the_package_also_on_a_retry_and_later_files_do_not(self):
+        def service(name, more=""):
+            return f"check = nginx -t -q\nreload = systemd:reload-or-restart nginx\n{more}[file f]\ncopy = {name}\ndest = /etc/nginx/sites-available/{name}\n"
+
+        # A reload cannot move from all addresses to one.
+        self.write({"conf.d/nginx.conf": APT + "nginx\n" + service("default", "verify = false\nverify_timeout = 1s\n"),
+                    "files/default": "server { listen 127.0.0.1:80; return 200 shop; }\n"})
+        self.assertIn("verify-failed", self.decree("apply --yes", code=6))
+        self.assertIn("0.0.0.0:80", self.host.run("ss -Hltn").stdout)
+        self.write({"conf.d/nginx.conf": APT + "nginx\n" + service("default")})
+        self.decree("apply --yes --strict")
+        self.assertRegex(self.host.run("ss -Hltn sport = :80").stdout, r"^LISTEN .* 127.0.0.1:80 .*\n$")
+        started = self.host.show("nginx", "InvocationID")
+        self.write({"conf.d/more.conf": "[service]\n" + service("more"), "files/more": "\n", "files/default": "server { listen 127.0.0.1:80; }\n"})
+        self.decree("apply --yes --strict")
+        self.assertEqual(self.host.show("nginx", "InvocationID"), started)
 
 
 class Timeout(TrapCase):

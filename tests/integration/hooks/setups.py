@@ -10,6 +10,7 @@ import unittest
 
 from agent_host import Host
 from cluster import decree, until
+from releases import PREVIOUS, release
 from secure_lab import read
 from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -30,14 +31,23 @@ class Local(unittest.TestCase):
     def note(self, word):
         return f"echo {word} >>{self.h.dest('log')}"
 
-    def test_each_text_succeeds_once_as_one_script(self):
+    def test_it_runs_as_one_script_unless_it_was_the_last_to_succeed(self):
         h = self.h
         first = ("word=first  # a comment", self.note("$word $DECREE_SERVICE {{.host}} $DEBIAN_FRONTEND $NEEDRESTART_SUSPEND"))
         for lines in first, (self.note("second"),), first:
             self.configure("app", *lines, more=f"reload = sh -c '{self.note('reload')}'\n")
             for _ in range(2):
                 self.assertEqual(h.run("--once")[0], 0)
-        self.assertEqual(h.read("out/log"), "first app h1 noninteractive 1\nreload\nsecond\nreload\nreload\n")
+        self.assertEqual(h.read("out/log"), "first app h1 noninteractive 1\nreload\nsecond\nreload\nfirst app h1 noninteractive 1\nreload\n")
+
+    def test_the_record_follows_a_rename_and_a_failure_ends_it(self):
+        h = self.h
+        for name, word, code in ("a", "one", 0), ("a", "two", 0), ("b", "two", 0), ("c", "one", 0), ("c", "bad; false", 1), ("c", "one", 0):
+            for other in pathlib.Path(h.dest("../conf/conf.d")).glob("*.conf"):
+                other.unlink()
+            self.configure(name, f"exec >>{h.dest('log')}; echo {word}")
+            self.assertEqual(min(h.run("--once")[0], 1), code)
+        self.assertEqual(h.read("out/log").split(), ["one", "two", "one", "bad", "one"])
 
     def test_a_failure_shows_the_end_of_its_output_and_is_repeated(self):
         h = self.h
@@ -254,23 +264,112 @@ class Applies(Sites, unittest.TestCase):
         self.assertEqual(process.wait(LIMIT_S), 0)
         self.assertEqual((self.runs(), lab.files("v1/f")), ([["v1", "v2"]] * 4, ["v1"] * 4))
 
-    def test_a_rollback_runs_none_and_names_the_hosts(self):
+    def apply_setups(self, *words):
+        for word in words:
+            self.set_setup(word, more=f"reload = sh -c 'echo >>{self.lab.folder}/{{{{.host}}}}/reloads'\n")
+            self.lab.apply()
+
+    def await_left(self, hosts):
+        until(LIMIT_S, f"why names {hosts}", lambda: f"{hosts}, base: setup: a rollback or a failed apply has left it" in self.lab.run("why"), 0.1)
+
+    def test_a_reverted_commit_runs_the_earlier_text_again(self):
+        self.apply_setups("v1", "v2", "v1")
+        self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 3)
+
+    def test_a_rollback_leaves_it_until_a_version_changes_its_service(self):
         lab = self.lab
-        for word in "v1", "v2":
-            self.set_setup(word, more="reload = true\n")
-            lab.apply()
-        (new,) = lab.join("h4")
-        until(LIMIT_S, "the new host is prepared", lambda: re.search(r"h4 +ok", lab.store.attempt("hosts").stdout) and self.runs()[3])
+        self.apply_setups("v1", "v2")
         lab.root("compact", str(json.loads(lab.root("put", "/other", "x", "-o", "json"))["header"]["revision"]))
-        self.assertRegex(lab.run("rollback", "--yes"), "setup +h1, h2, h3, h4: base: it has run there, and the rollback does not undo it")
-        new.stop()
-        new.start("--services-from-store")
-        lab.run("put", "/web/a", "other", "--wait", "--strict")
-        self.assertEqual(self.runs(), [["v1", "v2"]] * 3 + [["v2"]])
-        self.set_setup("v1", more="reload = true again\n")
-        lab.write({"values.yaml": "web: {a: other}\n"})
+        self.assertRegex(lab.run("rollback", "--yes"), "setup +h1, h2, h3: base: it has run there, and the rollback does not undo it")
+        self.await_left("h1, h2, h3")
+        self.assertRegex(lab.run("hosts", "show", "h1"), "setup +a rollback")
+        self.assertEqual(json.loads(lab.run("why", "-o", "json")), [])
+        lab.agents[0].stop()
+        lab.agents[0].start("--services-from-store")
+        lab.run("put", "/web/up", "b1", "--wait", "--strict")
+        self.set_setup("v1", more=f"reload = sh -c 'echo >>{lab.folder}/{{{{.host}}}}/reloads'\n")
+        lab.write({"web/templates/app": "urgent"})
+        self.assertRegex(lab.apply("--strict"), "setup +h1, h2, h3: base: a rollback .* apply the unchanged site")
+        self.assertEqual(self.runs(), [["v1", "v2"]] * 3)
+        self.set_setup("v1", more="reload = true\n")
+        self.assertNotIn("left it", lab.apply())
+        self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 3)
+
+    def test_a_deployer_runs_the_setup_that_a_failed_apply_has_left_by_the_unchanged_site(self):
+        lab = self.lab
+        self.apply_setups("v1")
+        good = pathlib.Path(lab.site, "web/conf.d/base.conf").read_text()
+        self.set_setup("v2", more="reload = false\n")
+        lab.apply(code=REFUSED)
+        (canary,) = (agent for agent, runs in zip(lab.agents, self.runs()) if "v2" in runs)
+        self.await_left(canary.name)
+        reloads = [len(read(agent.dir, "reloads")) + (agent is canary) for agent in lab.agents]
+        lab.write({"web/conf.d/base.conf": good})
+        self.assertIn(f"untested {canary.name}: base: its setup runs", lab.apply("--dry-run"))
+        self.assertIn("run the setups that were left", lab.apply("--strict", user=lab.login("ci", "_deploy")))
+        self.assertEqual(sorted(self.runs()), [["v1"], ["v1"], ["v1", "v2", "v1"]])
+        self.assertEqual([len(read(agent.dir, "reloads")) for agent in lab.agents], reloads)
+        self.assertFalse(lab.report()["written"])
+
+    def test_a_service_without_turns_runs_its_left_setup_too(self):
+        lab = self.lab
+        for word in "v1", "v2", None, "v1":
+            if word:
+                self.set_setup(word, more="rollout = all\nreload = true\n")
+                lab.apply()
+            else:
+                lab.run("rollback", "--yes")
+                self.await_left("h1, h2, h3")
+        self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 3)
+
+    def test_a_host_that_was_away_catches_up_although_the_last_version_is_a_rollback(self):
+        lab = self.lab
+        self.apply_setups("v1")
+        lab.agents[2].stop()
+        self.apply_setups("v2")
+        lab.write({"web/templates/app": "undone"})
         lab.apply()
-        self.assertEqual(self.runs(), [["v1", "v2"]] * 3 + [["v2", "v1"]])
+        lab.run("rollback", "--yes")
+        lab.agents[2].start("--services-from-store")
+        until(LIMIT_S, "it has caught up", lambda: self.runs() == [["v1", "v2"]] * 3)
+
+    def test_each_retry_begins_on_the_prepared_host(self):
+        for attempt, word in enumerate(("same", "same", "other", "bad", "last")):
+            self.set_setup(word, f"test {word} != bad", more=f"reload = false {attempt}\n")
+            self.lab.apply(code=REFUSED)
+        self.assertEqual(sorted(self.runs()), [[], [], ["same", "other", "bad", "last"]])
+
+    def test_a_new_host_runs_all_setups_before_any_new_service(self):
+        lab = self.lab
+        self.set_setup("last", blocked_by(self.gate), "touch prepared", service="z")
+        lab.write({"web/conf.d/a.conf": f"[service]\nkeys = /web\nshell = yes\nreload = cd {lab.folder}/{{{{.host}}}}; ls prepared >>seen || echo early >>seen\n"})
+        lab.apply()
+        self.gate.touch()
+        (new,) = lab.join("h4")
+        self.await_run()
+        self.gate.unlink()
+        self.assertEqual(until(LIMIT_S, "the hook has run", lambda: read(new.dir, "seen")), "prepared\n")
+
+    def test_a_new_host_that_fails_holds_up_no_other(self):
+        lab = self.lab
+        top = f"{lab.folder}/{{{{.host}}}}"
+        self.set_setup("v1", "echo of the package >f", more=f"shell = yes\nreload = test {{{{.host}}}} != h4 || grep package {top}/f\n"
+                                                             f"[file f]\ncopy = f\ndest = {top}/f\n")
+        lab.write({"web/files/f": "of the site"})
+        lab.apply()
+        lab.join("h4")
+        until(LIMIT_S, "it fails", lambda: "h4, base: reload-failed" in lab.store.attempt("why").stdout, 0.1)
+        (good,) = lab.join("h5")
+        until(LIMIT_S, "the next host has the file", lambda: read(good.dir, "f") == "of the site")
+
+    def test_a_file_of_apt_and_quotes_around_a_line_get_a_note(self):
+        lab = self.lab
+        lab.write({"web/conf.d/base.conf": '[service]\nsetup = "apt-get install nginx"\nsetup = "$SHELL" -c true\n'
+                                           "[file pin]\nabsent = yes\ndest = /etc/apt/preferences.d/decree-test\n"})
+        said = lab.apply("--dry-run", "--strict")
+        self.assertIn("note: /etc/apt/preferences.d/decree-test comes too late for a setup", said)
+        notes = re.findall(".*quotes make.*", lab.run("check", str(lab.site), "--strict"))
+        self.assertRegex("|".join(notes), r'^note: \S*base.conf:2: setup = "apt-get install nginx": [^|]*remove the quotes$')
 
     def test_late_hosts_await_their_turn_and_a_new_host_does_not(self):
         lab = self.lab
@@ -323,6 +422,43 @@ class Signed(Sites, unittest.TestCase):
         lab.force(by="eve")
         lab.expect("one")
         self.assertEqual(self.runs(), [["v1"], ["v1"]])
+
+    def test_the_unchanged_site_runs_a_left_setup(self):
+        self.prepare(SignedLab(), "h1", "h2")
+        lab = self.lab
+        lab.set_signers("ann")
+        for word in "v1", "v2":
+            self.set_setup(word)
+            lab.apply()
+        lab.run("rollback", "--yes")
+        until(LIMIT_S, "why names it", lambda: "h1, h2, base: setup" in lab.run("why"), 0.1)
+        self.set_setup("v1")
+        lab.apply()
+        self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 2)
+
+
+class Upgrade(Sites, unittest.TestCase):
+    def test_it_runs_no_setup_and_reloads_nothing(self):
+        def reloads():
+            return [read(agent.dir, "reloads") for agent in lab.agents]
+
+        more = "reload = sh -c 'echo >>TOP/{{.host}}/reloads'\n"
+        with release(PREVIOUS):
+            self.prepare(SiteLab(), "h1", "h2")
+            lab = self.lab
+            for word in "v1", "v2", "v1":  # that release skips the last of them
+                self.set_setup(word, more=more.replace("TOP", lab.folder))
+                lab.apply()
+        before = reloads()
+        for agent in lab.agents:
+            agent.stop()
+            agent.start("--services-from-store")
+        until(LIMIT_S, "both agents have looked", lambda: len(list(pathlib.Path(lab.folder).glob("*/state/setups/base.last"))) == 2)
+        self.assertFalse(lab.report()["written"])
+        self.assertEqual((self.runs(), reloads()), ([["v1", "v2"]] * 2, before))
+        self.set_setup("v2")
+        lab.apply()
+        self.assertEqual(self.runs(), [["v1", "v2", "v2"]] * 2)
 
 
 if __name__ == "__main__":

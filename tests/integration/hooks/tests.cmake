@@ -1,8 +1,10 @@
 decree_integration_test(key_hooks NEEDS decreed-trial)
 decree_integration_test(laptop NEEDS decreed-trial)
 decree_integration_test(app_guide NEEDS decreed-trial)
-decree_integration_test(setups NEEDS decreed-trial)
+decree_python_test(integration/setups "setups.Local;setups.Applies;setups.Signed" NEEDS decreed-trial)
+decree_python_test(integration/setup_upgrade setups.Upgrade LONG NEEDS decreed-trial TIMEOUT 1800) # builds the release
 decree_python_test(integration/bare_servers bare_servers.Shop NEEDS decreed-trial TIMEOUT 900)
 decree_python_test(integration/setup_late bare_servers.LateHost NEEDS decreed-trial)
 decree_python_test(integration/setup_traps bare_servers.Traps NEEDS decreed-trial TIMEOUT 1200)
+decree_python_test(integration/setup_guide bare_servers.Guide NEEDS decreed-trial TIMEOUT 900)
 decree_python_test(integration/setup_timeout bare_servers.Timeout LONG NEEDS decreed-trial TIMEOUT 900)

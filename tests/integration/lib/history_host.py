@@ -55,6 +55,7 @@ class Host:
     def __init__(self, lab, name, groups, token=None):
         self.name, self.oracle, self.absence = name, Oracle(name, groups), None
         self.agent, self.is_held = Agent(lab, name), False
+        self.left_setups = set()  # the services whose setups a rollback or a failed apply may have left
         self.top = pathlib.Path(self.agent.dir)
         write_files(self.top, {"conf.d/a.conf": None, "nginx.conf": self.nginx_conf.replace("TOP", str(self.top)), "linked": line_of("linked"),
                                **{f"etc/{path}": line_of(text) for path, text in ORIGINALS.items()}})
@@ -93,6 +94,14 @@ class Host:
     def n_reloads(self):
         return len(read(self.top, "reloads"))
 
+    def setups(self):
+        """{service: the words of its runs}"""
+        runs = {}
+        for line in read(self.top, "setups").split():
+            service, _, word = line.partition("+")
+            runs.setdefault(service, []).append(word)
+        return runs
+
     def hooked_words(self):
         return read(self.top, "hooked").splitlines()
 
@@ -103,8 +112,8 @@ class Host:
         faults = self.oracle.faults(files)
         faults += [f"{path} has the mode {modes.get(path)}" for path, s in self.oracle.wanted.items()
                    if s.mode not in ("", modes.get(path)) and files.get(path) not in self.oracle.edits[path]]
-        setups = read(self.top, "setups").split()
-        faults += [f"the setup {word} has run twice" for word in setups if setups.count(word) > 1]
+        for service, words in self.setups().items():
+            faults += [f"the setup {service}+{word} has run twice in a row" for word, after in zip(words, words[1:]) if word == after]
         if served != sorted(files.values()):
             faults.append(f"visitors get {served}, but the files are {files}")
         return faults

@@ -94,14 +94,39 @@ class Run:
             if "web" in host.oracle.groups and not host.is_held and words[-1:] != [self.keys["/put/word"]]:
                 yield f"the hook of {host.name} has got {words}, and the store has {self.keys['/put/word']}"
 
+    def outdated_setups(self, host):
+        """The services with files on the host, whose last run there is not that of the live setup."""
+        services = {s.service for s in host.oracle.wanted.values()} & self.site.groups.keys() if "setups" in self.done else ()
+        return {service for service in services if host.setups().get(service, [])[-1:] != [self.site.setup_word(service)]}
+
+    def missed_setups(self, reports):
+        for host in self.running():
+            row = reports.get(host.name, {})
+            for service in self.outdated_setups(host) if row.get("state") == "ok" else ():
+                if service not in host.left_setups:
+                    yield f"{host.name} is ok without the setup of {service}; it has run {host.setups()}"
+                elif service not in row.get("left_setups", ()):
+                    yield f"{host.name} does not name the left setup of {service}"
+
+    def leave_setups(self, site):
+        """Before a rollback to the site, or a failed apply of it."""
+        for host in self.running():
+            host.left_setups |= {service for service in site.groups if site.setup_word(service) != self.site.setup_word(service)}
+
+    def has_left_setups(self):
+        return any(self.reports().get(host.name, {}).get("left_setups") for host in self.running() if "setups" in self.done)
+
     def faults(self):
-        reports = [*self.untrue_reports(self.reports()), *self.missed_hooks()]
+        rows = self.reports()
+        reports = [*self.untrue_reports(rows), *self.missed_hooks(), *self.missed_setups(rows)]
         return [f"{host.name}: {fault}" for host in self.hosts.values() for fault in host.faults()] + reports
 
     def check(self, version=None):
         expect(self.faults)
         for host in self.running():
             host.oracle.accept(host.files(), version)
+            if not host.is_held:
+                host.left_setups -= {s for s in self.site.groups if host.setups().get(s, [])[-1:] == [self.site.setup_word(s)]}
 
     def follow(self, rules):
         for host in self.hosts.values():
@@ -116,9 +141,8 @@ class Run:
             files = {path: self.front.with_urls(text).replace("keys = /live\n", "" if "when" not in text else "keys = /live\n")
                      for path, text in files.items()}
         for service, group in site.groups.items() if "setups" in self.done else ():
-            word = "+".join([service, *sorted(name for name, s in site.sections.items() if s.service == service)])
             path = f"{group}/conf.d/{service}.conf"
-            files[path] = files[path].replace("[service]\n", f"[service]\nsetup = echo {word} >>{top}/setups\n")
+            files[path] = files[path].replace("[service]\n", f"[service]\nsetup = echo {service}+{site.setup_word(service)} >>{top}/setups\n")
         if "hooks" in self.done:
             files["web/conf.d/hook.conf"] = HOOK.replace("TOP", top)
         if poison:
@@ -130,6 +154,8 @@ class Run:
 
     def take_version(self, site, rules, report):
         self.versions.append((int(report["version"]), site))
+        if rules.target is not None:
+            self.leave_setups(site)
         if report["written"]:
             self.site, self.rules = site, rules
             self.follow(rules)
@@ -153,10 +179,21 @@ class Run:
         reloads = [host.n_reloads() for host in self.running()]
         self.write(site)
         removes = not keeps and (site.removes_files or "--remove-files" in flags)
-        self.take_version(site, Rules(removes, not keeps), self.lab.report("--prune", *flags))
+        changed = {service for service in site.groups if site.setup_word(service) != self.site.setup_word(service)}
+        report = self.lab.report("--prune", *flags)
+        for host in self.running():
+            host.left_setups -= changed
+        self.take_version(site, Rules(removes, not keeps), report)
         if all(edit.split()[0] in RENAMES for edit in edits) and "setups" not in self.done:
             assert reloads == [host.n_reloads() for host in self.running()], "a new name has caused a reload"
-        assert not self.lab.report("--prune", *flags)["written"], "the same apply again has written a version"
+        assert self.has_left_setups() or not self.lab.report("--prune", *flags)["written"], "the same apply again has written a version"
+
+    def apply_unchanged(self):
+        """It runs the setups that were left."""
+        need(self.has_left_setups() and not self.saved)
+        for host in self.running():
+            host.left_setups.clear()
+        self.apply_site(self.site)
 
     def apply_while_compacting(self, edits, *flags):
         with self.lab.compacting():
@@ -165,6 +202,7 @@ class Run:
     def bad_apply(self, edits, fault):
         before = [(host.files(), host.modes()) for host in self.running()]
         self.write(self.site.edited(edits), POISON[fault])
+        self.leave_setups(self.site.edited(edits))
         assert not self.lab.report("--prune", "--gate=false", code=REFUSED)["written"], "a bad version is written"
         self.check()
         assert before == [(host.files(), host.modes()) for host in self.running()], "a bad version has left a trace"
@@ -173,6 +211,7 @@ class Run:
         """The agent dies after so many further lines of its log. The operator applies again if that has stopped the version."""
         host, site = self.host(name, None), self.site.edited(edits)
         self.write(site)
+        self.leave_setups(site)
         goal, before = host.agent.log().count("\n") + int(n_lines), self.lab.versions()
         process = self.lab.start_apply("--yes", "--prune", stderr=subprocess.DEVNULL)
         until(LIMIT_S, "the agent works", lambda: host.agent.log().count("\n") >= goal or process.poll() is not None, 0.002)
@@ -288,7 +327,7 @@ class Run:
     def apply_site(self, site, *flags):
         self.write(site)
         self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags))
-        assert not self.lab.report("--prune")["written"], "a second apply has written a version"
+        assert self.has_left_setups() or not self.lab.report("--prune")["written"], "a second apply has written a version"
 
     # ---- hosts ----
 
@@ -370,6 +409,8 @@ class Run:
             for come_back in self.start, self.unpause:
                 with contextlib.suppress(Impossible):
                     come_back(name)
+        with contextlib.suppress(Impossible):
+            self.apply_unchanged()
         self.hosts["new"] = self.make_host(self.lab, "new", HOSTS["h1"])
         self.hosts["new"].oracle.follow(self.site, self.keys, self.rules)
         self.check()

@@ -62,6 +62,9 @@ class Site:
         """{path: its section}"""
         return {path: s for s in self.sections_on(groups, keys) for path in s.paths()}
 
+    def setup_word(self, service):
+        return "+".join(sorted(name for name, s in self.sections.items() if s.service == service))
+
     # ---- edits ----
 
     def edited(self, edits):
