@@ -205,8 +205,7 @@ char *change_describe_kept(const struct change *c)
         if (change_file_is_masked(&c->files[i])) {
             return xasprintf("%s is masked, and is left alone", place_name(c->files[i].dest));
         }
-        if (change_file_must_stay(&c->files[i]) && c->files[i].now.exists &&
-            c->files[i].record->state == PATH_MANAGED) {
+        if (change_file_must_stay(&c->files[i]) && c->files[i].now.exists && c->files[i].record->state == PATH_MANAGED) {
             first = n++ == 0 ? c->files[i].dest : first;
         }
     }

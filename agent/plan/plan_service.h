@@ -29,11 +29,11 @@ struct plan_service_env {
     bool repairs_drift; /* of all services */
     bool wants_diff;
     enum plan_sight sight;
-    bool is_new;       /* the definition is proposed too */
-    bool is_retried;   /* the host has failed the current version of it */
-    bool is_restart;   /* it only checks its present files */
-    bool sees_changes; /* a changed key lies in its scopes */
-    bool is_retired;   /* it has no files any more */
+    bool is_new;          /* the definition is proposed too */
+    bool is_retried;      /* the host has failed the current version of it */
+    bool is_restart;      /* it only checks its present files */
+    bool sees_changes;    /* a changed key lies in its scopes */
+    bool is_retired;      /* it has no files any more */
     bool has_new_commands;
     enum plan_setup setup;
     bool is_prepared;           /* as in struct plan_canary */
