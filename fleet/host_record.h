@@ -71,7 +71,8 @@ struct service_line {
 };
 
 #define LEFT_SETUP_TEXT                                                                            \
-    "a rollback or a failed apply has left it for later. To run it, apply the unchanged site"
+    "a rollback or a failed apply has left the live version's script for later. To run it, apply " \
+    "a directory that equals the live version"
 
 /* The setup that runs on a host. It may belong to an apply that has ended. */
 struct host_setup {

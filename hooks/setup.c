@@ -37,6 +37,7 @@ enum {
     SIGNALED = 128,
     TAIL_LINES = 25, /* an apply shows 30 lines */
     TAIL_BYTES = 4000,
+    APT_RETRIES = 10, /* a script may also name a lock of apt, and fail for another reason */
 };
 
 /* Another apt may run. And the site may have written a file of the package already. */
@@ -258,7 +259,7 @@ static int keep(struct setup *s)
     active = list_active_units();
     s->apt_deadline_ms = clock_boot_ms() + APT_LOCKS_WAIT_S * UINT64_C(1000);
     code = run_script(s, lock_fd, false);
-    while (has_met_other_apt(s, code)) {
+    for (int i = 0; i < APT_RETRIES && has_met_other_apt(s, code); i++) {
         code = run_script(s, lock_fd, true);
     }
     record_started_units(s, &active); /* a failed script may have installed its package too */

@@ -14,11 +14,11 @@ static void add(struct step_files *step, struct trial_file file, const char *ser
 
 static bool may_be_left_out(const struct service *s, const struct change_file *f)
 {
-    if (f->set == NULL || f->kind == CHANGE_REMOVE) {
+    if (f->set == NULL) {
         return false;
     }
     for (const struct service_file *x = s->files; x < s->files + s->n_files; x++) {
-        if (x->skips_failed && strcmp(service_file_pattern(x), f->section) == 0) {
+        if (x->skips_failed && strcmp(service_file_set(x), f->set) == 0) {
             return true;
         }
     }

@@ -54,8 +54,9 @@ struct runner_changes {
 struct runner_setup {
     /* Of its own setup. It is due from the new definition on, until a round knows better. */
     enum { SETUP_SETTLED, SETUP_DUE, SETUP_FAILED } state;
-    bool is_waiting; /* the round, for any setup */
-    unsigned run;    /* as from setups_begin */
+    bool is_waiting;   /* the round, for any setup */
+    bool is_redefined; /* without a turn, and no round has settled the setup since */
+    unsigned run;      /* as from setups_begin */
 };
 
 /* Of the running reloads. All is owned. */

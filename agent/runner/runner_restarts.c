@@ -1,9 +1,12 @@
 /* A package starts its daemon with its own defaults, and a reload may ignore a setting such as the
  * listening address. So a unit that a setup has started is restarted with the first files of each
- * service that reloads it. The restart replaces a reload that does nothing else, since a daemon may
- * die of a signal just after its start. */
+ * service that reloads it.
+ *
+ * A daemon may die of a signal just after its start. So a restart, also for a changed unit file,
+ * replaces a reload that does nothing else. */
 #include "runner_impl.h"
 #include "setup_record.h"
+#include "unit_tasks.h"
 
 static bool has_first_files(const struct runner *r)
 {
@@ -37,10 +40,24 @@ static void find_restarts(struct runner *r, const struct unit_command *reload)
     }
 }
 
+/* The tasks run before all reloads. */
+static void note_restarts_of_tasks(struct runner *r)
+{
+    _cleanup_unit_tasks_ struct unit_tasks tasks = unit_tasks_load(r->env->dir->fd, r->s->name);
+
+    for (size_t i = 0; i < tasks.n; i++) {
+        if (tasks.list[i].run == RUN_RESTART) {
+            str_list_put(&r->restarts.units, tasks.list[i].unit);
+        }
+    }
+}
+
 static bool is_replaced(const struct runner_restarts *all, const struct unit_command *reload)
 {
     for (size_t i = 0; i < reload->n; i++) {
-        if (!str_list_has(&all->units, reload->uses[i].unit)) {
+        const struct unit_use *use = &reload->uses[i];
+
+        if ((use->verb & UNIT_MAY_RELOAD) == 0 || !str_list_has(&all->units, use->unit)) {
             return false;
         }
     }
@@ -54,11 +71,13 @@ void runner_add_restarts(struct runner *r)
     size_t n = 0;
 
     runner_deinit_restarts(r);
-    if (r->env->setups == NULL || r->terms.policy.is_restart || !has_first_files(r)) {
-        return;
+    if (r->units.has_tasks) {
+        note_restarts_of_tasks(r);
     }
-    for (size_t i = 0; i < reloads->n; i++) {
-        find_restarts(r, &reloads->list[i].command->units);
+    if (r->env->setups != NULL && !r->terms.policy.is_restart && has_first_files(r)) {
+        for (size_t i = 0; i < reloads->n; i++) {
+            find_restarts(r, &reloads->list[i].command->units);
+        }
     }
     for (size_t i = 0; i < r->restarts.n; i++) {
         r->restarts.commands[i].timeout_ms = r->s->reload.timeout_ms;

@@ -25,7 +25,10 @@ static bool is_rollback(const struct runner *r)
 /* Without a turn, a version shows only by another definition. */
 static bool takes_version(const struct runner *r)
 {
-    return runner_has_terms(r) || (r->installed != NULL && !service_equal(r->installed, r->s));
+    if (runner_has_terms(r) || r->setup.is_redefined) {
+        return true;
+    }
+    return r->installed != NULL && !service_equal(r->installed, r->s);
 }
 
 static bool skips_setups(const struct runner *r)
@@ -73,6 +76,7 @@ static bool must_wait(struct runner *r)
     setups_inherit(r->env->setups, r->s);
     if (!needs_own_setup(r)) {
         x->state = SETUP_SETTLED;
+        x->is_redefined = false;
         return needs_other_setups(r);
     }
     if (x->state != SETUP_FAILED) { /* no service waits for a repetition */

@@ -289,7 +289,7 @@ class Applies(Sites, unittest.TestCase):
         lab.run("put", "/web/up", "b1", "--wait", "--strict")
         self.set_setup("v1", more=f"reload = sh -c 'echo >>{lab.folder}/{{{{.host}}}}/reloads'\n")
         lab.write({"web/templates/app": "urgent"})
-        self.assertRegex(lab.apply("--strict"), "setup +h1, h2, h3: base: a rollback .* apply the unchanged site")
+        self.assertRegex(lab.apply("--strict"), "setup +h1, h2, h3: base: a rollback .* equals the live version")
         self.assertEqual(self.runs(), [["v1", "v2"]] * 3)
         self.set_setup("v1", more="reload = true\n")
         self.assertNotIn("left it", lab.apply())
