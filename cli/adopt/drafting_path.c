@@ -89,10 +89,12 @@ static struct host_path look_up(
     const json_t *position = json_object_get(json_object_get(x->found, dest), name_of(h));
     const struct original *f = position != NULL ? &o->files[json_integer_value(position)] : NULL;
     const bool is_named = strcmp(dest, x->top) == 0;
+    /* The site would delete the package's file, so the host needs a copy. */
+    const bool is_deleted = draft_option(draft_find(&x->d, dest, NULL), "absent") != NULL;
     struct host_path p = {.host = name_of(h), .file = server_file_of(o, f)};
 
     if (f != NULL) {
-        p.is_shipped = f->is_shipped && !x->in->copies_all && !is_named;
+        p.is_shipped = f->is_shipped && !x->in->copies_all && !is_named && !is_deleted;
         p.file.present.is_secret |=
             has_private_parent(x, h) && !f->is_shipped && !f->has_access_rules;
     }

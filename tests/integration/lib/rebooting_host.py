@@ -27,6 +27,7 @@ class RebootingHost(Host):
 
     def boot_script(self):
         script = BOOT.replace("mount -t tmpfs tmpfs /tmp\nmkdir ", f"mount --bind {self.disk} /tmp\nmkdir -p ")
+        script = script.replace("/system-generators", "/system-generators/systemd-*")  # packages start instances by theirs
         if self.has_booted:
             script = script[:script.index(FIRST_BOOT_BEGINS)] + script[script.index(FIRST_BOOT_ENDS):]
         return script

@@ -14,9 +14,10 @@ from cluster import until
 from rebooting_host import RebootingHost
 from shipped_units import install
 from systemd_fleet import FleetCase
+from workstation import Workstation
 
 LIMIT_S = 120
-PORTS = "ss -Hltun | awk '{print $1, $5}' | grep -E ':(%s)$' | sort -u"
+PORTS = "ss -Hltun | awk '{print $1, $5}' | grep -E ':(%s)$' | grep -v ' 10[.]' | sort -u"  # without the host's own address
 
 
 @dataclasses.dataclass
@@ -93,7 +94,7 @@ rm -r /tmp/packages; cd /srv/debs; dpkg-scanpackages . >Packages
 echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list
 dpkg --purge --force-depends $names
 """
-FURTHER_PACKAGES = {"nginx": "nginx-common"}
+FURTHER_PACKAGES = {"nginx": "nginx-common", "postgresql": "postgresql-common"}
 
 
 class AdoptionCase(FleetCase):
@@ -209,6 +210,17 @@ class Reports(AdoptionCase):
         self.assertIn("The site stays as it is.", again)
         self.assertNotIn("new host", again)
         self.assertNotIn("extra", self.apply({"web/files/nginx/conf.d/shop.conf": "server { listen 81; }\n"}, "--dry-run"))
+
+    def test_a_later_host_keeps_a_deleted_default_and_a_deleted_copy_gives_the_file_of_the_package(self):
+        station = Workstation(self, self.start_fleet(3))
+        shipped = self.first.run("cat /etc/nginx/proxy_params").stdout
+        self.first.run("echo '# edited' >>/etc/nginx/proxy_params")
+        for host in self.hosts:
+            host.run("systemctl start nginx" + "; rm /etc/nginx/koi-win" * (host.name != "web3"))
+        station.type("decree adopt web1,web2:/etc/nginx site; decree adopt web3:/etc/nginx site; decree apply site --yes --strict")
+        self.assertEqual([host.run("test -e /etc/nginx/koi-win", check=False).returncode for host in self.hosts], [1, 1, 0])
+        station.type("rm site/web/hosts/web1/nginx/proxy_params; decree apply site --yes --strict")
+        self.assertEqual(self.first.run("cat /etc/nginx/proxy_params").stdout, shipped)
 
 
 if __name__ == "__main__":
