@@ -95,8 +95,8 @@ static bool rewrite(struct site_section x, const char *text, struct strbuf *out)
     return has_any;
 }
 
-static void rewrite_group(struct site *s, const struct site_group *g, struct bytes marks,
-    const struct tree *only, struct tree *ret_files)
+static void rewrite_group(
+    struct site *s, const struct site_group *g, struct bytes marks, struct tree *ret_files)
 {
     const struct config_bundle bundle = {g->name, g->texts, g->n_texts};
     const struct config_sources from = {.host.name = SITE_ANY_HOST,
@@ -117,9 +117,6 @@ static void rewrite_group(struct site *s, const struct site_group *g, struct byt
         const struct site_section x = {s, c->services[i], .marks = marks, .serves_service = true};
         _cleanup_strbuf_ struct strbuf text = {0}, rewritten = {0};
 
-        if (only != NULL && tree_find(only, bytes_str(path)) == NULL) {
-            continue;
-        }
         if (file == NULL || saved_text_decode(file->value, path, &text, NULL) < 0) {
             continue;
         }
@@ -131,9 +128,7 @@ static void rewrite_group(struct site *s, const struct site_group *g, struct byt
     }
 }
 
-/* only: no other file may change; NULL: all may. */
-static int infer_keys(
-    struct site *s, struct bytes further_marks, const struct tree *only, struct err *reterr)
+int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr)
 {
     _cleanup_tree_ struct tree rewritten = {0};
     _cleanup_strbuf_ struct strbuf marks = {0};
@@ -145,15 +140,10 @@ static int infer_keys(
     strbuf_append_bytes(&marks, strbuf_bytes(&s->marks));
     strbuf_append_bytes(&marks, further_marks);
     for (size_t i = 0; i < s->n_groups && r == 0; i++) {
-        rewrite_group(s, &s->groups[i], strbuf_bytes(&marks), only, &rewritten);
+        rewrite_group(s, &s->groups[i], strbuf_bytes(&marks), &rewritten);
     }
     tree_add_all(&s->files, &rewritten);
     return rewritten.n > 0 ? site_parse(s, reterr) : r;
-}
-
-int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr)
-{
-    return infer_keys(s, further_marks, NULL, reterr);
 }
 
 /* ---- stored versions ---- */
@@ -243,13 +233,13 @@ int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *ret
     if (originals.n == 0) {
         return 0;
     }
-    r = infer_keys(s, marks, &originals, reterr);
+    r = site_infer_keys(s, marks, reterr);
     if (r != 0 || s->faults.len == 0) {
         return r;
     }
     /* Somebody has edited an exported service, which now needs its keys as they stand. */
     tree_add_all(&s->without_keys, &originals);
-    return infer_keys(s, marks, &originals, reterr);
+    return site_infer_keys(s, marks, reterr);
 }
 
 void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out)
