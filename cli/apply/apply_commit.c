@@ -217,10 +217,12 @@ static int check_revisions(struct apply *a, const struct tree *now)
         struct bytes key = a->change.writes.entries[i].key;
 
         if (revision_in(now, key) != revision_in(&a->store.keys.values, key)) {
+            _cleanup_free_ char *escaped = text_escaped(key);
+
             return err_set(&a->error, CMD_SAID_NO,
                 "somebody has just changed %s, so this version is not written; run the command "
                 "again",
-                (const char *)key.data);
+                escaped);
         }
     }
     return 0;

@@ -2,6 +2,7 @@
  * permissions. Nested txns let a request have more than TXN_OPS_MAX of them. */
 #include "value_reads.h"
 
+#include "escape.h"
 #include "values_txn.h"
 
 enum { READS_MAX = 1024, KEY_BYTES_SUM_MAX = 256 * 1024 };
@@ -66,7 +67,9 @@ static void name_denied_key(struct rpc *rpc, struct tree_span keys, struct err *
 {
     for (const struct tree_entry *e = keys.first; e != keys.end; e++) {
         if (rpc_call(rpc, V3_READ, "/kv/range", values_range(e), NULL, NULL) != 0) {
-            err_prefix(reterr, "%s", (const char *)e->key.data);
+            _cleanup_free_ char *key = text_escaped(e->key);
+
+            err_prefix(reterr, "%s", key);
             return;
         }
     }

@@ -251,12 +251,12 @@ static void print_hidden(json_t *hidden)
 
     json_object_foreach(hidden, key, hosts)
     {
-        _cleanup_free_ char *names = names_brief(hosts);
+        _cleanup_free_ char *names = names_brief(hosts), *escaped = text_escaped(bytes_str(key));
 
         if (named++ < NAMED_MAX) {
             hint_printf(stdout,
                 "hidden   %s: %s comes first; to change the value there, write this key\n", names,
-                key);
+                escaped);
         }
     }
 }

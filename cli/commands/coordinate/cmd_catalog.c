@@ -29,8 +29,9 @@ static void fill_view(struct catalog_view *view, const json_t *reply)
 
             if (catalog_view_add(view, key, v3_bytes(kv, "value", &value_memory),
                     (struct catalog_revisions){0}, &e) < 0) {
-                text_printf(
-                    stderr, "decree: %.*s is ignored: %s\n", (int)key.len, key.data, e.text);
+                _cleanup_free_ char *escaped = text_escaped(key);
+
+                text_printf(stderr, "decree: %s is ignored: %s\n", escaped, e.text);
             }
         }
     }
