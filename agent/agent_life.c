@@ -516,6 +516,9 @@ static char *describe(void *data)
     if (a->pause.order.is_set) {
         return xstrdup("paused; decree unpause ends that");
     }
+    if (source_refusal(a->source) != NULL) {
+        return xasprintf("the store refuses this host: %s", source_refusal(a->source));
+    }
     service_set_for_each (e, &a->services) {
         n++;
         n_ok += runner_status(e->runner).state == SERVICE_OK;

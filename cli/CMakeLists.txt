@@ -21,7 +21,7 @@ cli_sources(common
     child.c cluster_name.c colour.c command_line.c commands.c hint.c log_walk.c progress.c put_batch.c secret_marks.c
     selection.c site_place.c table.c table_layout.c this_host.c values_txn.c)
 cli_sources(login
-    chosen_cluster.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
+    chosen_cluster.c host_login.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
 cli_sources(wait
     arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c)
 cli_sources(trees
@@ -31,7 +31,7 @@ cli_sources(locks
     descendants.c guard.c lasting_lock.c lock.c output_tail.c run_as.c session.c slot.c)
 cli_sources(jobs
     job_elsewhere.c job_forget.c job_losses.c job_request.c job_rows.c job_start.c once_calendar.c once_local.c
-    once_run.c once_section.c once_turn.c)
+    once_mask.c once_run.c once_section.c once_turn.c)
 cli_sources(fleet
     cluster_troubles.c fleet.c fleet_pages.c lag.c last_change.c lone_hosts.c overview.c reverts.c rollouts.c
     site_history.c site_state.c site_words.c user_name.c why_ask.c why_inquiry.c why_jobs.c)

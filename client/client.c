@@ -22,6 +22,7 @@ struct v3_client {
     struct v3_options options;
     char *given; /* owned; the endpoints in the options */
     char *token; /* owned; of the client's own login */
+    bool doubts_token; /* no endpoint has answered the last request with the given token */
     enum v3_store store;
     struct fence fence;
     struct endpoints endpoints;
@@ -56,6 +57,7 @@ struct v3_request {
     size_t untried;            /* endpoints that may be asked after it */
     struct strbuf why;         /* failed endpoints, each with its reason */
     bool answered, maybe_done, may_be_served;
+    bool has_token; /* at the last endpoint */
     bool begun;                                    /* the first result of a stream has come */
     bool in_callback;                              /* of on_result */
     bool canceled;                                 /* in that callback */
@@ -307,6 +309,7 @@ static void finish(struct v3_request *r, struct v3_reply reply)
 {
     reply.code = reply.outcome != V3_OK ? v3_error_code(reply.error) : 0;
     r->client->has_been_served |= reply.outcome == V3_OK;
+    r->client->doubts_token &= reply.outcome != V3_OK || !r->has_token;
     list_del(&r->link);
     r->on_reply(r->data, &reply);
     request_free(r);
@@ -325,6 +328,31 @@ static void abort_transfer(struct v3_request *r)
 }
 
 static void ask(struct v3_request *r);
+
+/* A simple token of etcd contains an index of its log, and a member waits for that index before it
+ * judges the token. After a restore the index may never come, so the request times out. Returns
+ * whether the request logs in and begins again. Only a token from outside gets this second round:
+ * the caller would bring it back each time. */
+static bool give_up_token(struct v3_request *r)
+{
+    struct v3_client *c = r->client;
+    const bool is_given = c->token == NULL && c->options.token != NULL;
+
+    if (c->options.user == NULL) {
+        c->doubts_token = true;
+        return false;
+    }
+    free(TAKE_PTR(c->token));
+    c->options.token = NULL;
+    if (!is_given || r->login != LOGIN_UNTRIED || !v3_kind_repeats(r->kind)) {
+        return false;
+    }
+    r->login = LOGIN_ASKING;
+    r->untried = c->endpoints.n - 1;
+    strbuf_clear(&r->why);
+    ask(r);
+    return true;
+}
 
 /* The endpoint did not serve the request. */
 static void pass_on(struct v3_request *r, enum verdict verdict, const char *reason)
@@ -349,6 +377,9 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
         r->endpoint = next;
         r->has_switched = false;
         ask(r);
+        return;
+    }
+    if (r->has_token && r->maybe_done && r != c->probe && give_up_token(r)) {
         return;
     }
     finish(r,
@@ -462,6 +493,14 @@ static bool is_overtaken(const struct v3_request *r, const char *text)
         v3_error_code(text) == DECREE_EAUTH_OLD_REVISION;
 }
 
+/* Without a password, the client falls back to its certificate. */
+static bool may_drop_token(const struct v3_request *r)
+{
+    const struct v3_options *o = &r->client->options;
+
+    return r->has_token && !r->begun && o->is_login_optional && o->user == NULL;
+}
+
 /* Acts on an error answer. The endpoint's "no" counts as the cluster's when nobody else can be
  * asked. */
 static void take_error(struct v3_request *r, enum verdict verdict, int code, const char *text)
@@ -478,6 +517,8 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
         (code == GRPC_UNAUTHENTICATED || strcmp(text, err_text(DECREE_EAUTH_OLD_REVISION)) == 0)) {
         r->login = LOGIN_ASKING;
         ask(r);
+    } else if (code == GRPC_UNAUTHENTICATED && may_drop_token(r)) {
+        end_login(r, NULL);
     } else if (is_overtaken(r, text)) {
         r->n_overtaken++;
         r->login = r->login == LOGIN_DONE ? LOGIN_UNTRIED : r->login;
@@ -745,6 +786,16 @@ void v3_client_set_login(struct v3_client *c, const char *user, const char *pass
     c->options.is_login_optional = is_optional;
 }
 
+const char *v3_client_token(const struct v3_client *c)
+{
+    return c->options.token;
+}
+
+bool v3_client_doubts_token(const struct v3_client *c)
+{
+    return c->doubts_token;
+}
+
 bool v3_client_has_login(const struct v3_client *c)
 {
     return c->options.user != NULL;
@@ -829,7 +880,7 @@ static void ask(struct v3_request *r)
         .proxy = proxy_for(r),
         .is_name = e->is_name,
         .tls = &c->options.tls,
-        .token = logs_in ? NULL : c->options.token,
+        .token = strcmp(path, "/auth/authenticate") != 0 ? c->options.token : NULL,
         .body_max = c->options.reply_bytes_max,
         .timeout_ms = c->options.timeout_ms != 0 ? c->options.timeout_ms : V3_TIMEOUT_MS,
         .limits_silence = c->options.timeout_ms == 0,
@@ -838,6 +889,7 @@ static void ask(struct v3_request *r)
         .data = r,
     };
 
+    r->has_token = spec.token != NULL;
     r->is_paused = c->is_pausing;
     if (r->is_paused) {
         return;

@@ -84,9 +84,9 @@ struct v3_options {
     bool is_direct; /* ignores v3_use_proxy */
     bool closes; /* keeps no connection for the next request: each costs the member memory */
     /* Instead of a token: the client logs in before its first request, before each stream, and when
-     * its login has ended. The client keeps the pointers. */
+     * its login has ended or no endpoint has answered it. The client keeps the pointers. */
     const char *user, *password;
-    bool is_login_optional; /* after a refused login, the client goes on without one */
+    bool is_login_optional; /* after a refused login or token, the client goes on without it */
     /* If set, the client begins at a random endpoint, and follows the list of members: their client
      * URLs become the endpoints, followed by the given ones. A cluster may so replace all its
      * members while the client is in use. Endpoints that are no member's client URL, such as a
@@ -114,6 +114,10 @@ int v3_client_new(
 struct v3_client *v3_client_free(struct v3_client *c);
 /* Replaces the option `token`. */
 void v3_client_set_token(struct v3_client *c, const char *token);
+/* The token of the next request, or NULL. */
+const char *v3_client_token(const struct v3_client *c);
+/* Whether the endpoints have taken a request with the token, and have not answered. */
+bool v3_client_doubts_token(const struct v3_client *c);
 /* Replaces the options `user` and `password`. A given token serves until it has ended. */
 void v3_client_set_login(struct v3_client *c, const char *user, const char *password, bool is_optional);
 /* Whether it has a user, which it has not given up. */

@@ -30,6 +30,7 @@ struct source {
     char *call_key;          /* owned; that the sync watches, or NULL */
     bool has_saved_keys;     /* the mirror began with the keys of an earlier run */
     bool is_refused;
+    char *refusal; /* owned; the store's words with the remedy, while it refuses the login */
     int64_t local_revision; /* counts the reads of local values */
 };
 
@@ -165,7 +166,10 @@ static void on_contact(void *data, enum sync_contact contact, const char *error)
 
     log_contact(s, contact, error);
     s->is_refused = contact == SYNC_REFUSED;
+    free(TAKE_PTR(s->refusal));
     if (s->is_refused) {
+        s->refusal =
+            s->link.has_joined ? xstrdup(error) : xasprintf("%s. %s", error, s->o->login_advice);
         store_login_doubt(&s->link);
     }
     feeds->is_online = is_online;
@@ -618,6 +622,7 @@ void source_free(struct source *s)
 {
     (void)mirror_free(s->feeds.mirror);
     free(s->call_key);
+    free(s->refusal);
     free(s);
 }
 
@@ -666,6 +671,11 @@ bool source_is_ahead(const struct source *s)
 void source_doubt_login(struct source *s)
 {
     store_login_doubt(&s->link);
+}
+
+const char *source_refusal(const struct source *s)
+{
+    return s->refusal;
 }
 
 bool source_is_refused(const struct source *s)

@@ -70,5 +70,7 @@ void source_doubt_login(struct source *s);
 /* The store refuses the login, the pin refuses the site, or a file of values has a mistake: waiting
  * would not help. */
 bool source_is_refused(const struct source *s);
+/* Why the store refuses its login, with the remedy; or NULL. */
+const char *source_refusal(const struct source *s);
 
 #endif

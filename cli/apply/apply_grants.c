@@ -27,10 +27,28 @@ static int is_newest_version(struct apply *a, int64_t revision, bool *ret)
 /* Sends the edits while the newest version has this revision. A later version may need the roles as
  * they are. Each joining host changes the roles too, so it takes several tries in a growing fleet.
  */
+/* etcd takes a single grant at a time, and each edit has a twin for proposed values. */
+static void explain_slow_grants(struct apply *a, const struct role_edits *edits)
+{
+    enum { QUICK_GRANTS_MAX = 200 };
+    size_t n = 0;
+
+    for (size_t i = 0; i < edits->n; i++) {
+        n += edits->all[i].state == EDIT_OPEN && !edits->all[i].revokes ? 2 : 0;
+    }
+    if (n > QUICK_GRANTS_MAX && rpc_is_etcd(a->cli->rpc)) {
+        apply_say(a,
+            "This takes a while: the groups need %zu new permissions, and etcd delays all writes "
+            "during each.\nValues below a common prefix, such as /web/, need only four.\n",
+            n);
+    }
+}
+
 static int send_edits(struct apply *a, struct role_edits *edits, int64_t revision)
 {
     enum { TRIES_MAX = 50 };
 
+    explain_slow_grants(a, edits);
     a->grants.auth_revision = MAX(a->grants.auth_revision, a->store.auth_revision);
     for (int n = 0; n < TRIES_MAX; n++) {
         bool is_wanted = true;

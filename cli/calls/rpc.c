@@ -111,8 +111,8 @@ void rpc_set_token(struct rpc *c, const char *token)
 void rpc_set_login(struct rpc *c, const char *user, const char *password, bool is_optional)
 {
     forget_login(c);
-    c->options.user = c->user = xstrdup(user);
-    c->options.password = c->password = xstrdup(password);
+    c->options.user = c->user = user != NULL ? xstrdup(user) : NULL;
+    c->options.password = c->password = user != NULL ? xstrdup(password) : NULL;
     c->options.is_login_optional = is_optional;
     v3_client_set_login(c->client, c->user, c->password, is_optional);
     for (size_t i = 0; i < c->n_members; i++) {

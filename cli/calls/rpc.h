@@ -22,7 +22,8 @@ struct rpc *rpc_free(struct rpc *c);
 /* All later requests carry this token, which must outlive c. NULL: none. */
 void rpc_set_token(struct rpc *c, const char *token);
 /* All clients log in when they have no token, or when it has ended. On etcd, a token may end with
- * each change of a role. Copies both texts. is_optional: after a refusal they go on without it. */
+ * each change of a role. Copies both texts. is_optional: after a refusal they go on without it.
+ * user NULL: they only drop a token that has ended. */
 void rpc_set_login(struct rpc *c, const char *user, const char *password, bool is_optional);
 /* store_kind.h finds it out. From then on, the calls of etcd_lacks.h fail without a request. */
 void rpc_set_etcd(struct rpc *c);

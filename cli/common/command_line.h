@@ -267,6 +267,7 @@ struct cli {
     enum cli_standing standing;
     struct credentials credentials; /* of a login or of this host's agent; `tls` may point here */
     char *token;                    /* owned; of the login, or NULL */
+    bool has_host_login;            /* no other login replaces the login in decree.conf */
     const char *password_file; /* of this host's agent, if the command has read it; in `host` */
     uint64_t timeout_ms; /* of --timeout; 0 = not given, each command has a default of its own */
     enum output_format format;

@@ -10,6 +10,7 @@
 #include "job_shell.h"
 #include "local_job.h"
 #include "once_job.h"
+#include "once_mask.h"
 #include "output_tail.h"
 #include "subprocess.h"
 #include "table.h"
@@ -237,11 +238,15 @@ static int start_command(struct job *j, struct guard_result *ret, struct err *re
 
 static int run_with_tail(struct job *j, struct guard_result *ret, struct err *reterr)
 {
+    _cleanup_strbuf_ struct strbuf mask = {0};
     struct output_tail tail;
     int r = output_tail_begin(&tail, reterr);
 
     if (r != 0) {
         return r;
+    }
+    if (job_is_section(j)) {
+        once_mask_read(j->section.state_dir, &mask);
     }
     r = start_command(j, ret, reterr);
     output_tail_close(&tail);
@@ -249,6 +254,9 @@ static int run_with_tail(struct job *j, struct guard_result *ret, struct err *re
     while (!tail.is_passed_on && rpc_idle(j->lock.rpc, OUTPUT_LOOK_MS) == 0) {}
     strbuf_clear(&j->output);
     output_tail_end(&tail, &j->output);
+    if (job_is_section(j) && ret->exit_code != 0 && j->output.len > 0) {
+        once_mask_apply(j->section.state_dir, strbuf_bytes(&mask), &j->output);
+    }
     return r;
 }
 

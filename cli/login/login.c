@@ -17,6 +17,7 @@
 #include "commands.h"
 #include "escape.h"
 #include "file.h"
+#include "host_login.h"
 #include "kept_logins.h"
 #include "login_reach.h"
 #include "login_variable.h"
@@ -110,31 +111,6 @@ int login_authenticate(struct cli *cli, const char *user, struct err *reterr)
         rpc_set_login(cli->rpc, name, password, false);
     }
     return r;
-}
-
-/* Jobs run with the login of their host. The password goes only to the agent's own endpoints.
- * Some commands need no login, so a wrong password stops nothing yet. */
-static void take_agent_password(struct cli *cli)
-{
-    const char *name = this_host_setting(cli->host, HOST_USERNAME);
-    const char *path = this_host_setting(cli->host, HOST_PASSWORD_FILE);
-    const char *endpoints = this_host_setting(cli->host, HOST_ENDPOINTS);
-    _cleanup_strbuf_ struct strbuf text = {0};
-    _cleanup_password_ char *password = NULL;
-
-    if (name == NULL || path == NULL || endpoints == NULL) {
-        return;
-    }
-    if (strcmp(endpoints, cli->endpoints) != 0 ||
-        file_read(path, PASSWORD_LINE_MAX, &text, NULL) < 0) {
-        return;
-    }
-    password = strbuf_take_cstr(&text);
-    password[strcspn(password, "\r\n")] = '\0';
-    cli->password_file = path;
-    if (password[0] != '\0') {
-        rpc_set_login(cli->rpc, name, password, true);
-    }
 }
 
 /* ---- the kept login ---- */
@@ -311,9 +287,12 @@ static int find_on_host(struct cli *cli, const struct args *args, bool takes_kep
     } else if (find_agent(cli) && belongs_to_cluster(cli, NULL)) {
         cli->standing = args_has(args, FLAG_USER) ? CLI_OTHER : CLI_OF_AGENT;
         use(cli, args, c->endpoints, credentials_files(c));
-    } else if (!cli->endpoints_given) {
-        cli->standing = this_host_is_closed(cli->host) ? CLI_SHUT_OUT : CLI_OTHER;
-        use(cli, args, endpoints, tls);
+    } else {
+        if (!cli->endpoints_given) {
+            cli->standing = this_host_is_closed(cli->host) ? CLI_SHUT_OUT : CLI_OTHER;
+            cli->endpoints = endpoints != NULL ? endpoints : cli->endpoints;
+        }
+        host_login_fill_settings(cli, args_has(args, FLAG_USER));
     }
     return r;
 }
@@ -362,6 +341,7 @@ int login_find_credentials(
         return find_named(cli, args, cluster, reterr);
     }
     if (cli->tls.ca != NULL || cli->tls.cert != NULL) {
+        host_login_fill_settings(cli, has_variable || args_has(args, FLAG_USER));
         return 0;
     }
     if (!has_variable) {
@@ -390,7 +370,11 @@ static void advise_on_way(const struct cli *cli)
     const bool is_from_afar = cli->standing == CLI_OF_LOGIN || cli->standing == CLI_OF_VARIABLE ||
         (cli->standing == CLI_OTHER && strstr(cli->endpoints, "unix:") == NULL);
 
-    if (tunnel_is_used()) {
+    if (cli->rpc != NULL && v3_client_doubts_token(rpc_client(cli->rpc))) {
+        (void)fputs("decree: a restored etcd never answers an earlier login. If etcd was restored "
+                    "or rebuilt, log in again with decree login NAME\n",
+            stderr);
+    } else if (tunnel_is_used()) {
         _cleanup_free_ char *why = tunnel_explain();
 
         text_printf(stderr, "decree: %s\n", why);
@@ -404,9 +388,8 @@ void login_advise(const struct cli *cli, int exit_code)
     if (exit_code == EXIT_UNREACHABLE) {
         advise_on_way(cli);
     }
-    if (exit_code == EXIT_REFUSED && cli->password_file != NULL &&
-        !v3_client_has_login(rpc_client(cli->rpc))) {
-        text_printf(stderr, "decree: the agent's password in %s is empty or wrong\n", cli->password_file);
+    if (exit_code == EXIT_REFUSED) {
+        host_login_explain_denial(cli);
     }
     if (cli->standing == CLI_SHUT_OUT && exit_code == EXIT_UNREACHABLE) {
         (void)fputs("decree: only root can use the login of this host. Run the command with sudo, "
@@ -485,9 +468,7 @@ int login_begin(struct cli *cli, const struct args *args, struct err *reterr)
 
     if (!args_has(args, FLAG_USER)) {
         r = cli->standing != CLI_OF_VARIABLE ? take_kept_token(cli, reterr) : 0;
-        if (r == 0 && cli->token == NULL && cli->tls.cert == NULL && !cli->is_offline) {
-            take_agent_password(cli);
-        }
+        host_login_offer(cli);
         return r;
     }
     r = login_authenticate(cli, args->values[FLAG_USER], reterr);

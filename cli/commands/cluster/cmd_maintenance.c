@@ -153,7 +153,8 @@ const struct command cmd_alarm_list = {
     .details = "NOSPACE: a member has reached its quota. Writes are refused until there is room:\n"
                "delete keys with decree del. Then the alarm ends by itself. CORRUPT: the data of\n"
                "a member differs from the majority. Writes are refused until this member is\n"
-               "replaced and the alarm disarmed. Member 0 means that no majority has equal data.\n",
+               "replaced and the alarm disarmed. Member 0 means that no majority has equal data.\n"
+               "On etcd, NOSPACE needs etcdctl compact, defrag --cluster and alarm disarm.\n",
     .run = run_alarm_list,
 };
 

@@ -59,12 +59,19 @@ class Guide(unittest.TestCase):
         self.assertEqual(host.run("cat /srv/log").stdout, "ran\n")
         until(LIMIT_S, "the run is recorded", lambda: json.loads(host.run("decree jobs web.tick -o json").stdout)[0].get("state") == "ok")
 
+    def break_password(self, host):
+        host.run("echo wrong >/etc/decree/password; systemctl restart decreed-agent")
+        wait(host, "systemctl status decreed-agent | grep 'Status: .*refuses this host: .*password'")
+        wait(host, "journalctl -u decreed-agent | grep 'invalid user ID or password'")
+        self.assertIn("good morning", host.run("curl -s web1:8080").stdout)
+
     def test_each_command_prints_what_the_page_shows(self):
         host = self.enterContext(Host("web1"))
         install(host, "")
         host.run("rm -rf /var/lib/etcd/default; systemctl start nginx")
         self.follow_page(host)
         self.run_job(host)
+        self.break_password(host)
 
 
 if __name__ == "__main__":
