@@ -23,7 +23,7 @@ decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
         render/hook_values.c render/lookups.c render/machine_facts.c render/set_members.c render/minimums.c render/readset.c
         render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c render/url_values.c
-        render/mask.c render/line_quote.c render/mask_search.c render/signed_render.c
+        render/mask.c render/line_quote.c render/mask_pack.c render/mask_search.c render/signed_render.c
     LIBS decree_consul_mirror decree_fleet decree_services
     PRIVATE_LIBS decree_cert decree_tree resolv)
 # The agent knows the store only through the v3 protocol: nothing of store/ is linked here.
@@ -54,7 +54,7 @@ decree_library(agent
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
-        runner/runner_pages.c runner/runner_reloads.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
+        runner/runner_pages.c runner/runner_reloads.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c

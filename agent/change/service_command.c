@@ -39,6 +39,19 @@ static bool lacks_program(const struct service_command *c, const struct hook_res
     return r->outcome == HOOK_EXITED && r->code == NOT_FOUND;
 }
 
+/* The reason may outlast a secret in it, so the mask comes at once. The planner has its own. */
+static void append_reported(
+    const struct service_command *c, struct bytes output, struct strbuf *out)
+{
+    _cleanup_strbuf_ struct strbuf masked = {0};
+
+    if (c->mask != NULL && !c->is_plan) {
+        c->mask(c->mask_data, output, &masked);
+        output = strbuf_bytes(&masked);
+    }
+    strbuf_append(out, output.data, MIN(output.len, (size_t)SERVICE_COMMAND_TEXT_MAX));
+}
+
 static char *describe(struct service_command *c, const struct hook_result *r, struct bytes cause)
 {
     _cleanup_free_ char *name = xasprintf("%s%s", c->s->name, c->is_plan ? ".plan" : "");
@@ -71,7 +84,7 @@ static char *describe(struct service_command *c, const struct hook_result *r, st
     }
     if (c->s->reports_output) {
         strbuf_append_str(&text, ": ");
-        strbuf_append(&text, output.data, MIN(output.len, (size_t)SERVICE_COMMAND_TEXT_MAX));
+        append_reported(c, output, &text);
     }
     if (c->s->reports_output && !c->is_plan) { /* the answer to a plan has no output */
         return strbuf_take_cstr(&text);
@@ -135,8 +148,7 @@ static void on_hook(void *data, const struct hook_result *whole)
     if (c->has_guard) {
         c->verdict = reload_guard_take_verdict(&r->output, &cause);
     }
-    c->is_blind =
-        c->trial != NULL && (cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT)) || r->output_cut);
+    c->is_blind = c->trial != NULL && (cut_ending(&r->output, bytes_str(TRIAL_UNREAD_TEXT)) || r->output_cut);
     c->running = NULL;
     c->ok = hook_ok(r);
     c->timed_out = r->outcome == HOOK_TIMED_OUT;
@@ -287,8 +299,7 @@ static struct str_list make_env(const struct service_command *c, const char *src
 
 static bool is_job(const char *word)
 {
-    return unit_job_is_named(word) ||
-        (unit_helper_is_named(word) && strcmp(word, UNITS_CHECK) != 0);
+    return unit_job_is_named(word) || (unit_helper_is_named(word) && strcmp(word, UNITS_CHECK) != 0);
 }
 
 void service_command_start(struct service_command *c, const struct service *s,
@@ -332,8 +343,7 @@ void service_command_start(struct service_command *c, const struct service *s,
     argv_free(argv);
 }
 
-void service_command_start_helper(struct service_command *c, const struct service *s,
-    const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c))
+void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c))
 {
     _cleanup_free_ char *word = xstrdup(verb);
     const struct command command = {(char *[]){word, NULL}, .timeout_ms = timeout_ms};
@@ -381,8 +391,7 @@ bool service_command_is_running(const struct service_command *c)
 
 static const char *failed_unit(const struct service_command *c)
 {
-    const char *mark =
-        c->is_job && c->error != NULL ? strstr(c->error, MANAGER_FAILED_UNIT_TEXT) : NULL;
+    const char *mark = c->is_job && c->error != NULL ? strstr(c->error, MANAGER_FAILED_UNIT_TEXT) : NULL;
     const char *unit = mark != NULL ? mark + strlen(MANAGER_FAILED_UNIT_TEXT) : "";
 
     return unit_job_is_unit_name(unit) ? unit : NULL;

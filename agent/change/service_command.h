@@ -34,10 +34,13 @@ struct service_command {
     bool is_sandboxed;     /* commands run outside the agent's unit (outside.h) */
     bool is_plan; /* the output goes to SERVICE.plan: the real status may point to SERVICE */
     bool is_setup;
+    /* Appends the output without the secrets of the host, for report_output. Or NULL. */
+    void (*mask)(void *data, struct bytes output, struct strbuf *out);
+    void *mask_data;
     struct program *program; /* of exec mode, or NULL. A reload succeeds only if it lives on */
     bool always_signals;     /* the program, also after a reload command */
-    struct program_request request;     /* is_back is given */
-    struct digest_id stamp;             /* of the files that the command meets; may be empty */
+    struct program_request request; /* is_back is given */
+    struct digest_id stamp;         /* of the files that the command meets; may be empty */
     const struct str_list *named_units; /* for unit_helper.h; or NULL */
     const struct wanted_paths *paths; /* of a check, to name the service that it blames; or NULL */
     const struct reload_guard *guard; /* during the start of a reload; else NULL */
@@ -75,8 +78,7 @@ void service_command_start(struct service_command *c, const struct service *s,
     const struct command *command, const char *src, const char *dest, const struct trial *trial,
     void (*done)(struct service_command *c));
 /* A command of unit_helper.h, which needs no other words. */
-void service_command_start_helper(struct service_command *c, const struct service *s,
-    const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c));
+void service_command_start_helper(struct service_command *c, const struct service *s, const char *verb, uint64_t timeout_ms, void (*done)(struct service_command *c));
 /* In the place of a command that cannot start, because of this -errno with a file. */
 void service_command_fail(struct service_command *c, const struct service *s, const char *path,
     int error, void (*done)(struct service_command *c));

@@ -30,6 +30,10 @@ void mask_add_service(
     struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall);
 /* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);
+/* For another program. It has the secrets as plain text. */
+void mask_pack(struct mask *m, struct strbuf *out);
+/* Adds a packed mask to m. Returns false if the text is no such mask. */
+bool mask_unpack(struct mask *m, struct bytes packed);
 /* Appends a diff of the service m->diffed. A refused change or an edit leaves unknown secrets in
  * a file. So SECRET_MASK replaces each removed line of a secret file, unless a render has it. */
 void mask_unknown_lines(struct mask *m, struct bytes diff, struct strbuf *out);

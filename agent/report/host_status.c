@@ -154,12 +154,28 @@ static void list_dests(const struct service *s, char *dests[DESTS_MAX], struct s
     line->n_unlisted_dests = (int64_t)(s->n_files - n);
 }
 
-static void add_service(struct host_record_writer *w, struct service_entry *e, json_t *known)
+/* Most reports need no mask, and the others need only one. */
+struct lazy_mask {
+    struct mask mask;
+    bool is_filled;
+};
+
+static struct mask *filled(struct lazy_mask *m, const struct service_set *set)
+{
+    if (!m->is_filled) {
+        m->is_filled = true;
+        m->mask.marks = marks_known(set->runners.marks);
+        service_set_fill_mask(set, &m->mask);
+    }
+    return &m->mask;
+}
+
+static void add_service(
+    struct host_record_writer *w, struct service_entry *e, json_t *known, struct lazy_mask *mask)
 {
     const struct feed *f = e->feed;
     const struct service *s = f->s;
     struct service_line line = runner_status(e->runner);
-    _cleanup_mask_ struct mask mask = {.marks = marks_known(e->set->runners.marks)};
     _cleanup_strbuf_ struct strbuf cause = {0};
     _cleanup_free_ struct tally *counts = NULL;
     _cleanup_arena_ struct arena memory = {0};
@@ -191,8 +207,7 @@ static void add_service(struct host_record_writer *w, struct service_entry *e, j
     }
     /* The cause of a long failure may come from an earlier definition. */
     if ((s->reports_output || line.state == SERVICE_UNHEALTHY) && line.reason.cause[0] != '\0') {
-        runner_fill_mask(e->runner, &mask);
-        mask_apply(&mask, bytes_str(line.reason.cause), &cause);
+        mask_apply(filled(mask, e->set), bytes_str(line.reason.cause), &cause);
         line.reason.cause = strbuf_cstr(&cause);
     }
     /* Only then the mirror has the keys from which the files were made. */
@@ -273,6 +288,7 @@ char *host_status_describe(
         ? xasprintf("%s/%s" SETUP_LOG_SUFFIX, set->setups.directory, setup->service)
         : NULL;
     _cleanup_str_list_ struct str_list left = list_left_setups(set);
+    struct lazy_mask mask = {0};
     bool lacks_rights = false, has_failed = false;
 
     for (size_t i = 0; i < set->n_faults; i++) {
@@ -290,11 +306,12 @@ char *host_status_describe(
     }
     service_set_for_each (e, set) {
         if (!e->is_leaving) {
-            add_service(&w, e, known);
+            add_service(&w, e, known, &mask);
             lacks_rights = lacks_rights || runner_lacks_rights(e->runner);
             has_failed = has_failed || has_failed_version(e);
         }
     }
+    mask_deinit(&mask.mask);
     user = lacks_rights ? user_of(set->o) : NULL;
     return host_record_take(&w,
         &(struct host_head){.name = host,

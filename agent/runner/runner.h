@@ -152,7 +152,10 @@ struct service_line runner_status(const struct runner *r);
 bool runner_lacks_rights(const struct runner *r);
 /* The keys that its signed service ignores at present; only the newest, if they are many. */
 struct texts runner_ignored_keys(const struct runner *r, struct arena *memory);
-/* Adds the present and the earlier values, which its files or the output of a command may hold. */
+/* Whether any of its definitions has a job and report_output. */
+bool runner_has_reporting_job(const struct runner *r);
+/* Adds the present, the earlier and the proposed values, which its files or the output of a command
+ * may hold. */
 void runner_fill_mask(struct runner *r, struct mask *mask);
 
 #endif

@@ -122,20 +122,40 @@ struct texts runner_ignored_keys(const struct runner *r, struct arena *memory)
     return names;
 }
 
+static bool has_reporting_job(const struct service *s)
+{
+    for (size_t i = 0; s != NULL && s->reports_output && i < s->n_files; i++) {
+        if (s->files[i].job != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool runner_has_reporting_job(const struct runner *r)
+{
+    return has_reporting_job(r->s) || has_reporting_job(r->installed) || has_reporting_job(r->next);
+}
+
+static void add_inputs(
+    struct runner *r, const struct service *s, const struct inputs *inputs, struct mask *mask)
+{
+    if (inputs != NULL && mask->marks.len > 0) {
+        struct mirror *values = service_mirror(s, inputs);
+
+        mask_add_service(mask, s, values, &r->renderer.recall);
+        (void)mirror_free(values);
+    }
+}
+
 void runner_fill_mask(struct runner *r, struct mask *mask)
 {
     const struct cycle_values *v = cycle_own_values(&r->cycle);
-    const struct inputs *all[] = {v->kept, v->refused};
 
     mask_add_service(mask, r->feed.s, r->env->feeds->mirror, &r->renderer.recall);
-    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
-        if (all[i] != NULL && mask->marks.len > 0) {
-            struct mirror *values = service_mirror(r->stored, all[i]);
-
-            mask_add_service(mask, r->stored, values, &r->renderer.recall);
-            (void)mirror_free(values);
-        }
-    }
+    add_inputs(r, r->stored, v->kept, mask);
+    add_inputs(r, r->stored, v->refused, mask);
+    add_inputs(r, r->terms.s, r->terms.values, mask);
 }
 
 /* After a refusal, later lines are those of the previous files. */

@@ -40,9 +40,18 @@ bool service_set_any(const struct service_set *set, bool (*is)(const struct cycl
 
 void service_set_fill_mask(const struct service_set *set, struct mask *mask)
 {
-    service_set_for_each (e, set) {
+    service_set_for_each_with_guests (e, set) {
         runner_fill_mask(e->runner, mask);
     }
+}
+
+void service_set_mask(void *set, struct bytes text, struct strbuf *out)
+{
+    _cleanup_mask_ struct mask mask = {
+        .marks = marks_known(((struct service_set *)set)->runners.marks)};
+
+    service_set_fill_mask(set, &mask);
+    mask_apply(&mask, text, out);
 }
 
 void service_set_mask_proposed(const struct service_set *set, const struct service *s,
@@ -236,6 +245,9 @@ static void on_step(void *data, bool has_written)
 {
     const struct service_entry *own = data;
 
+    if (runner_cycle(own->runner)->state == CYCLE_STAGING) { /* before any file has its values */
+        job_mask_wake(&own->set->job_mask);
+    }
     if (own->feed->is_held && !others_stage(data)) {
         service_set_for_each_with_guests (e, own->set) {
             runner_check_step(e->runner);
@@ -660,6 +672,8 @@ void service_set_init(struct service_set *set)
 
     list_init(&set->entries);
     env->preview = o->preview != PREVIEW_NONE ? preview : NULL;
+    env->command.mask = service_set_mask;
+    env->command.mask_data = set;
     env->others_write = others_write;
     env->others_stage = others_stage;
     env->list_step = list_step;
@@ -678,6 +692,7 @@ void service_set_stop(struct service_set *set)
 {
     set->stop = STOP_ASKED;
     set->drift = drift_free(set->drift);
+    job_mask_close(&set->job_mask);
     service_set_for_each (e, set) {
         stop_entry(e);
     }
@@ -696,6 +711,7 @@ void service_set_deinit(struct service_set *set)
     set->drift = drift_free(set->drift);
     set->crashes = crash_watch_free(set->crashes);
     setups_close(&set->setups);
+    job_mask_close(&set->job_mask);
     wanted_paths_replace(&set->paths, NULL);
     service_faults_free(set->faults, set->n_faults);
 }

@@ -5,6 +5,7 @@
 
 #include "crash_watch.h"
 #include "drift.h"
+#include "job_mask.h"
 #include "runner_hold.h"
 #include "source.h"
 
@@ -61,6 +62,7 @@ struct service_set {
 
     struct service_set_listener listener;
     struct setups setups;
+    struct job_mask job_mask;
     struct crash_watch *crashes; /* or NULL */
     struct drift *drift;
     enum stop stop;
@@ -106,6 +108,8 @@ bool service_set_any(const struct service_set *set, bool (*is)(const struct cycl
 /* Adds the secrets of all services: a check such as `nginx -t` may quote the files of any of them.
  */
 void service_set_fill_mask(const struct service_set *set, struct mask *mask);
+/* Appends the text without any secret of the host. */
+void service_set_mask(void *set, struct bytes text, struct strbuf *out);
 /* The same for the definition and the values of a plan. */
 void service_set_mask_proposed(const struct service_set *set, const struct service *s,
     const struct mirror *values, struct mask *mask);

@@ -144,7 +144,8 @@ const struct command cmd_once = {
                "UTC. A store that is lost at the call is awaited for half a slot, and at most\n"
                "for ten minutes.\n"
                "With --report-output, each reader of decree jobs sees the last lines of a failed\n"
-               "run, and no secret in them is masked. The command then writes to pipes.\n",
+               "run. The command then writes to pipes. A bare decree once knows no secrets, so\n"
+               "it masks none; a [job] of a service masks all secrets of its host.\n",
     .flags = {FLAG(ON), FLAG(RUN_AS), FLAG(EVERY), FLAG(LOCK_TTL), FLAG(AGAIN), FLAG(MAX_MISSED),
         FLAG(RUN_DIR), FLAG(RETRIES), FLAG(REPORT_OUTPUT)},
     .traits = COMMAND_TAKES_REST,

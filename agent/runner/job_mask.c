@@ -1,0 +1,73 @@
+/* A mask costs a render of each service with secrets. So a timer joins the news of all services,
+ * and the file is written only if it changes. */
+#include "job_mask.h"
+
+#include "state_queue.h"
+
+static int remove_file(const struct state_dir *dir, const char *name)
+{
+    (void)unlinkat(dir->fd, name, 0);
+    return 0;
+}
+
+/* An empty text removes the file. */
+static void save(struct job_mask *m, struct bytes text)
+{
+    const uint64_t hash = bytes_hash(text) | 1;
+
+    if (hash == m->saved_hash) {
+        return;
+    }
+    m->saved_hash = hash;
+    if (text.len > 0) {
+        state_queue_replace(m->dir, STATE_JOB_MASK, text);
+    } else {
+        state_queue_call(m->dir, remove_file, STATE_JOB_MASK);
+    }
+}
+
+/* Without an answer of the store, the last known marks count. */
+static void on_marks(struct marks_waiter *waiter)
+{
+    struct job_mask *m = container_of(waiter, struct job_mask, waiter);
+    _cleanup_mask_ struct mask mask = {.marks = marks_known(m->marks)};
+    _cleanup_strbuf_ struct strbuf packed = {0};
+
+    m->fill(m, &mask);
+    mask_pack(&mask, &packed);
+    save(m, strbuf_bytes(&packed));
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct job_mask *m = container_of(timer, struct job_mask, timer);
+
+    if (!m->is_needed(m)) {
+        marks_cancel(&m->waiter);
+        save(m, BYTES_LITERAL(""));
+    } else if (m->waiter.done == NULL) { /* else the mask will have these news too */
+        marks_refresh(m->marks, &m->waiter, on_marks);
+    }
+}
+
+void job_mask_open(struct job_mask *m, uv_loop_t *loop)
+{
+    m->is_open = true;
+    (void)uv_timer_init(loop, &m->timer);
+}
+
+void job_mask_wake(struct job_mask *m)
+{
+    if (m->is_open && !uv_is_active((uv_handle_t *)&m->timer)) {
+        (void)uv_timer_start(&m->timer, on_timer, 0, 0);
+    }
+}
+
+void job_mask_close(struct job_mask *m)
+{
+    if (m->is_open) {
+        m->is_open = false;
+        marks_cancel(&m->waiter);
+        uv_close((uv_handle_t *)&m->timer, NULL);
+    }
+}
