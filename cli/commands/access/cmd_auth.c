@@ -12,6 +12,7 @@
 #include "login.h"
 #include "store_kind.h"
 #include "table.h"
+#include "version_keys.h"
 #include "wide_grant.h"
 
 static void print_list(const json_t *reply, const char *field, const char *separator)
@@ -51,9 +52,25 @@ static int run_user_add(struct cli *cli, const struct args *args)
     return set_password(cli, name, true);
 }
 
+/* The hash of this user's password is the key of the old secrets. Returns the exit code. */
+static int explain_old_secrets(const char *word, int exit_code)
+{
+    struct bytes rest = bytes_str(word);
+
+    if (exit_code == EXIT_DONE && bytes_is(bytes_cut(&rest, ':'), VERSIONS_SEAL_USER)) {
+        (void)fflush(stdout);
+        (void)fputs("A rollback can no longer restore the secrets and puts that versions have "
+                    "replaced so far.\n"
+                    "Backups and the members' disks still reveal them, so change a leaked secret "
+                    "at its source.\n",
+            stderr);
+    }
+    return exit_code;
+}
+
 static int run_user_passwd(struct cli *cli, const struct args *args)
 {
-    return set_password(cli, args->words[0], false);
+    return explain_old_secrets(args->words[0], set_password(cli, args->words[0], false));
 }
 
 static void print_user(const struct cli *cli _unused_, const json_t *reply)
@@ -378,8 +395,6 @@ CALL(cmd_auth_disable, "auth disable", NULL, "let everybody do everything", V3_W
     "/auth/disable", .says = "Authentication Disabled\n");
 CALL(cmd_auth_status, "auth status", NULL, "show whether clients need a login", V3_READ,
     "/auth/status", .print = print_status);
-CALL(cmd_user_delete, "user delete", "NAME", "remove a user", V3_WRITE, "/auth/user/delete",
-    {"name"}, .says = "User $1 deleted\n", .print = name_open_tokens);
 CALL(cmd_user_get, "user get", "NAME", "show the roles of a user", V3_READ, "/auth/user/get",
     {"name"}, .says = "User: $1\nRoles: ", .print = print_user);
 CALL(cmd_user_list, "user list", NULL, "list the users", V3_READ, "/auth/user/list",
@@ -402,10 +417,33 @@ const struct command cmd_user_grant_role = {
     .run = run_grant_role,
 };
 
+#define OLD_SECRETS_HELP                                                                           \
+    "The user " VERSIONS_SEAL_USER                                                                 \
+    " holds the key of replaced secrets. After this command on it,\n"                              \
+    "no rollback can restore them. Backups and the members' disks still reveal them.\n"
+
+static int run_user_delete(struct cli *cli, const struct args *args)
+{
+    static const struct command deletion = {
+        .call = {V3_WRITE, "/auth/user/delete", {"name"}, .says = "User $1 deleted\n",
+            .print = name_open_tokens}};
+
+    return explain_old_secrets(args->words[0], cmd_run(&deletion, cli, args));
+}
+
+const struct command cmd_user_delete = {
+    .name = "user delete",
+    .usage = "NAME",
+    .summary = "remove a user",
+    .details = OLD_SECRETS_HELP,
+    .run = run_user_delete,
+};
+
 const struct command cmd_user_passwd = {
     .name = "user passwd",
     .usage = "NAME",
     .summary = "give a user a new password",
+    .details = OLD_SECRETS_HELP,
     .run = run_user_passwd,
 };
 
