@@ -1,4 +1,4 @@
-"""The first try: the page for a laptop and the README's first lines, typed by an ordinary user."""
+"""The first try: the page for a laptop and the README's put and lock, typed by an ordinary user."""
 
 import os
 import pathlib
@@ -84,8 +84,10 @@ class Laptop(unittest.TestCase):
         self.type_in(f"decree --endpoints unix://{self.home}/proxy.sock put a c", code=4)
         self.type_in(f"decree --endpoints unix://{self.home}/default.decree/agent.sock put a c")
 
-    def test_the_first_lines_of_the_readme_work(self):
-        block = re.search(r"^    .*\n(?:\n*    .*\n)*", pathlib.Path(TOP, "README.md").read_text("utf-8"), re.M)[0]
+    def test_the_put_and_the_lock_of_the_readme_work(self):
+        readme = pathlib.Path(TOP, "README.md").read_text("utf-8")
+        block = re.search(r"^    # /etc/decree/.*\n(?:\n*    .*\n)*", readme, re.M)[0]
+        block += re.search(r"^    decree lock .*\n", readme, re.M)[0]
         self.assertLessEqual(len(block.splitlines()), 10)
         service, commands = textwrap.dedent(block).replace("/etc/app.conf", f"{self.home}/app.conf").split("\n\n")
         self.write({"conf.d/app.conf": service.replace("systemctl reload app", f"cp {self.home}/app.conf {self.home}/loaded"),
