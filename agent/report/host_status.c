@@ -154,7 +154,7 @@ static void list_dests(const struct service *s, char *dests[DESTS_MAX], struct s
     line->n_unlisted_dests = (int64_t)(s->n_files - n);
 }
 
-/* Most reports need no mask, and the others need only one. */
+/* Most reports need no mask, and a single mask serves all services. */
 struct lazy_mask {
     struct mask mask;
     bool is_filled;

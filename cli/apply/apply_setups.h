@@ -4,7 +4,7 @@
 
 #include "apply_state.h"
 
-/* Whether a host that can take a version has a setup that was left for later. */
+/* Whether a live, unpaused host has left a setup for later. */
 bool apply_has_left_setups(const struct apply *a);
 /* After the plan: the due setups, the checks waiting for them, and the setups left by a rollback.
  */

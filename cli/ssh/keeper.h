@@ -44,7 +44,7 @@ bool keeper_run_ssh(
 /* Returns false once ssh has ended. */
 bool keeper_has_ssh(struct keeper *k);
 void keeper_end_ssh(struct keeper *k);
-/* Forgets ssh, so that its children outlive the keeper. */
+/* Forgets ssh, and so lets its children outlive the keeper. */
 void keeper_release_ssh(struct keeper *k);
 
 /* Whether a process listens on this unix socket. */

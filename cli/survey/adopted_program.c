@@ -18,7 +18,7 @@
 
 enum {
     QUOTE_BYTES_MAX = 300,
-    PORTS_MAX = 4, /* a port that does not answer costs a timeout */
+    PORTS_MAX = 4, /* a silent port costs a timeout */
 };
 
 static const char *keep_line(struct arena *a, char *text_consume)

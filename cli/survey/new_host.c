@@ -63,7 +63,7 @@ void new_host_find_removed(struct originals *o, struct tree *ret)
 
 struct search {
     struct originals *o;
-    json_t *named; /* {PATH: the first file or unit that names it} */
+    json_t *named; /* {PATH: the first file or unit with this path} */
     size_t n_words;
 };
 
@@ -74,7 +74,7 @@ static bool is_data(const char *path, const struct stat *st)
         fnmatch("/var/@(log|lib|cache|spool|mail)/*", path, FNM_EXTMATCH) == 0;
 }
 
-/* Cuts the path down to its longest part that exists, and that the program needs. */
+/* Cuts the path down to the longest existing part needed by the program. */
 static void cut_to_needed(char *path)
 {
     struct stat st;

@@ -18,7 +18,7 @@
 #include "stray_files.h"
 
 enum {
-    ENTRIES_MAX = 2 * SERVICE_FILES_MAX, /* with directories, and with files that are left out */
+    ENTRIES_MAX = 2 * SERVICE_FILES_MAX, /* with directories and omitted files */
     SECRET_BYTES_MAX = 1 << 20,          /* a value must fit into a request */
 };
 

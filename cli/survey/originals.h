@@ -1,4 +1,4 @@
-/* The files of this machine that an adoption copies. */
+/* The files copied from this machine by an adoption. */
 #ifndef DECREE_CLI_ORIGINALS_H
 #define DECREE_CLI_ORIGINALS_H
 

@@ -10,7 +10,7 @@
 /* {PATH: the digest of the configuration file as its package ships it}, the caller's. */
 json_t *packages_read_digests(void);
 bool packages_ship(const json_t *digests, const char *path, struct bytes contents);
-/* Fills `listed` with {PATH: true} for those of the paths that belong to a package. */
+/* Fills `listed` with {PATH: true} for each path of a package. */
 void packages_find_paths(const struct str_list *paths, json_t *listed);
 /* The configuration files below the directory that packages install. They may be missing. */
 struct str_list packages_list_configuration(const char *directory);

@@ -14,7 +14,7 @@ struct server_survey {
     const char *host; /* the name of its agent; NULL from a release before 0.7.0 */
     struct adopted_program program;
     struct tree of_host;        /* the files with the host's name or address, with a sentence */
-    struct tree foreign;        /* the files that the program does not read, likewise */
+    struct tree foreign;        /* the files unread by the program, likewise */
     struct tree removed;        /* as from new_host_find_removed */
     struct tree lacking;        /* as from new_host_find_lacking */
     const char *private_parent; /* closed to other users; or NULL */

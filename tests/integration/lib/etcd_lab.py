@@ -11,10 +11,11 @@ from unittest import mock
 
 from certificates import Authority
 from cluster import TOP, Cluster, EtcdMember, decree, environment, etcdctl, until
-from secure_lab import Agent, Lab
+from secure_lab import Agent, Lab, read
 from site_lab import LIMIT_S, SiteLab
 
 ROOT = "--user", "root:sesame"
+DENIED = 4
 
 
 def use_etcd_3_5():
@@ -132,3 +133,35 @@ class EtcdLab(SiteLab):
             agent.start(*self.admit(agent, groups.split(",")), *allows)
         self.await_reports(names)
         return agents
+
+
+@unittest.skipUnless(shutil.which("etcd"), "needs etcd-server")
+class EtcdCase(unittest.TestCase):
+    def begin(self, **options):
+        if os.environ.get("DECREE_TEST_ETCD") == "3.5":
+            self.enterContext(use_etcd_3_5())
+        self.lab = self.enterContext(EtcdLab(**options))
+        return self.lab
+
+    def add_user(self, name, *permission):
+        for words in (("user", "add", f"{name}:pw"), ("role", "add", name), ("role", "grant-permission", name, *permission),
+                      ("user", "grant-role", name, name)):
+            self.lab.root(*words)
+        return "--user", f"{name}:pw"
+
+    def login_of(self, agent):
+        """Flags for etcdctl, since the name has a colon."""
+        return "--user", f"host:{agent.name}", "--password", read(agent.dir, "password").strip()
+
+    def state(self):
+        """Changes with any write, and with any new role."""
+        return json.loads(self.lab.store.attempt("get", "/", "-o", "json").stdout)["header"]["revision"], self.lab.root("role", "list")
+
+    def keep_login(self):
+        """Returns the environment of the commands that use it."""
+        kept = self.lab.command_environment() | {"HOME": self.lab.folder}
+        self.assertEqual(decree("login", "root:sesame", env=kept).returncode, 0)
+        return kept
+
+    def set_value(self, text):
+        self.lab.write({"values.yaml": f"web:\n  a: {text}\n"})

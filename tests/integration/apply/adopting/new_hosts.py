@@ -8,9 +8,9 @@ import pathlib
 import re
 import unittest
 
-from adopted_programs import OLD, PROGRAMS, PSQL
 from booted import connect
 from cluster import until
+from packaged_programs import OLD, PROGRAMS, PSQL
 from rebooting_host import RebootingHost
 from shipped_units import install
 from systemd_fleet import FleetCase
@@ -94,7 +94,8 @@ rm -r /tmp/packages; cd /srv/debs; dpkg-scanpackages . >Packages
 echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list
 dpkg --purge --force-depends $names
 """
-FURTHER_PACKAGES = {"nginx": "nginx-common", "postgresql": "postgresql-common"}
+FURTHER_PACKAGES = {"nginx": "nginx-common"}
+UNITS_OF_REMAINING_PACKAGES = {"postgresql": "postgresql"}  # a booted host begins without the links that packages have made
 
 
 class AdoptionCase(FleetCase):
@@ -142,6 +143,8 @@ class Twins(AdoptionCase):
         token = self.decree("token create --agent --group web").split()[-1]
         install(host, f"role = agent\nservices-from-store = yes\njoin = {token}\n")
         host.run("mkdir -p /etc/systemd/system/multi-user.target.wants; systemctl enable --now decreed-agent")
+        if name in UNITS_OF_REMAINING_PACKAGES:
+            host.run(f"systemctl enable {UNITS_OF_REMAINING_PACKAGES[name]}")
         return host
 
     def await_twin(self, host, name):

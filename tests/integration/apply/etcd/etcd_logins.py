@@ -5,8 +5,7 @@ import shutil
 import unittest
 
 from cluster import decree, environment, etcdctl, until
-from etcd_lab import ROOT
-from etcd_sites import DENIED, EtcdCase
+from etcd_lab import DENIED, ROOT, EtcdCase
 from site_lab import LIMIT_S
 
 UNREACHABLE = 3

@@ -3,15 +3,13 @@ DECREE_TEST_ETCD=3.5 runs the cases on the etcd of Debian 13."""
 
 import base64
 import json
-import os
 import pathlib
-import shutil
 import unittest
 
 from certificates import openssl
 from cluster import decree, environment, etcdctl, free_ports, until
 from etcd_fronts import AnyUserStatus, NotFound, serve
-from etcd_lab import ROOT, EtcdLab, use_etcd_3_5
+from etcd_lab import DENIED, ROOT, EtcdCase, EtcdLab
 from releases import EIGHTH, release
 from secure_lab import Agent, read
 from signed_lab import at_terminal, make_key
@@ -19,39 +17,6 @@ from site_lab import LIMIT_S, REFUSED
 
 OLD, NEW = "correct-horse-battery", "purple-monkey-dishwasher"
 PROPOSED, REPLACED = "_decree/plan/secret/values", "_decree/site/versions/replaced/"
-DENIED = 4
-
-
-@unittest.skipUnless(shutil.which("etcd"), "needs etcd-server")
-class EtcdCase(unittest.TestCase):
-    def begin(self, **options):
-        if os.environ.get("DECREE_TEST_ETCD") == "3.5":
-            self.enterContext(use_etcd_3_5())
-        self.lab = self.enterContext(EtcdLab(**options))
-        return self.lab
-
-    def add_user(self, name, *permission):
-        for words in (("user", "add", f"{name}:pw"), ("role", "add", name), ("role", "grant-permission", name, *permission),
-                      ("user", "grant-role", name, name)):
-            self.lab.root(*words)
-        return "--user", f"{name}:pw"
-
-    def login_of(self, agent):
-        """Flags for etcdctl, since the name has a colon."""
-        return "--user", f"host:{agent.name}", "--password", read(agent.dir, "password").strip()
-
-    def state(self):
-        """Changes with any write, and with any new role."""
-        return json.loads(self.lab.store.attempt("get", "/", "-o", "json").stdout)["header"]["revision"], self.lab.root("role", "list")
-
-    def keep_login(self):
-        """Returns the environment of the commands that use it."""
-        kept = self.lab.command_environment() | {"HOME": self.lab.folder}
-        self.assertEqual(decree("login", "root:sesame", env=kept).returncode, 0)
-        return kept
-
-    def set_value(self, text):
-        self.lab.write({"values.yaml": f"web:\n  a: {text}\n"})
 
 
 class OptIn(EtcdCase):
