@@ -46,7 +46,7 @@ cli_sources(site
     site_free_keys.c site_inference.c site_keep.c site_lists.c site_news.c site_references.c site_secrets.c
     site_signers.c site_values.c)
 cli_sources(checks
-    adoption_pages.c fleet_facts.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
+    adoption_pages.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
     site_typos.c site_undecided.c)
 cli_sources(versions

@@ -1,7 +1,6 @@
 /* Chooses the sections and the copies of this host (file_hosts.h). The files of other hosts stay in
  * the service, so that all hosts and the command agree on its digest and its paths. */
 #include <errno.h>
-#include <fnmatch.h>
 
 #include "config_loader.h"
 #include "crc32c.h"
@@ -23,7 +22,7 @@ void loader_index_host_copies(struct loader *l)
         const char *path = l->bundle->files[i].path, *host, *rest;
         _cleanup_free_ char *key = NULL;
 
-        if (fnmatch(OWN "*/*", path, FNM_PATHNAME | FNM_LEADING_DIR) != 0) {
+        if (strncmp(path, OWN, strlen(OWN)) != 0 || strchr(path + strlen(OWN), '/') == NULL) {
             continue;
         }
         host = path + strlen(OWN);

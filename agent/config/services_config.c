@@ -220,11 +220,15 @@ static void load_bundle(
         .sorted = xcalloc(b->n + 1, sizeof(*l.sorted)),
         .c = c};
     _cleanup_free_ char *only = from->only != NULL ? xasprintf("conf.d/%s.conf", from->only) : NULL;
+    bool is_sorted = true;
 
     for (size_t i = 0; i < b->n; i++) {
         l.sorted[i] = &b->files[i];
+        is_sorted = is_sorted && (i == 0 || by_path(&l.sorted[i - 1], &l.sorted[i]) < 0);
     }
-    qsort(l.sorted, b->n, sizeof(*l.sorted), by_path);
+    if (!is_sorted) {
+        qsort(l.sorted, b->n, sizeof(*l.sorted), by_path);
+    }
     loader_index_host_copies(&l);
     for (size_t i = 0; i < b->n; i++) {
         const char *path = b->files[i].path;

@@ -139,9 +139,12 @@ static int read_pair(struct ini *ini, char *line, struct err *reterr)
 int ini_next(struct ini *ini, struct err *reterr)
 {
     while (ini->rest != NULL && ini->rest[0] != '\0') {
-        char *line = strsep(&ini->rest, "\n");
+        const size_t n_empty = strspn(ini->rest, "\n");
+        char *line;
 
-        ini->line++;
+        ini->rest += n_empty;
+        ini->line += (int)n_empty + (ini->rest[0] != '\0');
+        line = strsep(&ini->rest, "\n");
         line += blanks_at(line);
         if (strchr(line, '\r') != NULL && strchr(trim(line), '\r') != NULL) {
             return refuse(

@@ -65,6 +65,9 @@ static void clean_lines(struct strbuf *s)
     bool has_lf = memchr(strbuf_cstr(s), '\n', s->len) != NULL;
     struct bytes rest = strbuf_bytes(s);
 
+    if (memchr(s->data, '\r', s->len) == NULL && memchr(s->data, mark.data[0], s->len) == NULL) {
+        return;
+    }
     s->len = 0;
     while (rest.len > 0) {
         size_t before = rest.len;

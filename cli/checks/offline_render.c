@@ -139,23 +139,33 @@ static void note_unknowns(struct offline *o, const struct service *s)
 
 /* ---- rendering ---- */
 
+static void add_inputs(
+    const struct tree *keys, const struct service_scopes *list, struct inputs *all)
+{
+    for (size_t k = 0; k < list->n; k++) {
+        const struct bytes scope = bytes_str(list->scopes[k]);
+        _cleanup_strbuf_ struct strbuf end = {0};
+
+        scope_end(scope, &end);
+        for (size_t i = tree_seek(keys, scope);
+             i < keys->n && bytes_cmp(keys->entries[i].key, strbuf_bytes(&end)) < 0; i++) {
+            const struct tree_entry *e = &keys->entries[i];
+
+            if (scope_covers(scope, e->key)) {
+                inputs_add(
+                    all, (struct input){.key = e->key, .value = e->value, .mod_revision = 1});
+            }
+        }
+    }
+}
+
+/* A service follows whole layers, but its templates see only their own part of each. */
 static struct mirror *mirror_for(const struct offline *o, const struct service *s)
 {
     _cleanup_inputs_ struct inputs *all = inputs_new(NULL);
 
-    for (size_t k = 0; k < s->n_scopes; k++) {
-        const struct bytes scope = bytes_str(s->scopes[k]);
-
-        for (size_t i = tree_seek(&o->keys, scope);
-             i < o->keys.n && bytes_starts_with(o->keys.entries[i].key, scope); i++) {
-            if (scope_covers(scope, o->keys.entries[i].key)) {
-                inputs_add(all,
-                    (struct input){.key = o->keys.entries[i].key,
-                        .value = o->keys.entries[i].value,
-                        .mod_revision = 1});
-            }
-        }
-    }
+    add_inputs(&o->keys, &s->parts.values, all);
+    add_inputs(&o->keys, &s->parts.catalog, all);
     inputs_sort(all);
     return service_mirror(s, all);
 }

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 
 #include "escape.h"
+#include "host_bundles.h"
 #include "offline_site.h"
 #include "progress.h"
 #include "scope.h"
@@ -134,12 +135,33 @@ static bool try_service(
     return rc == 0 || is_guess;
 }
 
-static bool try_host(struct offline *o, const struct service *s, const struct host_facts *host,
+/* The whole group decides about a fault, since a source may lie only with other hosts. */
+static void load_for_host(struct offline *o, struct host_bundles *bundles,
+    const struct host_facts *host, struct services_config *ret)
+{
+    if (host->n_groups == 1) {
+        const struct config_bundle bundle = host_bundles_get(bundles, host->name);
+        const struct config_sources from = {.host = *host,
+            .bundles = &bundle,
+            .n_bundles = 1,
+            .is_elsewhere = true,
+            .only = bundles->s->name};
+
+        (void)services_config_load(&from, ret, NULL);
+    }
+    if (ret->n == 0) {
+        services_config_deinit(ret);
+        offline_load(o, host, bundles->s->name, ret);
+    }
+}
+
+static bool try_host(struct offline *o, struct host_bundles *bundles, const struct host_facts *host,
     struct findings *f, struct err *reterr)
 {
+    const struct service *s = bundles->s;
     _cleanup_(services_config_deinit) struct services_config c = {0};
 
-    offline_load(o, host, s->name, &c);
+    load_for_host(o, bundles, host, &c);
     if (c.n == 0 && c.n_faults > 0) {
         (void)err_set(reterr, -EINVAL, "%s", c.faults[0].text);
         return false;
@@ -175,8 +197,9 @@ static bool has_values_for(
 
 /* Returns whether the service renders for some host or with some further group. */
 static bool try_layers(
-    struct offline *o, const struct service *s, bool has_passed, struct findings *f)
+    struct offline *o, struct host_bundles *bundles, bool has_passed, struct findings *f)
 {
+    const struct service *s = bundles->s;
     const struct site *site = &o->site;
     const char *groups[] = {s->group};
     bool ret = false;
@@ -193,8 +216,8 @@ static bool try_layers(
         if (!has_values_for(site, SITE_HOST_VALUES, name, s)) {
             continue;
         }
-        if (try_host(
-                o, s, &(struct host_facts){.name = name, .groups = groups, .n_groups = 1}, f, &e)) {
+        if (try_host(o, bundles,
+                &(struct host_facts){.name = name, .groups = groups, .n_groups = 1}, f, &e)) {
             ret = true;
         } else if (has_passed) {
             err_prefix(&e, "with %s", path);
@@ -210,7 +233,7 @@ static bool try_layers(
             !has_values_for(site, SITE_GROUP_VALUES, g->name, s)) {
             continue;
         }
-        if (try_host(o, s,
+        if (try_host(o, bundles,
                 &(struct host_facts){.name = SITE_ANY_HOST, .groups = both, .n_groups = 2}, f,
                 &e)) {
             ret = true;
@@ -222,20 +245,17 @@ static bool try_layers(
     return ret;
 }
 
-static void try_named_hosts(struct offline *o, const struct service *s, struct findings *f)
+static void try_named_hosts(struct offline *o, struct host_bundles *bundles, struct findings *f)
 {
-    _cleanup_str_list_ struct str_list names = {0};
-    const char *groups[] = {s->group};
+    json_t *names = host_bundles_names(bundles);
+    const char *groups[] = {bundles->s->group};
 
-    for (const struct service_file *x = s->files; x < s->files + s->n_files; x++) {
-        str_list_put_all(&names, &x->hosts.only_on);
-        str_list_put_all(&names, &x->hosts.with_copy);
-    }
-    for (size_t i = 0; i < names.n; i++) {
-        const struct host_facts host = {.name = names.items[i], .groups = groups, .n_groups = 1};
+    for (void *at = json_object_iter(names); at != NULL; at = json_object_iter_next(names, at)) {
+        const struct host_facts host = {
+            .name = json_object_iter_key(at), .groups = groups, .n_groups = 1};
         _cleanup_err_ struct err e = {0};
 
-        if (!try_host(o, s, &host, f, &e)) {
+        if (!try_host(o, bundles, &host, f, &e)) {
             err_prefix(&e, "on %s", host.name);
             findings_add(f->mistakes, bytes_str(e.text));
         }
@@ -244,12 +264,14 @@ static void try_named_hosts(struct offline *o, const struct service *s, struct f
 
 static void check_service(struct offline *o, struct service *s, struct findings *f)
 {
+    _cleanup_(host_bundles_deinit) struct host_bundles bundles = {
+        .group = site_find_group(&o->site, s->group), .s = s};
     _cleanup_err_ struct err e = {0};
     const bool has_passed = try_service(o, s, f, &e),
-               passes_elsewhere = try_layers(o, s, has_passed, f);
+               passes_elsewhere = try_layers(o, &bundles, has_passed, f);
 
     if (has_passed) {
-        try_named_hosts(o, s, f);
+        try_named_hosts(o, &bundles, f);
     }
     if (!has_passed && (passes_elsewhere || strstr(e.text, SITE_ANY_HOST) != NULL)) {
         offline_note(o, s, "whether each host has the values of its own that the service needs");
