@@ -60,9 +60,15 @@ static bool is_same(void *data, const struct inputs *other)
 static struct inputs *describe(struct pass *done, const struct inputs *kept,
     const struct inputs *wanted, struct rollout_change *ret)
 {
-    const struct rollout_render render = {
-        has_read, is_same, done, done->reads->trace, done->reads->is_personal};
+    struct rollout_render render = {
+        has_read, is_same, done, done->reads->trace, done->reads->is_personal, .is_list = true};
 
+    for (size_t i = 0; i < done->files->n; i++) {
+        const struct rendered_file *f = &done->files->files[i];
+
+        render.is_list = render.is_list && f->file->purpose != PURPOSE_SECTION;
+        render.n_bytes += f->file->kind != FILE_COPY ? f->contents.len : 0;
+    }
     return rollout_change_describe(kept, wanted, &render, ret);
 }
 

@@ -11,8 +11,10 @@
 #include "splitmix.h"
 
 enum {
-    /* Changed keys times all keys. A search then stops the loop for some 0.3 s. */
+    /* Changed keys times all keys, and times the bytes of a render. A search at either limit stops
+     * the loop for some 0.3 s. */
     SEARCH_KEYS_MAX = 200 * 1000,
+    SEARCH_BYTES_MAX = 32 << 20,
     NAMES_MAX = 4,
 };
 
@@ -28,7 +30,8 @@ struct table {
     const struct rollout_render *render;
     struct row *rows; /* owned; a row for each key of either side */
     size_t n;
-    bool is_first; /* there are no old values */
+    size_t n_bytes; /* of the values and the files */
+    bool is_first;  /* there are no old values */
 };
 
 int64_t rollout_hash(int64_t a, int64_t b)
@@ -131,7 +134,7 @@ static bool search(struct table *t, enum use lesser)
             LIST_ADD(rows, n) = i;
         }
     }
-    if (n > 1 && n > SEARCH_KEYS_MAX / t->n) {
+    if (n > 1 && (n * t->n > SEARCH_KEYS_MAX || n * t->n_bytes > SEARCH_BYTES_MAX)) {
         return false;
     }
     if (n > 0) {
@@ -181,7 +184,9 @@ static void sum_up(const struct table *t, struct rollout_change *c)
 struct inputs *rollout_change_describe(const struct inputs *kept, const struct inputs *wanted,
     const struct rollout_render *render, struct rollout_change *ret)
 {
-    struct table t = {.wanted = wanted, .render = render, .is_first = kept == NULL};
+    struct table t = {
+        .wanted = wanted, .render = render, .n_bytes = render->n_bytes, .is_first = kept == NULL};
+    bool may_hide_keys = !render->is_list;
     struct inputs *next;
 
     for (struct input_pair p = {0}; inputs_next(kept, wanted, &p);) {
@@ -189,13 +194,15 @@ struct inputs *rollout_change_describe(const struct inputs *kept, const struct i
         bool is_read = is_shared && render->reads(render->data, input_of(&p)->key);
 
         LIST_ADD(t.rows, t.n) = (struct row){p, is_read || !is_shared ? USE_FULL : USE_NONE};
+        t.n_bytes += input_of(&p)->value.len;
+        may_hide_keys = may_hide_keys || !is_shared || input_of(&p)->is_extra;
     }
     *ret = (struct rollout_change){.version = wanted->version,
         .definition = wanted->definition,
         .stamp = rollout_hash(wanted->definition, render->trace),
         .has_new_templates = kept == NULL || kept->definition != wanted->definition,
         .is_personal = render->is_personal};
-    if (render->is_personal) {
+    if (render->is_personal && may_hide_keys) {
         ret->is_vague = kept != NULL && !search(&t, USE_IDLE);
         (void)search(&t, USE_BLIND); /* or each new host of a large service would need a turn */
     }

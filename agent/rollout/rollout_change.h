@@ -14,6 +14,9 @@ struct rollout_render {
     void *data;
     int64_t trace;    /* a digest of the shared names that it has asked for, present or not */
     bool is_personal; /* it has read own or live keys, the environment or the like */
+    /* It only lists keys, as for a hook. So it uses each key that this host does not override. */
+    bool is_list;
+    size_t n_bytes; /* that its templates have printed */
 };
 
 /* Describes the step from `kept` (NULL: unknown) to `wanted`. Returns the inputs to keep after this
