@@ -89,16 +89,59 @@ static void add_key(const struct written_change *c, struct goal *g, const struct
     }
 }
 
-/* Visits only the keys that begin like a scope: a site may have values for each of its hosts. */
+struct goal_search {
+    const struct written_change *c;
+    const struct service_line *s;
+    const struct tree *keys;
+    bool has_revisions;
+    struct goal *g;
+};
+
+static void add_scope(const struct goal_search *x, const char *scope)
+{
+    const struct tree *keys = x->keys;
+    _cleanup_strbuf_ struct strbuf end = {0};
+
+    scope_end(bytes_str(scope), &end);
+    for (size_t i = tree_seek(keys, bytes_str(scope));
+         i < keys->n && bytes_cmp(keys->entries[i].key, strbuf_bytes(&end)) < 0; i++) {
+        const struct tree_entry *e = &keys->entries[i];
+
+        add_key(x->c, x->g, x->s, e->key, x->has_revisions ? e->revision : 0);
+    }
+}
+
+static bool is_whole_layer(const struct service_line *s, const char *scope)
+{
+    _cleanup_free_ char *below = scope_below(scope);
+    _cleanup_free_ char *key = xasprintf("%sx", below);
+
+    return strcmp(below, "/") != 0 && bytes_is(setting_of(s, bytes_str(key)), "/x");
+}
+
+static void add_layer(const struct goal_search *x, const char *layer)
+{
+    _cleanup_free_ char *below = scope_below(layer);
+
+    for (size_t i = 0; i < x->s->keys.n; i++) {
+        const char *setting = x->s->keys.items[i];
+        _cleanup_free_ char *scope = xasprintf("%s%s", below, setting + (setting[0] == '/'));
+
+        add_scope(x, scope);
+    }
+}
+
+/* Visits only the keys of the service: a site has values for all its hosts and services. */
 static void add_keys(const struct written_change *c, struct goal *g, const struct service_line *s,
     const struct tree *keys, bool has_revisions)
 {
-    for (size_t k = 0; k < s->keys.n; k++) {
-        const struct bytes scope = bytes_str(s->keys.items[k]);
+    const struct goal_search search = {c, s, keys, has_revisions, g};
 
-        for (size_t i = tree_seek(keys, scope);
-             i < keys->n && bytes_starts_with(keys->entries[i].key, scope); i++) {
-            add_key(c, g, s, keys->entries[i].key, has_revisions ? keys->entries[i].revision : 0);
+    for (size_t k = 0; k < s->keys.n; k++) {
+        if (is_whole_layer(s, s->keys.items[k])) {
+            add_layer(&search, s->keys.items[k]);
+        } else {
+            add_scope(&search, s->keys.items[k]);
         }
     }
 }

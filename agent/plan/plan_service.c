@@ -282,15 +282,41 @@ static void start_job(struct plan_service *t, enum try_state state)
 
 /* ---- steps ---- */
 
+static void add_changed_keys(const struct plan_service *t, const struct service_scopes *list, struct tree *ret)
+{
+    const struct tree *all = t->env.changed;
+
+    for (size_t k = 0; k < list->n; k++) {
+        const struct bytes scope = bytes_str(list->scopes[k]);
+        _cleanup_strbuf_ struct strbuf end = {0};
+
+        scope_end(scope, &end);
+        for (size_t i = tree_seek(all, scope);
+             i < all->n && bytes_cmp(all->entries[i].key, strbuf_bytes(&end)) < 0; i++) {
+            tree_add(ret, (struct tree_entry){.key = all->entries[i].key});
+        }
+    }
+}
+
+static struct tree changed_keys_of(const struct plan_service *t)
+{
+    struct tree keys = {0};
+
+    add_changed_keys(t, &t->s->parts.values, &keys);
+    add_changed_keys(t, &t->s->parts.catalog, &keys);
+    return keys;
+}
+
 static bool changes_value_of_urls(const struct plan_service *t)
 {
     _cleanup_(readset_deinit) struct readset reads = {0};
     _cleanup_(rendered_deinit) struct rendered unused = {0};
+    _cleanup_tree_ struct tree changed = changed_keys_of(t);
 
     (void)url_values_render(
         (struct view){.s = t->s, .m = t->env.values, .reads = &reads, .result = &unused}, NULL);
-    for (size_t i = 0; i < t->env.changed->n; i++) {
-        const struct bytes key = t->env.changed->entries[i].key;
+    for (size_t i = 0; i < changed.n; i++) {
+        const struct bytes key = changed.entries[i].key;
         const bool is_derived = scope_covers(BYTES_LITERAL(SITE_DERIVED), service_setting_of(t->s, key));
 
         if (!is_derived && service_render_reads(&reads, key)) {
@@ -379,6 +405,7 @@ static int check_ignored_keys(struct plan_service *t, const struct readset *read
 
 static void render(struct plan_service *t)
 {
+    _cleanup_tree_ struct tree changed = {0};
     _cleanup_(readset_deinit) struct readset reads = {
         .wants_branches = true, .marks = bytes_str(t->env.question->marks)};
     _cleanup_(recall_deinit) struct recall recall = {0};
@@ -398,8 +425,9 @@ static void render(struct plan_service *t)
     if (rc != -EAGAIN && rc != -ENODATA) { /* a canary would lack keys or instances too */
         t->line.canary = canary_of(t, &reads);
     }
-    for (size_t i = 0; i < t->env.changed->n; i++) {
-        struct bytes key = t->env.changed->entries[i].key;
+    changed = changed_keys_of(t);
+    for (size_t i = 0; i < changed.n; i++) {
+        struct bytes key = changed.entries[i].key;
 
         if (service_render_reads(&reads, key)) {
             t->is_concerned = true;
@@ -436,8 +464,10 @@ static void list_step(struct check_run *run, struct step_files *ret)
 /* Whether the plan changes only live keys of the service, which shrink_max does not count. */
 static bool is_live(const struct plan_service *t)
 {
-    for (size_t i = 0; i < t->env.changed->n; i++) {
-        struct bytes key = t->env.changed->entries[i].key;
+    _cleanup_tree_ struct tree changed = changed_keys_of(t);
+
+    for (size_t i = 0; i < changed.n; i++) {
+        struct bytes key = changed.entries[i].key;
 
         if (scopes_cover(t->s->parts.values.scopes, t->s->parts.values.n, key) &&
             !scopes_cover(t->s->live.scopes, t->s->live.n, service_setting_of(t->s, key))) {

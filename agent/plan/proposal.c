@@ -88,7 +88,6 @@ static void overlay(struct proposal *p, size_t region)
             p->revision + 1);
     }
     mirror_confirm(m, region, p->revision + 1);
-    (void)mirror_settle(m, mirror_region_group(m, region));
 }
 
 static void finish(struct proposal *p)
@@ -99,6 +98,11 @@ static void finish(struct proposal *p)
     (void)tree_sort(&p->proposed);
     for (size_t i = 0; i < n_regions; i++) {
         overlay(p, i);
+    }
+    for (size_t i = 0; i < n_regions; i++) {
+        if (mirror_region_group(p->values, i) == i) {
+            (void)mirror_settle(p->values, i);
+        }
     }
     (void)tree_sort(&p->changed);
     p->env.handler.done(p->env.handler.data, NULL);

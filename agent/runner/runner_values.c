@@ -139,18 +139,20 @@ static bool on_key(struct feed *feed, struct bytes key)
     struct runner *r = container_of(feed, struct runner, feed);
     const struct cycle *c = &r->cycle;
     const struct service_parts *parts = &r->stored->parts;
+    const bool is_seen = scopes_cover(parts->values.scopes, parts->values.n, key) ||
+        scopes_cover(parts->catalog.scopes, parts->catalog.n, key);
     /* The last render may have left keys out, or a canary may have these newer values. */
     bool is_apart = c->status.whole.state == SERVICE_TOO_FEW ||
         (c->values.newest != NULL &&
             (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
 
+    if (!is_seen && r->stored->group != NULL) { /* a layer has the keys of all services */
+        return false;
+    }
     if (service_kind_of(r->stored, key) == INPUT_SHARED) {
         r->changes.put_revision = feed_revision(feed);
     }
-    if (!service_render_reads(&r->renderer.reads, key) &&
-        !(is_apart &&
-            (scopes_cover(parts->values.scopes, parts->values.n, key) ||
-                scopes_cover(parts->catalog.scopes, parts->catalog.n, key)))) {
+    if (!(is_apart && is_seen) && !service_render_reads(&r->renderer.reads, key)) {
         return false;
     }
     *(service_kind_of(r->stored, key) == INPUT_LIVE ? &r->changes.has_live_key

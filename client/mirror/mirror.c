@@ -179,6 +179,7 @@ bool mirror_settle(struct mirror *m, size_t group)
     }
     for (size_t i = 0; i < m->n_regions; i++) {
         struct mirror_region *r = &m->regions[i];
+        bool has_changed = false;
 
         if (r->group != group) {
             continue;
@@ -192,8 +193,11 @@ bool mirror_settle(struct mirror *m, size_t group)
                 break;
             }
             apply(m, r, p);
+            has_changed = true;
         }
-        clean_keys(r);
+        if (has_changed) {
+            clean_keys(r);
+        }
     }
     m->regions[group].group_revision = reached;
     return all;
