@@ -36,6 +36,8 @@ enum {
     SITE_LARGE_GROUP_BYTES_MAX = 32 << 20, /* both with large_files */
     SITE_COPIES_BYTES_MAX = 60 << 20, /* of a service, with their paths; a trial takes 64 MiB */
     SITE_VALUES_MAX = 50000,          /* each apply reads them all */
+    SITE_SECRETS_MAX = 200000,        /* each needs a slow digest */
+    SITE_SERVICES_MAX = 100000,       /* each takes some kilobytes of memory */
     SITE_GROUPS_MAX = 100,            /* a version has some writes for each group in its txn */
 };
 

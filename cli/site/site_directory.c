@@ -74,7 +74,7 @@ struct reading {
     struct site *site;
     size_t top_len; /* of the directory's path, with a slash */
     uint64_t bytes, text_bytes;
-    unsigned mentions;
+    unsigned n_services, mentions;
     bool has_service, has_clusters;
     char *inner_site; /* owned; a directory below the top that has a group with a service */
 };
@@ -135,6 +135,12 @@ static int take_file(struct reading *r, const FTSENT *e, struct err *reterr)
     size = (uint64_t)e->fts_statp->st_size + strlen(path);
     r->bytes += size;
     r->text_bytes += site_is_values_file(path) ? size : 0;
+    r->n_services += fnmatch("*/conf.d/*.conf", path, FNM_PATHNAME) == 0;
+    if (r->n_services > SITE_SERVICES_MAX) {
+        return err_set(reterr, -EINVAL,
+            "%s: a site has at most %d services; make similar files with a single [files] section",
+            e->fts_path, SITE_SERVICES_MAX);
+    }
     if (r->text_bytes > SITE_TEXT_BYTES_MAX) {
         return err_set(reterr, -EINVAL,
             "%s: the values of a site have at most %d MiB; store large values with decree import",

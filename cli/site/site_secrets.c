@@ -60,6 +60,11 @@ int site_secrets_read(struct shaped *ret, const char *path, struct err *reterr)
     if (tree_files_read_shaped(&read.values, path, &shapes, reterr) < 0) {
         return -EINVAL;
     }
+    if (read.values.n > SITE_SECRETS_MAX) {
+        return err_set(reterr, -EINVAL,
+            "%s: --secrets takes at most %d values; store further secrets with decree import", name,
+            SITE_SECRETS_MAX);
+    }
     for (size_t i = 0; i < shapes.n; i++) {
         if (shape_of(&shapes.entries[i]).kind == SHAPE_TEMPLATE) {
             return err_set(reterr, -EINVAL,
