@@ -265,6 +265,15 @@ class InSite(unittest.TestCase):
             [{"/flags/a": "1", "/flags/gone": "x", "/flags/list/0": "x", "/flags/list/1": "y", "/flags/list/2": "z", "/flags/url": "http://1/"}],
             [{"/flags/a": "2", "/flags/list/0": "w", "/flags/url": "http://2/"}]])
 
+    def test_a_canary_with_its_own_value_takes_400_certificates(self):
+        """Its agent must keep answering, or the apply takes it for dead."""
+        flags = {f"shop{i}": f"{i:04}" * 1000 for i in range(400)}
+        self.lab.write({"hosts/h1.yaml": "flags: {own: x}\n"})
+        for values in {"first": "x"}, flags:
+            self.set_flags(json.dumps(values))
+            self.lab.apply("--strict")
+        self.assertEqual(runs(self.hosts[1])[-1][0], {f"/flags/{name}": value for name, value in flags.items()})
+
     def test_a_first_hook_does_not_run_in_the_rollback_of_its_apply(self):
         lab, top = self.lab, self.lab.folder + "/{{.host}}"
         section = f"[file plain]\nsrc = app\ndest = {top}/plain\n"
