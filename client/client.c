@@ -305,11 +305,27 @@ static void request_free(struct v3_request *r)
     free(r);
 }
 
+/* A given token has worked, so the client must not become another user halfway. Only the calls
+ * about keys prove a token, since some other calls need none. */
+static void drop_other_login(const struct v3_request *r)
+{
+    struct v3_options *o = &r->client->options;
+    const bool is_given = r->has_token && r->client->token == NULL && o->token != NULL;
+
+    if (is_given && o->is_login_optional && strncmp(r->path, "/kv/", strlen("/kv/")) == 0) {
+        o->user = NULL;
+        o->is_login_optional = false;
+    }
+}
+
 static void finish(struct v3_request *r, struct v3_reply reply)
 {
     reply.code = reply.outcome != V3_OK ? v3_error_code(reply.error) : 0;
     r->client->has_been_served |= reply.outcome == V3_OK;
     r->client->doubts_token &= reply.outcome != V3_OK || !r->has_token;
+    if (reply.outcome == V3_OK) {
+        drop_other_login(r);
+    }
     list_del(&r->link);
     r->on_reply(r->data, &reply);
     request_free(r);
@@ -328,6 +344,7 @@ static void abort_transfer(struct v3_request *r)
 }
 
 static void ask(struct v3_request *r);
+static bool logs_in_first(const struct v3_request *r);
 
 /* A simple token of etcd contains an index of its log, and a member waits for that index before it
  * judges the token. After a restore the index may never come, so the request times out. Returns
@@ -376,6 +393,9 @@ static void pass_on(struct v3_request *r, enum verdict verdict, const char *reas
         endpoint_unref(r->endpoint);
         r->endpoint = next;
         r->has_switched = false;
+        if (r->has_token && c->options.token == NULL && logs_in_first(r)) {
+            r->login = LOGIN_ASKING; /* another request has given the token up */
+        }
         ask(r);
         return;
     }

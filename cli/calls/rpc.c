@@ -133,9 +133,10 @@ bool rpc_is_etcd(const struct rpc *c)
 void rpc_guard_token(struct rpc *c)
 {
     const char *token = c->options.token;
+    const bool can_renew = c->user != NULL && !c->options.is_login_optional;
 
     /* A JWT has two dots, and etcd's simple token has one. */
-    c->has_kept_jwt = c->user == NULL && token != NULL && strchr(token, '.') != strrchr(token, '.');
+    c->has_kept_jwt = !can_renew && token != NULL && strchr(token, '.') != strrchr(token, '.');
 }
 
 void rpc_set_foreign(struct rpc *c)

@@ -3,6 +3,8 @@
  * the file, since another store must not learn the password. */
 #include "host_login.h"
 
+#include <errno.h>
+
 #include "commands.h"
 #include "escape.h"
 #include "file.h"
@@ -56,7 +58,10 @@ void host_login_offer(struct cli *cli)
     if (cli->tls.cert != NULL) {
         rpc_set_login(cli->rpc, NULL, NULL, true);
     }
-    if (name == NULL || path == NULL || file_read(path, PASSWORD_FILE_MAX, &text, NULL) < 0) {
+    if (name == NULL || path == NULL) {
+        return;
+    }
+    if (file_read(path, PASSWORD_FILE_MAX, &text, NULL) == -EACCES) { /* it is not for this user */
         return;
     }
     password = (char *)strbuf_cstr(&text);
@@ -85,7 +90,7 @@ void host_login_explain_denial(const struct cli *cli)
             stderr);
     }
     if (cli->password_file != NULL && !v3_client_has_login(client)) {
-        text_printf(
-            stderr, "decree: the agent's password in %s is empty or wrong\n", cli->password_file);
+        text_printf(stderr, "decree: the agent's password in %s is missing, empty or wrong\n",
+            cli->password_file);
     }
 }
