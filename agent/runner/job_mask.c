@@ -4,6 +4,8 @@
 
 #include "state_queue.h"
 
+enum { REFRESH_MS = 60 * 1000 }; /* nothing tells the agent of a new mark on an old value */
+
 static int remove_file(const struct state_dir *dir, const char *name)
 {
     (void)unlinkat(dir->fd, name, 0);
@@ -19,10 +21,9 @@ static void save(struct job_mask *m, struct bytes text)
         return;
     }
     m->saved_hash = hash;
+    state_queue_call(m->dir, remove_file, STATE_JOB_MASK); /* a failed write leaves no old mask */
     if (text.len > 0) {
         state_queue_replace(m->dir, STATE_JOB_MASK, text);
-    } else {
-        state_queue_call(m->dir, remove_file, STATE_JOB_MASK);
     }
 }
 
@@ -45,7 +46,10 @@ static void on_timer(uv_timer_t *timer)
     if (!m->is_needed(m)) {
         marks_cancel(&m->waiter);
         save(m, BYTES_LITERAL(""));
-    } else if (m->waiter.done == NULL) { /* else the mask will have these news too */
+        return;
+    }
+    (void)uv_timer_start(timer, on_timer, REFRESH_MS, 0);
+    if (m->waiter.done == NULL) { /* else the mask will have these news too */
         marks_refresh(m->marks, &m->waiter, on_marks);
     }
 }
@@ -58,7 +62,7 @@ void job_mask_open(struct job_mask *m, uv_loop_t *loop)
 
 void job_mask_wake(struct job_mask *m)
 {
-    if (m->is_open && !uv_is_active((uv_handle_t *)&m->timer)) {
+    if (m->is_open) {
         (void)uv_timer_start(&m->timer, on_timer, 0, 0);
     }
 }

@@ -3,7 +3,7 @@
  * service that reloads it.
  *
  * A daemon may die of a signal just after its start. So a restart, also for a changed unit file,
- * replaces a reload that does nothing else. */
+ * replaces a reload that would follow at once and does nothing else. */
 #include "runner_impl.h"
 #include "setup_record.h"
 #include "unit_tasks.h"
@@ -69,6 +69,7 @@ void runner_add_restarts(struct runner *r)
     struct reloads *reloads = &r->reloads;
     struct reload *list = NULL;
     size_t n = 0;
+    bool has_other_command = false; /* it may make a file for the daemon, as postmap does */
 
     runner_deinit_restarts(r);
     if (r->units.has_tasks) {
@@ -84,7 +85,8 @@ void runner_add_restarts(struct runner *r)
         LIST_ADD(list, n) = (struct reload){.command = &r->restarts.commands[i]};
     }
     for (size_t i = 0; i < reloads->n; i++) {
-        if (!is_replaced(&r->restarts, &reloads->list[i].command->units)) {
+        if (has_other_command || !is_replaced(&r->restarts, &reloads->list[i].command->units)) {
+            has_other_command = true;
             LIST_ADD(list, n) = reloads->list[i];
         }
     }
