@@ -93,13 +93,28 @@ static struct str_list hosts_of(const struct service_file *f)
     return f->hosts.only_on;
 }
 
-/* A tree and a job have several files in one section. */
-static void add_file(struct host_bundles *all, const struct service_file *f)
+static struct section_text *section_of(const struct host_bundles *all, const struct service_file *f)
 {
-    struct section_text *section =
-        bsearch(&f->line, all->sections, all->n_sections, sizeof(*section), compare_line);
+    return bsearch(&f->line, all->sections, all->n_sections, sizeof(*all->sections), compare_line);
+}
+
+/* The parser also takes unusual blanks and line ends. All hosts then get the whole text. */
+static bool has_found_all_sections(const struct host_bundles *all)
+{
+    for (const struct service_file *f = all->s->files; f < all->s->files + all->s->n_files; f++) {
+        if (f->purpose == PURPOSE_SECTION && section_of(all, f) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A tree and a job have several files in one section. */
+static void add_file(struct host_bundles *all, const struct service_file *f, bool may_cut)
+{
+    struct section_text *section = section_of(all, f);
     const struct str_list hosts = hosts_of(f);
-    const bool is_first = section != NULL && f->purpose == PURPOSE_SECTION && !section->is_personal;
+    const bool is_first = may_cut && f->purpose == PURPOSE_SECTION && !section->is_personal;
 
     for (size_t i = 0; i < hosts.n; i++) {
         json_t *positions = sections_of(all, hosts.items[i]);
@@ -116,13 +131,16 @@ static void add_file(struct host_bundles *all, const struct service_file *f)
 
 json_t *host_bundles_names(struct host_bundles *all)
 {
+    bool may_cut;
+
     if (all->by_host != NULL) {
         return all->by_host;
     }
     all->by_host = json_object();
     split(all, all->group->texts[find_definition(all)].text);
+    may_cut = has_found_all_sections(all);
     for (size_t i = 0; i < all->s->n_files; i++) {
-        add_file(all, &all->s->files[i]);
+        add_file(all, &all->s->files[i], may_cut);
     }
     for (size_t i = 0; i < all->n_sections; i++) {
         if (!all->sections[i].is_personal) {
@@ -157,6 +175,9 @@ static void write_definition(struct host_bundles *all, const json_t *own)
         const struct section_text *section = &all->sections[positions[i]];
         const size_t n_empty = (size_t)(section->line - line);
 
+        if (section->line < line) { /* only_on has named the host twice */
+            continue;
+        }
         memset(strbuf_reserve(text, n_empty + 1), '\n', n_empty);
         text->len += n_empty;
         strbuf_append_bytes(text, section->text);

@@ -15,6 +15,13 @@ class Hosts(unittest.TestCase):
         self.assertRegex(said, r"templates/bad:1.*on h200|on h200.*templates/bad:1")
         self.assertIn("with 1 mistake ", said)
 
+    def test_a_host_may_be_named_twice_and_a_header_may_have_any_blank(self):
+        for blank in "", "\t", "\N{NO-BREAK SPACE}":
+            site = SiteFolder(self, '{{atoi (value "/web/n")}}', "web: {n: '1'}").write({
+                "web/conf.d/app.conf": f"[file a]\nsrc = t\ndest = /a\nonly_on = a, c, a\n{blank}[file b]\nsrc = t\ndest = /b\n",
+                "hosts/b.yaml": "web: {n: x}"})
+            self.assertIn("with hosts/b.yaml", site.run("check", code=MISTAKE))
+
     def test_a_source_may_lie_only_with_other_hosts(self):
         site = SiteFolder(self).write({"web/conf.d/own.conf": "[file a]\ncopy = a\ndest = /a\n[tree t]\nsrc = t\ndest = /t\n",
                                        "web/hosts/h1/a": "a", "web/hosts/h2/t/b": "b"})
