@@ -59,8 +59,8 @@ static int explain_old_secrets(const char *word, int exit_code)
 
     if (exit_code == EXIT_DONE && bytes_is(bytes_cut(&rest, ':'), VERSIONS_SEAL_USER)) {
         (void)fflush(stdout);
-        (void)fputs("A rollback can no longer restore the secrets and puts that versions have "
-                    "replaced so far.\n"
+        (void)fputs("After decree compact, no rollback can restore the secrets and puts that versions "
+                    "have replaced so far.\n"
                     "Backups and the members' disks still reveal them, so change a leaked secret "
                     "at its source.\n",
             stderr);
@@ -418,9 +418,9 @@ const struct command cmd_user_grant_role = {
 };
 
 #define OLD_SECRETS_HELP                                                                           \
-    "The user " VERSIONS_SEAL_USER                                                                 \
-    " holds the key of replaced secrets. After this command on it,\n"                              \
-    "no rollback can restore them. Backups and the members' disks still reveal them.\n"
+    "The user " VERSIONS_SEAL_USER " holds the key of replaced secrets. After this command on\n"   \
+    "it and decree compact, no rollback can restore them. Backups and the members'\n"              \
+    "disks still reveal them.\n"
 
 static int run_user_delete(struct cli *cli, const struct args *args)
 {
