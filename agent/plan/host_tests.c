@@ -85,18 +85,31 @@ static enum health_state state_of(const struct service_entry *e)
     return e->is_leaving ? HEALTH_WELL : monitor_state(runner_monitor(e->runner), &f);
 }
 
+/* Returns 0 without a due test, since the count then serves nothing. */
+static size_t count_running(const struct host_tests *t)
+{
+    bool is_any_due = false;
+    size_t n = 0;
+
+    service_set_for_each_with_guests (e, t->env.set) {
+        is_any_due = is_any_due || e->is_test_due;
+    }
+    service_set_for_each_with_guests (e, t->env.set) {
+        n += is_any_due && state_of(e) == HEALTH_PENDING;
+    }
+    return n;
+}
+
 enum health_state host_tests_step(struct host_tests *t)
 {
     enum health_state all;
-    size_t n_running = 0;
+    size_t n_running;
 
     if (t == NULL) {
         return HEALTH_WELL;
     }
     all = step_connection(t);
-    service_set_for_each_with_guests (e, t->env.set) {
-        n_running += state_of(e) == HEALTH_PENDING;
-    }
+    n_running = count_running(t);
     service_set_for_each_with_guests (e, t->env.set) {
         if (e->is_test_due && n_running < RUNNING_MAX) {
             e->is_test_due = false;

@@ -204,6 +204,16 @@ static bool waits_for_stop(const struct service_entry *own, const struct service
     return service_first_reload(other->feed->s) != NULL || runner_has_unit_tasks(own->runner);
 }
 
+static bool is_any_writing(const struct service_set *set)
+{
+    service_set_for_each_with_guests (e, set) {
+        if (may_share_program(e) && cycle_is_writing(runner_cycle(e->runner))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool others_write(void *data)
 {
     const struct service_entry *own = data;
@@ -212,12 +222,11 @@ static bool others_write(void *data)
         return false;
     }
     service_set_for_each_with_guests (e, own->set) {
-        if (may_share_program(e) &&
-            (cycle_is_writing(runner_cycle(e->runner)) || waits_for_stop(own, e))) {
+        if (may_share_program(e) && waits_for_stop(own, e)) {
             return true;
         }
     }
-    return false;
+    return is_any_writing(own->set);
 }
 
 static bool others_stage(void *data)
@@ -253,7 +262,7 @@ static void on_step(void *data, bool has_written)
             runner_check_step(e->runner);
         }
     }
-    if (has_written && may_share_program(own)) {
+    if (has_written && may_share_program(own) && !is_any_writing(own->set)) {
         service_set_for_each_with_guests (e, own->set) {
             runner_go_on(e->runner);
         }

@@ -46,6 +46,8 @@ def groups(n, word):
 
 
 def services(n, word):
+    """The agent's cost grows faster. The services of a host take a version together, so after each step of any service it looks at
+    all others. It also offers each changed key of a group to each service."""
     return {"web/values.yaml": "".join(listed(f"s{i}", 10, word) for i in range(n)),
             **{f"web/templates/s{i}": f'{{{{range value "/s{i}"}}}}{{{{.}}}}{{{{end}}}}\n' for i in range(n)},
             **{f"web/conf.d/s{i}.conf": f"{RELOAD}[file f]\nsrc = s{i}\ndest = @/s{i}\n" for i in range(n)}}
