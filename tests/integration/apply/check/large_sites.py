@@ -18,7 +18,7 @@ class Hosts(unittest.TestCase):
     def test_a_host_may_be_named_twice_and_a_header_may_have_any_blank(self):
         for blank in "", "\t", "\N{NO-BREAK SPACE}":
             site = SiteFolder(self, '{{atoi (value "/web/n")}}', "web: {n: '1'}").write({
-                "web/conf.d/app.conf": f"[file a]\nsrc = t\ndest = /a\nonly_on = a, c, a\n{blank}[file b]\nsrc = t\ndest = /b\n",
+                "web/conf.d/app.conf": f"[file a]\nsrc = t\nkeys = /web\ndest = /a\nonly_on = a, c, a\n{blank}[file b]\nsrc = t\nkeys = /web\ndest = /b\n",
                 "hosts/b.yaml": "web: {n: x}"})
             self.assertIn("with hosts/b.yaml", site.run("check", code=MISTAKE))
 
