@@ -5,11 +5,22 @@
 
 #include "command_line.h"
 
+/* `decree help all` lists each command. The topics are shorter. */
+enum listing {
+    LISTED_IN_ITS_TOPIC,
+    LISTED_FOR_ETCD, /* in the topic ETCD_TOPIC instead */
+    LISTED_IN_ALL,   /* in no topic: it is a synonym, or people do not type it */
+};
+
+#define ETCD_TOPIC "etcd"
+#define ETCD_HEADING "For users of etcd and Consul"
+
 struct command_row {
     const struct command *command;
     const char *examples; /* command lines, each ended by a newline; or NULL */
     const char *heading;  /* begins a section of the help; else NULL */
     const char *topic;    /* the name of this section for `decree help`; or NULL */
+    enum listing listing;
 };
 
 /* The last row has no command. */

@@ -316,6 +316,7 @@ static void offer_help(struct typed t, int n, char *const *words)
         }
     }
     if (n == 0) {
+        offer(t, ETCD_TOPIC, ETCD_HEADING);
         offer(t, "site.conf", "The options of a site");
     }
 }

@@ -89,23 +89,24 @@ static void print_summary(const struct command *command)
 /* It fits a terminal of 24 lines and 80 columns. */
 static void print_daily_commands(void)
 {
-    (void)printf("decree: deploy configuration files to many hosts, with canaries and rollback\n\n"
-                 "Daily commands:\n"
-                 "  init            start a site; --from web1:/etc/nginx adopts a program\n"
-                 "  check, render   find its errors, or print its files, without a cluster\n"
-                 "  plan            show what it would change on the hosts\n"
-                 "  apply           test it on the hosts, and make it live on all or on none\n"
-                 "  rollback        return to the last version that worked; see decree log\n"
-                 "  status          show whether the store, the hosts and the jobs are healthy\n"
-                 "  hosts, page     list the hosts with their states, or open them in a browser\n"
-                 "  why             explain a host, a service, a job, a value or a line of a file\n"
-                 "  jobs            show the last and the next run of each job\n\n"
-                 "More with \"decree help COMMAND\", or with one of these topics:\n");
+    (void)printf(
+        "decree: deploy configuration files to many hosts, with canaries and rollback\n\n"
+        "Daily commands:\n"
+        "  init, adopt     start a site from an example, or from your servers' files\n"
+        "  check, render   find its errors, or print its files, without a cluster\n"
+        "  plan            show what it would change on the hosts\n"
+        "  apply           test it on the hosts, and make it live on all or on none\n"
+        "  log, rollback   list the versions, or return to the last one that worked\n"
+        "  status, jobs    show whether the store, the hosts and the jobs are healthy\n"
+        "  hosts, page     list the hosts with their states, or open them in a browser\n"
+        "  why             explain a host, a service, a job, a value or a line of a file\n\n"
+        "More with \"decree help COMMAND\", or with one of these topics:\n");
     for (const struct command_row *row = commands; row->command != NULL; row++) {
         if (row->topic != NULL) {
             (void)printf("  %-14s  %s\n", row->topic, row->heading);
         }
     }
+    (void)printf("  %-14s  %s\n", ETCD_TOPIC, ETCD_HEADING);
     (void)printf("  %-14s  The options of a site\n", SITE_CONF_FILE);
     (void)printf("  %-14s  All commands, their common flags, and the exit codes\n", HELP_ALL);
 }
@@ -120,9 +121,22 @@ static bool print_topic(const char *topic)
     }
     (void)printf("%s:\n", row->heading);
     do {
-        print_summary(row++->command);
+        if (row->listing == LISTED_IN_ITS_TOPIC) {
+            print_summary(row->command);
+        }
+        row++;
     } while (row->command != NULL && row->heading == NULL);
     return true;
+}
+
+static void print_etcd_topic(void)
+{
+    (void)printf("%s:\n", ETCD_HEADING);
+    for (const struct command_row *row = commands; row->command != NULL; row++) {
+        if (row->listing == LISTED_FOR_ETCD) {
+            print_summary(row->command);
+        }
+    }
 }
 
 static void print_program(void)
@@ -180,6 +194,18 @@ static void print_examples(const struct command *command)
     }
 }
 
+static void print_own_flags(const struct command *command)
+{
+    flag_set listed = command->flags;
+
+    for (enum flag_id id = 0; id < FLAG_END_; id++) {
+        listed.has[id] = listed.has[id] && !command->unlisted_flags.has[id];
+    }
+    if (memchr(listed.has, true, FLAG_END_) != NULL) {
+        print_flags("Flags", command, listed);
+    }
+}
+
 void help_print(const struct command *command)
 {
     _cleanup_free_ char *head = NULL;
@@ -197,11 +223,9 @@ void help_print(const struct command *command)
         print_text(command->details);
     }
     print_examples(command);
-    if (memchr(command->flags.has, true, FLAG_END_) != NULL) {
-        print_flags("Flags", command, command->flags);
-    }
+    print_own_flags(command);
     if ((command->traits & COMMAND_RAW) == 0) {
-        print_flags("Flags of every command", NULL, global_flags);
+        print_text("\nFlags of every command, such as --to and -o json, are in: decree help all\n");
     }
 }
 
@@ -216,6 +240,8 @@ int help_explain(int n, char *const *words)
         print_group(words[0]);
     } else if (n == 1 && strcmp(words[0], HELP_ALL) == 0) {
         print_program();
+    } else if (n == 1 && strcmp(words[0], ETCD_TOPIC) == 0) {
+        print_etcd_topic();
     } else if (n == 1 && strcmp(words[0], SITE_CONF_FILE) == 0) {
         print_text(help_site_conf);
     } else if (n > 1 || !print_topic(words[0])) {

@@ -23,7 +23,7 @@ int apply_command_run(struct cli *cli, const struct args *args, enum apply_kind 
 #define TIMEOUT_OF_WAVES                                                                           \
     {                                                                                              \
         FLAG_WAIT_TIMEOUT,                                                                         \
-            "this long after the canaries, apart from bakes, write the version and exit with 7"    \
+            "after this time for the waves, store the version even if untested, and exit with 7"   \
     }
 
 #endif

@@ -310,6 +310,7 @@ struct command {
     const char *summary; /* one line, for the list of commands */
     const char *details; /* more for its own help, each line ended by a newline; or NULL */
     flag_set flags;
+    flag_set unlisted_flags; /* a part of `flags`: they work, but the help leaves them out */
     const struct flag_text *flag_texts; /* FLAG_TEXTS(…), or NULL */
     int traits; /* COMMAND_… */
     /* Returns the exit code, after it has printed all output and errors. */

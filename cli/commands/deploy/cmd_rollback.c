@@ -25,7 +25,7 @@ const struct command cmd_site_revert = {
                "files, secrets and puts that they have replaced. VERSION 0 undoes version 1 too.\n"
                "With --only, it undoes a single version, as git revert does.\n"
                "\n"
-               "A terminal is asked before it undoes several versions or leaves a newer put, and\n"
+               "It asks before it undoes several versions, if a later put would stay, and\n"
                "if you have several logins and name no cluster with --to. After a failed apply,\n"
                "a script changes nothing unless it names a VERSION.\n",
     .flags = {APPLY_FLAGS, FLAG(ONLY_VERSION), FLAG(KEEP_SECRETS), FLAG(REPAIR)},

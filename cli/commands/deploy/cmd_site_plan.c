@@ -17,6 +17,8 @@ const struct command cmd_plan = {
     .details = "Changes no file. It takes the flags of apply, and exits with 6 if a check fails.\n"
                "For single keys, see plan put, plan del, plan import and plan txn.\n",
     .flags = {APPLY_FLAGS, DIRECTORY_FLAGS},
+    .unlisted_flags = {FLAG(DRY_RUN), FLAG(NO_PLAN), FLAG(WRITE_FIRST), FLAG(GATE),
+        FLAG(GATE_INTERVAL), FLAG(REVERT_ON_REFUSAL), FLAG(MAX_FAILURES), FLAG(MESSAGE)},
     .flag_texts = FLAG_TEXTS(DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
         {FLAG_YES, "let the hosts read new keys for the time of the plan"}),
     .traits = COMMAND_NEEDS_SITE | COMMAND_MULTIPLEXES,
