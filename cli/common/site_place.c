@@ -84,9 +84,32 @@ const char *site_place_default(void)
     return above != NULL ? above : here;
 }
 
+/* A directory below this place has services, but it may belong to another project. */
+static bool is_guess(const char *place)
+{
+    if (strcmp(place, ".") != 0) {
+        return false;
+    }
+    return access("site.conf", F_OK) < 0 && access("values.yaml", F_OK) < 0;
+}
+
 const char *site_place_for_new(const struct args *args)
 {
-    return args->n_words > 0 ? args->words[0] : place_here();
+    if (args->n_words > 0) {
+        return args->words[0];
+    }
+    return is_guess(place_here()) ? USUAL_DIRECTORY : place_here();
+}
+
+int site_place_check_certain(struct err *reterr)
+{
+    if (!is_guess(place_here())) {
+        return 0;
+    }
+    return err_set(reterr, -EINVAL,
+        "this directory has services below it, but no site.conf, so nothing is written. Name the "
+        "site as the last argument: \".\" for this directory, or \"" USUAL_DIRECTORY
+        "\" for a new site");
 }
 
 const char *site_place_of(const struct args *args)

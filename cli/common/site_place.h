@@ -8,8 +8,11 @@
 const char *site_place_default(void);
 /* The first argument, or else that default. */
 const char *site_place_of(const struct args *args);
-/* The same without the directories above. */
+/* The same without the directories above. It is "." only with a site.conf or a values.yaml. */
 const char *site_place_for_new(const struct args *args);
+/* For additions to a site. Returns -EINVAL with a text if only the services below the
+ * current directory suggest a site. */
+int site_place_check_certain(struct err *reterr);
 /* Returns -EINVAL with a text if there is neither an argument nor a site at the default place. */
 int site_place_check(const struct args *args, struct err *reterr);
 /* The argument for a hint: nothing for the default place, else a blank and the quoted

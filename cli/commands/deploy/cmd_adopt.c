@@ -324,6 +324,9 @@ static int run_adopt(struct cli *cli, const struct args *args)
     _cleanup_(adopt_deinit) struct adopt a = {.x.request = request};
     int rc = list_servers(&a);
 
+    if (rc == 0 && !names_site && site_place_check_certain(&a.x.error) < 0) {
+        return cmd_fail(-EINVAL, &a.x.error);
+    }
     rc = rc != 0 ? rc : init_begin(&a.x);
     rc = rc != 0 ? rc : survey_servers(cli, &a);
     rc = rc != 0 ? rc : draft(cli, &a);

@@ -72,16 +72,15 @@ static int write_site(const char *path, const char *conf_line, struct err *reter
 
 static int write_example(struct cli *cli, struct init_request request)
 {
-    _cleanup_free_ char *word = site_place_word(request.directory);
     _cleanup_err_ struct err e = {0};
     int r = write_site(request.directory, request.conf_line, &e);
+    _cleanup_free_ char *word = site_place_word(request.directory);
 
-    return r != 0
-        ? cmd_fail(r, &e)
-        : cmd_say(cli, json_pack("{s:s}", "group", "web"),
-              "The directory %s has a site in which the group web serves a greeting on port 8080.\n"
-              "Its hosts need nginx. Next:\n\n  decree apply%s\n",
-              request.directory, word);
+    return r != 0 ? cmd_fail(r, &e)
+                  : cmd_say(cli, json_pack("{s:s}", "group", "web"),
+                        "Wrote an example to the directory %s: a greeting on port 8080.\n"
+                        "The hosts of the group web need nginx. Next:\n\n  decree apply%s\n",
+                        request.directory, word);
 }
 
 static int answer_survey(const struct cli *cli)
@@ -109,7 +108,9 @@ static int write_into_site(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
 
     if (args_has(args, FLAG_COPY_FROM)) {
-        return init_from_run(cli, request);
+        const int r = args->n_words == 0 ? site_place_check_certain(&e) : 0;
+
+        return r != 0 ? cmd_fail(r, &e) : init_from_run(cli, request);
     }
     if (args_has(args, FLAG_FOR_GROUP)) {
         return cmd_fail(err_set(&e, -EINVAL, "--group needs --from PATH"), &e);
@@ -129,14 +130,13 @@ const struct command cmd_site_init = {
     .name = "init",
     .alias = "site init",
     .usage = "[DIRECTORY]",
-    .summary = "write a small site that works, or copy a server's files into a site",
+    .summary = "write a small site that works",
     .details =
         "The small site has a value, a template and a service for nginx. Without\n"
         "DIRECTORY it goes to ./site, and is meant for the cluster of --to or of your login.\n"
         "\n"
-        "--from instead copies all files of PATH on a single server into a new service,\n"
-        "and with --jobs all lines of a crontab that can move. The other hosts then get\n"
-        "that server's files. To keep what each host has, use decree adopt.\n",
+        "To begin with the files that your servers have, use decree adopt.\n",
     .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(AS_JOBS), FLAG(SURVEY)},
+    .unlisted_flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(AS_JOBS), FLAG(SURVEY)},
     .run = run_init,
 };

@@ -8,6 +8,7 @@ import unittest
 from cluster import TOP, decree, program
 
 MAIN_JOB = ["Deploy a site", "See what the hosts do", "Add and remove hosts"]
+UNLISTED = ["site log", "site diff", "jobs run", "agent status", "connect", "defrag", "plan del", "plan import", "plan txn"]
 
 
 def sections():
@@ -41,7 +42,11 @@ class Help(unittest.TestCase):
         daily, topics = (re.findall(r"^  ([a-z ]+?)(?: DIR)?  ", part, re.M) for part in screen.split("topics:"))
         self.assertLess(set(daily), names)
         reached = {name for topic in topics[:-1] for name in re.findall(r"^  (.+?)  ", decree("help", topic).stdout, re.M)}
-        self.assertEqual(names - reached, {"help", "version"})
+        self.assertEqual(names - reached, {"help", "version", *UNLISTED})
+        self.assertRegex(screen, r"\n  init, adopt ")
+        self.assertNotIn("--from", screen + decree("help", "init").stdout)
+        self.assertIn("lease grant", decree("help", "etcd").stdout)
+        self.assertNotIn("lease grant", decree("help", "keys").stdout)
         self.assertLessEqual(set(topics[:-1]), set(re.findall(r"^\w+", decree("--complete", "help", "").stdout, re.M)))
 
     def test_a_dry_run_that_runs_checks_says_so(self):
@@ -50,12 +55,20 @@ class Help(unittest.TestCase):
             self.assertIn("run the checks, as root", decree("--complete", *command.split(), "--dry").stdout)
         self.assertNotIn("root", flag_help("import", "--dry-run"))
 
+    def test_a_command_shows_only_the_flags_that_it_uses(self):
+        text = decree("help", "plan").stdout
+        self.assertNotRegex(text, "--(write-first|gate|no-plan|cacert)")
+        self.assertRegex(text, r"(?s)--diff.*\nFlags of every command[^\n]*decree help all\n$")
+        self.assertEqual(decree("plan", "--write-first", "--help").returncode, 0)
+
     def test_a_word_of_the_field_leads_to_its_command(self):
         self.assertIn('did you mean "rollback"?', decree("undo").stderr)
 
     def test_the_manual_shows_only_commands_and_flags_that_exist(self):
         names = sorted((name for names in sections().values() for name in names), key=len, reverse=True)
         helps, n_lines = {}, 0
+        common = decree("help").stdout.partition("Flags of every command:")[2]
+        unlisted = {"init": " --from --jobs"}
         for page in [pathlib.Path(TOP, "README.md"), *pathlib.Path(TOP, "docs").rglob("*.md")]:
             for line in re.findall(r"(?:^    +|\$ |`|\| )decree ([a-z][^`|#&;$\n]*)", page.read_text("utf-8"), re.M):
                 name = next((name for name in names if f"{line} ".startswith(f"{name} ")), line.strip())
@@ -63,6 +76,6 @@ class Help(unittest.TestCase):
                     helps[name] = decree("help", *name.split()[:2])
                 self.assertEqual(helps[name].returncode, 0, f"{page}: decree {line}")
                 for flag in re.findall(r"(?<= )--?[a-z][\w-]*", re.sub(r"'[^']*'?| -- .*", "", line)):
-                    self.assertRegex(helps[name].stdout, rf"[ \[]{flag}\b", f"{page}: decree {line}")
+                    self.assertRegex(helps[name].stdout + common + unlisted.get(name, ""), rf"[ \[]{flag}\b", f"{page}: decree {line}")
                 n_lines += 1
         self.assertGreater(n_lines, 100)

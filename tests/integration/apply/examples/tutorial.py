@@ -65,8 +65,19 @@ class Tutorial(SshCase):
             "curl -s 127.0.0.1:8080", check=False).stdout == "mine from web3\n", 0.1)
         self.await_fleet(web1)
 
+    def follow_the_page_for_laptops(self):
+        """It leads to the tutorial, and leaves its files in the same home directory."""
+        script = ["mkdir demo programs; tar -xf decree-*.tar.gz -C programs; cd demo",
+                  'top=$(echo "$HOME"/programs/decree-*); PATH=$top/bin:$top/sbin:$PATH']
+        for _, command, rest in transcript("docs/laptop.md", r"\$"):
+            script.append(f"{command}\n{rest}" if "<<" in command else command)
+            if command.endswith("&"):
+                script.append(f"timeout {LIMIT_S} sh -c 'until decree hosts | grep -qw ok; do sleep 0.2; done'")
+        self.assertIn("Hello, Ada!", self.type("\n".join(["set -e", *script, "kill $!; wait"])))
+
     def test_each_command_prints_what_the_page_shows(self):
         hosts, code = self.boot(3), 0
+        self.follow_the_page_for_laptops()
         self.admit_only_ssh()
         steps = list(transcript("docs/tutorial.md", r"\$"))
         self.assertGreater(len(steps), 25)
