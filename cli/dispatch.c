@@ -16,6 +16,7 @@
 #include "inspect_commands.h"
 #include "keys_commands.h"
 #include "suggest.h"
+#include "version_numbers.h"
 
 static bool group_help_wanted(int n, char *const *words, const struct args *a)
 {
@@ -106,9 +107,7 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
 /* Without a key, log and diff mean the site. With a name, status is why. */
 static int choose_subject(const struct command **command, const struct args *a, struct err *reterr)
 {
-    const flag_set of_keys = {FLAG(PREFIX), FLAG(AUDIT), FLAG(REV), FLAG(TO_REV), FLAG(TO_FILE),
-        FLAG(KEYS_ONLY), FLAG(WITH_SECRETS)};
-    const bool means_site = a->n_words == 0 && !args_has_any(a, of_keys);
+    const bool means_site = a->n_words == 0 && !args_has_any(a, flags_of_keys);
 
     if (args_has(a, FLAG_HELP)) {
         return 0;

@@ -257,7 +257,8 @@ const struct command cmd_log = {
     .usage = "[KEY] [RANGE_END]",
     .summary = "list the versions of the site, or show who changed a key, and when",
     .details =
-        "Without KEY, it lists the last applies with their changes; see decree site log.\n"
+        "Without KEY, it lists the last applies with their changes. At a terminal, a number\n"
+        "shows that version, unless a key has or had this name. Scripts use decree site log.\n"
         "\n"
         "With KEY, it reads the audit log of a member, the newest records first. \"gap\" says that records\n"
         "may be missing; another member may have them. Keys below _decree/ appear only if\n"
