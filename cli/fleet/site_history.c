@@ -36,21 +36,6 @@ static void add_time(struct table *t, int64_t time_ms)
     }
 }
 
-static const char *outcome_of(const struct site_state *s, const struct site_entry *e)
-{
-    for (const struct site_entry *later = s->entries; later < e; later++) {
-        const bool is_written = later->record.number != 0 && e->record.number != 0;
-
-        if (is_written && version_record_undone(&later->record) == e->record.number) {
-            return "rolled back";
-        }
-    }
-    if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
-        return "live";
-    }
-    return site_entry_outcome(e);
-}
-
 /* change: "ACTION NAME", or the number of the rest. */
 static void append_change(const char *change, struct strbuf *out)
 {
@@ -97,23 +82,23 @@ void site_history_print(const struct site_state *s)
 
     for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
         const struct checkout *from = &e->record.checkout;
-        _cleanup_free_ char *number = site_entry_cell(e), *changes = describe(e);
+        _cleanup_free_ char *number = site_entry_shown_cell(s, e), *changes = describe(e);
 
         table_addf(t, "%s", number);
         add_time(t, e->record.time_ms);
         table_addf(t, "%s", site_entry_user(e));
-        table_addf(t, "%s", outcome_of(s, e));
+        table_addf(t, "%s", site_entry_fate(s, e));
         if (is_signed) {
             table_addf(t, "%s", e->record.signer[0] != '\0' ? e->record.signer : "-");
         }
         table_addf(t, "%.8s%s", from->commit[0] != '\0' ? from->commit : "-",
             from->has_changes ? "+changes" : "");
         table_addf(t, "%s", changes);
-        has_unwritten = has_unwritten || site_entry_number(e) != e->record.number;
+        has_unwritten = has_unwritten || number[0] == '(';
     }
     table_print(t, stdout);
     if (isatty(STDOUT_FILENO) == 1) {
-        hint_printf(stdout, "\n%sFor details: decree site log VERSION\n",
+        hint_printf(stdout, "\n%sFor details: decree log VERSION\n",
             has_unwritten ? "A version in parentheses is not written. " : "");
     }
 }

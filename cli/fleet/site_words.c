@@ -1,6 +1,7 @@
 #include "site_words.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "progress.h"
@@ -23,6 +24,34 @@ char *site_entry_cell(const struct site_entry *e)
     }
     return e->record.number != 0 ? xasprintf("%" PRId64, e->record.number)
                                  : xasprintf("(%" PRId64 ")", site_entry_number(e));
+}
+
+const char *site_entry_fate(const struct site_state *s, const struct site_entry *e)
+{
+    for (const struct site_entry *later = s->entries; later < e; later++) {
+        const bool is_written = later->record.number != 0 && e->record.number != 0;
+
+        if (is_written && version_record_undone(&later->record) == e->record.number) {
+            return "rolled back";
+        }
+    }
+    if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
+        return "live";
+    }
+    return site_entry_outcome(e);
+}
+
+bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e)
+{
+    if (e->record.number != 0 || s->live == NULL || isatty(STDOUT_FILENO) != 1) {
+        return false;
+    }
+    return site_entry_number(e) <= s->live->record.number;
+}
+
+char *site_entry_shown_cell(const struct site_state *s, const struct site_entry *e)
+{
+    return site_entry_hides_number(s, e) ? xstrdup("-") : site_entry_cell(e);
 }
 
 char *site_entry_sentence(const struct site_entry *e)

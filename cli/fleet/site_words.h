@@ -11,6 +11,12 @@ const char *site_entry_user(const struct site_entry *e);
 const char *site_entry_outcome(const struct site_entry *e);
 /* "8", "(9)" without a write, or "-" for a restart. */
 char *site_entry_cell(const struct site_entry *e);
+/* The outcome for people: also "live" and "rolled back". The entry belongs to s. */
+const char *site_entry_fate(const struct site_state *s, const struct site_entry *e);
+/* At a terminal, a failed apply has no number once a version has taken this number. */
+bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e);
+/* As site_entry_cell, but "-" for a hidden number. */
+char *site_entry_shown_cell(const struct site_state *s, const struct site_entry *e);
 /* "version 8 by ci (runner@build), 3 h ago, from commit 4748dcbf: new certificate" */
 char *site_entry_sentence(const struct site_entry *e);
 /* "failed on web3: nginx: verify-failed: …", "silent: web4", another error, or "". */

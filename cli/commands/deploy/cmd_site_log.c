@@ -122,13 +122,23 @@ static void print_hosts(const struct apply_report *r)
     }
 }
 
-static void print_entry(const struct site_entry *e, struct bytes diff)
+/* The caller's. */
+static char *describe_number(const struct site_state *s, const struct site_entry *e)
+{
+    if (site_entry_hides_number(s, e)) {
+        return xstrdup("none: an earlier apply, which has written nothing");
+    }
+    return xasprintf(
+        "%" PRId64 "%s", site_entry_number(e), e->record.number == 0 ? ", not written" : "");
+}
+
+static void print_entry(const struct cli *cli, const struct site_state *s,
+    const struct site_entry *e, struct bytes diff)
 {
     const struct version_record *v = &e->record;
 
-    print_field("version",
-        xasprintf("%" PRId64 "%s", site_entry_number(e), v->number == 0 ? ", not written" : ""));
-    print_field("outcome", xstrdup(site_entry_outcome(e)));
+    print_field("version", describe_number(s, e));
+    print_field("outcome", xstrdup(cli->terminal ? site_entry_fate(s, e) : site_entry_outcome(e)));
     print_field(e->is_running ? "now" : "trouble",
         e->is_running ? site_entry_progress(e) : site_entry_trouble(e));
     print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
@@ -191,7 +201,7 @@ static int show_version(const struct cli *cli, const struct site_state *s, int64
                 apply_report_json(&e->report)));
         if (cli->format != OUTPUT_JSON) {
             (void)fputs(n > 0 ? "\n----\n\n" : "", stdout);
-            print_entry(e, strbuf_bytes(&diff));
+            print_entry(cli, s, e, strbuf_bytes(&diff));
         }
         n++;
     }

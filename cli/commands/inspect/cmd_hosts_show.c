@@ -114,7 +114,7 @@ static void print_service(const struct shown_host *h, const struct service_line 
 }
 
 /* Returns the newest applies that have concerned the host, the caller's. */
-static json_t *applies_json(const struct shown_host *h)
+static json_t *applies_json(const struct shown_host *h, bool is_for_table)
 {
     json_t *applies = json_array();
 
@@ -122,7 +122,8 @@ static json_t *applies_json(const struct shown_host *h)
         const struct site_entry *e = &h->site->entries[i];
         const struct report_row *row = apply_report_find(&e->report, h->row->name);
         _cleanup_free_ char *reason = row != NULL ? report_row_reason(row) : NULL;
-        _cleanup_free_ char *cell = site_entry_cell(e);
+        _cleanup_free_ char *cell =
+            is_for_table ? site_entry_shown_cell(h->site, e) : site_entry_cell(e);
 
         if (row != NULL) {
             (void)json_array_append_new(applies,
@@ -216,7 +217,7 @@ static int run_show(struct cli *cli, const struct args *args)
         return cmd_fail(r, &e);
     }
     h.record = fleet_find(&fleet, name);
-    applies = applies_json(&h);
+    applies = applies_json(&h, cli->format != OUTPUT_JSON);
     if (cli->format == OUTPUT_JSON) {
         json = json_loads(h.row->json, 0, NULL);
         (void)json_object_set(json, "applies", applies);

@@ -167,7 +167,7 @@ class Page(unittest.TestCase):
         self.assertEqual(apply("broken", 82, "-m", MARKUP).returncode, 6)
         browser.click("Site", "#nav")
         browser.sees(f"Version 4 not written refused {MARKUP}")
-        browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 live arrived")
+        browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 live")
         self.fits("site")
         browser.click("Version 4")
         browser.sees("haproxy: reload-failed: exited with status 1 Other hosts")

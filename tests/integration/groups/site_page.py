@@ -40,7 +40,7 @@ class Overview(BakeCase):
         browser.open(lab.store.url)
         browser.sees("Log in", "#login")
         browser.type("ann" + TAB + "secret" + ENTER, "#login-user")
-        browser.sees("Version 2 live arrived Raise the upload limit")
+        browser.sees("Version 2 live Raise the upload limit")
 
         lab.write({"values.yaml": "web/a: three"})
         process = self.start_baking("--bake=15s", "-m", "Turn on HTTP/2", "--user", "ann:secret")
@@ -59,6 +59,13 @@ class Overview(BakeCase):
         browser.click("Version 3")
         browser.sees("untouched")
         self.fits(browser, "version")
+
+        lab.run("site", "unfreeze")
+        pathlib.Path(holder.dir, "dead").unlink()
+        lab.run("rollback", "1", "--yes")
+        browser.click("Site", "#nav")
+        browser.sees("Version 2 rolled back Raise the upload limit")
+        browser.sees("Failed apply not written refused Turn on HTTP/2")
 
 
 if __name__ == "__main__":

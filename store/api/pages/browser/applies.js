@@ -14,6 +14,7 @@ function entryOf(kv) {
     timeMs: integerOf(r.time_ms), user: clip(textOf(r.user)), author: clip(textOf(r.author)),
     signer: clip(textOf(r.signer)), commit: clip(textOf(r.commit)), isUncommitted: r.uncommitted === true,
     message: clip(textOf(r.message)), changes: textsOf(r.changes),
+    undone: integerOf(r.undone) || integerOf(r.left),
     outcome: clip(textOf(r.outcome)) || "unknown", isResolved: r.resolved === true, report: {rows: []}};
 }
 
@@ -39,6 +40,12 @@ async function readSite() {
     if (entry) entry.outcome = clip(kv.value);
   }
   const live = entries.find(e => e.isWritten), later = entries.filter(e => e.revision > (live?.revision ?? 0));
+  // People get the words of site_entry_fate and site_entry_hides_number.
+  if (live?.outcome === "arrived") live.outcome = "live";
+  for (const entry of entries) {
+    if (entry.isWritten && entries.some(e => e.isWritten && e.undone === entry.number)) entry.outcome = "rolled back";
+    entry.hidesNumber = !entry.isWritten && entry.number <= (live?.number ?? 0);
+  }
   // An apply notes itself as interrupted before it calls a host, since it may be killed.
   const running = integerOf(recordOf(plan?.value).version) > 0 && later.find(e => e.outcome === "interrupted");
   const last = later.find(e => e !== running), failed = last?.outcome !== "restarted" && !last?.isResolved && last;

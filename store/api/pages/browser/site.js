@@ -1,6 +1,7 @@
 // ---- the site on the page: its summary, the list of its applies, and a single apply ----
 
-const RESULT_TONES = {arrived: "good", passed: "good", restarted: "good", refused: "bad", failed: "bad", held: "bad",
+const RESULT_TONES = {live: "good", "rolled back": "warn", arrived: "good", passed: "good", restarted: "good",
+  refused: "bad", failed: "bad", held: "bad",
   broken: "bad", running: "warn", testing: "warn", back: "warn", silent: "warn", paused: "warn", partial: "warn",
   timeout: "warn", interrupted: "warn"};
 const TROUBLES = ["failed", "held", "broken", "silent", "paused"]; // the worst first
@@ -9,8 +10,9 @@ const SUMMARY_CHIPS_MAX = 12;
 const ACTION_COLUMNS = 9; // before the key in a line of cli/versions/site_diff.h
 
 const toneOf = word => Object.hasOwn(RESULT_TONES, word) ? RESULT_TONES[word] : "quiet";
-const stateOf = word => h(`span.state.${toneOf(word)}`, word);
-const titleOf = entry => entry.restarted ? `Restart of ${entry.restarted}` : `Version ${entry.number}`;
+const stateOf = word => h(`span.state.${toneOf(word)}`, word === "back" ? "rolled back" : word);
+const titleOf = entry => entry.restarted ? `Restart of ${entry.restarted}`
+  : entry.hidesNumber ? "Failed apply" : `Version ${entry.number}`;
 const entryLink = entry => link(titleOf(entry), address("version", {id: entry.id}));
 
 const originOf = ({user, author, signer, timeMs, commit, isUncommitted}) => h("small",
@@ -54,7 +56,7 @@ const progressOf = ({report, restarted}) => h("p", `Now: ${report.phase || "the 
   report.bakeEndsMs && `, until ${time(report.bakeEndsMs)}`, ".", !restarted && " It is written only if its hosts pass.");
 
 function entryRow(entry, site, ...more) {
-  const note = entry === site.live ? "live" : entry.number && !entry.isWritten && "not written";
+  const note = entry === site.live ? entry.outcome !== "live" && "live" : entry.number && !entry.isWritten && "not written";
   return h("div.host.version", h("div", h("b", entryLink(entry)), note && [" ", h("small", note)]), stateOf(entry.outcome),
     h("div.stack", entry.message && h("p", entry.message), originOf(entry),
       entry === site.running ? progressOf(entry) : troubleOf(entry), more));
