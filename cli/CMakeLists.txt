@@ -55,7 +55,7 @@ cli_sources(versions
 cli_sources(signing
     ignored_write.c signed_scopes.c signed_store.c signed_store_calls.c signing_key.c token_pin.c)
 cli_sources(origin
-    host_view.c live_site.c site_uses.c value_rows.c why_path.c)
+    advice.c host_view.c live_site.c remedy.c site_uses.c value_rows.c why_path.c)
 cli_sources(snapshot
     etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
 cli_sources(apply
@@ -107,6 +107,7 @@ decree_executable(decree SOURCES complete.c decree.c help.c ${site_conf_help} LI
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(job_years LIBS decree_cli)
 decree_unit_test(slot LIBS decree_cli)
+decree_unit_test(remedy LIBS decree_cli)
 decree_fuzzer(backup_file LIBS decree_cli)
 decree_fuzzer(cli_txn LIBS decree_cli)
 decree_fuzzer(consul_export LIBS decree_cli)

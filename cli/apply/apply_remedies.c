@@ -1,5 +1,6 @@
 /* The last lines if the services are not back: a refused put is in its way,
  * or a program needs a start. */
+#include "advice.h"
 #include "apply_state.h"
 #include "fleet_pages.h"
 #include "last_change.h"
@@ -16,8 +17,10 @@ static void name_refused_puts(struct apply *a, const struct service_line *s)
     _cleanup_strbuf_ struct strbuf puts = {0};
     _cleanup_site_state_ struct site_state now = {.is_linearizable = true};
 
-    if (site_state_read(a->cli->rpc, &now, NULL) != 0 ||
-        last_change_name_puts(a->cli->rpc, s, &now, s->rendered_revision, &puts) == 0) {
+    if (site_state_read(a->cli->rpc, &now, NULL) == 0) {
+        (void)last_change_name_writes(a->cli->rpc, s, &now, s->rendered_revision, &puts);
+    }
+    if (puts.len == 0) {
         return;
     }
     a->has_refused_puts = true;
@@ -50,6 +53,23 @@ void apply_name_refused_puts(struct apply *a)
             }
         }
     }
+}
+
+/* ---- an unchanged site ---- */
+
+bool apply_advise_instead_of_rollback(struct apply *a)
+{
+    _cleanup_site_state_ struct site_state now = {.is_linearizable = true};
+    _cleanup_strbuf_ struct strbuf advice = {0};
+
+    (void)site_state_read(a->cli->rpc, &now, NULL);
+    if (advice_write(a->cli->rpc, &now, NULL, &advice)) {
+        return false;
+    }
+    if (!a->has_refused_puts) {
+        apply_say(a, "%s", strbuf_cstr(&advice));
+    }
+    return true;
 }
 
 /* ---- what is still down ---- */
@@ -101,33 +121,6 @@ bool apply_has_down_services(const struct apply *a)
     return json_object_size(down) > 0;
 }
 
-/* `decree restart` leaves a stopped unit alone. */
-static void advise_restart(struct apply *a, const struct site_group *g, const char *service)
-{
-    _cleanup_str_list_ struct str_list units = site_group_restarted_units(g, service);
-    _cleanup_free_ char *word = shell_word(service);
-
-    apply_say(a, "To start it: decree restart %s\n", word);
-    for (size_t i = 0; i < units.n; i++) {
-        _cleanup_free_ char *unit = shell_word(units.items[i]);
-
-        apply_say(a, "If somebody has stopped its unit, run there: systemctl start %s\n", unit);
-    }
-}
-
-static void advise_start(struct apply *a, const char *service)
-{
-    const struct site *site = &a->change.site;
-
-    for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
-        if (site_group_can_restart(g, service)) {
-            advise_restart(a, g, service);
-            return;
-        }
-    }
-    apply_say(a, "It has no 'restart' command, so start its program on these hosts.\n");
-}
-
 void apply_name_down(struct apply *a)
 {
     _cleanup_fleet_ struct fleet fleet = {0};
@@ -142,8 +135,10 @@ void apply_name_down(struct apply *a)
     {
         _cleanup_free_ char *name = text_escaped(bytes_str(service));
         _cleanup_free_ char *names = names_brief(hosts);
+        _cleanup_strbuf_ struct strbuf start = {0};
 
-        apply_say(a, "%s is still down on %s; decree why says more. ", name, names);
-        advise_start(a, service);
+        advice_write_start(&a->change.site, service, &start);
+        apply_say(a, "%s is still down on %s; decree why says more. %s", name, names,
+            strbuf_cstr(&start));
     }
 }

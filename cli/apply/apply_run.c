@@ -183,6 +183,9 @@ static void go_back(struct apply *a)
                                                    : versions_revert_target(&a->store.versions);
     const struct apply_options options = apply_options_for_revert(&a->options, a->result.version);
 
+    if (!is_written && apply_advise_instead_of_rollback(a)) {
+        return;
+    }
     if (good == NULL) {
         return;
     }

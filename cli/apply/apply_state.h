@@ -85,7 +85,7 @@ struct apply {
     struct plan_answers answers;
     struct coordinator turns;
     json_t *positions; /* in turns.all, by the names of the hosts */
-    json_t *setups;    /* by host: null after its claim, and then {SERVICE: true} by its answers */
+    json_t *setups;    /* by host: null after its claim, and then {SERVICE: whether it has ended} */
     json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
     enum apply_verdict verdict;
     bool had_down;         /* some service was down before the write */
@@ -148,6 +148,8 @@ void apply_preview_lines(struct apply *a);
 
 /* After a refusal. Sets has_refused_puts. */
 void apply_name_refused_puts(struct apply *a);
+/* Returns false, and prints nothing, if a version is the likely cause of the hosts' failures. */
+bool apply_advise_instead_of_rollback(struct apply *a);
 /* Before apply_follow. */
 bool apply_has_down_services(const struct apply *a);
 /* After a rollback: names the services and units which do not run. */

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "escape.h"
-#include "hint.h"
 #include "scope.h"
 #include "secret_keys.h"
 #include "selection.h"
@@ -11,24 +10,38 @@
 #include "site_keys.h"
 #include "tree.h"
 
-enum { SERVICES_MAX = 5, SCOPES_MAX = 50, PUTS_MAX = 3, NEWEST_KEYS = 50 };
+enum { SCOPES_MAX = 50, PUTS_MAX = 3, NEWEST_KEYS = 50, LISTED_KEYS = 1000 };
 
 /* ---- puts ---- */
 
-static void add_range(json_t *ranges, struct selection keys, int64_t since)
+static void add_range(json_t *ranges, struct selection keys, json_t *filter)
 {
     json_t *range = selection_keys(keys);
 
-    json_object_update_new(range,
-        json_pack("{s:b, s:o, s:s, s:s, s:i}", "keys_only", true, "min_mod_revision",
-            v3_from_int(since + 1), "sort_target", "MOD", "sort_order", "DESCEND", "limit",
-            NEWEST_KEYS));
+    (void)json_object_set_new(range, "keys_only", json_true());
+    (void)json_object_update(range, filter);
     json_array_append_new(ranges, json_pack("{s:o}", "request_range", range));
+}
+
+/* Returns the requests for the keys of the service, each with the fields of the filter. */
+static json_t *ranges_of(const struct service_line *s, json_t *filter)
+{
+    json_t *ranges = json_array();
+
+    for (size_t i = 0; i < MIN(s->keys.n, (size_t)SCOPES_MAX); i++) {
+        _cleanup_free_ char *below = scope_below(s->keys.items[i]);
+
+        if (below[0] == '/') {
+            add_range(ranges, (struct selection){s->keys.items[i], false}, filter);
+            add_range(ranges, (struct selection){below, true}, filter);
+        }
+    }
+    return ranges;
 }
 
 static bool is_of_version(const struct site_state *site, int64_t revision)
 {
-    for (size_t i = 0; i < site->n; i++) {
+    for (size_t i = 0; site != NULL && i < site->n; i++) {
         if (site->entries[i].record.revision == revision) {
             return true;
         }
@@ -36,8 +49,9 @@ static bool is_of_version(const struct site_state *site, int64_t revision)
     return false;
 }
 
-/* Live keys and leases belong to programs, and change all the time. */
-static void take_puts(const json_t *reply, const struct service_line *s,
+/* Live keys and leases belong to programs, and change all the time. With a site, the writes
+ * of its versions are left out too. */
+static void take_keys(const json_t *reply, const struct service_line *s,
     const struct site_state *site, struct tree *ret)
 {
     v3_for_each (response, json_object_get(reply, "responses")) {
@@ -69,41 +83,99 @@ static bool has_refused(const struct service_line *s)
     return service_state_coarse(s->state) == HOST_REFUSED && s->rendered_revision != 0;
 }
 
+static int read_ranges(struct rpc *rpc, json_t *ranges_consume, json_t **ret)
+{
+    return rpc_call(
+        rpc, V3_READ, "/kv/txn", json_pack("{s:o}", "success", ranges_consume), ret, NULL);
+}
+
+static void add_revert(struct bytes key, int64_t revision, struct strbuf *out)
+{
+    _cleanup_free_ char *name = text_escaped(key), *word = shell_word(name);
+
+    strbuf_printf(out, "  decree revert %s --rev %" PRId64 "\n", word, revision);
+}
+
 /* A service that has refused several puts of a key needs the value from before the first. */
-size_t last_change_name_puts(struct rpc *rpc, const struct service_line *s,
+static void name_puts(
+    struct tree *puts, const struct service_line *s, int64_t since, struct strbuf *out)
+{
+    (void)tree_sort(puts);
+    if (puts->n > 1) {
+        qsort(puts->entries, puts->n, sizeof(*puts->entries), newest_first);
+    }
+    for (size_t i = 0; i < MIN(puts->n, has_refused(s) ? (size_t)PUTS_MAX : 1); i++) {
+        add_revert(
+            puts->entries[i].key, has_refused(s) ? since : puts->entries[i].revision - 1, out);
+    }
+}
+
+/* ---- deleted keys ---- */
+
+/* Revision 0 is the present. Returns false unless the list is complete. */
+static bool list_keys(
+    struct rpc *rpc, const struct service_line *s, int64_t revision, struct tree *ret)
+{
+    json_auto_t *filter =
+        json_pack("{s:o, s:i}", "revision", v3_from_int(revision), "limit", LISTED_KEYS);
+    json_auto_t *reply = NULL;
+
+    if (read_ranges(rpc, ranges_of(s, filter), &reply) != 0) {
+        return false;
+    }
+    v3_for_each (response, json_object_get(reply, "responses")) {
+        if (v3_bool(json_object_get(response, "response_range"), "more")) {
+            return false;
+        }
+    }
+    take_keys(reply, s, NULL, ret);
+    (void)tree_sort(ret);
+    return true;
+}
+
+/* Only the store's history shows a deleted key, so a compaction hides it. */
+static void name_deleted(
+    struct rpc *rpc, const struct service_line *s, int64_t since, struct strbuf *out)
+{
+    _cleanup_tree_ struct tree before = {0}, now = {0};
+    size_t n = 0;
+
+    if (!list_keys(rpc, s, since, &before) || !list_keys(rpc, s, 0, &now)) {
+        return;
+    }
+    for (size_t i = 0; i < before.n && n < PUTS_MAX; i++) {
+        if (tree_find(&now, before.entries[i].key) == NULL) {
+            add_revert(before.entries[i].key, since, out);
+            n++;
+        }
+    }
+}
+
+bool last_change_name_writes(struct rpc *rpc, const struct service_line *s,
     const struct site_state *site, int64_t after, struct strbuf *out)
 {
     const int64_t since = has_refused(s) ? MAX(after, s->rendered_revision) : after;
-    json_auto_t *ranges = json_array(), *reply = NULL;
+    json_auto_t *filter =
+        json_pack("{s:o, s:s, s:s, s:i}", "min_mod_revision", v3_from_int(since + 1), "sort_target",
+            "MOD", "sort_order", "DESCEND", "limit", NEWEST_KEYS);
+    json_auto_t *reply = NULL;
     _cleanup_tree_ struct tree puts = {0};
 
-    for (size_t i = 0; i < MIN(s->keys.n, (size_t)SCOPES_MAX); i++) {
-        _cleanup_free_ char *below = scope_below(s->keys.items[i]);
-
-        if (below[0] == '/') {
-            add_range(ranges, (struct selection){s->keys.items[i], false}, since);
-            add_range(ranges, (struct selection){below, true}, since);
-        }
+    if (read_ranges(rpc, ranges_of(s, filter), &reply) != 0) {
+        return false;
     }
-    (void)rpc_call(rpc, V3_READ, "/kv/txn", json_pack("{s:O}", "success", ranges), &reply, NULL);
-    take_puts(reply, s, site, &puts);
-    (void)tree_sort(&puts);
-    if (puts.n > 1) {
-        qsort(puts.entries, puts.n, sizeof(*puts.entries), newest_first);
+    take_keys(reply, s, site, &puts);
+    name_puts(&puts, s, since, out);
+    /* Versions delete keys too, so the search begins at the live version. */
+    if (puts.n == 0 && site->live != NULL) {
+        name_deleted(rpc, s, MAX(since, site->live->record.revision), out);
     }
-    for (size_t i = 0; i < MIN(puts.n, has_refused(s) ? (size_t)PUTS_MAX : 1); i++) {
-        _cleanup_free_ char *name = text_escaped(puts.entries[i].key), *word = shell_word(name);
-
-        strbuf_printf(out, "  decree revert %s --rev %" PRId64 "\n", word,
-            has_refused(s) ? since : puts.entries[i].revision - 1);
-    }
-    return puts.n;
+    return true;
 }
 
-/* ---- services ---- */
+/* ---- versions ---- */
 
-/* NULL if no kept version is known to have changed it. */
-static const struct version_record *find_version(
+const struct version_record *last_change_find_version(
     const struct site_state *site, const struct service_line *s)
 {
     _cleanup_free_ char *name = xasprintf("%s/%s", s->from, s->name);
@@ -122,56 +194,4 @@ static const struct version_record *find_version(
         }
     }
     return NULL;
-}
-
-static void print_service(
-    struct rpc *rpc, const struct service_line *s, const struct site_state *site)
-{
-    const struct version_record *v = find_version(site, s);
-    const int64_t since = v != NULL ? v->revision : site->live->record.revision;
-    _cleanup_free_ char *name = text_escaped(bytes_str(s->name)), *user = NULL;
-    _cleanup_strbuf_ struct strbuf puts = {0};
-
-    if (last_change_name_puts(rpc, s, site, since, &puts) > 0) {
-        hint_printf(
-            stdout, "The last change of %s was a put. To undo it:\n%s", name, strbuf_cstr(&puts));
-        return;
-    }
-    if (v == NULL) {
-        return;
-    }
-    user = text_escaped(bytes_str(version_record_user(v)));
-    hint_printf(
-        stdout, "The last change of %s was version %" PRId64 ", by %s", name, v->number, user);
-    if (v->left != 0) {
-        hint_printf(stdout, ", which is a rollback.\n");
-    } else {
-        hint_printf(stdout, ". To undo it:\n  decree rollback --only %" PRId64 "\n", v->number);
-    }
-}
-
-static bool is_failing(const struct service_line *s)
-{
-    const enum host_state state = service_state_coarse(s->state);
-
-    return s->from[0] != '\0' && (state == HOST_DOWN || state == HOST_REFUSED);
-}
-
-void last_change_print(struct rpc *rpc, const struct fleet *fleet, const struct site_state *site)
-{
-    _cleanup_arena_ struct arena memory = {0};
-    struct texts named = {0};
-
-    for (size_t i = 0; i < fleet->n && site->live != NULL; i++) {
-        if (!fleet->hosts[i]->is_alive || host_record_is_ok(fleet->hosts[i])) {
-            continue;
-        }
-        host_record_for_each (s, fleet->hosts[i]) {
-            if (!is_failing(s) || texts_have(named, s->name) || named.n == SERVICES_MAX) {
-                continue;
-            }
-            texts_add(&memory, &named, s->name);
-            print_service(rpc, s, site);
-        }
-    }
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "advice.h"
 #include "backup_report.h"
 #include "buf.h"
 #include "cluster_commands.h"
@@ -19,7 +20,6 @@
 #include "hint.h"
 #include "hosts_table.h"
 #include "job_record.h"
-#include "last_change.h"
 #include "lasting_lock.h"
 #include "lock.h"
 #include "member.h"
@@ -400,10 +400,7 @@ static bool print_site(struct cli *cli, const struct survey *s)
     print_gaps_of_signing(&all);
     print_unknown_refusals(all.ca_refusals);
     if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 && all.has_majority && all.site.n > 0) {
-        _cleanup_fleet_ struct fleet fleet = {0};
-
-        (void)fleet_read_brief(cli->rpc, &fleet, NULL);
-        last_change_print(cli->rpc, &fleet, &all.site);
+        advice_print(cli->rpc, &all.site, NULL);
     }
     if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
         hint_printf(stdout, "For the output of failed commands, run: decree why\n");

@@ -2,6 +2,7 @@
  * command, the host is asked for it. A word with a slash is a value or a file (why_path.h). */
 #include <errno.h>
 
+#include "advice.h"
 #include "clock.h"
 #include "cmd_services.h"
 #include "coordinate_commands.h"
@@ -11,7 +12,6 @@
 #include "inspect_commands.h"
 #include "job_record.h"
 #include "job_rows.h"
-#include "last_change.h"
 #include "shell_word.h"
 #include "site_words.h"
 #include "table.h"
@@ -152,7 +152,7 @@ static void show_failed_apply(
         add_failures(&x, &site.failed->report, fleet, args->n_words > 1 ? args->words[1] : NULL);
     }
     if (!is_well && fleet->has_majority) {
-        last_change_print(rpc, fleet, &site);
+        advice_print(rpc, &site, fleet);
     }
     if (site.failed == NULL || (json_array_size(rows) == 0 && args->n_words > 0)) {
         (void)fputs(is_well ? "No service has failed\n" : "", stdout);
