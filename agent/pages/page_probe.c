@@ -145,6 +145,7 @@ struct page_probe *page_probe_start(const struct page_probe_spec *spec)
         p->requests[i] = (struct page_request){
             p, page, .place = has_address(page) ? AT_ITS_ADDRESS : AT_IPV4_LOOPBACK};
         if (page->error == NULL) {
+            page->is_at_loopback = p->requests[i].place == AT_IPV4_LOOPBACK;
             send_request(&p->requests[i]);
         }
     }

@@ -154,12 +154,21 @@ struct pages pages_choose(char *const *urls, const struct pages *baseline)
     return chosen;
 }
 
+/* The URL may name a public host, although the request never leaves this host. */
+static const char *describe_route(const struct page *p)
+{
+    if (!p->is_at_loopback) {
+        return "";
+    }
+    return p->lacks_ipv4 ? " at 127.0.0.1 or ::1" : " at 127.0.0.1";
+}
+
 char *page_describe(const struct page *p)
 {
     _cleanup_free_ char *url = page_address(p);
 
     if (p->status == 0) {
-        return xasprintf("%s does not answer (%s)", url, p->error);
+        return xasprintf("%s does not answer%s (%s)", url, describe_route(p), p->error);
     }
     if (expected_status(p) != 0 && !page_works(p)) {
         return xasprintf("%s answers %ld instead of %ld", url, p->status, expected_status(p));

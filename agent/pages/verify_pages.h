@@ -24,7 +24,8 @@ struct page {
     char *error;             /* why there is no answer; or NULL */
     char *certificate_error; /* NULL unless the certificate was checked, and is not valid */
     bool has_hung;
-    bool lacks_ipv4; /* nobody listens at 127.0.0.1, so the request went to ::1 */
+    bool is_at_loopback; /* the request went there, whatever host the URL names */
+    bool lacks_ipv4;     /* nobody listens at 127.0.0.1, so the request went to ::1 */
 };
 
 /* Begin with {0}. */

@@ -28,6 +28,12 @@ static json_t *hosts_by_text(json_t *by_host)
     return by_text;
 }
 
+/* The adoption has named the empty directories, so a later fetch does not repeat them. */
+static bool is_old_news(const struct report *r, const char *reason)
+{
+    return r->a->owner.service != NULL && strcmp(reason, ORIGINALS_EMPTY_DIRECTORY) == 0;
+}
+
 /* names_all: also if it holds for each surveyed host. */
 static void add_row(struct report *r, const char *label, const char *path, json_t *by_host,
     bool names_all, json_t *rows)
@@ -43,7 +49,7 @@ static void add_row(struct report *r, const char *label, const char *path, json_
 
         json_array_append_new(
             rows, json_pack("{s:s, s:O, s:s}", "path", escaped, "hosts", hosts, "reason", reason));
-        if (label == NULL) {
+        if (label == NULL || is_old_news(r, reason)) {
             continue;
         }
         strbuf_printf(&r->text, "%-8s %s", label, escaped);

@@ -6,6 +6,7 @@
 #include "apply_state.h"
 #include "change_rows.h"
 #include "group_conflicts.h"
+#include "secret_digest.h"
 #include "site_diff.h"
 #include "site_jobs.h"
 #include "site_undecided.h"
@@ -23,6 +24,35 @@ static void show_notices(struct apply *a, bool are_late)
     }
 }
 
+static bool is_deployed(const struct version_record *live, const struct tree_entry *secret)
+{
+    for (size_t i = 0; live != NULL && i < live->n_secrets; i++) {
+        const struct version_secret *s = &live->secrets[i];
+
+        if (!s->has_left && bytes_eq(s->key, secret->key)) {
+            return secret_digest_matches(bytes_str(s->digest), secret->value);
+        }
+    }
+    return false;
+}
+
+/* An unreadable directory may have changes too. */
+static bool may_have_changes(const struct apply *a, const char *directory)
+{
+    _cleanup_shaped_ struct shaped secrets = {0};
+    _cleanup_err_ struct err e = {0};
+
+    if (site_secrets_read(&secrets, directory, &e) != 0) {
+        return true;
+    }
+    for (size_t i = 0; i < secrets.values.n; i++) {
+        if (!is_deployed(a->store.head, &secrets.values.entries[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* An adopted file such as pg_hba.conf is edited there. */
 static void note_unread_directory(struct apply *a)
 {
@@ -33,7 +63,7 @@ static void note_unread_directory(struct apply *a)
     }
     site = realpath(a->options.directory, NULL);
     secrets = site != NULL ? xasprintf("%s" SITE_SECRETS_ENDING, site) : NULL;
-    if (secrets != NULL && access(secrets, F_OK) == 0) {
+    if (secrets != NULL && access(secrets, F_OK) == 0 && may_have_changes(a, secrets)) {
         apply_say(a, "note: changes in %s are deployed only with --secrets\n", secrets);
     }
 }

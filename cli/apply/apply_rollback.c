@@ -58,8 +58,11 @@ static void warn_of_directory(struct apply *a)
         return;
     }
     apply_say(a,
-        "Your directory is unchanged, so its next apply, as after a merge, would undo this "
-        "rollback.\n"
+        a->cli->terminal
+            ? "Fix the site too, or the next apply brings the change back.\n"
+            : "Your directory is unchanged, so its next apply, as after a merge, would undo this "
+              "rollback.\n");
+    apply_say(a,
         "To make such an apply fail, add this line to " SITE_CONF_FILE
         ": after_rollback = error\n");
 }

@@ -185,6 +185,9 @@ void apply_show_setups(struct apply *a)
 
 void apply_note_setups(struct apply *a, const char *host, const struct call_answer *answer)
 {
+    /* A host tests its files only after its setups. Any other answer may leave a setup running. */
+    const bool has_ended = answer->result == CALL_PASSED || answer->result == CALL_REFUSED;
+
     if (answer->result == CALL_CLAIMED) {
         return;
     }
@@ -195,27 +198,36 @@ void apply_note_setups(struct apply *a, const char *host, const struct call_answ
         (void)json_object_set_new_nocheck(a->setups, host, json_object());
     }
     for (size_t i = 0; i < answer->setups.n; i++) {
+        json_t *services = json_object_get(a->setups, host);
+        const char *service = answer->setups.items[i];
+
         (void)json_object_set_new_nocheck(
-            json_object_get(a->setups, host), answer->setups.items[i], json_true());
+            services, service, json_boolean(has_ended || field_flag(services, service)));
     }
 }
 
 void apply_list_setups(struct apply *a, bool has_failed)
 {
-    json_auto_t *begun = json_object();
+    static const char may_run[] = "it has run there, or still runs, and is not undone";
+    json_auto_t *begun = json_object(), *ended = json_object(), *open = json_object();
     const char *host, *service;
-    json_t *services, *unused;
+    json_t *services, *has_ended;
 
     json_object_foreach(a->setups, host, services)
     {
         if (json_is_null(services)) {
             add_lines(begun, plan_answers_find(&a->answers, host), PLAN_SETUP_DUE);
+            add_lines(open, plan_answers_find(&a->answers, host), PLAN_SETUP_DUE);
         }
-        json_object_foreach(services, service, unused)
+        json_object_foreach(services, service, has_ended)
         {
             add_host(begun, service, host);
+            add_host(json_is_true(has_ended) ? ended : open, service, host);
         }
     }
-    say(a, has_failed ? "setup" : NULL, begun, "it has run there, or still runs, and is not undone",
-        a->result.setups);
+    say(a, NULL, begun, may_run, a->result.setups);
+    if (has_failed) {
+        say(a, "setup", ended, "it has run there, and is not undone", NULL);
+        say(a, "setup", open, may_run, NULL);
+    }
 }

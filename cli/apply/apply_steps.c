@@ -161,6 +161,32 @@ static int check_overtaken(struct apply *a)
     return may_begin_again(a) ? end_with(a, APPLY_IS_OVERTAKEN) : apply_check_unchanged(a);
 }
 
+static bool is_refused_by_any_host(const struct apply *a)
+{
+    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            if (h->answer.lines[i].result == PLAN_REFUSED) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Scripts read the line on a failed plan, so only a person gets the line on --strict. */
+static void say_plan_stops(struct apply *a, size_t n_hosts)
+{
+    const char *ending = n_hosts == 1 ? "" : "s";
+
+    if (a->cli->terminal && !is_refused_by_any_host(a)) {
+        apply_say(a,
+            "--strict needs all hosts, but %zu host%s cannot take part. Nothing is written.\n",
+            n_hosts, ending);
+        return;
+    }
+    apply_say(a, "The plan has failed on %zu host%s. Nothing is written.\n", n_hosts, ending);
+}
+
 static int plan(struct apply *a)
 {
     _cleanup_strbuf_ struct strbuf diffs = {0};
@@ -177,8 +203,7 @@ static int plan(struct apply *a)
     if (n_against == 0) {
         return 0;
     }
-    apply_say(a, "The plan has failed on %zu host%s. Nothing is written.\n", n_against,
-        n_against == 1 ? "" : "s");
+    say_plan_stops(a, n_against);
     return end_with(a, APPLY_IS_REFUSED);
 }
 

@@ -101,9 +101,6 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
     if (result == RESULT_GOING_BACK && s->has_left) {
         row.reason = "it rolls back by itself";
     }
-    if (row.role == CALL_CANARY) {
-        row.n_others = a->turns.choice.kinds[h->candidate.kind_index].n - 1;
-    }
     if (row.role == CALL_FOLLOWER) {
         row.wave = h->wave_number;
     }
@@ -278,7 +275,9 @@ static void name_slow_units(struct shell *s)
             s->named_call_ms = now_ms;
             progress_clear(&s->a->progress);
             apply_say(s->a,
-                "waiting  %s has to %s; systemctl list-jobs there shows what still runs\n",
+                h->runs_setup
+                    ? "waiting  %s has to run its setup, and to %s; see decree why\n"
+                    : "waiting  %s has to %s; systemctl list-jobs there shows what still runs\n",
                 h->candidate.host, work);
         }
     }

@@ -112,8 +112,7 @@ void apply_show_waves(struct apply *a)
         apply_say(a, "  and %zu more waves\n", n - WAVES_SHOWN_MAX);
     }
     if (rules.bake_ms > 0) {
-        apply_say(
-            a, "Each line is followed by a bake of %s. ", text_age((int64_t)rules.bake_ms).text);
+        apply_say(a, "Decree waits %s after each step. ", text_age((int64_t)rules.bake_ms).text);
     }
     if (ms > 0) {
         apply_say(a, "This takes at least %s.\n\n", text_age((int64_t)ms).text);

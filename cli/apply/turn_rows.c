@@ -1,10 +1,12 @@
 /* A line begins with the step for a pass, and else with the result:
  *
- *     canary   web1: passed in 1.4 s: nginx (it stands for 4 more)
+ *     canary   web1: passed in 1.4 s: nginx
  *     wave 1   web2, web3: passed in 0.4 s
  *     failed   web4, web5: nginx: verify-failed: exited with status 22
  *     back     web1, web2, web3 */
 #include "turn_rows.h"
+
+#include <unistd.h>
 
 #include "progress.h"
 #include "table.h"
@@ -75,7 +77,8 @@ static char *label_of(const struct turn_row *row)
         return xstrdup("canary");
     }
     if (row->result >= RESULT_BACK) {
-        return xstrdup("back");
+        return xstrdup(
+            isatty(STDOUT_FILENO) == 1 ? "rolled back" : "back"); /* scripts read "back" */
     }
     if (row->role == CALL_WITNESS) {
         return xstrdup("witness");
@@ -129,9 +132,6 @@ static void add_canary_pass(const struct turn_row *row, struct strbuf *line)
     }
     services = names_brief(names);
     add_part(line, services);
-    if (row->n_others > 0) {
-        strbuf_printf(line, " (it stands for %zu more)", row->n_others);
-    }
 }
 
 static void add_output(const struct turn_row *row, size_t n_hosts, struct strbuf *text)

@@ -10,8 +10,7 @@ struct turn_row {
     const char *host;
     struct texts services; /* "GROUP/NAME" of the changed services */
     enum call_role role;
-    unsigned wave;   /* of a follower, from 1 */
-    size_t n_others; /* of a canary: the further hosts of its kind */
+    unsigned wave; /* of a follower, from 1 */
     enum turn_result result;
     enum report_result shown; /* to people */
     uint64_t took_ms;

@@ -42,8 +42,8 @@ static const char *colour_of_word(struct bytes bytes)
 {
     static const char *const good[] = {
         "ok", "passed", "passing", "arrived", "restarted", "running", "add"};
-    static const char *const doubtful[] = {"behind", "silent", "back", "testing", "timeout",
-        "interrupted", "partial", "untested", "warning", "overlong", "change"};
+    static const char *const doubtful[] = {"behind", "silent", "back", "rolled", "testing",
+        "timeout", "interrupted", "partial", "untested", "warning", "overlong", "change"};
     static const char *const bad[] = {
         "refused", "failed", "critical", "lost", "missed", "alarm", "conflict", "delete"};
     _cleanup_free_ char *word = xstrndup((const char *)bytes.data, bytes.len);

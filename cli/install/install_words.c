@@ -177,8 +177,10 @@ static void describe_addresses(const struct install_plan *p, struct strbuf *out)
         }
     }
     if (all.len > 0) {
-        strbuf_printf(out, "  let the new members %s:%s\n",
-            p->wish->network != NULL ? "listen only at" : "meet at", strbuf_cstr(&all));
+        strbuf_printf(out, "  %s:%s\n",
+            p->wish->network != NULL ? "let the new members listen only at"
+                                     : "use these addresses for the store",
+            strbuf_cstr(&all));
     }
     if (public.len > 0) {
         strbuf_printf(out,
@@ -203,7 +205,7 @@ void install_plan_describe(const struct install_plan *p, struct strbuf *out)
 
         if (s->action == STEP_FOUND) {
             add_host(lines, NULL,
-                xstrdup("found a new cluster; to add hosts to an existing one, add --to CLUSTER"));
+                xstrdup("create a new cluster; to add hosts to an existing one, add --to CLUSTER"));
         }
         if (line != NULL) {
             add_host(lines, s->host, line);

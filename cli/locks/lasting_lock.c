@@ -128,7 +128,7 @@ void lasting_locks_print_gone(struct rpc *rpc)
 
         if (is_gone(rpc, v3_text(holder, "agent"))) {
             hint_printf(stdout,
-                "%s is silent, and has held the lock %s since %s.\n"
+                "%s is offline, and has held the lock %s since %s.\n"
                 "If it is gone for good, run: decree hosts forget %s\n\n",
                 host, v3_text(holder, "lock"), text_time(v3_uint(holder, "since_ms")).text, word);
         }

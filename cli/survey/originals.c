@@ -171,7 +171,7 @@ static int visit(struct originals *o, FTS *walk, FTSENT *e, struct err *reterr)
     }
     if (e->fts_info == FTS_DP) {
         if (own != NULL && !own->has_entries) {
-            originals_leave_out(o, own->path, "an empty directory");
+            originals_leave_out(o, own->path, ORIGINALS_EMPTY_DIRECTORY);
         }
         return 0;
     }

@@ -9,6 +9,8 @@
 #include "recipe.h"
 #include "tree.h"
 
+#define ORIGINALS_EMPTY_DIRECTORY "an empty directory" /* a reason to leave a path out */
+
 #define ORIGINAL_OF_HOST "each host has its own"
 
 struct original_dir {

@@ -33,7 +33,7 @@ struct waiting {
     struct host_watch watch;
     uint64_t began_ms, show_at_ms;
     struct progress progress;
-    bool has_bar, has_lines;
+    bool has_bar, has_lines, is_at_terminal;
 };
 
 /* ---- input ---- */
@@ -274,6 +274,21 @@ static bool is_held_by_pin(const struct arrivals *all)
     return false;
 }
 
+/* If all is well, a person needs only the last line. */
+static void print_start_of_outcome(const struct waiting *w, enum outcome outcome)
+{
+    const size_t n = w->all.counts[ARRIVAL_ARRIVED];
+    const bool is_well = outcome == OUTCOME_ARRIVED && n > 0 && n == w->all.n_concerned;
+
+    if (is_well && w->is_at_terminal) {
+        return;
+    }
+    if (w->a->tells_of_write) {
+        (void)printf("Version %" PRId64 " is written.\n", w->a->version);
+    }
+    print_arrived(&w->all);
+}
+
 static void print_outcome(const struct waiting *w, enum outcome outcome)
 {
     static const char *const endings[] = {[OUTCOME_ARRIVED] = "",
@@ -283,7 +298,7 @@ static void print_outcome(const struct waiting *w, enum outcome outcome)
     const struct arrivals *all = &w->all;
 
     if (w->a->version != 0) {
-        print_arrived(all);
+        print_start_of_outcome(w, outcome);
     }
     for (enum arrival_state s = 0; s < ARRIVAL_STATES; s++) {
         if (outcome != OUTCOME_REFUSED || s != ARRIVAL_WAITING) {
@@ -463,6 +478,7 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
             .data = &w},
         .watch = {.rpc = cli->rpc, .arrivals = &w.all},
         .progress = progress_of(cli, a->version),
+        .is_at_terminal = cli->terminal,
         .began_ms = clock_boot_ms()};
     enum outcome outcome;
     int r;

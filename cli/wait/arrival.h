@@ -18,7 +18,8 @@ struct arrival {
     const char *signer;  /* of that version, or NULL */
     uint64_t timeout_ms; /* 0: the hosts are judged as they are */
     bool is_wanted, is_strict;
-    bool is_untested; /* the version is new, and no host has tested it before its write */
+    bool is_untested;    /* the version is new, and no host has tested it before its write */
+    bool tells_of_write; /* unless all is well, the outcome begins with "Version N is written." */
 
     /* Found. */
     enum outcome outcome;

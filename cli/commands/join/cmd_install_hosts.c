@@ -121,18 +121,18 @@ static void say_ready(struct installer *x)
 {
     const struct install_wish *w = &x->wish;
 
+    install_advise_path(x);
     if (w->site != NULL) {
         _cleanup_free_ char *site = shell_word(w->site);
 
         text_printf(stdout,
-            "The hosts are ready. If this cluster has no signed version yet, run: decree apply "
+            "The hosts have joined. If this cluster has no signed version yet, run: decree apply "
             "--to %s %s\n",
             w->name != NULL ? w->name : w->cluster.name, site);
     } else {
-        (void)puts("The hosts are ready. If you have no site yet, run: decree init, and then "
+        (void)puts("The hosts have joined. If you have no site yet, run: decree init, and then "
                    "decree apply");
     }
-    install_advise_path(x);
     advise_members(x);
     install_advise_default(x);
 }
@@ -240,6 +240,6 @@ const struct command cmd_install_hosts = {
     .flag_texts = FLAG_TEXTS({FLAG_NAME, "name the cluster, to tell it from your other clusters"},
         {FLAG_ONLY_GROUP, "hosts without a group join this one [web, and only new hosts]"},
         {FLAG_SITE, "pin new hosts to the signers of this site, before they join"},
-        {FLAG_YES, "do not ask; without --to or a member, found a new cluster"}),
+        {FLAG_YES, "do not ask; without --to or a member, create a new cluster"}),
     .run = run_install,
 };

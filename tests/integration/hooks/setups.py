@@ -199,7 +199,7 @@ class Applies(Sites, unittest.TestCase):
         self.set_setup("later", service="later")
         said = lab.apply(code=REFUSED)
         self.assertRegex(said, r"(?s)h\d: .*base: check-failed: its setup exited with status 100\n +77\n.*Unable to locate package ngnix\n")
-        canary = re.search(r"^setup +(h\d): base: it has run there", said, re.M)[1]
+        canary = re.search(r"^setup +(h\d): base: it has run there, and is not undone", said, re.M)[1]
         self.assertNotIn("later: it has run", said)
         self.assertEqual(self.runs(), [["bad"] if agent.name == canary else [] for agent in lab.agents])
         self.assertEqual([(len(row["hosts"]), row["services"]) for row in lab.report(code=REFUSED)["setups"]], [(1, ["base"])])

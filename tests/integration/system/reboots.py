@@ -47,7 +47,7 @@ class Reboots(unittest.TestCase):
                 until(WAIT_S, "web1 is down", lambda: web.process.poll() is not None)
             self.assertIn("taken by web1", store.run(TAKE, check=False).stderr)
             self.assertRegex(store.run("decree locks").stdout, r"reboot +holds +web1 +\d+ +0 ")
-            self.assertIn("web1 is silent, and has held the lock reboot", store.run("decree status").stdout)
+            self.assertIn("web1 is offline, and has held the lock reboot", store.run("decree status").stdout)
 
             with Host("web1") as web:
                 connect(store, web)

@@ -52,7 +52,7 @@ class Networks(SshCase):
         self.laptop.run("ip route add unreachable 10.20.0.0/24")
         for host in self.hosts:
             firewall(host, f"iif != lo ip daddr {host.address} {STORE_PORTS} reject with tcp reset")
-        self.assertRegex(self.three_commands(), r"(?s)meet at: web1 \(10\.20\.0\..*through SSH: web1,web2,web3")
+        self.assertRegex(self.three_commands(), r"(?s)for the store: web1 \(10\.20\.0\..*through SSH: web1,web2,web3")
 
     def test_the_nat_of_a_cloud(self):
         for host in self.begin(3):
@@ -60,7 +60,7 @@ class Networks(SshCase):
             firewall(host, f"ip daddr 203.0.113.{host.number} tcp dport 22 dnat to {host.address}", "nat hook prerouting priority -100")
         self.admit_only_ssh()
         self.name_by("203.0.113")
-        self.assertRegex(self.three_commands(), r"meet at: web1 \(10\.99\.0\.")
+        self.assertRegex(self.three_commands(), r"for the store: web1 \(10\.99\.0\.")
 
     def test_the_layout_of_vagrant(self):
         """Each host has the same address towards its default route, and ssh arrives there."""

@@ -299,12 +299,12 @@ TEST(install_plan, members_meet_at_the_first_address_that_works)
 {
     BEGIN("addresses=fd00::1 192.168.0.1 10.0.0.1 10.1.0.1", NEW);
     hosts[0].network.named = "10.1.0.1";
-    assert_non_null(strstr(after_probes("nothing"), "meet at: web1 (10.1.0.1)"));
+    assert_non_null(strstr(after_probes("nothing"), "store: web1 (10.1.0.1)"));
     assert_string_equal(install_listen_address(&plan, plan.hosts), "0.0.0.0");
-    assert_non_null(strstr(after_probes("10.1."), "meet at: web1 (10.0.0.1)"));
+    assert_non_null(strstr(after_probes("10.1."), "store: web1 (10.0.0.1)"));
     assert_null(install_listen_address(&plan, plan.hosts));
-    assert_non_null(strstr(after_probes("10."), "meet at: web1 (192.168.0.1)"));
-    assert_non_null(strstr(after_probes("."), "meet at: web1 (fd00::1)"));
+    assert_non_null(strstr(after_probes("10."), "store: web1 (192.168.0.1)"));
+    assert_non_null(strstr(after_probes("."), "store: web1 (fd00::1)"));
     assert_non_null(
         strstr(after_probes("/2379"), "web2 cannot reach port 2379 of web1 (10.1.0.1)"));
 }
@@ -313,7 +313,7 @@ TEST(install_plan, an_address_of_several_hosts_is_skipped)
 {
     BEGIN("routed=10.0.2.15\naddresses=10.0.2.15 192.168.56.1",
         "routed=10.0.2.15\naddresses=10.0.2.15");
-    assert_non_null(strstr(after_probes("nothing"), "meet at: web1 (192.168.56.1)"));
+    assert_non_null(strstr(after_probes("nothing"), "store: web1 (192.168.56.1)"));
 }
 
 TEST(install_plan, a_public_address_gets_a_warning_unless_a_network_excludes_it)

@@ -41,6 +41,12 @@ class Rules(FleetCase):
         self.type(APPLY)
         self.assertEqual(self.on_all("cat /etc/shop/*"), ["a\nedited\nc\n", "of web2\nedited\nc\nown\n", "a\nedited\nc\n"])
 
+    def test_only_the_adoption_names_an_empty_directory(self):
+        self.on_all("mkdir /etc/shop/spare")
+        self.assertIn("/etc/shop/spare: an empty directory", self.type(f"decree adopt {ALL}:/etc/shop"))
+        self.assertNotIn("/etc/shop/spare", self.type(f"decree adopt {ALL}:/etc/shop"))
+        self.assertIn("/etc/shop/spare", [row["path"] for row in self.adopt()["left_out"]])
+
     def test_a_fetch_keeps_templates_edits_and_the_live_version(self):
         web1, web2, web3 = self.hosts
         self.adopt()

@@ -79,6 +79,8 @@ class AdoptionGuide(unittest.TestCase):
         self.assertIn("left out /etc/nginx/conf.d/hello.conf: another service", told)
         self.assertNotIn("warning", told)
         web1.run("cd; decree apply --yes --secrets site-secrets")
+        self.assertNotIn("--secrets", web1.run("cd; decree apply --yes --strict").stdout)
+        web1.run("cd; find site-secrets -type f ! -name '.*' | while read -r file; do echo '# edited' >>$file; done")
         self.assertIn("site-secrets are deployed only with --secrets", web1.run("cd; decree apply --yes --strict").stdout)
         for name, host in self.hosts.items():
             self.assertEqual(host.run("curl -sk localhost:8080 https://localhost:8443").stdout, f"hello from {name}\nshop")

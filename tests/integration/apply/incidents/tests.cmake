@@ -1,6 +1,7 @@
 decree_integration_test(failed_unit)
 decree_integration_test(hosts_status_why)
 decree_integration_test(paused_hosts)
+decree_integration_test(remedies)
 decree_integration_test(restarts)
 decree_integration_test(status_log_diff)
 decree_integration_test(paced_restarts LONG)
