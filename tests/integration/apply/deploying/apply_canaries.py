@@ -158,4 +158,4 @@ class Canaries(CanaryCase):
         lines = re.findall(r"\033\[\?7l(.*?)\033", screen.decode())
         self.assertEqual((process.wait(LIMIT_S), [line for line in lines if len(line) > 79]), (0, []))
         self.assertIn("version 1: canary 1 of 1: a tests it", "\n".join(lines))
-        self.assertIn(b"\x1b[32marrived\x1b[m  a, b", screen)
+        self.assertNotRegex(screen, b"arrived|is written")

@@ -70,7 +70,7 @@ class BrokenNginx(unittest.TestCase):
     def expect_down(self, message):
         wait(self.first, "decree hosts | grep unhealthy")
         self.expect(r"live +version 1 by ann (?s:.*)\nweb1 +down +1 ", message,
-                    "Version 1 live arrived ann", "web1 version 1 down nginx: unhealthy")
+                    "Version 1 live ann", "web1 version 1 down nginx: unhealthy")
 
     def test_a_bad_version_an_edit_and_a_killed_process(self):
         first, web = self.first, self.web
