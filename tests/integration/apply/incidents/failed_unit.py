@@ -25,6 +25,23 @@ class FailedUnit(unittest.TestCase):
             self.assertEqual(h.run("cat /etc/app /run/seen").stdout.split(), ["one", "one", "bad", "one"])
             h.run("decree put /app/v two --wait; grep two /etc/app")
 
+    def test_a_slow_setup_is_not_blamed_on_systemd_and_a_stopped_unit_is_started(self):
+        with Host() as h:
+            install(h)
+            h.write("/root/site/web/files/app.service", UNIT + "[Install]\nWantedBy=multi-user.target\n")
+            h.write("/root/site/web/conf.d/app.conf", "[service]\nsetup = sleep 13\nverify = systemctl is-active app\n"
+                    "verify_interval = 1s\nverify_timeout = 2s\nrestart = systemd:try-restart app.service\n"
+                    "[unit app.service]\ncopy = app.service\n")
+            h.run("echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl start decreed decreed-agent")
+            wait(h, "decree hosts | grep -w ok")
+            said = h.run("decree group add web $(hostname); decree apply /root/site --yes").stdout
+            self.assertIn("has to run its setup", said)
+            self.assertNotIn("list-jobs", said)
+            h.run("systemctl stop app")
+            wait(h, "decree hosts | grep unhealthy")
+            h.run(h.run("decree status", check=False).stdout.partition("run there: ")[2].splitlines()[0])
+            wait(h, "systemctl is-active app && decree hosts")
+
     def test_a_rollback_names_a_stopped_unit(self):
         with Host() as h:
             install(h)
