@@ -36,6 +36,8 @@ struct check_run {
     /* Adds the files that other services install in the same step. Or NULL. */
     void (*list_step)(struct check_run *run, struct step_files *ret);
 
+    bool awaits_step; /* the caller's note: other services have yet to find their files */
+
     /* Found. `command` has the details of the last check. */
     enum check_result result;
     bool has_verdict;       /* the last check has run to its end, or to its timeout */

@@ -114,8 +114,8 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     if ((notices & NOTICE_CANCEL) == 0) {
         return false;
     }
-    if (r->awaits_step) {
-        r->awaits_step = false;
+    if (r->checks.awaits_step) {
+        r->checks.awaits_step = false;
         return true;
     }
     return r->cycle.attempt.state == ATTEMPT_DRAINING || instance_check_cancel(&r->instance);

@@ -147,8 +147,8 @@ bool runner_check(struct runner *r, struct cycle_event *ret)
 {
     const bool has_had_files = r->job.change.record.revision != 0;
 
-    r->awaits_step = r->terms.is_new_version && r->env->others_stage(r->data);
-    if (r->awaits_step) {
+    r->checks.awaits_step = r->terms.is_new_version && r->env->others_stage(r->data);
+    if (r->checks.awaits_step) {
         return false;
     }
     r->checks.is_known = has_had_files && check_is_known(r->s, r->installed);
@@ -163,7 +163,7 @@ void runner_check_step(struct runner *r)
 {
     struct cycle_event e;
 
-    if (r->awaits_step && runner_check(r, &e)) {
+    if (r->checks.awaits_step && runner_check(r, &e)) {
         runner_take(r, e);
     }
 }

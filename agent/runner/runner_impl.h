@@ -80,6 +80,7 @@ struct runner_retries {
 };
 
 struct runner_units {
+    struct runner_restarts restarts;
     bool has_tasks;                    /* changed files of systemd wait for unit_helper.h */
     struct str_list owned;             /* the service units of the last render */
     struct str_list changed;           /* as in NOTE_CHANGED */
@@ -133,7 +134,6 @@ struct runner {
     /* runner_checks.c */
     struct check_run checks;
     struct instance_sieve sieve;
-    bool awaits_step; /* its checks wait until the other services have found their files */
 
     /* runner_commands.c */
     struct service_command command;
@@ -150,10 +150,7 @@ struct runner {
     struct reload_evidence evidence;
     struct runner_updates updates;
 
-    /* runner_restarts.c */
-    struct runner_restarts restarts;
-
-    /* runner_units.c */
+    /* runner_units.c and runner_restarts.c */
     struct runner_units units;
 
     /* runner_hold.c. It has a reference to the values. */

@@ -31,11 +31,12 @@ static void add_restart(struct runner_restarts *all, const char *unit, bool leav
 static void find_restarts(struct runner *r, const struct unit_command *reload)
 {
     for (const struct unit_use *use = reload->uses; use < reload->uses + reload->n; use++) {
-        if ((use->verb & UNIT_MAY_RELOAD) == 0 || str_list_has(&r->restarts.units, use->unit)) {
+        if ((use->verb & UNIT_MAY_RELOAD) == 0 ||
+            str_list_has(&r->units.restarts.units, use->unit)) {
             continue;
         }
         if (setup_record_has_unit(r->env->setups->directory, use->unit)) {
-            add_restart(&r->restarts, use->unit, reload->leaves_stopped);
+            add_restart(&r->units.restarts, use->unit, reload->leaves_stopped);
         }
     }
 }
@@ -47,7 +48,7 @@ static void note_restarts_of_tasks(struct runner *r)
 
     for (size_t i = 0; i < tasks.n; i++) {
         if (tasks.list[i].run == RUN_RESTART) {
-            str_list_put(&r->restarts.units, tasks.list[i].unit);
+            str_list_put(&r->units.restarts.units, tasks.list[i].unit);
         }
     }
 }
@@ -80,12 +81,13 @@ void runner_add_restarts(struct runner *r)
             find_restarts(r, &reloads->list[i].command->units);
         }
     }
-    for (size_t i = 0; i < r->restarts.n; i++) {
-        r->restarts.commands[i].timeout_ms = r->s->reload.timeout_ms;
-        LIST_ADD(list, n) = (struct reload){.command = &r->restarts.commands[i]};
+    for (size_t i = 0; i < r->units.restarts.n; i++) {
+        r->units.restarts.commands[i].timeout_ms = r->s->reload.timeout_ms;
+        LIST_ADD(list, n) = (struct reload){.command = &r->units.restarts.commands[i]};
     }
     for (size_t i = 0; i < reloads->n; i++) {
-        if (has_other_command || !is_replaced(&r->restarts, &reloads->list[i].command->units)) {
+        if (has_other_command ||
+            !is_replaced(&r->units.restarts, &reloads->list[i].command->units)) {
             has_other_command = true;
             LIST_ADD(list, n) = reloads->list[i];
         }
@@ -97,10 +99,10 @@ void runner_add_restarts(struct runner *r)
 
 void runner_deinit_restarts(struct runner *r)
 {
-    for (size_t i = 0; i < r->restarts.n; i++) {
-        command_set(&r->restarts.commands[i], NULL);
+    for (size_t i = 0; i < r->units.restarts.n; i++) {
+        command_set(&r->units.restarts.commands[i], NULL);
     }
-    free(r->restarts.commands);
-    str_list_deinit(&r->restarts.units);
-    r->restarts = (struct runner_restarts){0};
+    free(r->units.restarts.commands);
+    str_list_deinit(&r->units.restarts.units);
+    r->units.restarts = (struct runner_restarts){0};
 }
