@@ -36,13 +36,15 @@ static bool is_deployed(const struct version_record *live, const struct tree_ent
     return false;
 }
 
-/* An unreadable directory may have changes too. */
+/* An unreadable directory may have changes too. So may a large directory, since digests are slow.
+ */
 static bool may_have_changes(const struct apply *a, const char *directory)
 {
+    enum { COMPARED_MAX = 200 };
     _cleanup_shaped_ struct shaped secrets = {0};
     _cleanup_err_ struct err e = {0};
 
-    if (site_secrets_read(&secrets, directory, &e) != 0) {
+    if (site_secrets_read(&secrets, directory, &e) != 0 || secrets.values.n > COMPARED_MAX) {
         return true;
     }
     for (size_t i = 0; i < secrets.values.n; i++) {

@@ -133,15 +133,16 @@ static bool list_keys(
     return true;
 }
 
-/* Only the store's history shows a deleted key, so a compaction hides it. */
-static void name_deleted(
+/* Only the store's history shows a deleted key, so a compaction hides it. Returns whether it could
+ * look. */
+static bool name_deleted(
     struct rpc *rpc, const struct service_line *s, int64_t since, struct strbuf *out)
 {
     _cleanup_tree_ struct tree before = {0}, now = {0};
     size_t n = 0;
 
     if (!list_keys(rpc, s, since, &before) || !list_keys(rpc, s, 0, &now)) {
-        return;
+        return false;
     }
     for (size_t i = 0; i < before.n && n < PUTS_MAX; i++) {
         if (tree_find(&now, before.entries[i].key) == NULL) {
@@ -149,6 +150,7 @@ static void name_deleted(
             n++;
         }
     }
+    return true;
 }
 
 bool last_change_name_writes(struct rpc *rpc, const struct service_line *s,
@@ -168,7 +170,7 @@ bool last_change_name_writes(struct rpc *rpc, const struct service_line *s,
     name_puts(&puts, s, since, out);
     /* Versions delete keys too, so the search begins at the live version. */
     if (puts.n == 0 && site->live != NULL) {
-        name_deleted(rpc, s, MAX(since, site->live->record.revision), out);
+        return name_deleted(rpc, s, MAX(since, site->live->record.revision), out);
     }
     return true;
 }

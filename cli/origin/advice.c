@@ -61,7 +61,8 @@ static void count_host(struct fault *f, const struct host_record *host, int64_t 
         return;
     }
     if (!is_failing(s)) {
-        f->evidence.n_working += s->state == SERVICE_OK && host->head.site_revision >= revision;
+        f->evidence.n_working +=
+            service_state_has(s->state, TRAIT_WORKS) && host->head.site_revision >= revision;
         return;
     }
     f->evidence.n_failing += !is_new(s);
@@ -111,7 +112,7 @@ static void write_restart(const struct site_group *g, const char *service, struc
     _cleanup_str_list_ struct str_list units = site_group_restarted_units(g, service);
     _cleanup_free_ char *word = shell_word(service);
 
-    strbuf_printf(out, "To start it: decree restart %s\n", word);
+    strbuf_printf(out, "To restart it on all its hosts: decree restart %s\n", word);
     for (size_t i = 0; i < units.n; i++) {
         _cleanup_free_ char *unit = shell_word(units.items[i]);
 
@@ -170,8 +171,13 @@ static void write_setup(const struct adviser *x, const struct fault *f)
 static void write_revert(const struct adviser *x, struct fault *f)
 {
     _cleanup_free_ char *name = text_escaped(bytes_str(f->line->name));
+    const bool may_be_stopped = f->evidence.state == SERVICE_UNHEALTHY;
 
-    strbuf_printf(x->out, "The last change of %s was a put or a del. To undo it:\n%s", name,
+    if (may_be_stopped) {
+        write_start(x, f);
+    }
+    strbuf_printf(x->out, "The last change of %s was a put or a del.%s\n%s", name,
+        may_be_stopped ? "\nIf a start does not help, undo it:" : " To undo it:",
         strbuf_cstr(&f->reverts));
 }
 
@@ -190,10 +196,11 @@ static void write_rollback(const struct adviser *x, const struct fault *f, const
     }
 }
 
-/* Returns whether the version is the likely cause. */
+/* Returns whether the live version is the likely cause. */
 static bool advise(const struct adviser *x, const struct service_line *s)
 {
     _cleanup_(fault_deinit) struct fault f = examine(x, s);
+    const bool is_live = f.version != NULL && f.version->number == x->site->live->record.number;
 
     switch (remedy_choose(&f.evidence)) {
     case REMEDY_NONE:
@@ -210,10 +217,10 @@ static bool advise(const struct adviser *x, const struct service_line *s)
     case REMEDY_START_OR_ROLLBACK:
         write_start(x, &f);
         write_rollback(x, &f, "\nIf a start does not help, undo it:");
-        return true;
+        return is_live;
     case REMEDY_ROLLBACK:
         write_rollback(x, &f, " To undo it:");
-        return true;
+        return is_live;
     }
     return false;
 }

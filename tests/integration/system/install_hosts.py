@@ -128,7 +128,7 @@ class InstallHosts(SshCase):
         while True:
             said = self.type(f"echo {at} >kill-at; rm -f steps; setsid -w new/install-hosts --yes {self.names} >said 2>&1; cat said; rm said")
             self.assertNotIn("install-hosts:", said)
-            if "are ready" in said or "Nothing to do" in said:
+            if "have joined" in said or "Nothing to do" in said:
                 break
             plan = re.findall("^  .*", said, re.M)
             at, last_plan, n_kills = at + 1 if plan == last_plan or at == 1 else 1, plan, n_kills + 1

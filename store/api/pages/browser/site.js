@@ -107,6 +107,7 @@ const revertCommand = number => h("pre.note", `decree rollback ${number}`.trim()
 function revertAdvice(entry, {live, running}) {
   if (entry === running && entry.number) return [h("p", "To stop it, and roll its hosts back:"), revertCommand("")];
   if (!entry.isWritten) return [];
+  if (entry.outcome === "rolled back") return [h("p", "This version was rolled back. To deploy it again:"), revertCommand(entry.number)];
   return entry === live ? [h("p", "To go back from it to the last version that worked:"), revertCommand("")]
     : [h("p", "To go back to this version:"), revertCommand(entry.number)];
 }
