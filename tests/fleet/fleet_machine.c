@@ -60,7 +60,8 @@ struct inputs *host_describe(const struct world *w, const struct host *h,
     const struct inputs *wanted, struct rollout_change *ret)
 {
     struct render done = {h, host_render(h, wanted)};
-    const struct rollout_render render = {on_reads, on_is_same, &done, h->unread, w->has_own_keys};
+    const struct rollout_render render = {
+        on_reads, on_is_same, &done, h->unread, .is_personal = w->has_own_keys};
 
     return rollout_change_describe(h->cycle.values.kept, wanted, &render, ret);
 }
