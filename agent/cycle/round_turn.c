@@ -160,12 +160,15 @@ static bool show_own_refusal(struct round_step *s, const char *refusal)
 }
 
 /* The failure of a new host stays in its status, since it has no working files meanwhile. */
-static bool awaits_further_first_try(const struct cycle *c, const struct rollout_wait *wait)
+static bool shows_refusal(struct round_step *s, const struct rollout_wait *wait)
 {
-    if (c->values.kept != NULL || wait->action == ROLLOUT_WAIT_HELD) {
+    if (wait->own_refusal != NULL && show_own_refusal(s, wait->own_refusal)) {
+        return true;
+    }
+    if (s->c->values.kept != NULL || wait->action == ROLLOUT_WAIT_HELD) {
         return false;
     }
-    return service_state_has(c->status.whole.state, TRAIT_REFUSAL);
+    return service_state_has(s->c->status.whole.state, TRAIT_REFUSAL);
 }
 
 static void show_wait(struct round_step *s, const struct rollout_wait *wait)
@@ -178,9 +181,7 @@ static void show_wait(struct round_step *s, const struct rollout_wait *wait)
 
     if (wait->action == ROLLOUT_WAIT_CONSENT) {
         f = &c->round.shrunk;
-    } else if (wait->own_refusal != NULL && show_own_refusal(s, wait->own_refusal)) {
-        return;
-    } else if (awaits_further_first_try(c, wait)) {
+    } else if (shows_refusal(s, wait)) {
         return;
     } else if (finding_is_set(&c->memory.why_broken)) {
         f = &c->memory.why_broken;

@@ -13,9 +13,9 @@
 #include "subprocess.h"
 #include "v3.h"
 
-#define PROPERTIES                                                                                 \
-    "Id,LoadState,ActiveState,Type,Transient,MainPID,ExecStart,EnvironmentFiles,CanReload,"        \
-    "UnitFileState,FragmentPath,DropInPaths"
+static const char properties[] =
+    "Id,LoadState,ActiveState,Type,Transient,MainPID,ExecStart,EnvironmentFiles,CanReload,"
+    "UnitFileState,FragmentPath,DropInPaths";
 #define SEPARATORS " =,;()\"'"
 
 enum { COMMAND_BYTES_MAX = 1 << 20 };
@@ -44,7 +44,7 @@ static json_t *show_units(const char *const *names, size_t n)
     json_t *units = json_array();
 
     for (size_t i = 0; i < n; i++) {
-        const char *const argv[] = {"systemctl", "show", "-p", PROPERTIES, "--", names[i], NULL};
+        const char *const argv[] = {"systemctl", "show", "-p", properties, "--", names[i], NULL};
 
         json_array_append_new(units, json_object());
         (void)subprocess_run(argv, on_property, units);
