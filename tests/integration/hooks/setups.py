@@ -362,6 +362,19 @@ class Applies(Sites, unittest.TestCase):
         (good,) = lab.join("h5")
         until(LIMIT_S, "the next host has the file", lambda: read(good.dir, "f") == "of the site")
 
+    def test_a_new_host_shows_its_failure_between_its_tries(self):
+        lab = self.lab
+        top = f"{lab.folder}/{{{{.host}}}}"
+        self.set_setup("v1", "echo of the package >f", more=f"shell = yes\ncheck = test {{{{.host}}}} != h4 || grep package {top}/f\n"
+                                                             f"reload = true\n[file f]\ncopy = f\ndest = {top}/f\n")
+        lab.write({"web/files/f": "of the site"})
+        lab.apply()
+        (bad,) = lab.join("h4")
+        until(LIMIT_S, "it fails", lambda: "h4, base: check-failed" in lab.store.attempt("why").stdout, 0.1)
+        tries = bad.log().count("check")
+        until(LIMIT_S, "it tries again",
+              lambda: self.assertIn("check-failed", lab.store.attempt("hosts", "h4").stdout) or bad.log().count("check") > tries, 0.3)
+
     def test_a_file_of_apt_and_quotes_around_a_line_get_a_note(self):
         lab = self.lab
         lab.write({"web/conf.d/base.conf": '[service]\nsetup = "apt-get install nginx"\nsetup = "$SHELL" -c true\n'
