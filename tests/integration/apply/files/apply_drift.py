@@ -70,13 +70,13 @@ class Drift(unittest.TestCase):
         told = self.lab.apply("--dry-run", "--diff", "h2")
         self.assertEqual(drift(told), ["differs a h2", "extra old h2", "missing c h2"], told)
         self.assertRegex(told, r"(?s)-tuned.*-forgotten.*h1 +app +unchanged +- +- +-\n")
-        self.apply()
-        self.assertEqual([p.parent.name for p in pathlib.Path(self.lab.folder).glob("*/etc.reloads")], ["h2"])
-        self.assertEqual((self.top / "a").stat().st_ino, inode)
-        self.assertEqual(self.apply("--dry-run"), ["extra old h2"])
         pathlib.Path(self.lab.folder, "h2/etc").chmod(0o700)
         self.assertNotIn("forgotten", self.lab.apply("--dry-run", "--diff", "h2"))
         self.assertIn("forgotten", self.lab.apply("--dry-run", "--diff", "h2", "--with-secrets"))
+        self.apply()
+        self.assertEqual([p.parent.name for p in pathlib.Path(self.lab.folder).glob("*/etc.reloads")], ["h2"])
+        self.assertEqual((self.top / "a").stat().st_ino, inode)
+        self.assertEqual(self.apply("--dry-run"), [])  # the tree is no longer new
 
     def test_an_equal_host_still_runs_check_and_verify(self):
         for word in "bad", "deadly":
