@@ -270,7 +270,7 @@ class Applies(Sites, unittest.TestCase):
             self.lab.apply()
 
     def await_left(self, hosts):
-        until(LIMIT_S, f"why names {hosts}", lambda: f"{hosts}, base: setup: a rollback or a failed apply has left it" in self.lab.run("why"), 0.1)
+        until(LIMIT_S, f"why names {hosts}", lambda: f"{hosts}, base: setup: a rollback or a failed apply has left the live version" in self.lab.run("why"), 0.1)
 
     def test_a_reverted_commit_runs_the_earlier_text_again(self):
         self.apply_setups("v1", "v2", "v1")
