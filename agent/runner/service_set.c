@@ -54,6 +54,32 @@ void service_set_mask(void *set, struct bytes text, struct strbuf *out)
     mask_apply(&mask, text, out);
 }
 
+static bool has_reporting_job(struct job_mask *m)
+{
+    service_set_for_each_with_guests (e, container_of(m, struct service_set, job_mask)) {
+        if (runner_has_reporting_job(e->runner)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void fill_job_mask(struct job_mask *m, struct mask *mask)
+{
+    service_set_fill_mask(container_of(m, struct service_set, job_mask), mask);
+}
+
+static void init_job_mask(struct service_set *set)
+{
+    set->job_mask = (struct job_mask){.dir = set->runners.dir,
+        .marks = set->runners.marks,
+        .is_needed = has_reporting_job,
+        .fill = fill_job_mask};
+    if (set->o->preview == PREVIEW_NONE && set->runners.marks != NULL) {
+        job_mask_open(&set->job_mask, set->runners.command.loop);
+    }
+}
+
 void service_set_mask_proposed(const struct service_set *set, const struct service *s,
     const struct mirror *values, struct mask *mask)
 {
@@ -695,6 +721,7 @@ void service_set_init(struct service_set *set)
     env->on_stopped = on_stopped;
     env->on_retired = on_retired;
     service_watches_start(set);
+    init_job_mask(set);
 }
 
 void service_set_stop(struct service_set *set)

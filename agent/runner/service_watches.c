@@ -108,34 +108,6 @@ static void init_setups(struct service_set *set)
     }
 }
 
-/* ---- the mask for jobs ---- */
-
-static bool has_reporting_job(struct job_mask *m)
-{
-    service_set_for_each_with_guests (e, container_of(m, struct service_set, job_mask)) {
-        if (runner_has_reporting_job(e->runner)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void fill_job_mask(struct job_mask *m, struct mask *mask)
-{
-    service_set_fill_mask(container_of(m, struct service_set, job_mask), mask);
-}
-
-static void init_job_mask(struct service_set *set)
-{
-    set->job_mask = (struct job_mask){.dir = set->runners.dir,
-        .marks = set->runners.marks,
-        .is_needed = has_reporting_job,
-        .fill = fill_job_mask};
-    if (set->o->preview == PREVIEW_NONE && set->runners.marks != NULL) {
-        job_mask_open(&set->job_mask, set->runners.command.loop);
-    }
-}
-
 /* ---- crashes ---- */
 
 /* A dependent may belong to another service, which must not count its retries either. */
@@ -231,7 +203,6 @@ void service_watches_start(struct service_set *set)
     env->on_file = service_watches_add_file;
     env->on_unit = on_unit;
     init_setups(set);
-    init_job_mask(set);
     set->drift = !o->once && o->ct == NULL ? drift_new(env->command.loop, &handler, set) : NULL;
     set->crashes = !o->once ? crash_watch_new(env->command.loop, on_crash, set) : NULL;
 }
