@@ -22,8 +22,9 @@ IGNORED = re.compile(
     r"MemberList|LeaseGrant|LeaseKeepAlive|Range\(key=\S+ (keys_only|count_only)=1\)$|"
     r"Txn\(success\(request_range\(key=_decree/plan/open\)\)|"
     r"Txn\((success\(request_txn\()?compare.*request_delete_range\(key=_decree/rollouts/")
-# A slow host sends more of these requests: an agent collects its news for a moment, and the join for the last change may come late.
-UNCOUNTED = re.compile(rf".*(request_put\(key=_decree/hosts/|{JOINS_COHORT})")
+# A slow host sends more of these requests: an agent collects its news for a moment, and it repeats a fenced write
+# that another of its writes has overtaken.
+UNCOUNTED = re.compile(r".*(request_put\(key=_decree/hosts/|fence=)")
 
 
 def text_of(name, value):
