@@ -99,14 +99,9 @@ struct goal_search {
 
 static void add_scope(const struct goal_search *x, const char *scope)
 {
-    const struct tree *keys = x->keys;
-    _cleanup_strbuf_ struct strbuf end = {0};
+    const struct tree_span span = scope_span(bytes_str(scope), x->keys);
 
-    scope_end(bytes_str(scope), &end);
-    for (size_t i = tree_seek(keys, bytes_str(scope));
-         i < keys->n && bytes_cmp(keys->entries[i].key, strbuf_bytes(&end)) < 0; i++) {
-        const struct tree_entry *e = &keys->entries[i];
-
+    for (const struct tree_entry *e = span.first; e < span.end; e++) {
         add_key(x->c, x->g, x->s, e->key, x->has_revisions ? e->revision : 0);
     }
 }

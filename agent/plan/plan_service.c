@@ -284,16 +284,11 @@ static void start_job(struct plan_service *t, enum try_state state)
 
 static void add_changed_keys(const struct plan_service *t, const struct service_scopes *list, struct tree *ret)
 {
-    const struct tree *all = t->env.changed;
-
     for (size_t k = 0; k < list->n; k++) {
-        const struct bytes scope = bytes_str(list->scopes[k]);
-        _cleanup_strbuf_ struct strbuf end = {0};
+        const struct tree_span span = scope_span(bytes_str(list->scopes[k]), t->env.changed);
 
-        scope_end(scope, &end);
-        for (size_t i = tree_seek(all, scope);
-             i < all->n && bytes_cmp(all->entries[i].key, strbuf_bytes(&end)) < 0; i++) {
-            tree_add(ret, (struct tree_entry){.key = all->entries[i].key});
+        for (const struct tree_entry *e = span.first; e < span.end; e++) {
+            tree_add(ret, (struct tree_entry){.key = e->key});
         }
     }
 }

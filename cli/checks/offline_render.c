@@ -144,13 +144,9 @@ static void add_inputs(
 {
     for (size_t k = 0; k < list->n; k++) {
         const struct bytes scope = bytes_str(list->scopes[k]);
-        _cleanup_strbuf_ struct strbuf end = {0};
+        const struct tree_span span = scope_span(scope, keys);
 
-        scope_end(scope, &end);
-        for (size_t i = tree_seek(keys, scope);
-             i < keys->n && bytes_cmp(keys->entries[i].key, strbuf_bytes(&end)) < 0; i++) {
-            const struct tree_entry *e = &keys->entries[i];
-
+        for (const struct tree_entry *e = span.first; e < span.end; e++) {
             if (scope_covers(scope, e->key)) {
                 inputs_add(
                     all, (struct input){.key = e->key, .value = e->value, .mod_revision = 1});
