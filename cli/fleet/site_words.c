@@ -35,10 +35,21 @@ const char *site_entry_fate(const struct site_state *s, const struct site_entry 
             return "rolled back";
         }
     }
-    if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
-        return "live";
+    if (e->record.outcome == VERSION_ARRIVED) {
+        return e == s->live ? "live" : "was live";
     }
-    return site_entry_outcome(e);
+    return e->record.outcome == VERSION_REFUSED ? "failed" : site_entry_outcome(e);
+}
+
+const char *report_result_word(enum report_result result)
+{
+    if (isatty(STDOUT_FILENO) != 1) {
+        return report_result_names[result];
+    }
+    if (result == REPORT_BACK) {
+        return "rolled back";
+    }
+    return report_result_names[result == REPORT_ARRIVED ? REPORT_PASSED : result];
 }
 
 bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e)

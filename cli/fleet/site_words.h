@@ -26,6 +26,8 @@ char *site_entry_progress(const struct site_entry *e);
 /* Its message, and in brackets its trouble or its progress. */
 char *site_entry_notes(const struct site_entry *e);
 
+/* At a terminal, a result has the name that the apply has printed for it. */
+const char *report_result_word(enum report_result result);
 /* "canary", or "wave 2 (zone)" */
 char *report_row_step(const struct report_row *row);
 /* "nginx: verify-failed: …", or "" */

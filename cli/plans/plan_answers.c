@@ -312,6 +312,9 @@ static const char *result_name(enum plan_result result)
     if (result == PLAN_NOT_CHECKED) {
         return "untested";
     }
+    if (result == PLAN_REFUSED && isatty(STDOUT_FILENO) == 1) { /* scripts read "refused" */
+        return "failed";
+    }
     return result < PLAN_RESULTS ? plan_result_names[result] : unchanged_name;
 }
 
@@ -377,17 +380,19 @@ static void add_rows(struct table *t, const char *hosts, const struct plan_answe
 }
 
 /* shows_outputs: the output of a failed check follows, so nobody needs to fetch it. */
+/* The host stands for all hosts with its rows. A person gets their names, a script gets NULL. */
 static void add_note(
-    struct strbuf *out, const char *host, const struct plan_line *line, bool shows_outputs)
+    struct strbuf *out, const char *host, const char *names, const struct plan_line *line)
 {
-    _cleanup_free_ char *note = shows_outputs && line->result == PLAN_REFUSED
+    _cleanup_free_ char *note = names != NULL && line->result == PLAN_REFUSED
         ? xstrdup(line->reason.cause)
         : plan_line_note(line, host);
+    const char *separator = names != NULL ? ": " : ", ";
     const bool is_renamed = line->result == PLAN_NO_ANSWER || line->result == PLAN_NOT_CHECKED;
-    _cleanup_free_ char *text =
-        xasprintf("%s%s%.*s: %s%s%.*s", host, line->service[0] != '\0' ? ", " : "", CELL_WIDTH_MAX,
-            line->service, is_renamed ? plan_result_names[line->result] : "",
-            is_renamed ? ": " : "", NOTE_BYTES_MAX, note);
+    _cleanup_free_ char *text = xasprintf("%s%s%.*s: %s%s%.*s", names != NULL ? names : host,
+        line->service[0] != '\0' ? separator : "", CELL_WIDTH_MAX, line->service,
+        is_renamed ? plan_result_names[line->result] : "", is_renamed ? ": " : "", NOTE_BYTES_MAX,
+        note);
 
     if (note[0] != '\0') {
         text_escape(out, bytes_str(text));
@@ -444,6 +449,7 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
     json_auto_t *merged = merges ? merge_hosts(a) : NULL;
+    const bool is_for_person = merges && isatty(fileno(out)) == 1;
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         _cleanup_free_ char *id = merges ? rows_id(h) : NULL;
@@ -458,7 +464,7 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
         }
         add_rows(t, names, &h->answer);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            add_note(&notes, h->name, &h->answer.lines[i], merges && isatty(fileno(out)) == 1);
+            add_note(&notes, h->name, is_for_person ? names : NULL, &h->answer.lines[i]);
         }
     }
     overview_print(&o, t);

@@ -4,6 +4,7 @@
 
 #include "colour.h"
 #include "deploy_commands.h"
+#include "hint.h"
 #include "secret_marks.h"
 #include "since.h"
 #include "site_diff.h"
@@ -113,7 +114,7 @@ static void print_hosts(const struct apply_report *r)
             n_unnamed > 0 ? xasprintf(" and %" PRId64 " more", n_unnamed) : xstrdup("");
 
         table_addf(t, "%s", step);
-        table_addf(t, "%s", report_result_names[row->result]);
+        table_addf(t, "%s", report_result_word(row->result));
         table_addf(t, "%s%s%s%s", hosts, more, reason[0] != '\0' ? ": " : "", reason);
     }
     if (r->n_rows > 0) {
@@ -142,8 +143,12 @@ static void print_entry(const struct cli *cli, const struct site_state *s,
     print_field(e->is_running ? "now" : "trouble",
         e->is_running ? site_entry_progress(e) : site_entry_trouble(e));
     print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
-    print_field("user", xstrdup(v->user));
-    print_field("author", xstrdup(v->author));
+    if (cli->terminal && v->user[0] != '\0') {
+        print_field("user", xasprintf("%s, working as %s", v->user, v->author));
+    } else {
+        print_field("user", xstrdup(v->user));
+        print_field("author", xstrdup(v->author));
+    }
     print_field("signer", xstrdup(v->signer));
     print_field("commit",
         xasprintf("%s%s", v->checkout.commit, v->checkout.has_changes ? " with changes" : ""));
@@ -179,17 +184,22 @@ static json_t *add_json(json_t *lists, const struct site_entry *e)
     return json;
 }
 
-/* Failed applies may have tried to write this version too. */
+/* Failed applies may have tried to write this version too. is_brief only counts them, once the
+ * version exists. */
 static int show_version(const struct cli *cli, const struct site_state *s, int64_t number,
-    json_t *lists, struct err *reterr)
+    bool is_brief, json_t *lists, struct err *reterr)
 {
-    size_t n = 0;
+    size_t n = 0, n_left_out = 0;
 
     for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
         _cleanup_strbuf_ struct strbuf diff = {0};
         int r;
 
         if (site_entry_number(e) != number) {
+            continue;
+        }
+        if (is_brief && n > 0 && site_entry_hides_number(s, e)) {
+            n_left_out++;
             continue;
         }
         r = read_diff(cli->rpc, e, &diff, reterr);
@@ -210,6 +220,10 @@ static int show_version(const struct cli *cli, const struct site_state *s, int64
             "the store has no version %" PRId64 "; decree site log shows the last %d", number,
             VERSIONS_KEPT);
     }
+    if (n_left_out > 0) {
+        hint_printf(stdout, "\nFor the failed %s before it: decree site log %" PRId64 "\n",
+            n_left_out == 1 ? "apply" : "applies", number);
+    }
     return 0;
 }
 
@@ -222,8 +236,11 @@ static int read_number(const struct args *args, int64_t *ret, struct err *reterr
     return 0;
 }
 
-static int show_log(struct cli *cli, const struct args *args, bool is_for_people)
+/* is_short_form: the command was `decree log`. */
+static int show_log(struct cli *cli, const struct args *args, bool is_short_form)
 {
+    const bool is_for_people = is_short_form || (cli->format == OUTPUT_AUTO && cli->terminal);
+    const bool is_brief = is_short_form && cli->format != OUTPUT_JSON;
     _cleanup_err_ struct err e = {0};
     _cleanup_site_state_ struct site_state s = {.is_linearizable = true};
     json_auto_t *lists = json_pack("{s:[], s:[], s:[]}", "versions", "unwritten", "restarts");
@@ -233,7 +250,8 @@ static int show_log(struct cli *cli, const struct args *args, bool is_for_people
     r = r != 0 ? r : site_state_read(cli->rpc, &s, &e);
     r = r != 0 ? r : site_state_read_reports(cli->rpc, &s, &e);
     if (r == 0) {
-        r = number != 0 ? show_version(cli, &s, number, lists, &e) : shorten_list(args, &s, &e);
+        r = number != 0 ? show_version(cli, &s, number, is_brief, lists, &e)
+                        : shorten_list(args, &s, &e);
     }
     if (r != 0) {
         return cmd_fail(r, &e);
@@ -253,7 +271,7 @@ static int show_log(struct cli *cli, const struct args *args, bool is_for_people
 
 static int run_log(struct cli *cli, const struct args *args)
 {
-    return show_log(cli, args, cli->format == OUTPUT_AUTO && cli->terminal);
+    return show_log(cli, args, false);
 }
 
 static int run_log_of_site(struct cli *cli, const struct args *args)

@@ -166,7 +166,7 @@ class Page(unittest.TestCase):
 
         self.assertEqual(apply("broken", 82, "-m", MARKUP).returncode, 6)
         browser.click("Site", "#nav")
-        browser.sees(f"Version 4 not written refused {MARKUP}")
+        browser.sees(f"Version 4 not written failed {MARKUP}")
         browser.sees("change lb/templates/a change /_group/lb/lb/port Version 3 live")
         self.fits("site")
         browser.click("Version 4")

@@ -65,7 +65,7 @@ class Overview(BakeCase):
         lab.run("rollback", "1", "--yes")
         browser.click("Site", "#nav")
         browser.sees("Version 2 rolled back Raise the upload limit")
-        browser.sees("Failed apply not written refused Turn on HTTP/2")
+        browser.sees("Failed apply not written failed Turn on HTTP/2")
 
 
 if __name__ == "__main__":

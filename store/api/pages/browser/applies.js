@@ -41,8 +41,9 @@ async function readSite() {
   }
   const live = entries.find(e => e.isWritten), later = entries.filter(e => e.revision > (live?.revision ?? 0));
   // People get the words of site_entry_fate and site_entry_hides_number.
-  if (live?.outcome === "arrived") live.outcome = "live";
   for (const entry of entries) {
+    if (entry.outcome === "arrived") entry.outcome = entry === live ? "live" : "was live";
+    if (entry.outcome === "refused") entry.outcome = "failed";
     if (entry.isWritten && entries.some(e => e.isWritten && e.undone === entry.number)) entry.outcome = "rolled back";
     entry.hidesNumber = !entry.isWritten && entry.number <= (live?.number ?? 0);
   }

@@ -1,7 +1,7 @@
 // ---- the site on the page: its summary, the list of its applies, and a single apply ----
 
 const RESULT_TONES = {live: "good", "rolled back": "warn", arrived: "good", passed: "good", restarted: "good",
-  refused: "bad", failed: "bad", held: "bad",
+  failed: "bad", held: "bad",
   broken: "bad", running: "warn", testing: "warn", back: "warn", silent: "warn", paused: "warn", partial: "warn",
   timeout: "warn", interrupted: "warn"};
 const TROUBLES = ["failed", "held", "broken", "silent", "paused"]; // the worst first
@@ -10,7 +10,8 @@ const SUMMARY_CHIPS_MAX = 12;
 const ACTION_COLUMNS = 9; // before the key in a line of cli/versions/site_diff.h
 
 const toneOf = word => Object.hasOwn(RESULT_TONES, word) ? RESULT_TONES[word] : "quiet";
-const stateOf = word => h(`span.state.${toneOf(word)}`, word === "back" ? "rolled back" : word);
+const wordOf = result => result === "back" ? "rolled back" : result === "arrived" ? "passed" : result; // as report_result_word
+const stateOf = word => h(`span.state.${toneOf(word)}`, wordOf(word));
 const titleOf = entry => entry.restarted ? `Restart of ${entry.restarted}`
   : entry.hidesNumber ? "Failed apply" : `Version ${entry.number}`;
 const entryLink = entry => link(titleOf(entry), address("version", {id: entry.id}));
@@ -34,8 +35,8 @@ function stepRow(rows, chipsMax) {
   const name = Object.hasOwn(STEP_NAMES, step) ? STEP_NAMES[step] : step;
   const chipsOf = row => {
     const shown = row.hosts.slice(0, chipsMax);
-    return [shown.map(host => chip(host, toneOf(row.result), row.result)),
-      row.count > shown.length && h("small", `and ${number(row.count - shown.length)} more ${row.result}`)];
+    return [shown.map(host => chip(host, toneOf(row.result), wordOf(row.result))),
+      row.count > shown.length && h("small", `and ${number(row.count - shown.length)} more ${wordOf(row.result)}`)];
   };
   return h("div.step", h("div", step === "wave" && !wave ? "Other hosts" : name, wave && ` ${wave}`, zone && h("small", ` ${zone}`)),
     h("div.stack", h("div.bar", rows.map(chipsOf)), rows.filter(row => row.reason).slice(0, ROWS).map(row =>
@@ -79,6 +80,7 @@ function siteView() {
   const changesOf = ({changes}) => changes.length && h("pre.quiet.scroll", changes.slice(0, ROWS).map(line => clip(line)).join("\n"));
   return [h("h1", "Site"), new Panel(below("_decree/"), async () => {
     const site = await readSite();
+    await Promise.all(site.entries.filter(entry => entry.outcome === "failed").map(readReport));
     return card(site.entries.map(entry => entryRow(entry, site, changesOf(entry))),
       ["There is no site yet. Begin with: ", h("code", "decree apply DIRECTORY")]);
   }).element];
