@@ -235,7 +235,7 @@ static const char *error_of(const struct v3_http_request *r, bool sent)
 
     (void)curl_easy_getinfo(r->easy, CURLINFO_OS_ERRNO, &os_errno);
     if (r->spec.proxy != NULL && is_closed_by_tunnel(r)) {
-        return "the SSH host cannot connect there";
+        return "its port does not answer the SSH host";
     }
     if (r->spec.proxy != NULL && r->code == CURLE_COULDNT_CONNECT) {
         return "ssh is not connected";

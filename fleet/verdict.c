@@ -441,7 +441,7 @@ struct verdict verdict_by_service(enum arrival_state state, const struct service
     if (line->state != SERVICE_OK) {
         v.reason = xasprintf("%s%s%s%s",
             is_earlier                     ? "until now "
-                : state == ARRIVAL_ARRIVED ? "not changed, but "
+                : state == ARRIVAL_ARRIVED ? "unaffected by this change, but still "
                                            : "",
             line->state_name, sentence[0] != '\0' ? ": " : "", sentence);
     }

@@ -183,7 +183,7 @@ void attempt_after_baseline(const struct attempt_step *s)
         finding_clear(&s->memory->why_broken);
     } else {
         finding_setf(&s->memory->why_broken, SERVICE_BROKEN, &e->reason,
-            "verify fails with the present files: %s", e->reason.cause);
+            "verify fails before the change: %s", e->reason.cause);
     }
     swap_with_health(s, is_up);
 }

@@ -9,7 +9,7 @@ static const char *const outage_words[][SIGNS] = {
     [OCCASION_CHANGE] = {"", "the announced check fails: "},
     [OCCASION_APPLY] = {"verify passed earlier in this apply, and fails now: ",
         "the announced check passed earlier in this apply, and fails now: "},
-    [OCCASION_REST] = {"verify fails with the present files: ", "the announced check fails: ", ""},
+    [OCCASION_REST] = {"verify fails: ", "the announced check fails: ", ""},
 };
 
 void judge_deinit(struct judge *j)

@@ -57,13 +57,13 @@ static void warn_of_directory(struct apply *a)
             "Your directory is unchanged. Its applies fail while it has all the undone changes.\n");
         return;
     }
+    if (a->cli->terminal) {
+        apply_say(a, "Fix the site too, or the next apply brings the change back.\n");
+        return;
+    }
     apply_say(a,
-        a->cli->terminal
-            ? "Fix the site too, or the next apply brings the change back.\n"
-            : "Your directory is unchanged, so its next apply, as after a merge, would undo this "
-              "rollback.\n");
-    apply_say(a,
-        "To make such an apply fail, add this line to " SITE_CONF_FILE
+        "Your directory is unchanged, so its next apply, as after a merge, would undo this "
+        "rollback.\nTo make such an apply fail, add this line to " SITE_CONF_FILE
         ": after_rollback = error\n");
 }
 

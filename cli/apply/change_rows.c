@@ -63,7 +63,7 @@ static void add_given_up(const struct file_change *f, struct apply_result *to)
     strbuf_printf(&to->text, "%-8s group %s: %s%s\n", action, f->group, f->dest, remarks[f->fate]);
 }
 
-static void add_files(const struct changeset *c, struct apply_result *to)
+static void add_files(const struct changeset *c, bool is_for_terminal, struct apply_result *to)
 {
     const struct site *site = &c->site;
 
@@ -74,7 +74,9 @@ static void add_files(const struct changeset *c, struct apply_result *to)
         add_adopted_rules(c, &site->groups[i], &to->text);
     }
     site_diff_files(&c->store->last, site, true, to->files, &to->text);
-    site_name_inferred(site, &c->store->last, &to->text);
+    if (!is_for_terminal) { /* a person gets the permissions that follow from the inferred keys */
+        site_name_inferred(site, &c->store->last, &to->text);
+    }
     for (size_t i = 0; i < c->n_files; i++) {
         add_given_up(&c->files[i], to);
     }
@@ -206,8 +208,8 @@ static char *subject_of(const char *key)
     return xstrndup(key + strlen(CATALOG_ANNOUNCE), strlen(key) - strlen(CATALOG_ANNOUNCE "/"));
 }
 
-static void add_permissions(
-    const char *action, const char *group, struct texts keys, struct apply_result *to)
+static void add_permissions(const char *action, const char *group, struct texts keys,
+    bool is_for_terminal, struct apply_result *to)
 {
     for (size_t i = 0; i < keys.n; i++) {
         const char *right = announces(keys.items[i]) ? "announce" : "read";
@@ -216,7 +218,10 @@ static void add_permissions(
         if (has_row(keys, keys.items[i])) {
             json_array_append_new(to->rights,
                 json_pack("{s:s, s:s, s:s}", "action", action, "group", group, right, subject));
-            strbuf_printf(&to->text, "%-8s group %s: %s %s\n", action, group, right, subject);
+            strbuf_printf(&to->text,
+                is_for_terminal ? "%-8s group %s: the permission to %s %s\n"
+                                : "%-8s group %s: %s %s\n",
+                action, group, right, subject);
         }
     }
 }
@@ -240,11 +245,11 @@ void change_rows_add(const struct changeset *c, bool is_for_terminal, struct app
         json_array_append_new(to->kept_services, text_json(c->kept_services.items[i]));
     }
     if (c->has_site) {
-        add_files(c, to);
+        add_files(c, is_for_terminal, to);
         add_values(c, is_for_terminal, to);
     }
     for (const struct role_change *r = c->roles.all; r < c->roles.all + c->roles.n; r++) {
-        add_permissions("grant", r->group, r->grants, to);
-        add_permissions("revoke", r->group, r->revocations, to);
+        add_permissions("grant", r->group, r->grants, is_for_terminal, to);
+        add_permissions("revoke", r->group, r->revocations, is_for_terminal, to);
     }
 }

@@ -97,7 +97,7 @@ static bool found(struct installer *x, struct batch b)
     return set_address(x, h) &&
         install_call(x, h->host, "found the cluster",
             WORDS(x, "found", h->host->name, h->groups.items[0])) &&
-        report(b, "has founded the cluster");
+        report(b, "has created the cluster");
 }
 
 /* The caller's. */

@@ -17,17 +17,17 @@ static const struct {
     const char *path, *text;
 } files[] = {
     {SITE_CONF_FILE,
-        "# Store each file once, and send a host only the files that it lacks.\n"
+        "# Send each host only the files that have changed.\n"
         "large_files = yes\n"
-        "# A file leaves the hosts when its section leaves the site, unless you add --keep-files.\n"
+        "# When you stop deploying a file, remove it from the hosts.\n"
         "remove_files = yes\n"},
     {SITE_VALUES_FILE,
-        "# Values for all hosts. Those in web/values.yaml and hosts/NAME.yaml would win.\n"
+        "# Values for all hosts.\n"
         "web:\n"
         "  greeting: hello\n"},
     {"web/conf.d/nginx.conf",
-        "# A service of the group web. Its hosts need nginx, or the lines with setup.\n"
         "[service]\n"
+        "# To let Decree install nginx, uncomment these two lines:\n"
         "# setup = apt-get update\n"
         "# setup = apt-get install -y --no-upgrade nginx\n"
         "check  = nginx -t -q\n"
@@ -40,8 +40,7 @@ static const struct {
     {"web/templates/hello.conf.tmpl",
         "server {\n"
         "    listen 8080;\n"
-        "    return 200 {{printf \"%s from %s\\n\" (value \"/web/greeting\") hostname | printf "
-        "\"%q\"}};\n"
+        "    return 200 \"{{value \"/web/greeting\"}} from {{hostname}}\\n\";\n"
         "}\n"},
 };
 

@@ -42,7 +42,7 @@ class Tunnel(SshdCase):
         self.assertIn("Install OpenSSH", self.type("get", "/a", PATH="/nonexistent", code=UNREACHABLE))
         self.assertIn("not a host for ssh", self.type("get", "/a", "--ssh=-oProxyCommand=x", code=2))
         self.lab.store.stop()
-        self.assertIn("the SSH host cannot connect there", self.type("get", "/a", code=UNREACHABLE))
+        self.assertIn("its port does not answer the SSH host", self.type("get", "/a", code=UNREACHABLE))
         self.assertIn("add --ssh HOST", self.type("get", "/a", DECREE_SSH="none", code=UNREACHABLE))
 
     def test_a_job_needs_only_a_restricted_key(self):

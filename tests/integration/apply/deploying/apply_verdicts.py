@@ -48,7 +48,7 @@ class Verdicts(unittest.TestCase):
         lab.apply()
         lab.run("put", "/mail/a", "bad", "--wait", code=REFUSED)
         lab.write({"values.yaml": "web/a: two"})
-        self.assertIn("not changed, but check-failed", lab.apply())
+        self.assertIn("unaffected by this change, but still check-failed", lab.apply())
         self.assertEqual(lab.files(), ["v1 two"])
         lab.apply(code=REFUSED)
 

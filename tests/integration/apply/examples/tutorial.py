@@ -22,7 +22,7 @@ QUESTION = b"[y/N] "
 def type_in(host, command, last_code):
     """Answers each question with y. Returns the text that stays on the screen, and the exit code."""
     terminal, inner = pty.openpty()
-    script = "stty cols 120 rows 50; " + as_ann(f"(exit {last_code}); {command}")
+    script = "stty cols 80 rows 50; " + as_ann(f"(exit {last_code}); {command}")
     with subprocess.Popen([*host.prefix, "sh", "-c", script], stdin=inner, stdout=inner, stderr=inner,
                           env={**ENVIRONMENT, "TERM": "xterm", "DEBIAN_FRONTEND": "noninteractive"}) as shell, \
             open(terminal, "r+b", buffering=0) as screen:
