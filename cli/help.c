@@ -229,6 +229,26 @@ void help_print(const struct command *command)
     }
 }
 
+/* Subjects that are no commands. Returns NULL for any other word. */
+static const char *page_about(const char *word)
+{
+    static const struct {
+        const char *subject, *page;
+    } pages[] = {
+        {"service", "man decree-service"},
+        {"template", "man decree-service"},
+        {"templates", "man decree-service"},
+        {"states", "docs/reference/states.md in the manual"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(pages); i++) {
+        if (strcmp(word, pages[i].subject) == 0) {
+            return pages[i].page;
+        }
+    }
+    return NULL;
+}
+
 int help_explain(int n, char *const *words)
 {
     int used;
@@ -245,7 +265,10 @@ int help_explain(int n, char *const *words)
     } else if (n == 1 && strcmp(words[0], SITE_CONF_FILE) == 0) {
         print_text(help_site_conf);
     } else if (n > 1 || !print_topic(words[0])) {
-        (void)fprintf(stderr, "decree: there is no command \"%s\"; see decree help\n", words[0]);
+        const char *page = page_about(words[0]);
+
+        (void)fprintf(stderr, "decree: there is no command \"%s\"; see %s\n", words[0],
+            page != NULL ? page : "decree help");
         return EXIT_USAGE;
     }
     return EXIT_DONE;

@@ -63,6 +63,7 @@ class Help(unittest.TestCase):
 
     def test_a_word_of_the_field_leads_to_its_command(self):
         self.assertIn('did you mean "rollback"?', decree("undo").stderr)
+        self.assertIn("see man decree-service", decree("help", "templates").stderr)
 
     def test_the_manual_shows_only_commands_and_flags_that_exist(self):
         names = sorted((name for names in sections().values() for name in names), key=len, reverse=True)
