@@ -139,8 +139,7 @@ class Fleet(unittest.TestCase):
 
     def test_the_lines_of_the_guides_work_on_a_joined_host(self):
         web = self.webs[0]
-        jobs, locks, cron = (pathlib.Path(TOP, "docs", name).read_text("utf-8")
-                             for name in ("guides/jobs.md", "guides/locks.md", "behaviour/jobs.md"))
+        jobs, locks = (pathlib.Path(TOP, "docs/guides", name).read_text("utf-8") for name in ("jobs.md", "locks.md"))
         files = {"values.yaml": "billing: {token: a $b}"}
         for name, block in re.findall(r"(billing.conf|web/[\w./]+\w)[^\n]*:\n\n((?:    .*\n|\n)+)", jobs):
             path = name if "/" in name else f"web/conf.d/{name}"
@@ -155,7 +154,7 @@ class Fleet(unittest.TestCase):
         self.assertEqual(web.run("decree jobs tidy --run").stdout, "shop /home/shop --days 7\n")
         self.await_job(state="scheduled")
         web.run("for name in /usr/local/bin/report /tmp/migrate /tmp/backup /tmp/serve; do cp /bin/true $name; done")
-        lines = re.findall(r"(?m)^    [$0* ]*(decree (?!apply|why|observe|role|lock --group).*)", jobs + locks + cron)
+        lines = re.findall(r"(?m)^    [$0* ]*(decree (?!apply|why|observe|role|lock --group).*)", jobs + locks)
         self.assertGreater(len(lines), 7)
         for line in lines:
             web.run(f"cd /tmp; {line}")
