@@ -1,5 +1,15 @@
-/* A statement says which site a signer wants in which cluster (docs/behaviour/signing.md). In the
- * store, its SSH signature follows its text. The texts of a reader lie in its arena. */
+/* A statement says which site a signer wants in which cluster. It is this text, followed by its
+ * signature in the format SSHSIG:
+ *
+ *     decree-site 1
+ *     cluster production
+ *     serial 1798768800000     the time in milliseconds, so it also grows across a restore
+ *     for apply                or: plan, off
+ *     site HEX                 the SHA-256 of all files of the version
+ *     bundle web HEX           the same for a group's services, templates and values
+ *     signer SHA256:… ann      a rollback has a line `from` for each source's key instead
+ *
+ * The texts of a reader lie in its arena. */
 #ifndef DECREE_FLEET_STATEMENT_H
 #define DECREE_FLEET_STATEMENT_H
 
