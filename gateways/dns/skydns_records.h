@@ -40,7 +40,7 @@ struct skydns_record *skydns_records_get(const struct skydns_records *all, struc
 /* The index of the first record that is not before path. */
 size_t skydns_records_seek(const struct skydns_records *all, struct bytes path);
 
-/* Answers as docs/reference/dns.md says. */
+/* Answers as decree-dns(8) says. */
 void skydns_answer(
     const struct skydns_records *all, int64_t revision, uint32_t ttl_max, struct dns_answer *a);
 

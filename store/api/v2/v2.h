@@ -1,4 +1,4 @@
-/* etcd's v2 API, as a view on the keyspace of v3. docs/reference/v2-api.md describes the model.
+/* etcd's v2 API, as a view on the keyspace of v3. decreed(8) describes the model.
  *
  *     v2.c         the table of paths, and the life of a request
  *     v2_form.c    paths, queries and forms       v2_node.c    nodes, their markers, their JSON

@@ -2,7 +2,7 @@
 CONSUL_DIFF_SECONDS and CONSUL_DIFF_SEED choose another run.
 
 Indexes and the ids of sessions differ between the sides. Each gets a name when it first appears, so
-both sides must change an index at the same moments. docs/migrate/consul.md lists the known differences,
+both sides must change an index at the same moments. decree-consul(8) lists the known differences,
 which the requests avoid."""
 
 import json

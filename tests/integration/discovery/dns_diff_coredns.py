@@ -1,7 +1,7 @@
 """decree-dns beside CoreDNS's etcd plugin, with random records and questions on the same store.
 
 DECREE_SECONDS and DECREE_SEED change the run. The records avoid the differences that
-docs/reference/dns.md lists (keys with children, broken records, a text beside a host, leases, groups
+decree-dns(8) lists (keys with children, broken records, a text beside a host, leases, groups
 that depend on the order), and facts() leaves out the rest. dns_records.py tests those cases."""
 
 import json

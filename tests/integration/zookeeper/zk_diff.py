@@ -1,5 +1,5 @@
 """The same random requests go to Debian's ZooKeeper and to two gateways. Replies and events must be
-equal, except for what docs/migrate/zookeeper.md lists. ZK_DIFF_SECONDS and ZK_DIFF_SEED choose the run."""
+equal, except for what decree-zk(8) lists. ZK_DIFF_SECONDS and ZK_DIFF_SEED choose the run."""
 
 import collections
 import os
