@@ -1,5 +1,5 @@
 /* A pin names the signers of a host's site. These are the rules by which the host takes or refuses
- * the bundles of a store that may lie about everything (docs/behaviour/signing.md). A pin borrows
+ * the bundles of a store that may lie about everything (docs/guides/signing.md). A pin borrows
  * its texts. */
 #ifndef DECREE_FLEET_PIN_H
 #define DECREE_FLEET_PIN_H

@@ -12,7 +12,8 @@
  *
  * A host that refuses keeps its slot while it is sound, and so is the canary of the correction.
  * rollout_verdicts.c changes the record, and rollout_rules.c answers the wish.
- * docs/behaviour/rollouts.md has the promises, and tests/fleet judges them. */
+ * tests/fleet judges the promise: a bad change harms a single healthy host of each cohort, and a
+ * second if a canary vanishes. While nothing is held, a good change reaches every healthy host. */
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 

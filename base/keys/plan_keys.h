@@ -1,5 +1,5 @@
 /* The keys through which `decree plan`, `decree apply` and the agents talk
- * (docs/behaviour/plans.md). All but the fence have a lease.
+ * (docs/reference/apply.md). All but the fence have a lease.
  *
  * The command writes a plan in a single transaction, whose revision is the plan's number:
  *

@@ -1,5 +1,5 @@
 /* A list has signed keys with their values, as a packed tree (tree_pack.h). The command writes
- * lists, and hosts compare the store with them (docs/behaviour/signing.md).
+ * lists, and hosts compare the store with them (docs/guides/signing.md).
  *
  *     SITE_GROUP_LIST           in a bundle: the group's layer, and the shared keys of its services
  *     SITE_HOST_VALUES NAME SITE_HOST_LIST    a key: the values that only this host may read

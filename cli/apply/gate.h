@@ -16,7 +16,7 @@ struct gate {
     char *directory; /* owned; of the lists of hosts, or NULL */
 };
 
-/* Runs it under /bin/sh, with the variables of docs/behaviour/apply.md. It has the terminal, so it
+/* Runs it under /bin/sh, with the variables of docs/reference/apply.md. It has the terminal, so it
  * can ask a person; its output goes to standard error. Without canaries, DECREE_CANARY stays as it
  * was. Returns 0 or -errno. */
 int gate_start(

@@ -1,5 +1,5 @@
 /* The agent knows nothing of these programs. To cover a further program, add its patterns here,
- * and its name to docs/behaviour/apply.md. A star also matches slashes. */
+ * and its name to docs/reference/apply.md. A star also matches slashes. */
 #include "login_files.h"
 
 #include <fnmatch.h>

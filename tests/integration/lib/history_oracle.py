@@ -1,4 +1,4 @@
-"""Says which files a host may have, by the README and by "Removed files" in docs/behaviour/files.md.
+"""Says which files a host may have, by the README and by "Removed files" in docs/reference/host.md.
 
 A wanted path has the site's text, or an edit by hand. Each other path is as on a new host, unless it has a reason to stay:
 an edit, a version that keeps files, or a group that the host has left. For a running host, the oracle knows the one right

@@ -1,4 +1,4 @@
-"""Random histories of applies, puts and rollbacks, judged by the rule in "Rollbacks" of docs/behaviour/apply.md.
+"""Random histories of applies, puts and rollbacks, judged by the rule in "How a rollback differs" of docs/reference/apply.md.
 
 The model knows no records and no kept values. It notes what the hosts had when each version ended, and what each version wrote.
 The host h1 is in two groups, so a value and a secret have two layers. A file may be kept, and a hook follows a key."""

@@ -54,8 +54,8 @@ class Packages(unittest.TestCase):
             self.refuses_to_start_without_data(host)
             host.run("mv -T /var/lib/decree.old /var/lib/decree")
             self.refused(host, "decree status", "systemctl status decreed")
-            host.run("systemctl start decreed\n" + commands("behaviour/backups.md", "decree snapshot save /root") +
-                     "decree put /a later\n" + commands("behaviour/backups.md", "systemctl stop decreed &&.*\n +decree snapshot") +
+            host.run("systemctl start decreed\n" + commands("operations/backup.md", "decree snapshot save /root") +
+                     "decree put /a later\n" + commands("operations/backup.md", "systemctl stop decreed &&.*\n +decree snapshot") +
                      "decree get /a | grep kept; rm -r /var/lib/decree.old")
 
             pids = host.show(UNITS, "MainPID").split()
