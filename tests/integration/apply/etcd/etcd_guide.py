@@ -48,7 +48,7 @@ class Guide(unittest.TestCase):
             self.assertTrue(matches(expected, shown), f"# {command}\n{shown}--- the page has\n{rest}")
             self.assertEqual(code, 6 if "Nothing is written" in rest else 0, f"{command}\n{shown}")
             if command.endswith("decreed-agent"):
-                wait(host, "decree hosts web1")
+                wait(host, "decree hosts web1 | grep -w ok")  # an empty list exits with 0 too
 
     def run_job(self, host):
         """The job has only the host's password."""
