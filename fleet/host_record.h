@@ -178,7 +178,8 @@ json_t *host_record_json(const struct host_record *r);
 
 /* ---- writing ---- */
 
-/* Room for several thousand services, far below the store's limit for a request. */
+/* Room for several thousand services, far below the store's limit for a request. A command does
+ * not wait for the services that have found no room. */
 enum { HOST_RECORD_BYTES_MAX = 512 * 1024 };
 
 /* Start with {0}, add the services, then take the text. */

@@ -4,6 +4,7 @@
 #
 #     decree token create --agent --group web --ttl 8760h --forget-after 2h
 #
+# If the machine does not appear, read its /var/log/cloud-init-output.log.
 # Any program that can read the user data can join with this token.
 write_files:
   # With this role the package starts no store.

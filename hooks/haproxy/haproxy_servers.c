@@ -4,7 +4,7 @@
  * A removed server goes into maintenance, and keeps its connections. HAProxy cannot delete it
  * before they end, so it is *parked*: later updates delete it, or revive it if it returns with the
  * same options. If an operator has put it into maintenance, it stays parked, and returns in this
- * state.
+ * state. A `drain` or a weight from the socket does not return with it.
  *
  * The memo has the worker's process id, and then a line "NAME DIGEST OPERATOR" for each parked
  * server. Without the memo, a returning server finds its name taken, and HAProxy reloads. */
