@@ -90,7 +90,7 @@ const struct command *version_numbers_choose(
         return command;
     }
     if (!means_keys(cli, args)) {
-        return for_versions;
+        return command == &cmd_log ? &cmd_log_of_site : for_versions;
     }
     hint_printf(stderr, "decree: this is about keys; for versions, run: decree %s %s%s%s\n",
         for_versions->name, args->words[0], has_two ? " " : "", has_two ? args->words[1] : "");

@@ -35,8 +35,14 @@ const char *site_entry_fate(const struct site_state *s, const struct site_entry 
             return "rolled back";
         }
     }
+    if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
+        return "live";
+    }
+    if (isatty(STDOUT_FILENO) != 1) {
+        return site_entry_outcome(e);
+    }
     if (e->record.outcome == VERSION_ARRIVED) {
-        return e == s->live ? "live" : "was live";
+        return "was live";
     }
     return e->record.outcome == VERSION_REFUSED ? "failed" : site_entry_outcome(e);
 }
