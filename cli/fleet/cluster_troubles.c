@@ -92,7 +92,7 @@ static void add_members(const json_t *list, const json_t *overview, json_t *line
         if (is_lost_voter(member, overview)) {
             add_line(lines, "the member %s of the store is unreachable%s; see decree status",
                 name[0] != '\0' ? name : id,
-                has_reserve ? "" : ", so the next failure stops the cluster");
+                has_reserve ? "" : "; if another member fails, you cannot deploy");
         }
     }
 }

@@ -41,7 +41,7 @@ static char *describe_groups(const struct host_plan *h)
 {
     _cleanup_free_ char *groups = install_join_texts(h->groups);
 
-    return xasprintf("%s the group %s, whose services run as root",
+    return xasprintf("%s the group %s, and let deployments run as root",
         h->keeps_groups ? "keep in" : "add to", groups);
 }
 
@@ -74,7 +74,7 @@ static char *describe_step(const struct install_wish *w, const struct install_st
     case STEP_AWAIT_REPORT:
         return describe_groups(s->host);
     case STEP_LOG_IN:
-        return xasprintf("log you in as %s, with the role root", w->user);
+        return xasprintf("log you in to Decree as %s, with all permissions", w->user);
     case STEP_LINK:
         return xstrdup("link the command to ~/.local/bin/decree");
     case STEP_REVOKE_TOKENS:

@@ -17,7 +17,7 @@ static const struct {
     const char *path, *text;
 } files[] = {
     {SITE_CONF_FILE,
-        "# Send each host only the files that have changed.\n"
+        "# Allow large files, by sending each host only those that have changed.\n"
         "large_files = yes\n"
         "# When you stop deploying a file, remove it from the hosts.\n"
         "remove_files = yes\n"},
