@@ -46,9 +46,17 @@ class Guide(unittest.TestCase):
             shown, code = type_in(host, command)
             expected = re.sub(r"etcd 3\.\d+\.\d+", "etcd …", rest)
             self.assertTrue(matches(expected, shown), f"# {command}\n{shown}--- the page has\n{rest}")
-            self.assertEqual(code, 6 if "Nothing is written" in rest else 0, f"{command}\n{shown}")
+            self.assertEqual(code, 0, f"{command}\n{shown}")
             if command.endswith("decreed-agent"):
                 wait(host, "decree hosts web1 | grep -w ok")  # an empty list exits with 0 too
+
+    def go_on_as_in_the_tutorial(self, host):
+        host.run("cd; sed -i 's/hello/good morning/' site/values.yaml; decree apply --yes")
+        host.run("cd; sed -i 's/8080;/80810;/' site/web/templates/hello.conf.tmpl")
+        self.assertEqual(host.run("cd; decree apply --yes", check=False).returncode, 6)
+        self.assertEqual(host.run("curl -s web1:8080").stdout, "good morning from web1\n")
+        host.run("decree rollback 1")
+        self.assertEqual(host.run("curl -s web1:8080").stdout, "hello from web1\n")
 
     def run_job(self, host):
         """The job has only the host's password."""
@@ -70,6 +78,7 @@ class Guide(unittest.TestCase):
         install(host, "")
         host.run("rm -rf /var/lib/etcd/default; systemctl start nginx")
         self.follow_page(host)
+        self.go_on_as_in_the_tutorial(host)
         self.run_job(host)
         self.break_password(host)
 
