@@ -66,6 +66,8 @@ class Overview(BakeCase):
         browser.click("Site", "#nav")
         browser.sees("Version 2 rolled back Raise the upload limit")
         browser.sees("Failed apply not written failed Turn on HTTP/2")
+        browser.sees(f"Failed on {holder.name}: app: verify-failed")
+        self.fits(browser, "versions")
 
 
 if __name__ == "__main__":
