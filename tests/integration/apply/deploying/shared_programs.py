@@ -15,6 +15,7 @@ class Steps(unittest.TestCase):
         self.lab = self.enterContext(SiteLab())
         self.lab.write({"web/conf.d/app.conf": None, "web/templates/app": None, "values.yaml": None})
         self.hosts = [Host(self.lab, name, ["web"]) for name in ("h1", "h2")]
+        self.lab.await_reports(["h1", "h2"])
         self.write(common="set $a one;\n", shop=line_of("$a"))
         self.lab.apply()
 
