@@ -80,7 +80,7 @@ class BrokenNginx(unittest.TestCase):
         self.assertIn('unknown directive "no_such_word"', done.stdout)
         web.run("curl -fsS http://127.0.0.1:8080/")
         self.expect(r"failed +version 2 by ann .*\n +cause +failed on web1: nginx", 'unknown directive "no_such_word"',
-                    "Version 2 not written refused ann", "Failed on web1: nginx")
+                    "Version 2 not written failed ann", "Failed on web1: nginx")
 
         first.write("/root/site/site.conf", "secret = /web/line\n")
         first.write("/root/secrets/web/line", "hunter2hunter2 on;")
