@@ -142,7 +142,7 @@ static int flag_store(struct args *a, int id, const char *value, struct err *ret
     if (id == FLAG_READ && args_has(a, FLAG_READ)) {
         return err_set(reterr, -EINVAL, "--read is given twice: write all prefixes with commas");
     }
-    if (id == FLAG_ONLY_VERSION && args_has(a, id)) {
+    if (id == FLAG_ONLY_VERSION && args_has(a, FLAG_ONLY_VERSION)) {
         return err_set(reterr, -EINVAL,
             "--only is given twice: undo one version at a time, the newest first");
     }
