@@ -43,7 +43,7 @@ cli_sources(pauses
     hold_order.c pause_local.c pause_remote.c site_freeze.c)
 cli_sources(site
     section_keys.c signer_line.c site.c site_clusters.c site_conf.c site_defaults.c site_derived.c site_directory.c
-    site_free_keys.c site_inference.c site_keep.c site_lists.c site_news.c site_references.c site_secrets.c
+    site_free_keys.c site_inference.c site_keep.c site_lists.c site_references.c site_secrets.c
     site_signers.c site_values.c)
 cli_sources(checks
     adoption_pages.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c

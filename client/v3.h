@@ -174,9 +174,9 @@ enum v3_outcome {
 };
 
 enum {
-    V3_EOLD_MEMBER = -EPROTONOSUPPORT, /* a member is down, or too old for the request */
+    V3_EOLD_MEMBER = -EPROTONOSUPPORT, /* from a member of 0.8.0: another member is down */
     V3_EOTHER_NAME = -EKEYREJECTED,    /* the server's certificate lacks the endpoint's name */
-    V3_EOTHER_CA = -ENOKEY, /* the client does not know the CA of that certificate */
+    V3_EOTHER_CA = -ENOKEY,            /* the client does not know the CA of that certificate */
 };
 
 /* The DECREE_E or V3_E code of an error, or of the end of a watch; 0 for an unknown text. */

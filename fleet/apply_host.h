@@ -43,7 +43,6 @@ struct apply_host {
     struct host_health health; /* when the apply began */
     struct texts doubted;      /* failing services that have no other excuse than their health */
     bool is_down;              /* no changed service works, so no pace protects anybody */
-    bool is_old;               /* see host_head_is_old */
     bool is_beside_member;     /* its connection to the store proves nothing about the network */
     bool has_failed_before;    /* in the last apply */
 

@@ -481,8 +481,8 @@ uint64_t coordinator_foresee(struct coordinator *c)
 /* ---- life ---- */
 
 /* A URL that fails already cannot show the harm of a version. After a failure in the last apply,
- * the host itself may be at fault, and must not keep a veto. An old agent cannot verify again, and
- * the host of a member tests no network. */
+ * the host itself may be at fault, and must not keep a veto. The host of a member tests no
+ * network. */
 static unsigned drawback_of(const struct apply_host *h)
 {
     const bool is_dead = h->candidate.state == CANDIDATE_FAILING && !h->candidate.serves;
@@ -491,7 +491,7 @@ static unsigned drawback_of(const struct apply_host *h)
     /* A rollback leaves all hosts prepared, but the failed host has the newest setup. */
     const bool is_avoided = h->has_failed_before != h->candidate.is_prepared;
 
-    return 8U * n_failing_pages + 4U * is_avoided + 2U * h->is_old + h->is_beside_member;
+    return 4U * n_failing_pages + 2U * is_avoided + h->is_beside_member;
 }
 
 void coordinator_init(struct coordinator *c)

@@ -111,7 +111,6 @@ static bool needs_baseline(const struct coordinator *c, enum call_role role)
 void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
 {
     decree_assert((role == CALL_WITNESS) != apply_host_changes(h));
-    decree_assert(role == CALL_CANARY || !h->is_old);
     move(c, h, TURN_CALLED);
     h->turn = (struct host_turn){.state = TURN_CALLED, .batch = c->n_batches, .needs_call = true};
     h->turn.call = (struct host_call){.host = h->candidate.host,
@@ -373,7 +372,6 @@ static void take_first_pass(
         struct kind_state *kind = &c->kinds[h->candidate.kind_index];
 
         canary_choice_pass(&c->choice, &h->candidate);
-        /* An old agent does not say which values it has seen. */
         kind->tested_revision = MAX(answer->revision, answer->plan);
         kind->needs_canary = false;
     }

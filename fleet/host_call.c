@@ -1,5 +1,4 @@
-/* Both records are JSON objects. A stolen host may write any bytes as its answer. Release 0.2.0
- * knows fewer fields, and an absent field stands for the behaviour of 0.2.0. */
+/* Both records are JSON objects. A stolen host may write any bytes as its answer. */
 #include "host_call.h"
 
 #include "plan_keys.h"
@@ -34,7 +33,6 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .host = field_text(a, json, "host"),
         .has_site = field_flag(json, "site"),
         .is_revert = field_flag(json, "revert"),
-        .overwrites_edits = !field_flag(json, "keeps_edits"),
         .reverts_to = field_count(json, "reverts_to"),
         .reverts_until = field_count(json, "reverts_until"),
         .repairs = field_flag(json, "repair"),
@@ -63,7 +61,7 @@ char *host_call_format(const struct host_call *call)
 
     field_set_flag(json, "site", call->has_site);
     field_set_flag(json, "revert", call->is_revert);
-    field_set_flag(json, "keeps_edits", !call->overwrites_edits);
+    field_set_flag(json, "keeps_edits", true); /* or an agent of 0.8.0 overwrites edits by hand */
     field_set_count(json, "reverts_to", call->reverts_to);
     field_set_count(json, "reverts_until", call->reverts_until);
     field_set_flag(json, "repair", call->repairs);

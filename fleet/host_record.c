@@ -26,6 +26,15 @@ static struct tally *read_tallies(struct arena *a, json_t *object, size_t n_more
     return items;
 }
 
+/* An agent of 0.8.0 reports two states under these names, and the true state as a "detail". */
+static enum service_state stand_in_for(enum service_state state)
+{
+    if (state == SERVICE_PAUSED) {
+        return SERVICE_EDITED;
+    }
+    return state == SERVICE_UNHEALTHY ? SERVICE_DOWN : state;
+}
+
 /* Moves the services with a known detail from their state to the detail. */
 static struct tallies read_states(struct arena *a, const json_t *head)
 {
@@ -35,7 +44,7 @@ static struct tallies read_states(struct arena *a, const json_t *head)
         read_tallies(a, json_object_get(head, "states"), json_object_size(details), &n);
 
     for (enum service_state s = 0; details != NULL && s < SERVICE_UNKNOWN; s++) {
-        const char *shown = service_state_name(service_state_for_earlier_releases(s));
+        const char *shown = service_state_name(stand_in_for(s));
         struct tally *from = (struct tally *)tallies_find((struct tallies){items, n}, shown);
         int64_t moved =
             from != NULL ? MIN(from->n, field_count(details, service_state_name(s))) : 0;
@@ -123,7 +132,6 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
         .is_stale = field_flag(json, "stale"),
         .has_live = field_flag(json, "live_taken"),
         .has_own = field_flag(json, "own_taken"),
-        .is_of_first_release = json_object_get(json, "settled") == NULL,
         .since_ms = field_count(json, "since_ms"),
         .success_ms = field_count(json, "success_ms"),
         .file_changed_ms = field_count(json, "file_changed_ms"),
@@ -243,16 +251,6 @@ const struct tally *tallies_find(struct tallies all, const char *name)
         }
     }
     return NULL;
-}
-
-bool host_head_is_old(const struct host_head *head)
-{
-    return strverscmp(head->version, "0.3.0") < 0;
-}
-
-bool host_head_knows_pins(const struct host_head *head)
-{
-    return strverscmp(head->version, "0.5.0") >= 0;
 }
 
 uint64_t host_count_services(const struct host_head *head)

@@ -53,8 +53,6 @@ struct service_line {
     bool has_journal;          /* `decree why` gets the journal of its unit */
     bool has_run_setup;        /* the `setup` of its newest definition has succeeded */
     bool has_live, has_own;    /* it is not ok, but the files have these keys as of `revision` */
-    bool is_of_first_release;  /* such an agent reports none of the five flags and no tried_revision
-                                */
 
     /* A service that is ok with all known changes counts the keys below each prefix, such as
      * "/web/", and each single key that it may read. Without counts, `items` is NULL. */
@@ -159,10 +157,6 @@ const struct service_line *host_record_service_if_troubled(
     const struct host_record *r, const char *name);
 /* NULL if there is no such tally. */
 const struct tally *tallies_find(struct tallies all, const char *name);
-/* The agent is older than release 0.3.0: it can be a canary, but joins no wave of an apply. */
-bool host_head_is_old(const struct host_head *head);
-/* The agent has release 0.5.0 or later. */
-bool host_head_knows_pins(const struct host_head *head);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);
 enum host_state service_line_coarse(const struct service_line *s);

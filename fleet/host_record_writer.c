@@ -1,5 +1,4 @@
-/* Writes the record of a host: for the store, and for the JSON output of commands. Only the record
- * in the store disguises new states for earlier releases (host_record.c). */
+/* Writes the record of a host: for the store, and for the JSON output of commands. */
 #include "host_record.h"
 
 static json_t *tallies_json(struct tallies all)
@@ -15,7 +14,6 @@ static json_t *tallies_json(struct tallies all)
 /* list_facts must have each field of an agent too. */
 json_t *service_line_json(const struct service_line *s)
 {
-    bool has_progress = !s->is_of_first_release;
     json_t *line = json_pack(
         "{s:o, s:o, s:o, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:o*, s:o*, s:o*, s:o*, s:o*}",
         "service", text_json(s->name), "dest", text_json(s->dest), "keys", texts_json(s->keys),
@@ -25,9 +23,8 @@ json_t *service_line_json(const struct service_line *s)
         (json_int_t)s->file_changed_ms, "reloaded_ms", (json_int_t)s->reloaded_ms, "stale",
         s->is_stale, "key_counts", s->key_counts.items != NULL ? tallies_json(s->key_counts) : NULL,
         "live", s->live.n > 0 ? texts_json(s->live) : NULL, "own",
-        s->own.n > 0 ? texts_json(s->own) : NULL, "settled",
-        has_progress ? json_boolean(s->is_settled) : NULL, "tried_revision",
-        has_progress && s->state != SERVICE_OK ? json_integer(s->tried_revision) : NULL);
+        s->own.n > 0 ? texts_json(s->own) : NULL, "settled", json_boolean(s->is_settled),
+        "tried_revision", s->state != SERVICE_OK ? json_integer(s->tried_revision) : NULL);
 
     reason_write(&s->reason, line, "error");
     field_set_texts(line, "more_dests", s->more_dests);
@@ -151,18 +148,6 @@ static void append_line(struct strbuf *out, json_t *line_consume)
     strbuf_append_char(out, '\n');
 }
 
-static void append_service(struct strbuf *out, const struct service_line *s)
-{
-    enum service_state shown = service_state_for_earlier_releases(s->state);
-    json_t *line = service_line_json(s);
-
-    if (shown != s->state) {
-        field_set_text(line, "state", service_state_name(shown));
-        field_set_text(line, "detail", service_state_name(s->state));
-    }
-    append_line(out, line);
-}
-
 void host_record_add(
     struct host_record_writer *w, const struct service_line *s, struct service_line_memo *memo)
 {
@@ -176,7 +161,7 @@ void host_record_add(
         return;
     }
     if (memo == NULL) {
-        append_service(out, s);
+        append_line(out, service_line_json(s));
         return;
     }
     list_facts(&facts, s);
@@ -184,7 +169,7 @@ void host_record_add(
         strbuf_clear(&memo->facts);
         strbuf_append_bytes(&memo->facts, strbuf_bytes(&facts));
         strbuf_clear(&memo->line);
-        append_service(&memo->line, s);
+        append_line(&memo->line, service_line_json(s));
     }
     strbuf_append_bytes(out, strbuf_bytes(&memo->line));
 }
@@ -201,29 +186,13 @@ static void append_while_room(struct strbuf *out, struct bytes lines)
     strbuf_append_bytes(out, lines);
 }
 
-static void count_in(json_t *counts, enum service_state state, int64_t n)
-{
-    const char *name = service_state_name(state);
-
-    if (n > 0) {
-        (void)json_object_set_new(counts, name, json_integer(field_count(counts, name) + n));
-    }
-}
-
 char *host_record_take(struct host_record_writer *w, const struct host_head *head)
 {
-    json_auto_t *details = json_object();
     json_t *states = json_object(), *line = head_json(head, states);
     struct strbuf out = {0};
 
     for (enum service_state s = 0; s <= SERVICE_UNKNOWN; s++) {
-        enum service_state shown = service_state_for_earlier_releases(s);
-
-        count_in(states, shown, w->counts[s]);
-        count_in(details, s, shown != s ? w->counts[s] : 0);
-    }
-    if (json_object_size(details) > 0) {
-        (void)json_object_set(line, "details", details);
+        field_set_count(states, service_state_name(s), w->counts[s]);
     }
     update_counts_write(&w->updates, line);
     append_line(&out, line);

@@ -14,7 +14,7 @@ const char *pin_refusal_text(enum pin_result result)
     static const char *const texts[PIN_RESULTS] = {
         [PIN_UNSIGNED] =
             "this host is pinned, and no signature covers the offered site. Let a signer "
-            "apply the site with its file signers; upgrade decree there if it is older than 0.5.0. "
+            "apply the site with its file signers. "
             "If signing is off, run on the host: decree pin",
         [PIN_OTHER_SIGNER] =
             "the offered site comes from a key that is not a signer on this host. Let "

@@ -1,11 +1,5 @@
-/* A question is a JSON object. Its sets of names are objects too. "canaries" tells release
- * 0.2.0 of a running apply, so it is there even if it is empty. */
+/* A question is a JSON object. Its sets of names are objects too. */
 #include "plan_question.h"
-
-#include <inttypes.h>
-
-#include "plan_keys.h"
-#include "site_keys.h"
 
 static struct texts read_set(struct arena *a, json_t *set)
 {
@@ -31,26 +25,6 @@ static json_t *set_json(struct texts names)
 }
 
 /* ---- reading ---- */
-
-static struct running_apply read_running(struct arena *a, const json_t *json)
-{
-    json_t *calls = json_object_get(json, "canaries");
-    struct running_apply ret = {.author = field_text(a, json, "author")};
-    const json_t *call;
-    const char *host;
-
-    if (calls == NULL) {
-        return ret;
-    }
-    ret.version = MAX(field_count(json, "version"), INT64_C(1));
-    ret.old_calls = arena_calloc(a, json_object_size(calls) + 1, sizeof(*ret.old_calls));
-    json_object_foreach(calls, host, call)
-    {
-        ret.old_calls[ret.n_old_calls++] = (struct old_call){
-            text_keep(a, host), field_text(a, call, "group"), field_count(call, "turn")};
-    }
-    return ret;
-}
 
 static struct why_request read_why(struct arena *a, const json_t *json)
 {
@@ -88,33 +62,16 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .has_calls = field_flag(json, "calls"),
         .tries_refused = field_flag(json, "tries_refused"),
         .is_revert = field_flag(json, "revert"),
-        .overwrites_edits = !field_flag(json, "keeps_edits"),
         .reverts_to = field_count(json, "reverts_to"),
         .reverts_until = field_count(json, "reverts_until"),
         .is_unchecked = field_flag(json, "unchecked"),
         .may_ignore_keys = field_flag(json, "may_ignore"),
         .repairs = field_flag(json, "repair"),
-        .running = read_running(a, json),
-        .takes_why = field_flag(json, "takes_why"),
+        .running = {field_count(json, "version"), field_text(a, json, "author")},
         .why = read_why(a, json_object_get(json, "why"))};
 }
 
 /* ---- writing ---- */
-
-static void write_running(const struct running_apply *running, json_t *json)
-{
-    json_t *calls = json_object();
-
-    for (size_t i = 0; i < running->n_old_calls; i++) {
-        const struct old_call *call = &running->old_calls[i];
-
-        (void)json_object_set_new(calls, call->host,
-            json_pack(
-                "{s:o, s:I}", "group", text_json(call->group), "turn", (json_int_t)call->turn));
-    }
-    (void)json_object_set_new(json, "canaries", calls);
-    field_set_count(json, "version", running->version);
-}
 
 static void write_why(const struct why_request *why, json_t *json)
 {
@@ -126,6 +83,17 @@ static void write_why(const struct why_request *why, json_t *json)
     field_set_count(fields, "started_ms", why->run.started_ms);
     field_set_count(fields, "took_ms", why->run.took_ms);
     (void)json_object_set_new(json, "why", fields);
+}
+
+/* Without these fields, an agent of 0.8.0 overwrites edits by hand, `decree why` of 0.8.0 waits for
+ * the end of the plan, and both take a running apply for a mere plan. */
+static void add_fields_for_previous_release(const struct plan_question *q, json_t *json)
+{
+    field_set_flag(json, "keeps_edits", true);
+    field_set_flag(json, "takes_why", true);
+    if (q->running.version != 0) {
+        (void)json_object_set_new(json, "canaries", json_object());
+    }
 }
 
 char *plan_question_format(const struct plan_question *q)
@@ -149,17 +117,16 @@ char *plan_question_format(const struct plan_question *q)
     field_set_flag(json, "calls", q->has_calls);
     field_set_flag(json, "tries_refused", q->tries_refused);
     field_set_flag(json, "revert", q->is_revert);
-    field_set_flag(json, "keeps_edits", !q->overwrites_edits);
     field_set_count(json, "reverts_to", q->reverts_to);
     field_set_count(json, "reverts_until", q->reverts_until);
     field_set_flag(json, "unchecked", q->is_unchecked);
     field_set_flag(json, "may_ignore", q->may_ignore_keys);
     field_set_flag(json, "repair", q->repairs);
-    field_set_flag(json, "takes_why", q->takes_why);
     field_set_text(json, "author", q->running.author);
     if (q->running.version != 0) {
-        write_running(&q->running, json);
+        field_set_count(json, "version", q->running.version);
     }
+    add_fields_for_previous_release(q, json);
     if (q->why.hosts.n > 0) {
         write_why(&q->why, json);
     }
@@ -170,28 +137,11 @@ char *plan_question_add_why(struct bytes text, int64_t number, const struct why_
 {
     json_t *json = json_of_text(text);
 
-    decree_assert(json_is_object(json)); /* it has said takes_why */
+    if (!json_is_object(json)) { /* somebody has written the key by hand */
+        json_decref(json);
+        json = json_object();
+    }
     field_set_count(json, "plan", number);
     write_why(why, json);
     return json_take_text(json);
-}
-
-/* ---- the calls of release 0.2.0 ---- */
-
-const struct old_call *plan_question_old_call(const struct plan_question *q, const char *host)
-{
-    for (size_t i = 0; i < q->running.n_old_calls; i++) {
-        const struct old_call *call = &q->running.old_calls[i];
-
-        if (call->turn != 0 && strcmp(call->host, host) == 0) {
-            return call;
-        }
-    }
-    return NULL;
-}
-
-char *old_call_key(const struct old_call *call, int64_t lease)
-{
-    return xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_CANARY "%" PRId64 "/%" PRId64,
-        call->group, lease, call->turn);
 }

@@ -19,18 +19,10 @@ struct why_request {
     } run;
 };
 
-/* Release 0.2.0 calls its canaries through PLAN_OPEN. The call itself lies in a guarded key. */
-struct old_call {
-    const char *host, *group;
-    int64_t turn;
-};
-
 /* An apply after its checks. Hosts may hold its version. */
 struct running_apply {
     int64_t version; /* 0: the plan is no such apply */
     const char *author;
-    struct old_call *old_calls;
-    size_t n_old_calls;
 };
 
 struct plan_question {
@@ -62,11 +54,9 @@ struct plan_question {
     bool may_ignore_keys;  /* signing may begin for a key that differs from the site */
     int64_t reverts_to;    /* as in struct version_place */
     int64_t reverts_until; /* likewise */
-    bool overwrites_edits; /* likewise */
     bool repairs;          /* edited files are written again */
 
     struct running_apply running;
-    bool takes_why; /* `decree why` may add its question, since no old agent needs the key */
     struct why_request why;
 };
 
@@ -76,9 +66,5 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
 char *plan_question_format(const struct plan_question *q);
 /* Keeps all else of the text, also the fields of a later release. */
 char *plan_question_add_why(struct bytes text, int64_t number, const struct why_request *why);
-
-/* NULL if the host is not called. */
-const struct old_call *plan_question_old_call(const struct plan_question *q, const char *host);
-char *old_call_key(const struct old_call *call, int64_t lease);
 
 #endif

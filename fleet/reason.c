@@ -1,5 +1,5 @@
-/* A line has the sentence, which all releases show, and the facts as fields. Agents of earlier
- * releases write only the sentence:
+/* A line has the sentence, which all releases show, and the facts as fields. A host's record
+ * of a refusal keeps only the sentence:
  *
  *     CAUSE; see PATH on HOST, or run decree why
  *     left out NAME, NAME and more (NAME: CAUSE)
@@ -27,7 +27,7 @@ char *reason_sentence(const struct reason *r, const char *host)
                                           r->output_path, host != NULL ? host : "this host");
 }
 
-/* ---- sentences of earlier releases ---- */
+/* ---- stored sentences ---- */
 
 static char *keep(struct arena *a, struct bytes text)
 {

@@ -19,7 +19,8 @@ struct reason {
 
 /* The cause, and where the output is. host: NULL for "this host". The caller's. */
 char *reason_sentence(const struct reason *r, const char *host);
-/* Finds the facts in a sentence, for agents that write no fields. The texts lie in the arena. */
+/* Finds the facts in a sentence, which is all that a host stores of a refusal. The texts lie in the
+ * arena. */
 struct reason reason_of_sentence(struct arena *a, const char *sentence);
 
 /* The field `name` has the sentence. */

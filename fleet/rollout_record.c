@@ -218,8 +218,7 @@ static json_t *turn_json(const struct rollout_turn *t)
         "names", c->names.text, "extras", c->extras != 0 ? json_integer(c->extras) : NULL);
 }
 
-/* "keep" comes first: see FLEET_KEEP. "fallen" and "passed" are for the first release, and end with
- * an order. */
+/* "keep" comes first: see FLEET_KEEP. */
 json_t *rollout_entry_json(const struct rollout_entry *e)
 {
     const struct rollout_record *r = &e->record;
@@ -227,18 +226,15 @@ json_t *rollout_entry_json(const struct rollout_entry *e)
         e->state == ROLLOUT_IS_ABORTED;
     bool is_ordered = e->is_retried || e->state >= ROLLOUT_IS_RESUMED;
 
-    return json_pack(
-        "{s:I, s:s, s:s, s:o*, s:o, s:o, s:s, s:s, s:b, s:b, s:o, s:o, s:o, s:o*, s:o*, "
-        "s:o*, s:i, s:I}",
+    return json_pack("{s:I, s:s, s:s, s:o*, s:o, s:o, s:s, s:s, s:o, s:o, s:o, s:o*, s:o*, "
+                     "s:o*, s:i, s:I}",
         "keep", (json_int_t)(is_open ? r->base.revision : 0), "service", e->service.text, "state",
         rollout_state_names[e->state], "retry", is_ordered ? json_boolean(e->is_retried) : NULL,
         "change", version_json(r->last), "base", version_json(r->base), "host", r->host.text,
-        "reason", r->reason.text, "fallen",
-        e->state == ROLLOUT_IS_HELD && r->cause == ROLLOUT_BY_DEATH, "passed",
-        !is_ordered && rollout_turn_exists(&r->lost), "accepted", version_json(r->accepted),
-        "stamps", proofs_json(&r->stamps), "proven", proofs_json(&r->keys), "trial",
-        turn_json(&r->trial), "lost", turn_json(&r->lost), "hold", turn_json(&r->hold), "cause",
-        (int)r->cause, "refusals", (json_int_t)r->n_refusals);
+        "reason", r->reason.text, "accepted", version_json(r->accepted), "stamps",
+        proofs_json(&r->stamps), "proven", proofs_json(&r->keys), "trial", turn_json(&r->trial),
+        "lost", turn_json(&r->lost), "hold", turn_json(&r->hold), "cause", (int)r->cause,
+        "refusals", (json_int_t)r->n_refusals);
 }
 
 void rollout_entry_order(struct rollout_entry *e, enum rollout_order order)

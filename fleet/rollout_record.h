@@ -74,7 +74,7 @@ enum rollout_cause {
 /* The last word of `decree rollout`. */
 enum rollout_order { ROLLOUT_NO_ORDER, ROLLOUT_RESUMED, ROLLOUT_RETRIED, ROLLOUT_ABORTED };
 
-/* Sums a record up, for people and for the first release. */
+/* Sums a record up for people. */
 enum rollout_state {
     ROLLOUT_IS_WITHDRAWN,
     ROLLOUT_IS_TRYING,

@@ -41,11 +41,3 @@ bool service_state_has(enum service_state state, enum service_trait trait)
 {
     return (states[state].traits & trait) != 0;
 }
-
-enum service_state service_state_for_earlier_releases(enum service_state state)
-{
-    if (state == SERVICE_PAUSED) {
-        return SERVICE_EDITED;
-    }
-    return state == SERVICE_UNHEALTHY ? SERVICE_DOWN : state;
-}

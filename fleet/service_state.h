@@ -64,8 +64,5 @@ const char *service_state_name(enum service_state state);
 enum service_state service_state_find(const char *name);
 enum host_state service_state_coarse(enum service_state state);
 bool service_state_has(enum service_state state, enum service_trait trait);
-/* Commands of earlier releases take an unknown state for a refusal, and advise a revert. So a
- * record shows them the nearest state that they know. */
-enum service_state service_state_for_earlier_releases(enum service_state state);
 
 #endif

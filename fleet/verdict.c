@@ -1,9 +1,6 @@
 /* Each service has a goal: the newest revision of the given keys that it follows. A state counts
  * only if it rests on this revision, since a record shows the previous outcome while the agent
- * works. The switches name each state, so the compiler asks for a rule for a new state.
- *
- * An agent of the first release does not say on which revision a failure rests. Its failure counts
- * if it has begun after the write. */
+ * works. The switches name each state, so the compiler asks for a rule for a new state. */
 #include "verdict.h"
 
 #include "scope.h"
@@ -147,8 +144,7 @@ static struct goal find_goal(const struct written_change *c, const struct servic
 
     add_keys(c, &g, s, &c->changed, true);
     g.is_changed = g.kinds != 0;
-    /* The first release reports no put of the same value. */
-    add_keys(c, &g, s, &c->unchanged, !s->is_of_first_release);
+    add_keys(c, &g, s, &c->unchanged, true);
     return g;
 }
 
@@ -167,8 +163,8 @@ static struct goal goal_of_keys(struct written_change *c, const struct service_l
     if (s->from[0] != '\0') {
         return find_goal(c, s);
     }
-    id = json_take_text(json_pack("[o, o, o, b]", texts_json(s->keys), texts_json(s->live),
-        texts_json(s->own), s->is_of_first_release));
+    id = json_take_text(
+        json_pack("[o, o, o]", texts_json(s->keys), texts_json(s->live), texts_json(s->own)));
     if (json_unpack(json_object_get(c->goals, id), "[Iii]", &g.revision, &g.kinds, &g.is_changed) ==
         0) {
         return g;
@@ -336,17 +332,6 @@ static enum arrival_state blame(const struct written_change *c, const struct ver
     return ARRIVAL_WAITING;
 }
 
-static enum arrival_state blame_in_first_release(const struct written_change *c,
-    const struct verdict_host *host, const struct service_line *s, bool is_unchanged)
-{
-    bool is_known;
-    const struct service_line *before = line_before(host, s, &is_known);
-    bool is_new = is_known && (before == NULL || before->since_ms != s->since_ms);
-    enum arrival_state state = blame(c, host, s, is_new);
-
-    return is_new || is_unchanged || state == ARRIVAL_BROKEN ? state : ARRIVAL_WAITING;
-}
-
 /* An edit fails no command once a change of its service has left it alone. */
 static bool keeps_only_edits(const struct service_line *s, struct goal g)
 {
@@ -364,11 +349,8 @@ static bool fails_with_files(const struct service_line *s, struct goal g)
 static enum arrival_state judge(const struct written_change *c, const struct verdict_host *host,
     const struct service_line *s, struct goal g)
 {
-    bool is_unchanged = g.revision == 0, has_tried;
+    bool has_tried;
 
-    if (s->is_of_first_release && is_unchanged) {
-        g.revision = s->revision;
-    }
     if (has_arrived(s, g)) {
         return ARRIVAL_ARRIVED;
     }
@@ -385,9 +367,6 @@ static enum arrival_state judge(const struct written_change *c, const struct ver
     if (s->state == SERVICE_OK || service_state_has(s->state, TRAIT_PENDING) ||
         s->revision < g.revision) {
         return ARRIVAL_WAITING;
-    }
-    if (s->is_of_first_release) {
-        return blame_in_first_release(c, host, s, is_unchanged);
     }
     has_tried = s->tried_revision >= MAX(g.revision, 1);
     if ((has_tried || s->is_settled) && keeps_only_edits(s, g)) {

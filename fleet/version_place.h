@@ -10,7 +10,6 @@ struct version_place {
     int64_t planned_at;    /* before its write, and not before the previous version's; 0: unknown */
     int64_t reverts_to;    /* the write of the target; 0: the version is no revert */
     int64_t reverts_until; /* the write of the only undone version; 0: all later ones are undone */
-    bool overwrites_edits; /* its command is older than 0.4.0, and fails if a host stays edited */
 };
 
 /* Whether this revert undoes the version with that `planned_at`. */

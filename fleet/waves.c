@@ -14,7 +14,7 @@ bool wave_is_paced(const struct apply_host *h)
 
 bool wave_awaits(const struct apply_host *h)
 {
-    return h->turn.state == TURN_WAITING && apply_host_changes(h) && !h->is_old;
+    return h->turn.state == TURN_WAITING && apply_host_changes(h);
 }
 
 /* ---- forwards ---- */

@@ -1,15 +1,14 @@
-/* Old agents cannot be asked a second time, so they count for nothing here. */
 #include "witnesses.h"
 
 static bool is_free(const struct apply_host *h)
 {
-    return !apply_host_changes(h) && h->turn.state == TURN_WAITING && !h->is_old;
+    return !apply_host_changes(h) && h->turn.state == TURN_WAITING;
 }
 
 static bool will_verify(const struct apply_host *h, const struct host_list *chosen)
 {
     if (apply_host_changes(h)) {
-        return !h->is_old && !apply_host_is_broken(h);
+        return !apply_host_is_broken(h);
     }
     return apply_host_is_active(h) || host_list_has(*chosen, h);
 }
@@ -78,7 +77,7 @@ void witnesses_choose(struct host_table all, struct texts groups, struct host_li
 
 static bool can_verify(const struct apply_host *h)
 {
-    return h->turn.state == TURN_HOLDING && !h->is_old;
+    return h->turn.state == TURN_HOLDING;
 }
 
 static void add_holders(

@@ -18,7 +18,7 @@ enum { SINGLE_TRIES_MAX = 5 }; /* each costs a check, also if the version itself
 
 static bool keeps_edits(const struct change *c)
 {
-    return c->s->group != NULL && !c->repairs_drift && !c->version.overwrites_edits;
+    return c->s->group != NULL && !c->repairs_drift;
 }
 
 static bool can_spare(const struct change *c, const struct change_file *f)

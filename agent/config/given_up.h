@@ -12,9 +12,7 @@
  *     attrs DEST        a revert has taken its mode, owner or group back
  *     claimed DEST      an exception within a reverted tree: an apply has deleted this file since
  *     lost REV          the store has gone back to that version. The files of the lost versions
- *                       have no lines, and are removed
- *
- * Releases before 0.5.0 ignore `kept`, `moved`, `back` and `lost`. */
+ *                       have no lines, and are removed */
 #ifndef DECREE_AGENT_GIVEN_UP_H
 #define DECREE_AGENT_GIVEN_UP_H
 

@@ -1,5 +1,5 @@
 /* In a site and in a bundle, the link of a tree is a file with this mark at the end of its path.
- * Its contents are the target. Earlier releases reject the braces, so they install no such file. */
+ * Its contents are the target. */
 #ifndef DECREE_AGENT_LINK_MARK_H
 #define DECREE_AGENT_LINK_MARK_H
 

@@ -194,12 +194,6 @@ struct service_proxy {
     char *socket; /* of `update` */
 };
 
-/* An option or a kind of section, with the first release which knows it. The texts are static. */
-struct service_feature {
-    const char *name, *release;
-    int line;
-};
-
 struct service {
     char *name;      /* names the service in logs, status and the state directory; no slash in it */
     char *group;     /* owned; of a service from the store, else NULL */
@@ -228,7 +222,6 @@ struct service {
     struct command reload; /* timeout_ms is 0 unless configured: a restart may take minutes */
     struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
     struct command restart; /* for `decree restart`; it has the timeout of reload */
-    struct service_feature newest; /* of its INI file; else {0} */
     struct service_proxy proxy;
     struct announce_spec announce;
     struct rollout_policy rollout;

@@ -278,14 +278,8 @@ static int split_urls(struct parser *p, const char *text, struct command *to)
         return fail(p, "verify: %s", e.text);
     }
     to->has_urls = true;
-    service_ini_note_release(p, "a URL in verify", "0.5.0");
     for (char **url = to->argv; *url != NULL; url++) {
         page_url_list_keys(*url, &to->keys);
-        if (page_url_has_value(*url)) {
-            service_ini_note_release(p, "a value in verify", "0.6.0");
-        } else if (strchr(*url, ' ') != NULL) {
-            service_ini_note_release(p, "a status in verify", "0.6.0");
-        }
     }
     return name_keys_of_urls(p, &to->keys);
 }

@@ -46,8 +46,7 @@ struct parser;
 /* A name and its sections. */
 struct row {
     const char *name;
-    const char *release; /* the first whose agents know it, as they report themselves */
-    int sections;        /* bits */
+    int sections; /* bits */
     int (*set)(struct parser *p, const char *value);
     size_t offset; /* of its member in struct parser; some setters need none */
 };
@@ -143,8 +142,6 @@ void service_ini_complete_units(struct service *s);
 
 /* service_ini_site.c */
 
-/* The present line needs agents of this release. Both texts are static. */
-void service_ini_note_release(struct parser *p, const char *feature, const char *release);
 /* Makes p->s a service of its origin's group, if there is a group. */
 void service_ini_set_group(struct parser *p, struct bytes text);
 /* Yields the value, the caller's, with SERVICE_HOST_NAME for each of its spellings. Fails if the

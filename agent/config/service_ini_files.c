@@ -270,9 +270,7 @@ int service_ini_complete_file(struct parser *p)
         return fail(p, "a section with '%s' must have no owner, group or mode; remove these lines",
             kind_names[f->kind]);
     }
-    if (reads_no_keys && f->when != NULL && p->n_keys > 0 && f->prefix == NULL) {
-        service_ini_note_release(p, "keys for a condition", "0.7.0");
-    } else if (reads_no_keys && (p->n_keys > 0 || f->prefix != NULL)) {
+    if (reads_no_keys && (f->prefix != NULL || (p->n_keys > 0 && f->when == NULL))) {
         return fail(p, "a section with '%s' reads no keys; for a template, write src = NAME",
             kind_names[f->kind]);
     }

@@ -46,7 +46,6 @@ int service_ini_begin_job(struct parser *p, const char *name)
     p->file->job = xmalloc(sizeof(*p->file->job));
     *p->file->job = (struct service_job){
         .name = group != NULL ? xasprintf("%s.%s", group, name) : xstrdup(name), .n_refs = 1};
-    service_ini_note_release(p, "a section [job]", "0.4.0");
     return 0;
 }
 
@@ -64,7 +63,6 @@ int service_ini_set_on(struct parser *p, const char *value)
     }
     /* The render translates it, so a suspended job loads with any schedule. */
     if (cron_is_schedule(bytes_str(value))) {
-        service_ini_note_release(p, "a schedule of cron", "0.5.0");
         p->file->job->on = xstrdup(value);
         return 0;
     }
@@ -139,7 +137,6 @@ int service_ini_set_job_shell(struct parser *p, const char *value)
             "shell must be yes, no or a path such as /bin/bash, without options; this is '%s'",
             value);
     }
-    service_ini_note_release(p, "a path for shell", "0.6.0");
     p->file->job->shell = xstrdup(value);
     return 0;
 }

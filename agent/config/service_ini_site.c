@@ -17,13 +17,6 @@ static const char *host_name(const struct parser *p)
     return h != NULL && h->name != NULL && h->name[0] != '\0' ? h->name : "HOST";
 }
 
-void service_ini_note_release(struct parser *p, const char *feature, const char *release)
-{
-    if (p->s.newest.release == NULL || strverscmp(release, p->s.newest.release) > 0) {
-        p->s.newest = (struct service_feature){feature, release, p->line};
-    }
-}
-
 void service_ini_set_group(struct parser *p, struct bytes text)
 {
     const struct host_facts *h = p->origin->host;

@@ -19,7 +19,6 @@ int service_ini_begin_unit(struct parser *p, const char *name)
             "app.service, or a drop-in such as nginx.service.d/limits.conf; this is '%s'",
             name);
     }
-    service_ini_note_release(p, "a section [unit]", "0.4.0");
     f->makes_dir = true;
     return service_file_set_dest(f, dest) < 0 ? fail(p, "the name of the drop-in is too long") : 0;
 }
@@ -66,7 +65,6 @@ int service_ini_enable_unit(struct parser *p)
             "a template unit needs src or copy. For the instance of a package's unit, write a "
             "section such as [unit app@1.service]");
     }
-    service_ini_note_release(p, "a [unit] without a file", "0.7.0");
     unit_path = TAKE_PTR(f->dest);
     f->dest = xasprintf("%s.d/decree.conf", unit_path);
     f->src = xstrdup(p->path);

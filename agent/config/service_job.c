@@ -123,7 +123,7 @@ static void append_service(struct strbuf *out, const struct service *s,
     }
     strbuf_append_str(out, s->reports_output ? " --report-output --" : " --");
     /* TimeoutStartSec= would count a substitute's wait, and pass a hanging job from host to host.
-     * `decree once` reads these words itself, and its earlier releases run them. */
+     * `decree once` reads these words itself. */
     if (job->timeout_ms != 0) {
         strbuf_printf(out, " timeout -k 10 %" PRIu64, (job->timeout_ms + 999) / 1000);
     }

@@ -331,8 +331,8 @@ static void compare(struct plan_service *t)
     }
     t->has_new_urls = t->rendered.urls != NULL && changes_value_of_urls(t);
     t->change = change_of(t->s, &t->rendered, t->env.dir);
-    t->change.version = (struct version_place){
-        t->env.number, t->question.reverts_to, t->question.reverts_until, t->question.overwrites_edits};
+    t->change.version =
+        (struct version_place){t->env.number, t->question.reverts_to, t->question.reverts_until};
     t->change.repairs_drift = t->s->repairs_drift || t->env.repairs_drift || t->question.repairs;
     t->change.is_proposed = t->env.is_new;
     t->change.has_new_commands = t->env.has_new_commands;

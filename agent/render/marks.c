@@ -74,7 +74,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
         void (*done)(struct marks_waiter * w) = w->done;
 
         marks_cancel(w);
-        /* etcd and members of 0.1.0 know no marks, and may deny the key. */
+        /* etcd knows no marks, and may deny the key. */
         w->has_failed = reply->outcome != V3_OK && reply->code != DECREE_EPERMISSION_DENIED;
         done(w);
     }

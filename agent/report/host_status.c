@@ -201,10 +201,6 @@ static void add_service(
     if (waits_for_newer_site(f, line.state)) {
         mark_ahead(f, &line);
     }
-    if (line.state == SERVICE_PAUSED) { /* commands of earlier releases wait for these */
-        line.revision = MAX(line.revision, feed_revision(f));
-        line.is_settled = true;
-    }
     /* The cause of a long failure may come from an earlier definition. */
     if ((s->reports_output || line.state == SERVICE_UNHEALTHY) && line.reason.cause[0] != '\0') {
         mask_apply(filled(mask, e->set), bytes_str(line.reason.cause), &cause);

@@ -21,7 +21,7 @@ void older_store_keep_site(const struct host_site *own, struct host_site *read);
  * groups. */
 void older_store_keep_groups(const struct host_site *own, struct host_site *read);
 
-/* The serials are saved beside the site, whose format release 0.4.0 must be able to read. */
+/* The serials are saved in a file of their own, beside the site. */
 void older_store_encode(
     struct older_store verdict, const struct host_site *own, struct strbuf *out);
 /* Takes any bytes. Gives the groups of `own` their serials. */

@@ -109,13 +109,8 @@ static void see_changes_of_call(struct call_link *l)
 {
     const struct plan_watch *w = l->watch;
     _cleanup_arena_ struct arena memory = {0};
-    const struct old_call *old = plan_question_old_call(&w->question, l->call.host);
     struct host_call now;
 
-    if (l->is_old) {
-        l->call.is_called_off = l->call.is_called_off || old == NULL || old->turn != l->call.turn;
-        return;
-    }
     now = host_call_parse(&memory, strbuf_bytes(&w->call.value));
     if (now.plan == l->call.plan && now.turn == l->call.turn) {
         l->call.round = MAX(l->call.round, now.round);
@@ -224,8 +219,7 @@ static void on_claimed(struct call_link *l, const struct v3_reply *reply)
         if (reply->outcome != V3_OK) {
             log_warn("cannot take part in an apply: %s", reply->error);
         }
-        l->has_failed = l->is_old ? l->watch->open.mod_revision == l->guard_revision
-                                  : l->watch->call.mod_revision == l->guard_revision;
+        l->has_failed = l->watch->call.mod_revision == l->guard_revision;
         become_idle(l);
         return;
     }
@@ -249,7 +243,7 @@ static void on_sent(struct answer_sender *sender, const struct v3_reply *reply)
 
 static void claim(struct call_link *l)
 {
-    const char *key = l->is_old ? PLAN_OPEN : source_call_key(l->set->source);
+    const char *key = source_call_key(l->set->source);
     _cleanup_free_ char *text = call_answer_format(
         &(struct call_answer){.plan = l->call.plan, .turn = l->call.turn, .result = CALL_CLAIMED});
     json_t *guards = json_pack("[o, o]", v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), l->plan_lease),
@@ -268,44 +262,12 @@ static bool is_done(const struct call_link *l, int64_t turn)
     return l->watch->open.lease == l->done_lease && turn == l->done_turn;
 }
 
-static void on_old_call(void *data, const struct v3_reply *reply)
-{
-    struct call_link *l = data;
-    const char *host = l->is_stopped ? NULL : reporter_held_name(l->reporter);
-    const int64_t turn = l->call.turn;
-    _cleanup_free_ char *text = NULL;
-
-    l->request = NULL;
-    l->call =
-        host_call_parse(&l->memory, v3_bytes(site_get_result(reply->body, 0), "value", &text));
-    l->call.turn = turn;
-    l->has_failed = host == NULL || strcmp(l->call.host, host) != 0;
-    (l->has_failed ? become_idle : claim)(l);
-}
-
-static void follow_old_call(struct call_link *l, const struct old_call *call)
-{
-    const struct host_site *site = site_of(l);
-    _cleanup_free_ char *key = old_call_key(call, l->plan_lease);
-
-    /* Only the keys of its own groups are surely guarded. */
-    if (is_done(l, call->turn) || !texts_have((struct texts){site->groups, site->n}, call->group)) {
-        return;
-    }
-    l->state = LINK_CLAIMING;
-    l->call.turn = call->turn;
-    l->guard_revision = l->watch->open.mod_revision;
-    l->request = post(
-        l, "/kv/txn", json_pack("{s:[o]}", "success", site_get_operation("%s", key)), on_old_call);
-}
-
 static void look_for_call(struct call_link *l)
 {
     const struct plan_watch *w = l->watch;
     const char *host = reporter_held_name(l->reporter);
-    const struct old_call *old = plan_question_old_call(&w->question, l->set->o->name);
 
-    if (w->open.lease == 0 || (old == NULL && w->call.lease != w->open.lease)) {
+    if (w->open.lease == 0 || w->call.lease != w->open.lease) {
         return;
     }
     if (host == NULL || site_follower_is_unread(l->set->runners.feeds->site)) {
@@ -315,11 +277,6 @@ static void look_for_call(struct call_link *l)
     arena_deinit(&l->memory);
     l->call = host_call_parse(&l->memory, strbuf_bytes(&w->call.value));
     l->plan_lease = w->open.lease;
-    l->is_old = old != NULL;
-    if (old != NULL) {
-        follow_old_call(l, old);
-        return;
-    }
     if (strcmp(l->call.host, host) != 0 || source_call_key(l->set->source) == NULL) {
         return;
     }

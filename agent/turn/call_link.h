@@ -34,7 +34,6 @@ struct call_link {
     /* Private. */
     struct arena memory;
     int64_t done_lease, done_turn; /* of the last call that this process has followed */
-    bool is_old;                   /* the call comes from a command of 0.2.0 */
     bool has_failed;               /* the last request */
     bool is_stopped;
     int64_t guard_revision;

@@ -142,8 +142,7 @@ static void install(struct held_service *x, const struct host_call *call)
 
     terms.is_new_version = true;
     terms.repairs = call->repairs;
-    terms.version = (struct version_place){
-        call->plan, call->reverts_to, call->reverts_until, call->overwrites_edits};
+    terms.version = (struct version_place){call->plan, call->reverts_to, call->reverts_until};
     terms.is_resumed = checkpoint_is_open(&x->checkpoint);
     if (!terms.is_resumed) { /* else the last agent has tried the commands */
         terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);

@@ -41,7 +41,6 @@ char *catalog_instance_key(const struct catalog_instance *x)
 
 /* ---- encoding ---- */
 
-/* A reader of an earlier release drops it, or sees a critical instance if the node has a record. */
 char *catalog_farewell(const char *key)
 {
     const char *service = key + strlen(CATALOG_SERVICES);

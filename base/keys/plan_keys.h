@@ -29,10 +29,6 @@
  *
  *     PLAN_FENCE          empty, and without a lease. It exists once a reply has got lost
  *
- * Agents and commands of 0.2.0 list their canaries in PLAN_OPEN, and have each call in
- *
- *     SITE_GROUPS GROUP SITE_PROPOSED SITE_PROPOSED_CANARY LEASE/TURN
- *
  * store/auth/auth_check.c has the rules for the keys below PLAN_SECRETS. */
 #ifndef DECREE_BASE_PLAN_KEYS_H
 #define DECREE_BASE_PLAN_KEYS_H
@@ -54,8 +50,7 @@
 /* After SITE_PROPOSED, and before the number of the lease. See agent/site/site_read.h. */
 #define SITE_PROPOSED_BUNDLE "bundle/"
 #define SITE_PROPOSED_SIGNED "signed/" /* the statement of a signed site */
-#define SITE_PROPOSED_PIECE "piece/" /* and its digest with a slash */
-#define SITE_PROPOSED_CANARY "canary/"
+#define SITE_PROPOSED_PIECE "piece/"   /* and its digest with a slash */
 /* JSON. The diff has the lines of hand-made files, and is sealed for "seal_key". With "private",
  * also of files that not all users may read. */
 #define SITE_PROPOSED_READER "reader/"

@@ -78,7 +78,7 @@
 /* A request carries so much of a bundle or a version. The key of a larger bundle has only
  * SITE_IN_PARTS, and the keys with ".000", ".001" and so on behind it have the parts. */
 enum { SITE_PART_BYTES_MAX = 1 << 20 };
-#define SITE_IN_PARTS "\x02" /* earlier releases take it for an unknown format */
+#define SITE_IN_PARTS "\x02"
 
 enum { SITE_HOST_GROUPS_MAX = 16 /* each group costs its hosts a watch */ };
 

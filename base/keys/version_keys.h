@@ -12,9 +12,8 @@
  *     VERSIONS_REPORTS TIME …    the diff of each record, and its results (fleet/apply_report.h)
  *     VERSIONS_SECRETS           empty; written with a version that changes a secret and has no
  *                                VERSIONS_REPLACED. Compaction for bytes spares the history before
- *     VERSIONS_UNDO              the page of release 0.2.0 reverts with this transaction
  *
- * Earlier releases take the newest entry of VERSIONS_LOG for the present version, so all other
+ * The newest entry of VERSIONS_LOG is the current version, so all other
  * records have lists of their own. */
 #ifndef DECREE_BASE_VERSION_KEYS_H
 #define DECREE_BASE_VERSION_KEYS_H
@@ -36,7 +35,6 @@
 #define VERSIONS_REPORT_DIFF "/diff"
 #define VERSIONS_REPORT_HOSTS "/hosts"
 #define VERSIONS_SECRETS SITE_VERSIONS "secrets"
-#define VERSIONS_UNDO SITE_VERSIONS "undo"
 
 #define VERSIONS_SEAL_USER "_old_secrets"
 

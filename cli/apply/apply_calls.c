@@ -1,5 +1,4 @@
-/* Each call has a key of its own, so no host reads anything that grows with the fleet. Only an
- * agent of 0.2.0 is also listed in PLAN_OPEN, and is called off by leaving that list. */
+/* Each call has a key of its own, so no host reads anything that grows with the fleet. */
 #include "apply_calls.h"
 
 #include "plan_ask.h"
@@ -17,27 +16,11 @@ struct calls_txn {
     size_t bytes;
 };
 
-static bool has_old_agents(const struct apply *a)
-{
-    for (size_t i = 0; i < a->store.fleet.n; i++) {
-        if (a->store.fleet.hosts[i]->is_alive && host_head_is_old(&a->store.fleet.hosts[i]->head)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static struct old_call old_call_of(const struct apply_host *h)
-{
-    return (struct old_call){h->candidate.host, h->groups.items[0], h->turn.call.turn};
-}
-
 static struct plan_question running_question(const struct apply *a)
 {
     return (struct plan_question){.number = a->plan.number,
         .running = {.version = apply_number(a), .author = a->record.author},
-        .is_revert = a->policy.is_lenient,
-        .takes_why = !has_old_agents(a)};
+        .is_revert = a->policy.is_lenient};
 }
 
 /* ---- operations ---- */
@@ -49,37 +32,11 @@ static void add_put(struct apply_calls *c, struct calls_txn *txn, const char *ke
     txn->bytes += strlen(key) + strlen(text);
 }
 
-static void add_question(struct apply_calls *c, struct calls_txn *txn, struct host_list withdrawn)
-{
-    struct plan_question question = running_question(c->a);
-    _cleanup_free_ struct old_call *calls = NULL;
-    _cleanup_free_ char *text = NULL;
-
-    host_table_for_each (h, c->a->turns.all) {
-        const bool is_called = apply_host_is_active(h) && !h->turn.call.is_called_off;
-
-        if (h->is_old && is_called && !host_list_has(withdrawn, h)) {
-            LIST_ADD(calls, question.running.n_old_calls) = old_call_of(h);
-        }
-    }
-    question.running.old_calls = calls;
-    text = plan_question_format(&question);
-    add_put(c, txn, PLAN_OPEN, text);
-}
-
-static char *key_of(const struct apply_calls *c, const struct apply_host *h)
-{
-    const struct old_call old = old_call_of(h);
-
-    return h->is_old ? old_call_key(&old, c->a->plan.lease)
-                     : host_call_key(h->groups, h->candidate.host);
-}
-
 static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct apply_host *h)
 {
     struct apply *a = c->a;
     struct host_call call = h->turn.call;
-    _cleanup_free_ char *key = key_of(c, h), *text = NULL;
+    _cleanup_free_ char *key = host_call_key(h->groups, h->candidate.host), *text = NULL;
 
     call.plan = a->plan.number;
     call.has_site = a->bundles.n > 0;
@@ -96,7 +53,7 @@ static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct 
 static void add_withdrawal(struct apply_calls *c, struct calls_txn *txn, const struct apply_host *h)
 {
     _cleanup_free_ char *answer = xasprintf(PLAN_ANSWERS "%s", h->candidate.host);
-    _cleanup_free_ char *key = key_of(c, h);
+    _cleanup_free_ char *key = host_call_key(h->groups, h->candidate.host);
 
     json_array_append_new(txn->guards,
         v3_compare_mod(v3_keys(bytes_str(answer), (struct bytes){0}), "LESS", c->a->plan.seen + 1));
@@ -119,16 +76,17 @@ static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraw
     for (size_t i = 0; i < hosts.n && r == 0 && *ret_is_done;) {
         struct calls_txn txn = {json_pack("[o]", open_plan_guard(&a->plan)), json_array(), 0};
         const size_t end = MIN(hosts.n, i + (is_nested ? NESTED_HOSTS_MAX : TXN_HOSTS_MAX));
-        bool needs_question = !c->is_running;
         json_auto_t *reply = NULL;
 
         (void)json_array_extend(txn.guards, guards);
         for (; i < end && txn.bytes < TXN_BYTES_MAX; i++) {
             (withdraws ? add_withdrawal : add_call)(c, &txn, hosts.hosts[i]);
-            needs_question = needs_question || hosts.hosts[i]->is_old;
         }
-        if (needs_question) {
-            add_question(c, &txn, (struct host_list){hosts.hosts, withdraws ? i : 0});
+        if (!c->is_running) {
+            const struct plan_question question = running_question(a);
+            _cleanup_free_ char *text = plan_question_format(&question);
+
+            add_put(c, &txn, PLAN_OPEN, text);
         }
         txn.operations = is_nested ? txn_nest(txn.operations) : txn.operations;
         rpc_prefer_grpc(a->cli->rpc, is_nested);

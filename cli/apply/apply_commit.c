@@ -117,7 +117,6 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
-    add_text(list_consume, xstrdup(VERSIONS_UNDO), NULL); /* it would no longer fit */
     return json_pack(
         "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
 }
@@ -133,15 +132,6 @@ static int seal_replaced(struct apply *a)
 
     strbuf_clear(sealed);
     r = replaced_values_seal(a->cli->rpc, &c->replaced, sealed, &a->error);
-    /* An unknown path or method has no cause. */
-    if (r == V3_REFUSED && (a->error.cause == 0 || a->error.cause == DECREE_EUNIMPLEMENTED)) {
-        err_clear(&a->error);
-        apply_say(a,
-            "note: this version cannot keep the secrets and puts that it replaces, since this "
-            "member is older than release 0.7.0. A rollback finds these secrets only until the "
-            "store compacts its history\n");
-        return 0;
-    }
     if (r != 0 || sealed->len + values_count_bytes(c) <= room) {
         return r;
     }

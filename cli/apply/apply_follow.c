@@ -48,7 +48,7 @@ static bool is_mute(const struct apply *a, const char *name, const struct apply_
     if (asked == NULL || !asked->is_awaited) {
         return false;
     }
-    return !asked->is_working && !asked->is_old;
+    return !asked->is_working;
 }
 
 static bool is_held_by_any_host(const struct apply *a)

@@ -86,8 +86,9 @@ static int prepare_roles(struct apply *a, struct role_changes changes, bool is_e
     if (r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
         a->grants.needs_root = true;
         return err_set(&a->error, r,
-            "this version changes the permissions of groups, and the store lets only root do that, "
-            "as before release 0.6.0. Nothing is written");
+            "this version changes the permissions of groups, and this store lets only root do "
+            "that. "
+            "Nothing is written");
     }
     return r;
 }

@@ -190,7 +190,6 @@ static void add_host(struct apply *a, const char *name, struct texts groups, str
         return;
     }
     h.zone = wave_zone_of(&a->memory, &waves, record->head.labels);
-    h.is_old = host_head_is_old(&record->head);
     h.is_beside_member = record->head.is_beside_member;
     if (!apply_host_changes(&h) && has_service_down(record)) {
         h.candidate.state = CANDIDATE_FAILING;

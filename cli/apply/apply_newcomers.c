@@ -100,7 +100,7 @@ static bool can_be_called(const struct host_record *record)
     if (record == NULL || !record->is_alive || record->head.pause.is_set) {
         return false;
     }
-    return !host_head_is_old(&record->head) && has_working_files(record);
+    return has_working_files(record);
 }
 
 static void admit(struct apply *a, const struct host_record *record, struct texts groups)

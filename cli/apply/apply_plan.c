@@ -280,7 +280,7 @@ static bool fails_anyway(
     if (a->policy.is_lenient) {
         return true;
     }
-    return before->rendered_revision == 0 && !before->is_of_first_release;
+    return before->rendered_revision == 0;
 }
 
 /* Only a pin makes a host refuse as a whole, with a control. */
@@ -314,8 +314,7 @@ static bool is_signature_accepted(const struct apply *a)
         if (host == NULL || !has_accepted_statement(a, &a->answers.hosts[i])) {
             continue;
         }
-        if (host->head.pin != PIN_UNPINNED ||
-            (!a->store.is_signed && host_head_knows_pins(&host->head))) {
+        if (host->head.pin != PIN_UNPINNED || !a->store.is_signed) {
             return true;
         }
     }

@@ -1,8 +1,7 @@
 /* Names the untested parts of a version, and writes the proof of the tested parts.
  *
  * A host that lacks a tested version takes it as a late host (agent/turn). A host whose plan was
- * incomplete keeps the rules for puts (agent/rollout). Agents of 0.3.0 also keep these rules if
- * they have not answered, or if no canary stands for them. */
+ * incomplete keeps the rules for puts (agent/rollout). */
 #include <inttypes.h>
 
 #include "apply_state.h"
@@ -32,29 +31,11 @@ static void name_kind(struct apply *a, const struct host_kind *k)
         &a->result, hosts, texts_json(k->hosts[0]->services), "no healthy host has taken its turn");
 }
 
-/* The groups are all we know of the kind of an older agent. */
-static bool has_passed_with_groups_of(const struct apply *a, const char *host, const char *service)
-{
-    _cleanup_free_ char *groups = json_take_text(texts_json(snapshot_groups_of(&a->store, host)));
-
-    for (size_t i = 0; i < a->turns.choice.n_kinds; i++) {
-        const struct host_kind *k = &a->turns.choice.kinds[i];
-        const bool is_alike =
-            strcmp(k->hosts[0]->groups, groups) == 0 && texts_have(k->hosts[0]->services, service);
-
-        if (k->has_passed && is_alike) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Why a changed service of the site has no canary; NULL if it has a canary, or needs none. */
 static const char *why_untested(
     const struct apply *a, const char *host, const struct plan_line *line)
 {
     const struct service_line *s;
-    _cleanup_free_ char *name = NULL;
 
     if (line->canary.group != NULL && line->canary.is_exempt) {
         return "rollout = all";
@@ -63,16 +44,11 @@ static const char *why_untested(
         return line->canary.is_shrunk ? "a file shrinks, and waits for decree rollout resume"
                                       : NULL;
     }
-    if (line->service[0] == '\0' || (line->is_compared && line->n_files == 0)) {
+    if (line->service[0] == '\0' || line->is_compared) {
         return NULL;
     }
     s = host_record_service(fleet_find(&a->store.fleet, host), line->service);
-    name = xasprintf("%s/%s", s != NULL ? s->from : "", line->service);
-    if (s != NULL && (s->from[0] == '\0' || has_passed_with_groups_of(a, host, name))) {
-        return NULL;
-    }
-    return line->is_compared ? "the agent is too old for canaries before the write"
-                             : "the plan could not render its files";
+    return s != NULL && s->from[0] == '\0' ? NULL : "the plan could not render its files";
 }
 
 /* Hosts with the same reason for the same service share a line. */
@@ -144,14 +120,12 @@ static void name_silent_hosts(struct apply *a)
                : "no agent has answered");
 }
 
-static void name_uncalled_hosts(struct apply *a, bool is_old, const char *why)
+static void name_uncalled_hosts(struct apply *a, const char *why)
 {
     json_auto_t *hosts = json_array();
 
     host_table_for_each (h, a->turns.all) {
-        const bool is_uncalled = apply_host_changes(h) && h->turn.state == TURN_WAITING;
-
-        if (is_uncalled && h->is_old == is_old) {
+        if (apply_host_changes(h) && h->turn.state == TURN_WAITING) {
             json_array_append_new(hosts, text_json(h->candidate.host));
         }
     }
@@ -190,8 +164,7 @@ void apply_name_untested(struct apply *a)
             name_kind(a, &a->turns.choice.kinds[i]);
         }
     }
-    name_uncalled_hosts(a, true, "the agent is older than 0.3.0, and follows after the write");
-    name_uncalled_hosts(a, false, "--wait-timeout has passed, so they follow after the write");
+    name_uncalled_hosts(a, "--wait-timeout has passed, so they follow after the write");
     name_skipped_hosts(a);
     name_hosts(a, newcomers, "joined too late for a test");
     name_services(a);

@@ -1,4 +1,4 @@
-/* The fields of the JSON only grow: scripts of earlier releases read them. */
+/* The fields of the JSON only grow: scripts read them. */
 #include "apply_result.h"
 
 #include "colour.h"

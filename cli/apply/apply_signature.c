@@ -169,9 +169,7 @@ void apply_name_pins(struct apply *a, const json_t *unpinned)
         if (host != NULL && host->head.pin != PIN_UNPINNED) {
             names_add(lists, "Pinned from now on", host->head.name);
         } else if (host != NULL) {
-            names_add(lists,
-                host_head_knows_pins(&host->head) ? "Not pinned yet" : "Too old to check",
-                host->head.name);
+            names_add(lists, "Not pinned yet", host->head.name);
         }
     }
     json_object_foreach(lists, title, names)

@@ -5,9 +5,9 @@
 #include <poll.h>
 
 #include "clock.h"
-#include "outcomes.h"
 #include "release.h"
 #include "snapshot_fetch.h"
+#include "user_name.h"
 
 /* Cuts a long message between two characters. */
 static const char *keep_message(struct apply *a, const char *text)
@@ -109,7 +109,7 @@ int apply_fetch(struct apply *a, struct needs *needs)
 void apply_find_user(struct apply *a)
 {
     if (a->record.user == NULL) {
-        _cleanup_free_ char *user = report_find_own_user(a->cli->rpc, a->record.time_ms);
+        _cleanup_free_ char *user = user_name_own(a->cli->rpc);
 
         a->record.user = text_keep(&a->memory, user);
     }

@@ -1,5 +1,5 @@
 /* A member takes many edits in one call (site.proto). etcd's calls for a single edit tell why one
- * has failed, and serve members before release 0.7.0.
+ * has failed, and serve etcd itself.
  *
  * Only the first kind of call has a condition that turns its late copy back, so only this kind is
  * repeated after a lost reply. */

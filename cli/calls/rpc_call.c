@@ -59,8 +59,8 @@ static void note_link(const struct rpc_request *q)
 /* How long a rejected request is repeated. After both causes the store has written nothing. */
 static unsigned patience_ms(int cause)
 {
-    /* A member that has just joined or started tells its version within a second. Until then the
-     * other members refuse new formats (store/node/node_format.c). */
+    /* A member of 0.8.0 refuses the first group of a cluster until each member has told its
+     * version. A member that has just started does so within a second. */
     if (cause == V3_EOLD_MEMBER) {
         return 1500;
     }

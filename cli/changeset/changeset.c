@@ -2,8 +2,11 @@
  * whole, then it is compared with the store, and last come the refusals that need the difference.
  */
 #include "group_overlap.h"
+#include "quantity.h"
 #include "site_pack.h"
 #include "stages.h"
+
+enum { LARGE_BUNDLE_BYTES = 1024 * 1024 };
 
 void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const struct snapshot *s)
 {
@@ -122,6 +125,23 @@ static int compare(struct changeset *c)
     return 0;
 }
 
+static int suggest_large_files(struct changeset *c)
+{
+    if (!c->is_changed || c->site.has_large_files) {
+        return 0;
+    }
+    for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {
+        if (g->bundle.whole.len > LARGE_BUNDLE_BYTES) {
+            notice_news(c,
+                "The group %s has %s of files, which each version stores again. With large_files = "
+                "yes in " SITE_CONF_FILE ", only changed files are stored and sent.\n",
+                g->name, text_size(g->bundle.whole.len).text);
+            break;
+        }
+    }
+    return 0;
+}
+
 /* ---- the last refusals ---- */
 
 static bool heeds_checkout(const struct changeset *c)
@@ -212,6 +232,7 @@ static const struct stage {
     {NULL, etcd_limits_check},
     {checkout_need, check_checkout},
     {NULL, returns_check},
+    {NULL, suggest_large_files},
     {NULL, old_agents_check},
     {NULL, check_conflicts},
 };

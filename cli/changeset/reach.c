@@ -40,25 +40,9 @@ bool changeset_concerns_group(const struct changeset *c, const struct site_group
     return false;
 }
 
-/* A command of 0.2.0 waits until each host has read the newest version. */
-static bool has_old_programs(const struct snapshot *s)
-{
-    for (size_t i = 0; i < s->versions.n; i++) {
-        if (s->versions.all[i].release[0] == '\0') {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < s->fleet.n; i++) {
-        if (host_head_is_old(&s->fleet.hosts[i]->head)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct texts changeset_touched(const struct changeset *c, bool asks_all, struct arena *memory)
 {
-    const bool touches_all = asks_all || c->secrets.new_marks.n > 0 || has_old_programs(c->store);
+    const bool touches_all = asks_all || c->secrets.new_marks.n > 0;
     struct texts touched = {0};
 
     for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {

@@ -184,7 +184,7 @@ int etcd_limits_check(struct changeset *c);
 
 /* ---- old_agents.c ---- */
 
-/* Fails while a running agent is too old for something in the site. */
+/* Refuses an apply while a concerned host runs an agent from before the previous release. */
 int old_agents_check(struct changeset *c);
 
 #endif

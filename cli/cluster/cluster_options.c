@@ -51,7 +51,7 @@ json_t *cluster_options_parse(const json_t *reply)
     return options;
 }
 
-/* The store's user may be unable to read the file, and a store before 0.5.0 tells no options. */
+/* The store's user may be unable to read the file. */
 static void add_own_file(const struct this_host *host, json_t *options)
 {
     for (enum host_setting id = 0; id < HOST_SETTINGS; id++) {
@@ -136,7 +136,7 @@ char *cluster_options_flags(const struct cli *cli, const json_t *predecessor)
             rpc_endpoint(cli->rpc));
     } else if (!is_complete) {
         text_printf(stderr,
-            "decree: %s does not tell its options, as before release 0.5.0. Copy them from its "
+            "decree: %s does not tell its options. Copy them from its "
             "decree.conf to the new member, above all backup-hook and quota-backend-bytes\n",
             rpc_endpoint(cli->rpc));
     }

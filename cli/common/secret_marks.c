@@ -38,7 +38,7 @@ int secret_marks_read(struct rpc *rpc, struct strbuf *ret, struct err *reterr)
     _cleanup_err_ struct err e = {0};
     int r = read_marks(rpc, ret, NULL, &e);
 
-    /* etcd and members of 0.1.0 know no marks, and may deny the key. */
+    /* etcd knows no marks, and may deny the key. */
     return r == 0 || (r == V3_REFUSED && e.cause == DECREE_EPERMISSION_DENIED)
         ? 0
         : err_copy(reterr, &e);

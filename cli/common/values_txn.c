@@ -1,4 +1,5 @@
-/* Members of release 0.2.0 lack decreepb.Site, so a txn takes the usual call whenever it fits. */
+/* A txn takes etcd's usual call whenever it fits, and otherwise the larger call of decreepb.Site.
+ */
 #include "values_txn.h"
 
 #include "commands.h"
@@ -57,11 +58,5 @@ int values_txn_send(struct rpc *rpc, const struct tree *writes, json_t *txn_cons
     rpc_prefer_grpc(rpc, true);
     r = rpc_call(rpc, V3_WRITE, "/site/txn", txn_consume, ret, reterr);
     rpc_prefer_grpc(rpc, false);
-    if (r == V3_REFUSED && reterr->cause == DECREE_EUNIMPLEMENTED) {
-        return err_set(reterr, CMD_SAID_NO,
-            "a change of more than %d values or %d KiB needs members of release 0.3.0. Nothing is "
-            "written: upgrade the members, or apply the change in smaller steps",
-            VALUES_TXN_USUAL_MAX, VALUES_TXN_USUAL_BYTES_MAX >> 10);
-    }
     return r;
 }

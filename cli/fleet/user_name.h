@@ -5,7 +5,7 @@
 
 #include "rpc.h"
 
-/* The user of this command. Members tell root and deployers, since release 0.6.0. */
+/* The user of this command. Members tell only root and deployers. */
 char *user_name_own(struct rpc *rpc);
 /* The same from a reply of "/site/roles", which may be NULL. */
 char *user_name_in_roles(const json_t *reply);

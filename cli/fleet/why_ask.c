@@ -1,8 +1,7 @@
 /* A question lives on a lease that nobody renews: hosts only read a file, so they answer at once or
  * not at all.
  *
- * While a plan is open, the question joins the value of that plan. Only a plan with programs of
- * 0.2.0 cannot take it, and makes the question wait. */
+ * While a plan is open, the question joins the value of that plan. */
 #include "why_ask.h"
 
 #include <errno.h>
@@ -17,8 +16,6 @@
 
 enum {
     ANSWER_MS = PLAN_TTL_S * 1000,
-    TURN_MS = 60 * 1000, /* longer than a plan with the default wait */
-    TURN_AGAIN_MS = 500,
     RACES_MAX = 20, /* with other writers of the open plan */
 };
 
@@ -61,14 +58,13 @@ static json_t *with_proofs(const struct asking *a, json_t *guard_consume, json_t
 static json_t *opening(const struct asking *a)
 {
     _cleanup_arena_ struct arena memory = {0};
-    _cleanup_free_ char *text = plan_question_format(
-        &(struct plan_question){.takes_why = true, .why = request_of(a, &memory)});
+    _cleanup_free_ char *text =
+        plan_question_format(&(struct plan_question){.why = request_of(a, &memory)});
 
     return with_proofs(a, v3_compare_lease(BYTES_LITERAL(PLAN_OPEN), 0),
         v3_put_operation(BYTES_LITERAL(PLAN_OPEN), bytes_str(text), a->lease));
 }
 
-/* NULL if the open plan cannot take the question. */
 static json_t *joining(const struct asking *a, const json_t *open)
 {
     _cleanup_arena_ struct arena memory = {0};
@@ -78,9 +74,6 @@ static json_t *joining(const struct asking *a, const json_t *open)
     const struct plan_question question = plan_question_parse(&memory, value, revision);
     const struct why_request request = request_of(a, &memory);
 
-    if (!question.takes_why) {
-        return NULL;
-    }
     text = plan_question_add_why(value, question.number, &request);
     return with_proofs(a,
         v3_compare_mod(v3_keys(BYTES_LITERAL(PLAN_OPEN), (struct bytes){0}), "EQUAL", revision),
@@ -176,7 +169,7 @@ static int put_question(struct asking *a, json_t *txn_consume, struct err *reter
     return r;
 }
 
-/* Leaves a->number at 0 if the open plan cannot take the question. */
+/* Leaves a->number at 0 after too many races. */
 static int place_question(struct asking *a, struct err *reterr)
 {
     int r = put_question(a, opening(a), reterr);
@@ -193,9 +186,6 @@ static int place_question(struct asking *a, struct err *reterr)
         }
         open = json_array_get(json_object_get(reply, "kvs"), 0);
         txn = open != NULL ? joining(a, open) : opening(a);
-        if (txn == NULL) {
-            return 0;
-        }
         r = put_question(a, txn, reterr);
     }
     return r;
@@ -234,13 +224,6 @@ int why_ask(struct rpc *rpc, const struct why_question *q, struct err *reterr)
         return err_set(reterr, -ENOTSUP, "OpenSSL cannot make a key of X25519");
     }
     r = try_asking(&a, reterr);
-    if (r == 0 && a.number == 0) {
-        (void)fprintf(stderr, "decree: waiting for a plan to end\n");
-    }
-    for (int ms = 0; r == 0 && a.number == 0 && ms < TURN_MS; ms += TURN_AGAIN_MS) {
-        r = rpc_pause(rpc, TURN_AGAIN_MS);
-        r = r != 0 ? r : try_asking(&a, reterr);
-    }
     return r != 0 || a.number != 0
         ? r
         : err_set(

@@ -53,14 +53,10 @@ static void add_question(struct inquiry *x, json_t *row, json_t *proofs_consume)
 void inquiry_want_output(struct inquiry *x, json_t *row, const struct host_record *host)
 {
     const struct service_line *line = host_record_service(host, v3_text(row, "service"));
-    const bool is_too_old =
-        x->apply != 0 ? host_head_is_old(&host->head) : line != NULL && line->is_of_first_release;
     const char *note = NULL;
 
     if (!host->is_alive) {
         note = "no agent runs there, so the output is only on the host";
-    } else if (is_too_old) {
-        note = "the agent is too old to send the output: upgrade it, or look on the host";
     } else if (x->n_asked == ASKED_MAX) {
         note = "too many hosts fail; name this host for its output";
     } else {

@@ -80,9 +80,6 @@ static const char *why_unasked(const json_t *run, const struct host_record *host
     if (host == NULL || !host->is_alive) {
         return "no agent runs there, so the output is only on the host";
     }
-    if (strverscmp(host->head.version, "0.5.0") < 0) {
-        return "the agent is too old to send the output: upgrade it, or look on the host";
-    }
     return n_asked == ASKED_MAX ? "too many jobs fail; name this host and job for its output"
                                 : NULL;
 }

@@ -250,7 +250,7 @@ create_token() { # the prefix of noted tokens, flags
     shift
     answer token decree token create -o json "$@"
     id=${value##*\"id\":\"}
-    [ "$id" = "$value" ] || decree put "$notes${id%%\"*}" '' # a member before 0.6.0 tells no id
+    decree put "$notes${id%%\"*}" ''
 }
 
 # A token may be used up or expired.

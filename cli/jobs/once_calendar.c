@@ -83,7 +83,7 @@ int once_calendar_start(struct once_calendar *c, json_t *run, struct err *reterr
         return -EINVAL;
     }
     job_schedule_advance(&c->schedule, now_ms, next_ms);
-    /* Readers of earlier releases see a slot up to the next due time, and miss no slots. */
+    /* The slot of this run lasts until the next due time, so no slot counts as missed. */
     (void)json_object_update_new(run,
         json_pack("{s:s, s:I, s:I, s:i}", "on", c->schedule.on, "slot_ms", (json_int_t)now_ms,
             "every_ms", (json_int_t)time_between(now_ms / 1000 * 1000, c->schedule.next_ms),

@@ -1,5 +1,5 @@
 /* The agent writes the mask before it installs a job with report_output. So a missing mask means
- * an agent of an earlier release, or another state directory, and the output stays on the host. */
+ * another state directory, and the output stays on the host. */
 #include "once_mask.h"
 
 #include "file.h"

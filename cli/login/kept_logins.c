@@ -1,5 +1,5 @@
 /* A *place* is a directory with a login. The newest login always lies in the home itself, where
- * other programs and earlier releases look for it. A login at another cluster moves it aside:
+ * other programs look for it. A login at another cluster moves it aside:
  *
  *     HOME/credentials/, HOME/login     the newest certificate, and the newest token of a password
  *     HOME/logins/NUMBER/…              the same for earlier logins; a higher number is newer

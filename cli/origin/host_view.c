@@ -1,5 +1,5 @@
 /* The command renders the file itself, with the agent's code and the keys of the store. So this
- * works for an offline host and for an older agent. The notes say where the host's real file may
+ * works for an offline host. The notes say where the host's real file may
  * differ. */
 #include "host_view.h"
 

@@ -76,9 +76,7 @@ static int await_agent(int dir_fd, const struct pause_request *q)
 
         if (!is_seen && waited_ms >= NOTICE_MS) {
             (void)fputs(
-                "decree: the agent does not answer, so this is not in effect yet. If the agent "
-                "is older than 0.3.0, it cannot be paused; stop it instead\n",
-                stderr);
+                "decree: the agent does not answer, so this is not in effect yet\n", stderr);
             return EXIT_SAID_NO;
         }
         if (is_seen && waited_ms >= q->wait_ms) {

@@ -11,7 +11,7 @@
 
 enum { TXN_HOSTS_MAX = 50, LOOK_MS = 100, HOSTS_PER_LOOK_MS = 2 };
 
-enum delivery { DELIVERY_DONE, DELIVERY_AWAY, DELIVERY_OPEN, DELIVERY_TOO_OLD, DELIVERIES };
+enum delivery { DELIVERY_DONE, DELIVERY_AWAY, DELIVERY_OPEN, DELIVERIES };
 
 struct target {
     const char *name;
@@ -90,9 +90,6 @@ static int send_for(const struct targets *t, enum delivery last,
 
 static enum delivery delivery_by(const struct host_record *record, int64_t since_ms)
 {
-    if (record != NULL && host_head_is_old(&record->head)) {
-        return DELIVERY_TOO_OLD;
-    }
     if (record == NULL || !record->is_alive) {
         return DELIVERY_AWAY;
     }
@@ -164,9 +161,7 @@ static void print_names(const json_t *names, enum delivery delivery, bool is_set
     static const char *const notes[DELIVERIES] = {
         [DELIVERY_AWAY] = "no agent runs there; it gets the order when it returns",
         [DELIVERY_OPEN] =
-            "not confirmed yet; a reload or a rollback may still run. See decree hosts",
-        [DELIVERY_TOO_OLD] =
-            "the agent is older than 0.3.0, and cannot be paused; stop it instead"};
+            "not confirmed yet; a reload or a rollback may still run. See decree hosts"};
     _cleanup_free_ char *text = names_brief(names);
 
     if (json_array_size(names) == 0) {
@@ -181,8 +176,8 @@ static void print_names(const json_t *names, enum delivery delivery, bool is_set
 
 static int conclude(const struct targets *t, const struct operator_hold *order)
 {
-    static const char *const fields[DELIVERIES] = {"done", "silent", "unconfirmed", "too_old"};
-    static const int codes[DELIVERIES] = {EXIT_DONE, EXIT_DONE, EXIT_WAIT_OVER, EXIT_SAID_NO};
+    static const char *const fields[DELIVERIES] = {"done", "silent", "unconfirmed"};
+    static const int codes[DELIVERIES] = {EXIT_DONE, EXIT_DONE, EXIT_WAIT_OVER};
     json_auto_t *json = json_pack("{s:o}", "pause", operator_hold_json(order));
     int code = EXIT_DONE;
 
@@ -192,7 +187,7 @@ static int conclude(const struct targets *t, const struct operator_hold *order)
         for (size_t i = 0; i < t->n; i++) {
             if (t->all[i].delivery == d) {
                 json_array_append_new(names, text_json(t->all[i].name));
-                code = order->is_set || d != DELIVERY_TOO_OLD ? codes[d] : code;
+                code = codes[d];
             }
         }
         if (t->cli->format != OUTPUT_JSON) {

@@ -47,12 +47,10 @@ bool plan_host_is_absent(const struct plan_host *h)
     return h->is_awaited || (h->answer.n_lines > 0 && h->answer.lines[0].result == PLAN_PAUSED);
 }
 
-static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited, bool is_old)
+static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited)
 {
     a->n_awaited += (size_t)is_awaited - (size_t)h->is_awaited;
-    a->n_old += (size_t)is_old - (size_t)h->is_old;
     h->is_awaited = is_awaited;
-    h->is_old = is_old;
     h->is_working = h->is_returning = false;
 }
 
@@ -69,7 +67,7 @@ static void set_result(
     plan_answer_deinit(&h->answer);
     LIST_ADD(h->answer.lines, h->answer.n_lines) = plan_line_of_host(
         result, (const char *)arena_copy(&h->answer.memory, bytes_str(note)).data);
-    set_awaited(a, h, false, false);
+    set_awaited(a, h, false);
 }
 
 static void await_host(struct plan_answers *a, const struct host_record *host, const char *advice)
@@ -79,7 +77,7 @@ static void await_host(struct plan_answers *a, const struct host_record *host, c
                                              : "read the log of its agent";
     }
     set_result(a, host->head.name, PLAN_NO_ANSWER, advice);
-    set_awaited(a, plan_answers_find(a, host->head.name), true, host_head_is_old(&host->head));
+    set_awaited(a, plan_answers_find(a, host->head.name), true);
 }
 
 static void set_silent(struct plan_answers *a, const char *name, const struct host_record *record)
@@ -225,7 +223,7 @@ const struct plan_host *plan_answers_take(
     }
     plan_answer_deinit(&h->answer);
     h->answer = answer;
-    set_awaited(a, h, false, false);
+    set_awaited(a, h, false);
     return h;
 }
 

@@ -15,13 +15,12 @@ struct plan_host {
     bool is_needed;    /* it was running when an apply for its group began; the apply sets this */
     bool is_returning; /* it is awaited, and has said that it still rolls an earlier apply back */
     bool is_working;   /* it is awaited, and has said that its checks run */
-    bool is_old;       /* it is awaited, and has an old agent */
 };
 
 /* All owned. */
 struct plan_answers {
     struct plan_host *hosts;
-    size_t n, n_awaited, n_old;
+    size_t n, n_awaited;
     json_t *positions; /* in `hosts`, by name */
     json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
 };

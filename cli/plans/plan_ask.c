@@ -110,7 +110,6 @@ static uint64_t patience_ms(const struct asking *a)
     return a->answers->n_awaited > a->n_asked / 2 ? FAILOVER_MS : MUTE_MS;
 }
 
-/* An old agent reports no progress. */
 static uint64_t deadline_ms(const struct asking *a)
 {
     const struct plan_request *q = a->q;
@@ -122,8 +121,7 @@ static uint64_t deadline_ms(const struct asking *a)
     if (q->is_urgent) { /* its restarts must not overlap those of a rollback */
         return MIN(mute_ms, MAX(a->began_ms, a->returning_ms) + URGENT_MS);
     }
-    return MIN(MAX(mute_ms, a->answers->n_old > 0 ? a->began_ms + q->wait_ms : 0),
-        a->began_ms + WORKING_MS);
+    return MIN(mute_ms, a->began_ms + WORKING_MS);
 }
 
 static int take_events(struct asking *a, uint64_t until_ms, struct err *reterr)
@@ -223,7 +221,6 @@ int plan_ask_in(struct open_plan *plan, const struct plan_request *q, struct pla
     question.has_site = question.has_site || parts.n > 0;
     question.lacks_values = q->proposal->n == 0;
     question.is_patient = question.wants_progress && !q->is_urgent;
-    question.takes_why = answers->n_old == 0;
     plan->has_many_hosts = answers->n > KEY_PAGE_KEYS;
     r = open_plan_begin(
         plan, (struct plan_contents){&question, q->proposal, &parts}, q->wait_ms, reterr);

@@ -208,19 +208,6 @@ void site_find_typos(const struct site *s, struct strbuf *ret_lines);
  * the fault of its line. */
 void site_find_braces(struct site *s);
 
-/* ---- site_news.c ---- */
-
-/* Something in a site that an older agent does not know. */
-struct site_news {
-    char *text;          /* owned: "FILE:LINE: when"; NULL if there is nothing */
-    const char *release; /* the first release that knows it */
-    bool is_misread;     /* such an agent would not keep its files, but write wrong files */
-};
-
-/* For a host with this name and release in these groups. */
-struct site_news site_find_news(
-    const struct site *s, const char *host, const char *release, struct texts groups);
-
 /* ---- site_references.c ---- */
 
 /* Makes `references`. Adds to `faults`, and to `listed` of the groups. */
@@ -284,8 +271,6 @@ static inline bool site_is_signed(const struct site *s)
 bool site_is_cluster_signers(const char *path);
 /* Before site_parse, and without the files of other clusters: fills `signers`. */
 int site_signers_parse(struct site *s, struct err *reterr);
-/* A type of key that an agent of this release cannot check. */
-struct site_news site_signers_find_news(const struct site *s, const char *release);
 
 /* ---- site_free_keys.c ---- */
 

@@ -126,28 +126,3 @@ int site_signers_parse(struct site *s, struct err *reterr)
     (void)tree_sort(&s->files);
     return 0;
 }
-
-/* An agent before 0.5.0 checks no signature at all. */
-struct site_news site_signers_find_news(const struct site *s, const char *release)
-{
-    const struct tree_entry *file = tree_find(&s->files, BYTES_LITERAL(SITE_SIGNERS_FILE));
-
-    if (file == NULL || strverscmp(release, "0.5.0") < 0 || strverscmp(release, "0.6.0") >= 0) {
-        return (struct site_news){0};
-    }
-    for (struct bytes rest = file->value; rest.len > 0;) {
-        const struct bytes line = bytes_cut(&rest, '\n');
-        struct signer_line signer;
-
-        if (bytes_starts_with(line, BYTES_LITERAL("#")) ||
-            signer_line_parse(line, &signer, NULL) < 0) {
-            continue;
-        }
-        if (!bytes_is(signer.type, "ssh-ed25519") && !bytes_is(signer.type, "ssh-rsa")) {
-            return (struct site_news){.release = "0.6.0",
-                .text = xasprintf("a key of the type %.*s (" SITE_SIGNERS_FILE ")",
-                    (int)signer.type.len, (const char *)signer.type.data)};
-        }
-    }
-    return (struct site_news){0};
-}

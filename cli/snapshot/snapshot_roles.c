@@ -1,4 +1,4 @@
-/* A single call returns all roles. Members of 0.2.0 and etcd lack that call, and a very long reply
+/* A single call returns all roles. etcd lacks that call, and a very long reply
  * is refused. Then each role has a request of its own. */
 #include "snapshot_roles.h"
 

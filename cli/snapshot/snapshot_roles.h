@@ -11,7 +11,7 @@
 json_t *snapshot_roles_request(struct texts groups);
 /* reply NULL: the member has refused, and the snapshot has no roles. */
 void snapshot_take_roles(struct snapshot *s, const json_t *reply);
-/* Reads them anew, also from an old member. Outcomes as rpc_call. */
+/* Reads them anew, also from etcd. Outcomes as rpc_call. */
 int snapshot_read_roles(struct snapshot *s, struct rpc *rpc, struct err *reterr);
 
 #endif

@@ -11,7 +11,7 @@
  * in the arena of the originals. */
 struct server_survey {
     struct originals originals;
-    const char *host; /* the name of its agent; NULL from a release before 0.7.0 */
+    const char *host; /* the name of its agent */
     struct adopted_program program;
     struct tree of_host;        /* the files with the host's name or address, with a sentence */
     struct tree foreign;        /* the files unread by the program, likewise */

@@ -9,12 +9,7 @@
 #include "commands.h"
 #include "table.h"
 
-enum {
-    MARGIN = 1000000000, /* for the writes to etcd after the copy or the snapshot */
-    /* Members that have just started need a moment to learn each other's versions. */
-    TRIES_MAX = 5,
-    PAUSE_MS = 300,
-};
+enum { MARGIN = 1000000000 }; /* for the writes to etcd after the copy or the snapshot */
 
 static bool is_refusal(int outcome, const struct err *e, int code)
 {
@@ -24,19 +19,14 @@ static bool is_refusal(int outcome, const struct err *e, int code)
 /* The call may be repeated: "compacted" means that the store has reached the goal. */
 static int jump(struct rpc *rpc, int64_t goal, struct err *reterr)
 {
-    int r;
-    int tries = 0;
+    const int r = rpc_call(rpc, V3_HARMLESS, "/kv/compaction",
+        json_pack("{s:o, s:o}", "revision", v3_from_uint(INT64_MAX), "raise_to",
+            v3_from_uint((uint64_t)goal)),
+        NULL, reterr);
 
-    do {
-        err_clear(reterr);
-        r = rpc_call(rpc, V3_HARMLESS, "/kv/compaction",
-            json_pack("{s:o, s:o}", "revision", v3_from_uint(INT64_MAX), "raise_to",
-                v3_from_uint((uint64_t)goal)),
-            NULL, reterr);
-    } while (is_refusal(r, reterr, V3_EOLD_MEMBER) && ++tries < TRIES_MAX &&
-        rpc_pause(rpc, PAUSE_MS) == 0);
     if (is_refusal(r, reterr, DECREE_EFUTURE_REV)) {
-        return err_set(reterr, r, "%s cannot raise it: upgrade all members", rpc_endpoint(rpc));
+        return err_set(
+            reterr, r, "%s cannot raise it: it is no member of Decree", rpc_endpoint(rpc));
     }
     if (is_refusal(r, reterr, DECREE_EPERMISSION_DENIED)) {
         return err_set(reterr, r, "only root may raise it: log in as root");

@@ -32,8 +32,6 @@ void unwritten_resolve(struct rpc *rpc, int64_t version);
 
 /* A put, the caller's. part: VERSIONS_REPORT_DIFF or VERSIONS_REPORT_HOSTS. */
 json_t *report_operation(int64_t time_ms, const char *part, const char *text);
-/* The user of this command, or ""; the caller's. The command must have written no report yet. */
-char *report_find_own_user(struct rpc *rpc, int64_t time_ms);
 /* The operation of a txn that deletes both parts, the caller's. */
 json_t *report_deletion(int64_t time_ms);
 

@@ -30,7 +30,7 @@ static struct host_record *parse_response(const json_t *response)
 
 static bool is_service_idle(const struct service_line *before, const struct service_line *now)
 {
-    if (before == NULL || now->is_of_first_release) {
+    if (before == NULL) {
         return false;
     }
     return before->file_changed_ms == now->file_changed_ms &&

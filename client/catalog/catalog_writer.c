@@ -214,9 +214,8 @@ static json_t *request_of(const struct catalog_writer *w, const struct entry *e)
     if (g->key == NULL) {
         return e->value != NULL ? unguarded_put(w, e) : txn_of(w, e);
     }
-    return json_pack("{s:[{s:{s:[o, o], s:[{s:o}]}}]}", "success", "request_txn", "compare",
-        differs(g->key, g->values[0]), differs(g->key, g->values[1]), "failure", "request_txn",
-        txn_of(w, e));
+    return json_pack("{s:[{s:{s:[o], s:[{s:o}]}}]}", "success", "request_txn", "compare",
+        differs(g->key, g->value), "failure", "request_txn", txn_of(w, e));
 }
 
 static void on_looked(void *data, const struct v3_reply *reply)

@@ -16,10 +16,10 @@ struct catalog_writer *catalog_writer_new(
 /* Leaves the keys in the store. The loop must run once more. NULL is accepted; returns NULL. */
 struct catalog_writer *catalog_writer_free(struct catalog_writer *w);
 
-/* From now on nothing is written while this key has a value other than these two. Keeps the
+/* From now on nothing is written while this key has another value. Keeps the
  * pointers. `trouble` is the text for that state; replies then count as V3_UNREACHABLE. */
 struct catalog_guard {
-    const char *key, *values[2], *trouble;
+    const char *key, *value, *trouble;
 };
 void catalog_writer_guard(struct catalog_writer *w, struct catalog_guard guard);
 

@@ -137,9 +137,9 @@ enum option_program {
     X(QUOTA_BACKEND_BYTES, "quota-backend-bytes", FOR_STORE, BYTES, "2G", "BYTES", 0, INT64_MAX,   \
         "size of the keyspace above which writes are refused (NOSPACE); 0 for 2G, -1 for none")    \
     X(MAX_TXN_OPS, "max-txn-ops", FOR_STORE, NUMBER, "128", "N", 0, INT64_MAX,                     \
-        "operations in a txn, up to 10000; a write of over 128 prevents a downgrade to 0.1.0")     \
+        "operations in a txn, up to 10000")                                                        \
     X(MAX_REQUEST_BYTES, "max-request-bytes", FOR_STORE, BYTES, "1536K", "BYTES", 0, INT64_MAX,    \
-        "size of a write, up to 10M; a write of over 1536K prevents a downgrade to 0.1.0")         \
+        "size of a write, up to 10M")                                                              \
     X(AUTO_COMPACTION_MODE, "auto-compaction-mode", FOR_STORE, CHOICE, "periodic",                 \
         "periodic|revision", 0, 0, "whether history is kept by age or by number of revisions")     \
     X(AUTO_COMPACTION_RETENTION, "auto-compaction-retention", FOR_STORE, STRING, "",               \

@@ -35,7 +35,6 @@ int local_name_init(
 
     *n = (struct local_name){.key = xasprintf(CATALOG_ALIVE "%s", node->name),
         .value = xasprintf("%s %s", node->address, strbuf_cstr(&identity)),
-        .address = xstrdup(node->address),
         .trouble = xasprintf("another decree-consul has the name %s, so this one waits until that "
                              "one has ended; or give this host another --node",
             node->name)};
@@ -46,11 +45,10 @@ void local_name_deinit(struct local_name *n)
 {
     free(n->key);
     free(n->value);
-    free(n->address);
     free(n->trouble);
 }
 
 struct catalog_guard local_name_guard(const struct local_name *n)
 {
-    return (struct catalog_guard){n->key, {n->value, n->address}, n->trouble};
+    return (struct catalog_guard){n->key, n->value, n->trouble};
 }

@@ -9,7 +9,6 @@
 /* All texts are owned. */
 struct local_name {
     char *key, *value;
-    char *address; /* the value of earlier releases */
     char *trouble;
 };
 

@@ -220,7 +220,6 @@ static void run(struct helper *h, const char *verb)
     }
 }
 
-/* Between an upgrade and its restart, an agent of 0.4.0 names restarted units without a verb. */
 static void read_word(struct helper *h, char *word)
 {
     if (word[0] == '/') {
@@ -236,9 +235,9 @@ static void read_word(struct helper *h, char *word)
         h->version.has_other_files = true;
     } else if (strcmp(word, UNITS_EXCUSE_DEPENDENTS) == 0) {
         h->excuses_dependents = true;
-    } else {
+    } else if (strchr(word, '=') != NULL) {
         char *unit = strsep(&word, "=");
-        const long verb = word != NULL ? strtol(word, NULL, 10) : UNIT_RESTARTS;
+        const long verb = strtol(word, NULL, 10);
 
         LIST_ADD(h->named.uses, h->named.n) = (struct unit_use){unit, (enum unit_verb)verb};
     }

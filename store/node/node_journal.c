@@ -52,15 +52,6 @@ static void on_begin(void *data, uint64_t index, struct mvcc *keyspace)
     }
 }
 
-/* `decree revert` of 0.1.0 would write any old value back, except a value that is cut. It never
- * writes Decree's own keys. */
-static struct bytes stand_in_for_old_value(struct bytes key)
-{
-    static const uint8_t too_long[JOURNAL_FIELD_BYTES_MAX + 1];
-
-    return bytes_make(too_long, journal_section_of(key) == JOURNAL_KEYS ? sizeof(too_long) : 0);
-}
-
 static void on_key(void *data, uint64_t index, const struct entry *e, const struct mvcc_change *c)
 {
     struct node *n = data;
@@ -82,8 +73,7 @@ static void on_key(void *data, uint64_t index, const struct entry *e, const stru
     r.revision = c->revision;
     journal_record_set(&r, JOURNAL_KEY, c->key);
     if (c->existed) {
-        journal_record_set(
-            &r, JOURNAL_OLD_VALUE, is_secret ? stand_in_for_old_value(c->key) : c->old_value);
+        journal_record_set(&r, JOURNAL_OLD_VALUE, is_secret ? BYTES_LITERAL("") : c->old_value);
     }
     if (c->exists) {
         journal_record_set(&r, JOURNAL_VALUE, is_secret ? BYTES_LITERAL("") : c->value);

@@ -250,8 +250,7 @@ const struct command cmd_member_add = {
     .usage = "NAME --peer-urls URLS",
     .summary = "add a member, and show how to start it",
     .details = "The new member gets its vote when it runs and is in sync; a learner only by\n"
-               "decree member promote. To replace a member, see decree help member replace.\n"
-               "After the first relay, no member can go back to version 0.1.0.\n",
+               "decree member promote. To replace a member, see decree help member replace.\n",
     .flags = {FLAG(PEER_URLS), FLAG(LEARNER), FLAG(RELAY)},
     .run = run_add,
 };

@@ -74,7 +74,7 @@ const struct command cmd_catalog_allow = {
     .usage = "SERVICES [HOST]",
     .summary = "let a host, or the hosts of groups, announce services",
     .details = "SERVICES is a list such as web,api, or '*' for all. A host writes only its own\n"
-               "instances. The first use prevents a downgrade to 0.1.0. To revoke it:\n"
+               "instances. To revoke it:\n"
                "decree role revoke-permission ROLE --prefix _decree/announce/SERVICE/\n",
     .flags = {FLAG(HOST_GROUPS)},
     .run = run_allow,

@@ -73,7 +73,7 @@ static int check_name(struct adopt *a, const struct server *s)
 
     if (name == NULL) {
         return err_set(&a->x.error, -EINVAL,
-            "%s: the server needs Decree 0.7.0 or later for this. Upgrade it with decree "
+            "%s: the server does not tell its name. Upgrade Decree there with decree "
             "install-hosts, which changes no file of your programs",
             s->from);
     }

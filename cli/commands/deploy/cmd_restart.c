@@ -57,11 +57,6 @@ static int expect_host(struct apply *a, const char *host, const char *group)
             "and apply the site",
             name, group, name);
     }
-    if (record->is_alive && host_head_is_old(&record->head)) {
-        return err_set(&a->error, CMD_SAID_NO,
-            "the agent of %s is older than 0.3.0, and cannot restart a service; upgrade it first",
-            host);
-    }
     plan_answers_expect_site(&a->answers, host, record);
     return 0;
 }

@@ -68,9 +68,6 @@ static void judge_pause(struct host_row *row, const struct operator_hold *pause)
 
 static const char *way_to_pin(const struct host_head *head)
 {
-    if (!host_head_knows_pins(head)) {
-        return "upgrade its agent";
-    }
     return head->groups.n > 0 ? "the next signed apply pins it"
                               : "add it to a group, or switch services-from-store off";
 }

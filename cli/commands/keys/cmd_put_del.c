@@ -82,7 +82,7 @@ static int write_if_unsigned(
     return r == V3_REFUSED ? 0 : r;
 }
 
-/* etcd, and a member before 0.6.0, may deny the read. */
+/* etcd may deny the read. */
 static int check_write(
     struct rpc *rpc, enum write_kind kind, const json_t *request, struct err *reterr)
 {

@@ -286,7 +286,7 @@ const struct command cmd_import = {
                "Only differences are written, in one transaction. Exits with 1 if somebody else\n"
                "writes below PREFIX at the same time.\n"
                "--from-etcd first raises the revision above that of etcd, so that watchers read\n"
-               "again. This compacts history, and prevents a downgrade to 0.1.0.\n"
+               "again. This compacts history.\n"
                "For keys of the v2 API, give --from-etcd a file with etcd's reply to\n"
                "/v2/keys/?recursive=true.\n"
                "--from-consul makes /app/a of Consul's key app/a, and keeps its flags. It uses\n"

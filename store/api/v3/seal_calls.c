@@ -1,5 +1,5 @@
 /* A version keeps the values that it has replaced, and its command seals them. So they are useless
- * in any reply, log or export, and members of earlier releases can store them too. A member opens
+ * in any reply, log or export. A member opens
  * a value for root, and for a deployer who may read its key.
  *
  * The secret key derives from the password hash of VERSIONS_SEAL_USER, a user without roles. That
