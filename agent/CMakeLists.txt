@@ -61,7 +61,7 @@ decree_library(agent
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c plan/proposal_rules.c turn/turn_shell.c
-        agent_life.c downgrade.c readiness.c signals.c
+        agent_life.c readiness.c signals.c
     LIBS decree_notify decree_pin_file decree_render
     PRIVATE_LIBS decree_cert)
 

@@ -22,8 +22,4 @@ enum {
  * line on the log. The exit codes of a preview are in preview.h. */
 int agent_run(const struct agent_options *o);
 
-/* decreed-agent downgrade STATEDIR: converts the directory for release 0.4.0. Returns the exit code. */
-#define AGENT_DOWNGRADE_WORD "downgrade"
-int agent_downgrade(char *const *arguments);
-
 #endif

@@ -387,9 +387,6 @@ int main(int argc, char **argv)
     if (argc == 4 && strcmp(argv[1], STORE_LISTED_WORD) == 0) {
         return store_listed_main(argv[2], argv[3]);
     }
-    if (argc > 1 && strcmp(argv[1], AGENT_DOWNGRADE_WORD) == 0) {
-        return agent_downgrade(argv + 2);
-    }
     first_process_leave();
     if (strcmp(program_invocation_short_name, "confd") == 0) {
         return confd_main(argc, argv);

@@ -51,7 +51,7 @@ static struct record_set select_all(const struct state_dir *dir)
 }
 
 /* The old names of these files differ only by their dots. */
-static void move_hidden_files(const struct state_dir *dir, const char *service, bool is_import)
+static void move_hidden_files(const struct state_dir *dir, const char *service)
 {
     static const char *const directories[] = {STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS};
 
@@ -60,11 +60,7 @@ static void move_hidden_files(const struct state_dir *dir, const char *service, 
             xasprintf(STATE_COHORTS "/%.*s%s", (int)i + 1, "...", service);
         _cleanup_free_ char *plain = xasprintf("%s/%s", directories[i], service);
 
-        if (is_import) {
-            (void)renameat(dir->fd, hidden, dir->fd, plain);
-        } else {
-            (void)renameat(dir->fd, plain, dir->fd, hidden);
-        }
+        (void)renameat(dir->fd, hidden, dir->fd, plain);
     }
 }
 
@@ -326,7 +322,7 @@ static int import_service(struct conversion *x, const char *service, struct serv
         log_warn("cannot roll back an unfinished change: %s service=%s", e.text, service);
         old->is_owed = true;
     }
-    move_hidden_files(x->dir, service, true);
+    move_hidden_files(x->dir, service);
     rc = convert(x, service, old, &records);
     rc = rc == 0 ? record_store_commit(x->dir, service, &records, true) : rc;
     if (rc < 0) {
@@ -374,93 +370,4 @@ int old_records_import(const struct state_dir *dir, struct err *reterr)
     }
     (void)dir_remove_at(dir->fd, services_name);
     return 0;
-}
-
-/* ---- the export ---- */
-
-static int write_note(
-    const struct state_dir *dir, const char *path, const char *suffix, struct bytes note)
-{
-    _cleanup_free_ char *name = file_copy_name(path, suffix);
-
-    return file_write_at(dir->replaced_fd, name, note);
-}
-
-static int write_meta(
-    const struct state_dir *dir, const char *path, const char *suffix, struct saved_file f)
-{
-    _cleanup_strbuf_ struct strbuf note = {0};
-
-    enc_u64(&note, f.digest);
-    strbuf_append_bytes(&note, f.meta);
-    enc_u64(&note, f.rendered);
-    enc_u64(&note, (uint64_t)f.replaced_at);
-    return f.meta.len > 0 ? write_note(dir, path, suffix, strbuf_bytes(&note)) : 0;
-}
-
-static int export_path(const struct state_dir *dir, const struct path_record *r)
-{
-    const struct file_past *p = &r->past;
-    const struct saved_file removed = {.meta = r->removed_meta};
-    _cleanup_free_ char *from = file_copy_name(r->path, r->original.suffix);
-    _cleanup_free_ char *to = file_copy_name(r->path, first);
-    _cleanup_free_ char *note = json_take_text(
-        json_pack("[I, i, i, I, I, I]", (json_int_t)r->digest, p->origin, p->set_attrs,
-            (json_int_t)p->attrs.mode, (json_int_t)p->attrs.uid, (json_int_t)p->attrs.gid));
-    int rc = write_meta(dir, r->path, edit_meta, r->edit);
-
-    if (r->state == PATH_RELEASED || p->origin == FILE_UNKNOWN) {
-        return rc;
-    }
-    rc = rc == 0 ? write_note(dir, r->path, past, bytes_str(note)) : rc;
-    rc = rc == 0 ? write_meta(dir, r->path, last_meta, removed) : rc;
-    rc = rc == 0 ? write_meta(dir, r->path, first_meta, r->original) : rc;
-    if (rc == 0 && r->original.is_set && strcmp(from, to) != 0) {
-        rc = file_copy_link(dir->replaced_fd, from, dir->replaced_fd, to);
-    }
-    return rc == -ENOENT ? 0 : rc; /* an operator may have deleted the copy */
-}
-
-static int export_service(const struct conversion *x, const char *service)
-{
-    _cleanup_record_set_ struct record_set s = record_store_select(x->dir, service, NULL, 0);
-    _cleanup_(service_record_deinit) struct service_record old = {.revision = s.revision,
-        .taken_ms = s.taken_ms,
-        .is_owed = s.is_owed,
-        .is_off = s.is_off,
-        .stamp = s.stamp,
-        .timeless = s.timeless,
-        .kept_edits = s.kept_edits,
-        .refused = s.refused,
-        .refusal = xstrdup(s.refusal != NULL ? s.refusal : "")};
-
-    for (size_t i = 0; i < s.n_paths; i++) {
-        const struct path_record *r = s.paths[i];
-
-        if (r->service[0] != '\0' && (r->state == PATH_MANAGED || r->state == PATH_DELETED)) {
-            service_record_add_file(&old, r->path, r->set, r->digest, r->lines);
-            old.files[old.n_files - 1].past = r->past;
-        }
-    }
-    move_hidden_files(x->dir, service, false);
-    return service_record_save(x->services_fd, service, &old, NULL);
-}
-
-int old_records_export(const struct state_dir *dir, struct err *reterr)
-{
-    int rc = mkdirat(dir->fd, services_name, 0700) == 0 || errno == EEXIST ? 0 : -errno;
-    _cleanup_(conversion_deinit) struct conversion x = conversion_of(dir);
-    _cleanup_str_list_ struct str_list services = record_store_list_services(dir);
-    _cleanup_record_set_ struct record_set all = select_all(dir);
-
-    for (size_t i = 0; i < all.n_paths && rc == 0; i++) {
-        rc = export_path(dir, all.paths[i]);
-    }
-    for (size_t i = 0; i < services.n && rc == 0; i++) {
-        rc = export_service(&x, services.items[i]);
-    }
-    if (rc == 0 && (syncfs(dir->fd) < 0 || unlinkat(dir->fd, RECORD_STORE_FILE, 0) < 0)) {
-        rc = -errno;
-    }
-    return rc == 0 ? 0 : err_because(reterr, rc, "cannot convert the records in %s", dir->path);
 }

@@ -1,4 +1,4 @@
-/* Converts between the record store and the state directory of releases up to 0.4.0. All calls
+/* Converts the state directory of releases up to 0.4.0 into the record store. All calls
  * block, and need an open record store. */
 #ifndef DECREE_AGENT_OLD_RECORDS_H
 #define DECREE_AGENT_OLD_RECORDS_H
@@ -11,7 +11,5 @@ int old_records_import(const struct state_dir *dir, struct err *reterr);
  * Returns a record for such a path, whose file has this digest now; or NULL. Writes nothing. */
 const struct path_record *old_records_find(
     const struct state_dir *dir, const char *path, uint64_t digest);
-/* For a downgrade, while no change is undecided. Removes the store's log at its end. */
-int old_records_export(const struct state_dir *dir, struct err *reterr);
 
 #endif

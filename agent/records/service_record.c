@@ -61,30 +61,6 @@ static void decode_trailer(struct bytes rest, uint32_t crc, struct service_recor
     r->kept_edits = dec_left(&d) > 0 ? dec_u64(&d) : 0;
 }
 
-static void encode_trailer(const struct service_record *r, struct strbuf *b)
-{
-    _cleanup_strbuf_ struct strbuf trailer = {0};
-    uint32_t crc = get_u32(b->data + sizeof(magic));
-
-    enc_bytes(&trailer, bytes_str(r->stamp.text));
-    for (const struct record_file *f = r->files; f < r->files + r->n_files; f++) {
-        enc_u8(&trailer, (uint8_t)f->past.origin);
-        enc_u8(&trailer, (uint8_t)f->past.set_attrs);
-        enc_varint(&trailer, f->past.attrs.mode);
-        enc_varint(&trailer, f->past.attrs.uid);
-        enc_varint(&trailer, f->past.attrs.gid);
-    }
-    enc_u64(&trailer, r->timeless);
-    enc_varint(&trailer, r->n_files);
-    for (const struct record_file *f = r->files; f < r->files + r->n_files; f++) {
-        enc_u8(&trailer, f->past.was_removed);
-    }
-    enc_u8(&trailer, r->is_off);
-    enc_u64(&trailer, r->kept_edits);
-    enc_bytes(b, strbuf_bytes(&trailer));
-    enc_u32(b, crc32c(crc, trailer.data, trailer.len));
-}
-
 static int decode(struct bytes b, struct service_record *r)
 {
     _cleanup_strbuf_ struct strbuf dest = {0}, set = {0};
@@ -161,45 +137,6 @@ int service_record_load(
         ret->refusal = xstrdup("");
     }
     return 0;
-}
-
-static void encode(const struct service_record *r, struct strbuf *b)
-{
-    strbuf_append(b, magic, sizeof(magic));
-    enc_u64(b, 0);
-    enc_u64(b, (uint64_t)r->revision);
-    enc_u64(b, r->taken_ms);
-    enc_u8(b, r->is_owed);
-    enc_u8(b, r->is_decided);
-    enc_u64(b, r->refused);
-    enc_bytes(b, bytes_str(r->refusal));
-    enc_varint(b, r->n_files);
-    for (size_t i = 0; i < r->n_files; i++) {
-        enc_bytes(b, bytes_str(r->files[i].dest));
-        enc_bytes(b, bytes_str(r->files[i].set));
-        enc_u64(b, r->files[i].digest);
-        enc_varint(b, r->files[i].lines);
-    }
-    for (size_t i = 0; i < r->n_moves; i++) {
-        enc_bytes(b, bytes_str(r->moves[i].dest));
-        enc_u64(b, r->moves[i].new_ino);
-        enc_u64(b, r->moves[i].old_ino);
-    }
-    put_u32(b->data + sizeof(magic), crc32c(0, b->data + HEADER, b->len - HEADER));
-    put_u32(b->data + sizeof(magic) + 4, (uint32_t)(b->len - HEADER));
-    encode_trailer(r, b);
-}
-
-int service_record_save(
-    int services_fd, const char *service, const struct service_record *r, struct err *reterr)
-{
-    _cleanup_strbuf_ struct strbuf b = {0};
-    int rc;
-
-    encode(r, &b);
-    rc = file_replace_at(services_fd, service, strbuf_bytes(&b), &file_attrs_private, NULL);
-    return rc == 0 ? 0
-                   : err_because(reterr, rc, "cannot write the record of the service %s", service);
 }
 
 uint64_t service_record_fingerprint(const struct service_record *r)

@@ -1,5 +1,5 @@
-/* STATEDIR/services/NAME, the record of a service in releases up to 0.4.0. Only an upgrade and a
- * downgrade use it (old_records.h). */
+/* STATEDIR/services/NAME, the record of a service in releases up to 0.4.0. Only the conversion
+ * of such a directory reads it (old_records.h). */
 #ifndef DECREE_AGENT_SERVICE_RECORD_H
 #define DECREE_AGENT_SERVICE_RECORD_H
 
@@ -46,9 +46,6 @@ struct service_record {
  * the truth. Returns -errno when the directory cannot be read, -ENOTSUP for a newer format. */
 int service_record_load(
     int services_fd, const char *service, struct service_record *ret, struct err *reterr);
-/* Replaces the record atomically. A power cut may leave it corrupt. */
-int service_record_save(
-    int services_fd, const char *service, const struct service_record *r, struct err *reterr);
 /* Changes when a change of the files is accepted. */
 uint64_t service_record_fingerprint(const struct service_record *r);
 /* Adds a file at the end. Copies the strings. set may be NULL. */
