@@ -261,9 +261,6 @@ static inline bool store_txn_is_readonly(const struct store_call *call)
                                       : txn_request_is_readonly(&call->txn);
 }
 
-/* A call needs entries of format 2 (entry_codec.h), and a member may not know this format. */
-enum { STORE_EOLD_MEMBER = -EPROTONOSUPPORT };
-
 /* Starts the call. cb runs exactly once, later, also if the request is invalid. A call ends after 5
  * s plus twice the election timeout, as in etcd, with the error that names the cause. */
 void store_submit(struct store *s, struct store_call *call);
@@ -355,7 +352,7 @@ struct store_vitals { /* a member's report about itself, for the status page */
     uint64_t db_bytes, quota_bytes;
     uint64_t disk_bytes, disk_free_bytes; /* of the data directory's file system; both 0: unknown */
     bool repairing, disk_full;
-    uint64_t format_known, format_used; /* of entries; 0 from version 0.1.0 */
+    uint64_t format_known, format_used; /* of entries */
 };
 
 struct store_peer_metrics { /* the link to another member */

@@ -10,7 +10,6 @@
 #include "clock.h"
 #include "frame_codec.h"
 #include "log.h"
-#include "node_format.h"
 #include "node_impl.h"
 #include "release.h"
 
@@ -169,7 +168,6 @@ void node_links_env(struct replica_env *env)
     env->stream_close = env_stream_close;
     env->stream_answer = env_stream_answer;
     env->stream_resume = env_stream_resume;
-    env->use_format_2 = node_format_use;
     env->metrics = env_metrics;
 }
 
@@ -416,7 +414,6 @@ int node_links_open(
         .hello_ms = MAX(2 * o->election_ms, HELLO_MS_MIN)};
 
     n->peers = peers_new(n->loop, &options, &peers_ops, n);
-    node_format_load(n);
     list_init(&n->joiners);
     n->joiner_ticks = MIN(2 * o->election_ms, (unsigned)JOINER_MS_MAX) / o->heartbeat_ms;
     for (size_t i = 0; i < o->n_peer_sockets; i++) {

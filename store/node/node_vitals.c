@@ -7,7 +7,6 @@
 
 #include "clock.h"
 #include "frame_codec.h"
-#include "node_format.h"
 #include "node_impl.h"
 
 enum {
@@ -93,9 +92,6 @@ void node_vitals_take(struct node *n, uint64_t from, struct bytes body)
 
     if (vitals_decode(body, &r.vitals) == 0) {
         *place_for(&n->vitals, from) = r;
-        if (r.vitals.format_used >= NODE_FORMAT) {
-            node_format_note_use(n);
-        }
     }
 }
 
@@ -139,8 +135,8 @@ void node_vitals_fill(const struct node *n, struct store_metrics *m)
         .quota_bytes = m->quota_bytes,
         .disk_bytes = n->vitals.disk_bytes,
         .disk_free_bytes = n->vitals.disk_free_bytes,
-        .format_known = NODE_FORMAT,
-        .format_used = n->vitals.uses_format_2 ? NODE_FORMAT : 1,
+        .format_known = 2, /* a member of 0.8.0 takes no group until the others report this */
+        .format_used = 2,
         .repairing = m->repairing,
         .disk_full = m->disk_full};
 }

@@ -18,7 +18,6 @@ struct node_vitals {
     struct node_report reports[PEER_MEMBERS_MAX];
     uint64_t due_ms;  /* of this member's next report */
     uint64_t sent_ms; /* of its last report, in the time of the loop */
-    bool uses_format_2;
     uint64_t disk_bytes, disk_free_bytes;
     uv_fs_t statfs; /* under way while `data` is set; it counts in node.handles then */
 };

@@ -210,12 +210,6 @@ static int admit_write(struct store *s, struct store_call *c)
     } else if (s->commit > s->applied + APPLY_GAP_MAX || calls_are_full(s) ||
         calls_payload_bytes(s) + payload->len > PROPOSALS_BYTES_MAX) {
         err = DECREE_ETOO_MANY_REQUESTS;
-    } else if (e.is_format_2 && e.type == ENTRY_AUTH && e.by.user != NULL && !e.by.is_checked &&
-        !auth_is_root(s->auth, e.by.user)) {
-        err = DECREE_EPERMISSION_DENIED; /* even a refused entry would end the way back */
-    } else if (e.is_format_2 && s->env->use_format_2 != NULL &&
-        !s->env->use_format_2(s->env->data)) {
-        err = STORE_EOLD_MEMBER;
     }
     if (err < 0) {
         buf_unref(payload);

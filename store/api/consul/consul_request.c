@@ -142,7 +142,6 @@ void consul_fail(struct consul_request *r, int code)
         {DECREE_ETOO_MANY_OPS, 413, "Transaction touches too many keys"},
         {DECREE_EKEY_TOO_LONG, 413, "Key too long"},
         {DECREE_ETOO_MANY_REQUESTS, 429, "Too many requests: try again"},
-        {STORE_EOLD_MEMBER, 500, "A request of this size needs all members upgraded and running"},
     };
 
     consul_attempt_end(r);

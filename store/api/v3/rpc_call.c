@@ -118,13 +118,6 @@ static void on_reply(struct store_call *call, int status, const struct store_rep
         rpc_fail_silent(ex, reply->silent);
         return;
     }
-    if (status == STORE_EOLD_MEMBER) {
-        rpc_end(ex, GRPC_FAILED_PRECONDITION,
-            "a member is down or runs version 0.1.0, which cannot have groups or relays, let hosts "
-            "announce, raise the revision or take requests beyond the default limits: upgrade and "
-            "start all members");
-        return;
-    }
     if (status < 0) {
         rpc_fail(ex, status);
         return;

@@ -76,10 +76,6 @@ static void on_changed(struct store_call *call, int status, const struct store_r
     intake_set_phase(ex, PHASE_REPLYING);
     if (status == DECREE_EUNHEALTHY && reply != NULL && reply->silent.len != 0) {
         rpc_fail_silent(ex, reply->silent);
-    } else if (status == STORE_EOLD_MEMBER) {
-        rpc_end(ex, GRPC_FAILED_PRECONDITION,
-            "a member is too old for this, or silent: upgrade and start all members (decree "
-            "status)");
     } else if (status < 0 && status != DECREE_EAUTH_OLD_REVISION) {
         rpc_fail(ex, status);
     } else {

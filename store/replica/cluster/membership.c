@@ -61,9 +61,6 @@ int membership_admit(struct store *s, struct store_call *c)
             return err;
         }
     }
-    if (r->relay && s->env->use_format_2 != NULL && !s->env->use_format_2(s->env->data)) {
-        return STORE_EOLD_MEMBER;
-    }
     call_move(s, c, &changing, &s->membership->waiting);
     return 0;
 }

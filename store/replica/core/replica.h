@@ -79,8 +79,6 @@ struct replica_env {
 
     /* Fills in the figures of the node: peers, vitals and loop_iterations. */
     void (*metrics)(void *data, struct store_metrics *ret);
-    /* May this member propose an entry of format 2 now? NULL: all members know the format. */
-    bool (*use_format_2)(void *data);
     /* replica_links has changed. */
     void (*members_changed)(void *data);
     const struct replica_observer *observer; /* NULL: none, and entries carry no time */

@@ -17,7 +17,6 @@
 enum {
     SLICE_BYTES = 96 << 10, /* half a millisecond to find and to encode */
     FEW_KEYS = 5000,        /* of a lease: listed in half a millisecond */
-    OLD_KEYS_MAX = 100000,
     /* More open ranges would not finish sooner, and each may hold 8 MiB of pointers to sort a
        million keys. */
     OPEN_MAX = 16,
@@ -103,11 +102,10 @@ static bool answer_few_keys(struct store *s, struct store_call *c)
 {
     _cleanup_arena_ struct arena arena = {0};
     struct store_reply reply = {.lease = {.id = c->lease_ttl.id, .ttl = -1}};
-    bool is_old = c->part == NULL; /* a follower of an older version takes no parts, but 2 MB */
     size_t bytes = 0;
 
     decree_assert(c->lease_ttl.keys && c->ttl_ >= 0);
-    if (mvcc_lease_key_count(s->mvcc, c->lease_ttl.id) > (is_old ? OLD_KEYS_MAX : FEW_KEYS)) {
+    if (mvcc_lease_key_count(s->mvcc, c->lease_ttl.id) > FEW_KEYS) {
         return false;
     }
     if (mvcc_lease_info(s->mvcc, c->lease_ttl.id, 0, true, &arena, &reply.lease) == 0) {
@@ -117,7 +115,7 @@ static bool answer_few_keys(struct store *s, struct store_call *c)
         bytes += reply.lease.keys[i].len;
     }
     replica_count_read(s, reply.lease.n_keys, bytes);
-    if (bytes > (is_old ? 8 : 1) * (size_t)SLICE_BYTES && reply.lease.n_keys > 1) {
+    if (bytes > (size_t)SLICE_BYTES && reply.lease.n_keys > 1) {
         return false;
     }
     call_answer(s, c, 0, &reply);
