@@ -6,7 +6,7 @@ set(layers
 # The command line: the client, and of the agent only its reader of services. All of it is a library, so
 # that unit tests can reach the parsers.
 decree_library(cli
-    SOURCES cmd_version.c command_table.c dispatch.c version_numbers.c
+    SOURCES cmd_version.c command_table.c dispatch.c
     LIBS decree_client decree_fleet
     PRIVATE_LIBS decree_services decree_announce decree_cert decree_commit decree_zk_format decree_pin_file decree_render
         PkgConfig::CRYPTO PkgConfig::YAML)

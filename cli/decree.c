@@ -25,7 +25,6 @@
 #include "site_place.h"
 #include "this_host.h"
 #include "tunnel.h"
-#include "version_numbers.h"
 
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
 {
@@ -241,9 +240,6 @@ int main(int argc, char **argv)
         chosen_cluster_announce(&cli);
     }
     set_cluster(&cli, name);
-    if (exit_code == 0) {
-        command = version_numbers_choose(command, &cli, &args);
-    }
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
     command_advise(command, exit_code);
     login_advise(&cli, exit_code);

@@ -16,7 +16,6 @@
 #include "inspect_commands.h"
 #include "keys_commands.h"
 #include "suggest.h"
-#include "version_numbers.h"
 
 static bool group_help_wanted(int n, char *const *words, const struct args *a)
 {
@@ -104,18 +103,34 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
     return err_set(reterr, -EINVAL, "\"%s\" is not a command; see decree help", words[0]);
 }
 
-/* Without a key, log and diff mean the site. With a name, status is why. */
+/* With any of these flags, `log` and `diff` mean keys. */
+static const flag_set flags_of_keys = {FLAG(PREFIX), FLAG(AUDIT), FLAG(REV), FLAG(TO_REV),
+    FLAG(TO_FILE), FLAG(KEYS_ONLY), FLAG(WITH_SECRETS)};
+
+static bool are_all_numbers(const struct args *a)
+{
+    for (int i = 0; i < a->n_words; i++) {
+        int64_t number;
+
+        if (number_parse(a->words[i], 10, &number) < 0 || number <= 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* With numbers or nothing, log and diff mean the site. With a name, status is why. */
 static int choose_subject(const struct command **command, const struct args *a, struct err *reterr)
 {
-    const bool means_site = a->n_words == 0 && !args_has_any(a, flags_of_keys);
+    const bool means_site = are_all_numbers(a) && !args_has_any(a, flags_of_keys);
 
     if (args_has(a, FLAG_HELP)) {
         return 0;
     }
-    if (*command == &cmd_log && means_site) {
+    if (*command == &cmd_log && means_site && a->n_words < 2) {
         *command = &cmd_log_of_site;
     } else if (*command == &cmd_diff && means_site) {
-        *command = &cmd_diff_of_site;
+        *command = a->n_words == 0 ? &cmd_diff_of_site : &cmd_site_diff;
     } else if (*command == &cmd_diff && a->n_words == 0) {
         return err_set(reterr, -EINVAL, "not enough arguments: decree diff KEY [OTHER]");
     } else if (*command == &cmd_status && a->n_words > 0) {

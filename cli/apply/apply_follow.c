@@ -223,10 +223,9 @@ struct followed apply_follow(struct apply *a)
         result->version = a->store.head->number;
         result->revision = a->store.head->revision;
     }
-    arrival.tells_of_write = result->is_written && a->cli->terminal;
-    if (!arrival.tells_of_write) {
-        apply_say(a, "Version %" PRId64 " is %s.\n", result->version,
-            result->is_written ? "written" : "unchanged");
+    arrival.tells_of_write = result->is_written;
+    if (!result->is_written) {
+        apply_say(a, "Version %" PRId64 " is unchanged.\n", result->version);
     }
     hosts = list_hosts(a, &arrival.n_site_hosts);
     arrival.site_hosts = hosts;

@@ -204,11 +204,11 @@ static void summarize(struct apply *a)
     }
 }
 
-static void rewrite_for_terminal(struct apply *a)
+static void replace_stored_rows(struct apply *a)
 {
     _cleanup_(apply_result_deinit) struct apply_result rows = apply_result_make(false);
 
-    change_rows_add(&a->change, true, &rows);
+    change_rows_add(&a->change, ROWS_PRINTED, &rows);
     strbuf_clear(&a->result.text);
     strbuf_append_bytes(&a->result.text, strbuf_bytes(&rows.text));
 }
@@ -219,15 +219,13 @@ void apply_report_changes(struct apply *a)
     if (a->change.has_site) {
         note_unread_directory(a);
     }
-    change_rows_add(&a->change, false, &a->result);
+    change_rows_add(&a->change, ROWS_STORED, &a->result);
     if (!a->change.is_compared) {
         strbuf_clear(&a->result.text); /* half a list would mislead */
         return;
     }
     apply_keep_diff(a);
-    if (a->cli->terminal) {
-        rewrite_for_terminal(a);
-    }
+    replace_stored_rows(a);
     apply_say(a, "%s", a->result.text.len > 0 ? "\n" : "");
     if (a->change.signing.shows_unverified) {
         show_unverified(a);

@@ -57,14 +57,7 @@ static void warn_of_directory(struct apply *a)
             "Your directory is unchanged. Its applies fail while it has all the undone changes.\n");
         return;
     }
-    if (a->cli->terminal) {
-        apply_say(a, "Fix the site too, or the next apply brings the change back.\n");
-        return;
-    }
-    apply_say(a,
-        "Your directory is unchanged, so its next apply, as after a merge, would undo this "
-        "rollback.\nTo make such an apply fail, add this line to " SITE_CONF_FILE
-        ": after_rollback = error\n");
+    apply_say(a, "Fix the site too, or the next apply brings the change back.\n");
 }
 
 int rollback_end(struct apply *a, int code)

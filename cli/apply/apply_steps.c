@@ -173,12 +173,11 @@ static bool is_refused_by_any_host(const struct apply *a)
     return false;
 }
 
-/* Scripts read the line on a failed plan, so only a person gets the line on --strict. */
 static void say_plan_stops(struct apply *a, size_t n_hosts)
 {
     const char *ending = n_hosts == 1 ? "" : "s";
 
-    if (a->cli->terminal && !is_refused_by_any_host(a)) {
+    if (!is_refused_by_any_host(a)) {
         apply_say(a,
             "--strict needs all hosts, but %zu host%s cannot take part. Nothing is written.\n",
             n_hosts, ending);

@@ -63,7 +63,7 @@ static void add_given_up(const struct file_change *f, struct apply_result *to)
     strbuf_printf(&to->text, "%-8s group %s: %s%s\n", action, f->group, f->dest, remarks[f->fate]);
 }
 
-static void add_files(const struct changeset *c, bool is_for_terminal, struct apply_result *to)
+static void add_files(const struct changeset *c, struct apply_result *to)
 {
     const struct site *site = &c->site;
 
@@ -74,9 +74,6 @@ static void add_files(const struct changeset *c, bool is_for_terminal, struct ap
         add_adopted_rules(c, &site->groups[i], &to->text);
     }
     site_diff_files(&c->store->last, site, true, to->files, &to->text);
-    if (!is_for_terminal) { /* a person gets the permissions that follow from the inferred keys */
-        site_name_inferred(site, &c->store->last, &to->text);
-    }
     for (size_t i = 0; i < c->n_files; i++) {
         add_given_up(&c->files[i], to);
     }
@@ -149,9 +146,9 @@ static void add_derived(const struct value_change *v, struct strbuf *text)
                                          : "the signed list of its values");
 }
 
-static void add_values(const struct changeset *c, bool is_for_terminal, struct apply_result *to)
+static void add_values(const struct changeset *c, enum row_form form, struct apply_result *to)
 {
-    struct value_origins origins = {c, .is_for_terminal = is_for_terminal};
+    struct value_origins origins = {c, .form = form};
     _cleanup_strbuf_ struct strbuf derived = {0};
     struct list_diff lists = {.before = &c->store->keys.values,
         .after = &c->site.values,
@@ -208,8 +205,8 @@ static char *subject_of(const char *key)
     return xstrndup(key + strlen(CATALOG_ANNOUNCE), strlen(key) - strlen(CATALOG_ANNOUNCE "/"));
 }
 
-static void add_permissions(const char *action, const char *group, struct texts keys,
-    bool is_for_terminal, struct apply_result *to)
+static void add_permissions(
+    const char *action, const char *group, struct texts keys, struct apply_result *to)
 {
     for (size_t i = 0; i < keys.n; i++) {
         const char *right = announces(keys.items[i]) ? "announce" : "read";
@@ -218,10 +215,8 @@ static void add_permissions(const char *action, const char *group, struct texts 
         if (has_row(keys, keys.items[i])) {
             json_array_append_new(to->rights,
                 json_pack("{s:s, s:s, s:s}", "action", action, "group", group, right, subject));
-            strbuf_printf(&to->text,
-                is_for_terminal ? "%-8s group %s: the permission to %s %s\n"
-                                : "%-8s group %s: %s %s\n",
-                action, group, right, subject);
+            strbuf_printf(&to->text, "%-8s group %s: the permission to %s %s\n", action, group,
+                right, subject);
         }
     }
 }
@@ -239,17 +234,17 @@ void change_rows_explain_grants(const struct role_change *change, struct strbuf 
     }
 }
 
-void change_rows_add(const struct changeset *c, bool is_for_terminal, struct apply_result *to)
+void change_rows_add(const struct changeset *c, enum row_form form, struct apply_result *to)
 {
     for (size_t i = 0; i < c->kept_services.n; i++) {
         json_array_append_new(to->kept_services, text_json(c->kept_services.items[i]));
     }
     if (c->has_site) {
-        add_files(c, is_for_terminal, to);
-        add_values(c, is_for_terminal, to);
+        add_files(c, to);
+        add_values(c, form, to);
     }
     for (const struct role_change *r = c->roles.all; r < c->roles.all + c->roles.n; r++) {
-        add_permissions("grant", r->group, r->grants, is_for_terminal, to);
-        add_permissions("revoke", r->group, r->revocations, is_for_terminal, to);
+        add_permissions("grant", r->group, r->grants, to);
+        add_permissions("revoke", r->group, r->revocations, to);
     }
 }

@@ -77,8 +77,7 @@ static char *label_of(const struct turn_row *row)
         return xstrdup("canary");
     }
     if (row->result >= RESULT_BACK) {
-        return xstrdup(
-            isatty(STDOUT_FILENO) == 1 ? "rolled back" : "back"); /* scripts read "back" */
+        return xstrdup("rolled back");
     }
     if (row->role == CALL_WITNESS) {
         return xstrdup("witness");

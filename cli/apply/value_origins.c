@@ -1,5 +1,5 @@
-/* A terminal gets the file in place of the key's layer. Scripts read the rows, so in a pipe the
- * file follows below its row:
+/* A printed row has the file in place of the key's layer. In a stored row, the file follows on a
+ * line of its own:
  *
  *     change   web/values.yaml:2  /web/keepalive  "65" -> "75"
  *
@@ -149,12 +149,12 @@ void value_origins_add(struct value_origins *o, struct key_change k, struct byte
     }
     field_set_text(json, "file", e->source);
     field_set_count(json, "line", k.after != NULL ? e->line : 0);
-    if (o->is_for_terminal) {
+    if (o->form == ROWS_PRINTED) {
         append_with_file(k, row, e, out);
     } else {
         strbuf_append_bytes(out, row);
     }
-    if (!o->is_for_terminal && k.before != NULL && k.after != NULL) {
+    if (o->form == ROWS_STORED && k.before != NULL && k.after != NULL) {
         strbuf_append_str(out, "    from ");
         append_place(e, out);
         strbuf_append_char(out, '\n');

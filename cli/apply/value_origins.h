@@ -4,10 +4,14 @@
 
 #include "changeset.h"
 
+/* An apply prints its rows, and stores them for `decree log`. A stored row begins with the whole
+ * key, because site_diff_mask reads it there to hide a value that has become secret since. */
+enum row_form { ROWS_PRINTED, ROWS_STORED };
+
 /* Begin with the first two members. */
 struct value_origins {
     const struct changeset *c;
-    bool is_for_terminal;
+    enum row_form form;
     size_t n_searches;
 };
 

@@ -3,8 +3,7 @@
  *     web/conf.d/nginx.conf: web/templates/nginx.conf.tmpl:7: there is no function valeu
  *
  * The last place is the place of the mistake. A pipe gets cause and remedy on the line of the
- * place, for editors and grep. There, advice begins with its severity: no exit code tells of it, so
- * scripts search for these words. */
+ * place, for editors and grep. */
 #include "site_message.h"
 
 #include <ctype.h>
@@ -293,23 +292,15 @@ void site_message_print(const json_t *message, FILE *out)
 {
     const bool is_terminal = isatty(fileno(out)) == 1,
                has_place = field_count(message, "line") != 0;
-    const bool is_error = site_message_is(message, SITE_ERROR);
     const char *text = v3_text(message, "text"), *number;
     const size_t len = is_terminal && has_place ? length_of_cause(text) : strlen(text);
     const json_t *line;
 
     (void)fflush(stdout);
-    if (!is_terminal && !is_error) {
-        (void)fprintf(out, "%s: ", v3_text(message, "severity"));
-    }
     if (has_place) {
-        print_place(message, is_terminal || is_error ? "file" : "path", out);
+        print_place(message, "file", out);
     }
-    if (is_terminal) {
-        (void)fprintf(out, "%s: ", v3_text(message, "severity"));
-    } else if (is_error && !has_place) {
-        (void)fputs("mistake: ", out);
-    }
+    (void)fprintf(out, "%s: ", v3_text(message, "severity"));
     text_printf(out, "%.*s\n", (int)len, text);
     json_object_foreach(json_object_get(message, "source"), number, line)
     {

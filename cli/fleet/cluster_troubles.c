@@ -89,10 +89,7 @@ static void add_members(const json_t *list, const json_t *overview, json_t *line
         _cleanup_free_ char *id = xasprintf("%" PRIx64, v3_uint(member, "ID"));
         const char *name = v3_text(member, "name");
         const bool has_reserve = n_voters - n_lost > n_voters / 2 + 1;
-        /* This can be the last line of an apply, so scripts keep its released words. */
-        const char *danger = isatty(STDOUT_FILENO) == 1
-            ? "; if another member fails, you cannot deploy"
-            : ", so the next failure stops the cluster";
+        const char *danger = "; if another member fails, you cannot deploy";
 
         if (is_lost_voter(member, overview)) {
             add_line(lines, "the member %s of the store is unreachable%s; see decree status",

@@ -1,7 +1,6 @@
 #include "site_words.h"
 
 #include <inttypes.h>
-#include <unistd.h>
 
 #include "clock.h"
 #include "progress.h"
@@ -12,7 +11,7 @@ const char *site_entry_user(const struct site_entry *e)
     return e->record.user[0] != '\0' ? e->record.user : e->record.author;
 }
 
-const char *site_entry_outcome(const struct site_entry *e)
+static const char *site_entry_outcome(const struct site_entry *e)
 {
     return e->is_running ? "running" : version_outcome_names[e->record.outcome];
 }
@@ -38,9 +37,6 @@ const char *site_entry_fate(const struct site_state *s, const struct site_entry 
     if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
         return "live";
     }
-    if (isatty(STDOUT_FILENO) != 1) {
-        return site_entry_outcome(e);
-    }
     if (e->record.outcome == VERSION_ARRIVED) {
         return "was live";
     }
@@ -49,9 +45,6 @@ const char *site_entry_fate(const struct site_state *s, const struct site_entry 
 
 const char *report_result_word(enum report_result result)
 {
-    if (isatty(STDOUT_FILENO) != 1) {
-        return report_result_names[result];
-    }
     if (result == REPORT_BACK) {
         return "rolled back";
     }
@@ -60,7 +53,7 @@ const char *report_result_word(enum report_result result)
 
 bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e)
 {
-    if (e->record.number != 0 || s->live == NULL || isatty(STDOUT_FILENO) != 1) {
+    if (e->record.number != 0 || s->live == NULL) {
         return false;
     }
     return site_entry_number(e) <= s->live->record.number;

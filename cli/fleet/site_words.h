@@ -8,7 +8,6 @@
 /* "ci", or the author if the user is unknown. Borrowed. */
 const char *site_entry_user(const struct site_entry *e);
 /* Its outcome, or "running". Static. */
-const char *site_entry_outcome(const struct site_entry *e);
 /* "8", "(9)" without a write, or "-" for a restart. */
 char *site_entry_cell(const struct site_entry *e);
 /* The outcome for people: also "live" and "rolled back". The entry belongs to s. */

@@ -310,7 +310,7 @@ static const char *result_name(enum plan_result result)
     if (result == PLAN_NOT_CHECKED) {
         return "untested";
     }
-    if (result == PLAN_REFUSED && isatty(STDOUT_FILENO) == 1) { /* scripts read "refused" */
+    if (result == PLAN_REFUSED) {
         return "failed";
     }
     return result < PLAN_RESULTS ? plan_result_names[result] : unchanged_name;
@@ -377,8 +377,7 @@ static void add_rows(struct table *t, const char *hosts, const struct plan_answe
     }
 }
 
-/* shows_outputs: the output of a failed check follows, so nobody needs to fetch it. */
-/* The host stands for all hosts with its rows. A person gets their names, a script gets NULL. */
+/* names: all hosts that share the rows of this host, or NULL if each host has its own rows. */
 static void add_note(
     struct strbuf *out, const char *host, const char *names, const struct plan_line *line)
 {
@@ -447,7 +446,6 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
     json_auto_t *merged = merges ? merge_hosts(a) : NULL;
-    const bool is_for_person = merges && isatty(fileno(out)) == 1;
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         _cleanup_free_ char *id = merges ? rows_id(h) : NULL;
@@ -462,7 +460,7 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
         }
         add_rows(t, names, &h->answer);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            add_note(&notes, h->name, is_for_person ? names : NULL, &h->answer.lines[i]);
+            add_note(&notes, h->name, merges ? names : NULL, &h->answer.lines[i]);
         }
     }
     overview_print(&o, t);

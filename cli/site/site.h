@@ -187,8 +187,6 @@ int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *ret
 bool site_is_inferred_line(const char *path, struct bytes line);
 /* Appends the file as it was before the inference. */
 void site_drop_inferred_lines(const struct tree_entry *file, struct strbuf *out);
-/* Appends a line for each inferred `keys` that is new since the last version. */
-void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out);
 
 /* ---- site_lint.c ---- */
 

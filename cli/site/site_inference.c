@@ -241,22 +241,3 @@ int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *ret
     tree_add_all(&s->without_keys, &originals);
     return site_infer_keys(s, marks, reterr);
 }
-
-void site_name_inferred(const struct site *s, const struct site *last, struct strbuf *out)
-{
-    for (size_t i = 0; i < s->without_keys.n; i++) {
-        const struct bytes path = s->without_keys.entries[i].key;
-        const struct tree_entry *before = tree_find(&last->files, path);
-
-        for (struct bytes rest = tree_find(&s->files, path)->value; rest.len > 0;) {
-            const struct bytes line = bytes_cut(&rest, '\n');
-            const size_t len = bytes_find(line, BYTES_LITERAL(COMMENT), 0);
-
-            if (len < line.len &&
-                (before == NULL || bytes_find(before->value, line, 0) == before->value.len)) {
-                strbuf_printf(out, "infer    %s: %.*s\n", (const char *)path.data, (int)len,
-                    (const char *)line.data);
-            }
-        }
-    }
-}

@@ -33,7 +33,7 @@ struct waiting {
     struct host_watch watch;
     uint64_t began_ms, show_at_ms;
     struct progress progress;
-    bool has_bar, has_lines, is_at_terminal;
+    bool has_bar, has_lines;
 };
 
 /* ---- input ---- */
@@ -274,13 +274,13 @@ static bool is_held_by_pin(const struct arrivals *all)
     return false;
 }
 
-/* If all is well, a person needs only the last line. */
+/* If all is well, the last line is enough. */
 static void print_start_of_outcome(const struct waiting *w, enum outcome outcome)
 {
     const size_t n = w->all.counts[ARRIVAL_ARRIVED];
     const bool is_well = outcome == OUTCOME_ARRIVED && n > 0 && n == w->all.n_concerned;
 
-    if (is_well && w->is_at_terminal) {
+    if (is_well) {
         return;
     }
     if (w->a->tells_of_write) {
@@ -478,7 +478,6 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
             .data = &w},
         .watch = {.rpc = cli->rpc, .arrivals = &w.all},
         .progress = progress_of(cli, a->version),
-        .is_at_terminal = cli->terminal,
         .began_ms = clock_boot_ms()};
     enum outcome outcome;
     int r;

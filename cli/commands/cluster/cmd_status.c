@@ -287,8 +287,7 @@ static int print_survey(const struct cli *cli, const struct survey *s, bool has_
         } else {
             table_print(t, stdout);
         }
-        /* Scripts may count the lines of a cluster that makes no such backups. */
-        if (s->backups != NULL && (cli->terminal || json_object_size(s->backups) > 0)) {
+        if (s->backups != NULL) {
             (void)putchar('\n');
             warn_of_two_voters(s->members);
             backup_report_print(s->backups);

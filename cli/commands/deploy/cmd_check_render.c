@@ -57,10 +57,6 @@ static void print_findings(const struct findings *f, FILE *notes)
     v3_for_each (message, messages) {
         site_message_print(message, site_message_is(message, SITE_NOTE) ? notes : stderr);
     }
-    /* Scripts search for this word at the start of a line. */
-    if (json_object_size(f->mistakes) > 0 && isatty(STDERR_FILENO) != 1) {
-        (void)fputs("mistake: the site cannot be applied\n", stderr);
-    }
     if (f->is_incomplete) {
         (void)fputs("The services were not checked.\n", stderr);
     }

@@ -138,8 +138,8 @@ static int diff_sites(struct cli *cli, const struct args *args)
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(all);
-    } else if (text.len == 0 && cli->terminal) {
-        (void)puts("Nothing differs.");
+    } else if (text.len == 0) { /* the diff itself stays empty, as that of diff(1) */
+        (void)fputs("Nothing differs.\n", stderr);
     } else {
         colour_print_report(strbuf_bytes(&text));
     }

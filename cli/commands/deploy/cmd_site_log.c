@@ -16,53 +16,6 @@
 
 /* ---- the list ---- */
 
-static bool has_signed_version(const struct site_state *s)
-{
-    for (size_t i = 0; i < s->n; i++) {
-        if (s->entries[i].record.signer[0] != '\0') {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void add_row(struct table *t, const struct site_entry *e, bool has_signers)
-{
-    const struct version_record *v = &e->record;
-    _cleanup_free_ char *number = site_entry_cell(e), *notes = site_entry_notes(e);
-
-    table_addf(t, "%s", number);
-    table_add_time(t, (uint64_t)v->time_ms);
-    if (v->number != 0) {
-        table_addf(t, "%" PRId64, v->revision);
-    } else {
-        table_addf(t, "%s", site_entry_number(e) != 0 ? "not written" : "-");
-    }
-    table_addf(t, "%s", site_entry_outcome(e));
-    table_addf(t, "%s", site_entry_user(e));
-    if (has_signers) {
-        table_addf(t, "%s", v->signer[0] != '\0' ? v->signer : "-");
-    }
-    table_addf(t, "%.8s%s", v->checkout.commit[0] != '\0' ? v->checkout.commit : "-",
-        v->checkout.has_changes ? "+changes" : "");
-    table_addf(t, "%s", v->author);
-    table_addf(t, "%s", notes);
-}
-
-/* Scripts read these columns. */
-static void print_list(const struct site_state *s)
-{
-    const bool has_signers = has_signed_version(s);
-    _cleanup_table_ struct table *t =
-        table_new(has_signers ? "VERSION|TIME|REVISION?|OUTCOME|USER|SIGNER|COMMIT|AUTHOR?|MESSAGE"
-                              : "VERSION|TIME|REVISION?|OUTCOME|USER|COMMIT|AUTHOR?|MESSAGE");
-
-    for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
-        add_row(t, e, has_signers);
-    }
-    table_print(t, stdout);
-}
-
 /* Applies --since and --limit. */
 static int shorten_list(const struct args *args, struct site_state *s, struct err *reterr)
 {
@@ -133,22 +86,18 @@ static char *describe_number(const struct site_state *s, const struct site_entry
         "%" PRId64 "%s", site_entry_number(e), e->record.number == 0 ? ", not written" : "");
 }
 
-static void print_entry(const struct cli *cli, const struct site_state *s,
-    const struct site_entry *e, struct bytes diff)
+static void print_entry(const struct site_state *s, const struct site_entry *e, struct bytes diff)
 {
     const struct version_record *v = &e->record;
 
     print_field("version", describe_number(s, e));
-    print_field("outcome", xstrdup(cli->terminal ? site_entry_fate(s, e) : site_entry_outcome(e)));
+    print_field("outcome", xstrdup(site_entry_fate(s, e)));
     print_field(e->is_running ? "now" : "trouble",
         e->is_running ? site_entry_progress(e) : site_entry_trouble(e));
     print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
-    if (cli->terminal && v->user[0] != '\0') {
-        print_field("user", xasprintf("%s, working as %s", v->user, v->author));
-    } else {
-        print_field("user", xstrdup(v->user));
-        print_field("author", xstrdup(v->author));
-    }
+    print_field("user",
+        v->user[0] != '\0' ? xasprintf("%s, working as %s", v->user, v->author)
+                           : xstrdup(v->author));
     print_field("signer", xstrdup(v->signer));
     print_field("commit",
         xasprintf("%s%s", v->checkout.commit, v->checkout.has_changes ? " with changes" : ""));
@@ -211,7 +160,7 @@ static int show_version(const struct cli *cli, const struct site_state *s, int64
                 apply_report_json(&e->report)));
         if (cli->format != OUTPUT_JSON) {
             (void)fputs(n > 0 ? "\n----\n\n" : "", stdout);
-            print_entry(cli, s, e, strbuf_bytes(&diff));
+            print_entry(s, e, strbuf_bytes(&diff));
         }
         n++;
     }
@@ -239,7 +188,6 @@ static int read_number(const struct args *args, int64_t *ret, struct err *reterr
 /* is_short_form: the command was `decree log`. */
 static int show_log(struct cli *cli, const struct args *args, bool is_short_form)
 {
-    const bool is_for_people = is_short_form || (cli->format == OUTPUT_AUTO && cli->terminal);
     const bool is_brief = is_short_form && cli->format != OUTPUT_JSON;
     _cleanup_err_ struct err e = {0};
     _cleanup_site_state_ struct site_state s = {.is_linearizable = true};
@@ -261,10 +209,8 @@ static int show_log(struct cli *cli, const struct args *args, bool is_short_form
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(lists);
-    } else if (number == 0 && is_for_people) {
-        site_history_print(&s);
     } else if (number == 0) {
-        print_list(&s);
+        site_history_print(&s);
     }
     return EXIT_DONE;
 }

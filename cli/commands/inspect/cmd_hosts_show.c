@@ -126,10 +126,13 @@ static json_t *applies_json(const struct shown_host *h, bool is_for_table)
             is_for_table ? site_entry_shown_cell(h->site, e) : site_entry_cell(e);
 
         if (row != NULL) {
+            const char *result =
+                is_for_table ? report_result_word(row->result) : report_result_names[row->result];
+
             (void)json_array_append_new(applies,
                 json_pack("{s:s, s:o, s:o, s:s, s:o}", "label", cell, "record",
                     version_record_json(&e->record), "user", text_json(site_entry_user(e)),
-                    "result", report_result_names[row->result], "reason", text_json(reason)));
+                    "result", result, "reason", text_json(reason)));
         }
     }
     return applies;

@@ -190,22 +190,10 @@ static void judge_silence(struct reading *r, struct host_row *row, const char *a
 
 /* ---- rows ---- */
 
-/* A person finds the groups in their own column. */
-static char *services_of(const struct host_record *host, bool names_groups)
+static char *services_of(const struct host_record *host)
 {
-    _cleanup_strbuf_ struct strbuf groups = {0};
-    json_auto_t *seen = json_object();
-
-    host_record_for_each (service, host) {
-        const char *from = service->from;
-
-        if (names_groups && *from != '\0' && json_object_get(seen, from) == NULL) {
-            (void)json_object_set_new(seen, from, json_true());
-            strbuf_printf(&groups, ", %s%s", groups.len == 0 ? "from " : "", from);
-        }
-    }
-    return xasprintf("%" PRIu64 " of %" PRIu64 " ok%s", host_count_in(&host->head, SERVICE_OK),
-        host_count_services(&host->head), strbuf_cstr(&groups));
+    return xasprintf("%" PRIu64 " of %" PRIu64 " ok", host_count_in(&host->head, SERVICE_OK),
+        host_count_services(&host->head));
 }
 
 static char *json_of(const struct host_row *row, const struct host_record *host)
@@ -267,7 +255,7 @@ static void add_row(struct reading *r, const struct host_record *host)
     add_ignored_keys(r->all, host);
     row.release = xstrdup(host->head.version);
     row.groups = texts_brief(host->head.groups);
-    row.services = services_of(host, !r->cli->terminal);
+    row.services = services_of(host);
     row.json = r->wants_json ? json_of(&row, host) : NULL;
     if (json_array_size(row.notes) == 0) {
         json_decref(TAKE_PTR(row.notes));

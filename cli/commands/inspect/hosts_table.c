@@ -6,9 +6,7 @@
 #include "overview.h"
 #include "table.h"
 
-#define TITLES "HOST|STATE|VERSION|RELEASE|SERVICES|REASON"
-/* Scripts count the columns, so only a terminal gets the groups. */
-#define TERMINAL_TITLES "HOST|STATE|VERSION|GROUPS|RELEASE?|SERVICES?|REASON"
+#define TITLES "HOST|STATE|VERSION|GROUPS|RELEASE?|SERVICES?|REASON"
 
 enum {
     /* Of a long reason, the table has the beginning with the cause, and the end with the remedy. */
@@ -61,19 +59,12 @@ static void add_version(struct table *t, const struct host_rows *all, const stru
     }
 }
 
-static bool is_for_terminal(void)
-{
-    return isatty(STDOUT_FILENO) == 1;
-}
-
 static void add_host(struct table *t, const struct host_rows *all, const struct host_row *row)
 {
     table_add(t, bytes_str(row->name), 0);
     table_add(t, bytes_str(host_state_names[row->state]), 0);
     add_version(t, all, row);
-    if (is_for_terminal()) {
-        table_addf(t, "%s", row->groups[0] != '\0' ? row->groups : "-");
-    }
+    table_addf(t, "%s", row->groups[0] != '\0' ? row->groups : "-");
     table_add(t, bytes_str(row->release[0] != '\0' ? row->release : "-"), RELEASE_WIDTH_MAX);
     table_add(t, bytes_str(row->services), 0);
     add_reason(t, row);
@@ -92,7 +83,7 @@ void hosts_table_print_sums(const struct host_rows *all)
 
 void hosts_table_print(const struct host_rows *all)
 {
-    _cleanup_table_ struct table *t = table_new(is_for_terminal() ? TERMINAL_TITLES : TITLES);
+    _cleanup_table_ struct table *t = table_new(TITLES);
     _cleanup_overview_ struct overview o = overview_make(stdout, all->n);
 
     for (const struct host_row *row = all->rows; row < all->rows + all->n; row++) {
@@ -109,7 +100,7 @@ void hosts_table_print(const struct host_rows *all)
 
 void hosts_table_print_first(const struct host_rows *all, size_t n)
 {
-    _cleanup_table_ struct table *t = table_new(is_for_terminal() ? TERMINAL_TITLES : TITLES);
+    _cleanup_table_ struct table *t = table_new(TITLES);
 
     for (size_t i = 0; i < n; i++) {
         add_host(t, all, &all->rows[i]);

@@ -256,14 +256,14 @@ const struct command cmd_log = {
     .name = "log",
     .usage = "[KEY] [RANGE_END]",
     .summary = "list the versions of the site, or show who changed a key, and when",
-    .details =
-        "Without KEY, it lists the last applies with their changes. At a terminal, a number\n"
-        "shows that version, unless a key has or had this name. Scripts use decree site log.\n"
-        "\n"
-        "With KEY, it reads the audit log of a member, the newest records first. \"gap\" says that records\n"
-        "may be missing; another member may have them. Keys below _decree/ appear only if\n"
-        "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
-        "and values are in base64.\n",
+    .details = "Without KEY, it lists the last applies with their changes. A number shows that\n"
+               "version; for a key that is a number, add --prefix.\n"
+               "\n"
+               "With KEY, it reads the audit log of a member, the newest records first. \"gap\" "
+               "says that records\n"
+               "may be missing; another member may have them. Keys below _decree/ appear only if\n"
+               "KEY begins with _decree/. -o simple shows more of long values. With -o json, keys\n"
+               "and values are in base64.\n",
     .flags = {FLAG(PREFIX), FLAG(RECORDS), FLAG(SINCE), FLAG(AUDIT), FLAG(WITH_SECRETS)},
     .run = run_log,
 };

@@ -306,8 +306,8 @@ const struct command cmd_diff = {
     .summary = "compare your site with the live version, or keys with revisions, keys or files",
     .details =
         "Without KEY, it shows how the site's directory differs from the live version.\n"
-        "At a terminal, numbers are versions, unless a key has or had such a name. For scripts\n"
-        "and for directories, see decree help site diff.\n"
+        "Numbers are versions; for keys that are numbers, add --prefix. For directories, see\n"
+        "decree help site diff.\n"
         "\n"
         "The old side is KEY, now or at --rev. The new side is OTHER or again KEY, now or at\n"
         "--to-rev; or it is --file. Exits with 1 if the sides differ.\n",
