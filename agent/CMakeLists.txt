@@ -18,7 +18,7 @@ decree_library(services
         config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/verify_pages.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial
     PRIVATE_LIBS decree_cert)
-# Renders a service from a mirror. Also for `decree site render`.
+# Renders a service from a mirror. Also for `decree render`.
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
         render/hook_values.c render/lookups.c render/machine_facts.c render/set_members.c render/minimums.c render/readset.c

@@ -9,7 +9,7 @@ decree_library(base
         os/shell_word.c os/thread.c
         tls/host_cas.c tls/joining.c
         keys/path_clean.c keys/scope.c keys/secret_keys.c
-    PRIVATE_LIBS Threads::Threads PkgConfig::INIH)
+    PRIVATE_LIBS Threads::Threads PkgConfig::INIH PkgConfig::CRYPTO)
 set_source_files_properties(release.c PROPERTIES COMPILE_DEFINITIONS DECREE_VERSION="${PROJECT_VERSION}")
 
 set(DECREE_COMMIT "" CACHE STRING "The commit that --version names; if empty, git is asked at each build")
@@ -20,7 +20,7 @@ decree_library(commit SOURCES commit.c commit_name.inc)
 target_include_directories(decree_commit PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
 decree_library(notify SOURCES os/notify.c LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
-# TLS apart from the rest of base: most programs do without OpenSSL.
+# TLS apart from the rest of base: most programs do without libssl.
 decree_library(cert SOURCES tls/agent_identity.c tls/cert.c tls/seal.c tls/sshsig.c keys/value_list.c
     LIBS decree_base PRIVATE_LIBS PkgConfig::CRYPTO)
 decree_library(tls SOURCES tls/tls.c LIBS decree_cert PRIVATE_LIBS PkgConfig::SSL PkgConfig::CRYPTO)

@@ -1,63 +1,18 @@
-/* Encodes three bytes as four characters. The decoder accepts a single text for each sequence of
- * bytes. */
+/* OpenSSL encodes. The decoder is our own, because it must accept a single text for each sequence
+ * of bytes, and EVP_DecodeBlock also takes texts such as "Y=Q=". */
 #include "base64.h"
 
 #include <endian.h>
 #include <errno.h>
-
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-enum { LONG_BYTES = 16 * 1024 }; /* from here on, the table of encode_long pays off */
-
-/* Looks up two characters at once. Returns the number of bytes encoded; a few are left. */
-static size_t encode_long(uint8_t *p, struct bytes b)
-{
-    char pairs[4096][2];
-    size_t i;
-
-    for (i = 0; i < ARRAY_SIZE(pairs); i++) {
-        pairs[i][0] = alphabet[i >> 6];
-        pairs[i][1] = alphabet[i & 63];
-    }
-    for (i = 0; i + sizeof(uint64_t) <= b.len; i += 6, p += 8) {
-        uint64_t v;
-
-        memcpy(&v, b.data + i, sizeof(v));
-        v = be64toh(v);
-        memcpy(p, pairs[v >> 52], 2);
-        memcpy(p + 2, pairs[v >> 40 & 4095], 2);
-        memcpy(p + 4, pairs[v >> 28 & 4095], 2);
-        memcpy(p + 6, pairs[v >> 16 & 4095], 2);
-    }
-    return i;
-}
+#include <limits.h>
+#include <openssl/evp.h>
 
 void base64_encode(struct strbuf *out, struct bytes b)
 {
-    uint8_t *p = strbuf_reserve(out, (b.len + 2) / 3 * 4);
-    size_t i = 0;
+    uint8_t *p = strbuf_reserve(out, (b.len + 2) / 3 * 4 + 1); /* OpenSSL adds a NUL */
 
-    out->len += (b.len + 2) / 3 * 4;
-    if (b.len >= LONG_BYTES) {
-        i = encode_long(p, b);
-        p += i / 3 * 4;
-    }
-    for (; i + 3 <= b.len; i += 3, p += 4) {
-        uint32_t v = (uint32_t)b.data[i] << 16 | (uint32_t)b.data[i + 1] << 8 | b.data[i + 2];
-
-        p[0] = (uint8_t)alphabet[v >> 18];
-        p[1] = (uint8_t)alphabet[v >> 12 & 63];
-        p[2] = (uint8_t)alphabet[v >> 6 & 63];
-        p[3] = (uint8_t)alphabet[v & 63];
-    }
-    if (i < b.len) {
-        uint32_t v = (uint32_t)b.data[i] << 16 | (i + 1 < b.len ? (uint32_t)b.data[i + 1] << 8 : 0);
-
-        p[0] = (uint8_t)alphabet[v >> 18];
-        p[1] = (uint8_t)alphabet[v >> 12 & 63];
-        p[2] = i + 1 < b.len ? (uint8_t)alphabet[v >> 6 & 63] : '=';
-        p[3] = '=';
-    }
+    decree_assert(b.len <= INT_MAX / 4 * 3);
+    out->len += (size_t)EVP_EncodeBlock(p, b.data, (int)b.len);
 }
 
 /* The six bits of each character, with 64 added. 0: it is outside the alphabet. */

@@ -1,9 +1,12 @@
 /* Two passes: the encoding, then the ends of lines. UTF-16 (RFC 2781) is known by its byte order
- * mark, or by the zero bytes of its first two characters. glibc's iconv would load a module for it,
- * which small containers lack. */
+ * mark, or by the zero bytes of its first two characters. OpenSSL converts it, because glibc's
+ * iconv would load a module, which the tarball and small containers lack. */
 #include "saved_text.h"
 
 #include <errno.h>
+#include <limits.h>
+#include <openssl/pkcs12.h>
+#include <unistd.h>
 
 enum encoding { UTF8, UTF16_LE, UTF16_BE };
 
@@ -20,41 +23,33 @@ static enum encoding encoding_of(struct bytes b)
     return UTF8;
 }
 
-static uint32_t take_unit(struct bytes *b, enum encoding encoding)
+/* OpenSSL reports no error. For half a character it returns garbage, and at a NUL its result ends.
+ * So the text is intact only if it converts back to the same bytes. */
+static bool append_utf16(struct strbuf *out, struct bytes saved, enum encoding encoding)
 {
-    uint32_t first = b->data[0], second = b->data[1];
+    const size_t len = saved.len + 2; /* OpenSSL expects a NUL character at the end */
+    _cleanup_free_ uint8_t *big_endian = xcalloc(1, len);
+    uint8_t *again = NULL;
+    int len_again = 0;
+    bool is_intact;
+    char *text;
 
-    *b = bytes_skip(*b, 2);
-    return encoding == UTF16_LE ? second << 8 | first : first << 8 | second;
-}
-
-static void append_utf8(struct strbuf *out, uint32_t c)
-{
-    static const uint8_t leads[] = {0, 0xc0, 0xe0, 0xf0};
-    int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-
-    strbuf_append_char(out, (char)(leads[more] | c >> 6 * more));
-    while (more-- > 0) {
-        strbuf_append_char(out, (char)(0x80 | (c >> 6 * more & 0x3f)));
+    decree_assert(len < INT_MAX / 2);
+    if (encoding == UTF16_LE) {
+        swab(saved.data, big_endian, (ssize_t)saved.len);
+    } else {
+        memcpy(big_endian, saved.data, saved.len);
     }
-}
-
-static bool append_utf16(struct strbuf *out, struct bytes b, enum encoding encoding)
-{
-    while (b.len >= 2) {
-        uint32_t c = take_unit(&b, encoding);
-
-        if ((c & 0xf800) == 0xd800) {
-            uint32_t low = b.len >= 2 ? take_unit(&b, encoding) : 0;
-
-            if (c >= 0xdc00 || (low & 0xfc00) != 0xdc00) {
-                return false;
-            }
-            c = 0x10000 + ((c & 0x3ff) << 10 | (low & 0x3ff));
-        }
-        append_utf8(out, c);
+    text = OPENSSL_uni2utf8(big_endian, (int)len);
+    if (text == NULL) {
+        return false;
     }
-    return b.len == 0;
+    (void)OPENSSL_utf82uni(text, -1, &again, &len_again);
+    is_intact = bytes_eq(bytes_make(again, (size_t)len_again), bytes_make(big_endian, len));
+    strbuf_append_str(out, text);
+    OPENSSL_free(text);
+    OPENSSL_free(again);
+    return is_intact;
 }
 
 /* A CR alone ends a line only in a text without LF. Elsewhere it may belong to a value. Files that
@@ -98,23 +93,48 @@ size_t saved_text_line(struct bytes text, size_t offset)
     return line;
 }
 
+static int refuse_at(const char *name, const struct strbuf *text, size_t offset, const char *cause,
+    struct err *reterr)
+{
+    return err_set(reterr, -EINVAL, "%s:%zu: %s; save it as UTF-8", name,
+        saved_text_line(bytes_make(text->data, text->len), offset), cause);
+}
+
 int saved_text_decode(struct bytes saved, const char *name, struct strbuf *ret, struct err *reterr)
 {
-    enum encoding encoding = encoding_of(saved);
-    bool is_intact = true;
+    const enum encoding encoding = encoding_of(saved);
     size_t len;
 
     if (encoding == UTF8) {
         strbuf_append_bytes(ret, saved);
-    } else {
-        is_intact = append_utf16(ret, saved, encoding);
+    } else if (!append_utf16(ret, saved, encoding)) {
+        strbuf_clear(ret);
+        return refuse_at(name, ret, 0,
+            "this is not a text file: its UTF-16 has NUL bytes or half a character", reterr);
     }
     clean_lines(ret);
     len = strlen(strbuf_cstr(ret));
-    if (is_intact && len == ret->len) {
-        return 0;
+    if (len < ret->len) {
+        return refuse_at(name, ret, len, "this is not a text file: it contains NUL bytes", reterr);
     }
-    return err_set(reterr, -EINVAL, "%s:%zu: this is not a text file: %s; save it as UTF-8", name,
-        saved_text_line(strbuf_bytes(ret), len),
-        is_intact ? "it contains NUL bytes" : "its UTF-16 has half a character");
+    return 0;
+}
+
+int saved_text_read_utf8(
+    struct bytes saved, const char *name, struct strbuf *ret, struct err *reterr)
+{
+    if (encoding_of(saved) != UTF8) {
+        return refuse_at(name, ret, 0, "this text is UTF-16", reterr);
+    }
+    if (saved_text_decode(saved, name, ret, reterr) < 0) {
+        return -EINVAL;
+    }
+    for (size_t at = 0, n; at < ret->len; at += n) {
+        n = bytes_utf8_len(strbuf_bytes(ret), at);
+        if (n == 0) {
+            return refuse_at(
+                name, ret, at, "this line has another encoding, such as Latin-1", reterr);
+        }
+    }
+    return 0;
 }

@@ -6,9 +6,14 @@
 #include "buf.h"
 #include "err.h"
 
-/* Fills the empty `ret` with the text: UTF-16 becomes UTF-8, a byte order mark goes, and lines end
- * with LF. Other bytes stay, also if they are no UTF-8. The result has no NUL, but a NUL follows
- * it. Returns 0, or -EINVAL with "NAME:LINE: reason". */
+/* Fills the empty `ret` with the text: a byte order mark goes, and lines end with LF. The result
+ * has no NUL, but a NUL follows it. Returns 0, or -EINVAL with "NAME:LINE: reason", also for any
+ * encoding but UTF-8. */
+int saved_text_read_utf8(
+    struct bytes saved, const char *name, struct strbuf *ret, struct err *reterr);
+/* The same for the files of a site, and for INI, TOML, YAML and JSON. The manual promises UTF-16
+ * for these formats, and stored versions contain it. So UTF-16 becomes UTF-8, and all other bytes
+ * stay. */
 int saved_text_decode(struct bytes saved, const char *name, struct strbuf *ret, struct err *reterr);
 
 /* The number of the line with the byte at `offset`, from 1. */

@@ -122,10 +122,10 @@ static void note_unknowns(struct offline *o, const struct service *s)
     }
     if (s->host->address[0] == '\0' && calls(o, s, "hostAddress")) {
         offline_note(
-            o, s, "the address; " OFFLINE_ADDRESS " stands in, unless site render has --address");
+            o, s, "the address; " OFFLINE_ADDRESS " stands in, unless decree render has --address");
     }
     if (s->host->labels[0] == '\0' && calls(o, s, "hostLabel*")) {
-        offline_note(o, s, "the labels; give them to site render with --labels");
+        offline_note(o, s, "the labels; give them to decree render with --labels");
     }
     if (!o->has_roster && calls(o, s, "groupHosts")) {
         offline_note(o, s, "the hosts of groups; give them with --hosts");

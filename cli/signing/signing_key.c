@@ -131,7 +131,7 @@ static struct str_list find_in_home(struct pairs signers)
 /* The settings of CI often have CRLF, and lack the last line break. */
 static int read_variable(const char *text, struct strbuf *ret_key, struct err *reterr)
 {
-    if (saved_text_decode(
+    if (saved_text_read_utf8(
             bytes_str(text + strspn(text, " \t\r\n")), SIGNING_KEY_VARIABLE, ret_key, reterr) < 0) {
         return -EINVAL;
     }

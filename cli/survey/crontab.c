@@ -238,7 +238,8 @@ int crontab_read(
         return err_set(
             reterr, -EINVAL, "%s has more than %d KiB; split it", path, CRONTAB_BYTES_MAX >> 10);
     }
-    if (crontab_check_path(path, reterr) < 0 || saved_text_decode(saved, path, &text, reterr) < 0) {
+    if (crontab_check_path(path, reterr) < 0 ||
+        saved_text_read_utf8(saved, path, &text, reterr) < 0) {
         return -EINVAL;
     }
     if (text.len > 0 && text.data[text.len - 1] != '\n') {

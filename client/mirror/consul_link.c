@@ -88,7 +88,7 @@ static int set_login(struct consul_link *l, const struct consul_options *o, stru
     }
     if (o->token_file != NULL &&
         (file_read(o->token_file, TOKEN_FILE_BYTES_MAX, &saved, reterr) < 0 ||
-            saved_text_decode(strbuf_bytes(&saved), o->token_file, &token, reterr) < 0)) {
+            saved_text_read_utf8(strbuf_bytes(&saved), o->token_file, &token, reterr) < 0)) {
         return -EINVAL;
     }
     if (add_header(l, headers, "X-Consul-Namespace", o->name_space, reterr) < 0) {

@@ -304,7 +304,7 @@ int hcl_parse(const char *file, struct bytes saved, struct hcl *ret, struct err 
         return err_set(
             reterr, -EINVAL, "%s:1: a file may have at most %d bytes", file, HCL_TEXT_MAX);
     }
-    if (saved_text_decode(saved, file, &text, reterr) < 0) {
+    if (saved_text_read_utf8(saved, file, &text, reterr) < 0) {
         return -EINVAL;
     }
     r.at = r.counted = strbuf_cstr(&text);

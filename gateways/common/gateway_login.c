@@ -20,7 +20,7 @@ static int read_password(const struct gateway_options *o, char **ret_password, s
         return 0;
     }
     if (file_read(path, PASSWORD_FILE_BYTES_MAX, &saved, reterr) < 0 ||
-        saved_text_decode(strbuf_bytes(&saved), path, &text, reterr) < 0) {
+        saved_text_read_utf8(strbuf_bytes(&saved), path, &text, reterr) < 0) {
         return gateway_option_blame(o, "password-file", reterr);
     }
     text.len = strcspn(strbuf_cstr(&text), "\n");

@@ -75,7 +75,7 @@ static int read_secret(const char *path, struct strbuf *ret, struct err *reterr)
     const char *p;
 
     if (cmd_read_input(path, &saved, reterr) < 0 ||
-        saved_text_decode(strbuf_bytes(&saved), path, &text, reterr) < 0) {
+        saved_text_read_utf8(strbuf_bytes(&saved), path, &text, reterr) < 0) {
         return -EINVAL;
     }
     p = strbuf_cstr(&text);

@@ -240,7 +240,6 @@ static int run_move_leader(struct cli *cli, const struct args *args)
 
 const struct command cmd_member_list = {
     .name = "member list",
-    .alias = "member-list",
     .summary = "list the members of the cluster",
     .call = {V3_READ, "/cluster/member/list", .print = print_members},
 };

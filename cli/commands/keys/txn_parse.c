@@ -247,9 +247,7 @@ static const struct command *request_command(const char *word)
     static const struct command *const requests[] = {&put_line, &cmd_get, &del_line};
 
     for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
-        const char *alias = requests[i]->alias;
-
-        if (strcmp(word, requests[i]->name) == 0 || (alias != NULL && strcmp(word, alias) == 0)) {
+        if (strcmp(word, requests[i]->name) == 0) {
             return requests[i];
         }
     }

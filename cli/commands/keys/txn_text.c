@@ -82,7 +82,7 @@ int txn_text_read(json_t *request, struct bytes saved, struct err *reterr)
         return err_set(reterr, -EINVAL, "standard input is longer than %d MiB; see decree import",
             TXN_TEXT_BYTES_MAX >> 20);
     }
-    if (saved_text_decode(saved, "standard input", &text, reterr) < 0) {
+    if (saved_text_read_utf8(saved, "standard input", &text, reterr) < 0) {
         return -EINVAL;
     }
     for (size_t i = 0; i < TXN_BLOCKS; i++) {

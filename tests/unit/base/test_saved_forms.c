@@ -15,6 +15,7 @@
 #include "txn_text.h"
 
 typedef int reader(struct bytes text, struct strbuf *out, struct err *reterr);
+static reader read_txn;
 
 #define PICK(state, ...) pick(state, (const char *[4]){__VA_ARGS__})
 static const char *pick(uint64_t *state, const char *const *four)
@@ -33,7 +34,7 @@ static void encode(struct strbuf *text, const char *encoding, struct strbuf *out
     iconv_close(converter);
 }
 
-static void resave(const char *pattern, uint64_t seed, struct strbuf *out)
+static void resave(const char *pattern, uint64_t seed, bool has_utf16, struct strbuf *out)
 {
     const char *newline = PICK(&seed, "\n", "\r\n", "\r", "\r\r\n");
     const char *quote = PICK(&seed, "", "", "'", "\"");
@@ -53,7 +54,7 @@ static void resave(const char *pattern, uint64_t seed, struct strbuf *out)
                           : same);
         c += *c == 4;
     }
-    encode(&text, PICK(&seed, "UTF-8", "UTF-8", "UTF-16LE", "UTF-16BE"), out);
+    encode(&text, has_utf16 ? PICK(&seed, "UTF-8", "UTF-8", "UTF-16LE", "UTF-16BE") : "UTF-8", out);
 }
 
 /* A refusal has to begin with `wanted`. */
@@ -64,7 +65,7 @@ static void expect(reader *read_text, const char *pattern, const char *wanted)
         _cleanup_err_ struct err e = {0};
         int rc;
 
-        resave(pattern, seed, &saved);
+        resave(pattern, seed, read_text != read_txn, &saved);
         rc = read_text(strbuf_bytes(&saved), &out, &e);
         if (rc < 0 ? strncmp(e.text, wanted, strlen(wanted)) != 0
                    : !bytes_is(strbuf_bytes(&out), wanted)) {
@@ -216,6 +217,42 @@ TEST(saved_forms, that_are_no_text_are_refused)
     }
 }
 
-TEST_MAIN(UNIT(saved_forms, of_ini), UNIT(saved_forms, of_toml), UNIT(saved_forms, of_imports),
-    UNIT(saved_forms, of_confds_values), UNIT(saved_forms, of_transactions),
-    UNIT(saved_forms, that_are_no_text_are_refused))
+TEST(saved_forms, in_utf16_may_end_with_any_character)
+{
+    static const char *const texts[] = {"", "a", "aÄ", "a€", "a€€€", "a😀", "😀€\n"};
+
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(texts); i++) {
+        _cleanup_strbuf_ struct strbuf plain = {0}, saved = {0}, text = {0};
+
+        strbuf_printf(&plain, "\xef\xbb\xbf%s", texts[i / 2]);
+        encode(&plain, i % 2 == 0 ? "UTF-16LE" : "UTF-16BE", &saved);
+        assert_int_equal(saved_text_decode(strbuf_bytes(&saved), "f", &text, NULL), 0);
+        assert_string_equal(strbuf_cstr(&text), texts[i / 2]);
+    }
+}
+
+TEST(saved_forms, of_other_inputs_are_utf8_or_name_their_encoding)
+{
+    static const struct {
+        struct bytes saved;
+        const char *wanted;
+    } rows[] = {{BYTES_INIT("\xef\xbb\xbf"
+                            "gr\xc3\xbcn\r\n"),
+                    "gr\xc3\xbcn\n"},
+        {BYTES_INIT("\xff\xfex\0"), "f:1: this text is UTF-16; save it as UTF-8"},
+        {BYTES_INIT("a\ngr\xfcn"),
+            "f:2: this line has another encoding, such as Latin-1; save it as UTF-8"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        _cleanup_strbuf_ struct strbuf text = {0};
+        _cleanup_err_ struct err e = {0};
+        const int rc = saved_text_read_utf8(rows[i].saved, "f", &text, &e);
+
+        assert_string_equal(rc < 0 ? e.text : strbuf_cstr(&text), rows[i].wanted);
+    }
+}
+
+TEST_MAIN(UNIT(saved_forms, in_utf16_may_end_with_any_character),
+    UNIT(saved_forms, of_other_inputs_are_utf8_or_name_their_encoding), UNIT(saved_forms, of_ini),
+    UNIT(saved_forms, of_toml), UNIT(saved_forms, of_imports), UNIT(saved_forms, of_confds_values),
+    UNIT(saved_forms, of_transactions), UNIT(saved_forms, that_are_no_text_are_refused))
