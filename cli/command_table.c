@@ -212,9 +212,6 @@ const struct command_row *command_find(int n, char *const *words, int *ret_n_nam
     for (const struct command_row *row = commands; row->command != NULL; row++) {
         int used = name_match(row->command->name, n, words);
 
-        if (used == 0 && row->command->alias != NULL) {
-            used = name_match(row->command->alias, n, words);
-        }
         if (used > *ret_n_name) {
             *ret_n_name = used;
             best = row;
@@ -225,11 +222,9 @@ const struct command_row *command_find(int n, char *const *words, int *ret_n_nam
 
 bool command_is_in_group(const struct command *command, const char *group)
 {
-    const char *name = strchr(command->name, ' ') == NULL && command->alias != NULL ? command->alias
-                                                                                    : command->name;
     size_t len = strlen(group);
 
-    return strncmp(name, group, len) == 0 && name[len] == ' ';
+    return strncmp(command->name, group, len) == 0 && command->name[len] == ' ';
 }
 
 bool command_group_exists(const char *group)

@@ -24,7 +24,7 @@ static bool group_help_wanted(int n, char *const *words, const struct args *a)
     return command_group_exists(words[0]) && (flag_follows || (n == 1 && args_has(a, FLAG_HELP)));
 }
 
-/* The names that other tools have for a command. */
+/* Names that people expect, mostly from other tools. */
 static const char *other_name(const char *word)
 {
     static const char *const names[][2] = {{"set", "put"}, {"rm", "del"}, {"remove", "del"},
@@ -34,7 +34,9 @@ static const char *other_name(const char *word)
         {"test", "check"}, {"preview", "plan"}, {"template", "render"}, {"history", "log"},
         {"versions", "log"}, {"freeze", "site freeze"}, {"unfreeze", "site unfreeze"},
         {"nodes", "hosts"}, {"inventory", "hosts"}, {"ping", "hosts"}, {"ps", "hosts"},
-        {"reload", "restart"}, {"cron", "jobs"}, {"web", "page"}, {"dashboard", "page"}};
+        {"reload", "restart"}, {"cron", "jobs"}, {"web", "page"}, {"dashboard", "page"},
+        {"ui", "page"}, {"member-list", "member list"}, {"site check", "check"},
+        {"site render", "render"}, {"site init", "init"}, {"site revert", "rollback"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {
@@ -82,6 +84,10 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
         if (command_is_in_group(row->command, words[0])) {
             strbuf_printf(&group, "%s%s", group.len != 0 ? ", " : "", row->command->name);
         }
+    }
+    if (other_name(two) != NULL) {
+        return err_set(
+            reterr, -EINVAL, "\"%s\" is not a command; did you mean \"%s\"?", two, other_name(two));
     }
     if (group.len != 0) {
         return err_set(

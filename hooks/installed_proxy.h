@@ -1,4 +1,4 @@
-/* How this host runs nginx or HAProxy, for `decree site init --from`. Blocks. */
+/* How this host runs nginx or HAProxy, for `decree adopt`. Blocks. */
 #ifndef DECREE_HOOKS_INSTALLED_PROXY_H
 #define DECREE_HOOKS_INSTALLED_PROXY_H
 

@@ -1,4 +1,4 @@
-/* Lists the virtual hosts of nginx or HAProxy, so that `decree site init` can propose URLs. This is
+/* Lists the virtual hosts of nginx or HAProxy, so that `decree adopt` can propose URLs. This is
  * a guess from names and ports, and only a request shows whether it is right. */
 #ifndef DECREE_HOOKS_PROXY_SERVERS_H
 #define DECREE_HOOKS_PROXY_SERVERS_H

@@ -16,7 +16,7 @@ struct adoption_input {
     const char *group;
     const struct adopted_host *hosts; /* at least one; their surveys have the same top */
     size_t n_hosts;
-    bool copies_all; /* as `init --from`: also the files of packages */
+    bool copies_all; /* also the files of packages, as for a crontab */
     bool may_share;  /* no other host depends on the shared files */
 
     /* Only for an existing service. */

@@ -1,6 +1,6 @@
 /* The service has a job for each line that can move, and a copy of the crontab in which these lines
  * are comments. The files of a service change together, so either cron or a timer has each line.
- * The service is on for the surveyed host alone: by only_on, or for `init --from` by a value.
+ * The service is on for the surveyed host alone, by only_on.
  *
  * cron needs no reload. It wakes within the first seconds of each minute, and rereads the files
  * with a new mtime before it starts any command. */
@@ -14,15 +14,6 @@
 #include "ini_file.h"
 #include "site.h"
 #include "unit_file.h"
-
-#define HEAD                                                                                       \
-    "# Only the host %s has this service, since its crontab had these jobs.\n"                     \
-    "# If this host gets another name, change it in values.d too, or the jobs stop.\n"             \
-    "# To run a job on all hosts of the group, move its section into a service file without "      \
-    "`when`.\n"                                                                                    \
-    "# To run it on any one host, also delete its line `hosts = all`.\n"                           \
-    "[service]\n"                                                                                  \
-    "when = /crontabs/%s/{{.host}}\n"
 
 #define OWN_HEAD                                                                                   \
     "# To run a job on all hosts of the group, move its section into a service file without "      \
@@ -145,7 +136,7 @@ static struct moved_line move_line(struct moving *m, size_t at)
     _cleanup_strbuf_ struct strbuf options = {0};
     _cleanup_free_ char *topic = NULL;
 
-    if (moved.why_stays == NULL && m->o->is_for_adopt && runs_each_minute(line)) {
+    if (moved.why_stays == NULL && runs_each_minute(line)) {
         moved.why_stays = "it runs each minute, and the runs of a job cannot overlap";
     }
     if (moved.why_stays == NULL) {
@@ -232,21 +223,13 @@ static void replace_original(struct moving *m)
 static int add_service(struct moving *m, struct err *reterr)
 {
     const char *service = m->a->service, *handover = take_unit_name(m, "handover");
-    _cleanup_free_ char *values =
-        xasprintf("crontabs:\n  %s:\n    \"%s\": true\n", service, m->cron->host);
     const struct adoption_input in = {.group = m->group,
         .hosts = &(struct adopted_host){.survey = m->survey},
         .n_hosts = 1,
-        .copies_all = true,
-        .may_share = !m->o->is_for_adopt};
+        .copies_all = true};
     _cleanup_strbuf_ struct strbuf conf = {0};
 
-    if (m->o->is_for_adopt) {
-        strbuf_printf(&conf, OWN_HEAD, m->cron->host);
-    } else {
-        strbuf_printf(&conf, HEAD, m->cron->host, service);
-        add_file(m, xasprintf("%s/" SITE_VALUES_DIRECTORY "/%s.yaml", m->group, service), values);
-    }
+    strbuf_printf(&conf, OWN_HEAD, m->cron->host);
     strbuf_append_bytes(&conf, strbuf_bytes(&m->sections));
     strbuf_append_str(&conf, "\n# The crontab, in which the lines of these jobs are comments.");
     if (adoption_add_files(m->a, &in, &conf, reterr) < 0) {
@@ -304,13 +287,8 @@ int cron_move_make(struct adoption *a, struct server_survey *s, const char *grou
     if (read_crontab(&m, reterr) < 0 || move_lines(&m, reterr) < 0) {
         return -EINVAL;
     }
-    if (ret->n_jobs == 0 && m.o->is_for_adopt) {
-        return 0;
-    }
     if (ret->n_jobs == 0) {
-        return err_set(reterr, -EINVAL,
-            "%s has no line that can become a job; without --jobs, the site gets it as a file",
-            m.o->top);
+        return 0;
     }
     add_warnings(&m);
     replace_original(&m);

@@ -18,7 +18,7 @@ struct cron_move {
 };
 
 /* As adoption_make. The survey's file gets the contents of the copy. If no line can move,
- * it adds no file, or fails for `init --from`. */
+ * it adds no file. */
 int cron_move_make(struct adoption *a, struct server_survey *s, const char *group,
     struct cron_move *ret, struct err *reterr);
 

@@ -20,7 +20,7 @@ static const char *why_no_unit(const char *top, const struct original *f)
         return NULL;
     }
     if (!drafting_is_among_units(top)) {
-        return "units need a --from of their own";
+        return "units need an adoption of their own";
     }
     if (is_own && strlen(top) < strlen(UNIT_FILE_DIRECTORY)) {
         return "it belongs to Decree itself";

@@ -107,18 +107,6 @@ static void name_private_parent(const char *path, json_t *json, struct strbuf *t
     strbuf_append_str(text, ", so look for passwords in the site before you commit it.\n");
 }
 
-/* A link may lead elsewhere, and a server may have answered with any path. */
-static void name_real_path(const struct init *x, json_t *json, struct strbuf *text)
-{
-    _cleanup_free_ char *top = text_escaped(bytes_str(x->servers->survey.originals.top));
-    const char *asked = strstr(x->request.from, ":/");
-
-    field_set_text(json, "path", top);
-    if (asked != NULL && strcmp(asked + 1, top) != 0) {
-        strbuf_printf(text, "The real path on the server is %s.\n", top);
-    }
-}
-
 static void warn_of_second_site(const struct init *x, struct strbuf *text)
 {
     _cleanup_free_ char *site = shell_word(x->request.directory);
@@ -145,16 +133,6 @@ static json_t *list_staying_lines(const struct cron_move *move, struct strbuf *t
         }
     }
     return list;
-}
-
-void init_report_staying_lines(const struct cron_move *move)
-{
-    _cleanup_strbuf_ struct strbuf text = {0};
-
-    if (move->n > 0 && move->n_jobs == 0) {
-        json_decref(list_staying_lines(move, &text));
-        (void)fputs(strbuf_cstr(&text), stderr);
-    }
 }
 
 void init_report_jobs(const struct server *s, json_t *json, struct strbuf *text)
@@ -242,27 +220,4 @@ void init_report_plan(const struct cli *cli, const struct init *x, struct strbuf
     if (access(x->secrets, F_OK) == 0) {
         strbuf_printf(text, " --yes --secrets %s", secrets);
     }
-}
-
-int init_report(struct cli *cli, struct init *x)
-{
-    struct server *s = x->servers;
-    _cleanup_strbuf_ struct strbuf text = {0};
-    json_t *json = json_pack("{s:s, s:s, s:I, s:o}", "group", x->request.group, "service",
-        s->adoption.service, "files", (json_int_t)s->adoption.n_files, "left_out",
-        list_paths(&s->survey.originals.left_out, "left out", &text));
-
-    init_report_other_owners(&s->adoption, json, &text);
-    init_report_own_names(&s->survey, json, &text);
-    name_real_path(x, json, &text);
-    if (x->request.wants_jobs) {
-        init_report_jobs(s, json, &text);
-        init_report_job_rules(&text);
-    } else {
-        init_report_service(s, json, &text);
-    }
-    init_report_privacy(x, json, &text);
-    strbuf_printf(&text, "Next, see how the hosts of the group %s differ:", x->request.group);
-    init_report_plan(cli, x, &text);
-    return cmd_say(cli, json, "%s\n", strbuf_cstr(&text));
 }

@@ -1,11 +1,19 @@
-/* A run of `decree adopt` or `decree init --from`. init_from.c has their common steps.
+/* A run of `decree adopt`: the surveys of its servers, and the edits that it makes to the site.
  * Errors are -EINVAL, with a text in `error`. */
 #ifndef DECREE_CLI_INIT_STATE_H
 #define DECREE_CLI_INIT_STATE_H
 
+#include "commands.h"
 #include "cron_move.h"
-#include "init_from.h"
 #include "site.h"
+
+#define INIT_USUAL_GROUP "web"
+
+struct init_request {
+    const char *directory, *from, *group;
+    const char *conf_line; /* for a new site.conf */
+    bool wants_jobs;
+};
 
 /* All owned. */
 struct server {
@@ -30,7 +38,7 @@ struct init {
     struct err error;
 };
 
-/* ---- init_from.c ---- */
+/* ---- init_edits.c ---- */
 
 void init_deinit(struct init *x);
 /* Finds the directories, and reads the site. */
@@ -49,10 +57,6 @@ int init_write(struct init *x);
 
 /* ---- init_report.c: each adds its part to the text and to the JSON ---- */
 
-/* Returns the exit code. */
-int init_report(struct cli *cli, struct init *x);
-/* Explains a failure of --jobs on standard error. */
-void init_report_staying_lines(const struct cron_move *move);
 void init_report_other_owners(struct adoption *a, json_t *json, struct strbuf *text);
 void init_report_own_names(struct server_survey *s, json_t *json, struct strbuf *text);
 void init_report_service(const struct server *s, json_t *json, struct strbuf *text);

@@ -92,7 +92,8 @@ static char *flag_shown(const struct command *command, const char *word, const c
 /* Other tools can deploy to a part of the hosts. */
 static bool asks_for_partial_apply(const char *command, const char *flag)
 {
-    static const char *const flags[] = {"only", "host", "hosts", "group", "service", "limit", "tags"};
+    static const char *const flags[] = {
+        "only", "host", "hosts", "group", "service", "limit", "tags"};
 
     if (strcmp(command, "apply") != 0 && strcmp(command, "plan") != 0) {
         return false;
@@ -113,7 +114,13 @@ static int flag_unknown(
         return err_set(reterr, -EINVAL,
             "%s does not know %s: a version is the whole site, and changes only what differs.\n"
             "To change a single host, put its values into hosts/NAME.yaml.\n"
-            "To keep a version from a host, run: decree pause HOST -m REASON", of, shown);
+            "To keep a version from a host, run: decree pause HOST -m REASON",
+            of, shown);
+    }
+    if (strcmp(of, "init") == 0 && strcmp(name, "from") == 0) {
+        return err_set(reterr, -EINVAL,
+            "init does not know --from; to copy the files of a server, run: decree adopt "
+            "HOST:PATH");
     }
     for (int i = 0; i < FLAG_END_; i++) {
         if (allowed.has[i]) {
@@ -143,8 +150,8 @@ static int flag_store(struct args *a, int id, const char *value, struct err *ret
         return err_set(reterr, -EINVAL, "--read is given twice: write all prefixes with commas");
     }
     if (id == FLAG_ONLY_VERSION && args_has(a, FLAG_ONLY_VERSION)) {
-        return err_set(reterr, -EINVAL,
-            "--only is given twice: undo one version at a time, the newest first");
+        return err_set(
+            reterr, -EINVAL, "--only is given twice: undo one version at a time, the newest first");
     }
     if (def->value != NULL) {
         a->values[id] = value;

@@ -84,7 +84,7 @@ enum exit_code {
     X(WAVES, "waves", 0, "SIZES",                                                                  \
         "overrides site.conf: each wave goes up to a percentage of each group, as 10%,50%")        \
     X(BAKE, "bake", 0, "DURATION",                                                                 \
-        "overrides site.conf: the wait after the canaries, and after each wave")               \
+        "overrides site.conf: the wait after the canaries, and after each wave")                   \
     X(REMOVE_NAME, "remove", 0, NULL, "take the name away")                                        \
     X(IGNORE_FREEZE, "ignore-freeze", 0, NULL, "apply although the site is frozen")                \
     X(REASON, "message", 'm', "REASON", "why; other operators see it")                             \
@@ -99,7 +99,8 @@ enum exit_code {
         "leave the files of removed and moved sections on the hosts")                              \
     X(ONLY_VERSION, "only", 0, "VERSION", "undo this version alone, and keep all later versions")  \
     X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
-    X(RESTORE_SIGNER, "restore-signer", 0, "NAME", "let removed keys sign again; commas separate names") \
+    X(RESTORE_SIGNER, "restore-signer", 0, "NAME",                                                 \
+        "let removed keys sign again; commas separate names")                                      \
     X(FORCE, "force", 0, NULL, "write it although the pinned hosts of a signed site ignore it")    \
     X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
@@ -113,10 +114,9 @@ enum exit_code {
     X(SHOW_SECRETS, "with-secrets", 0, NULL,                                                       \
         "let --diff show hand-made files that are not world-readable")                             \
     X(NO_WARNINGS, "strict", 0, NULL, "exit with 1 if there is a warning")                         \
-    X(COPY_FROM, "from", 0, "[HOST:]PATH", "copy this directory or file into the site") \
-    X(SURVEY, "survey", 0, NULL, "internal: --from HOST:PATH runs this on the host") \
-    X(FOR_GROUP, "group", 0, "NAME", "with --from: the group of the new service [web]") \
-    X(AS_JOBS, "jobs", 0, NULL, "with --from: turn the lines of a crontab into jobs") \
+    X(SURVEY, "survey", 0, NULL, "internal: decree adopt runs this on the host")                   \
+    X(FOR_GROUP, "group", 0, "NAME", "the group of these hosts [web]")                             \
+    X(AS_JOBS, "jobs", 0, NULL, "turn the lines of a crontab into jobs")                           \
     X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
     X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \
     X(ITS_ADDRESS, "address", 0, "ADDRESS", "its address, for hostAddress")                        \
@@ -159,7 +159,7 @@ enum exit_code {
     X(RUN_NOW, "run", 0, NULL, "run the job now on this host, through its unit")                   \
     X(RUN_AS, "as", 0, "USER", "run the command as this user of the host")                         \
     X(AGAIN, "again", 0, NULL, "run the command now, also if it is not due")                       \
-    X(REPORT_OUTPUT, "report-output", 0, NULL, "store the end of a failed run's output") \
+    X(REPORT_OUTPUT, "report-output", 0, NULL, "store the end of a failed run's output")           \
     X(MAX_MISSED, "max-missed", 0, "N",                                                            \
         "slots without a result until decree jobs fails; 0: never [5]")                            \
     X(IDENTITY, "identity", 'i', "FILE", "the private key of age or SSH for an encrypted backup")  \
@@ -299,11 +299,13 @@ struct flag_text {
     const char *help;
 };
 #define FLAG_TEXTS(...) ((const struct flag_text[]){__VA_ARGS__, {.help = NULL}})
-#define DRY_RUN_ON_HOSTS {FLAG_DRY_RUN, "change no file; the hosts still run the checks, as root"}
+#define DRY_RUN_ON_HOSTS                                                                           \
+    {                                                                                              \
+        FLAG_DRY_RUN, "change no file; the hosts still run the checks, as root"                    \
+    }
 
 struct command {
-    const char *name;  /* "lease grant" */
-    const char *alias; /* "member-list", or NULL */
+    const char *name; /* "lease grant" */
     /* "KEY [RANGE_END]" asks for one or two arguments; counting ends at a flag or "<". NULL: no
      * arguments. */
     const char *usage;
@@ -312,7 +314,7 @@ struct command {
     flag_set flags;
     flag_set unlisted_flags; /* a part of `flags`: they work, but the help leaves them out */
     const struct flag_text *flag_texts; /* FLAG_TEXTS(…), or NULL */
-    int traits; /* COMMAND_… */
+    int traits;                         /* COMMAND_… */
     /* Returns the exit code, after it has printed all output and errors. */
     int (*run)(struct cli *cli, const struct args *args);
     struct command_call call; /* if run is NULL */

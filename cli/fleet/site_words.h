@@ -7,12 +7,11 @@
 
 /* "ci", or the author if the user is unknown. Borrowed. */
 const char *site_entry_user(const struct site_entry *e);
-/* Its outcome, or "running". Static. */
 /* "8", "(9)" without a write, or "-" for a restart. */
 char *site_entry_cell(const struct site_entry *e);
 /* The outcome for people: also "live" and "rolled back". The entry belongs to s. */
 const char *site_entry_fate(const struct site_state *s, const struct site_entry *e);
-/* At a terminal, a failed apply has no number once a version has taken this number. */
+/* A failed apply has no number once a version has taken this number. */
 bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e);
 /* As site_entry_cell, but "-" for a hidden number. */
 char *site_entry_shown_cell(const struct site_state *s, const struct site_entry *e);
@@ -25,7 +24,7 @@ char *site_entry_progress(const struct site_entry *e);
 /* Its message, and in brackets its trouble or its progress. */
 char *site_entry_notes(const struct site_entry *e);
 
-/* At a terminal, a result has the name that the apply has printed for it. */
+/* A result has the name that the apply has printed for it. */
 const char *report_result_word(enum report_result result);
 /* "canary", or "wave 2 (zone)" */
 char *report_row_step(const struct report_row *row);

@@ -216,10 +216,8 @@ struct adopted_program adopted_program_find(struct originals *o)
     const struct recipe_match m = recipes_match(&o->memory, &o->recipes, o->top);
     struct adopted_program p = m.recipe != NULL ? follow_recipe(o, &m) : guess_program(o);
 
-    if (o->is_for_adopt) {
-        p.setup = find_setup(o, &m);
-        p.is_enabled = p.unit != NULL && unit_search_facts(&o->memory, p.unit).is_enabled;
-    }
+    p.setup = find_setup(o, &m);
+    p.is_enabled = p.unit != NULL && unit_search_facts(&o->memory, p.unit).is_enabled;
     return p;
 }
 

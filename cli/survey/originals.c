@@ -87,7 +87,7 @@ static const char *why_left_out(const struct originals *o, const FTSENT *e)
     if (e->fts_level > 0 && awaits_credentials(o, e)) {
         return "it is for credentials, and empty; adopt it when it has some";
     }
-    if (e->fts_level > 0 && o->is_for_adopt && is_setting_of_git(e->fts_name)) {
+    if (e->fts_level > 0 && is_setting_of_git(e->fts_name)) {
         return "it would take effect in the repository of the site";
     }
     if (why_bad_name != NULL) {
@@ -336,10 +336,9 @@ int originals_read(struct originals *o, const char *top, struct err *reterr)
         if ((f->is_link ? read_link : read_file)(o, f, reterr) < 0) {
             return -EINVAL;
         }
-        f->has_access_rules =
-            o->is_for_adopt && recipes_list(&o->recipes, RECIPE_ACCESS_RULES, f->path);
+        f->has_access_rules = recipes_list(&o->recipes, RECIPE_ACCESS_RULES, f->path);
         f->is_secret = is_secret(o, f, &digests);
-        f->is_shipped = o->is_for_adopt && is_shipped(f, &digests);
+        f->is_shipped = is_shipped(f, &digests);
     }
     return originals_check_secrets(o, reterr);
 }

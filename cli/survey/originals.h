@@ -36,8 +36,7 @@ struct original {
 /* Begin with {0}. All paths are absolute. */
 struct originals {
     const char *top;
-    json_t *managed;   /* owned, or NULL; the caller sets it: {PATH: any} for the site's files */
-    bool is_for_adopt; /* the caller sets it; else for `init --from` */
+    json_t *managed; /* owned, or NULL; the caller sets it: {PATH: any} for the site's files */
     struct recipes recipes;             /* the caller sets them */
     const struct original_dir *top_dir; /* NULL: the top is a single file */
     struct original *files;             /* owned */

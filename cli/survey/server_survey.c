@@ -97,8 +97,7 @@ int server_survey_take(
     struct originals *o = &s->originals;
 
     if (top == NULL) {
-        return err_set(reterr, -EINVAL, "%scannot read %s: %s",
-            o->is_for_adopt ? "" : "--from: ", path, strerror(errno));
+        return err_set(reterr, -EINVAL, "cannot read %s: %s", path, strerror(errno));
     }
     if (s->is_for_jobs && crontab_check_path(top, reterr) < 0) {
         return -EINVAL;
@@ -116,9 +115,7 @@ int server_survey_take(
     }
     s->program = adopted_program_find(o);
     look_at_files(s);
-    if (o->is_for_adopt) {
-        new_host_find_removed(o, &s->removed);
-        new_host_find_lacking(o, s->program.unit, &s->lacking);
-    }
+    new_host_find_removed(o, &s->removed);
+    new_host_find_lacking(o, s->program.unit, &s->lacking);
     return 0;
 }

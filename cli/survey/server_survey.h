@@ -39,7 +39,7 @@ int server_survey_read(struct server_survey *s, const json_t *record, struct err
 
 /* ---- survey_remote.c ---- */
 
-/* Whether the value of --from is HOST:PATH. An existing path of this machine is not. */
+/* Whether this argument is HOST:PATH. An existing path of this machine is not. */
 bool server_survey_is_remote(const char *from);
 /* Surveys HOST:PATH with the user's ssh and sudo. Blocks. */
 int server_survey_fetch(struct server_survey *s, const char *from, struct err *reterr);

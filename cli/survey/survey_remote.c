@@ -24,7 +24,6 @@ char *server_survey_answer(struct bytes request, const struct this_host *host)
     json_auto_t *asked = json_of_text(request);
     _cleanup_(server_survey_deinit) struct server_survey s = {
         .originals.managed = json_incref(json_object_get(asked, "managed")),
-        .originals.is_for_adopt = field_flag(asked, "adopt"),
         .is_for_jobs = field_flag(asked, "jobs")};
     _cleanup_err_ struct err e = {0};
     const int rc = server_survey_take(&s, v3_text(asked, "path"), host, &e);
@@ -104,9 +103,8 @@ static int take_answer(struct server_survey *s, struct bytes text, struct err *r
 
 static int ask(struct server_survey *s, const char *host, const char *path, struct err *reterr)
 {
-    _cleanup_free_ char *request =
-        json_take_text(json_pack("{s:o, s:O*, s:b, s:b}", "path", text_json(path), "managed",
-            s->originals.managed, "jobs", s->is_for_jobs, "adopt", s->originals.is_for_adopt));
+    _cleanup_free_ char *request = json_take_text(json_pack("{s:o, s:O*, s:b, s:b}", "path",
+        text_json(path), "managed", s->originals.managed, "jobs", s->is_for_jobs, "adopt", true));
     _cleanup_free_ char *word = shell_word(request), *script = xasprintf(SCRIPT, word);
     _cleanup_strbuf_ struct strbuf output = {0};
     const int code = run_as_root(host, script, &output, reterr);
@@ -138,7 +136,7 @@ int server_survey_fetch(struct server_survey *s, const char *from, struct err *r
 
     if (colon == NULL) {
         return err_set(reterr, -EINVAL,
-            "--from: %s does not exist. The path on a server must be absolute, as in "
+            "%s does not exist. The path on a server must be absolute, as in "
             "web1:/etc/nginx",
             from);
     }

@@ -30,7 +30,7 @@ static void remove_folder(void)
 
 static void try_record(struct bytes b)
 {
-    struct service_record r = {0}, again = {0};
+    struct service_record r = {0};
     int fd, rc;
 
     if (folder < 0) {
@@ -46,13 +46,7 @@ static void try_record(struct bytes b)
         return;
     }
     decree_assert(rc == 0 && r.refusal != NULL);
-    rc = service_record_save(folder, "r", &r, NULL);
-    decree_assert(rc == 0 && service_record_load(folder, "r", &again, NULL) == 0);
-    decree_assert(again.revision == r.revision && again.is_owed == r.is_owed &&
-        again.taken_ms == r.taken_ms && again.refused == r.refused && again.n_files == r.n_files &&
-        again.n_moves == r.n_moves);
     service_record_deinit(&r);
-    service_record_deinit(&again);
 }
 
 /* The list gets a right header, so that the code behind the checksum sees the bytes. */

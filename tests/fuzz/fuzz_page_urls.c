@@ -1,5 +1,5 @@
 /* The input is a value of verify, and a configuration of nginx and of HAProxy. Each URL that
- * `site init` would write must be a valid value again. */
+ * `init` would write must be a valid value again. */
 #include "argv.h"
 #include "page_urls.h"
 #include "proxy_servers.h"

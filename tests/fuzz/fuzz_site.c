@@ -44,7 +44,7 @@ static void check_pieces(struct bytes any)
     }
 }
 
-/* Renders the services with all layers and references, as site check does. */
+/* Renders the services with all layers and references, as check does. */
 static void check_render(struct site *s)
 {
     _cleanup_tree_ struct tree roster = {0};

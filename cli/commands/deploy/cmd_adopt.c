@@ -33,8 +33,8 @@ static const struct site_group *group_of(const struct adopt *a)
 
 static void add_server(struct adopt *a, char *from_consume)
 {
-    LIST_ADD(a->x.servers, a->x.n_servers) = (struct server){.from = from_consume,
-        .survey = {.is_for_jobs = a->x.request.wants_jobs, .originals.is_for_adopt = true}};
+    LIST_ADD(a->x.servers, a->x.n_servers) =
+        (struct server){.from = from_consume, .survey = {.is_for_jobs = a->x.request.wants_jobs}};
 }
 
 static int list_servers(struct adopt *a)
@@ -354,7 +354,5 @@ const struct command cmd_adopt = {
                "/etc/crontab. Each host's lines become its jobs. A line stays in cron if it\n"
                "runs each minute, cannot move exactly, or may hold a password.\n",
     .flags = {FLAG(FOR_GROUP), FLAG(AS_JOBS)},
-    .flag_texts = FLAG_TEXTS({FLAG_FOR_GROUP, "the group of these hosts [web]"},
-        {FLAG_AS_JOBS, "turn the lines of a crontab into jobs"}),
     .run = run_adopt,
 };

@@ -1,4 +1,4 @@
-/* site check, site render and site diff --rendered. None asks a store or runs a command of a
+/* check, render and site diff --rendered. None asks a store or runs a command of a
  * service. */
 #include <errno.h>
 #include <sys/stat.h>
@@ -280,7 +280,6 @@ int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
 
 const struct command cmd_site_check = {
     .name = "check",
-    .alias = "site check",
     .usage = "[DIRECTORY]",
     .traits = COMMAND_NEEDS_SITE,
     .summary = "find the errors in a site, without a cluster",
@@ -294,7 +293,6 @@ const struct command cmd_site_check = {
 
 const struct command cmd_site_render = {
     .name = "render",
-    .alias = "site render",
     .usage = "[DIRECTORY|PATH]",
     .traits = COMMAND_NEEDS_SITE,
     .summary = "print the files of a host, without a cluster",

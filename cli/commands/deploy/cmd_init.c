@@ -1,5 +1,5 @@
-/* site init writes the smallest site that shows the whole way: a value, a template, and a service
- * that checks, reloads and verifies. */
+/* `decree init` writes the smallest site that shows the whole way: a value, a template, and a
+ * service that checks, reloads and verifies. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -7,7 +7,6 @@
 #include "chosen_cluster.h"
 #include "deploy_commands.h"
 #include "file.h"
-#include "init_from.h"
 #include "server_survey.h"
 #include "site.h"
 #include "site_check.h"
@@ -69,17 +68,20 @@ static int write_site(const char *path, const char *conf_line, struct err *reter
     return rc == 0 ? 0 : err_because(reterr, rc, "cannot write into %s", path);
 }
 
-static int write_example(struct cli *cli, struct init_request request)
+static int write_example(struct cli *cli, const struct args *args)
 {
+    const char *directory = site_place_for_new(args);
+    /* A script that names the directory may add its own line. */
+    _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
     _cleanup_err_ struct err e = {0};
-    int r = write_site(request.directory, request.conf_line, &e);
-    _cleanup_free_ char *word = site_place_word(request.directory);
+    int r = write_site(directory, line, &e);
+    _cleanup_free_ char *word = site_place_word(directory);
 
     return r != 0 ? cmd_fail(r, &e)
                   : cmd_say(cli, json_pack("{s:s}", "group", "web"),
                         "Wrote an example to the directory %s: a greeting on port 8080.\n"
                         "The hosts of the group web need nginx. Next:\n\n  decree apply%s\n",
-                        request.directory, word);
+                        directory, word);
 }
 
 static int answer_survey(const struct cli *cli)
@@ -96,38 +98,13 @@ static int answer_survey(const struct cli *cli)
     return EXIT_DONE;
 }
 
-static int write_into_site(struct cli *cli, const struct args *args)
-{
-    const char *group =
-        args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : INIT_USUAL_GROUP;
-    /* A script that names the directory may add its own line. */
-    _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
-    const struct init_request request = {site_place_for_new(args), args->values[FLAG_COPY_FROM],
-        group, line, args_has(args, FLAG_AS_JOBS)};
-    _cleanup_err_ struct err e = {0};
-
-    if (args_has(args, FLAG_COPY_FROM)) {
-        const int r = args->n_words == 0 ? site_place_check_certain(&e) : 0;
-
-        return r != 0 ? cmd_fail(r, &e) : init_from_run(cli, request);
-    }
-    if (args_has(args, FLAG_FOR_GROUP)) {
-        return cmd_fail(err_set(&e, -EINVAL, "--group needs --from PATH"), &e);
-    }
-    if (request.wants_jobs) {
-        return cmd_fail(err_set(&e, -EINVAL, "--jobs needs --from CRONTAB"), &e);
-    }
-    return write_example(cli, request);
-}
-
 static int run_init(struct cli *cli, const struct args *args)
 {
-    return args_has(args, FLAG_SURVEY) ? answer_survey(cli) : write_into_site(cli, args);
+    return args_has(args, FLAG_SURVEY) ? answer_survey(cli) : write_example(cli, args);
 }
 
 const struct command cmd_site_init = {
     .name = "init",
-    .alias = "site init",
     .usage = "[DIRECTORY]",
     .summary = "write a small site that works",
     .details =
@@ -135,7 +112,7 @@ const struct command cmd_site_init = {
         "DIRECTORY it goes to ./site, and is meant for the cluster of --to or of your login.\n"
         "\n"
         "To begin with the files that your servers have, use decree adopt.\n",
-    .flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(AS_JOBS), FLAG(SURVEY)},
-    .unlisted_flags = {FLAG(COPY_FROM), FLAG(FOR_GROUP), FLAG(AS_JOBS), FLAG(SURVEY)},
+    .flags = {FLAG(SURVEY)},
+    .unlisted_flags = {FLAG(SURVEY)},
     .run = run_init,
 };

@@ -17,7 +17,6 @@ static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON
 
 const struct command cmd_site_revert = {
     .name = "rollback",
-    .alias = "site revert",
     .usage = "[VERSION]",
     .summary = "roll back to the last version that worked, or to VERSION",
     .details = "Applies the old version as a new version, with plan and canaries. Deletes the\n"

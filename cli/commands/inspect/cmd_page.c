@@ -96,7 +96,6 @@ static int run_page(struct cli *cli, const struct args *args _unused_)
 
 const struct command cmd_page = {
     .name = "page",
-    .alias = "ui",
     .summary = "open the status page in a browser, with your login",
     .details = "Serves the page on 127.0.0.1 until Ctrl-C, and prints a link that works once.\n"
                "The page only reads, and gets no secret values. On a desktop, the command\n"

@@ -94,7 +94,7 @@ TEST(command, names_of_two_words_and_their_alias)
     assert_int_equal(l.args.n_words, 1);
     line_free(&l);
 
-    line_read(&l, "decree member-list");
+    line_read(&l, "decree member list");
     assert_ptr_equal(l.command, &cmd_member_list);
     line_free(&l);
 

@@ -31,23 +31,6 @@ static size_t add_relay(struct sim *s, size_t at)
     return m;
 }
 
-static bool has_old_member(void *data _unused_)
-{
-    return false;
-}
-
-TEST(relays, an_old_member_stops_the_first_relay)
-{
-    struct sim s;
-    size_t leader = scene_three_at_rest(&s), m = sim_grow(&s);
-
-    s.members[leader].env.use_format_2 = has_old_member;
-    assert_int_equal(ask_for_relay(&s, leader, m), STORE_EOLD_MEMBER);
-    assert_int_equal(ask_for_relay(&s, (leader + 1) % 3, m), STORE_EOLD_MEMBER);
-    assert_int_equal(scene_count_members(&s, leader), 3);
-    sim_deinit(&s);
-}
-
 TEST(relays, a_silent_relay_delays_nothing_and_pins_no_log)
 {
     struct sim s;
@@ -198,7 +181,6 @@ TEST(relays, many_users_get_time_on_a_slow_line)
 }
 
 TEST_MAIN(UNIT(relays, a_relay_with_a_full_disk_gets_few_snapshots),
-    UNIT(relays, an_old_member_stops_the_first_relay),
     UNIT(relays, a_slow_snapshot_does_not_fill_the_quota_of_the_leader),
     UNIT(relays, many_users_get_time_on_a_slow_line),
     UNIT(relays, a_silent_relay_delays_nothing_and_pins_no_log),

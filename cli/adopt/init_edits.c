@@ -1,13 +1,12 @@
 /* The edits are put together in memory, and parsed with the existing site, before anything is
  * written. */
-#include "init_from.h"
+#include "init_state.h"
 
 #include <errno.h>
 #include <libgen.h>
 
 #include "adoption_name.h"
 #include "groups.h"
-#include "init_state.h"
 #include "scope.h"
 #include "site_owner.h"
 
@@ -210,69 +209,4 @@ int init_add(struct init *x, const struct adoption *a)
     }
     tree_add_all(&x->new_secrets, &a->secrets);
     return extend_conf(x, a) < 0 ? -EINVAL : check_whole_site(x);
-}
-
-/* ---- init --from ---- */
-
-static int draft_service(struct init *x, struct server *s)
-{
-    _cleanup_free_ char *directory = xasprintf("%s/%s", x->site, x->request.group);
-    const struct adoption_input in = {.group = x->request.group,
-        .hosts = &(struct adopted_host){.survey = &s->survey},
-        .n_hosts = 1,
-        .copies_all = true,
-        .may_share = true};
-
-    if (x->request.wants_jobs) {
-        s->adoption.service = adoption_choose_cron_name(s->survey.originals.top, directory);
-        return cron_move_make(&s->adoption, &s->survey, x->request.group, &s->move, &x->error);
-    }
-    s->adoption.service = adoption_choose_name(
-        &s->survey.originals, directory, site_find_group(&x->whole, x->request.group), &x->error);
-    if (s->adoption.service == NULL) {
-        return -EINVAL;
-    }
-    return adoption_make(&s->adoption, &in, &s->survey.program, &x->error);
-}
-
-/* Files that nobody manages may match such a dest too, so the operator must decide. */
-static void note_files_of_patterns(struct server *s)
-{
-    const struct originals *o = &s->survey.originals;
-
-    for (const struct original *f = o->files; f < o->files + o->n; f++) {
-        if (site_dests_may_match(o->managed, "*", f->path)) {
-            tree_add(&s->adoption.of_others,
-                (struct tree_entry){.key = bytes_str(f->path),
-                    .value = bytes_str("another service of the site may have written it")});
-        }
-    }
-}
-
-static int copy_server(const struct cli *cli, struct init *x, struct server *s)
-{
-    const struct site_group *g = site_find_group(&x->whole, x->request.group);
-    int rc;
-
-    s->survey.originals.managed = g != NULL ? json_incref(g->dests) : NULL;
-    rc = init_survey(cli, x, s);
-    rc = rc != 0 ? rc : draft_service(x, s);
-    rc = rc != 0 ? rc : init_check_is_new(x, &s->adoption);
-    rc = rc != 0 ? rc : init_add(x, &s->adoption);
-    return rc != 0 ? rc : init_write(x);
-}
-
-int init_from_run(struct cli *cli, struct init_request request)
-{
-    _cleanup_(init_deinit) struct init x = {.request = request};
-
-    LIST_ADD(x.servers, x.n_servers) =
-        (struct server){.from = xstrdup(request.from), .survey.is_for_jobs = request.wants_jobs};
-    if (init_begin(&x) < 0 || copy_server(cli, &x, x.servers) < 0) {
-        init_report_staying_lines(&x.servers->move);
-        err_prefix(&x.error, "nothing is written");
-        return cmd_fail(-EINVAL, &x.error);
-    }
-    note_files_of_patterns(x.servers);
-    return init_report(cli, &x);
 }
