@@ -79,7 +79,7 @@ endforeach()
 decree_integration_test(write_once)
 decree_python_test(integration/kill9_cluster_short kill9_cluster ENV DECREE_KILL9_SECONDS=20)
 decree_integration_test(builds BUILDS NEEDS ${gateways})
-decree_integration_test(etcd_move LONG TIMEOUT 1800) # builds the previous release
+decree_integration_test(etcd_move LONG TIMEOUT 1800)
 decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}
     COMMAND ${python} ${here}/integration/cluster/kube_apiserver.py)

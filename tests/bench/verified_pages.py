@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A good change of nginx on five hosts: this build with URLs in verify, beside release 0.5.0.
+"""A good change of nginx on five hosts: this build with URLs in verify, beside the previous release.
 
 The rounds alternate, and the table has medians. The processor time is that of the whole machine, so nothing else may run."""
 
@@ -13,7 +13,7 @@ import time
 
 from beside_ansible import AFTERMATH_S, busy_s  # also finds the modules below
 from cluster import end_process, free_ports, until
-from releases import SEVENTH, release
+from releases import PREVIOUS, release
 from site_lab import LIMIT_S, SiteLab
 
 HOSTS = [str(n) for n in range(11, 16)]  # each has the address 127.0.0.NAME
@@ -54,7 +54,7 @@ class Side:
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--previous", default=SEVENTH, help="a revision, or a directory with programs")
+    parser.add_argument("--previous", default=PREVIOUS, help="a revision, or a directory with programs")
     parser.add_argument("--rounds", type=int, default=9)
     given, quick = parser.parse_args(), "\nverify_interval = none\nsettle = 0"
     with contextlib.ExitStack() as stack:

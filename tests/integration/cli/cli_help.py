@@ -50,7 +50,7 @@ class Help(unittest.TestCase):
         self.assertLessEqual(set(topics[:-1]), set(re.findall(r"^\w+", decree("--complete", "help", "").stdout, re.M)))
 
     def test_a_dry_run_that_runs_checks_says_so(self):
-        for command in "apply", "site revert", "group add":
+        for command in "apply", "rollback", "group add":
             self.assertIn("run the checks, as root", flag_help(command, "--dry-run"))
             self.assertIn("run the checks, as root", decree("--complete", *command.split(), "--dry").stdout)
         self.assertNotIn("root", flag_help("import", "--dry-run"))
@@ -65,11 +65,18 @@ class Help(unittest.TestCase):
         self.assertIn('did you mean "rollback"?', decree("undo").stderr)
         self.assertIn("see man decree-service", decree("help", "templates").stderr)
 
+    def test_a_former_name_leads_to_the_one_name_of_its_command(self):
+        for typed, meant in {"ui": "page", "member-list": "member list", "site check": "check", "site render": "render",
+                             "site init": "init", "site revert": "rollback"}.items():
+            done = decree(*typed.split())
+            self.assertEqual(done.returncode, 2, typed)
+            self.assertIn(f'did you mean "{meant}"?', done.stderr)
+        self.assertIn("decree adopt HOST:PATH", decree("init", "--from", "/etc/nginx").stderr)
+
     def test_the_manual_shows_only_commands_and_flags_that_exist(self):
         names = sorted((name for names in sections().values() for name in names), key=len, reverse=True)
         helps, n_lines = {}, 0
         common = decree("help").stdout.partition("Flags of every command:")[2]
-        unlisted = {"init": " --from --jobs"}
         for page in [pathlib.Path(TOP, "README.md"), *pathlib.Path(TOP, "docs").rglob("*.md")]:
             for line in re.findall(r"(?:^    +|\$ |`|\| )decree ([a-z][^`|#&;$\n]*)", page.read_text("utf-8"), re.M):
                 name = next((name for name in names if f"{line} ".startswith(f"{name} ")), line.strip())
@@ -77,6 +84,6 @@ class Help(unittest.TestCase):
                     helps[name] = decree("help", *name.split()[:2])
                 self.assertEqual(helps[name].returncode, 0, f"{page}: decree {line}")
                 for flag in re.findall(r"(?<= )--?[a-z][\w-]*", re.sub(r"'[^']*'?| -- .*", "", line)):
-                    self.assertRegex(helps[name].stdout + common + unlisted.get(name, ""), rf"[ \[]{flag}\b", f"{page}: decree {line}")
+                    self.assertRegex(helps[name].stdout + common, rf"[ \[]{flag}\b", f"{page}: decree {line}")
                 n_lines += 1
         self.assertGreater(n_lines, 100)

@@ -26,7 +26,6 @@ class Status(CliTest):
     def test_members(self):
         lines = self.ok("member", "list").splitlines()
         self.assertEqual(sorted(line.split(", ")[2] for line in lines), ["m1", "m2", "m3"])
-        self.assertEqual(self.ok("member-list"), self.ok("member", "list"))
         self.assertEqual(len(json.loads(self.ok("member", "list", "-o", "json"))["members"]), 3)
         self.assertIn("ROLE", self.ok("member", "list", "-o", "table"))
 

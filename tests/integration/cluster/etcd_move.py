@@ -6,7 +6,6 @@ import json
 import unittest
 
 from cluster import Cluster, EtcdMember, Refused, b64, decree, etcdctl, until
-from member_changes_lab import OldMember
 
 MARGIN = 10**9
 RAISED = ["--max-txn-ops=10000", "--max-request-bytes=10485760"]
@@ -136,34 +135,3 @@ class Limits(unittest.TestCase):
                 if i == 50:
                     member.call("/v3/kv/range", {"key": b64("/a"), "revision": 2})
             until(20, "a warning", lambda: "raise --quota-backend-bytes" in member.log())
-
-
-class PreviousRelease(unittest.TestCase):
-    def assert_refuses(self, member):
-        large = {"key": b64("/b"), "value": b64(bytes(2 << 20))}
-        for path, body in (("txn", puts(129)), ("put", large), ("compaction", {"raise_to": 99})):
-            with self.assertRaisesRegex(Refused, "upgrade and start all members"):
-                member.call("/v3/kv/" + path, body)
-
-    def test_new_entries_wait_for_the_last_member(self):
-        with source() as etcd, Cluster(3, RAISED) as cluster:
-            new, _, upgraded = cluster.members
-            old = OldMember(cluster, upgraded.name, upgraded.client_port, upgraded.peer_port)
-            cluster.members[2] = old
-            cluster.start()
-            self.assert_refuses(new)
-            for member in (new, old):
-                self.assertRegex(copy(member, etcd.url), "WARNING.*upgrade")
-            new.call("/v3/kv/txn", puts(128))
-            self.assertEqual(len(cluster.check_equal()), 129)
-            old.stop()
-            self.assert_refuses(new)
-            cluster.members[2] = upgraded
-            cluster.start()
-            until(30, "the raise", lambda: "raised the revision" in copy(new, etcd.url))
-            cluster.check_equal()
-            upgraded.stop()
-            old.start()
-            self.addCleanup(old.kill9)
-            self.assertNotEqual(old.wait_end(), 0)
-            self.assertIn("upgrade this member", old.log())

@@ -100,7 +100,7 @@ class Fleet(unittest.TestCase):
         self.webs[0].run("systemctl is-active invoices.timer; systemctl is-enabled invoices.timer; systemctl start invoices")
         self.apply(MOTD)
         until(WAIT_S, "the job is gone", lambda: not self.jobs(), 0.2)
-        self.store.run("decree site revert --yes")
+        self.store.run("decree rollback --yes")
         self.await_job(state="scheduled", next_ms=self.far_s * 1000)
         self.assertEqual(self.runs(), [""] * 3)
 
@@ -150,7 +150,7 @@ class Fleet(unittest.TestCase):
             host.write("/srv/billing/invoices", f'#!/bin/sh\n{PROGRAM} "$API_TOKEN"\n')
             host.write("/home/shop/bin/tidy", '#!/bin/sh\necho $(id -un) $PWD "$@"\n')
             host.run("useradd shop; chmod 755 /srv/billing/invoices /home/shop/bin/tidy")
-        self.store.run("decree site check /srv/site --strict; decree apply /srv/site --yes --strict")
+        self.store.run("decree check /srv/site --strict; decree apply /srv/site --yes --strict")
         self.assertEqual(web.run("decree jobs tidy --run").stdout, "shop /home/shop --days 7\n")
         self.await_job(state="scheduled")
         web.run("for name in /usr/local/bin/report /tmp/migrate /tmp/backup /tmp/serve; do cp /bin/true $name; done")

@@ -10,4 +10,3 @@ decree_integration_test(member_options)
 decree_integration_test(backup_accept TIMEOUT 600)
 decree_integration_test(removed_members)
 decree_integration_test(members_as_hosts LONG NEEDS decreed-trial TIMEOUT 900)
-decree_integration_test(older_backups LONG TIMEOUT 3600) # builds the releases

@@ -32,7 +32,7 @@ class WorstDay(unittest.TestCase):
             host.run(f"grep -v {NAME} /etc/hosts >/tmp/hosts; cat /tmp/hosts - >/etc/hosts", input=lines)
 
     def apply(self, member, greeting):
-        member.run(f"cd /root; rm -rf site; decree site init site; sed -i s/hello/{greeting}/ site/values.yaml;"
+        member.run(f"cd /root; rm -rf site; decree init site; sed -i s/hello/{greeting}/ site/values.yaml;"
                    "decree apply site --yes --strict")
 
     def states(self, member):

@@ -27,6 +27,16 @@ class Case(unittest.TestCase):
         return [key for key in keys if who("get", key).returncode in (0, 1)]
 
 
+class MemberDown(Case):
+    def test_the_first_group_needs_only_a_majority(self):
+        lab = self.enterContext(Lab(3))
+        first, _, last = lab.found()
+        last.stop()
+        Agent(lab, "web1").start("--join", first.token("--agent", "--read", "/web/")).follows(first, "one")
+        first.root("group", "add", "web", "web1")
+        self.assertIn("web1", first.root("group"))
+
+
 class Secured(Case):
     def setUp(self):
         self.lab = self.enterContext(Lab(1, ["--bcrypt-cost=4"]))

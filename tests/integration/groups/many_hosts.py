@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import pathlib
 import pty
 import shutil
 import unittest
@@ -29,11 +28,8 @@ class ManyHosts(unittest.TestCase):
         lab = self.enterContext(Lab(1, ["--snapshot-count=50"]))
         m1 = trust(*lab.found())
         names = [f"h{i:02}" for i in range(85)]
-        token, note = m1.token("--agent", "--read", LONG_PREFIXES), pathlib.Path(m1.data_dir, "format-2")
-        join_hosts([m1], token, ["early"])
-        self.assertFalse(note.exists())
-        join_hosts([m1], token, names)
-        self.assertTrue(note.exists())
+        token = m1.token("--agent", "--read", LONG_PREFIXES)
+        join_hosts([m1], token, ["early", *names])
         for name in names[30:-1]:  # ordinary roles again: 14 MB in all
             m1.root("role", "grant-permission", f"host:{name}", "read", "/more")
         Agent(lab, "web1").start("--join", m1.token("--agent", "--read", "/web/")).follows(m1, "one")

@@ -11,4 +11,3 @@ foreach(seeds 1-10 11-20 21-30 31-40 41-50)
 endforeach()
 decree_python_test(integration/scripted_histories random_histories.Histories.test_the_histories_of_fixed_bugs_hold TIMEOUT 1500)
 decree_integration_test(whole_versions)
-decree_integration_test(state_upgrade LONG TIMEOUT 3600) # builds the releases

@@ -10,7 +10,6 @@ import unittest
 
 from agent_host import Host
 from cluster import decree, until
-from releases import PREVIOUS, release
 from secure_lab import read
 from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED, SiteLab
@@ -448,30 +447,6 @@ class Signed(Sites, unittest.TestCase):
         self.set_setup("v1")
         lab.apply()
         self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 2)
-
-
-class Upgrade(Sites, unittest.TestCase):
-    def test_it_runs_no_setup_and_reloads_nothing(self):
-        def reloads():
-            return [read(agent.dir, "reloads") for agent in lab.agents]
-
-        more = "reload = sh -c 'echo >>TOP/{{.host}}/reloads'\n"
-        with release(PREVIOUS):
-            self.prepare(SiteLab(), "h1", "h2")
-            lab = self.lab
-            for word in "v1", "v2", "v1":  # that release skips the last of them
-                self.set_setup(word, more=more.replace("TOP", lab.folder))
-                lab.apply()
-        before = reloads()
-        for agent in lab.agents:
-            agent.stop()
-            agent.start("--services-from-store")
-        until(LIMIT_S, "both agents have looked", lambda: len(list(pathlib.Path(lab.folder).glob("*/state/setups/base.last"))) == 2)
-        self.assertFalse(lab.report()["written"])
-        self.assertEqual((self.runs(), reloads()), ([["v1", "v2"]] * 2, before))
-        self.set_setup("v2")
-        lab.apply()
-        self.assertEqual(self.runs(), [["v1", "v2", "v2"]] * 2)
 
 
 if __name__ == "__main__":

@@ -2,7 +2,6 @@ decree_integration_test(key_hooks NEEDS decreed-trial)
 decree_integration_test(laptop NEEDS decreed-trial)
 decree_integration_test(app_guide NEEDS decreed-trial)
 decree_python_test(integration/setups "setups.Local;setups.Applies;setups.Signed" NEEDS decreed-trial)
-decree_python_test(integration/setup_upgrade setups.Upgrade LONG NEEDS decreed-trial TIMEOUT 1800) # builds the release
 decree_python_test(integration/bare_servers bare_servers.Shop NEEDS decreed-trial TIMEOUT 900)
 decree_python_test(integration/setup_late bare_servers.LateHost NEEDS decreed-trial)
 decree_python_test(integration/setup_traps bare_servers.Traps NEEDS decreed-trial TIMEOUT 1200)

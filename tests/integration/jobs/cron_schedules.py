@@ -89,7 +89,7 @@ def translate(lines):
         services.mkdir(parents=True)
         for i, line in enumerate(lines):
             (services / f"s{i}.conf").write_text(f"[job j{i}]\non = {line}\nrun = true\n")
-        said = decree("site", "render", f"{top}/site", "--host", "web1", "--group", "web", "--out", f"{top}/out").stderr
+        said = decree("render", f"{top}/site", "--host", "web1", "--group", "web", "--out", f"{top}/out").stderr
         return ({int(timer.stem[1:]): re.search("OnCalendar=(.*)", timer.read_text())[1] for timer in pathlib.Path(top).rglob("*.timer")},
                 {int(i): reason for i, reason in re.findall(r"s(\d+).conf:2: (.*)", said)})
 

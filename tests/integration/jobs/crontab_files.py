@@ -1,4 +1,4 @@
-"""init --from CRONTAB --jobs without a cluster: files as people save them, lines that stay, and refusals."""
+"""adopt CRONTAB --jobs without a cluster: files as people save them, lines that stay, and refusals."""
 
 import json
 import shutil
@@ -28,7 +28,7 @@ class Files(unittest.TestCase):
         file = self.lab.folder / path
         file.chmod(mode)
         shutil.chown(file, owner)
-        return self.lab.run("init", "--from", f"{PLACES[file.parent.name]}/{file.name}", "--jobs", *words, code=code)
+        return self.lab.run("adopt", f"{PLACES[file.parent.name]}/{file.name}", "--jobs", *words, code=code)
 
     def site(self):
         return {str(p.relative_to(self.lab.site)): p.read_bytes() for p in self.lab.site.rglob("*") if p.is_file()}
@@ -44,12 +44,12 @@ class Files(unittest.TestCase):
         self.assertEqual(copy, TEXT.replace("15 6", "# Decree runs this as the job cron-shop-tidy: 15 6"))
         self.lab.render(host="another")
         self.assertEqual(list(self.lab.out.rglob("*shop*")), [])
-        self.assertIn("already", self.lab.run("init", "--from", "/etc/cron.d/shop", "--jobs", code=MISTAKE))
+        self.assertIn("already", self.lab.run("adopt", "/etc/cron.d/shop", "--jobs", code=MISTAKE))
 
     def test_each_way_of_saving_gives_the_same_site_with_a_warning(self):
         self.assertNotIn("misread", self.adopt(TEXT))
         expected = self.site()
-        for saved in TEXT.replace("\n", "\r\n"), TEXT.replace("\n", "\r"), TEXT[:-1], "\ufeff" + TEXT, TEXT.encode("utf-16"):
+        for saved in TEXT.replace("\n", "\r\n"), TEXT.replace("\n", "\r"), TEXT[:-1], "\ufeff" + TEXT:
             self.assertIn("misread", self.adopt(saved))
             self.assertEqual(self.site(), expected)
         self.adopt(b"# gr\xfcn\n@hourly root true\n")
@@ -80,13 +80,13 @@ class Files(unittest.TestCase):
 
     def test_a_refusal_names_its_cause_and_writes_nothing(self):
         for text, cause in (("", "no line"), ("@reboot root true\n", "line 1 stays in cron: @reboot"), ("# a\n\0\n", "shop:2: this is not a text"),
-                            ("@hourly root true\n" * 1001, "split it"), ("\n" * 10001, "split it"), ("#" * 600_000, "512 KiB")):
+                            ("@hourly root true\n" * 1001, "split it"), ("\n" * 10001, "split it"), ("#" * 600_000, "512 KiB"),
+                            (TEXT.encode("utf-16"), "UTF-16")):
             self.assertIn(cause, self.adopt(text, code=MISTAKE))
             self.assertFalse(self.lab.site.exists())
-        self.assertIn("would run twice", self.lab.run("init", "--from", self.lab.folder / "cron.d/shop", "--jobs", code=MISTAKE))
+        self.assertIn("would run twice", self.lab.run("adopt", self.lab.folder / "cron.d/shop", "--jobs", code=MISTAKE))
         for wrong in {"owner": "nobody"}, {"mode": 0o666}, {"path": "crontabs/root", "owner": "nobody"}:
             self.assertIn("for its owner or mode", self.adopt(TEXT, code=MISTAKE, **wrong))
-        self.assertIn("--jobs needs --from", self.lab.run("init", "--jobs", code=MISTAKE))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What `site check --strict` says about a job."""
+"""What `check --strict` says about a job."""
 
 import pathlib
 import shutil
@@ -15,7 +15,7 @@ class Check(unittest.TestCase):
                                "values.yaml": "at: {cron: 61 * * * *, time: '25:00', good: 0 3 * * *, enabled: false}\n"}.items():
                 pathlib.Path(site, name).parent.mkdir(parents=True, exist_ok=True)
                 pathlib.Path(site, name).write_text(text, "utf-8")
-            done = decree("site", "check", site, "--strict", **more)
+            done = decree("check", site, "--strict", **more)
         with self.subTest(run=run, on=on):
             self.assertRegex(done.stderr + done.stdout, pattern)
             self.assertEqual(done.returncode, code, done.stderr)

@@ -1,4 +1,4 @@
-"""Jobs on three hosts with a single member: outages, kills, partitions, and hosts of earlier releases."""
+"""Jobs on three hosts with a single member: outages, kills, partitions, and hosts of the previous release."""
 
 import itertools
 import json
@@ -9,8 +9,8 @@ import time
 import unittest
 
 from cluster import until
-from job_fleet import ALL, JobCase, clock, job
-from releases import SEVENTH, SIXTH, programs_of
+from job_fleet import JobCase, clock, job
+from releases import PREVIOUS, programs_of
 from shipped_units import copy_programs, wait
 
 SEED = int(os.environ.get("DECREE_SEED", "1"))
@@ -45,11 +45,9 @@ class Outages(JobCase):
         self.assertEqual([run["state"] for run in self.runs()], ["ok", "lost"])
 
 
-class UpgradeCase(JobCase):
-    release = None
-
+class PreviousRelease(JobCase):
     def setUp(self):
-        programs = pathlib.Path(programs_of(self.release))
+        programs = pathlib.Path(programs_of(PREVIOUS))
         self.start_fleet(3, programs=programs, source=programs.parents[2])
 
     def upgrade(self, *hosts):
@@ -57,10 +55,6 @@ class UpgradeCase(JobCase):
             copy_programs(host)
             host.run("systemctl daemon-reload; systemctl try-restart decreed decreed-agent")
             wait(self.first, f"decree hosts | grep \"{host.name} .* ok .*$(decree version | grep -o '[0-9][0-9.]*' | head -1)\"")
-
-
-class ReleaseWithoutJobsOfEachHost(UpgradeCase):
-    release = SEVENTH
 
     def test_an_upgrade_keeps_records_and_due_times_and_starts_no_run(self):
         def state():
@@ -74,38 +68,10 @@ class ReleaseWithoutJobsOfEachHost(UpgradeCase):
         self.make_due()
         self.hosts[1].run("systemctl start tick; ! decree jobs zone --run")
         before = state()
-        self.upgrade(*self.hosts[:2])
-        for option in ALL, "dir = ~\n", "shell = /bin/bash\n", "env = A=b\n":
-            self.assertRegex(self.apply(job("", option), code=1), f"too old for .*{option.split()[0]} .* on web3. Nothing")
-        self.upgrade(self.hosts[2])
-        for host in self.hosts:
-            wait(host, "systemctl show -p TimersCalendar zone.timer | grep Europe/ && systemctl is-active zone.timer")
+        self.upgrade(*self.hosts)
         self.assertIn("is unchanged", self.apply(site, "--strict"))
         self.assertEqual(state(), before)
         self.assertEqual(self.log(), [[], ["ran", "ran"], []])
-
-
-class FirstReleaseWithJobs(UpgradeCase):
-    release = SIXTH
-
-    def test_an_upgrade_keeps_records_and_due_times_and_starts_no_run(self):
-        def state():
-            return self.runs(), self.log(), [host.run("stat -c %z /etc/systemd/system/tick.*; systemctl show -p InactiveExitTimestamp "
-                                                      "tick tick.timer").stdout for host in self.hosts]
-
-        site = job("echo ran >>/srv/log", "timeout = 1h\nuser = root\n", clock(time.time() + 3600))
-        self.apply(site)
-        self.make_due()
-        self.hosts[1].run("systemctl start tick")
-        before = state()
-        self.upgrade(*self.hosts[:2])
-        for new in (job("", "shell = yes\n"), job("", "retries = 1\n"), job("", "ttl = 1m\n"), job("", on="@daily"),
-                    {**job("", on="/tick/at"), "values.yaml": "tick: {at: 0 3 * * *}\n"}):
-            self.assertRegex(self.apply(new, code=1), "too old for .* on web3. Nothing")
-        self.upgrade(self.hosts[2])
-        self.assertIn("is unchanged", self.apply({**site, "values.yaml": None}, "--strict"))
-        self.assertEqual(state(), before)
-        self.assertEqual(self.log(), [[], ["ran"], []])
 
     def disturb(self, fault, host):
         """Waits until the host has the run, and then until another run has followed."""
@@ -119,11 +85,8 @@ class FirstReleaseWithJobs(UpgradeCase):
         host.run("ip link set eth0 up; rm -f /srv/hold; sleep 0.5; rm -f /srv/holding")
 
     def test_no_two_runs_overlap(self):
-        self.apply(job(BEATS, on="*:*:0/4"))
+        self.apply(job(BEATS, "retries = 1\n", on="*:*:0/4"))
         self.upgrade(*self.hosts[:2])
-        for host in self.hosts[:2]:  # a site can have retries only without old hosts
-            line = host.run("grep ^ExecStart /etc/systemd/system/tick.service").stdout.replace(" -- ", " --retries 1 -- ")
-            host.write("/etc/systemd/system/tick.service.d/a.conf", f"[Service]\nExecStart=\n{line}")
         for host in self.hosts:  # without a head start, the host with the fastest programs gets every run
             host.write("/etc/systemd/system/tick.service.d/b.conf", "[Service]\nExecStartPre=sh -c 'test -e /srv/hold || sleep 1'\n")
             host.run("systemctl daemon-reload")

@@ -1,4 +1,4 @@
-"""init --from CRONTAB --jobs beside Debian's real cron, under the shipped units. DECREE_SEED chooses other lines."""
+"""adopt CRONTAB --jobs beside Debian's real cron, under the shipped units. DECREE_SEED chooses other lines."""
 
 import datetime
 import json
@@ -84,7 +84,7 @@ class Moved(FleetCase):
         until(240, "cron has run all lines", lambda: len(web.run("ls /srv/seen").stdout.split()) == 200, 1)
         by_cron = self.take_seen()
 
-        reports = [json.loads(self.decree(f"init /srv/site --from {path} --jobs -o json")) for path in paths]
+        reports = [json.loads(self.decree(f"adopt {path} /srv/site --jobs -o json")) for path in paths]
         jobs = [job["name"] for report in reports for job in report["jobs"]]
         self.assertGreaterEqual(len(jobs), 190, [report["in_cron"] for report in reports])
         self.assertEqual([report["warnings"] for report in reports], [[]] * 5)
@@ -124,7 +124,7 @@ class Moved(FleetCase):
         type_in = Workstation(self, self.hosts).type
         type_in("decree init; decree apply --yes")
         for path in paths.split():
-            self.assertIn("only for the host web2", type_in(f"decree init --from web2:{path} --jobs"))
+            self.assertIn("only for the host web2", type_in(f"decree adopt web2:{path} --jobs"))
         type_in("grep -r hunter2 site", 1)
         self.await_runner(source, "cron")
 
@@ -160,7 +160,7 @@ class Moved(FleetCase):
         web, = self.start_hosts(1)
         text = "0 4 * * * true\n30 2 * * * date\n"
         web.run("ln -sf /usr/share/zoneinfo/Europe/Berlin /etc/localtime; crontab -u billing -", input=text)
-        self.assertRegex(self.decree(f"init /srv/site --from {SPOOL}/billing --jobs"), "(?s)line 5 stays in cron: daylight.*Europe/Berlin")
+        self.assertRegex(self.decree(f"adopt {SPOOL}/billing /srv/site --jobs"), "(?s)line 5 stays in cron: daylight.*Europe/Berlin")
         web.run("decree site cluster test; rm -rf ~/.ssh; ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; cp ~/.ssh/*.pub /srv/site/signers")
         self.apply({"site.conf": "clusters = test\n", "web/conf.d/bad.conf": "[service]\nreload = test ! -L /srv/bad\n[file a]\nlink = /\ndest = /srv/bad\n"}, code=6)
         self.assertEqual(holders(), (True, False))

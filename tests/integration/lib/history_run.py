@@ -225,7 +225,7 @@ class Run:
     def revert(self, distance, *flags):
         need(0 < int(distance) < len(self.versions))
         number, site = self.versions[-1 - int(distance)]
-        report = json.loads(self.lab.run("site", "revert", str(number), "--wait-timeout=40s", "-o", "json", *flags))
+        report = json.loads(self.lab.run("rollback", str(number), "--wait-timeout=40s", "-o", "json", *flags))
         self.take_version(site, Rules(not flags, not flags, number), report)
 
     # ---- keys ----

@@ -13,8 +13,8 @@ from cluster import b64, end_process, environment, program, unb64
 class LocalPage:
     """Use it as a context."""
 
-    def __init__(self, *words, env=None, command="page"):
-        self.process = subprocess.Popen([program("decree"), command, *words], env=env or environment(), text=True,
+    def __init__(self, *words, env=None):
+        self.process = subprocess.Popen([program("decree"), "page", *words], env=env or environment(), text=True,
                                         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.link = self.process.stdout.readline().strip()
         self.port, self.token = urllib.parse.urlsplit(self.link).port, self.link.partition("#login=")[2]

@@ -5,7 +5,6 @@ import subprocess
 
 import cluster
 from cluster import Cluster, Member, environment, program, until
-from releases import SECOND, programs_of
 
 
 class Growing(Cluster):
@@ -68,9 +67,3 @@ class MemberCommands:
 
     def rows(self, c, **more):
         return json.loads(self.ok(c, "member", "list", "-o", "json", **more))["members"]
-
-
-class OldMember(Member):
-    def command(self):
-        programs = programs_of(SECOND)
-        return [programs + "/decreed", "--role=store"]

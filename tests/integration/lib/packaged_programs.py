@@ -5,7 +5,7 @@ import dataclasses
 
 @dataclasses.dataclass
 class Program:
-    path: str          # for --from; may be a pattern
+    path: str          # for adopt; may be a pattern
     unit: str          # or "" if there is no daemon
     file: str          # below the path; `setting` is appended to it before the adoption
     setting: str       # has OLD, which a good change replaces with NEW

@@ -1,4 +1,4 @@
-"""The programs of earlier releases, built from the history of this clone."""
+"""The programs of the previous release, built from the history of this clone."""
 
 import fcntl
 import os
@@ -8,9 +8,7 @@ from unittest import mock
 
 from cluster import TOP
 
-FIRST, SECOND, THIRD, FOURTH = "de43acf", "74807ed4", "dd19cff9", "4748dcbf"
-FIFTH, SIXTH, SEVENTH, EIGHTH = "4f68c7d0", "461bdd25", "3775ea3d", "ad99772f"
-PREVIOUS = "2f40f8ea"
+PREVIOUS = "49401f50"
 
 
 def release(name):
@@ -25,7 +23,7 @@ def commit_of(release):
 
 
 def programs_of(release):
-    """The directory with the programs. A revision is built once, in build/previous, and if it can without optimization."""
+    """The directory with the programs. A revision is built once, in build/previous, without optimization."""
     if os.path.isfile(os.path.join(release, "decreed")):
         return os.path.abspath(release)
     commit = commit_of(release)
@@ -38,9 +36,7 @@ def programs_of(release):
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(["tar", "-x", "-C", source], check=True,
                        input=subprocess.check_output(["git", "-C", TOP, "archive", commit]))
-        with open(os.path.join(source, "CMakeLists.txt"), encoding="utf-8") as lists:
-            build_type = "Quick" if "FLAGS_QUICK" in lists.read() else "Release"
-        for command in (f"cmake -B build/release -G Ninja -DCMAKE_BUILD_TYPE={build_type}",
+        for command in ("cmake -B build/release -G Ninja -DCMAKE_BUILD_TYPE=Quick",
                         "ninja -C build/release -j2 decreed decreed-agent decree"):
             subprocess.run(command.split(), cwd=source, check=True)
     return os.path.join(source, "build", "release", "bin")

@@ -39,7 +39,9 @@ class SiteFolder:
         return self
 
     def run(self, verb, *words, code=0, **more):
-        done = subprocess.run([self.program, "site", verb, self.site, *words], capture_output=True, text=True,
+        """The site's directory becomes the first argument of the command, or the second of adopt."""
+        line = [verb, *words[:1], self.site, *words[1:]] if verb == "adopt" else [*verb.split(), self.site, *words]
+        done = subprocess.run([self.program, *line], capture_output=True, text=True,
                               env=environment(DECREE_ENDPOINTS="unix:///nowhere"), check=False, **more)
         assert done.returncode == code, f"{verb} {words}: {done.returncode}\n{done.stdout}{done.stderr}"
         return done.stdout + ("" if "json" in words else done.stderr)

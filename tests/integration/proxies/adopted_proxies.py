@@ -1,4 +1,4 @@
-"""`site init --from` gives a proxy a service that stops a wrong version at the canary. Visitors judge."""
+"""`adopt` gives a proxy a service that stops a wrong version at the canary. Visitors judge."""
 
 import json
 import os
@@ -38,7 +38,7 @@ class Nginx(ApplicationsCase):
         archive = self.first.run("tar c /etc/nginx /etc/ssl/certs/ca-certificates.crt /srv/www | base64").stdout
         for host in self.hosts:
             host.run("rm -r /etc/nginx; base64 -d | tar x -C /; systemctl start nginx", input=archive)
-        self.said = self.decree("site init /srv/site --from /etc/nginx")
+        self.said = self.decree("adopt /etc/nginx /srv/site")
         self.assertNotIn("untested", self.apply({}, "--strict --secrets /srv/site-secrets"))
 
     def visit(self, app, flags=""):
@@ -89,7 +89,7 @@ class Haproxy(ApplicationsCase):
                                                          f"listen db\n mode tcp\n bind :3306\n server a {self.backend(9002)}\n")
         self.first.write("/etc/default/haproxy", 'EXTRAOPTS="-S /run/haproxy-master.sock -f /etc/haproxy/conf.d"\n')
         self.first.run("systemctl start haproxy")
-        said = json.loads(self.decree("site init /srv/site --from /etc/haproxy -o json"))
+        said = json.loads(self.decree("adopt /etc/haproxy /srv/site -o json"))
         self.assertEqual((said["verify"], said["not_verified"]), (["http://shop.example/"], ["http://localhost/ answers 503"]))
         self.apply({}, "--strict")
         self.first.run("sed -i s/9001/9003/ /srv/site/web/files/haproxy/conf.d/shop.cfg")

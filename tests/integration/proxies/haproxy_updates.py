@@ -185,7 +185,7 @@ class Updates(unittest.TestCase):
                                ("backend a\n description {{stamp}}\n", "the stamp changes"),
                                ("backend b\n default-server check\nbackend a\n hash-type consistent\n" + server % " id {{.Port}}", "0 warnings")):
                 (web / "templates/a").write_text(text)
-                done = decree("site", "check", folder)
+                done = decree("check", folder)
                 self.assertIn(word, done.stdout + done.stderr)
 
 

@@ -107,7 +107,7 @@ class Proof(FleetCase):
     def test_the_first_version_starts_a_stopped_nginx_with_equal_files(self):
         self.start_fleet()
         self.first.write("/etc/nginx/conf.d/a.conf", "server { listen 8080; return 200 one; }\n")
-        self.decree("site init /srv/site --from /etc/nginx")
+        self.decree("adopt /etc/nginx /srv/site")
         self.apply({})
         self.expect_pages("one")
 

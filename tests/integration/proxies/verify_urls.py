@@ -139,7 +139,7 @@ class Site(Case):
         self.assertIn("/shop answers 301, and answered 200 before", lab.apply("--strict"))
         lab.write({"web/templates/app": "open\n"})
         self.assertIn("/api answers 200 instead of 401", lab.apply(code=REFUSED))
-        lab.run("site", "revert", "1", "--yes")
+        lab.run("rollback", "1", "--yes")
         self.assertEqual(lab.files(), ["v1 one"])
 
     def with_domain(self, key, more=""):
@@ -180,7 +180,7 @@ class Site(Case):
             lab.write({**self.with_domain("/web/a"), "values.yaml": f"web/a: {name}\n"})
             lab.apply()
         self.server.down.add("old/domain")
-        self.assertIn("this does not stop a rollback", lab.run("site", "revert", "1", "--yes"))
+        self.assertIn("this does not stop a rollback", lab.run("rollback", "1", "--yes"))
         self.assertEqual(lab.files(), ["v1 old"])
 
     def test_a_rollback_may_return_to_ipv6_alone(self):
@@ -201,7 +201,7 @@ class Site(Case):
         lab.apply()
         is_open.touch()
         threading.Thread(target=close_ipv4_in_reload, daemon=True).start()
-        lab.run("site", "revert", "1", "--yes")
+        lab.run("rollback", "1", "--yes")
         self.assertEqual(lab.files(), ["v1 one"])
 
     def test_a_url_takes_only_an_ordinary_host_name(self):
@@ -212,7 +212,7 @@ class Site(Case):
                                    ("live = /web", {"values.yaml": "web/a: hidden\n"}, "a live key"),
                                    ("", {"site.conf": "unsigned = /web/\n"}, "an unsigned key")):
             lab.write({**self.with_domain("/web/a", more), **files})
-            self.assertIn(cause, lab.run("site", "check", str(lab.site), code=2))
+            self.assertIn(cause, lab.run("check", str(lab.site), code=2))
         self.assertIn("an unsigned key", lab.apply(code=2))
         lab.write({**self.with_domain("/web/a"), "values.yaml": """web/a: !template '{{value "/web/b"}}'\n""",
                    "site.conf": "secret = /web/b\n", "../secrets/web/b": "hidden"})
@@ -279,9 +279,9 @@ class Site(Case):
     def test_site_check_names_a_wrong_url_and_a_proxy_without_any(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app", more="verify = http://a/ htps://b/")})
-        self.assertIn("app.conf:5: verify: 'htps://b/' is not a valid URL", lab.run("site", "check", str(lab.site), code=2))
+        self.assertIn("app.conf:5: verify: 'htps://b/' is not a valid URL", lab.run("check", str(lab.site), code=2))
         lab.write({"web/conf.d/app.conf": "[service]\nreload = systemd:reload nginx\n[file a]\nsrc = app\ndest = /a\nkeys = /web\n"})
-        self.assertRegex(lab.run("site", "check", "--strict", str(lab.site)), "note: web/conf.d/app.conf: .*verify = ")
+        self.assertRegex(lab.run("check", "--strict", str(lab.site)), "note: web/conf.d/app.conf: .*verify = ")
 
 
 class SignedSite(Case):

@@ -43,7 +43,7 @@ class Faults(unittest.TestCase):
         template.write_text(good.replace("%s from", "oops %s from"))
         fleet.run("apply", "site", "--yes")
         fleet.await_pages("oops hello")
-        fleet.run("site", "revert")
+        fleet.run("rollback")
         fleet.await_pages("hello")
         self.assertEqual(self.files(), files)
 

@@ -4,7 +4,7 @@ import pathlib
 import unittest
 
 from job_fleet import JobCase, job
-from releases import EIGHTH, PREVIOUS, programs_of
+from releases import PREVIOUS, programs_of
 from shipped_units import copy_programs, wait
 
 NGINX = """[service]
@@ -36,7 +36,7 @@ class Downgrade(JobCase):
             wait(self.first, f"decree hosts | grep '{host.name} .* ok .*{release}'")
 
     def test_the_previous_release_takes_over_a_site_that_had_the_new_features(self):
-        releases = [pathlib.Path(programs_of(release)) for release in (PREVIOUS, EIGHTH)]
+        programs = pathlib.Path(programs_of(PREVIOUS))
         for host in self.start_fleet(2):
             host.run("systemctl start nginx")
         self.decree("site cluster production")
@@ -49,9 +49,8 @@ class Downgrade(JobCase):
         self.first.run("test -e /prepared; test -e /hooked; rm -r /srv/site/web/hosts /srv/site/web/conf.d/hook.conf")
         self.apply({**page("two"), "web/conf.d/shop.conf": NGINX.format(more=""), "site.conf": secret,
                     "../secrets.yaml": "shop: {key: second-secret}"}, "--prune --secrets /srv/secrets.yaml")
-        for programs in releases:
-            self.install(programs)
-            self.expect_page("two")
+        self.install(programs)
+        self.expect_page("two")
 
         self.assertIn("live on 2 of 2 hosts", self.apply(page("three"), "--strict"))
         self.expect_page("three")

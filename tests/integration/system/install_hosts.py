@@ -181,7 +181,7 @@ class InstallHosts(SshCase):
         for host, flag in (web2, ""), (web3, ""), (web4, "--agent"):
             run(host, run(web1, f"decree token create --group web {flag}"))
         wait(web1, "/usr/local/bin/decree group add web web1 && /usr/local/bin/decree hosts | grep '4 hosts, 4 ok'")
-        run(web1, "decree site init site; decree apply site --yes --strict")
+        run(web1, "decree init site; decree apply site --yes --strict")
         self.laptop.copy(old, "/home/ann/")
         self.type("tar -xf old.tar; old/bin/" + run(web1, "decree token create --for ann --role root"))
         workers = [run(host, "pgrep -x nginx") for host in self.hosts]

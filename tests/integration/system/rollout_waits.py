@@ -1,13 +1,11 @@
-"""Rollouts in which the agent's own timers must run out, and beside agents of the last release."""
+"""Rollouts in which the agent's own timers must run out."""
 
 import os
-import unittest.mock
 
 import machine
 import rollout_lab
 import unequal_hosts_lab
 from cluster import until
-from releases import SECOND, programs_of
 from rollout_lab import LIMIT_S
 
 
@@ -50,27 +48,3 @@ class Waits(unequal_hosts_lab.Balancers):
         host.write("hosts", "192.0.2.2 db.test\n")
         host.has("192.0.2.2")
 
-
-class Releases(rollout_lab.Fleet):
-    @classmethod
-    def setUpClass(cls):
-        cls.programs = programs_of(SECOND)  # a first build outlasts the test's idle connection
-
-    def test_old_agents_have_a_canary_of_their_own_and_a_hold_survives_their_upgrade(self):
-        with unittest.mock.patch.dict(os.environ, DECREE_BIN=self.programs):
-            self.begin("", "", "")
-        self.store.put("/app", "bad")
-        self.wait_states("reload-failed", "held", "held")
-        canary, = self.reached("bad")
-        upgraded = next(h for h in self.hosts if h is not canary)
-        upgraded.stop()
-        upgraded.start()
-        self.wait_reason("For the ways out", 1)
-        self.store.put("/app", "one")
-        self.wait_end()
-        self.assertEqual(self.reached("bad"), [canary])
-        self.add().has("one")
-        self.change("two")
-        self.store.put("/app", "bad too")
-        self.wait_states("reload-failed", "reload-failed", "held", "held")
-        self.change("three")

@@ -59,7 +59,7 @@ class Units(FleetCase):
             self.assertEqual(self.state(), before)
             self.apply({})
             self.assertEqual(self.state(), ["enabled", "901"])
-            self.decree("site revert 1 --yes")
+            self.decree("rollback 1 --yes")
             self.assertEqual(self.state(), before)
 
     def test_a_masked_unit_is_named_and_left_alone(self):
@@ -106,7 +106,7 @@ class Units(FleetCase):
         self.assertEqual(self.state(), ["enabled", "901"])
         self.assertNotIn("by hand", self.apply({}, "--strict"))
         self.assertEqual(self.state(), [])
-        self.decree("site revert 2 --yes")
+        self.decree("rollback 2 --yes")
         self.assertEqual(self.state(), ["enabled", "901"])
 
     def test_a_local_service_removes_the_unit_of_a_removed_section(self):

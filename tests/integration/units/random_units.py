@@ -233,7 +233,7 @@ class RandomUnits(FleetCase):
                 said = self.deploy(tried)
             elif verb == "revert":
                 number = self.chance.randrange(max(oldest, len(versions) - 4), len(versions))
-                tried, said = versions[number], self.decree(f"site revert {number + 1} --yes")
+                tried, said = versions[number], self.decree(f"rollback {number + 1} --yes")
             elif verb in ("apply", "adopt"):
                 oldest = len(versions) if verb == "adopt" else oldest
                 tried = live if verb == "adopt" else tried

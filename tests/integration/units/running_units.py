@@ -65,7 +65,7 @@ class Dependents(UnitCase):
         self.expect("active", "app", "shop")
         self.apply({}, "--prune")
         self.expect("inactive", "app", "shop")
-        self.decree("site revert 2 --yes")
+        self.decree("rollback 2 --yes")
         self.expect("active", "app", "shop")
 
     def test_they_outlive_a_changed_socket_and_their_crash_fails_the_version(self):
@@ -251,7 +251,7 @@ class Adoption(UnitCase):
         wait(self.first, "rm /run/job")
         describe = f"find {UNITS} -type l | sort; systemctl show -p InvocationID,ActiveState app idle job.timer; test ! -e /run/job"
         before = self.first.run(describe).stdout
-        self.decree(f"site init /srv/site --from {UNITS}")
+        self.decree(f"adopt {UNITS} /srv/site")
         self.first.run(r"cd /srv/site/web/conf.d; grep -F '[unit app.service.d/a.conf]' system.conf; ! grep '^\[\(tree\|file\|unit decree\)' system.conf")
         self.apply({})
         self.assertEqual(self.first.run(describe).stdout, before)
@@ -259,7 +259,7 @@ class Adoption(UnitCase):
         self.first.run(r"sed -i '/^\[unit app.service/a when = /on' /srv/site/web/conf.d/system.conf")
         self.apply({"values.yaml": "'on': false\n"})
         self.expect("inactive", "app")
-        self.decree("site revert 1 --yes")
+        self.decree("rollback 1 --yes")
         self.expect("active", "app")
         self.assertIn("sleep 900", self.first.show("app", "ExecStart"))
 

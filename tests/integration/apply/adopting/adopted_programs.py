@@ -23,8 +23,8 @@ class AdoptionCase(FleetCase):
                 host.run(f"systemctl daemon-reload; systemctl start {p.unit}")
         self.wait_for(p, OLD)
 
-    def adopt(self, path, command="adopt {} /srv/site"):
-        self.report = json.loads(self.decree(f"{command.format(path)} -o json"))
+    def adopt(self, path):
+        self.report = json.loads(self.decree(f"adopt {path} /srv/site -o json"))
         self.assertEqual(self.report["failed"], {})
         self.flags = "--strict --secrets /srv/site-secrets" if "secrets" in self.report else "--strict"
         self.assertNotIn("note", self.decree(f"check /srv/site {self.flags}"))
@@ -90,7 +90,7 @@ class Details(AdoptionCase):
         self.start(PROGRAMS["postfix"], 1)
         self.first.run("cd /etc/postfix; echo ann bob >virtual; postmap virtual;"
                        "postconf myhostname=web1.example 'virtual_alias_maps=hash:$config_directory/virtual'")
-        self.adopt("/etc/postfix", "init /srv/site --from {}")
+        self.adopt("/etc/postfix")
         self.assertEqual([row["path"] for row in self.report["host_specific"]], ["/etc/postfix/main.cf"])
         self.apply({}, self.flags)
         self.change("virtual", "s/bob/eve/")
@@ -99,7 +99,7 @@ class Details(AdoptionCase):
     def test_a_packaged_file_is_public_unless_it_is_for_credentials(self):
         self.start(PROGRAMS["chrony"], 1)
         self.first.run(PROGRAMS["pgbouncer"].prepare + "; rm -f /var/log/redis/* /var/log/postgresql/*")
-        said = "".join(self.decree(f"init /srv/site --from /etc/{name}") for name in ("redis", "pgbouncer", "chrony", "sudoers"))
+        said = "".join(self.decree(f"adopt /etc/{name} /srv/site") for name in ("redis", "pgbouncer", "chrony", "sudoers"))
         self.assertIn("left out /etc/pgbouncer/userlist.txt: it is for credentials", said)
         self.assertEqual(self.first.run("cd /srv/site-secrets/private/web; ls */*").stdout, "chrony/chrony-keys\n")
         self.apply({}, "--strict --secrets /srv/site-secrets")

@@ -74,8 +74,8 @@ class AdoptionGuide(unittest.TestCase):
     def test_it_adds_to_the_site_of_the_tutorial(self):
         web1 = self.hosts["web1"]
         web1.run("cd; decree init && decree apply --yes && rm -r site")
-        self.assertIn("run decree site export site", web1.run("cd; decree init --from /etc/nginx").stdout)
-        told = web1.run("cd; rm -r site site-secrets; decree site export site && decree init --from /etc/nginx").stdout
+        self.assertIn("run decree site export site", web1.run("cd; decree adopt /etc/nginx").stdout)
+        told = web1.run("cd; rm -r site site-secrets; decree site export site && decree adopt /etc/nginx").stdout
         self.assertIn("left out /etc/nginx/conf.d/hello.conf: another service", told)
         self.assertNotIn("warning", told)
         web1.run("cd; decree apply --yes --secrets site-secrets")
@@ -94,7 +94,7 @@ class AdoptionGuide(unittest.TestCase):
         self.follow(steps[:3])
         self.type("grep -x '# setup  = apt-get install -y --no-upgrade nginx' site/web/conf.d/nginx.conf")
         self.assertIn("own      /etc/haproxy/old.map  on web3", self.type("decree adopt web1,web2,web3:/etc/haproxy"))
-        self.type(f"{steps[1][1]} --strict; decree site check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
+        self.type(f"{steps[1][1]} --strict; decree check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
         self.type("rm -r site/web/conf.d/haproxy.conf site/web/*/haproxy site/web/hosts/*/haproxy site-secrets/private/web/haproxy")
         self.assertEqual([state(*pair) for pair in programs], before)
 
@@ -114,7 +114,7 @@ class AdoptionGuide(unittest.TestCase):
     def test_a_copy_of_one_server_shows_the_drift_and_takes_later_changes(self):
         web1, web2, web3 = self.hosts.values()
         self.type = Workstation(self, [web1, web2, web3]).type
-        told = self.type("decree init --from web1:/etc/nginx; decree plan --yes --secrets site-secrets")
+        told = self.type("decree adopt web1:/etc/nginx; decree plan --yes --secrets site-secrets")
         self.assertEqual(drift(told), [("differs", "/etc/nginx/sites-available/shop", "web2"), ("extra", "/etc/nginx/sites-enabled/old", "web3")])
         self.type("decree apply --yes --secrets site-secrets")
         wait(web2, "curl -sk https://127.0.0.1:8443 | grep shop")

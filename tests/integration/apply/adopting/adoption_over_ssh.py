@@ -1,4 +1,4 @@
-"""init --from HOST:PATH with real servers: an ordinary user adopts known and unknown programs from her workstation."""
+"""adopt HOST:PATH with real servers: an ordinary user adopts known and unknown programs from her workstation."""
 
 import json
 import unittest
@@ -19,7 +19,7 @@ class OverSsh(FleetCase):
     def test_hosts_keep_their_keys_and_a_failing_check_becomes_a_comment(self):
         web2 = self.hosts[1]
         web2.run(f"echo echo welcome >/home/ann/.bashrc; echo 'Host {web2.address}' >/etc/ssh/ssh_config.d/own.conf")
-        said = self.type("decree init --from web2:/etc/ssh")
+        said = self.type("decree adopt web2:/etc/ssh")
         self.assertIn("left out /etc/ssh/ssh_host_ed25519_key: each host has its own", said)
         self.assertIn("look at /etc/ssh/ssh_config.d/own.conf: it has this host's own address", said)
         self.type("echo VersionAddendum adopted >>site/web/files/ssh/sshd_config; decree apply --yes --strict")
@@ -27,22 +27,22 @@ class OverSsh(FleetCase):
             self.type(f"ssh -oBatchMode=yes {name} true && ssh-keyscan -T 60 -t ed25519 {name} 2>&1 | grep adopted")
 
         web2.run("echo 'hunter22;' | install -m 600 /dev/stdin /etc/nginx/conf.d/bad.conf")
-        self.assertRegex(self.type("decree init --from web2:/etc/nginx"), r'check is only a comment.*unknown directive "\(secret\)"')
+        self.assertRegex(self.type("decree adopt web2:/etc/nginx"), r'check is only a comment.*unknown directive "\(secret\)"')
         service = self.type("cat site/web/conf.d/nginx.conf")
         self.assertIn("\n# check  = nginx -t -q\nreload", service)
         self.assertNotIn("unknown directive", service)
-        self.assertRegex(self.type("decree init --from web2:/etc/issue"), r"decree plan .*--secrets \S*site-secrets")
+        self.assertRegex(self.type("decree adopt web2:/etc/issue"), r"decree plan .*--secrets \S*site-secrets")
 
-        self.assertIn("web2: --from: cannot read /etc/none", self.type("decree init other --from web2:/etc/none", 2))
+        self.assertIn("web2: cannot read /etc/none", self.type("decree adopt web2:/etc/none other", 2))
         web2.run("rm /usr/bin/decree")
-        self.assertIn("install-hosts", self.type("decree init other --from web2:/etc/ssh", 2))
+        self.assertIn("install-hosts", self.type("decree adopt web2:/etc/ssh other", 2))
         web2.run("rm /etc/sudoers.d/ann")
-        self.assertIn("sudo fails", self.type("decree init other --from web2:/etc/ssh", 2))
+        self.assertIn("sudo fails", self.type("decree adopt web2:/etc/ssh other", 2))
         self.type("test ! -e other && ! ls /tmp/decree-ssh-*")
 
     def test_an_unknown_program_gets_a_restart_of_its_unit(self):
         def reload_of(path, site="other"):
-            return json.loads(self.type(f"decree init {site} --from web1:{path} -o json"))["commands"].get("reload")
+            return json.loads(self.type(f"decree adopt web1:{path} {site} -o json"))["commands"].get("reload")
 
         for host in self.hosts:
             host.write("/etc/systemd/system/till.service", DAEMON)

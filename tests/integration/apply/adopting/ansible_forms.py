@@ -73,7 +73,7 @@ class Forms(unittest.TestCase):
     def render(self, site, *before, words=()):
         """Returns the text, and whether Decree has warned of the template."""
         out = site.folder / f"out{len(os.listdir(site.folder))}"
-        done = subprocess.run([*before, site.program, "site", "render", site.site, "--host", "h1", "--group", "web", "--out", out,
+        done = subprocess.run([*before, site.program, "render", site.site, "--host", "h1", "--group", "web", "--out", out,
                                *words], capture_output=True, text=True, env=environment(), check=False)
         self.assertIn(done.returncode, (0, 2), done.stderr)
         return (out / "etc/app").read_text() if done.returncode == 0 else FAILED, "warning: web/templates" in done.stderr

@@ -1,4 +1,4 @@
-"""site init, check and render, which need no cluster."""
+"""init, check and render, which need no cluster."""
 
 import json
 import os

@@ -110,7 +110,7 @@ class Large(unittest.TestCase):
         self.assertEqual(pathlib.Path(lab.folder, "out/web/files/www/2").read_bytes(), versions[2]["web/files/www/2"])
         self.assertEqual(pathlib.Path(lab.folder, "out/web/values.yaml").read_text(), (lab.site / "web/values.yaml").read_text())
         for number in 2, 1, 3:
-            lab.run("site", "revert", str(number), "--strict")
+            lab.run("rollback", str(number), "--strict")
             self.assert_hosts_have(versions[number - 1])
         lab.join("late")
         until(LIMIT_S, "the new host is ok", lambda: "2 of 2" in lab.store.attempt("hosts", "late").stdout, 0.1)
@@ -127,7 +127,7 @@ class Large(unittest.TestCase):
         await_states(lab.store, a="ok", late="ok")  # a silent host shows its services as they were in the backup
         until(LIMIT_S, "both hosts have their services", lambda: lab.store.attempt("hosts").stdout.count("2 of 2 ok") == 2, 0.1)
         self.assert_hosts_have(pages(2, 100_000, 1))
-        lab.run("site", "revert", "1")
+        lab.run("rollback", "1")
         self.assert_hosts_have(pages(2, 100_000, 0))
 
     def test_only_its_group_reads_a_file(self):
@@ -162,13 +162,13 @@ class Large(unittest.TestCase):
         lab = self.lab
 
         def refuse(cause):
-            self.assertIn(cause, lab.run("site", "check", str(lab.site), code=2))
+            self.assertIn(cause, lab.run("check", str(lab.site), code=2))
             self.assertIn(cause, lab.apply(code=2))
 
         lab.write({"web/files/www/0": bytes(9 * MIB)})
         refuse("set large_files = yes")
         lab.write(OPTION)
-        lab.run("site", "check", str(lab.site))
+        lab.run("check", str(lab.site))
         lab.write({"web/files/www/1": bytes(24 * MIB)})
         refuse("32 MiB")
         lab.write({"web/files/www/1": None, **{f"g{i}/templates/t": bytes(30 * MIB) for i in range(2)}})
@@ -188,7 +188,7 @@ class Large(unittest.TestCase):
         for letter in "ab":
             lab.write({"values.yaml": "web/a: one\nlist:\n" + "".join(f"  {letter}{i}: {letter * 350}\n" for i in range(n))})
             lab.apply("--strict")
-        lab.run("site", "revert", "--strict")
+        lab.run("rollback", "--strict")
         self.assertEqual([seen.split() for seen in lab.files("list.seen")], [f"{n} a {n} b {n} a".split()] * 2)
 
     def test_only_a_deployer_has_the_higher_limits(self):
@@ -206,7 +206,7 @@ class Large(unittest.TestCase):
     def test_site_check_names_the_remaining_limit(self):
         lab = self.lab
         lab.write({"values.yaml": f"web/a: &v {'x' * MIB}\n" + "".join(f"web/b{i}: *v\n" for i in range(10))})
-        self.assertIn("one apply or revert changes at most 9.5 MiB", lab.run("site", "check", str(lab.site), "--strict", code=1))
+        self.assertIn("one apply or revert changes at most 9.5 MiB", lab.run("check", str(lab.site), "--strict", code=1))
         self.assertIn("a version changes at most 9.5 MiB", lab.apply(code=2))
 
     @machine.needs("trials")

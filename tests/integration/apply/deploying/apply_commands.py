@@ -46,7 +46,7 @@ class Definitions(unittest.TestCase):
             lab.write({"web/conf.d/app.conf": service, "web/templates/app": word})
             lab.apply(code=REFUSED)
             self.assertEqual((lab.files(), self.harmed(word)), (["v1 one"] * 3, 1))
-            lab.run("site", "revert", "--strict", "--wait-timeout=40s")
+            lab.run("rollback", "--strict", "--wait-timeout=40s")
 
     def test_a_canary_that_is_ahead_of_all_hosts_refuses_a_lasting_harm(self):
         lab = self.lab
@@ -79,5 +79,5 @@ class Definitions(unittest.TestCase):
         until(LIMIT_S, "the new host is held", lambda: "is held" in new.log())
         lab.apply(code=REFUSED)
         self.assertEqual((lab.files(), self.harmed("deadly")), (["v1 one"] * 3 + [""], 1))
-        lab.run("site", "revert", "1", "--strict", "--wait-timeout=40s")
+        lab.run("rollback", "1", "--strict", "--wait-timeout=40s")
         self.assertEqual(lab.files(), ["v1 one"] * 4)

@@ -32,7 +32,7 @@ class Hosts(unittest.TestCase):
         lab.write({"web/templates/app": "deadly\n"})
         for _ in range(2):
             self.assertIn("decree rollback 1", lab.apply("--write-first", code=REFUSED))
-        lab.run("site", "revert")
+        lab.run("rollback")
         self.assertEqual(lab.files(), ["v1 one"] * 3)
         self.assertEqual(sum("deadly" in seen for seen in lab.files("app.seen")), 1)
         lab.apply("--write-first", code=REFUSED)

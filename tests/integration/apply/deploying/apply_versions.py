@@ -75,8 +75,8 @@ class Versions(unittest.TestCase):
         self.assertEqual(lab.run("site", "diff", str(lab.site)), "")
         lab.run("site", "export", f"{lab.folder}/copy")
         subprocess.run(["diff", "-r", lab.site, f"{lab.folder}/copy"], check=True)
-        self.assertIn("no version 2", lab.run("site", "revert", "2", code=1))
-        lab.run("site", "revert", "3")
+        self.assertIn("no version 2", lab.run("rollback", "2", code=1))
+        lab.run("rollback", "3")
         self.assertEqual((lab.value("/web/a"), lab.run("site", "diff", "22", str(lab.site))), ("3", ""))
         self.assertIn("+text 3", lab.run("site", "diff", code=1))
 

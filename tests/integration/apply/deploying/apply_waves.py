@@ -70,7 +70,7 @@ class Failures(WaveCase):
         lab.apply()
         self.assertEqual(lab.files(), ["v2 one"] * 4)
         self.assertFalse(lab.report()["changed"])
-        self.assertIn("Rolling back to version 2.", lab.run("site", "revert"))
+        self.assertIn("Rolling back to version 2.", lab.run("rollback"))
 
     def test_wrong_limits_are_refused(self):
         for word in "-1", "101%", "some":
@@ -130,7 +130,7 @@ class Failures(WaveCase):
         lab = self.lab
         self.start("a")
         process = lab.apply_up_to_gate()
-        self.assertIn("no version 99", lab.run("site", "revert", "99", code=1))
+        self.assertIn("no version 99", lab.run("rollback", "99", code=1))
         self.assertEqual((process.poll(), lab.files()), (None, ["v2 one"]))
         lab.store.kill9()
         self.assertEqual(process.wait(LIMIT_S), 3)
@@ -250,7 +250,7 @@ class Reverts(WaveCase):
         until(LIMIT_S, "a host has refused it", lambda: "reload-failed" in lab.store.attempt("hosts").stdout, 0.1)
         lab.write({"web/templates/app": "v3\n"})
         lab.apply()
-        self.assertIn("Rolling back to version 1", lab.run("site", "revert"))
+        self.assertIn("Rolling back to version 1", lab.run("rollback"))
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "arrived", "refused", "arrived"]))
 
     def test_the_automatic_revert_keeps_the_options_of_its_apply(self):
@@ -265,16 +265,16 @@ class Reverts(WaveCase):
         lab = self.lab
         self.start("a")
         lab.apply()
-        self.assertNotIn("warning", lab.run("site", "revert"))
+        self.assertNotIn("warning", lab.run("rollback"))
         lab.write({"values.yaml": "web: {a: one, b: new}"})
         self.assertIn("brings back version 2", lab.apply("--dry-run"))
-        self.assertIn("brings back version 2", lab.run("site", "revert", "--dry-run"))
+        self.assertIn("brings back version 2", lab.run("rollback", "--dry-run"))
         lab.write({"web/templates/app": "v3\n"})
         self.assertNotIn("brings back", lab.apply())
         lab.write({"web/templates/app": "v4\n"})
         lab.apply()
-        lab.run("site", "revert")
-        lab.run("site", "revert", "1")
+        lab.run("rollback")
+        lab.run("rollback", "1")
         self.assertIn("brings back version 5, which root has reverted", lab.apply("--dry-run"))
 
     def test_a_later_host_does_not_stop_a_revert(self):
@@ -284,5 +284,5 @@ class Reverts(WaveCase):
         lab.write({"web/templates/app": "v3\n"})
         lab.apply()
         self.marker("c").touch()
-        lab.run("site", "revert", code=REFUSED)
+        lab.run("rollback", code=REFUSED)
         self.assertEqual((lab.files(), lab.versions()), (["v2 one", "v2 one", "v3"], [4, 3, 2, 1]))

@@ -68,7 +68,7 @@ class Drill(unittest.TestCase):
     def revert(self, page):
         before = self.page, self.lab.snapshot()
         self.apply_good(page, "new_file")
-        self.expect_success(before[0], "site", "revert", "--yes")
+        self.expect_success(before[0], "rollback", "--yes")
         self.assertEqual(self.lab.snapshot(), before[1])
 
     def kill_apply(self, page):

@@ -29,7 +29,7 @@ class Waiting(absent_hosts_lab.AbsenceCase):
         self.begin("a")
         self.start_baking(FOR_EVER)
         urgent = self.queue("fix", "59 min left, and further waves may follow. To end that apply")
-        self.lab.run("site", "revert")
+        self.lab.run("rollback")
         self.expect_end(urgent, 0, "Version 2 is written")
 
     def test_no_waiting_apply_undoes_a_revert(self):
@@ -38,7 +38,7 @@ class Waiting(absent_hosts_lab.AbsenceCase):
         self.lab.write({"values.yaml": "web/a: three"})
         self.start_baking(FOR_EVER)
         waiting = [self.queue("four"), self.queue("five")]
-        self.lab.run("site", "revert", "1")
+        self.lab.run("rollback", "1")
         for process in waiting:
             self.expect_end(process, SAID_NO, "has reverted version 2")
         self.assertEqual((self.lab.versions(), self.lab.files()), ([3, 2, 1], ["v1 one"]))
@@ -74,6 +74,6 @@ class Waiting(absent_hosts_lab.AbsenceCase):
         slow.touch()
         lab.start_apply("--yes", "--gate", f"test $DECREE_WAVE = 0 || {{ rm {steps}; exec sleep 100; }}")
         until(LIMIT_S, "all hosts hold it", lambda: not steps.exists())
-        lab.run("site", "revert", "1")
+        lab.run("rollback", "1")
         self.assertEqual(max(itertools.accumulate(map(int, steps.read_text().split()))), 1)
         self.assertEqual(lab.files(), ["v1 one"] * 4)

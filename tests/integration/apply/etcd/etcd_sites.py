@@ -10,7 +10,6 @@ from certificates import openssl
 from cluster import decree, environment, etcdctl, free_ports, until
 from etcd_fronts import AnyUserStatus, NotFound, serve
 from etcd_lab import DENIED, ROOT, EtcdCase, EtcdLab
-from releases import EIGHTH, release
 from secure_lab import Agent, read
 from signed_lab import at_terminal, make_key
 from site_lab import LIMIT_S, REFUSED
@@ -295,16 +294,6 @@ class Secrets(EtcdCase):
         lab.apply("--dry-run")
         self.assertEqual(self.permissions("web"), before)
 
-
-class OldAgents(EtcdCase):
-    def test_an_apply_names_them(self):
-        lab = self.begin()
-        agent = Agent(lab, "old")
-        login = lab.admit(agent, ["web"])
-        with release(EIGHTH):
-            agent.start(*login, "--services-from-store")
-        lab.await_reports(["old"])
-        self.assertIn("too old for a site in etcd on old", lab.apply(code=1))
 
 
 if __name__ == "__main__":

@@ -75,7 +75,7 @@ class FiveHosts(unittest.TestCase):
             done = first.run(f"sed -i 's/lisen/listen/; s,/bin/sh,/bin/false,' /root/site/web/templates/*; {APPLY}",
                              check=False)
             self.assertEqual(done.returncode, REFUSED, done.stdout)
-            first.run("decree site revert --strict")
+            first.run("decree rollback --strict")
             self.assertEqual(len(set(times("/etc/systemd/system/heartbeat.service")) - set(before)), 1)
             for web in webs:
                 web.run("systemctl is-active heartbeat")
@@ -89,7 +89,7 @@ class FiveHosts(unittest.TestCase):
         first.run("echo 'services-from-store = yes' >>/etc/decree/decree.conf; systemctl restart decreed-agent")
         until(LIMIT_S, "all hosts report", lambda: first.run(
             "decree get --prefix _decree/hosts/", check=False).stdout.count('"takes_site"') == len(hosts), 0.1)
-        first.run("cd /root; decree group add web web1; decree site init site;"
+        first.run("cd /root; decree group add web web1; decree init site;"
                   f"sed -i 's/systemd:reload-or-restart/{reload}/' site/web/conf.d/*; decree apply site --yes --strict")
         return hosts
 

@@ -41,7 +41,7 @@ class RealPrograms(unittest.TestCase):
             first.run(f"curl -s {db.address}:8082/assets/dot.png | cmp - /root/site/static/files/www/assets/dot.png")
 
             first.run("decree hosts -o json >/root/hosts.json;"
-                      f"decree site render /root/site --host db1 --group {GROUPS} --hosts /root/hosts.json --out /root/out")
+                      f"decree render /root/site --host db1 --group {GROUPS} --hosts /root/hosts.json --out /root/out")
             paths = first.run("cd /root/out; find . ! -type d").stdout.split()
             digests = f"for f in {' '.join(paths)}; do readlink $f || sha256sum $f; done"
             self.assertEqual(len(paths), 10)

@@ -51,7 +51,7 @@ class OnHosts(unittest.TestCase):
         lab.write({"hosts/a.yaml": "web: {on: yes}\n"})
         lab.apply("--strict")
         self.assertEqual((lab.files("more"), (self.a / "x").is_symlink()), (["v1 one", ""], True))
-        lab.run("site", "revert", "--strict")
+        lab.run("rollback", "--strict")
         self.assertEqual(((self.a / "more").exists(), (self.a / "x").is_symlink()), (False, False))
         lab.apply("--strict")
         lab.write({"hosts/a.yaml": "web: {on: no, a: two}\n"})

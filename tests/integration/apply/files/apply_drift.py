@@ -51,7 +51,7 @@ class Drift(unittest.TestCase):
         return drift(self.lab.apply("--strict", *flags))
 
     def revert(self, *words):
-        return drift(self.lab.run("site", "revert", "--strict", *words))
+        return drift(self.lab.run("rollback", "--strict", *words))
 
     def by_hand(self, top=None, **files):
         for name, text in files.items():

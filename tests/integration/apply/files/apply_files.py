@@ -161,7 +161,7 @@ class Files(unittest.TestCase):
                 self.expect("the previous files are back", good)
                 until(LIMIT_S, "the change has ended", lambda: not any((self.state / "undo").iterdir()))
                 self.assertFalse((self.top / "www/new").exists())
-        self.lab.run("site", "revert", "1")
+        self.lab.run("rollback", "1")
         self.expect("the originals are back", originals)
         seen = {os.path.relpath(line, self.top) for line in pathlib.Path(f"{self.top}.names").read_text().splitlines()}
         self.assertEqual(seen, names)
@@ -185,7 +185,7 @@ class Files(unittest.TestCase):
         before = state_of(self.top)
         self.service(kept + "[file c]\ncopy = c\ndest = TOP/c\n", {})
         self.lab.apply("--strict")
-        self.lab.run("site", "revert", "--strict")
+        self.lab.run("rollback", "--strict")
         self.assertTrue(state_of(self.top) == before)
 
     def test_a_removed_file_comes_back_with_its_readers(self):
@@ -198,10 +198,10 @@ class Files(unittest.TestCase):
         self.service("[file c]\nabsent = yes\ndest = TOP/c\n[tree t]\nsrc = www\ndest = TOP/www\n", {"www/a": None})
         self.lab.apply("--strict")
         self.assertEqual(list(state_of(self.top)), ["www/b"])
-        self.lab.run("site", "revert", "--strict")
+        self.lab.run("rollback", "--strict")
         self.assertEqual(state_of(self.top), before)
         self.lab.apply("--strict")
-        self.lab.run("site", "revert", "1", "--strict")
+        self.lab.run("rollback", "1", "--strict")
         self.assertEqual(state_of(self.top), originals)
 
     def test_a_large_tree_comes_back_with_few_descriptors(self):
@@ -213,7 +213,7 @@ class Files(unittest.TestCase):
         before = state_of(self.top)
         self.lab.write({f"web/files/www/{i % 400}/{i}": "new" for i in range(1100)})
         self.lab.apply("--strict")
-        self.lab.run("site", "revert", "--strict")
+        self.lab.run("rollback", "--strict")
         self.assertTrue(state_of(self.top) == before)
 
     def test_a_later_apply_still_removes_a_file_of_a_reverted_tree(self):
@@ -222,7 +222,7 @@ class Files(unittest.TestCase):
         self.lab.apply("--strict")
         self.lab.write({"web/files/www/c": "1"})
         self.lab.apply("--strict")
-        self.lab.run("site", "revert", "--strict")
+        self.lab.run("rollback", "--strict")
         self.lab.write({"web/files/www/c": None, "web/files/www/a": None})
         self.lab.apply("--strict")
         self.assertEqual(list(state_of(self.top)), ["www/b"])
@@ -235,7 +235,7 @@ class Files(unittest.TestCase):
         self.lab.write({"web/files/www/a": "1"})
         self.lab.apply("--strict")
         self.agent.stop()
-        self.lab.store.attempt("site", "revert", "--write-first", "--wait-timeout=1s")
+        self.lab.store.attempt("rollback", "--write-first", "--wait-timeout=1s")
         self.lab.write({"web/files/www/a": None, "web/files/www/x": None})
         self.lab.store.attempt("apply", str(self.lab.site), "--yes", "--write-first", "--no-plan", "--wait-timeout=1s")
         self.restart()
@@ -248,7 +248,7 @@ class Files(unittest.TestCase):
         self.lab.apply("--strict")
         self.lab.write({"web/files/www/sub/a": None, "web/files/www/sub/new": None})
         self.lab.apply("--strict")
-        self.lab.run("site", "revert", "1", "--strict")
+        self.lab.run("rollback", "1", "--strict")
         self.assertEqual((state_of(self.top), (self.top / "www/sub").stat().st_mode & 0o777), (before, 0o700))
 
     def test_a_program_outside_the_trial_reads_the_new_file(self):

@@ -64,7 +64,7 @@ class Plain(unittest.TestCase):
         self.service(sections, {"www/index": None})
         lab.apply("--strict")
         self.assertFalse(any((top / "www/index").exists() for top in tops))
-        lab.run("site", "revert", "1", "--strict")
+        lab.run("rollback", "1", "--strict")
         self.assertEqual([contents(top) for top in tops], [first] * 2)
 
     @machine.needs("trials")
@@ -150,7 +150,7 @@ class Plain(unittest.TestCase):
                             **{f"web/files/{name}": data for name, data in files.items()}})
             self.lab.apply("--strict")
             self.assertTrue(contents(top) == files)
-        self.lab.run("site", "revert", "--strict")
+        self.lab.run("rollback", "--strict")
         self.assertTrue(contents(top) == versions[0])
         self.lab.run("site", "export", f"{self.lab.folder}/copy")
         self.assertTrue(contents(pathlib.Path(self.lab.folder, "copy/web/files")) == versions[0])

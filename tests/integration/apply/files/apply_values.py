@@ -27,7 +27,7 @@ class Values(unittest.TestCase):
             lab.write({"values.yaml": json.dumps({"web": {"rules": rules(1)}}), "hosts/b.yaml": None})
             self.assertLess(len(lab.apply("--strict").splitlines()), 40)
             self.assertEqual(files(), [rules(1)] * 2)
-            lab.run("site", "revert", "--strict")
+            lab.run("rollback", "--strict")
             self.assertEqual(files(), [rules(0), []])
             lab.root("put", "/web/rules/0/on", "no")
             until(LIMIT_S, "a put reaches the list", lambda: files()[0][0]["on"] is False)

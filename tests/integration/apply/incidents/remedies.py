@@ -3,6 +3,7 @@ and a script keeps the released words."""
 
 import pathlib
 import re
+import subprocess
 import tempfile
 import unittest
 
@@ -85,16 +86,25 @@ class Remedies(LabCase):
 
 
 class Words(LabCase):
-    def test_numbers_are_versions_at_a_terminal_unless_they_name_keys(self):
+    def test_numbers_are_versions(self):
         lab = self.lab
+        lab.run("put", "2", "mine")
         for words in ["log", "2"], ["diff", "1", "2"]:
             self.assertIn('"one" -> "two"', self.at_terminal(*words))
-            piped = lab.store.attempt(*words)
-            self.assertNotIn("two", piped.stdout)
-            self.assertIn("decree site " + " ".join(words), piped.stderr)
-        for change in ["put", "2", "mine"], ["del", "2"]:
-            lab.run(*change)
-            self.assertRegex(self.at_terminal("log", "2"), '(?s)decree site log 2.*"mine"')
+            self.assertIn('"one" -> "two"', lab.store.attempt(*words).stdout)
+        self.assertIn('"mine"', lab.run("log", "2", "--prefix"))
+
+    def test_a_terminal_and_a_pipe_get_the_same_words(self):
+        def words_of(text):
+            return re.sub(r"[\d.]+", "N", text).split()
+
+        for good, bad in ("three", "bad"), ("five", "deadly"):
+            said = []
+            for run in self.at_terminal, lambda *words: self.lab.store.attempt(*words, cwd=self.lab.site, stderr=subprocess.STDOUT).stdout:
+                for value in bad, good, "two":
+                    self.lab.write({"values.yaml": f"web/a: {value}"})
+                    said.append(sorted(set(words_of(run("apply", "--yes"))) - {"a", "b", "a:", "b:"}))
+            self.assertEqual(said[:3], said[3:])
 
     def test_an_event_has_one_name_and_a_good_apply_one_last_line(self):
         lab = self.lab
@@ -103,22 +113,21 @@ class Words(LabCase):
         self.assertIn("\n(3) ", self.at_terminal("log"))
         lab.write({"values.yaml": "web/a: three"})
         self.assertRegex(self.at_terminal("apply", "--yes"), r"passed in .*\nVersion 3 is live on 2 of 2 hosts.\n$")
-        self.assertIn("Version 4 is written.\narrived  a, b\n", lab.run("rollback"))
+        self.assertNotIn("arrived", lab.run("rollback"))
         self.assertRegex(self.at_terminal("log", "3"), r"(?s)version +3\noutcome +rolled back\n.*passed.*\n\nFor the failed apply before it: decree site log 3\n$")
         self.assertRegex(self.at_terminal("site", "log", "3"), r"(?s)version +3\n.*version +none.*\noutcome +failed\n")
         self.assertRegex(self.at_terminal("log"), r"(?s) live .* rolled back .* failed .* was live ")
-        self.assertRegex(lab.run("log"), r"(?s) live .* rolled back .* refused .* arrived ")
+        self.assertRegex(lab.run("log"), r"(?s) live .* rolled back .* failed .* was live ")
         self.assertEqual(self.at_terminal("diff", "2", "4"), "Nothing differs.\n")
         self.assertNotIn("(3)", self.at_terminal("log") + self.at_terminal("hosts", "show", "a"))
-        self.assertRegex(lab.run("site", "log", "3"), r"(?s)outcome +arrived\n.*3, not written")
-        self.assertIn("\n(3) ", lab.run("log"))
+        self.assertNotIn("(3)", lab.run("log"))
 
     def test_strict_does_not_call_a_silent_host_a_failure(self):
         self.lab.agents[-1].stop()
         self.await_hosts("1 silent")
         self.lab.write({"values.yaml": "web/a: three"})
         self.assertIn("--strict needs all hosts, but 1 host cannot", self.at_terminal("apply", "--yes", "--strict"))
-        self.assertIn("The plan has failed on 1 host", self.lab.apply("--strict", code=REFUSED))
+        self.assertIn("--strict needs all hosts, but 1 host cannot", self.lab.apply("--strict", code=REFUSED))
 
     def test_a_failed_verify_says_where_it_has_connected(self):
         self.lab.write({"web/conf.d/app.conf": self.lab.service("app", more="verify = http://shop.invalid:1/\nverify_timeout = 1s"),
@@ -130,10 +139,9 @@ class Places(unittest.TestCase):
     def test_services_of_another_project_make_no_site(self):
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         write_files(home, {"demo/conf.d/hello.conf": "[service]\nreload = true\n", "demo/file": "text\n"})
-        for words in ["adopt"], ["init", "--from"]:
-            code, said = at_80_columns(*words, str(home / "demo/file"), cwd=home)
-            self.assertEqual(code, 2, said)
-            self.assertIn("Name the site", said)
+        code, said = at_80_columns("adopt", str(home / "demo/file"), cwd=home)
+        self.assertEqual(code, 2, said)
+        self.assertIn("Name the site", said)
         self.assertIn("  decree apply\n", decree("init", cwd=home).stdout)
         self.assertEqual(sorted(path.name for path in home.iterdir()), ["demo", "site"])
 

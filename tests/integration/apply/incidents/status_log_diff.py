@@ -60,7 +60,7 @@ class Questions(unittest.TestCase):
         self.ask("get /web/a --host web2", "/_group/web/web/a\\s+three")
         self.ask(f"why {self.file}", "It comes from web/templates/app", fits=False)
         self.ask("jobs run invoices", r"\n    ssh -t \S+ sudo decree jobs web.invoices --run\n", fits=False)
-        with LocalPage("--endpoints", self.socket, command="ui") as page:
+        with LocalPage("--endpoints", self.socket) as page:
             page.log_in()
 
     def test_the_other_guesses_name_the_way(self):

@@ -10,4 +10,3 @@ decree_integration_test(broken_nginx LONG TIMEOUT 900)
 decree_integration_test(summaries_page LONG)
 decree_python_test(integration/why_origins_plans why_origins.Plans)
 decree_python_test(integration/why_origins_why why_origins.Why)
-decree_python_test(integration/why_origins_previous why_origins.PreviousRelease LONG TIMEOUT 3600) # builds the release

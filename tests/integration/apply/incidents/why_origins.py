@@ -7,8 +7,6 @@ import subprocess
 import unittest
 
 from cluster import end_process, environment, program, until
-from local_page import LocalPage
-from releases import EIGHTH, release
 from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED, SiteLab
 from terminal import at_80_columns
@@ -182,24 +180,6 @@ class Why(Case):
         self.lab.apply()
         self.assertEqual(self.lab.run("show", "web2", self.dest), pathlib.Path(self.dest).read_text("ascii"))
 
-
-class PreviousRelease(Case):
-    def test_origins_work_with_its_members_and_agents_and_new_keys_are_refused(self):
-        with release(EIGHTH):
-            self.begin(SiteLab())
-        lab = self.lab
-        self.assertIn("from web/templates/main.tmpl:6", lab.run("why", f"web2:{self.dest}:6"))
-        lab.write({"web/templates/set": '{{.value.to}} {{value "/web/keepalive"}}', "web/files/open": "open",
-                   "values.yaml": "web/keepalive: 65\nstatus: up\nruns: !template '{{eq (value \"/status\") \"up\"}}'\n",
-                   "web/conf.d/set.conf": f"[files s]\nsrc = set\neach = /web/redirects\nname = code\nwhen = .to == /new/3\n"
-                                          f"dest = {lab.folder}/{{{{.host}}}}/{{{{.name}}}}\n"})
-        self.assertNotIn("troubles", lab.report("--strict"))
-        self.assertEqual(lab.files("301"), ["/new/3 30"] * 2)
-        with LocalPage("--endpoints", f"unix://{lab.store.data_dir}/agent.sock") as page:
-            page.log_in()
-            self.assertEqual(page.read("/status"), {"/status": b"up"})
-        lab.write({"web/conf.d/open.conf": f"[file o]\ncopy = open\ndest = {lab.folder}/{{{{.host}}}}/open\nwhen = /runs\n"})
-        self.assertRegex(lab.apply(code=1), "(?s)keys for a condition.*web1, web2|web1, web2.*keys for a condition")
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ class Reverts(unittest.TestCase):
                    "web/conf.d/new.conf": lab.service("new"), "web/templates/new": "x\n"})
         lab.apply()
         self.b.stop()
-        self.assertIn("remove   group web", lab.run("site", "revert"))
+        self.assertIn("remove   group web", lab.run("rollback"))
         lab.write({"web/conf.d/app.conf": "# later\n" + lab.service("app"), "web/conf.d/new.conf": None, "web/templates/new": None})
         lab.apply()
         self.b.start("--services-from-store")
@@ -50,7 +50,7 @@ class Reverts(unittest.TestCase):
         lab.apply()
         lab.write({"web/conf.d/x.conf": None, "web/conf.d/y.conf": lab.service("x") + "mode = 0600\n", "web/templates/x": "two\n"})
         lab.apply("--prune")
-        lab.run("site", "revert", "1")
+        lab.run("rollback", "1")
         self.assertEqual(lab.snapshot(), before)
 
     def test_an_edited_file_of_a_tree_stays_too(self):
@@ -69,7 +69,7 @@ class Reverts(unittest.TestCase):
         lab.write({"web/conf.d/app.conf": lab.service("app") + self.section("added")})
         lab.apply()
         pathlib.Path(self.b.dir, "added").write_text("by hand")
-        self.assertIn(f"keeps {self.b.dir}/added", lab.run("site", "revert"))
+        self.assertIn(f"keeps {self.b.dir}/added", lab.run("rollback"))
         self.assertEqual(lab.files("added"), ["", "by hand"])
 
     def test_only_a_new_dest_and_a_flag_remove_files_in_an_apply(self):
@@ -91,14 +91,14 @@ class Reverts(unittest.TestCase):
         for value in "bad", "deadly":
             lab.write({"values.yaml": f"web/a: {value}"})
             lab.apply(code=REFUSED)
-            self.assertIn("decree rollback 1", lab.run("site", "revert"))
+            self.assertIn("decree rollback 1", lab.run("rollback"))
             self.assertEqual((lab.files(), lab.versions()), (["v1 two"] * 2, [2, 1]))
         lab.write({"web/templates/app": "{{ if }"})
         for directory in lab.site, lab.site / "typo":
             lab.run("apply", str(directory), code=2)
-            self.assertIn("decree rollback 1", lab.run("site", "revert"))
+            self.assertIn("decree rollback 1", lab.run("rollback"))
         self.assertEqual(lab.root("site", "log").count("not written"), 4)
-        lab.run("site", "revert")
+        lab.run("rollback")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 
     def test_it_goes_to_the_last_version_that_worked(self):
@@ -106,7 +106,7 @@ class Reverts(unittest.TestCase):
         for value in "deadly", "still-deadly":
             lab.write({"values.yaml": f"web/a: {value}"})
             self.assertIn("decree rollback 1", lab.apply("--write-first", code=REFUSED))
-        lab.run("site", "revert")
+        lab.run("rollback")
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "refused", "arrived"]))
 
     def test_a_later_refusal_can_revert_by_itself(self):
@@ -114,7 +114,7 @@ class Reverts(unittest.TestCase):
         lab.write({"values.yaml": "web/a: b", "web/conf.d/app.conf": lab.service("app").replace("deadly", "-w {{.host}}")})
         report = lab.report("--write-first", "--revert-on-refusal", code=REFUSED)
         self.assertEqual((report["written"], report["revert"]["arrival"]["outcome"]), (True, "arrived"))
-        lab.run("site", "revert")
+        lab.run("rollback")
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "arrived"]))
         lab.run("hosts")
 
@@ -128,7 +128,7 @@ class Reverts(unittest.TestCase):
         pathlib.Path(lab.folder, "outdated").write_text("old\n")
         for flags, n_tries in ([], 1), (["--write-first"], 2):
             tries = [seen.count("old") for seen in lab.files("app.seen")]
-            lab.run("site", "revert", "2", *flags, code=REFUSED)
+            lab.run("rollback", "2", *flags, code=REFUSED)
             self.assertEqual(sum(seen.count("old") > n for seen, n in zip(lab.files("app.seen"), tries)), n_tries)
             self.assertEqual(lab.files(), ["new"] * 2)
 
@@ -136,7 +136,7 @@ class Reverts(unittest.TestCase):
         lab = self.lab
         lab.write({"web/templates/app": "line\n" * 30})
         lab.apply()
-        lab.run("site", "revert")
+        lab.run("rollback")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 
     def test_secrets_come_back_also_after_a_compaction(self):
@@ -149,9 +149,9 @@ class Reverts(unittest.TestCase):
 
         rotate(x="old")
         rotate(x="new", y="added")
-        self.assertNotRegex(lab.run("site", "revert"), r"\bold\b")
+        self.assertNotRegex(lab.run("rollback"), r"\bold\b")
         self.assertEqual(lab.files(), ["old"] * 2)
         rotate(x="newer")
         lab.root("compact", str(json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"]))
-        lab.run("site", "revert")
+        lab.run("rollback")
         self.assertEqual(lab.files(), ["old"] * 2)

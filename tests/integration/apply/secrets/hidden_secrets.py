@@ -45,7 +45,7 @@ class Secrets(unittest.TestCase):
         return "--secrets", f"{self.folder}/secrets.yaml"
 
     def check(self, *words, code):
-        return self.lab.run("site", "check", str(self.lab.site), "--strict", *words, code=code)
+        return self.lab.run("check", str(self.lab.site), "--strict", *words, code=code)
 
     def assert_hidden(self, secret, said):
         data, text = secret.encode(), said.encode()
@@ -89,6 +89,17 @@ class Secrets(unittest.TestCase):
         preview = "--dry-run", "--repair", "--diff", "a"
         self.assertIn("\n-port 80\n-(secret)\n+port 81\n+pw (secret)\n", lab.apply(*preview))
         self.assertIn("-pw ByHand4711\n+port 81\n+pw (secret)\n", lab.apply(*preview, "--with-secrets"))
+
+    def test_a_value_that_has_become_a_secret_stays_hidden_in_the_log(self):
+        lab = self.lab
+        lab.write({"site.conf": "", "web/templates/app": '{{value "/web/a"}}'})
+        for value in "first-password", "second-password":
+            lab.write({"values.yaml": f"web/a: {value}"})
+            lab.apply()
+        self.assertIn("second-password", lab.run("site", "log", "2"))
+        lab.run("secret", "add", "/web/a")
+        for words in ("site", "log"), ("site", "log", "2"), ("log", "2"), ("site", "log", "2", "-o", "json"):
+            self.assertNotIn("-password", lab.run(*words))
 
     def test_an_encrypted_file_is_refused_with_the_recipe(self):
         places = {"site/values.d/x.yaml": (), "x.yaml": ("--secrets", f"{self.folder}/x.yaml"),

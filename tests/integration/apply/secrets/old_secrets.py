@@ -7,12 +7,11 @@ import json
 import os
 import ssl
 import unittest
-from unittest import mock
 
 from cluster import Client, Refused, b64, decree, until
 from etcd_lab import EtcdLab
 from grpc_client import Connection
-from releases import EIGHTH, PREVIOUS, release
+from releases import PREVIOUS, release
 from secure_lab import flags, read
 from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
@@ -170,35 +169,3 @@ class PreviousRelease(OldSecretsCase):
         with release(PREVIOUS):
             lab.run("rollback", "3")
         self.assertEqual((lab.files(), lab.value("/web/a")), ([OLD], "one"))
-
-    def test_an_old_member_keeps_nothing_and_a_new_member_does(self):
-        with release(EIGHTH):
-            self.begin(self.enterContext(SiteLab()))
-        lab = self.lab
-        self.supply(OLD)
-        self.assertIn("older than release 0.7.0", self.supply(NEW))
-        lab.run("rollback")
-        self.assertEqual((lab.files(), self.kept_versions()), ([OLD], []))
-        new = lab.newcomer("m2")
-        new.up("--join", lab.store.token())
-        with mock.patch.object(lab, "store", new):
-            self.supply("third")
-            self.compact()
-            lab.run("rollback")
-        self.assertEqual(lab.files(), [OLD])
-
-    def test_old_commands_and_agents_work_beside_the_new(self):
-        lab = self.enterContext(SiteLab())
-        with release(EIGHTH):
-            self.begin(lab)
-        self.supply(OLD)
-        self.supply(NEW)
-        with release(EIGHTH):
-            lab.write({"values.yaml": "web/a: two"})
-            lab.apply()
-        self.compact()
-        lab.run("rollback", "--only", "2")
-        self.assertEqual((lab.files(), lab.value("/web/a")), ([OLD], "two"))
-        with release(EIGHTH):
-            lab.run("rollback")
-        self.assertEqual(lab.files(), [NEW])

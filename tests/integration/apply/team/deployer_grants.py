@@ -8,7 +8,6 @@ import ssl
 import unittest
 
 from cluster import Client, Refused, b64, decree, etcdctl, until
-from releases import SEVENTH, release
 from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -151,19 +150,3 @@ class Grants(Team):
         self.follow_advice("--secrets", f"{lab.folder}/secrets.yaml")
         self.assertEqual([self.reads(key, self.ci) for key in ("/db/host", "/db/password", "/keys/a")], [True, False, False])
 
-
-class OlderMembers(Team):
-    def setUp(self):
-        with release(SEVENTH):
-            lab = self.enterContext(SiteLab())
-        self.begin(lab)
-
-    def test_an_old_member_leaves_the_permissions_to_root(self):
-        self.follow_advice(*self.add_secret_beside_a_value())
-        self.assertEqual((self.reads("/web/a"), self.reads("/web/password")), (True, False))
-
-    def test_an_old_member_applies_the_grant_that_a_new_member_has_checked(self):
-        new = self.lab.newcomer("m2")
-        new.up("--join", self.lab.store.token())
-        done = decree("role", "grant-permission", "_group:web", "read", "/web/fresh", *self.ci, endpoints=new.url)
-        self.assertIn("/web/fresh", self.lab.root("role", "get", "_group:web"), done.stderr)

@@ -140,7 +140,7 @@ class WithCluster(Typing):
         self.assertEqual(lab.files(), ["two"])
         self.assertIn("Cluster: production", self.answering(b"y\n", "decree rollback"))
         self.assertEqual(lab.files(), ["one"])
-        self.sh("decree site revert 2")
+        self.sh("decree rollback 2")
         self.assertEqual(lab.files(), ["two"])
 
 

@@ -155,7 +155,7 @@ class OneCluster(Laptop):
         self.sh("mv site/web site/clusters")
         self.write({"clusters/values.yaml": "web: {a: group}\n", "clusters/notes.yaml": "[", "clusters/list.json": "["})
         lab.join("a", groups="clusters")
-        self.sh("decree site check site --strict")
+        self.sh("decree check site --strict")
         self.assertIn("notes.yaml is not part of the site", lab.apply())
         self.assertEqual(lab.files(), ["v1 group"])
 
@@ -164,20 +164,20 @@ class OneCluster(Laptop):
                     "defaults.d/web.yaml": "web: {d: 0, e: 0}\n", "web/values.yaml": "web: {g: 3}\n",
                     "values.yaml": "web: {l: [1, 2, 3], m: {x: 1, z: 1}, g: 1, t: {a: 1}, b: true}\n",
                     "clusters/staging.yaml": "web: {l: [9], m: {z: 2}, g: 2, d: 2, t: text, b: 'true'}\n"})
-        said = self.sh(f"decree site render site --to staging --host a --group web --out out >log; cat out{self.home}/a/app")
+        said = self.sh(f"decree render site --to staging --host a --group web --out out >log; cat out{self.home}/a/app")
         self.assertEqual(json.loads(said), {"l": [9], "m": {"x": 1, "z": 2}, "g": 3, "d": 2, "e": 0, "t": "text", "b": "true"})
 
     def test_the_check_covers_each_cluster(self):
         self.write({"site.conf": CONF + "secret = /tls/\n", "web/templates/app": '{{value "/web/port"}}',
                     "clusters/staging.yaml": "web: {port: 1}\n"})
-        said = self.sh("echo 'tls: {key: x}' | decree site check site --secrets -", 2, DECREE_TO="staging")
+        said = self.sh("echo 'tls: {key: x}' | decree check site --secrets -", 2, DECREE_TO="staging")
         self.assertRegex(said, r"/web/port; .* \(in production\)")
-        self.sh("decree site check site --strict --to staging")
+        self.sh("decree check site --strict --to staging")
         for name, remedy in ("prod.yaml", "lists no cluster prod"), ("production.yml", "rename it"):
-            self.assertIn(remedy, self.sh(f"touch site/clusters/{name}; decree site check site", 2))
+            self.assertIn(remedy, self.sh(f"touch site/clusters/{name}; decree check site", 2))
         for line in "clusters =", "clusters = a, a", "clusters = a/b", "clusters = values", CONF * 2:
             self.write({"site.conf": line})
-            self.assertIn("site.conf:", self.sh("decree site check site", 2))
+            self.assertIn("site.conf:", self.sh("decree check site", 2))
 
     def test_a_version_has_only_its_own_values_and_reverts_ignore_the_name(self):
         lab = self.staging
@@ -194,7 +194,7 @@ class OneCluster(Laptop):
         self.assertEqual(lab.versions(), [2, 1])
         lab.root("site", "cluster", "renamed")
         for version, text in ("1", "v1 one"), ("2", "v1 test"):
-            lab.run("site", "revert", version)
+            lab.run("rollback", version)
             self.assertEqual(lab.files(), [text])
 
     @unittest.skipUnless(shutil.which("git"), "needs git")

@@ -1,4 +1,3 @@
 decree_integration_test(short_commands)
 decree_integration_test(site_clusters)
 decree_python_test(integration/deployer_grants deployer_grants.Grants)
-decree_python_test(integration/deployer_grants_previous deployer_grants.OlderMembers LONG TIMEOUT 3600) # builds the release

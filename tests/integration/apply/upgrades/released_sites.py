@@ -37,7 +37,7 @@ class ReleasedSites(FleetCase):
             host.run("systemctl daemon-reload; systemctl try-restart decreed decreed-agent")
         self.assertNotEqual(self.release(), previous)
         wait(self.first, f"test $(decree hosts | grep -c ' ok .* {self.release()}') = {len(self.hosts)}")
-        self.decree(f"site check /srv/site {flags}")
+        self.decree(f"check /srv/site {flags}")
         self.assertIn("Version 1 is unchanged", self.apply({}, flags))
         self.assertEqual(self.states(), before)
         self.assertIn("hello", self.visit(8080))
@@ -46,11 +46,11 @@ class ReleasedSites(FleetCase):
         self.apply({}, flags)
         self.assertIn("welcome", self.visit(8080))
         self.assertNotEqual(self.states()[0][-1], before[0][-1], "the count of reloads notices none")
-        self.decree("site revert --strict")
+        self.decree("rollback --strict")
         self.assertIn("hello", self.visit(8080))
 
     def test_the_site_of_the_tutorial(self):
-        self.decree("site init /srv/site")
+        self.decree("init /srv/site")
         self.upgrade_and_change("--strict")
 
     def test_the_example_site(self):

@@ -1,3 +1,2 @@
-decree_integration_test(apply_previous LONG TIMEOUT 1800) # builds a release
 decree_integration_test(released_sites LONG TIMEOUT 1800) # builds a release
 decree_integration_test(mixed_fleet LONG TIMEOUT 1800) # builds a release

@@ -1,4 +1,4 @@
-"""site init --from: what it copies arrives unchanged, and what it rejects leaves no trace."""
+"""adopt: what it copies arrives unchanged, and what it rejects leaves no trace."""
 
 import base64
 import json
@@ -59,9 +59,9 @@ class RandomTrees(unittest.TestCase):
             (top / "single.ini").write_text("alone")
             before, inodes = state_of(top), {p: p.lstat().st_ino for p in top.rglob("*")}
             for source in top.iterdir():
-                self.assertNotIn("left out", lab.run("site", "init", str(lab.site), "--from", str(source)))
+                self.assertNotIn("left out", lab.run("adopt", str(source), str(lab.site)))
             secrets = "--secrets", f"{lab.site}-secrets"
-            lab.run("site", "check", str(lab.site), "--strict", *secrets)
+            lab.run("check", str(lab.site), "--strict", *secrets)
             old, = lab.join("old")
             lab.apply("--strict", *secrets)
             self.assertEqual({p: p.lstat().st_ino for p in top.rglob("*")}, inodes)
@@ -83,7 +83,7 @@ class Applies(unittest.TestCase):
         shutil.rmtree(self.lab.site)
 
     def adopt(self, path):
-        return json.loads(self.lab.run("init", str(self.lab.site), "--from", str(self.top / path), "-o", "json"))["service"]
+        return json.loads(self.lab.run("adopt", str(self.top / path), str(self.lab.site), "-o", "json"))["service"]
 
     def test_each_change_says_that_nothing_loads_it_until_the_user_decides(self):
         def is_named(files):
@@ -130,7 +130,7 @@ class SourceCase(unittest.TestCase):
 
     def rejects(self, cause, source, *flags):
         before = state_of(self.site.folder)
-        self.assertIn(cause, self.site.run("init", "--from", source, *flags, code=MISTAKE))
+        self.assertIn(cause, self.site.run("adopt", source, *flags, code=MISTAKE))
         self.assertEqual(state_of(self.site.folder), before)
 
 
@@ -163,7 +163,7 @@ class Answers(SourceCase):
         def adopt(host):
             shutil.rmtree(self.site.site, ignore_errors=True)
             shutil.rmtree(f"{self.site.site}-secrets", ignore_errors=True)
-            return [self.site.run("init", "--from", f"{host}{path}") for path in sorted(self.source.iterdir())], state_of(self.site.folder)
+            return [self.site.run("adopt", f"{host}{path}") for path in sorted(self.source.iterdir())], state_of(self.site.folder)
 
         chance = random.Random(int(os.environ.get("DECREE_SEED", 1)))
         for i in range(8):
@@ -181,7 +181,7 @@ class Answers(SourceCase):
     def test_no_text_adds_a_line_to_the_service(self):
         text = "a\n[file x]\x1b"
         self.answer([entry("/etc/a/x")], users={"0": text}, program={"notes": [text], "check": {"line": text, "failure": text}})
-        told = self.site.run("init", "--from", "localhost:/etc/b")
+        told = self.site.run("adopt", "localhost:/etc/b")
         self.assertIn("The real path on the server is /etc/a", told)
         self.assertNotRegex(told + (self.site.site / "web/conf.d/a.conf").read_text(), r"\x1b|\n\[file x")
 
@@ -200,7 +200,7 @@ class Guards(SourceCase):
         (self.source / "'\"").chmod(0o755)
         (self.source / "empty").mkdir()
         os.mkfifo(self.source / "pipe")
-        report = json.loads(self.site.run("init", "--from", self.source, "-o", "json"))
+        report = json.loads(self.site.run("adopt", self.source, "-o", "json"))
         self.assertEqual((report["files"], len(report["left_out"])), (2, len(odd) + 2))
         self.assertEqual(os.listdir(self.site.site / "web/files/shop"), ["public"])
         self.assertEqual(os.stat(report["secrets"]).st_mode & 0o777, 0o700)
@@ -208,7 +208,7 @@ class Guards(SourceCase):
     def test_it_names_permissions_that_a_site_cannot_hold(self):
         self.source.chmod(0o1777)
         self.site.folder.chmod(0o750)
-        told = self.site.run("init", "--from", self.source)
+        told = self.site.run("adopt", self.source)
         self.assertIn("shop: only its set-id or sticky bit", told)
         self.assertIn(f"cannot enter {self.site.folder},", told)
         self.assertNotIn("0777", (self.site.site / "web/conf.d/shop.conf").read_text())
@@ -219,16 +219,16 @@ class Guards(SourceCase):
             os.setxattr(self.source / "public", "system.posix_acl_access", struct.pack("<I", 2) + readers)
         except OSError:
             self.skipTest("needs ACLs")
-        self.assertIn("public: only its ACL", self.site.run("init", "--from", self.source))
+        self.assertIn("public: only its ACL", self.site.run("adopt", self.source))
 
     def test_it_adds_to_a_site_for_several_clusters(self):
         self.site.write({"site.conf": "clusters = a, b\n", "clusters/a.yaml": "x: 1", "clusters/b.yaml": "x: 2"})
-        self.assertRegex(self.site.run("init", "--from", self.source, "--to", "b"), r"decree plan \S+ --to b")
+        self.assertRegex(self.site.run("adopt", self.source, "--to", "b"), r"decree plan \S+ --to b")
 
     def test_an_encrypted_file_arrives_as_it_is(self):
         text, out = "$ANSIBLE_VAULT;1.1;AES256\n3031\n", self.site.folder / "out"
         (self.source / "private").write_text(text)
-        self.site.run("init", "--from", self.source, "--group", "lb")
+        self.site.run("adopt", self.source, "--group", "lb")
         self.site.run("render", "--host", "a", "--group", "lb", "--out", out, "--secrets", f"{self.site.site}-secrets")
         self.assertEqual(pathlib.Path(f"{out}{self.source}/private").read_text(), text)
 
@@ -236,14 +236,14 @@ class Guards(SourceCase):
         self.site.write({"site.conf": "bake = 1s".encode("utf-16")})
         self.rejects("UTF-16", self.source)
         conf = b"\xef\xbb\xbf# ours\r\nmax_failures = 1"
-        self.site.write({"site.conf": conf}).run("init", "--from", self.source, "--group", "lb")
+        self.site.write({"site.conf": conf}).run("adopt", self.source, "--group", "lb")
         self.assertEqual((self.site.site / "site.conf").read_bytes(), conf + b"\r\nsecret = /private/lb/shop/\r\n")
 
     def test_it_knows_the_files_of_other_services(self):
         write_files(self.source, {"web1.id": "1"})
         self.site.write({"values.yaml": "web: {a: 1}\n", "web/templates/t": '{{getv "/web/a"}}', "web/conf.d/shop.conf": "".join(
             f"[file f{i}]\nsrc = t\ndest = {self.source}/{name}\n" for i, name in enumerate(("public", "{{.host}}.id")))})
-        report = json.loads(self.site.run("init", "--from", self.source, "-o", "json"))
+        report = json.loads(self.site.run("adopt", self.source, "-o", "json"))
         self.assertEqual(report["service"], "shop-files")
         self.assertEqual([row["path"] for row in report["left_out"]], [f"{self.source}/public"])
         self.assertEqual([row["path"] for row in report["other_owners"]], [f"{self.source}/web1.id"])
@@ -254,7 +254,7 @@ class Guards(SourceCase):
         self.rejects("not a valid name for a group", self.source, "--group", "../x")
         self.site.write({"web/templates/shop/private.tmpl": "ours"})
         self.rejects("private.tmpl exists", self.source)
-        self.site.write({"web/templates/shop/private.tmpl": None}).run("init", "--from", self.source)
+        self.site.write({"web/templates/shop/private.tmpl": None}).run("adopt", self.source)
         self.rejects("shop.conf exists", self.source)
         self.rejects("belongs to the service", self.source / "public")
 

@@ -1,1 +1,0 @@
-decree_integration_test(wait_previous LONG)
