@@ -3,9 +3,9 @@
  *     GET /raft/decree HTTP/1.1            HTTP/1.1 101 Switching Protocols
  *     Host: …                              Connection: Upgrade
  *     Connection: Upgrade                  Upgrade: decree
- *     Upgrade: decree                      Decree-Version: 0.1.0
+ *     Upgrade: decree                      Decree-Version: 0.9.0
  *     Decree-Protocol: 1                   Decree-Incarnation: …
- *     Decree-Version: 0.1.0                Decree-Urls: …   (optional: URLs of this member)
+ *     Decree-Version: 0.9.0                Decree-Urls: …   (optional: URLs of this member)
  *     Decree-Cluster: 16 hex digits        (or another status, with the reason as text)
  *     Decree-From: …
  *     Decree-To: …
