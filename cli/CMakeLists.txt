@@ -1,5 +1,5 @@
 set(layers
-    ssh calls common login wait trees locks jobs fleet groups plans pauses site checks versions signing origin
+    ssh calls common login wait trees locks jobs fleet groups pauses site checks versions plans signing origin
     changeset/input changeset snapshot survey adopt apply cluster install page commands/keys commands/coordinate
     commands/join commands/access commands/inspect commands/cluster commands/deploy .)
 
@@ -37,8 +37,6 @@ cli_sources(fleet
     site_history.c site_state.c site_words.c user_name.c why_ask.c why_inquiry.c why_jobs.c)
 cli_sources(groups
     etcd_users.c grant.c group_overlap.c groups.c wide_grant.c)
-cli_sources(plans
-    drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c)
 cli_sources(pauses
     hold_order.c pause_local.c pause_remote.c site_freeze.c)
 cli_sources(site
@@ -52,6 +50,9 @@ cli_sources(checks
 cli_sources(versions
     checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c site_diff.c site_difference.c
     site_pack.c site_undo.c value_reads.c version_lookup.c versions.c)
+cli_sources(plans
+    drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c
+    plan_rivals.c presence.c)
 cli_sources(signing
     ignored_write.c signed_scopes.c signed_store.c signed_store_calls.c signing_key.c token_pin.c)
 cli_sources(origin
@@ -60,8 +61,9 @@ cli_sources(snapshot
     etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
 cli_sources(apply
     apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_flags.c apply_follow.c
-    apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_preview.c
-    apply_proof.c apply_proposed.c apply_publish.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
+    apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_plan_verdict.c
+    apply_preview.c
+    apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
     apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
     apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
     turn_rows.c value_origins.c)

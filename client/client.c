@@ -483,7 +483,9 @@ static enum verdict judge(
     if (strcmp(exact, err_text(DECREE_EUNHEALTHY)) == 0) {
         return kind == V3_WRITE ? REFUSED : NOTHING_DONE;
     }
-    if (strcmp(exact, err_text(DECREE_ENO_LEADER)) == 0) {
+    /* A leader of etcd drops each write while it hands its office over. */
+    if (strcmp(exact, err_text(DECREE_ENO_LEADER)) == 0 ||
+        strcmp(exact, "raft proposal dropped") == 0) {
         return NOTHING_DONE;
     }
     if (strcmp(exact, err_text(DECREE_EREPLY_DROPPED)) == 0) {

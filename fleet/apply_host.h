@@ -13,8 +13,16 @@ enum turn_state {
     TURN_RETURNING, /* it is called off */
     TURN_BACK,
     TURN_FAILED,
-    TURN_SKIPPED, /* it is mute or broken, and takes the version after the write */
+    TURN_SKIPPED, /* it has left or has an excuse, and takes the version after the write */
     TURN_STATES
+};
+
+/* The only ways in which a host can leave an apply. */
+enum departure {
+    DEPARTURE_NONE,
+    DEPARTURE_PAUSED,
+    DEPARTURE_STOPPED, /* its agent has said that it stops */
+    DEPARTURE_GONE,    /* its sign of life has ended */
 };
 
 struct host_turn {
@@ -23,8 +31,12 @@ struct host_turn {
     unsigned batch;        /* counts all calls of canaries and waves */
     bool needs_call;       /* `call` has changed since it was sent */
     bool has_claimed, has_passed, has_stopped;
-    bool has_baked;     /* it has held the version for a whole bake */
-    bool is_confirming; /* its answer to the newest round is missing */
+    bool has_vanished;    /* its pass has ended with its lease */
+    int64_t passed_round; /* of its newest pass */
+    enum departure departure;
+    enum call_parting parting; /* what it had when it was last heard of */
+    bool has_baked;            /* it has held the version for a whole bake */
+    bool is_confirming;        /* its answer to the newest round is missing */
     uint64_t called_ms, claimed_ms;
     uint64_t patience_ms; /* from called_ms; for the claim, or for the next result */
     uint64_t took_ms;     /* from the claim to the first pass */
@@ -41,15 +53,18 @@ struct apply_host {
     uint64_t settle_ms, drain_ms;
     const char *zone;          /* "": it has none */
     struct host_health health; /* when the apply began */
+    struct texts excused;      /* the live version has not worked for these services either */
     struct texts doubted;      /* failing services that have no other excuse than their health */
     bool is_down;              /* no changed service works, so no pace protects anybody */
     bool is_beside_member;     /* its connection to the store proves nothing about the network */
     bool has_failed_before;    /* in the last apply */
 
     /* Found. */
-    unsigned wave_number; /* from 1; see wave_plan.h */
-    bool has_dropped_out; /* it was mute, stopped, paused or lost, and has not passed since */
-    bool is_newcomer;     /* it has joined or returned, and goes in the last wave */
+    unsigned wave_number;   /* from 1; see wave_plan.h */
+    bool has_dropped_out;   /* it has left the apply, and has not passed since */
+    bool has_missed_plan;   /* so its call is the first question about its health */
+    struct texts set_aside; /* excused services that have failed again; no call names them now */
+    bool is_newcomer;       /* it has joined or returned, and goes in the last wave */
     struct host_turn turn;
 };
 

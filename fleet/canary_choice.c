@@ -41,9 +41,14 @@ static int by_turn(const void *a, const void *b)
     const struct host_kind *x = a, *y = b;
     int order = compare_stages(x->hosts[0], y->hosts[0]);
 
-    order = order != 0 ? order : y->has_prepared_host - x->has_prepared_host;
+    order = order != 0 ? order : y->has_marked_host - x->has_marked_host;
     order = order != 0 ? order : (x->n < y->n) - (x->n > y->n);
     return order != 0 ? order : strcmp(x->hosts[0]->host, y->hosts[0]->host);
+}
+
+static bool is_marked(const struct candidate *host)
+{
+    return host->is_prepared || host->state == CANDIDATE_LEFT_DOWN;
 }
 
 void canary_choice_sort(struct canary_choice *c)
@@ -58,7 +63,7 @@ void canary_choice_sort(struct canary_choice *c)
             LIST_ADD(c->kinds, c->n_kinds) = (struct host_kind){.hosts = &c->hosts[i]};
         }
         c->kinds[c->n_kinds - 1].n++;
-        c->kinds[c->n_kinds - 1].has_prepared_host |= c->hosts[i]->is_prepared;
+        c->kinds[c->n_kinds - 1].has_marked_host |= is_marked(c->hosts[i]);
     }
     qsort(c->kinds, c->n_kinds, sizeof(*c->kinds), by_turn);
     for (size_t k = 0; k < c->n_kinds; k++) {
@@ -165,16 +170,4 @@ void canary_choice_retract(struct canary_choice *c, struct candidate *host)
 {
     c->kinds[host->kind_index].has_passed = false;
     host->state = CANDIDATE_GONE;
-}
-
-bool canary_choice_is_last(const struct canary_choice *c, const struct candidate *host)
-{
-    const struct host_kind *k = &c->kinds[host->kind_index];
-
-    for (size_t i = 0; i < k->n; i++) {
-        if (k->hosts[i] != host && k->hosts[i]->state <= MAX(host->state, CANDIDATE_HEALTHY)) {
-            return false;
-        }
-    }
-    return true;
 }

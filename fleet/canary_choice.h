@@ -14,10 +14,11 @@ enum {
 };
 
 enum candidate_state {
-    CANDIDATE_VICTIM, /* it has refused a held put, which the proposal would repeat */
+    CANDIDATE_LEFT_DOWN, /* by a failed apply, whose repetition must not cost a second host */
+    CANDIDATE_VICTIM,    /* it has refused a held put, which the proposal would repeat */
     CANDIDATE_HEALTHY,
     CANDIDATE_FAILING,
-    CANDIDATE_GONE, /* it has not claimed its turn, or cannot take it */
+    CANDIDATE_GONE, /* it has left, or cannot take its turn */
 };
 
 /* All is borrowed. */
@@ -39,7 +40,8 @@ struct candidate {
 struct host_kind {
     struct candidate **hosts;
     size_t n;
-    bool has_prepared_host, has_passed, is_under_way;
+    bool has_marked_host; /* a failed apply has run a setup there, or has left a program down */
+    bool has_passed, is_under_way;
 };
 
 /* Begin with {0}, add the hosts, then sort. */
@@ -68,7 +70,5 @@ void canary_choice_skip(
     struct canary_choice *c, struct candidate *host, enum candidate_state state);
 /* The host has passed, and has given the version up. Its kind needs another canary. */
 void canary_choice_retract(struct canary_choice *c, struct candidate *host);
-/* No other host of its kind could take its turn. */
-bool canary_choice_is_last(const struct canary_choice *c, const struct candidate *host);
 
 #endif

@@ -5,7 +5,10 @@
 #include "waves.h"
 #include "witnesses.h"
 
-enum { WITNESS_BATCHES_MAX = 3 }; /* each mute witness costs seconds */
+enum {
+    WITNESS_BATCHES_MAX = 3, /* each mute witness costs seconds */
+    RECOUNTS_MAX = 5,        /* an apply must end, even if hosts join all the time */
+};
 
 const char *const apply_phase_names[APPLY_PHASES] = {"baseline", "canaries", "gate", "baking",
     "waves", "confirming", "writing", "written", "rolling back", "stopped"};
@@ -57,6 +60,7 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
     }
     c->is_batch_open = true;
     c->is_confirmed = false;
+    c->must_recount = turn_needs_confirmations(c) && c->n_recounts < RECOUNTS_MAX;
     c->watch.began_ms = 0; /* another canary needs a whole bake too */
     move(c, phase);
     return true;
@@ -185,14 +189,14 @@ static void call_followers(struct coordinator *c)
     excuse_kinds(c);
 }
 
-static bool confirm(struct coordinator *c, void (*choose)(struct host_table, struct host_list *))
+static bool confirm(struct coordinator *c)
 {
     if (c->is_confirmed || c->rules.is_revert) {
         return false;
     }
     c->is_confirmed = true;
     c->round++;
-    choose(c->all, &c->batch);
+    witnesses_choose_all(c->all, &c->batch);
     for (size_t i = 0; i < c->batch.n; i++) {
         turn_confirm(c, c->batch.hosts[i]);
     }
@@ -245,7 +249,7 @@ static enum coordinator_work watch(struct coordinator *c, uint64_t now_ms)
         move(c, PHASE_BAKING);
         return COORDINATOR_WAIT;
     }
-    if (w->bake_ms == 0 || !confirm(c, witnesses_choose_all)) {
+    if (w->bake_ms == 0 || !confirm(c)) {
         end_watch(c, now_ms);
     }
     return COORDINATOR_CALL;
@@ -276,7 +280,7 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
         return watch(c, now_ms);
     }
     choose_batch(c, now_ms);
-    if (c->is_out_of_time && c->rules.is_strict && !c->rules.is_revert) {
+    if (c->is_out_of_time && !c->rules.is_revert) {
         c->stop = APPLY_OUT_OF_TIME;
         return COORDINATOR_CALL;
     }
@@ -288,10 +292,10 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
         call_followers(c);
         return COORDINATOR_CALL;
     }
-    if (!c->knows_newcomers && !c->is_out_of_time) {
+    if (c->must_recount) {
         return COORDINATOR_RECOUNT;
     }
-    if (confirm(c, witnesses_choose_last)) {
+    if (confirm(c) || turn_fail_unconfirmed(c)) {
         return COORDINATOR_CALL;
     }
     move(c, PHASE_WRITING);
@@ -342,7 +346,7 @@ static enum coordinator_work find_due_hosts(struct coordinator *c, uint64_t now_
         return COORDINATOR_CALL;
     }
     host_table_for_each (h, c->all) {
-        if (c->stop == APPLY_GOES_ON && turn_is_mute(c, h, now_ms)) {
+        if (c->stop == APPLY_GOES_ON && turn_must_withdraw(c, h, now_ms)) {
             LIST_ADD(c->due.hosts, c->due.n) = h;
         }
     }
@@ -377,7 +381,7 @@ void coordinator_called(struct coordinator *c, uint64_t now_ms)
 void coordinator_withdrawn(struct coordinator *c)
 {
     for (size_t i = 0; i < c->due.n; i++) {
-        turn_skip_mute(c, c->due.hosts[i]);
+        turn_end_unclaimed(c, c->due.hosts[i]);
     }
 }
 
@@ -393,11 +397,26 @@ void coordinator_gate_ended(struct coordinator *c, bool ok)
     }
 }
 
+/* If a program that a failed apply has left down were an excuse, the second run of the same job
+ * would store its version. */
+static void heed_left_down(struct coordinator *c, struct apply_host *h)
+{
+    if (!turn_needs_confirmations(c)) {
+        return;
+    }
+    h->excused = texts_without(&c->memory, h->excused, h->health.left_down);
+    for (size_t i = 0; i < h->services.n; i++) {
+        if (texts_have(h->health.left_down, h->services.items[i])) {
+            h->candidate.state = CANDIDATE_LEFT_DOWN;
+        }
+    }
+}
+
 void coordinator_take_newcomer(struct coordinator *c, struct host_table all)
 {
     struct apply_host *h = &all.hosts[c->all.n];
 
-    decree_assert(!c->knows_newcomers && c->batch.n == 0 && all.n == c->all.n + 1);
+    decree_assert(c->must_recount && c->batch.n == 0 && all.n == c->all.n + 1);
     for (size_t i = 0; i < c->choice.n && all.hosts != c->all.hosts; i++) {
         const struct apply_host *old =
             container_of(c->choice.hosts[i], struct apply_host, candidate);
@@ -407,13 +426,20 @@ void coordinator_take_newcomer(struct coordinator *c, struct host_table all)
     c->all = all;
     c->counts[TURN_WAITING]++;
     h->candidate.kind_index = c->choice.n_kinds;
-    h->is_newcomer = true;
+    h->is_newcomer = h->has_missed_plan = true;
+    heed_left_down(c, h);
     h->wave_number = c->wave + 1;
 }
 
 void coordinator_recounted(struct coordinator *c)
 {
-    c->knows_newcomers = true;
+    c->must_recount = false;
+    c->n_recounts++;
+}
+
+void coordinator_confirm_again(struct coordinator *c)
+{
+    c->is_confirmed = false;
 }
 
 void coordinator_written(struct coordinator *c)
@@ -451,7 +477,9 @@ void coordinator_abandon(struct coordinator *c)
 
 bool coordinator_has_proven(const struct coordinator *c, const struct apply_host *h)
 {
-    if (h->turn.state == TURN_HOLDING || c->choice.kinds[h->candidate.kind_index].has_passed) {
+    const bool has_all_services = h->turn.state == TURN_HOLDING && h->set_aside.n == 0;
+
+    if (has_all_services || c->choice.kinds[h->candidate.kind_index].has_passed) {
         return true;
     }
     /* A revert also goes on where a service fails on all hosts of a kind. */
@@ -503,6 +531,7 @@ void coordinator_init(struct coordinator *c)
         if (h->has_failed_before && h->candidate.state == CANDIDATE_VICTIM) {
             h->candidate.state = CANDIDATE_HEALTHY;
         }
+        heed_left_down(c, h);
         h->candidate.drawback = drawback_of(h);
         if (apply_host_changes(h)) {
             LIST_ADD(c->choice.hosts, c->choice.n) = &h->candidate;
@@ -511,7 +540,6 @@ void coordinator_init(struct coordinator *c)
     }
     canary_choice_sort(&c->choice);
     c->kinds = xcalloc(c->choice.n_kinds + 1, sizeof(*c->kinds));
-    c->knows_newcomers = c->rules.is_revert || c->rules.is_restart || c->choice.n == 0;
     turn_heed_turnout(c);
 }
 

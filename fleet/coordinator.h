@@ -1,6 +1,6 @@
-/* The decisions of `decree apply` between the plan and the write. Pure: answers and times go in,
- * and work comes out. cli/apply/apply_turns.c does the work, and tests/fleet does it in a
- * simulation. participant.h is the other side.
+/* Leads the hosts through a new version, between the plan and the write. Pure: answers and times go
+ * in, and work comes out. cli/apply/apply_turns.c does the work, and tests/fleet does it in a
+ * simulation. participant.h is the host's side.
  *
  *     BASELINE -> CANARIES -> WAVES -> CONFIRMING -> WRITING -> WRITTEN
  *                   |  ^      |  ^
@@ -9,19 +9,18 @@
  *
  * The witnesses note their working services. A canary of each kind takes the version, then the
  * other hosts in waves. All of them keep their previous files. The gate runs after each canary and
- * each wave, and during their bakes. Newcomers make a last wave. The witnesses verify again, and
- * the version is written. Each step begins only when no host is at work or in doubt.
+ * each wave, and during their bakes. Hosts that have joined or returned make further waves. In the
+ * last round all hosts verify again, and then the version is written. Each step begins only when no
+ * host is at work or in doubt.
  *
- * A host fails if it refuses the version, vanishes, or gives no result in time. The failure of a
- * canary stops the apply, and so do more other failures than max_failures allows. Then all hosts
- * roll back, wave by wave. A host is skipped if it was broken before.
- *
- * A host drops out if it is mute, stops or is paused; so do a few that vanish after their pass. The
- * apply stops if most hosts of a group drop out (turnout.h), or two canaries of a kind.
+ * confirmation.h says which hosts have failed. The failure of a canary stops the apply, and so do
+ * more other failures than max_failures allows. Then all hosts roll back, wave by wave. The apply
+ * also stops if too many hosts leave: most hosts of a group (turnout.h), or two canaries of a kind.
  *
  * After a put, the hosts of a wave answer CALL_OUTDATED. Then a single host goes first.
  *
- * `decree restart` takes the same steps. It has nothing to write, and nothing to roll back. */
+ * A rollback and `decree restart` take the same steps, but need no confirmation. They skip a host
+ * that is silent for some seconds, or that cannot try the change. */
 #ifndef DECREE_FLEET_COORDINATOR_H
 #define DECREE_FLEET_COORDINATOR_H
 
@@ -51,8 +50,8 @@ enum apply_stop {
     APPLY_LOGIN_FAILED,
     APPLY_HOSTS_DROPPED,
     APPLY_CANARIES_DROPPED,
-    APPLY_LACKS_FIRST, /* this reason and the next two only with --strict */
     APPLY_OUT_OF_TIME,
+    APPLY_LACKS_FIRST, /* this reason and the next only with --strict */
     APPLY_HOST_SKIPPED,
     APPLY_COMMAND_FAILED,
 };
@@ -80,6 +79,7 @@ struct coordinator_rules {
     struct wave_rules waves;
     struct amount max_failures; /* of the changed hosts */
     uint64_t result_ms;         /* for the result of a host, after its `settle` */
+    uint64_t silence_ms;        /* for the claim of a running host */
     uint64_t waves_ms;          /* no host is called later than this after the canaries; 0: none */
     struct texts verified_groups; /* their services have verify commands */
 };
@@ -133,7 +133,8 @@ struct coordinator {
     bool is_batch_open;   /* end_batch has not seen it */
     bool is_confirmed;    /* no host has changed a file since the last round */
     bool has_wave_passed; /* so the canaries are ordinary hosts */
-    bool knows_newcomers;
+    bool must_recount;    /* hosts have had their turns since the last recount */
+    unsigned n_recounts;
     size_t n_vanished; /* after their pass */
     struct arena memory;
 };
@@ -170,6 +171,8 @@ void coordinator_gate_ended(struct coordinator *c, bool ok);
 /* `all` begins with a copy of c->all, which is still readable, and ends with the newcomer. */
 void coordinator_take_newcomer(struct coordinator *c, struct host_table all);
 void coordinator_recounted(struct coordinator *c);
+/* The command has spent some time, so it needs newer confirmations. */
+void coordinator_confirm_again(struct coordinator *c);
 void coordinator_written(struct coordinator *c);
 /* The version locks the operator out of SSH. */
 void coordinator_login_failed(struct coordinator *c);
@@ -186,7 +189,11 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
 /* Takes any answer of this plan. */
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
-/* A host that has dropped out runs again. */
+/* Whether the command must look if this silent host still runs, and whether it is paused. */
+bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
+/* The result of that look. DEPARTURE_NONE: the host runs. */
+void coordinator_take_presence(struct apply_host *h, enum departure departure);
+/* A host that has left runs again. */
 void coordinator_take_return(struct coordinator *c, struct apply_host *h);
 /* The answer of the host is gone with its lease. */
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms);

@@ -1,22 +1,29 @@
-/*     WAITING -> CALLED -> WORKING <-> HOLDING -> RETURNING -> BACK
+/* Follows each host from its call to the end of its turn:
  *
- * A host may also end as FAILED or SKIPPED. It waits again if it has touched no file and can still
- * go in a wave, or has returned. It counts as called again when its agent stops, since the next
- * agent may claim the same call. */
+ *     WAITING -> CALLED -> WORKING <-> HOLDING -> RETURNING -> BACK
+ *
+ * A host that ends its turn without a pass is FAILED or SKIPPED; end_turn asks confirmation.h
+ * which. It waits again if it needs another call, or has returned. It counts as called again when
+ * its agent stops or vanishes, since the next agent may claim the same call. */
 #include "coordinator_hosts.h"
 
+#include "confirmation.h"
 #include "waves.h"
 
 enum {
-    CLAIM_MS = 2000,           /* another host can stand in for a canary or a witness */
+    /* These two limits hold only for hosts that need not confirm. */
+    CLAIM_MS = 2000,           /* another host can stand in for a witness, or for a canary */
     LAST_CLAIM_MS = 10 * 1000, /* this host would go untested */
-    RESTART_CLAIM_MS = 5000,
-    LATE_CLAIM_MS = 500,   /* a claim may be on its way while the host is called off */
-    BROKEN_MS = 30 * 1000, /* the result of a broken host decides nothing */
+    RESTART_CLAIM_MS = 5000,   /* an agent that has stopped may only be restarting */
+    LATE_CLAIM_MS = 500,       /* a claim may be on its way while the host is called off */
+    BROKEN_MS = 30 * 1000,     /* the result of a broken host decides nothing */
     BACK_MS = 30 * 1000,
     RESTART_MARGIN_MS = 1000,
     VANISHED_PERCENT = 2, /* of the hosts with the version */
 };
+
+#define LOST_TEXT                                                                                  \
+    "its agent has ended, or is cut off from the store; it rolls back by itself if its agent runs"
 
 const char *const turn_result_names[TURN_RESULTS] = {
     "passed", "skipped", "broken", "refused", "lost", "back", "going back"};
@@ -25,12 +32,12 @@ const char *const turn_result_names[TURN_RESULTS] = {
 #define TO_END (TO(WAITING) | TO(CALLED) | TO(RETURNING) | TO(FAILED) | TO(SKIPPED))
 
 static const unsigned moves[TURN_STATES] = {
-    [TURN_WAITING] = TO(CALLED),
-    [TURN_CALLED] = TO(WORKING) | TO(RETURNING) | TO(SKIPPED),
+    [TURN_WAITING] = TO(CALLED) | TO(FAILED),
+    [TURN_CALLED] = TO(WORKING) | TO(RETURNING) | TO(FAILED) | TO(SKIPPED),
     [TURN_WORKING] = TO(HOLDING) | TO_END,
     [TURN_HOLDING] = TO(WORKING) | TO_END,
     [TURN_RETURNING] = TO(BACK) | TO(FAILED) | TO(SKIPPED),
-    [TURN_SKIPPED] = TO(WAITING),
+    [TURN_SKIPPED] = TO(WAITING) | TO(FAILED),
 };
 
 static void set_confirming(struct coordinator *c, struct apply_host *h, bool is_confirming)
@@ -49,7 +56,7 @@ static void move(struct coordinator *c, struct apply_host *h, enum turn_state to
     c->counts[to]++;
     h->turn.state = to;
     /* Else the agent could claim the call again after a restart. */
-    if (!is_wanted && !h->turn.call.is_called_off) {
+    if (!is_wanted && h->turn.call.turn != 0 && !h->turn.call.is_called_off) {
         h->turn.call.is_called_off = h->turn.needs_call = true;
     }
     set_confirming(c, h, false);
@@ -71,10 +78,31 @@ static void stop(struct coordinator *c, enum apply_stop why)
     c->stop = c->stop == APPLY_GOES_ON ? why : c->stop;
 }
 
+bool turn_needs_confirmations(const struct coordinator *c)
+{
+    return !c->rules.is_revert && !c->rules.is_restart;
+}
+
+static bool must_confirm(const struct coordinator *c, const struct apply_host *h)
+{
+    return turn_needs_confirmations(c) && apply_host_changes(h);
+}
+
+static bool is_call_excused(const struct apply_host *h)
+{
+    const struct texts services = h->turn.call.services;
+
+    for (size_t i = 0; i < services.n; i++) {
+        if (!confirmation_excuses_service(h, services.items[i])) {
+            return false;
+        }
+    }
+    return services.n > 0;
+}
+
 static uint64_t result_ms(const struct coordinator *c, const struct apply_host *h)
 {
-    const bool is_broken = h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h);
-    const bool is_minor = is_broken && !h->runs_setup;
+    const bool is_minor = is_call_excused(h) && !h->runs_setup;
 
     /* A failure may drain the host a second time, for its rollback. */
     return h->settle_ms + 2 * h->drain_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
@@ -89,16 +117,18 @@ uint64_t turn_restart_ms(const struct apply_host *h)
 
 static uint64_t claim_ms(const struct coordinator *c, const struct apply_host *h)
 {
-    if (h->turn.call.role == CALL_FOLLOWER) { /* the lease of a dead host lives for a minute */
-        return h->has_dropped_out ? CLAIM_MS : LAST_CLAIM_MS;
+    if (must_confirm(c, h)) {
+        return is_call_excused(h) ? LAST_CLAIM_MS : c->rules.silence_ms;
     }
-    if (h->turn.call.role == CALL_WITNESS || c->rules.is_revert) {
+    if (h->turn.call.role == CALL_WITNESS) {
         return CLAIM_MS;
     }
-    if (canary_choice_is_last(&c->choice, &h->candidate) || turnout_depends_on(&c->turnout, h)) {
-        return LAST_CLAIM_MS;
-    }
-    return CLAIM_MS;
+    return h->turn.call.role == CALL_CANARY && c->rules.is_revert ? CLAIM_MS : LAST_CLAIM_MS;
+}
+
+static bool is_failing(const struct apply_host *h)
+{
+    return apply_host_is_broken(h) || h->candidate.state == CANDIDATE_LEFT_DOWN;
 }
 
 /* Once a host holds the version, a service may fail only because its neighbours have moved. So the
@@ -112,12 +142,16 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
 {
     decree_assert((role == CALL_WITNESS) != apply_host_changes(h));
     move(c, h, TURN_CALLED);
-    h->turn = (struct host_turn){.state = TURN_CALLED, .batch = c->n_batches, .needs_call = true};
+    h->turn = (struct host_turn){.state = TURN_CALLED,
+        .batch = c->n_batches,
+        .needs_call = true,
+        .parting = PARTING_UNTOUCHED};
     h->turn.call = (struct host_call){.host = h->candidate.host,
         .role = role,
         .turn = ++c->n_turns,
-        .services = h->services,
-        .insists = apply_host_is_broken(h),
+        .services =
+            h->set_aside.n > 0 ? texts_without(&c->memory, h->services, h->set_aside) : h->services,
+        .insists = is_failing(h),
         .has_baseline = needs_baseline(c, role) && !h->is_newcomer,
         .baseline = h->health,
         .is_restart = c->rules.is_restart,
@@ -163,34 +197,38 @@ static bool is_canary(const struct coordinator *c, const struct apply_host *h)
     return h->turn.call.role == CALL_CANARY && !(h->turn.has_passed && c->has_wave_passed);
 }
 
+/* A newcomer need not have working files, even with --strict. */
+static void report_skip(
+    struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
+{
+    const bool lacks_working_files = h->is_newcomer && result == RESULT_BROKEN;
+
+    if (h->turn.has_claimed || !h->has_dropped_out) {
+        report(c, h, result, answer);
+    }
+    if (!c->rules.is_strict || c->rules.is_revert) {
+        return;
+    }
+    if (apply_host_changes(h) && !lacks_working_files) {
+        stop(c, APPLY_HOST_SKIPPED);
+    }
+}
+
 static void skip(
     struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
 {
-    const bool lacks_working_files = h->is_newcomer && answer.result == CALL_UNFIT;
-
     if (is_awaited_canary(c, h)) {
         canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_GONE);
     } else if (h->turn.call.role == CALL_CANARY && h->turn.has_passed && c->wave == 0) {
         canary_choice_retract(&c->choice, &h->candidate); /* a bake without it proves nothing */
     }
     move(c, h, TURN_SKIPPED);
-    if (h->turn.has_claimed || !h->has_dropped_out) {
-        report(c, h, result, answer);
-    }
-    if (c->rules.is_strict && !c->rules.is_revert && apply_host_changes(h) &&
-        !lacks_working_files) {
-        stop(c, APPLY_HOST_SKIPPED);
-    }
-}
-
-static bool needs_consent(const struct coordinator *c)
-{
-    return !c->rules.is_revert && !c->rules.is_restart;
+    report_skip(c, h, result, answer);
 }
 
 void turn_heed_turnout(struct coordinator *c)
 {
-    if (needs_consent(c) && turnout_find_deserted(&c->turnout) != NULL) {
+    if (turn_needs_confirmations(c) && turnout_find_deserted(&c->turnout) != NULL) {
         stop(c, APPLY_HOSTS_DROPPED);
     }
 }
@@ -206,54 +244,20 @@ static void count_dropped_canary(struct coordinator *c, const struct apply_host 
     kind->has_lost_canary = true;
 }
 
-static void drop_out(
-    struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
+static void drop_out(struct coordinator *c, struct apply_host *h, struct call_answer answer)
 {
-    const bool has_stopped = h->turn.state == TURN_CALLED && h->turn.has_claimed;
-    const bool is_scaled_in = has_stopped && h->turn.has_baked;
+    const bool is_scaled_in = h->turn.departure == DEPARTURE_STOPPED && h->turn.has_baked;
 
-    skip(c, h, result, answer);
+    skip(c, h, RESULT_SKIPPED, answer);
     h->has_dropped_out = apply_host_changes(h);
-    if (!h->has_dropped_out || h->is_newcomer || is_scaled_in || !needs_consent(c)) {
+    if (!must_confirm(c, h) || h->is_newcomer || is_scaled_in) {
         return;
     }
-    if (is_canary(c, h) && (has_stopped || h->turn.has_passed)) {
+    if (is_canary(c, h) && h->turn.parting == PARTING_PASSED) {
         count_dropped_canary(c, h);
     }
     turnout_drop(&c->turnout, h);
     turn_heed_turnout(c);
-}
-
-void coordinator_take_return(struct coordinator *c, struct apply_host *h)
-{
-    if (h->turn.state == TURN_SKIPPED) {
-        h->is_newcomer = true;
-        h->wave_number = c->wave + 1;
-        move(c, h, TURN_WAITING);
-    }
-}
-
-static const char *cause_of_silence(const struct apply_host *h)
-{
-    if (h->turn.has_passed && h->turn.call.back.wave > 1) { /* see PARTICIPANT_LEAVE */
-        return "its agent has stopped, and the new files stay until it starts again";
-    }
-    return h->turn.has_claimed ? "its agent has stopped" : "it has not claimed its turn";
-}
-
-void turn_skip_mute(struct coordinator *c, struct apply_host *h)
-{
-    h->turn.call.is_called_off = true;
-    drop_out(c, h, RESULT_SKIPPED, because(cause_of_silence(h)));
-}
-
-void turn_leave(struct coordinator *c, struct apply_host *h)
-{
-    decree_assert(h->turn.state == TURN_RETURNING);
-    move(c, h, TURN_BACK);
-    if (h->turn.has_claimed && apply_host_changes(h) && !c->rules.is_restart) {
-        report(c, h, RESULT_GOING_BACK, because(""));
-    }
 }
 
 static bool may_pass_failures(const struct coordinator *c)
@@ -274,78 +278,222 @@ static void fail(
     }
 }
 
-/* A broken canary is the only test of its service, so it must pass. */
-static bool was_broken(const struct apply_host *h, const struct call_answer *answer)
+/* For a host that need not confirm: only a refusal and a missing result count against it. */
+static void end_lenient_turn(struct coordinator *c, struct apply_host *h, struct call_answer answer)
 {
-    return h->turn.call.role == CALL_FOLLOWER && texts_have(h->health.failing, answer->service);
-}
+    const bool has_failing_service = answer.state != SERVICE_UNKNOWN;
+    const bool is_broken = has_failing_service && h->turn.call.role == CALL_FOLLOWER;
 
-static void take_refusal(
-    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
-{
-    if (was_broken(h, answer)) {
-        skip(c, h, RESULT_BROKEN, *answer);
+    if (h->turn.departure != DEPARTURE_NONE || h->turn.state == TURN_CALLED) {
+        drop_out(c, h, answer);
+    } else if (answer.result == CALL_UNFIT) {
+        skip(c, h, is_broken ? RESULT_BROKEN : RESULT_SKIPPED, answer);
     } else {
-        fail(c, h, RESULT_REFUSED, *answer);
+        fail(c, h, RESULT_REFUSED, answer);
     }
 }
 
-/* A host that cannot write its files is excused only if another host can. A broken host is a canary
- * only if no other host is left. */
-static bool can_nobody_write(
-    const struct coordinator *c, const struct apply_host *h, const struct call_answer *answer)
+/* The turn of the host has ended without a pass. The answer only explains this to the operator. */
+static void end_turn(struct coordinator *c, struct apply_host *h, struct call_answer answer)
 {
-    if (answer->state != SERVICE_WRITE_FAILED || c->rules.is_revert) {
+    enum confirmation confirmation;
+
+    h->turn.passed_round = 0;
+    confirmation = confirmation_of(h, c->round);
+    if (confirmation == CONFIRMATION_EXCUSED) {
+        skip(c, h, RESULT_BROKEN, answer);
+    } else if (!must_confirm(c, h)) {
+        end_lenient_turn(c, h, answer);
+    } else if (confirmation == CONFIRMATION_LEFT) {
+        drop_out(c, h, answer);
+    } else {
+        fail(c, h, RESULT_REFUSED, answer);
+    }
+}
+
+bool turn_fail_unconfirmed(struct coordinator *c)
+{
+    const size_t n_failed = c->counts[TURN_FAILED];
+
+    if (!turn_needs_confirmations(c)) {
         return false;
     }
-    return is_awaited_canary(c, h) && apply_host_is_broken(h);
-}
-
-static struct texts without(struct coordinator *c, struct texts all, struct texts gone)
-{
-    struct texts rest = {0};
-
-    for (size_t i = 0; i < all.n; i++) {
-        if (!texts_have(gone, all.items[i])) {
-            texts_add(&c->memory, &rest, all.items[i]);
+    host_table_for_each (h, c->all) {
+        if (h->turn.state != TURN_FAILED && confirmation_of(h, c->round) == CONFIRMATION_MISSING) {
+            fail(c, h, RESULT_REFUSED, because("it has not confirmed the version"));
         }
     }
-    return rest;
+    return c->counts[TURN_FAILED] > n_failed;
 }
+
+void turn_leave(struct coordinator *c, struct apply_host *h)
+{
+    decree_assert(h->turn.state == TURN_RETURNING);
+    move(c, h, TURN_BACK);
+    if (h->turn.has_claimed && apply_host_changes(h) && !c->rules.is_restart) {
+        report(c, h, RESULT_GOING_BACK, because(""));
+    }
+}
+
+/* ---- excuses ---- */
 
 static void add_service(struct coordinator *c, struct texts *list, const char *service)
 {
-    *list = without(c, *list, (struct texts){0}); /* a copy that can grow */
-    texts_add(&c->memory, list, service);
+    *list = texts_without(&c->memory, *list, (struct texts){0}); /* a copy that can grow */
+    if (!texts_have(*list, service)) {
+        texts_add(&c->memory, list, service);
+    }
 }
 
-/* If a canary finds itself broken, it still takes the version later, since it may be the fix. */
-static void take_unfit(
+static void end_excuses(struct coordinator *c, struct apply_host *h, struct texts working)
+{
+    h->excused = texts_without(&c->memory, h->excused, working);
+    h->set_aside = texts_without(&c->memory, h->set_aside, working);
+}
+
+/* A host stops at its first failure. So after an excused service has failed, the host gets another
+ * call, in which its healthy services test the version alone. */
+static void take_failure(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
-    const bool has_failing_service = answer->state != SERVICE_UNKNOWN;
-    const enum turn_result result =
-        has_failing_service && h->turn.call.role == CALL_FOLLOWER ? RESULT_BROKEN : RESULT_SKIPPED;
+    if (!confirmation_excuses_service(h, answer->service)) {
+        end_turn(c, h, *answer);
+        return;
+    }
+    add_service(c, &h->set_aside, answer->service);
+    if (confirmation_of(h, c->round) == CONFIRMATION_EXCUSED) {
+        end_turn(c, h, *answer);
+    } else if (c->stop != APPLY_GOES_ON || !must_confirm(c, h)) {
+        skip(c, h, RESULT_BROKEN, *answer);
+    } else {
+        move(c, h, TURN_WAITING);
+        report_skip(c, h, RESULT_BROKEN, *answer);
+    }
+}
 
-    if (answer->state == SERVICE_PAUSED) {
-        drop_out(c, h, result, *answer);
-        return;
+/* The turn ends without a result, so no service of the call has passed. */
+static void end_open_turn(struct coordinator *c, struct apply_host *h, struct call_answer answer)
+{
+    if (is_call_excused(h)) {
+        h->set_aside = h->services;
     }
-    if (can_nobody_write(c, h, answer)) {
-        fail(c, h, RESULT_REFUSED, *answer);
-        return;
-    }
-    if (!is_awaited_canary(c, h) || !has_failing_service || apply_host_is_broken(h)) {
-        skip(c, h, result, *answer);
-        return;
+    end_turn(c, h, answer);
+}
+
+/* Before its first change, the host has found that a service fails with the live files. That is an
+ * excuse only if nobody has asked the host before, or if no confirmation is needed. */
+static void note_failing_service(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    const bool may_excuse = h->has_missed_plan || !turn_needs_confirmations(c);
+
+    if (may_excuse && !texts_have(h->health.left_down, answer->service)) {
+        add_service(c, &h->excused, answer->service);
     }
     add_service(c, &h->health.failing, answer->service);
     if (answer->is_unhealthy) {
         add_service(c, &h->doubted, answer->service);
     }
-    canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_FAILING);
-    move(c, h, TURN_WAITING);
-    report(c, h, RESULT_SKIPPED, *answer);
+}
+
+/* A failing host cannot tell whether the version is at fault, so another host becomes the canary.
+ * It still takes the version in a wave, since the version may be the fix. */
+static bool is_unfit_canary(
+    const struct coordinator *c, const struct apply_host *h, const struct call_answer *answer)
+{
+    if (!is_awaited_canary(c, h) || is_failing(h)) {
+        return false;
+    }
+    return must_confirm(c, h) ? answer->state == SERVICE_BROKEN : answer->state != SERVICE_UNKNOWN;
+}
+
+static void take_unfit(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    if (is_unfit_canary(c, h, answer)) {
+        note_failing_service(c, h, answer);
+        canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_FAILING);
+        move(c, h, TURN_WAITING);
+        report(c, h, RESULT_SKIPPED, *answer);
+        return;
+    }
+    if (answer->is_unhealthy && !h->turn.call.has_baseline) {
+        note_failing_service(c, h, answer);
+    }
+    take_failure(c, h, answer);
+}
+
+/* ---- departures ---- */
+
+/* An agent of 0.8.0 does not say whether it has swapped its files. */
+static void note_parting(struct apply_host *h, enum call_parting parting)
+{
+    if (parting == PARTING_UNKNOWN) {
+        parting = h->turn.state == TURN_HOLDING ? PARTING_PASSED : PARTING_UNPROVEN;
+    }
+    h->turn.parting = MAX(h->turn.parting, parting);
+}
+
+static void take_pause(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    struct call_answer shown = *answer;
+
+    note_parting(h, answer->parting);
+    h->turn.departure = DEPARTURE_PAUSED;
+    if (must_confirm(c, h) && h->turn.parting == PARTING_UNPROVEN) {
+        shown.reason.cause = "it was paused with the new files, before they had passed";
+    }
+    end_open_turn(c, h, shown);
+}
+
+static const char *cause_of_silence(const struct apply_host *h)
+{
+    if (h->turn.parting == PARTING_UNPROVEN) {
+        return "its agent has stopped with the new files, before they had passed";
+    }
+    if (h->turn.departure == DEPARTURE_PAUSED) {
+        return "it is paused";
+    }
+    if (h->turn.has_vanished) {
+        return LOST_TEXT;
+    }
+    if (h->turn.has_passed && h->turn.call.back.wave > 1) { /* see PARTICIPANT_LEAVE */
+        return "its agent has stopped, and the new files stay until it starts again";
+    }
+    if (h->turn.departure != DEPARTURE_NONE) {
+        return "its agent has stopped";
+    }
+    return "it has not claimed its turn";
+}
+
+void turn_end_unclaimed(struct coordinator *c, struct apply_host *h)
+{
+    struct call_answer answer = because(cause_of_silence(h));
+
+    h->turn.call.is_called_off = true;
+    if (h->turn.departure == DEPARTURE_PAUSED) {
+        answer.state = SERVICE_PAUSED;
+    }
+    end_open_turn(c, h, answer);
+}
+
+void coordinator_take_presence(struct apply_host *h, enum departure departure)
+{
+    if (h->turn.state == TURN_CALLED && h->turn.departure != DEPARTURE_STOPPED) {
+        h->turn.departure = departure;
+    }
+}
+
+void coordinator_take_return(struct coordinator *c, struct apply_host *h)
+{
+    if (h->turn.state == TURN_SKIPPED && h->turn.departure != DEPARTURE_NONE) {
+        h->turn.departure = DEPARTURE_NONE;
+        h->set_aside = (struct texts){0};
+        h->is_newcomer = true;
+        h->wave_number = c->wave + 1;
+        move(c, h, TURN_WAITING);
+    }
 }
 
 /* ---- answers ---- */
@@ -360,6 +508,7 @@ static void take_claim(struct coordinator *c, struct apply_host *h, uint64_t now
         h->turn.claimed_ms = c->claimed_ms = now_ms;
     }
     h->turn.has_claimed = true;
+    h->turn.departure = DEPARTURE_NONE;
     h->turn.called_ms = now_ms;
     h->turn.patience_ms = result_ms(c, h);
 }
@@ -381,6 +530,7 @@ static void take_first_pass(
     }
     h->turn.has_passed = true;
     h->has_dropped_out = false;
+    end_excuses(c, h, h->turn.call.services);
     report(c, h, RESULT_PASSED, *answer);
 }
 
@@ -393,6 +543,8 @@ static void take_pass(
     if (h->turn.state == TURN_WORKING) {
         move(c, h, TURN_HOLDING);
     }
+    h->turn.passed_round = answer->round;
+    h->turn.parting = PARTING_PASSED;
     set_confirming(c, h, answer->round < h->turn.call.round);
     if (is_result && !h->turn.has_passed) {
         take_first_pass(c, h, answer, now_ms);
@@ -401,7 +553,8 @@ static void take_pass(
 
 /* An agent may stop for any reason. But a second stop points to the version, whose reload may stop
  * or restart the agent. */
-static void take_stop(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
+static void take_stop(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
 {
     bool *has_stopped = is_awaited_canary(c, h) ? &c->kinds[h->candidate.kind_index].has_stopped
                                                 : &h->turn.has_stopped;
@@ -413,9 +566,10 @@ static void take_stop(struct coordinator *c, struct apply_host *h, uint64_t now_
         return;
     }
     *has_stopped = true;
+    note_parting(h, answer->parting);
     move(c, h, TURN_CALLED);
+    h->turn.departure = DEPARTURE_STOPPED;
     h->turn.called_ms = now_ms;
-    h->turn.patience_ms = RESTART_CLAIM_MS;
 }
 
 static void take_outdated(
@@ -434,7 +588,7 @@ static void take_outdated(
 static void take_recovery(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
-    const struct texts doubted = without(c, h->doubted, answer->recovered);
+    const struct texts doubted = texts_without(&c->memory, h->doubted, answer->recovered);
     size_t n_working;
 
     if (doubted.n == h->doubted.n) { /* no honest agent says this */
@@ -442,8 +596,9 @@ static void take_recovery(
         return;
     }
     h->doubted = doubted;
-    h->health.failing = without(c, h->health.failing, answer->recovered);
-    n_working = without(c, h->services, h->health.failing).n;
+    end_excuses(c, h, answer->recovered);
+    h->health.failing = texts_without(&c->memory, h->health.failing, answer->recovered);
+    n_working = texts_without(&c->memory, h->services, h->health.failing).n;
     h->is_down = n_working == 0;
     if (is_awaited_canary(c, h)) {
         c->choice.kinds[h->candidate.kind_index].is_under_way = false;
@@ -461,7 +616,7 @@ static void take_while_returning(
         h->turn.has_claimed = true;
         h->turn.patience_ms = BACK_MS + turn_restart_ms(h);
     } else if (answer->result == CALL_REFUSED) {
-        take_refusal(c, h, answer);
+        take_failure(c, h, answer);
     } else {
         move(c, h, TURN_BACK);
         if (apply_host_changes(h) && !c->rules.is_restart) {
@@ -488,13 +643,13 @@ void coordinator_take_answer(
         take_pass(c, h, answer, now_ms);
         break;
     case CALL_REFUSED:
-        take_refusal(c, h, answer);
+        take_failure(c, h, answer);
         break;
     case CALL_UNFIT:
-        take_unfit(c, h, answer);
+        (answer->state == SERVICE_PAUSED ? take_pause : take_unfit)(c, h, answer);
         break;
     case CALL_BACK:
-        take_stop(c, h, now_ms);
+        take_stop(c, h, answer, now_ms);
         break;
     case CALL_OUTDATED:
         take_outdated(c, h, answer);
@@ -521,10 +676,17 @@ static bool may_vanish(const struct coordinator *c, const struct apply_host *h)
     return c->n_vanished < MAX(n_passed * VANISHED_PERCENT / 100, (size_t)1);
 }
 
+/* The lease of an answer ends sooner than the sign of life, so the host has not left yet. */
+static void await_vanished_host(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
+{
+    move(c, h, TURN_CALLED);
+    h->turn.has_vanished = true;
+    h->turn.called_ms = now_ms;
+    h->turn.patience_ms = must_confirm(c, h) ? c->rules.silence_ms : 0;
+}
+
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
-    static const char lost[] = "its agent has ended, or is cut off from the store; it rolls back "
-                               "by itself if its agent runs";
     const bool has_lease = h->turn.has_claimed && h->turn.state != TURN_CALLED;
 
     if (!apply_host_is_active(h) || !has_lease) {
@@ -539,24 +701,46 @@ void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t
     }
     if (may_vanish(c, h)) {
         c->n_vanished++;
-        drop_out(c, h, RESULT_SKIPPED, because(lost));
+        await_vanished_host(c, h, now_ms);
     } else {
-        fail(c, h, RESULT_LOST, because(lost));
+        fail(c, h, RESULT_LOST, because(LOST_TEXT));
     }
 }
 
 /* ---- deadlines ---- */
 
-static bool is_overdue(const struct apply_host *h, uint64_t now_ms)
+static bool has_waited(const struct apply_host *h, uint64_t ms, uint64_t now_ms)
 {
-    return !h->turn.needs_call && now_ms >= h->turn.called_ms + h->turn.patience_ms;
+    return !h->turn.needs_call && now_ms >= h->turn.called_ms + ms;
 }
 
-/* The claims of a large wave take their time. */
-bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
+/* The claims of a large wave take their time, so a host counts as silent only when they have ended.
+ */
+static bool is_silent(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
 {
-    return h->turn.state == TURN_CALLED && is_overdue(h, now_ms) &&
-        now_ms >= c->claimed_ms + CLAIM_MS;
+    return h->turn.state == TURN_CALLED && now_ms >= c->claimed_ms + CLAIM_MS;
+}
+
+bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
+{
+    if (c->stop != APPLY_GOES_ON || !must_confirm(c, h)) {
+        return false;
+    }
+    return is_silent(c, h, now_ms) && has_waited(h, CLAIM_MS, now_ms);
+}
+
+bool turn_must_withdraw(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
+{
+    if (!is_silent(c, h, now_ms)) {
+        return false;
+    }
+    if (h->turn.departure == DEPARTURE_PAUSED) {
+        return true;
+    }
+    if (h->turn.departure != DEPARTURE_NONE) {
+        return has_waited(h, RESTART_CLAIM_MS, now_ms);
+    }
+    return has_waited(h, h->turn.patience_ms, now_ms);
 }
 
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
@@ -565,16 +749,13 @@ void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t no
         ? "timed out waiting for its result. Its setup goes on, as decree why shows; allow more "
           "time with --wait-timeout"
         : "timed out waiting for its result; a command may hang";
-    const bool is_awaited = h->turn.state == TURN_WORKING || h->turn.is_confirming;
 
-    if (!is_overdue(h, now_ms)) {
+    if (!has_waited(h, h->turn.patience_ms, now_ms)) {
         return;
     }
     if (h->turn.state == TURN_RETURNING) {
         turn_leave(c, h);
-    } else if (is_awaited && h->turn.call.role == CALL_FOLLOWER && apply_host_is_broken(h)) {
-        skip(c, h, RESULT_BROKEN, because(late));
-    } else if (is_awaited) {
-        fail(c, h, RESULT_REFUSED, because(late));
+    } else if (h->turn.state == TURN_WORKING || h->turn.is_confirming) {
+        end_open_turn(c, h, because(late));
     }
 }

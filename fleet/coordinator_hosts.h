@@ -8,16 +8,21 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
 /* Asks a host in TURN_HOLDING to verify again. */
 void turn_confirm(struct coordinator *c, struct apply_host *h);
 void turn_call_off(struct coordinator *c, struct apply_host *h);
-/* Its call is deleted. */
-void turn_skip_mute(struct coordinator *c, struct apply_host *h);
+/* Its unclaimed call is deleted. */
+void turn_end_unclaimed(struct coordinator *c, struct apply_host *h);
 /* The command waits no longer for its rollback. */
 void turn_leave(struct coordinator *c, struct apply_host *h);
 
 /* Stops the apply if too few hosts of a group are left. */
 void turn_heed_turnout(struct coordinator *c);
 
-/* It has not claimed its call in time. */
-bool turn_is_mute(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
+/* Fails each changed host that has not confirmed the version. Returns whether it has found one. */
+bool turn_fail_unconfirmed(struct coordinator *c);
+
+/* An apply needs the confirmation of its hosts. A rollback and a restart do not. */
+bool turn_needs_confirmations(const struct coordinator *c);
+/* Whether the command waits no longer for the host's claim. */
+bool turn_must_withdraw(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
 /* Ends the turn of a host if its result or rollback is overdue. */
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms);
 /* An estimate of the longest time for its restart. */

@@ -114,6 +114,18 @@ bool texts_have(struct texts texts, const char *text)
     return names_find((const char *const *)texts.items, texts.n, text) >= 0;
 }
 
+struct texts texts_without(struct arena *a, struct texts all, struct texts gone)
+{
+    struct texts rest = {0};
+
+    for (size_t i = 0; i < all.n; i++) {
+        if (!texts_have(gone, all.items[i])) {
+            texts_add(a, &rest, all.items[i]);
+        }
+    }
+    return rest;
+}
+
 const char *text_keep(struct arena *a, const char *text)
 {
     return (const char *)arena_copy(a, bytes_str(text)).data;

@@ -15,6 +15,8 @@ struct texts {
 bool texts_have(struct texts texts, const char *text);
 /* Appends a copy of the text. The list must have begun as {0}, and grown only by this function. */
 void texts_add(struct arena *a, struct texts *texts, const char *text);
+/* A new list with the texts that `gone` lacks. */
+struct texts texts_without(struct arena *a, struct texts all, struct texts gone);
 /* A copy in the arena. */
 const char *text_keep(struct arena *a, const char *text);
 

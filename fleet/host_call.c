@@ -8,6 +8,7 @@ const char *const call_result_names[CALL_RESULTS] = {
     "claimed", "passed", "refused", "unfit", "back", "outdated", "recovered"};
 
 static const char *const role_names[CALL_ROLES] = {"canary", "follower", "witness"};
+static const char *const parting_names[CALL_PARTINGS] = {"", "untouched", "passed", "unproven"};
 
 /* ---- calls ---- */
 
@@ -102,11 +103,13 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
 {
     json_auto_t *json = json_of_text(text);
     const int result = names_find(call_result_names, CALL_RESULTS, field_text(a, json, "result"));
+    const int parting = names_find(parting_names, CALL_PARTINGS, field_text(a, json, "parting"));
 
     return (struct call_answer){.plan = field_count(json, "plan"),
         .turn = field_count(json, "turn"),
         .round = field_count(json, "round"),
         .result = result >= 0 ? (enum call_result)result : CALL_REFUSED,
+        .parting = parting >= 0 ? (enum call_parting)parting : PARTING_UNPROVEN,
         .revision = field_count(json, "revision"),
         .service = field_text(a, json, "service"),
         .state = service_state_find(field_text(a, json, "state")),
@@ -130,6 +133,7 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_texts(json, "why_unproven", answer->unproven.reasons);
     field_set_texts(json, "closed_gaps", answer->unproven.closed);
     if (answer->result > CALL_PASSED) {
+        field_set_text(json, "parting", parting_names[answer->parting]);
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
         field_set_texts(json, "recovered", answer->recovered);
         field_set_text(json, "service", answer->service);

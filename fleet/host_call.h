@@ -58,13 +58,22 @@ enum call_result {
     CALL_CLAIMED, /* also after CALL_PASSED, while a test fails and is repeated */
     CALL_PASSED,
     CALL_REFUSED,
-    CALL_UNFIT,     /* it cannot judge the version, or is paused */
+    CALL_UNFIT,     /* it could not try the version, or is paused */
     CALL_BACK,      /* it was called off, or its agent stops */
     CALL_OUTDATED,  /* it has a put, and no canary has seen this put with the version */
     CALL_RECOVERED, /* doubted services work again, so it needs a call without their excuse */
     CALL_RESULTS
 };
 extern const char *const call_result_names[CALL_RESULTS];
+
+/* What a host had when it gave its turn up. The worst comes last. */
+enum call_parting {
+    PARTING_UNKNOWN,   /* its agent does not say */
+    PARTING_UNTOUCHED, /* it had not swapped any file */
+    PARTING_PASSED,    /* it had the new files, and they were passing */
+    PARTING_UNPROVEN,  /* it had the new files, and they had not passed or were failing */
+    CALL_PARTINGS
+};
 
 enum { CALL_GAPS_MAX = 20 };
 
@@ -77,8 +86,9 @@ struct call_gaps {
 struct call_answer {
     int64_t plan, turn, round;
     enum call_result result; /* an unknown result is a refusal */
-    int64_t revision;        /* of the values in its new files */
-    const char *service;     /* "": the next three members say nothing, or concern the host */
+    enum call_parting parting;
+    int64_t revision;    /* of the values in its new files */
+    const char *service; /* "": the next three members say nothing, or concern the host */
     enum service_state state;
     struct reason reason;
     bool is_unhealthy;   /* CALL_UNFIT: the service fails its baseline, and may recover */

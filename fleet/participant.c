@@ -53,6 +53,18 @@ static bool give_up(struct participant *p, enum call_result result, const char *
     return true;
 }
 
+/* A test may be failing although the host has not yet taken its pass back. */
+static enum call_parting parting_of(const struct participant *p, const struct participant_facts *f)
+{
+    if (!has_swapped(p)) {
+        return PARTING_UNTOUCHED;
+    }
+    if (p->result != CALL_PASSED || f->health >= HEALTH_FAILING) {
+        return PARTING_UNPROVEN;
+    }
+    return PARTING_PASSED;
+}
+
 /* The host's own time for a restart stands for a wave in progress. */
 static uint64_t back_delay_ms(const struct participant *p, const struct participant_facts *f)
 {
@@ -285,6 +297,7 @@ enum participant_work participant_step(struct participant *p, const struct parti
         p->result = CALL_CLAIMED;
         return PARTICIPANT_ANSWER;
     }
+    p->parting = parting_of(p, f);
     if (must_leave_files(p, f)) {
         (void)give_up(p, CALL_BACK, "its agent stops; the new files stay until it starts again");
         return move(p, PARTICIPANT_RETURNING, PARTICIPANT_LEAVE);

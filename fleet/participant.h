@@ -120,6 +120,7 @@ struct participant {
     enum participant_state state;
     enum call_result result; /* of the last answer, or of the next */
     int64_t round;
+    enum call_parting parting;
     const char *cause; /* static; NULL: the shell knows the failed service */
     bool is_answered;  /* after a result beyond CALL_PASSED */
 

@@ -113,6 +113,7 @@ bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind)
 struct host_health host_health_read(struct arena *a, const json_t *record)
 {
     return (struct host_health){.failing = field_texts(a, record, "failing"),
+        .left_down = field_texts(a, record, "left_down"),
         .serving = field_texts(a, record, "serving"),
         .cannot_connect = field_flag(record, "cannot_connect"),
         .n_failing_pages = field_count(record, "failing_pages")};
@@ -276,6 +277,7 @@ void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line,
 void host_health_write(const struct host_health *health, json_t *record)
 {
     field_set_texts(record, "failing", health->failing);
+    field_set_texts(record, "left_down", health->left_down);
     field_set_texts(record, "serving", health->serving);
     field_set_flag(record, "cannot_connect", health->cannot_connect);
     field_set_count(record, "failing_pages", health->n_failing_pages);

@@ -105,6 +105,7 @@ struct plan_line {
 /* The health of a host when an apply begins. */
 struct host_health {
     struct texts failing;    /* the services that fail with their current files */
+    struct texts left_down;  /* the services that have not worked since a failed apply */
     struct texts serving;    /* the services with a working URL in verify, also if they fail */
     bool cannot_connect;     /* no new connection reaches the store */
     int64_t n_failing_pages; /* URLs of verify */

@@ -13,6 +13,7 @@ struct reason {
     struct texts left_out;   /* the names of a set with on_error = skip that have failed */
     bool is_cut;             /* further names may be left out */
     bool is_host_defect;     /* such as a full disk: other files would fail too */
+    bool is_left_down;       /* the program has not worked since a failed apply */
     bool is_kept_edit;       /* a change has spared or restored exactly these edits */
     const char *unit; /* the unit of systemd that has failed, or NULL; it stays on the host */
 };

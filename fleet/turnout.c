@@ -50,29 +50,17 @@ void turnout_drop(struct turnout *t, const struct apply_host *h)
     }
 }
 
-static bool is_deserted(const struct group_turnout *g, size_t n_dropped)
+static bool is_deserted(const struct group_turnout *g)
 {
-    const size_t n_concerned = n_dropped == 0 ? g->n_asked : g->n_mute + g->n_changed;
+    const size_t n_concerned = g->n_dropped == 0 ? g->n_asked : g->n_mute + g->n_changed;
 
-    return 2 * (g->n_mute + n_dropped) > n_concerned;
-}
-
-bool turnout_depends_on(const struct turnout *t, const struct apply_host *h)
-{
-    for (size_t i = 0; i < t->n; i++) {
-        const struct group_turnout *g = &t->groups[i];
-
-        if (changes_service_of(h, g->name) && is_deserted(g, g->n_dropped + 1)) {
-            return true;
-        }
-    }
-    return false;
+    return 2 * (g->n_mute + g->n_dropped) > n_concerned;
 }
 
 const struct group_turnout *turnout_find_deserted(const struct turnout *t)
 {
     for (size_t i = 0; i < t->n; i++) {
-        if (is_deserted(&t->groups[i], t->groups[i].n_dropped)) {
+        if (is_deserted(&t->groups[i])) {
             return &t->groups[i];
         }
     }

@@ -22,8 +22,6 @@ void turnout_add_asked(struct turnout *t, const char *group, bool is_mute);
 /* These count a host in the groups of its changed services. */
 void turnout_add_changed(struct turnout *t, const struct apply_host *h);
 void turnout_drop(struct turnout *t, const struct apply_host *h);
-/* Whether a group would have lost more than half of its hosts without this one. */
-bool turnout_depends_on(const struct turnout *t, const struct apply_host *h);
 /* A group that has lost more than half of its hosts, or NULL. */
 const struct group_turnout *turnout_find_deserted(const struct turnout *t);
 void turnout_deinit(struct turnout *t);

@@ -75,39 +75,10 @@ void witnesses_choose(struct host_table all, struct texts groups, struct host_li
     }
 }
 
-static bool can_verify(const struct apply_host *h)
-{
-    return h->turn.state == TURN_HOLDING;
-}
-
-static void add_holders(
-    struct host_table all, bool is_beside_member, json_t *covered, struct host_list *ret)
-{
-    host_table_for_each (h, all) {
-        if (!can_verify(h) || h->is_beside_member != is_beside_member) {
-            continue;
-        }
-        if (!apply_host_changes(h)) {
-            LIST_ADD(ret->hosts, ret->n) = h;
-        } else if (json_object_get(covered, h->candidate.groups) == NULL) {
-            (void)json_object_set_new_nocheck(covered, h->candidate.groups, json_true());
-            LIST_ADD(ret->hosts, ret->n) = h;
-        }
-    }
-}
-
-void witnesses_choose_last(struct host_table all, struct host_list *ret)
-{
-    json_auto_t *covered = json_object();
-
-    add_holders(all, false, covered, ret);
-    add_holders(all, true, covered, ret);
-}
-
 void witnesses_choose_all(struct host_table all, struct host_list *ret)
 {
     host_table_for_each (h, all) {
-        if (can_verify(h)) {
+        if (h->turn.state == TURN_HOLDING) {
             LIST_ADD(ret->hosts, ret->n) = h;
         }
     }

@@ -8,11 +8,8 @@
 /* Appends the missing witnesses. Each of these groups needs a witness if none of its hosts changes.
  * If only members' hosts change, a witness must also reach the store over the network. */
 void witnesses_choose(struct host_table all, struct texts groups, struct host_list *ret);
-/* Appends all witnesses, and for each set of groups a host with the version. An early pass says
- * nothing about the effects of the later hosts. */
-void witnesses_choose_last(struct host_table all, struct host_list *ret);
-/* At the end of a bake: appends all witnesses, and each host with the version. A host may have
- * vanished, and its lease is long. */
+/* Appends all witnesses, and each host with the version. An early pass says nothing about the
+ * effects of the later hosts, and a host may have failed since without a word. */
 void witnesses_choose_all(struct host_table all, struct host_list *ret);
 
 #endif

@@ -31,11 +31,12 @@ enum option {
     OPTION_SPARE,
     OPTION_EXCUSE,
     OPTION_RESET,
+    OPTION_REVIVE,
     OPTION_FILE,
     OPTIONS
 };
 static const char *const option_names[OPTIONS] = {
-    "--pidfile", "--unit", "--spare", "--excuse", "--reset", "--file"};
+    "--pidfile", "--unit", "--spare", "--excuse", "--reset", "--revive", "--file"};
 static const char *const verdict_names[RELOAD_VERDICTS] = {
     "unproven", "proven", "started", "spared", "rejected"};
 
@@ -78,6 +79,11 @@ struct str_list reload_guard_words(const struct reload_guard *g, const struct un
     /* After a reset, `try-restart` would take a failed unit for a stopped unit. */
     if (g->is_rollback && !command->leaves_stopped) {
         add_option(&words, OPTION_RESET, named.items, named.n);
+    }
+    for (size_t i = 0; i < reloaded.n; i++) {
+        if (str_list_has(&g->ran, reloaded.items[i])) {
+            add_option(&words, OPTION_REVIVE, &reloaded.items[i], 1);
+        }
     }
     if (words.n > 0) {
         LIST_ADD(words.items, words.n) = xstrdup("--");
@@ -267,6 +273,20 @@ static bool are_stopped(sd_bus *bus, const struct str_list *names)
     return names->n > 0;
 }
 
+/* A bad file may have ended the program, and a reload starts nothing. The reload still follows, so
+ * the new process first gets a second in which to set up its signals. */
+static void revive(struct unit u)
+{
+    struct unit_request job = {.unit = u.name, .method = "StartUnit"};
+
+    if (!unit_has_ended(u) || unit_may_end(u)) {
+        return;
+    }
+    unit_reset_failed(u);
+    (void)unit_run_jobs(u.bus, &job, 1, UINT64_MAX, NULL);
+    (void)unit_stays_active(u);
+}
+
 static void on_terminate(int number _unused_) {}
 
 /* Returns only after a success. The command gets SIGTERM too, and needs its time to exit. */
@@ -318,6 +338,9 @@ void reload_guard_main(char *const *words)
     size_t n = 0;
 
     if (sd_booted() > 0 && manager_open(&bus) == 0) {
+        for (size_t i = 0; i < options[OPTION_REVIVE].n; i++) {
+            revive((struct unit){bus, options[OPTION_REVIVE].items[i]});
+        }
         if (are_stopped(bus, &options[OPTION_SPARE])) {
             conclude(RELOAD_SPARED, "");
         }

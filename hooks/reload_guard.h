@@ -15,6 +15,7 @@ struct reload_guard {
     const char *pidfile;      /* of the master; NULL: it is the main process of a reloaded unit */
     bool spares_stopped;      /* a command that would only start stopped daemons does not run */
     bool is_rollback;         /* the start limit of its units is reset */
+    struct str_list ran;      /* in a rollback: units that ran before the change, and must run */
     struct str_list replaced; /* files that the master must not have mounted singly */
 };
 

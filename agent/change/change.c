@@ -321,6 +321,24 @@ int change_check_places(const struct change *c, struct err *reterr)
     return rc == 0 ? job_check_names(c, reterr) : rc;
 }
 
+bool change_can_write_present_files(const struct change *c)
+{
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
+
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        _cleanup_err_ struct err unused = {0};
+
+        if (f->known == NULL) {
+            continue;
+        }
+        if (place_dir_visit_any(&d, f->dest, &unused) < 0 ||
+            place_check_writable(&d, f->dest, &file_attrs_private, &unused) < 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* ---- staging ---- */
 
 static bool has_current_records(const struct change *c)

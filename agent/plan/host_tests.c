@@ -256,6 +256,9 @@ struct host_health host_tests_baseline(const struct host_tests *t, struct arena 
         if (monitor_was_broken(runner_monitor(e->runner))) {
             texts_add(a, &health.failing, e->name);
         }
+        if (runner_is_left_down(e->runner)) {
+            texts_add(a, &health.left_down, e->name);
+        }
         if (runner_has_working_page(e->runner)) {
             texts_add(a, &health.serving, e->name);
         }

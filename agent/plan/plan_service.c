@@ -233,6 +233,13 @@ static int check_new_version(struct plan_service *t)
     return awaits_setup(t) ? 0 : job_check_plan(&t->change, &t->due_times, &t->error);
 }
 
+/* A place that only the version needs says nothing against the host. A rollback passes over each
+ * host that cannot place its files. */
+static bool is_host_at_fault(const struct plan_service *t)
+{
+    return t->question.is_revert || !change_can_write_present_files(&t->change);
+}
+
 static void run_job(uv_work_t *work)
 {
     struct plan_service *t = container_of(work, struct plan_service, work);
@@ -262,8 +269,7 @@ static void run_job(uv_work_t *work)
         describe_units(t);
         t->job_rc = awaits_setup(t) ? 0 : change_check_places(&t->change, &t->error);
     }
-    /* If another host can place the file, the fault lies with this host. */
-    if (t->job_rc < 0 && t->question.wants_control) {
+    if (t->job_rc < 0 && t->question.wants_control && is_host_at_fault(t)) {
         t->line.control = PLAN_CONTROL_FAILED;
     }
 }

@@ -567,6 +567,14 @@ static void on_read(void *data, const char *failure)
     const bool is_concerned =
         r->proposal->n > 0 || r->answer.bytes > 0 || r->proposal->env.has_site;
 
+    /* An apply waits for each running host, so silence would only delay its failure. */
+    if (failure != NULL && r->question.wants_progress) {
+        const struct plan_line line = plan_line_of_host(PLAN_NOT_CHECKED, failure);
+
+        add_line(p, &line);
+        step_later(p, PLANNER_ANSWERING, 0);
+        return;
+    }
     if (failure != NULL || !is_concerned) {
         end_round(p);
         return;

@@ -1,9 +1,9 @@
 /* A bake may outlast the store's history, so the host reads the present keys. They live as long as
  * the plan, and their revisions show who has written them.
  *
- * A fault of the store is no state of a host. The command skips a broken host, which then takes the
- * written version untested. So only a denial makes a host broken. After an error it tries again,
- * and then fails the plan. Without contact it keeps trying, until its lease tells the command. */
+ * A fault of the store is no state of a host. After a denial, the host says that it cannot take
+ * part. After an error it tries again, and then fails the plan. Without contact it keeps trying,
+ * until its lease tells the command. */
 #include "proposal_rules.h"
 
 #include "plan_keys.h"

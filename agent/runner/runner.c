@@ -254,6 +254,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
     r->s->is_off = r->s->when != NULL || service_is_for_others(r->s);
     (void)uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL);
     cycle_init(&r->cycle, seed);
+    runner_init_status(r);
     runner_init_values(r);
     runner_init_files(r);
     runner_init_checks(r);

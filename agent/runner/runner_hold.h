@@ -34,6 +34,11 @@ void runner_release(struct runner *r);
 /* Under terms: the live keys have moved. */
 void runner_set_values(struct runner *r, struct inputs *values);
 
+/* Notes that a version which is not stored has reached a working program. The note outlasts the
+ * agent. It ends when the version is stored, or when the service is seen to work again. */
+void runner_set_left_down(struct runner *r, bool is_left_down);
+bool runner_is_left_down(const struct runner *r);
+
 /* For the change that it takes now. */
 struct excuses runner_excuses(const struct runner *r);
 

@@ -104,6 +104,7 @@ struct runner {
     /* runner_status.c */
     struct finding config_error, no_trial;
     enum service_state shown;
+    bool is_left_down;
     struct runner_times times;
 
     /* runner_definitions.c. All are references, and all but the first two may be NULL. */
@@ -192,6 +193,7 @@ const struct service *runner_judged(const struct runner *r);
 
 /* ---- runner_status.c ---- */
 
+void runner_init_status(struct runner *r);
 void runner_show_status(struct runner *r);
 
 /* ---- runner_definitions.c ---- */

@@ -202,6 +202,7 @@ static void run_command(struct runner *r, const char *hook_directory)
     const struct reload_guard guard = {.pidfile = is_of_service(r, x) ? r->s->proxy.pidfile : NULL,
         .spares_stopped = r->reloads.is_live || was_spared(r, &x->command->units),
         .is_rollback = r->reloads.is_back,
+        .ran = r->reloads.is_back ? r->units.changed : (struct str_list){0},
         .replaced = replaced};
 
     r->command.guard = &guard;

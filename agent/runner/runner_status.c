@@ -5,6 +5,7 @@
 #include "saved_values.h"
 #include "service_inputs.h"
 #include "signed_render.h"
+#include "state_queue.h"
 
 static const struct finding *shown_finding(const struct runner *r)
 {
@@ -29,6 +30,27 @@ static const char *rollout_denial_of(const struct runner *r)
                                                                        : NULL;
 }
 
+void runner_init_status(struct runner *r)
+{
+    _cleanup_strbuf_ struct strbuf unused = {0};
+
+    r->is_left_down = state_queue_read(r->env->dir, STATE_LEFT_DOWN, r->s->name, &unused);
+}
+
+void runner_set_left_down(struct runner *r, bool is_left_down)
+{
+    if (r->is_left_down != is_left_down) {
+        r->is_left_down = is_left_down;
+        state_queue_write(
+            r->env->dir, STATE_LEFT_DOWN, r->s->name, bytes_str(is_left_down ? "yes\n" : ""));
+    }
+}
+
+bool runner_is_left_down(const struct runner *r)
+{
+    return r->is_left_down;
+}
+
 void runner_show_status(struct runner *r)
 {
     enum service_state state = shown_finding(r)->state;
@@ -41,6 +63,7 @@ void runner_show_status(struct runner *r)
         r->shown = state;
         if (state == SERVICE_OK) { /* the output of failed commands is history */
             (void)unlinkat(r->env->dir->output_fd, r->s->name, 0);
+            runner_set_left_down(r, false);
         }
     }
     r->env->on_status(r->data);
@@ -70,6 +93,7 @@ struct service_line runner_status(const struct runner *r)
         .file_changed_ms = (int64_t)r->times.file_changed_ms,
         .reloaded_ms = (int64_t)r->times.reloaded_ms};
 
+    line.reason.is_left_down = r->is_left_down && f->state != SERVICE_OK;
     if (rollout_denial_of(r) != NULL) {
         line.reason.cause = rollout_denial_of(r);
     } else if (f->state == SERVICE_OK && finding_is_set(&r->no_trial)) {

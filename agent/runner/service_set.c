@@ -173,7 +173,7 @@ static int remove_generated(const struct state_dir *dir, const char *name)
 static void forget_service(const struct state_dir *dir, const char *name)
 {
     static const char *const directories[] = {
-        STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS};
+        STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS, STATE_LEFT_DOWN};
 
     state_queue_call(dir, record_store_remove_service, name);
     state_queue_call(dir, remove_generated, name);

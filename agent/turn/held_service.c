@@ -220,6 +220,7 @@ static bool has_undone(const struct held_service *x)
 bool held_service_step(struct held_service *x, const struct hold_orders *orders)
 {
     const enum hold_state before = x->machine.state;
+    const bool was_at_risk = x->machine.may_be_left_down;
     enum hold_work what;
 
     if (orders->goal == GOAL_ABANDON) {
@@ -244,6 +245,9 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
             .has_moved = x->moved != NULL});
     if (before == HOLD_REFRESHING && x->machine.state != before && x->moved != NULL) {
         runner_keep_files(x->entry->runner, held_service_values(x), 0);
+    }
+    if (x->machine.may_be_left_down != was_at_risk) {
+        runner_set_left_down(x->entry->runner, x->machine.may_be_left_down);
     }
     work(x, what, orders);
     return what != HOLD_WAIT;

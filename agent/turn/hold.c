@@ -121,6 +121,7 @@ static enum hold_work step_installing(struct hold *h, const struct hold_facts *f
     const enum service_state state = h->cycle->status.whole.state;
 
     if (h->cycle->attempt.state == ATTEMPT_READY && f->goal == GOAL_SWAP) {
+        h->may_be_left_down = h->was_up && f->call->turn != 0; /* a late host has no turn number */
         return HOLD_SWAP;
     }
     if (!cycle_is_halted(h->cycle)) {
@@ -188,6 +189,7 @@ static enum hold_work step_ending(struct hold *h, const struct hold_facts *f)
 static enum hold_work step_restored(struct hold *h, const struct hold_facts *f)
 {
     if (!f->has_undone) {
+        h->may_be_left_down = false;
         return move(h, HOLD_ENDED, HOLD_GO_ON);
     }
     if (f->slowest < HOLD_RESTORED) {
@@ -204,6 +206,7 @@ static enum hold_work conclude_rollback(struct hold *h)
         h->has_overtaken = false;
         return move(h, HOLD_AWAITING_OTHERS, HOLD_GO_ON);
     }
+    h->may_be_left_down = h->may_be_left_down && h->cycle->memory.last_reload == LAST_RELOAD_DOWN;
     switch (h->cycle->memory.last_reload) {
     case LAST_RELOAD_FAILED:
         h->aftermath = "the reload with the previous files fails too";

@@ -102,10 +102,13 @@ struct hold {
     enum baseline instance;
     bool is_canary, is_abandoned;
     bool has_stopped_units, has_overtaken; /* in its rollback */
-    bool must_settle;                      /* a program runs with the new files */
-    enum changes_state verdict;            /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */
-    struct finding failure;                /* of the verdict; the caller clears it */
-    const char *aftermath; /* static; what is still wrong after the rollback, or NULL */
+    /* From the swap on, until the version is stored or the program works with its previous files.
+     * So a program also counts as left down if the agent dies in between. */
+    bool may_be_left_down;
+    bool must_settle;           /* a program runs with the new files */
+    enum changes_state verdict; /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */
+    struct finding failure;     /* of the verdict; the caller clears it */
+    const char *aftermath;      /* static; what is still wrong after the rollback, or NULL */
 };
 
 /* Call it after all news, and each time until it returns HOLD_WAIT; but not during a job. */

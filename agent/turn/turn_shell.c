@@ -204,6 +204,7 @@ static void answer(struct turn_shell *t)
     _cleanup_arena_ struct arena memory = {0};
     struct call_answer a = {.result = m->result,
         .round = m->round,
+        .parting = m->parting,
         .revision = t->now.revision,
         .state = feeds_of(t)->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN,
         .reason.cause = m->cause,

@@ -3,8 +3,8 @@
  *
  * The command writes a plan in a single transaction, whose revision is the plan's number:
  *
- *     PLAN_OPEN           the question (fleet/plan_question.h). All agents watch this key. It is
- *                         also the lock that allows one plan or apply at a time
+ *     PLAN_OPEN           the question (fleet/plan_question.h). All agents watch this key. Only
+ *                         one plan can be open at a time
  *     PLAN_VALUES KEY     PLAN_PUT and the proposed value, or PLAN_DELETE. It has the rights of KEY
  *
  * Each asked agent answers in a single transaction:
@@ -21,8 +21,10 @@
  *                         GROUP is the first of the host's groups in the alphabet
  *     PLAN_ANSWERS HOST   its claim, then its results. The host renews the lease of this key
  *
- * Applies that wait for the lock go in the order of their tickets (cli/plans/plan_queue.h):
+ * Commands that may change a role take turns (fleet/site_lock.h). Waiting applies go in the order
+ * of their tickets:
  *
+ *     PLAN_LOCK           a question as in PLAN_OPEN, which only describes the holder
  *     PLAN_TICKETS LEASE  empty, or "revert" for a command that passes the others
  *
  * Commands share one fence against late copies of their writes (client/fence.h):
@@ -36,6 +38,7 @@
 #define PLAN_OPEN "_decree/plan/open"
 #define PLAN_ANSWERS "_decree/plan/answers/"
 #define PLAN_ANSWERS_END "_decree/plan/answers0"
+#define PLAN_LOCK "_decree/plan/lock"
 #define PLAN_TICKETS "_decree/plan/waiting/"
 #define PLAN_TICKETS_END "_decree/plan/waiting0"
 #define PLAN_FENCE "_decree/plan/fence"

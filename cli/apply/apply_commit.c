@@ -433,6 +433,28 @@ static int check_proposal(struct apply *a)
     return plan_outcome != 0 ? plan_outcome : r;
 }
 
+/* A host may fail between its last confirmation and the commit, so no upload belongs there. */
+int apply_upload_ahead(struct apply *a, bool *ret_has_worked)
+{
+    json_auto_t *unused = json_array();
+    int r;
+
+    *ret_has_worked = apply_has_large_parts(a);
+    if (!*ret_has_worked) {
+        return 0;
+    }
+    r = must_seal(a) ? seal_replaced(a) : 0;
+    if (r != 0) {
+        return r;
+    }
+    a->commit.has_sealed = true;
+    r = apply_grant(a); /* setting up the first group deletes all keys of the site */
+    if (r != 0) {
+        return r;
+    }
+    return apply_write_parts(a, unused);
+}
+
 int apply_commit(struct apply *a)
 {
     const struct digest_id digest = site_digest(strbuf_bytes(&a->change.packed));

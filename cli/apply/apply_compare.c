@@ -78,11 +78,18 @@ static int read_directory(struct apply *a, struct wanted *w)
 static int read_secrets(struct apply *a, struct wanted *w)
 {
     const char *path = a->options.secrets_path;
+    struct apply_earlier *earlier = a->earlier;
 
     if (path == NULL || (site_is_signed(&w->site) && strcmp(path, "/dev/null") == 0)) {
         return 0;
     }
-    return site_secrets_read(&w->secrets, path, &a->error);
+    if (!earlier->has_secrets && site_secrets_read(&earlier->secrets, path, &a->error) != 0) {
+        return -EINVAL;
+    }
+    earlier->has_secrets = true;
+    tree_add_all(&w->secrets.values, &earlier->secrets.values);
+    tree_add_all(&w->secrets.shapes, &earlier->secrets.shapes);
+    return 0;
 }
 
 static int read_wanted(struct apply *a)
@@ -103,8 +110,17 @@ static int read_wanted(struct apply *a)
 
 /* ---- the store ---- */
 
+/* A dry run that only compares also works for a user who may write nothing. */
+static bool needs_lock(const struct apply *a)
+{
+    return !a->options.is_dry_run || !a->options.skips_checks;
+}
+
 static int begin_reading(struct apply *a)
 {
+    if (needs_lock(a)) {
+        plan_queue_prepare(&a->plan.queue, a->cli->rpc);
+    }
     return a->first_round.is_done ? 0 : read_first_round(a);
 }
 
@@ -127,18 +143,35 @@ static int check_store(struct apply *a)
     return 0;
 }
 
-static int make_way(struct apply *a)
+/* Reads the store again if another command may have changed it before this command had the lock. */
+static int take_lock(struct apply *a)
 {
-    int r = a->store.is_busy ? open_plan_make_way(&a->plan, &a->error) : 0;
+    struct plan_queue *queue = &a->plan.queue;
+    int r;
 
-    if (r == 0 && (a->store.is_busy || a->plan.queue.arrived_at != 0)) {
-        r = read_first_round(a);
+    if (!needs_lock(a) || queue->is_holder || a->first_round.denial.code != 0) {
+        return 0;
     }
-    if (r == 0 && a->first_round.denial.code != 0) {
+    r = plan_queue_take_lock(queue, a->cli->rpc, a->store.is_busy, &a->error);
+    if (r == CMD_SAID_NO) { /* a dry run can still compare */
+        (void)err_copy(&a->lock_error, &a->error);
+    } else if (r != 0) {
+        return r == V3_REFUSED ? 0 : r; /* a later step says which permission is missing */
+    }
+    if (a->store.is_busy || queue->arrived_at != 0 ||
+        queue->head_revision != a->store.head->revision) {
+        return read_first_round(a);
+    }
+    return 0;
+}
+
+static int check_access(struct apply *a)
+{
+    if (a->first_round.denial.code != 0) {
         return err_copy(&a->error, &a->first_round.denial);
     }
     a->progress = progress_of(a->cli, apply_number(a));
-    return r;
+    return 0;
 }
 
 /* A rollback has no directory. But a site at the usual place has most pieces of large files, and
@@ -285,7 +318,8 @@ static int (*const reading[])(struct apply *a) = {
     begin_reading,
     rollback_check_start,
     check_store,
-    make_way,
+    take_lock,
+    check_access,
     ask_for_troubles,
     read_groups,
 };

@@ -88,7 +88,9 @@ static struct site_host site_host_of(struct apply *a, const char *name, struct t
         .is_excused = !a->options.is_strict && (is_left_alone || is_mute(a, name, called))};
 
     if (called != NULL && called->turn.state != TURN_HOLDING) {
-        host.broken = called->health.failing;
+        host.broken = called->excused;
+    } else if (called != NULL) {
+        host.broken = called->set_aside;
     }
     if (is_left_alone && texts_have(a->store.reach.failed, name)) {
         host.broken = refused_services(a, fleet_find(&a->store.fleet, name));
@@ -240,16 +242,20 @@ struct followed apply_follow(struct apply *a)
         apply_say_lost(a,
             result->is_written ? xasprintf("Version %" PRId64 " is written", result->version)
                                : xstrdup("Nothing is written"));
-        return (struct followed){code, false};
+        return (struct followed){.code = code};
     }
     apply_name_pins(a, unpinned);
     result->arrival = json_incref(json_object_get(json, "arrival"));
     has_outcome = result->is_written ? result->arrival != NULL : code == EXIT_DONE;
     apply_publish_end(
         a, has_outcome ? outcome_operation(result->version, outcome_of(&arrival)) : NULL);
+    if (code == EXIT_DONE && result->is_written && arrival.is_unheard && apply_needs_answers(a)) {
+        return (struct followed){EXIT_WAIT_OVER, .has_no_host = true};
+    }
     /* A service that works nowhere with an unchanged site needs a repair, not a revert. */
     if (!result->is_written && arrival.is_lost) {
-        return (struct followed){code, false};
+        return (struct followed){.code = code};
     }
-    return (struct followed){code, code == EXIT_HOST_REFUSED && arrival.blames_change};
+    return (struct followed){
+        .code = code, .wants_revert = code == EXIT_HOST_REFUSED && arrival.blames_change};
 }

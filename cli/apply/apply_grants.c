@@ -6,7 +6,8 @@
  *     before the write   the same for all groups, since another command may have changed a role
  *     afterwards         revoke the rest; or undo all this, if nothing is written
  *
- * Each apply compares the roles anew, and so repairs them after an interrupted apply. */
+ * Only the holder of the lock changes a role (fleet/site_lock.h). Each apply compares the roles
+ * anew, and so repairs them after an interrupted apply. */
 #include "apply_state.h"
 #include "groups.h"
 #include "secret_marks.h"
@@ -14,19 +15,6 @@
 
 enum { ANY_VERSION = -1 };
 
-static int is_newest_version(struct apply *a, int64_t revision, bool *ret)
-{
-    json_auto_t *reply = NULL;
-    const int r = rpc_call(a->cli->rpc, V3_READ, "/kv/range",
-        v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), &reply, &a->error);
-
-    *ret = v3_int(json_array_get(json_object_get(reply, "kvs"), 0), "mod_revision") == revision;
-    return r;
-}
-
-/* Sends the edits while the newest version has this revision. A later version may need the roles as
- * they are. Each joining host changes the roles too, so it takes several tries in a growing fleet.
- */
 /* etcd takes a single grant at a time, and each edit has a twin for proposed values. */
 static void explain_slow_grants(struct apply *a, const struct role_edits *edits)
 {
@@ -44,17 +32,36 @@ static void explain_slow_grants(struct apply *a, const struct role_edits *edits)
     }
 }
 
+static bool has_open_edits(const struct role_edits *edits)
+{
+    for (size_t i = 0; i < edits->n; i++) {
+        if (edits->all[i].state == EDIT_OPEN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Sends the edits while the newest version has this revision, since a later version may need the
+ * roles as they are. Each joining host changes the roles too, so a growing fleet takes several
+ * tries.
+ */
 static int send_edits(struct apply *a, struct role_edits *edits, int64_t revision)
 {
     enum { TRIES_MAX = 50 };
 
+    if (!has_open_edits(edits)) {
+        return 0;
+    }
     explain_slow_grants(a, edits);
     a->grants.auth_revision = MAX(a->grants.auth_revision, a->store.auth_revision);
     for (int n = 0; n < TRIES_MAX; n++) {
-        bool is_wanted = true;
-        int r = revision != ANY_VERSION ? is_newest_version(a, revision, &is_wanted) : 0;
+        int r = plan_queue_check_lock(&a->plan.queue, a->cli->rpc, &a->error);
 
-        if (r != 0 || !is_wanted) {
+        if (revision != ANY_VERSION && a->plan.queue.head_revision > revision) {
+            return 0;
+        }
+        if (r != 0) {
             return r;
         }
         r = role_edits_send(edits, &a->grants.auth_revision, a->cli->rpc, &a->error);
@@ -156,6 +163,42 @@ int apply_grant_early(struct apply *a)
     return prepare_roles(a, a->change.roles, true);
 }
 
+/* ---- around a question ---- */
+
+/* A group may have lost a wide permission that would show it a new secret. It then needs the narrow
+ * permissions for its live files, and must not get the wide one back. */
+static bool has_narrowed_roles(const struct role_edits *edits)
+{
+    for (size_t i = 0; i < edits->n; i++) {
+        if (edits->all[i].revokes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int apply_take_loan_back(struct apply *a)
+{
+    struct role_edits *lent = &a->grants.edits;
+    _cleanup_role_edits_ struct role_edits undo = {0};
+    int r;
+
+    if (has_narrowed_roles(lent)) {
+        return 0;
+    }
+    role_edits_add_undo(&undo, lent);
+    r = send_edits(a, &undo, a->store.head->revision);
+    for (size_t i = 0; i < lent->n && r == 0; i++) {
+        lent->all[i].state = EDIT_OPEN;
+    }
+    return r;
+}
+
+int apply_lend_again(struct apply *a)
+{
+    return send_edits(a, &a->grants.edits, ANY_VERSION);
+}
+
 /* ---- before the write ---- */
 
 int apply_mark_secrets(struct apply *a)
@@ -207,7 +250,7 @@ static int read_changed_roles(struct apply *a)
     return snapshot_read_roles(&a->store, a->cli->rpc, &a->error);
 }
 
-/* Another apply may have lent a permission for its plan, and taken it back since. */
+/* Root, or a command of 0.8.0, may have changed a role without the lock. */
 static int renew_roles(struct apply *a, struct role_changes *ret)
 {
     int r = read_changed_roles(a);
@@ -231,15 +274,14 @@ int apply_grant(struct apply *a)
 
 /* ---- afterwards ---- */
 
-void apply_prepare_undo(struct apply *a)
+bool apply_has_unused_permissions(const struct apply *a)
 {
-    struct read_list reads = {0};
-
-    if (!a->policy.writes && a->grants.edits.n > 0) {
-        rpc_drop_ahead(a->cli->rpc);
-        read_list_add(&reads, VERSIONS_HEAD);
-        rpc_read_ahead(a->cli->rpc, &reads);
+    for (size_t i = 0; i < a->change.roles.n; i++) {
+        if (a->change.roles.all[i].revocations.n > 0) {
+            return true;
+        }
     }
+    return false;
 }
 
 int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret)

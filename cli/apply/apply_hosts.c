@@ -48,9 +48,9 @@ static bool is_stuck(const struct service_line *s, const struct plan_line *line)
     return s->state == SERVICE_WRITE_FAILED || (s->state == SERVICE_EDITED && !line->is_edit);
 }
 
-static void add_health(struct apply *a, struct apply_host *h, const struct plan_line *line)
+static void add_health(struct apply *a, struct apply_host *h, const struct host_record *record,
+    const struct plan_line *line)
 {
-    const struct host_record *record = fleet_find(&a->store.fleet, h->candidate.host);
     const struct service_line *s = host_record_service_if_troubled(record, line->service);
     const bool has_refused = s != NULL && service_state_has(s->state, TRAIT_REFUSAL);
 
@@ -58,6 +58,7 @@ static void add_health(struct apply *a, struct apply_host *h, const struct plan_
         texts_add(&a->memory, &h->health.failing, line->service);
     }
     if (texts_have(h->health.failing, line->service) || is_stuck(s, line)) {
+        texts_add(&a->memory, &h->excused, line->service);
         h->candidate.state = CANDIDATE_FAILING;
     } else if (has_refused && h->candidate.state != CANDIDATE_FAILING) {
         h->candidate.state = CANDIDATE_VICTIM;
@@ -113,11 +114,15 @@ static void add_service(struct apply *a, struct apply_host *h, const struct plan
     h->settle_ms = MAX(h->settle_ms, (uint64_t)MIN(facts->settle_ms, (int64_t)SETTLE_MS_MAX));
 }
 
-static void add_answer(struct apply *a, struct apply_host *h, const struct plan_answer *answer)
+static void add_answer(struct apply *a, struct apply_host *h, const struct host_record *record,
+    const struct plan_answer *answer)
 {
     struct amount *paces = arena_calloc(&a->memory, answer->n_lines + 1, sizeof(*paces));
 
     h->paces = paces;
+    for (size_t i = 0; i < answer->health.left_down.n; i++) {
+        texts_add(&a->memory, &h->health.left_down, answer->health.left_down.items[i]);
+    }
     h->health.cannot_connect = answer->health.cannot_connect;
     h->health.n_failing_pages = answer->health.n_failing_pages;
     for (size_t i = 0; i < answer->health.failing.n; i++) {
@@ -132,7 +137,7 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct plan_
         if (is_tested(h, line)) {
             paces[h->services.n] = line->canary.pace;
             add_service(a, h, line);
-            add_health(a, h, line);
+            add_health(a, h, record, line);
             h->candidate.serves |= texts_have(answer->health.serving, line->service);
         } else if (is_unproven(line)) {
             json_object_set_new(a->unproven, h->candidate.host, json_boolean(is_absent(line)));
@@ -184,7 +189,7 @@ static void add_host(struct apply *a, const char *name, struct texts groups, str
 
     h.has_failed_before = texts_have(failed, name) || texts_have(a->store.reach.failed, name);
     if (asked != NULL) {
-        add_answer(a, &h, &asked->answer);
+        add_answer(a, &h, record, &asked->answer);
     }
     if (record == NULL || h.groups.n == 0) {
         return;
@@ -236,15 +241,16 @@ void apply_find_hosts(struct apply *a)
     }
 }
 
-void apply_add_newcomer(
-    struct apply *a, const char *name, struct texts groups, const struct plan_answer *answer)
+void apply_add_newcomer(struct apply *a, const struct host_record *record, struct texts groups,
+    const struct plan_answer *answer)
 {
+    const char *name = record->head.name;
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
     const struct host_table before = a->turns.all;
     struct apply_host h = host_of(a, text_keep(&a->memory, name), groups);
     struct host_table all = {.n = before.n + 1};
 
-    add_answer(a, &h, answer);
+    add_answer(a, &h, record, answer);
     if (!apply_host_changes(&h)) {
         return;
     }

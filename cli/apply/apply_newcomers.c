@@ -26,7 +26,6 @@ static void add_line(
     }
     if (model != NULL) {
         line.canary = model->canary;
-        line.canary.is_unstarted = false;
     } else {
         line.canary.order = "";
     }
@@ -52,6 +51,14 @@ static struct plan_answer guess_answer(
         if (s->from[0] != '\0' && plan_concerns_service(&a->change.writes, s)) {
             add_line(a, &answer, s->from, s->name);
         }
+        if (s->reason.is_left_down) {
+            texts_add(&answer.memory, &answer.health.left_down, s->name);
+        }
+    }
+    for (size_t i = 0; i < answer.n_lines; i++) {
+        const struct service_line *s = host_record_service(record, answer.lines[i].service);
+
+        answer.lines[i].canary.is_unstarted = s != NULL && s->rendered_revision == 0;
     }
     return answer;
 }
@@ -68,7 +75,7 @@ static bool was_absent(const struct apply *a, const char *name)
     const struct apply_host *h = apply_host_named(a, name);
 
     if (h != NULL) {
-        return h->has_dropped_out;
+        return h->turn.state == TURN_SKIPPED && h->has_dropped_out;
     }
     return !is_known(a, name) || fleet_find(&a->store.fleet, name) == NULL ||
         json_is_true(json_object_get(a->unproven, name));
@@ -84,11 +91,14 @@ static bool is_concerned(const struct apply *a, const json_t *groups)
     return false;
 }
 
+/* A program that a failed apply has left down had worked with the live version. */
 static bool has_working_files(const struct host_record *record)
 {
     host_record_for_each (s, record) {
-        if (s->from[0] != '\0' && s->rendered_revision != 0 &&
-            service_state_coarse(s->state) != HOST_DOWN) {
+        if (s->from[0] == '\0' || s->rendered_revision == 0) {
+            continue;
+        }
+        if (service_state_coarse(s->state) != HOST_DOWN || s->reason.is_left_down) {
             return true;
         }
     }
@@ -113,7 +123,7 @@ static void admit(struct apply *a, const struct host_record *record, struct text
         return;
     }
     answer = guess_answer(a, record, groups);
-    apply_add_newcomer(a, record->head.name, groups, &answer);
+    apply_add_newcomer(a, record, groups, &answer);
 }
 
 /* pattern NULL: all records are read. */

@@ -288,17 +288,31 @@ static void add_deletions(const struct apply *a, json_t *unused, json_t *operati
     }
 }
 
+static bool needs_upload(const struct parts *p)
+{
+    const struct apply *a = p->a;
+    const size_t bytes = values_txn_bytes(&a->change.writes) + a->commit.replaced.len;
+
+    return values_txn_bytes(&p->missing) + bytes > PUT_BATCH_BYTES / 2;
+}
+
+bool apply_has_large_parts(const struct apply *a)
+{
+    _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
+
+    return p.missing.n > 0 && needs_upload(&p);
+}
+
 int apply_write_parts(struct apply *a, json_t *operations)
 {
     _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
     const int r = keep_pieces_of_versions(a, p.unused);
-    const size_t bytes = values_txn_bytes(&a->change.writes) + a->commit.replaced.len;
 
     if (r != 0) {
         return r;
     }
     add_deletions(a, p.unused, operations);
-    if (values_txn_bytes(&p.missing) + bytes > PUT_BATCH_BYTES / 2) {
+    if (needs_upload(&p)) {
         return upload(a, &p.missing);
     }
     for (size_t i = 0; i < p.missing.n; i++) {

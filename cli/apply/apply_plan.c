@@ -1,8 +1,7 @@
-/* The plan of an apply is a plan of values (plan_ask.h), with a proposed bundle for each changed
- * group. The hosts read all keys themselves, so a group that lacks a right is left out.
+/* Asks the hosts about a new version, and shows their answers. apply_plan_verdict.c judges them.
  *
- * Only a refusal stops the apply. A host that would also fail without the change is broken, and is
- * passed over if the same service has passed on another host.
+ * The plan of an apply is a plan of values (plan_ask.h), with a proposed bundle for each changed
+ * group. The hosts read all keys themselves, so a group that lacks a permission cannot be asked.
  *
  * With --no-plan the hosts run no checks. They still answer, since the command must know what
  * changes on each of them. */
@@ -16,17 +15,8 @@
 #include "plan_keys.h"
 #include "tree_pack.h"
 #include "values_txn.h"
-#include "verdict.h"
 
 enum { SOURCES_MAX = 10 /* distinct causes of a failed plan */ };
-
-static bool is_proposed(const struct apply *a, const struct site_group *g)
-{
-    if (g == NULL || !snapshot_group(&a->store, g->name)->is_listed) {
-        return false;
-    }
-    return changeset_changes_group(&a->change, g) || changeset_concerns_all(&a->change);
-}
 
 /* ---- the question ---- */
 
@@ -54,7 +44,7 @@ static struct texts propose_groups(struct apply *a)
 
     for (const struct site_group *g = a->change.site.groups;
          g < a->change.site.groups + a->change.site.n_groups; g++) {
-        if (is_proposed(a, g) && !apply_awaits_grant(a, g->name)) {
+        if (apply_proposes(a, g) && !apply_awaits_grant(a, g->name)) {
             propose_group(a, g->name, packed_stored(&g->bundle), &names);
             apply_propose_pieces(a, g);
         }
@@ -91,6 +81,17 @@ static bool is_running(const struct host_record *record)
     return record != NULL && record->is_alive && record->head.takes_site;
 }
 
+/* A host without such a service may not even see the question. */
+static bool has_site_service(const struct host_record *record)
+{
+    host_record_for_each (s, record) {
+        if (s->from[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Apart from the hosts that read a changed key. */
 static bool is_asked(const struct apply *a, const char *host, struct texts groups)
 {
@@ -101,7 +102,10 @@ static bool is_asked(const struct apply *a, const char *host, struct texts group
         record != NULL && !record->head.takes_site && a->change.writes.n > 0;
 
     if (is_new && is_running(record)) {
-        if (wants_edits(a) || (a->retries && texts_have(a->store.reach.failed, host))) {
+        if (wants_edits(a) && has_site_service(record)) {
+            return true;
+        }
+        if (a->retries && texts_have(a->store.reach.failed, host)) {
             return true;
         }
         if (a->runs_setups && record->head.left_setups.n > 0) {
@@ -111,7 +115,7 @@ static bool is_asked(const struct apply *a, const char *host, struct texts group
     for (size_t i = 0; i < groups.n; i++) {
         const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
 
-        if (is_proposed(a, g) || (g != NULL && ignores_values)) {
+        if (apply_proposes(a, g) || (g != NULL && ignores_values)) {
             return true;
         }
     }
@@ -131,17 +135,22 @@ static const struct site_group *lacking_group(const struct apply *a, struct text
     return NULL;
 }
 
+static bool takes_part(const struct host_record *record)
+{
+    return is_running(record) && !record->head.pause.is_set;
+}
+
 static void expect_members(struct apply *a)
 {
     snapshot_for_each_host (h, &a->store) {
         const struct site_group *lacking = lacking_group(a, h->groups);
         const char *host = h->host;
 
-        if (lacking != NULL) {
+        if (lacking != NULL && takes_part(fleet_find(&a->store.fleet, host))) {
             _cleanup_free_ char *lack = describe_lack(a, lacking);
 
             plan_answers_pass_over(&a->answers, host, lack);
-        } else if (is_asked(a, host, h->groups)) {
+        } else if (lacking != NULL || is_asked(a, host, h->groups)) {
             plan_answers_expect_site(&a->answers, host, fleet_find(&a->store.fleet, host));
         }
     }
@@ -166,6 +175,8 @@ static void need_hosts_of(struct apply *a, const char *group)
 
         if (was_running && texts_have(snapshot_groups_of(&a->store, h->name), group)) {
             h->is_needed = true;
+            h->groups = snapshot_groups_of(&a->store, h->name);
+            h->record = fleet_find(&a->store.fleet, h->name);
         }
     }
 }
@@ -220,6 +231,8 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
         .bundles = &a->bundles,
         .wait_ms = MIN(o->timeout_ms, (uint64_t)PLAN_WAIT_MS),
         .is_urgent = a->policy.is_lenient && !o->is_strict,
+        .silence_ms = apply_needs_answers(a) ? apply_silence_ms(a) : 0,
+        .began_ms = a->record.time_ms,
         .shows_private = o->shows_secrets,
         .progress = &a->progress};
 
@@ -243,143 +256,14 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
     if (a->answers.n_awaited == 0 || apply_would_leak(a)) {
         return 0;
     }
+    if (a->lock_error.code != 0) {
+        return err_copy(&a->error, &a->lock_error);
+    }
     request.question = question_of(a);
     return plan_ask_in(&a->plan, &request, &a->answers, ret_diffs, &a->error);
 }
 
 /* ---- the answers ---- */
-
-/* {SERVICE: true}, the caller's. */
-static json_t *list_passed(const struct plan_answers *answers)
-{
-    json_t *passed = json_object();
-
-    for (size_t h = 0; h < answers->n; h++) {
-        for (size_t i = 0; i < answers->hosts[h].answer.n_lines; i++) {
-            const struct plan_line *line = &answers->hosts[h].answer.lines[i];
-            const bool is_only_drift =
-                line->is_edit || (line->n_drift > 0 && line->canary.group == NULL);
-
-            field_set_flag(
-                passed, line->service, plan_result_agrees(line->result) && !is_only_drift);
-        }
-    }
-    return passed;
-}
-
-/* before: the service in the record of the host, or NULL. */
-static bool fails_anyway(
-    const struct apply *a, const struct plan_line *line, const struct service_line *before)
-{
-    if (line->control == PLAN_CONTROL_FAILED) {
-        return true;
-    }
-    if (before == NULL || service_state_coarse(before->state) != HOST_REFUSED) {
-        return false;
-    }
-    if (a->policy.is_lenient) {
-        return true;
-    }
-    return before->rendered_revision == 0;
-}
-
-/* Only a pin makes a host refuse as a whole, with a control. */
-static bool is_refusal_of_pin(const struct plan_line *line)
-{
-    return line->service[0] == '\0' && line->result == PLAN_REFUSED &&
-        line->control != PLAN_CONTROL_NONE;
-}
-
-static bool has_accepted_statement(const struct apply *a, const struct plan_host *h)
-{
-    const struct texts groups = snapshot_groups_of(&a->store, h->name);
-
-    if (h->answer.number == 0 || (h->answer.n_lines > 0 && is_refusal_of_pin(h->answer.lines))) {
-        return false;
-    }
-    for (size_t i = 0; i < groups.n; i++) {
-        if (is_proposed(a, site_find_group(&a->change.site, groups.items[i]))) {
-            return true;
-        }
-    }
-    return a->bundles.n == 0;
-}
-
-/* Before the first signature, no host has a pin. */
-static bool is_signature_accepted(const struct apply *a)
-{
-    for (size_t i = 0; i < a->answers.n && a->change.signing.is_on; i++) {
-        const struct host_record *host = fleet_find(&a->store.fleet, a->answers.hosts[i].name);
-
-        if (host == NULL || !has_accepted_statement(a, &a->answers.hosts[i])) {
-            continue;
-        }
-        if (host->head.pin != PIN_UNPINNED || !a->store.is_signed) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Each host knows only itself. Only the command can tell a broken host from a bad version. */
-static void correct_results(struct apply *a)
-{
-    json_auto_t *passed = list_passed(&a->answers);
-    const bool excuses_pins = is_signature_accepted(a);
-
-    for (struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        const struct host_record *record = fleet_find(&a->store.fleet, h->name);
-
-        for (size_t i = 0; i < h->answer.n_lines; i++) {
-            struct plan_line *line = &h->answer.lines[i];
-            const struct service_line *before =
-                host_record_service_if_troubled(record, line->service);
-            const bool is_excused = a->policy.is_lenient || field_flag(passed, line->service);
-            const bool checks_names = !a->policy.is_lenient && !a->options.skips_checks;
-
-            if (is_refusal_of_pin(line)) {
-                line->result = excuses_pins && line->control == PLAN_CONTROL_FAILED ? PLAN_BROKEN
-                                                                                    : PLAN_REFUSED;
-            } else if (line->is_undecided && !field_flag(passed, line->service)) {
-                line->result = PLAN_NOT_CHECKED;
-                line->reason.cause = "the check reads none of the changed files, and fails with "
-                                     "the present files. It decides after they are replaced";
-            } else if (line->result == PLAN_REFUSED && is_excused &&
-                fails_anyway(a, line, before)) {
-                line->result = PLAN_BROKEN;
-            } else if (checks_names &&
-                verdict_blames_left_out(&a->change.writes, before, &line->reason)) {
-                line->result = PLAN_REFUSED;
-            }
-        }
-    }
-}
-
-/* --no-plan passes over each refusal but that of a host without files, which cannot be tested. */
-static bool stops_version(const struct apply *a, const struct plan_line *line)
-{
-    const bool has_files = line->canary.group != NULL || line->is_compared;
-
-    if (a->options.skips_checks && has_files) {
-        return false;
-    }
-    return a->options.is_strict ? !plan_result_agrees(line->result) : line->result == PLAN_REFUSED;
-}
-
-static size_t count_against(const struct apply *a)
-{
-    size_t n = 0;
-
-    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        bool stops = false;
-
-        for (size_t i = 0; i < h->answer.n_lines; i++) {
-            stops = stops || stops_version(a, &h->answer.lines[i]);
-        }
-        n += stops;
-    }
-    return n;
-}
 
 /* A host names the place of an error in a template. Only the command has the file. */
 static void show_sources(struct apply *a)
@@ -474,17 +358,15 @@ static void show_failed_checks(struct apply *a)
     }
 }
 
-size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs)
+bool apply_judge_plan(struct apply *a, const struct strbuf *diffs)
 {
-    size_t n_against;
+    const bool has_passed = apply_weigh_answers(a);
 
-    correct_results(a);
-    n_against = count_against(a);
-    if (n_against > 0 || !a->options.skips_checks) {
-        show(a, diffs, n_against == 0);
+    if (!has_passed || !a->options.skips_checks) {
+        show(a, diffs, has_passed);
     }
-    if (n_against > 0) {
+    if (!has_passed) {
         show_failed_checks(a);
     }
-    return n_against;
+    return has_passed;
 }

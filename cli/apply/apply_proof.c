@@ -152,7 +152,18 @@ static void name_skipped_hosts(struct apply *a)
         }
     }
     name_hosts(a, dropped, "dropped out of this apply");
-    name_hosts(a, unfit, "broken or busy before this apply");
+    name_hosts(a, unfit, a->policy.is_lenient ? "broken or busy" : "broken before this apply");
+}
+
+/* The other services of these hosts have passed. */
+static void name_services_set_aside(struct apply *a)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (h->turn.state == TURN_HOLDING && h->set_aside.n > 0) {
+            apply_result_add_untested(&a->result, json_pack("[o]", text_json(h->candidate.host)),
+                texts_json(h->set_aside), "broken before this apply");
+        }
+    }
 }
 
 void apply_name_untested(struct apply *a)
@@ -166,6 +177,7 @@ void apply_name_untested(struct apply *a)
     }
     name_uncalled_hosts(a, "--wait-timeout has passed, so they follow after the write");
     name_skipped_hosts(a);
+    name_services_set_aside(a);
     name_hosts(a, newcomers, "joined too late for a test");
     name_services(a);
     apply_result_name_gaps(&a->result);

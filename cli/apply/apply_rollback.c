@@ -170,7 +170,6 @@ static int doubt(struct apply *a, const struct version_record *failure, int64_t 
             "%s. Nothing is rolled back.\nIf that version is the bad one: %s", news, command);
     }
     text_printf(stderr, "decree: %s\n", news);
-    a->is_confirmed = true;
     return apply_confirm(a, question);
 }
 

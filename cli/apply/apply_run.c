@@ -99,9 +99,10 @@ static struct followed follow(struct apply *a)
         apply_retry_versions(a);
     }
     followed = apply_follow(a);
-    if (followed.code == EXIT_DONE) {
+    if (followed.code == EXIT_DONE || followed.has_no_host) {
         revoke_rights(a, true);
     }
+    plan_queue_leave(&a->plan.queue);
     if (followed.code == EXIT_DONE || followed.code == EXIT_HOST_REFUSED) {
         apply_sweep_rollouts(a);
     }
@@ -153,7 +154,7 @@ static struct followed run_steps(struct apply *a)
 
     r = r != 0 ? r : apply_decide(a);
     if (r == ROLLBACK_STAYS) {
-        return (struct followed){EXIT_DONE, false};
+        return (struct followed){.code = EXIT_DONE};
     }
     rpc_catch_interrupts(a->cli->rpc);
     if (r == 0 && !a->result.is_changed) {
@@ -162,15 +163,14 @@ static struct followed run_steps(struct apply *a)
     if (r == 0 && a->result.is_changed) {
         r = apply_act(a);
     }
-    apply_prepare_undo(a);
     open_plan_end(&a->plan);
-    if (a->verdict != APPLY_IS_OVERTAKEN) {
+    if (r != 0 || a->verdict != APPLY_IS_ON || !a->policy.writes) {
+        return (struct followed){.code = wind_up(a, r == APPLY_BEGINS_AGAIN ? 0 : r)};
+    }
+    if (!apply_has_unused_permissions(a)) { /* the next command need not wait for late hosts */
         plan_queue_leave(&a->plan.queue);
     }
-    if (r == 0 && a->verdict == APPLY_IS_ON && a->policy.writes) {
-        return follow(a);
-    }
-    return (struct followed){wind_up(a, r), false};
+    return follow(a);
 }
 
 /* ---- the last words of an apply ---- */
@@ -245,10 +245,16 @@ static int end_apply(struct apply *a, struct followed end)
     return end.code;
 }
 
-/* Two commands may begin at the same moment. The later command then begins again, as if it had
- * waited from the start. */
+static void earlier_deinit(struct apply_earlier *earlier)
+{
+    shaped_deinit(&earlier->secrets);
+}
+
+/* Another command may write a version while this command lacks the lock, as during a question. This
+ * command then begins again, as if it had waited from the start. */
 int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json)
 {
+    _cleanup_(earlier_deinit) struct apply_earlier earlier = {0};
     struct plan_queue place = {0};
 
     for (;;) {
@@ -257,16 +263,21 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
         int code;
 
         apply_init(&a, cli, options);
-        if (place.arrived_at != 0) {
+        a.earlier = &earlier;
+        if (place.is_holder) {
             a.plan.queue = place;
         }
         end = run_steps(&a);
         if (a.verdict == APPLY_IS_OVERTAKEN) {
-            apply_say(&a, "Another apply came first, so this one begins again.\n\n");
+            apply_say(&a, "Another change came first, so this command begins again.\n\n");
+            earlier.had_asked = earlier.has_asked;
             place = a.plan.queue;
-            a.plan.queue = (struct plan_queue){0};
+            if (place.is_holder) {
+                a.plan.queue = (struct plan_queue){0};
+            }
             continue;
         }
+        plan_queue_leave(&a.plan.queue);
         if (end.code == EXIT_HOST_REFUSED) {
             apply_name_refused_puts(&a);
         }

@@ -1,8 +1,5 @@
-/* The life of the state, and questions to the user. */
+/* The life of the state, and small questions about it. */
 #include "apply_state.h"
-
-#include <errno.h>
-#include <poll.h>
 
 #include "clock.h"
 #include "release.h"
@@ -25,12 +22,12 @@ static const char *keep_message(struct apply *a, const char *text)
     return text_keep(&a->memory, strbuf_cstr(&kept));
 }
 
-static enum plan_manner manner_of(const struct apply *a)
+static enum lock_manner manner_of(const struct apply *a)
 {
     if (a->options.is_dry_run) {
-        return PLAN_WAITS_BRIEFLY;
+        return LOCK_WAITS_BRIEFLY;
     }
-    return a->policy.overtakes ? PLAN_ENDS_APPLY : PLAN_WAITS_FOR_APPLY;
+    return a->policy.overtakes ? LOCK_OVERTAKES : LOCK_QUEUES;
 }
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options)
@@ -73,6 +70,7 @@ void apply_deinit(struct apply *a)
     plan_answers_deinit(&a->answers);
     apply_result_deinit(&a->result);
     err_clear(&a->error);
+    err_clear(&a->lock_error);
     changeset_deinit(&a->change);
     snapshot_deinit(&a->store);
     first_round_deinit(&a->first_round);
@@ -132,22 +130,17 @@ bool apply_asks_person(const struct apply *a)
     return apply_can_ask(a) && !a->options.has_consent;
 }
 
-int apply_confirm(struct apply *a, const char *question)
+bool apply_proposes(const struct apply *a, const struct site_group *g)
 {
-    enum { PROMPT_LOOK_MS = 100 };
-    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    if (g == NULL || !snapshot_group(&a->store, g->name)->is_listed) {
+        return false;
+    }
+    return changeset_changes_group(&a->change, g) || changeset_concerns_all(&a->change);
+}
 
-    if (!apply_can_ask(a)) {
-        return err_set(&a->error, -EINVAL,
-            "nobody can be asked, so nothing is written: add --yes or --dry-run");
-    }
-    plan_queue_leave(&a->plan.queue);
-    rpc_drop_ahead(a->cli->rpc);
-    (void)fprintf(stderr, "%s%s%s? [y/N] ", question, a->store.cluster[0] != '\0' ? " in " : "",
-        a->store.cluster);
-    while (poll(&input, 1, PROMPT_LOOK_MS) == 0 && rpc_pause(a->cli->rpc, 0) == 0) {}
-    if (input.revents != 0 && cmd_read_yes()) {
-        return 0;
-    }
-    return err_set(&a->error, CMD_SAID_NO, "nothing is written");
+uint64_t apply_silence_ms(const struct apply *a)
+{
+    enum { USUAL_MS = 5 * 60 * 1000, LEAST_MS = 15 * 1000 };
+
+    return a->options.has_timeout ? MAX(a->options.timeout_ms, (uint64_t)LEAST_MS) : USUAL_MS;
 }

@@ -58,9 +58,19 @@ struct apply_publisher {
 /* How a run has ended before the write, apart from errors. */
 enum apply_verdict { APPLY_IS_ON, APPLY_IS_REFUSED, APPLY_IS_OVERTAKEN };
 
-/* All owned, but for cli. */
+/* A command begins again if another command has changed the store under it. It keeps these things
+ * meanwhile. Begin with {0}. */
+struct apply_earlier {
+    struct shaped secrets; /* of --secrets, since a pipe can be read only once */
+    bool has_secrets;
+    bool has_asked;
+    bool had_asked; /* in an earlier run; that yes holds only for the change that was shown then */
+};
+
+/* All owned, but for the first two members. */
 struct apply {
     struct cli *cli;
+    struct apply_earlier *earlier;
     struct apply_options options;
     struct policy policy;
     struct apply_result result;
@@ -74,10 +84,10 @@ struct apply {
     struct snapshot store; /* its fleet lasts until apply_follow */
     struct changeset change;
     struct cluster_troubles troubles;
-    bool is_confirmed; /* a person has agreed to this very target */
-    bool retries;      /* the site is unchanged, and its failed hosts try again */
-    bool runs_setups;  /* the site is unchanged, and hosts run the setups that were left */
-    bool is_for_edits; /* the target equals the current version, as after --repair */
+    struct err lock_error; /* why a dry run lacks the lock, and so asks no host */
+    bool retries;          /* the site is unchanged, and its failed hosts try again */
+    bool runs_setups;      /* the site is unchanged, and hosts run the setups that were left */
+    bool is_for_edits;     /* the target equals the current version, as after --repair */
 
     /* On the hosts. */
     struct open_plan plan;
@@ -136,8 +146,10 @@ void apply_say_lost(struct apply *a, char *fate_consume);
 bool apply_can_ask(const struct apply *a);
 /* The same without --yes. */
 bool apply_asks_person(const struct apply *a);
-/* Leaves the queue of applies, and waits for a yes. */
-int apply_confirm(struct apply *a, const char *question);
+/* Whether the plan has a bundle for this group, which may be NULL. */
+bool apply_proposes(const struct apply *a, const struct site_group *g);
+/* So long the command waits for a running host that does not answer. */
+uint64_t apply_silence_ms(const struct apply *a);
 
 /* ---- apply_preview.c ---- */
 
@@ -154,17 +166,6 @@ bool apply_advise_instead_of_rollback(struct apply *a);
 bool apply_has_down_services(const struct apply *a);
 /* After a rollback: names the services and units which do not run. */
 void apply_name_down(struct apply *a);
-
-/* ---- apply_rollback.c ---- */
-
-enum { ROLLBACK_STAYS = CMD_SAID_NO + 1 }; /* there is nothing to roll back, and the user knows */
-
-/* Both act only in a rollback that a user has asked for. Before the queue: a mistyped number must
- * end no running apply, and the script of a failed apply no rollback. */
-int rollback_check_start(struct apply *a);
-int rollback_heed_failures(struct apply *a);
-/* Prints the last lines. Returns the exit code. */
-int rollback_end(struct apply *a, int code);
 
 /* ---- apply_order.c ---- */
 
@@ -196,11 +197,14 @@ bool apply_would_leak(const struct apply *a);
 bool apply_awaits_grant(const struct apply *a, const char *group);
 /* For the plan: the rights of the existing groups. */
 int apply_grant_early(struct apply *a);
+/* Around a question: the groups have the lent permissions only while the command holds the lock. */
+int apply_take_loan_back(struct apply *a);
+int apply_lend_again(struct apply *a);
 int apply_mark_secrets(struct apply *a);
 /* Makes groups, rights and marks. */
 int apply_grant(struct apply *a);
-/* Sends the read of apply_revoke, so that it travels with the end of a dry run's plan. */
-void apply_prepare_undo(struct apply *a);
+/* Whether the groups keep permissions that the site no longer needs. */
+bool apply_has_unused_permissions(const struct apply *a);
 /* Revokes the unused permissions; or restores the roles, if nothing is written. Adds the edits. */
 int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 
@@ -210,6 +214,8 @@ int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 int apply_upload_pieces(struct apply *a);
 /* Then: proposes the pieces still missing in the store. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
+/* Whether the missing parts are too large for the txn of the version. */
+bool apply_has_large_parts(const struct apply *a);
 /* Adds the reads of apply_write_parts. */
 void apply_want_parts(const struct apply *a, struct read_list *reads);
 /* Writes the parts missing in the store, or adds their puts to the txn of the version if they are
@@ -235,13 +241,6 @@ void apply_publish_end(struct apply *a, json_t *further_consume);
 /* Shows as much as the change set has decided. */
 void apply_report_changes(struct apply *a);
 
-/* ---- apply_compare.c ---- */
-
-/* Reads the wanted site, waits for its turn, and fills the first part of the snapshot. */
-int apply_read(struct apply *a);
-/* Completes the change set, and shows it. May also return ROLLBACK_STAYS. */
-int apply_decide(struct apply *a);
-
 /* ---- apply_denied.c ---- */
 
 /* Adds the commands that grant all missing permissions to the error. */
@@ -256,14 +255,24 @@ struct wave_rules apply_wave_rules(const struct apply *a);
 /* After apply_find_hosts: shows the waves and their time, if any of their options is set. */
 void apply_show_waves(struct apply *a);
 
+/* ---- apply_plan_verdict.c ---- */
+
+/* Whether each host that takes part must answer the plan, and must be able to read what it needs.
+ */
+bool apply_needs_answers(const struct apply *a);
+/* Tells the broken hosts from the hosts that refuse. Returns whether the plan has passed. */
+bool apply_weigh_answers(struct apply *a);
+/* Says why the plan has not passed, and what to do. */
+void apply_explain_plan(struct apply *a);
+
 /* ---- apply_plan.c ---- */
 
 /* Before the plan opens: sets how long it outlasts a lost link. */
 void apply_set_lease(struct apply *a);
 /* Asks the hosts, and leaves the plan open. Appends the diffs. */
 int apply_plan(struct apply *a, struct strbuf *ret_diffs);
-/* Shows the answers. Returns the number of hosts that stop the version. */
-size_t apply_judge_plan(struct apply *a, const struct strbuf *diffs);
+/* Shows the answers. Returns whether the plan has passed. */
+bool apply_judge_plan(struct apply *a, const struct strbuf *diffs);
 /* For an unchanged site: names the edited files. Returns the number of services with an edit to
  * repair or to restore. */
 size_t apply_find_edits(struct apply *a);
@@ -275,8 +284,8 @@ void apply_find_hosts(struct apply *a);
 /* NULL if turns.all has no such host. */
 struct apply_host *apply_host_named(const struct apply *a, const char *name);
 /* Adds a host that has missed the plan, if this answer has a changed service. Moves all hosts. */
-void apply_add_newcomer(
-    struct apply *a, const char *name, struct texts groups, const struct plan_answer *answer);
+void apply_add_newcomer(struct apply *a, const struct host_record *record, struct texts groups,
+    const struct plan_answer *answer);
 
 /* ---- apply_newcomers.c ---- */
 
@@ -310,9 +319,38 @@ int apply_check_incident(struct apply *a);
 /* Compares for a txn, the caller's. If they hold, there is no incident. NULL: too many values
  * change. */
 json_t *apply_guard_incident(const struct apply *a);
+/* Does the slow work of apply_commit now. *ret_has_worked: there was any. */
+int apply_upload_ahead(struct apply *a, bool *ret_has_worked);
 /* Tries once to write the version; see result.is_written. It is not written if a host has answered
  * since plan.seen, or may have. */
 int apply_commit(struct apply *a);
+
+/* ---- apply_question.c ---- */
+
+enum { APPLY_BEGINS_AGAIN = CMD_SAID_NO + 1 }; /* the store has changed; see `verdict` */
+
+/* Waits for a yes, without the lock. May also return APPLY_BEGINS_AGAIN. */
+int apply_confirm(struct apply *a, const char *question);
+
+/* ---- apply_rollback.c ---- */
+
+enum {
+    ROLLBACK_STAYS = APPLY_BEGINS_AGAIN + 1
+}; /* there is nothing to roll back, and the user knows */
+
+/* Both act only in a rollback that a user has asked for. Before the queue: a mistyped number must
+ * end no running apply, and the script of a failed apply no rollback. */
+int rollback_check_start(struct apply *a);
+int rollback_heed_failures(struct apply *a);
+/* Prints the last lines. Returns the exit code. */
+int rollback_end(struct apply *a, int code);
+
+/* ---- apply_compare.c ---- */
+
+/* Reads the wanted site, takes the lock, and fills the first part of the snapshot. */
+int apply_read(struct apply *a);
+/* Completes the change set, and shows it. May also return ROLLBACK_STAYS. */
+int apply_decide(struct apply *a);
 
 /* ---- apply_turns.c ---- */
 
@@ -330,6 +368,7 @@ void apply_explain_stop(struct apply *a);
 struct followed {
     int code;          /* for the exit */
     bool wants_revert; /* a host has refused the current version after its write */
+    bool has_no_host;  /* the version changes known hosts, and none of them runs */
 };
 
 /* Waits until the hosts have the current version, and notes its outcome. */

@@ -22,10 +22,17 @@ static int end_with(struct apply *a, enum apply_verdict verdict)
     return STEPS_END;
 }
 
+/* A dry run that cannot ask the hosts has checked nothing, and must not look as if it had. */
 static int end_untested(struct apply *a, const char *why)
 {
     apply_result_add_untested(&a->result, json_array(), json_array(), why);
-    return STEPS_END;
+    if (a->options.skips_checks) {
+        return STEPS_END;
+    }
+    json_decref(a->result.plan);
+    a->result.plan = json_pack("{s:b, s:{}}", "agreed", false, "hosts");
+    apply_say(a, "No host has checked this change. To compare without any check, add --no-plan.\n");
+    return end_with(a, APPLY_IS_REFUSED);
 }
 
 static bool may_write(const struct apply *a)
@@ -54,7 +61,10 @@ static bool must_ask(const struct apply *a)
 {
     const bool has_doubts = a->change.back.is_doubtful && !a->change.signing.is_of_former_signer;
 
-    return !apply_has_consent(a) || (has_doubts && apply_asks_person(a));
+    if (!apply_has_consent(a)) {
+        return true;
+    }
+    return (has_doubts || a->earlier->had_asked) && apply_asks_person(a);
 }
 
 static enum statement_purpose first_purpose(const struct apply *a)
@@ -100,6 +110,11 @@ static bool has_plan(const struct apply *a)
     return a->policy.has_turns || !a->options.skips_checks;
 }
 
+static int require_lock(struct apply *a)
+{
+    return a->lock_error.code != 0 ? err_copy(&a->error, &a->lock_error) : 0;
+}
+
 static int confirm_grants(struct apply *a)
 {
     for (size_t i = 0; i < a->change.roles.n; i++) {
@@ -115,10 +130,11 @@ static int confirm_grants(struct apply *a)
     return apply_confirm(a, "Allow this, so that they can test the version");
 }
 
-/* The hosts read the keys of the plan themselves. Without consent they go untested. */
+/* The hosts read the keys of the plan themselves. Without the permission, the plan fails. */
 static int grant_for_plan(struct apply *a)
 {
-    const bool may_grant = a->policy.writes ? may_write(a) : a->options.has_consent;
+    const bool may_grant =
+        a->policy.writes ? may_write(a) : a->options.has_consent || apply_can_ask(a);
     bool is_needed = apply_would_leak(a);
     int r = 0;
 
@@ -128,7 +144,7 @@ static int grant_for_plan(struct apply *a)
     if (!is_needed || !may_grant) {
         return 0;
     }
-    if (!apply_has_consent(a)) {
+    if (a->policy.writes ? !apply_has_consent(a) : !a->options.has_consent) {
         r = confirm_grants(a);
     }
     return r != 0 ? r : apply_grant_early(a);
@@ -137,12 +153,6 @@ static int grant_for_plan(struct apply *a)
 static int upload_pieces(struct apply *a)
 {
     return may_write(a) ? apply_upload_pieces(a) : 0;
-}
-
-/* A person's yes holds only for the version that was current then. */
-static bool may_begin_again(const struct apply *a)
-{
-    return apply_has_consent(a) && !a->is_confirmed;
 }
 
 static int check_overtaken(struct apply *a)
@@ -155,41 +165,12 @@ static int check_overtaken(struct apply *a)
     read_list_add(&reads, VERSIONS_HEAD); /* for the note of this apply */
     rpc_read_ahead(a->cli->rpc, &reads);
     r = apply_is_overtaken(a, &is_overtaken);
-    if (!is_overtaken) {
-        return r;
-    }
-    return may_begin_again(a) ? end_with(a, APPLY_IS_OVERTAKEN) : apply_check_unchanged(a);
-}
-
-static bool is_refused_by_any_host(const struct apply *a)
-{
-    for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        for (size_t i = 0; i < h->answer.n_lines; i++) {
-            if (h->answer.lines[i].result == PLAN_REFUSED) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-static void say_plan_stops(struct apply *a, size_t n_hosts)
-{
-    const char *ending = n_hosts == 1 ? "" : "s";
-
-    if (!is_refused_by_any_host(a)) {
-        apply_say(a,
-            "--strict needs all hosts, but %zu host%s cannot take part. Nothing is written.\n",
-            n_hosts, ending);
-        return;
-    }
-    apply_say(a, "The plan has failed on %zu host%s. Nothing is written.\n", n_hosts, ending);
+    return is_overtaken ? end_with(a, APPLY_IS_OVERTAKEN) : r;
 }
 
 static int plan(struct apply *a)
 {
     _cleanup_strbuf_ struct strbuf diffs = {0};
-    size_t n_against;
     int r = apply_plan(a, &diffs);
 
     if (r == 0 && may_write(a)) {
@@ -198,11 +179,10 @@ static int plan(struct apply *a)
     if (r != 0) {
         return r;
     }
-    n_against = apply_judge_plan(a, &diffs);
-    if (n_against == 0) {
+    if (apply_judge_plan(a, &diffs)) {
         return 0;
     }
-    say_plan_stops(a, n_against);
+    apply_explain_plan(a);
     return end_with(a, APPLY_IS_REFUSED);
 }
 
@@ -227,10 +207,8 @@ static int preview(struct apply *a)
     return a->policy.writes ? 0 : STEPS_END;
 }
 
-/* A person may take long, so no plan is open meanwhile. */
 static int ask(struct apply *a)
 {
-    open_plan_end(&a->plan);
     if (a->policy.merges) {
         return apply_confirm(a, "Undo that version");
     }
@@ -321,6 +299,7 @@ static const struct step {
     {confirm_signing, NULL},
     {sign, NULL},
     {spare_secrets, NULL},
+    {require_lock, has_plan},
     {grant_for_plan, has_plan},
     {upload_pieces, has_plan},
     {plan, has_plan},

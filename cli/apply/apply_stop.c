@@ -51,6 +51,20 @@ static bool has_waiting_neighbours(const struct apply *a, const struct apply_hos
     return false;
 }
 
+/* The host has failed without any failed command: it was silent, busy or denied, or has left. */
+static bool has_no_verdict(const struct apply *a, const char *host)
+{
+    const struct turn_row *failure = turn_rows_failure(&a->result.turns, host);
+
+    return !service_state_has(failure->state, TRAIT_REFUSAL) && failure->state != SERVICE_DOWN;
+}
+
+static void advise_pause(struct apply *a)
+{
+    apply_say(a, "To go on without a host: decree pause %s\n",
+        a->record.failed.n == 1 ? a->record.failed.items[0] : "HOST");
+}
+
 static void explain_canary(struct apply *a)
 {
     const struct apply_host *h = failed_canary(a);
@@ -60,7 +74,15 @@ static void explain_canary(struct apply *a)
     if (a->policy.is_lenient) {
         return;
     }
-    if (!a->retries && may_need_files_first(a, h, failure)) {
+    if (h->candidate.state == CANDIDATE_LEFT_DOWN) {
+        apply_say(a,
+            "An earlier apply has left a program down on %s, so no other host gets this version.\n"
+            "Start the program there, or apply a version that works there.\n",
+            h->candidate.host);
+        advise_pause(a);
+    } else if (has_no_verdict(a, h->candidate.host)) {
+        advise_pause(a);
+    } else if (!a->retries && may_need_files_first(a, h, failure)) {
         apply_say(a, "If the service needs these files to start, add --write-first.\n");
     } else if (failure->state == SERVICE_VERIFY_FAILED && has_waiting_neighbours(a, h)) {
         apply_say(a,
@@ -96,6 +118,9 @@ static void explain_hosts(struct apply *a)
         "Fix the version or the host%s, and apply again. To go on without %s, add --max-failures "
         "%zu.\n",
         n == 1 ? "" : "s", n == 1 ? "this host" : "them", n);
+    if (has_no_verdict(a, a->record.failed.items[0])) {
+        advise_pause(a);
+    }
 }
 
 /* The caller's. */
@@ -146,7 +171,7 @@ static void explain_timeout(struct apply *a)
     }
     hosts = names_brief(names);
     apply_say(a,
-        "--wait-timeout has passed before the turn of %s, and with --strict each host must pass. "
+        "--wait-timeout has passed before the turn of %s. "
         "Nothing is written.\nApply again with a longer --wait-timeout, or without it.\n",
         hosts);
 }

@@ -8,6 +8,7 @@
 #include "gate.h"
 #include "lockout.h"
 #include "participant.h"
+#include "presence.h"
 #include "table.h"
 
 enum {
@@ -18,6 +19,8 @@ enum {
     INCIDENT_LOOK_MAX_MS = 30 * 1000,
     INCIDENT_LOOK_SHARE = 10, /* the looks take at most a tenth of the time */
     OVERDUE_MS = 30 * 1000,   /* then even a log names the awaited hosts */
+    PRESENCE_MS = 1000,       /* between two looks for departed hosts */
+    SILENT_MS = 5000,         /* then the output names a host that has not claimed its call */
     HOSTS_PER_COLLECT_MS = 500,
     SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
 };
@@ -34,6 +37,8 @@ struct shell {
     uint64_t look_ms;       /* of the next look for a freeze or a put */
     int64_t named_round;    /* its overdue hosts are in the output */
     uint64_t named_call_ms; /* the units of hosts that were called until then are in the output */
+    uint64_t presence_ms;   /* of the next look for departed hosts */
+    uint64_t named_silence_ms; /* the silent hosts that were called until then are in the output */
     bool has_named_first;
     bool has_left; /* the command no longer hears the hosts */
 };
@@ -424,6 +429,47 @@ static void plan_next_look(struct shell *s, uint64_t began_ms)
         began_ms + MIN(MAX(pause_ms, (uint64_t)INCIDENT_LOOK_MS), (uint64_t)INCIDENT_LOOK_MAX_MS);
 }
 
+static void name_silent_hosts(struct shell *s, const struct presence *hosts, size_t n)
+{
+    const uint64_t called_ms = apply_host_named(s->a, hosts[0].host)->turn.called_ms;
+
+    if (called_ms > s->named_silence_ms && clock_boot_ms() >= called_ms + SILENT_MS) {
+        s->named_silence_ms = called_ms;
+        show_rows(s);
+        progress_clear(&s->a->progress);
+        presence_name_awaited(hosts, n);
+    }
+}
+
+static int look_for_departures(struct shell *s, uint64_t now_ms)
+{
+    struct apply *a = s->a;
+    _cleanup_free_ struct presence *hosts = NULL;
+    size_t n = 0;
+    int r;
+
+    host_table_for_each (h, a->turns.all) {
+        if (coordinator_misses(&a->turns, h, now_ms)) {
+            LIST_ADD(hosts, n) = (struct presence){.host = h->candidate.host,
+                .groups = h->groups,
+                .record = fleet_find(&a->store.fleet, h->candidate.host)};
+        }
+    }
+    if (n == 0) {
+        return 0;
+    }
+    r = presence_read(a->cli->rpc, hosts, n, &a->error);
+    s->presence_ms = clock_boot_ms() + PRESENCE_MS;
+    if (r != 0) {
+        return r;
+    }
+    for (size_t i = 0; i < n; i++) {
+        coordinator_take_presence(apply_host_named(a, hosts[i].host), hosts[i].departure);
+    }
+    name_silent_hosts(s, hosts, n);
+    return 0;
+}
+
 static int await_news(struct shell *s)
 {
     const uint64_t now_ms = clock_boot_ms();
@@ -432,6 +478,9 @@ static int await_news(struct shell *s)
     if (now_ms >= s->look_ms && heeds_incidents(s->a)) {
         r = apply_check_incident(s->a);
         plan_next_look(s, now_ms);
+    }
+    if (r == 0 && now_ms >= s->presence_ms) {
+        r = look_for_departures(s, now_ms);
     }
     if (r == CMD_SAID_NO && open_plan_may_lag(&s->a->plan)) {
         s->look_ms = 0; /* first find out whether the plan has outlasted the lost link */
@@ -450,10 +499,19 @@ static bool brings_files(struct host_list hosts)
     return false;
 }
 
+/* The last round follows, unless a host has joined. */
 static int recount(struct shell *s)
 {
-    const int r = apply_admit_newcomers(s->a);
+    bool has_uploaded;
+    int r = apply_upload_ahead(s->a, &has_uploaded);
 
+    if (r != 0) {
+        return r;
+    }
+    if (has_uploaded) {
+        coordinator_confirm_again(&s->a->turns);
+    }
+    r = apply_admit_newcomers(s->a);
     if (r == 0) {
         coordinator_recounted(&s->a->turns);
     }
@@ -619,6 +677,7 @@ static struct coordinator_rules rules_of(struct apply *a)
         .waves = apply_wave_rules(a),
         .max_failures = o->has_max_failures ? o->max_failures : a->change.site.max_failures,
         .result_ms = MAX(o->timeout_ms, (uint64_t)RESULT_MS),
+        .silence_ms = apply_silence_ms(a),
         .waves_ms = o->has_timeout ? o->timeout_ms : 0};
 
     for (size_t i = 0; i < a->change.site.n_groups; i++) {

@@ -95,6 +95,7 @@ static struct fault examine(const struct adviser *x, const struct service_line *
         .evidence = {.state = s->state,
             .is_new = is_new(s),
             .is_host_defect = s->reason.is_host_defect,
+            .is_left_down = s->reason.is_left_down,
             .has_had_version = s->rendered_revision >= since && !s->is_redefined,
             .knows_version = v != NULL}};
 

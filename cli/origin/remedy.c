@@ -43,6 +43,10 @@ enum remedy remedy_choose(const struct evidence *e)
         return is_down(e) || service_state_has(e->state, TRAIT_REFUSAL) ? REMEDY_SETUP
                                                                         : REMEDY_NONE;
     }
+    /* The live version and its keys have worked until that apply. */
+    if (e->is_left_down) {
+        return REMEDY_START;
+    }
     if (blames_write(e)) {
         return REMEDY_REVERT;
     }

@@ -21,6 +21,7 @@ struct evidence {
     enum service_state state;
     bool is_new;          /* the service has never had its files there */
     bool is_host_defect;  /* such as a full disk */
+    bool is_left_down;    /* by an apply that has failed since */
     bool has_had_version; /* it has accepted the last version of the service */
 
     /* The running hosts of the group. */

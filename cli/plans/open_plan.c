@@ -84,7 +84,7 @@ static int open_watch(struct open_plan *p, struct err *reterr)
     json_t *requests = json_pack("[o]", watch_request(p, PLAN_ANSWERS, PLAN_ANSWERS_END));
     int r;
 
-    if (p->queue.manner != PLAN_WAITS_BRIEFLY) {
+    if (p->queue.manner != LOCK_WAITS_BRIEFLY) {
         json_array_append_new(requests, watch_request(p, PLAN_OPEN, ""));
     }
     rpc_prefer_grpc(p->rpc, p->has_many_hosts);
@@ -329,13 +329,6 @@ static int put_parts(struct open_plan *p, const struct tree *parts, struct err *
 
 /* ---- other plans ---- */
 
-int open_plan_make_way(struct open_plan *p, struct err *reterr)
-{
-    const int r = plan_queue_wait(&p->queue, p->rpc, 0, reterr);
-
-    return r == V3_REFUSED ? 0 : r; /* a later step says which permission is missing */
-}
-
 /* The plan may be open already, if the reply to an earlier try was lost. 0: another plan is open.
  */
 static int64_t number_in(const struct open_plan *p, const json_t *reply)
@@ -367,7 +360,7 @@ static int take_turn(
             p->number = p->last_number = p->seen = number_in(p, reply);
             return 0;
         } else if (r == 0) {
-            r = plan_queue_wait(&p->queue, p->rpc, deadline_ms, reterr);
+            r = plan_queue_await_plan(&p->queue, p->rpc, deadline_ms, reterr);
         }
     }
     return r;

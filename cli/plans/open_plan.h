@@ -41,8 +41,6 @@ struct plan_contents {
     const struct tree *parts;    /* put first, with the number of the lease appended; or NULL */
 };
 
-/* Before a comparison with the store: waits for a running apply, or ends it, as the manner says. */
-int open_plan_make_way(struct open_plan *p, struct err *reterr);
 /* Waits up to wait_ms for an earlier plan to end. Call open_plan_end in each case. */
 int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr);
@@ -68,7 +66,7 @@ json_t *open_plan_guard_answers(const struct open_plan *p);
 int open_plan_say_ended(const struct open_plan *p, struct err *reterr);
 /* Adds the keys for a bundle: a single key, or its parts and then its own key (site_keys.h). */
 void bundle_split(const char *key, struct bytes bundle, struct tree *ret);
-/* Withdraws the plan, also after Ctrl-C. The command keeps its place in the queue. */
+/* Withdraws the plan, also after Ctrl-C. The command keeps its lock. */
 void open_plan_end(struct open_plan *p);
 
 #endif

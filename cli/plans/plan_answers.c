@@ -44,7 +44,13 @@ const struct plan_line *plan_answers_find_change(
 
 bool plan_host_is_absent(const struct plan_host *h)
 {
-    return h->is_awaited || (h->answer.n_lines > 0 && h->answer.lines[0].result == PLAN_PAUSED);
+    if (h->is_awaited) {
+        return true;
+    }
+    if (h->answer.n_lines == 0) {
+        return false;
+    }
+    return h->answer.lines[0].result == PLAN_PAUSED || h->answer.lines[0].result == PLAN_SILENT;
 }
 
 static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited)
@@ -136,6 +142,7 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
     const struct tree *proposal, const char *advice)
 {
     const struct service_line *unable = NULL;
+    bool has_able_service = false;
     bool is_concerned = host_count_services(&host->head) > host_record_lines(host).n;
 
     if (is_concerned) { /* the record does not list all services */
@@ -146,15 +153,18 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
         bool has_unknown_keys = s->state == SERVICE_CONFIG_ERROR && s->keys.n == 0;
 
         if (add_scopes(a, s, proposal) || has_unknown_keys) {
+            const bool is_unable = s->state == SERVICE_DENIED || has_unknown_keys;
+
             is_concerned = true;
-            unable = s->state == SERVICE_DENIED || has_unknown_keys ? s : unable;
+            unable = is_unable ? s : unable;
+            has_able_service = has_able_service || !is_unable;
         }
     }
     if (is_concerned && !host->is_alive) {
         set_silent(a, host->head.name, host);
     } else if (is_concerned && host->head.pause.is_set) {
         set_paused(a, host);
-    } else if (unable != NULL) { /* an agent without any permission has no watch */
+    } else if (unable != NULL && !has_able_service) { /* its agent may have no watch */
         set_result(a, host->head.name, PLAN_NOT_CHECKED, unable->reason.cause);
     } else if (is_concerned) {
         await_host(a, host, advice);
@@ -225,6 +235,15 @@ const struct plan_host *plan_answers_take(
     h->answer = answer;
     set_awaited(a, h, false);
     return h;
+}
+
+void plan_answers_take_departure(struct plan_answers *a, const char *name, bool is_paused)
+{
+    if (is_paused) {
+        set_result(a, name, PLAN_PAUSED, "paused, although its agent has not confirmed that yet");
+    } else {
+        set_silent(a, name, plan_answers_find(a, name)->record);
+    }
 }
 
 void plan_answers_refuse_working(struct plan_answers *a)

@@ -12,7 +12,9 @@ struct plan_host {
     char *name;
     struct plan_answer answer; /* without lines: the host would change nothing */
     bool is_awaited;
-    bool is_needed;    /* it was running when an apply for its group began; the apply sets this */
+    bool is_needed;      /* it was running when an apply for its group began; the apply sets this */
+    struct texts groups; /* borrowed; of a needed host, as is the record */
+    const struct host_record *record;
     bool is_returning; /* it is awaited, and has said that it still rolls an earlier apply back */
     bool is_working;   /* it is awaited, and has said that its checks run */
 };
@@ -25,7 +27,7 @@ struct plan_answers {
     json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
 };
 
-/* It has not answered, or is paused. */
+/* It has not answered, is gone, or is paused. */
 bool plan_host_is_absent(const struct plan_host *h);
 /* Whether the service reads a proposed key. */
 bool plan_concerns_service(const struct tree *proposal, const struct service_line *s);
@@ -48,6 +50,8 @@ const struct plan_line *plan_answers_find_change(
  * with this number, or says that it is working; else NULL. */
 const struct plan_host *plan_answers_take(
     struct plan_answers *a, const char *name, int64_t number, struct bytes text);
+/* An awaited host has been paused, or its sign of life has ended. */
+void plan_answers_take_departure(struct plan_answers *a, const char *name, bool is_paused);
 /* The hosts that are still working count as refusing. */
 void plan_answers_refuse_working(struct plan_answers *a);
 size_t plan_answers_count_against(const struct plan_answers *a);

@@ -4,6 +4,7 @@
 #include "clock.h"
 #include "key_pages.h"
 #include "plan_keys.h"
+#include "presence.h"
 #include "progress.h"
 #include "seal.h"
 #include "site_keys.h"
@@ -13,6 +14,7 @@ enum {
     OUTAGES_MAX = 3, /* so often a lost link prolongs the wait */
     MUTE_MS = 3 * PLAN_PROGRESS_MS,
     FAILOVER_MS = 15 * 1000, /* an agent needs up to 10 s to leave a stalled member */
+    PRESENCE_MS = 2000, /* without news for so long, it looks whether the needed hosts have left */
     URGENT_MS = 10 * 1000,
     RETURNING_MS = 10 * 60 * 1000,
     WORKING_MS = 60 * 60 * 1000, /* a stolen host could say for ever that it is working */
@@ -27,9 +29,11 @@ struct asking {
     size_t n_asked;
     uint64_t began_ms, heard_ms; /* of the last news */
     unsigned n_outages;
-    uint64_t read_ms;            /* all answers until then are taken */
-    uint64_t returning_ms;       /* when a host was last rolling back */
-    size_t n_needed, n_working;  /* of the awaited hosts */
+    uint64_t read_ms;           /* all answers until then are taken */
+    uint64_t returning_ms;      /* when a host was last rolling back */
+    size_t n_needed, n_working; /* of the awaited hosts */
+    uint64_t looked_ms;         /* for their presence */
+    bool has_named_silent;
 };
 
 /* The host names the key, and must not make this user read any other key. */
@@ -113,7 +117,8 @@ static uint64_t patience_ms(const struct asking *a)
 static uint64_t deadline_ms(const struct asking *a)
 {
     const struct plan_request *q = a->q;
-    const uint64_t mute_ms = MAX(a->heard_ms + patience_ms(a), a->n_needed > 0 ? a->began_ms + FAILOVER_MS : 0);
+    const uint64_t needed_ms = a->n_needed > 0 ? MAX(q->silence_ms, (uint64_t)FAILOVER_MS) : 0;
+    const uint64_t mute_ms = MAX(a->heard_ms + patience_ms(a), a->began_ms + needed_ms);
 
     if (!q->question.wants_progress) {
         return a->began_ms + q->wait_ms;
@@ -152,6 +157,73 @@ static int catch_up(struct asking *a, struct err *reterr)
     return r;
 }
 
+static bool must_look_for_departures(const struct asking *a, uint64_t now_ms)
+{
+    if (a->q->silence_ms == 0 || a->n_needed == 0) {
+        return false;
+    }
+    return now_ms >= MAX(a->heard_ms, a->looked_ms) + PRESENCE_MS;
+}
+
+static void take_departure(struct asking *a, const struct presence *p)
+{
+    struct plan_host *h = plan_answers_find(a->answers, p->host);
+    const bool is_paused = p->departure == DEPARTURE_PAUSED;
+
+    a->n_needed--;
+    a->n_working -= h->is_working;
+    h->is_needed = !is_paused || p->paused_ms > a->q->began_ms;
+    plan_answers_take_departure(a->answers, p->host, is_paused);
+}
+
+static bool is_any_silent(const struct asking *a)
+{
+    return a->n_needed > a->n_working && clock_boot_ms() >= a->began_ms + MUTE_MS;
+}
+
+static void name_silent_hosts(struct asking *a, struct presence *hosts, size_t n)
+{
+    size_t n_silent = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (!plan_answers_find(a->answers, hosts[i].host)->is_working) {
+            hosts[n_silent++] = hosts[i];
+        }
+    }
+    a->has_named_silent = true;
+    progress_clear(a->q->progress);
+    presence_name_awaited(hosts, n_silent);
+}
+
+static int look_for_departures(struct asking *a, struct err *reterr)
+{
+    _cleanup_free_ struct presence *hosts = NULL;
+    size_t n = 0;
+    int r;
+
+    for (const struct plan_host *h = a->answers->hosts; h < a->answers->hosts + a->answers->n;
+         h++) {
+        if (h->is_needed && h->is_awaited) {
+            LIST_ADD(hosts, n) =
+                (struct presence){.host = h->name, .groups = h->groups, .record = h->record};
+        }
+    }
+    r = presence_read(a->plan->rpc, hosts, n, reterr);
+    a->looked_ms = clock_boot_ms();
+    if (r != 0) {
+        return r;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (hosts[i].departure != DEPARTURE_NONE) {
+            take_departure(a, &hosts[i]);
+        }
+    }
+    if (!a->has_named_silent && is_any_silent(a)) {
+        name_silent_hosts(a, hosts, n);
+    }
+    return 0;
+}
+
 static int collect(struct asking *a, struct err *reterr)
 {
     const size_t n = a->answers->n_awaited;
@@ -170,6 +242,8 @@ static int collect(struct asking *a, struct err *reterr)
             a->q->progress, "plan: %zu of %zu hosts have answered", n - a->answers->n_awaited, n);
         if (now_ms >= deadline_ms(a) || open_plan_may_lag(a->plan)) {
             r = catch_up(a, reterr);
+        } else if (must_look_for_departures(a, now_ms)) {
+            r = look_for_departures(a, reterr);
         } else {
             r = take_events(a, MIN(deadline_ms(a), now_ms + TICK_MS), reterr);
         }

@@ -38,24 +38,41 @@ static void renew(uv_timer_t *timer)
         json_pack("{s:o}", "ID", v3_from_int(l->id)), on_renewed, l);
 }
 
-int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr)
+static struct plan_lease *begin_renewals(struct rpc *rpc, const json_t *reply)
 {
-    json_auto_t *reply = NULL;
-    const int r = rpc_call(
-        rpc, V3_HARMLESS, "/lease/grant", json_pack("{s:i}", "TTL", ttl_s), &reply, reterr);
-    struct plan_lease *l;
+    struct plan_lease *l = xmalloc(sizeof(*l));
 
-    if (r != 0) {
-        return r;
-    }
-    l = xmalloc(sizeof(*l));
-    *l = (struct plan_lease){
-        .id = v3_int(reply, "ID"), .ttl_s = ttl_s, .renewed_ms = clock_boot_ms(), .rpc = rpc};
+    *l = (struct plan_lease){.id = v3_int(reply, "ID"),
+        .ttl_s = (int)v3_int(reply, "TTL"),
+        .renewed_ms = clock_boot_ms(),
+        .rpc = rpc};
     (void)uv_timer_init(rpc_loop(rpc), &l->timer);
     l->timer.data = l;
     (void)uv_timer_start(&l->timer, renew, RENEW_MS, 0);
-    *ret = l;
-    return 0;
+    return l;
+}
+
+struct rpc_request *plan_lease_ask(struct rpc *rpc, int ttl_s)
+{
+    return rpc_start(rpc, V3_HARMLESS, "/lease/grant", json_pack("{s:i}", "TTL", ttl_s));
+}
+
+int plan_lease_finish(struct rpc *rpc, struct rpc_request *request_consume, struct plan_lease **ret,
+    struct err *reterr)
+{
+    json_auto_t *reply = NULL;
+    const int r = rpc_finish(request_consume, &reply, reterr);
+
+    (void)rpc_request_free(request_consume);
+    if (r == 0) {
+        *ret = begin_renewals(rpc, reply);
+    }
+    return r;
+}
+
+int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr)
+{
+    return plan_lease_finish(rpc, plan_lease_ask(rpc, ttl_s), ret, reterr);
 }
 
 uint64_t plan_lease_gap_ms(const struct plan_lease *l, uint64_t since_ms)

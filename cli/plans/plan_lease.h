@@ -20,6 +20,10 @@ struct plan_lease {
 
 /* Outcomes as rpc_call. *ret is the caller's. */
 int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr);
+/* The same in two halves, so that the request travels beside others. */
+struct rpc_request *plan_lease_ask(struct rpc *rpc, int ttl_s);
+int plan_lease_finish(struct rpc *rpc, struct rpc_request *request_consume, struct plan_lease **ret,
+    struct err *reterr);
 /* The length of the last gap in the renewals since that time, also if it still lasts; or 0. */
 uint64_t plan_lease_gap_ms(const struct plan_lease *l, uint64_t since_ms);
 /* Deletes its keys, also after Ctrl-C. NULL is accepted; returns NULL. */

@@ -1,35 +1,39 @@
-/* A command's place among the commands waiting for the open plan (plan_keys.h). */
+/* Takes and holds the lock of the site in the store. fleet/site_lock.h has the reason for the lock,
+ * and its rules. Functions have the outcomes of rpc_call, or CMD_SAID_NO. */
 #ifndef DECREE_CLI_PLAN_QUEUE_H
 #define DECREE_CLI_PLAN_QUEUE_H
 
 #include "plan_lease.h"
-
-/* A command's behaviour while another plan is open. */
-enum plan_manner {
-    PLAN_WAITS_BRIEFLY,
-    PLAN_WAITS_FOR_APPLY, /* for as long as an apply runs. It also notices if a revert ends it */
-    PLAN_ENDS_APPLY,      /* likewise, but it ends the other apply, and passes the queue */
-};
+#include "site_lock.h"
 
 /* Begin with the first member. */
 struct plan_queue {
-    enum plan_manner manner;
+    enum lock_manner manner;
+    bool is_holder;
     bool has_ended_apply;  /* of another command ... */
     bool has_ended_checks; /* ... which was no revert, and had called no host yet */
     int64_t arrived_at;    /* the revision of its first ticket; 0: it has not waited */
+    int64_t head_revision; /* of the newest version, when this command took the lock */
 
     /* Private. */
-    struct plan_lease *ticket;
-    int64_t ticket_revision;
+    struct rpc_request *lease_request;
+    struct plan_lease *lease; /* of its ticket and of its lock */
 };
 
-/* Returns when it is this command's turn, and no plan is open. deadline_ms limits the wait for a
- * plan that is no apply; 0: such a plan is ignored. Outcomes as rpc_call, or CMD_SAID_NO. */
-int plan_queue_wait(
+/* Asks for the lease of the lock, so that this request travels beside the next read. */
+void plan_queue_prepare(struct plan_queue *q, struct rpc *rpc);
+/* Returns when this command holds the lock. is_busy: another command was at work a moment ago. */
+int plan_queue_take_lock(struct plan_queue *q, struct rpc *rpc, bool is_busy, struct err *reterr);
+/* Before a change of a role. Takes an expired lock again, and fails if another command has it. */
+int plan_queue_check_lock(struct plan_queue *q, struct rpc *rpc, struct err *reterr);
+/* Gives up the lock, or the place in the queue. */
+void plan_queue_leave(struct plan_queue *q);
+
+/* Returns when no plan is open. `decree plan put` and `decree why` open a plan without the lock.
+ * The deadline limits the wait, but an apply waits for another apply as long as that runs. */
+int plan_queue_await_plan(
     struct plan_queue *q, struct rpc *rpc, uint64_t deadline_ms, struct err *reterr);
 /* Whether a revert runs or waits. */
 bool plan_queue_has_revert(struct rpc *rpc);
-/* Lets the next command go. */
-void plan_queue_leave(struct plan_queue *q);
 
 #endif

@@ -19,6 +19,7 @@
 /* The ranges of the site's txn. */
 enum range {
     RANGE_OPEN_PLAN,
+    RANGE_LOCK,
     RANGE_TICKETS,
     RANGE_GROUPS,
     RANGE_PARTS,
@@ -37,6 +38,7 @@ static const struct {
     bool keys_only;
 } ranges[N_RANGES] = {
     [RANGE_OPEN_PLAN] = {{PLAN_OPEN, false}, true},
+    [RANGE_LOCK] = {{PLAN_LOCK, false}, true},
     [RANGE_TICKETS] = {{PLAN_TICKETS, true}, true},
     [RANGE_GROUPS] = {{SITE_GROUPS, true}, true},
     [RANGE_PARTS] = {{VERSIONS_PARTS, true}, true},
@@ -114,8 +116,9 @@ static int take_site(struct snapshot *s, struct rpc *rpc, const json_t *reply, s
     _cleanup_tree_ struct tree keys = {0};
     int r = 0;
 
-    s->is_busy = json_array_size(pairs_of(reply, RANGE_OPEN_PLAN)) > 0 ||
-        json_array_size(pairs_of(reply, RANGE_TICKETS)) > 0;
+    for (enum range range = RANGE_OPEN_PLAN; range <= RANGE_TICKETS; range++) {
+        s->is_busy = s->is_busy || json_array_size(pairs_of(reply, range)) > 0;
+    }
     for (enum range range = RANGE_GROUPS; range <= RANGE_PIECES; range++) {
         values_take_pairs(&s->listed, pairs_of(reply, range));
     }

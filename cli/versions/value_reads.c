@@ -90,10 +90,12 @@ int values_read(struct rpc *rpc, const struct tree *keys, struct tree *ret, stru
         }
         values_take_reply(ret, reply);
     }
-    if (r != 0) {
+    if (r == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_DENIED) {
         err_prefix(reterr,
             "cannot read the values of the site (it needs permission to read and write their keys; "
             "see decree role grant-permission)");
+    } else if (r != 0) {
+        err_prefix(reterr, "cannot read the values of the site");
     }
     (void)tree_sort(ret);
     return r;

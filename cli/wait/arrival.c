@@ -453,6 +453,24 @@ static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
     }
 }
 
+static bool is_unheard(const struct arrivals *all)
+{
+    bool is_concerned = false;
+
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        const struct arrival_host *h = all->hosts[i];
+
+        if (!h->verdict.is_concerned || h->is_unchanged) {
+            continue;
+        }
+        if (h->is_alive) {
+            return false;
+        }
+        is_concerned = true;
+    }
+    return is_concerned;
+}
+
 static bool is_unused(const struct arrivals *all)
 {
     bool is_concerned = false;
@@ -507,5 +525,6 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
     a->is_lost = w.all.lost_service != NULL;
     a->blames_change = w.all.counts[ARRIVAL_REFUSED] + w.all.counts[ARRIVAL_HELD] > w.all.n_failed;
     a->is_unused = is_unused(&w.all);
+    a->is_unheard = is_unheard(&w.all);
     return conclude(&w, outcome, result);
 }

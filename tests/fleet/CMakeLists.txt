@@ -1,7 +1,8 @@
 # The simulator for fleets (fleet.h and apply_sim.h).
 decree_library(fleet_model
-    SOURCES apply_sim_command.c apply_sim_hold.c apply_sim_host.c apply_sim_judge.c apply_sim_service.c
-        apply_sim_store.c apply_sim_world.c fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c
+    SOURCES apply_sim_command.c apply_sim_hold.c apply_sim_host.c apply_sim_jobs.c apply_sim_judge.c
+        apply_sim_service.c apply_sim_store.c apply_sim_verdict.c
+        apply_sim_world.c fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c
         fleet_world.c late_writer.c
     LIBS decree_agent m)
 target_include_directories(decree_fleet_model PRIVATE ../sim)
@@ -58,7 +59,7 @@ planted_bug(rollback_forgets_its_reload whole agent/turn/hold.c "s/h->cycle->mem
 planted_bug(rollback_keeps_old_backends live agent/turn/hold.c "s/f->has_moved ?/false ?/")
 planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/" 73)
 planted_bug(rollback_does_not_drain drain agent/turn/hold.c "s/is_live_only = is_holding/is_live_only = h->state >= HOLD_HOLDING/")
-planted_bug(bake_ignores_the_instance write agent/turn/hold.c "s/|| !needs_instance(h)/|| true/")
+planted_bug(bake_ignores_the_instance "(write|verdict)" agent/turn/hold.c "s/|| !needs_instance(h)/|| true/")
 planted_bug(rollback_waits_for_a_stop "(units|live)" agent/turn/hold.c "s/h->state == HOLD_STOPPING_UNITS ?/false ?/")
 planted_bug(failed_write_starts_nothing units agent/cycle/attempt_moves.c "s/if (a->must_start_units/if (false/")
 planted_bug(crashes_do_not_count write agent/health/judge.c "s/n >= q->crashes/false/")
@@ -68,10 +69,20 @@ planted_bug(write_during_a_rollback write fleet/participant.c "s/f->health == HE
 planted_bug(hosts_roll_back_together pace fleet/participant.c "s/wave == 0 || !has_swapped(p)/true/")
 planted_bug(put_needs_no_canary harm fleet/participant.c "s/if (has_untested_put(f))/if (has_untested_put(f) \\&\\& false)/")
 planted_bug(untested_host_in_the_proof proof fleet/coordinator.c "s/kind_index].has_passed) {/kind_index].n > 0) {/")
-planted_bug(witnesses_are_not_asked_again write fleet/coordinator.c "s/c->is_confirmed || c->rules.is_revert/true/")
+planted_bug(witnesses_are_not_asked_again write fleet/witnesses.c "s/== TURN_HOLDING/== TURN_HOLDING \\&\\& apply_host_changes(h)/")
 planted_bug(bake_ends_at_once bake fleet/coordinator.c "s/if (now_ms < w->ends_ms) {/if (false) {/")
 planted_bug(paused_host_takes_its_turn pause fleet/participant.c "s/if (f->is_paused) {/if (false) {/")
 planted_bug(silence_is_consent consent fleet/turnout.c "s/2 . (g->n_mute/(g->n_mute/")
+
+# Each rule of docs/reference/apply.md, taken away.
+planted_bug(jobs_need_no_lock lock fleet/site_lock.c "s/f->is_locked || f->runs_apply/f->runs_apply/")
+planted_bug(newcomers_are_not_called verdict fleet/coordinator.c "s/c->n_recounts < RECOUNTS_MAX/false/")
+planted_bug(excuse_covers_the_host verdict fleet/confirmation.c "s/if (!texts_have(h->set_aside, h->services.items.i.))/if (h->set_aside.n == 0)/")
+planted_bug(victim_is_excused "(verdict|harm)" fleet/coordinator.c "s/^\\( *\\)heed_left_down(c, h);/\\1(void)heed_left_down;/")
+planted_bug(unfit_host_is_excused "(verdict|consent)" fleet/coordinator_hosts.c "s/} else if (!must_confirm(c, h)) {/} else if (!must_confirm(c, h) || answer.result == CALL_UNFIT) { h->set_aside = h->services;/")
+planted_bug(early_pass_is_enough "(verdict|write)" fleet/coordinator.c "s/confirm(c) || turn_fail_unconfirmed(c)/false/")
+planted_bug(silent_host_has_left verdict fleet/coordinator_hosts.c "s/h->turn.departure = departure;/h->turn.departure = MAX(departure, DEPARTURE_GONE);/")
+planted_bug(failing_host_may_leave verdict fleet/confirmation.c "s/h->turn.parting != PARTING_UNPROVEN/true/")
 
 # The fence stays where it is. Each simulator must find that by itself.
 set(fence_stays "s/f->is_doubted = true/f->is_doubted = false/")
@@ -79,4 +90,3 @@ planted_bug(late_copy_stops_a_put "(progress|harm)" client/fence.c "${fence_stay
 planted_bug(late_copy_stalls_an_apply veto client/fence.c "${fence_stays}" 1 applies)
 planted_bug(late_copy_restores_a_pass write client/fence.c "${fence_stays}" 711 applies)
 planted_bug(proposal_is_read_from_history veto agent/plan/proposal_rules.c "s/min_mod_revision/revision/")
-planted_bug(error_of_the_store_skips_a_host skip agent/plan/proposal_rules.c "s/: READ_FAILS_PLAN/: READ_AS_BROKEN_HOST/")

@@ -1,11 +1,13 @@
 /* A simulator for `decree apply` and `decree restart`. The real coordinator calls up to 12 hosts.
  * Each host runs the real participant, and for each service the real cycle, judge and hold. The
  * store, the links and the services are models, and time is virtual. A seed chooses the fleet, the
- * fault of the version, and the troubles. apply_sim_judge.c has the promises.
+ * fault of the version, the troubles, and the jobs: plans and applies that compete for the lock.
+ * apply_sim_judge.c has the promises, and apply_sim_verdict.c the promise about a stored version.
  *
  * apply_sim_service.c has the services and the shell of their cycles, apply_sim_hold.c the shell of
  * their holds, apply_sim_host.c that of the participant, apply_sim_command.c that of the
- * coordinator, apply_sim_store.c the store's troubles, and apply_sim_world.c the seed. */
+ * coordinator, apply_sim_jobs.c all steps before and after it, apply_sim_store.c the store's
+ * troubles, and apply_sim_world.c the seed. */
 #ifndef DECREE_TESTS_APPLY_SIM_H
 #define DECREE_TESTS_APPLY_SIM_H
 
@@ -15,6 +17,7 @@
 #include "late_writer.h"
 #include "leftovers.h"
 #include "proposal_rules.h"
+#include "site_lock.h"
 
 enum {
     SIM_HOSTS_MAX = 12,
@@ -23,6 +26,9 @@ enum {
     SIM_ZONES = 3,
     SIM_EVENTS_MAX = 4096,
     SIM_COPIES_MAX = 64,
+    SIM_JOBS_MAX = 6,
+    SIM_LIFE_MS = 60 * 1000, /* a sign of life lasts so long */
+    SIM_SILENCE_MS = 5 * 60 * 1000,
     SIM_TICK_MS = 50,
     SIM_VERIFY_MS = 3000,
     SIM_PLAN = 100, /* its number, and the revision of the values before any put */
@@ -37,6 +43,7 @@ enum sim_fault {
     FAULT_INSTANCE, /* likewise, but only its announced check shows it */
     FAULT_CRASH,    /* its unit crashes again and again, and verify passes */
     FAULT_WRONG,
+    FAULT_FATAL, /* the program ends, and no reload starts it again */
     FAULT_RELOAD,
     FAULT_CHECK,
     FAULT_WRITE,
@@ -68,6 +75,9 @@ struct sim_service {
     bool is_changed;
     bool was_down; /* with its previous files */
     enum sim_fault fault;
+    bool is_killed;        /* by FAULT_FATAL */
+    bool is_left_down;     /* the agent's note on its disk */
+    uint64_t confirmed_ms; /* when its host last said that it passes, and that was true */
 
     struct sim_files files, undo, checkpoint;
     bool is_swapped, has_checkpoint; /* they say whether `undo` and `checkpoint` exist */
@@ -79,8 +89,8 @@ struct sim_service {
     uint64_t unhindered_ms; /* when its rollback last had no need to wait for other services */
 
     struct sim_files running;
-    uint64_t starts_at_ms; /* it restarts until then */
-    uint64_t dies_at_ms;
+    uint64_t starts_at_ms;           /* it restarts until then */
+    uint64_t changed_ms, dies_at_ms; /* with the new files */
     uint64_t current_ms; /* when it last ran with the newest backend, or had an excuse */
     unsigned n_reloads;
 
@@ -101,6 +111,7 @@ struct sim_agent {
     struct host_call call;
     struct call_answer answer; /* not yet sent */
     int64_t done_turn;
+    unsigned run; /* of the apply that has called it */
     enum apply_fate fate;
     uint64_t renewed_ms;
     bool is_reading, is_read, is_watching, is_late;
@@ -110,6 +121,7 @@ struct sim_agent {
     unsigned backend;           /* as far as it knows */
     enum hold_goal goal;
     const char *failed_service;
+    enum service_state failed_state;
     struct monitor connection;
     struct leftovers leftovers;
 };
@@ -124,7 +136,9 @@ struct sim_host {
     struct sim_keys keys;
     struct late_writer writer;
     uint64_t away_until_ms; /* its agent does not run */
-    uint64_t cut_until_ms;
+    uint64_t cut_until_ms, busy_until_ms;
+    uint64_t life_ends_ms; /* of its sign of life */
+    uint64_t rested_ms; /* when it last reached the store without a turn, and so answered a plan */
     bool is_paused;
     bool is_shut_in;            /* with the new files, it gets no new connection */
     struct host_call left_call; /* on its disk; see leftovers.h */
@@ -137,6 +151,9 @@ struct sim_host {
     bool is_harmed, has_served_new_files;
     uint64_t changed_ms; /* when it first ran the new files; 0: never */
     bool has_rested;     /* it is paused, and has ended its turn */
+    uint64_t absent_ms;  /* when it last was paused, was stopping, or had no sign of life */
+    bool has_said_pass, has_sent_pass; /* as its last word */
+    bool has_left_unproven;
 };
 
 /* A change of the answer of a host, on its way to the command. */
@@ -149,12 +166,46 @@ struct sim_event {
 struct sim_command {
     struct coordinator machine;
     struct apply_host table[SIM_HOSTS_MAX];
+    struct apply_host *entries[SIM_HOSTS_MAX]; /* by the hosts; NULL: it has not run yet */
+    unsigned run;                              /* counts the applies that have called hosts */
+    uint64_t wave_ms;                          /* of the last call with files, or its first pass */
     struct sim_event events[SIM_EVENTS_MAX];
     size_t n_events, n_seen;
     uint64_t gate_ends_ms; /* 0: no gate runs */
     bool is_killed, has_ended;
     struct late_writer writer;
     struct arena memory;
+};
+
+enum job_state {
+    JOB_ARRIVING,
+    JOB_LOCKING,
+    JOB_READING,
+    JOB_LENDING,
+    JOB_OPENING,
+    JOB_ASKING,
+    JOB_CALLING, /* the coordinator runs */
+    JOB_GIVING_BACK,
+    JOB_UNLOCKING,
+    JOB_ENDED,
+};
+
+/* A run of `decree plan` or `decree apply`. All jobs have the same version. */
+struct sim_job {
+    bool is_dry_run;
+    enum job_state state;
+    uint64_t due_ms, began_ms; /* of its next step, and of its state */
+    unsigned ticket;           /* 0: none */
+    bool holds_lock, lends;
+};
+
+struct sim_jobs {
+    struct chance chance;
+    struct sim_job all[SIM_JOBS_MAX];
+    unsigned n, n_tickets;
+    const struct sim_job *asking; /* its plan is open; or NULL */
+    bool needs_grant, is_granted; /* the version reads a new prefix */
+    uint64_t revoked_until_ms;    /* root has taken the permission away */
 };
 
 /* An abandoned write on its way: the call of a host, or its answer. */
@@ -184,6 +235,7 @@ struct apply_totals {
     unsigned killed, outdated, lost, stopped_in_bake, paused;
     unsigned refreshed, drained, restarted, resumed, late, failed_late;
     unsigned slow_rollbacks, started_after_failure;
+    unsigned repeated, queued, denied, left_down, joined, set_aside;
     unsigned fenced_copies, compacted_answers, failed_reads;
 };
 
@@ -215,6 +267,7 @@ struct sim {
     struct sim_host hosts[SIM_HOSTS_MAX];
     unsigned n_hosts;
     struct sim_command command;
+    struct sim_jobs jobs;
     struct sim_store store;
     uint64_t plan_ends_ms;
     bool is_written;
@@ -264,8 +317,22 @@ void sim_judge_tick(struct sim *sim);
 void sim_judge_write(struct sim *sim);
 void sim_judge_end(struct sim *sim);
 
+/* ---- apply_sim_verdict.c ---- */
+
+/* It has failed with the new files for so long that a test must have shown it. */
+bool sim_is_long_dead(const struct sim *sim, const struct sim_host *h, unsigned service);
+/* The host makes its answer. */
+void sim_note_answer(struct sim *sim, struct sim_host *h, enum call_result result);
+/* In each tick, before the command acts. */
+void sim_note_absences(struct sim *sim);
+/* Its agent ends, or gives its turn up because of a stop or a pause. */
+void sim_note_departure(struct sim *sim, struct sim_host *h);
+void sim_judge_version(struct sim *sim);
+
 /* ---- apply_sim_host.c ---- */
 
+/* It has a sign of life, and is not paused. */
+bool sim_host_takes_part(const struct sim *sim, const struct sim_host *h);
 /* It lacks the written version, and has not failed it. */
 bool sim_host_is_late(const struct sim *sim, const struct sim_host *h);
 void sim_host_tick(struct sim *sim, struct sim_host *h);
@@ -273,14 +340,26 @@ void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms);
 
 /* ---- apply_sim_command.c ---- */
 
+/* For a host that the command does not know, an entry that is skipped. */
+const struct apply_host *sim_entry_of(const struct sim *sim, const struct sim_host *h);
 void sim_command_start(struct sim *sim);
 void sim_command_tick(struct sim *sim);
 void sim_command_end(struct sim *sim);
+
+/* ---- apply_sim_jobs.c ---- */
+
+void sim_jobs_start(struct sim *sim);
+void sim_jobs_tick(struct sim *sim);
+bool sim_jobs_have_ended(const struct sim *sim);
+/* Whether the hosts lack the permission for the keys of the version. */
+bool sim_is_denied(const struct sim *sim);
 
 /* ---- apply_sim_store.c ---- */
 
 void sim_store_start(struct sim *sim);
 void sim_store_tick(struct sim *sim);
+/* The late copies of calls end with the lease of their plan. */
+void sim_store_drop_calls(struct sim *sim);
 /* Call it before each write. True: the writer has got no reply, and the copy arrives later. */
 bool sim_store_delays(struct sim *sim, struct late_writer *writer, struct sim_copy copy);
 /* answer: NULL for the end of its lease. */

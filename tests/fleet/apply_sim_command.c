@@ -33,12 +33,39 @@ static struct apply_host describe(struct sim *sim, const struct sim_host *h)
             texts_add(memory, &ret.services, sim_service_names[i]);
             texts_add(memory, &ret.candidate.services, name);
         }
-        if (h->services[i].was_down) {
+        if (h->services[i].was_down || h->services[i].is_killed) {
             texts_add(memory, &ret.health.failing, sim_service_names[i]);
+            texts_add(memory, &ret.excused, sim_service_names[i]);
             ret.candidate.state = CANDIDATE_FAILING;
+        }
+        if (h->services[i].is_left_down) {
+            texts_add(memory, &ret.health.left_down, sim_service_names[i]);
+            sim->totals->left_down += h->services[i].is_killed;
         }
     }
     return ret;
+}
+
+const struct apply_host *sim_entry_of(const struct sim *sim, const struct sim_host *h)
+{
+    static const struct apply_host unknown = {.turn.state = TURN_SKIPPED};
+    const struct apply_host *entry = sim->command.entries[h - sim->hosts];
+
+    return entry != NULL ? entry : &unknown;
+}
+
+static struct sim_host *host_of(const struct apply_host *entry)
+{
+    return container_of(entry->candidate.host, struct sim_host, name[0]);
+}
+
+static struct apply_host *add_entry(struct sim *sim, const struct sim_host *h, size_t position)
+{
+    struct sim_command *c = &sim->command;
+
+    c->table[position] = describe(sim, h);
+    c->entries[h - sim->hosts] = &c->table[position];
+    return &c->table[position];
 }
 
 static void on_result(void *data, const struct apply_host *h, enum turn_result result,
@@ -49,21 +76,56 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
 
     sim_trace(sim, "command: %s is %s %s", h->candidate.host, turn_result_names[result],
         cause != NULL ? cause : "");
-    sim_judge_result(sim, &sim->hosts[h - sim->command.table], result);
+    sim_judge_result(sim, host_of(h), result);
+    if (result == RESULT_PASSED && apply_host_changes(h)) {
+        sim->command.wave_ms = sim->now_ms;
+        sim->totals->set_aside += h->set_aside.n > 0;
+    }
     sim->totals->lost += result == RESULT_LOST;
 }
 
+/* The calls of the last apply have ended with its plan. */
+static void forget_last_run(struct sim *sim)
+{
+    sim->totals->repeated += sim->command.run > 0;
+    coordinator_deinit(&sim->command.machine);
+    sim_store_drop_calls(sim);
+    sim_for_each_host (h, sim) {
+        sim->command.entries[h - sim->hosts] = NULL;
+        h->keys.has_call = h->is_spared = h->has_left_unproven = false;
+        h->is_harmed = h->is_harmed && h->services[0].is_killed;
+        h->changed_ms = 0;
+    }
+}
+
+/* The turns go on counting, which stands for the new number of the plan. */
 void sim_command_start(struct sim *sim)
 {
     struct sim_command *c = &sim->command;
+    const int64_t n_turns = c->machine.n_turns;
+    bool has_failed[SIM_HOSTS_MAX];
+    size_t n = 0;
 
-    for (unsigned i = 0; i < sim->n_hosts; i++) {
-        c->table[i] = describe(sim, &sim->hosts[i]);
+    sim_for_each_host (h, sim) {
+        has_failed[h - sim->hosts] = sim_entry_of(sim, h)->turn.state == TURN_FAILED;
     }
+    forget_last_run(sim);
+    sim_for_each_host (h, sim) {
+        if (sim_host_takes_part(sim, h)) {
+            add_entry(sim, h, n++)->has_failed_before = has_failed[h - sim->hosts];
+        }
+    }
+    c->run++;
+    c->has_ended = false;
+    c->gate_ends_ms = 0;
+    c->n_events = c->n_seen = 0;
+    c->wave_ms = sim->now_ms;
+    sim->plan_ends_ms = SIM_NEVER;
     c->machine = (struct coordinator){.rules = sim->scene.rules,
-        .all = {c->table, sim->n_hosts},
+        .all = {c->table, n},
         .on_result = on_result,
-        .data = sim};
+        .data = sim,
+        .n_turns = n_turns};
     for (unsigned i = 0; i < SIM_GROUPS; i++) {
         texts_add(&c->memory, &c->machine.rules.verified_groups, group_names[i]);
     }
@@ -78,17 +140,31 @@ void sim_command_end(struct sim *sim)
 
 /* ---- steps ---- */
 
+static enum departure departure_of(const struct sim *sim, const struct sim_host *h)
+{
+    if (h->is_paused) {
+        return DEPARTURE_PAUSED;
+    }
+    return sim_host_takes_part(sim, h) ? DEPARTURE_NONE : DEPARTURE_GONE;
+}
+
 static void take_news(struct sim *sim)
 {
     struct sim_command *c = &sim->command;
 
     while (c->n_seen < c->n_events && chance_permille(&sim->chance, NEWS_PERMILLE)) {
         const struct sim_event *e = &c->events[c->n_seen++];
+        struct apply_host *entry = c->entries[e->host];
 
-        if (e->is_loss) {
-            coordinator_take_loss(&c->machine, &c->table[e->host], sim->now_ms);
-        } else {
-            coordinator_take_answer(&c->machine, &c->table[e->host], &e->answer, sim->now_ms);
+        if (entry != NULL && e->is_loss) {
+            coordinator_take_loss(&c->machine, entry, sim->now_ms);
+        } else if (entry != NULL) {
+            coordinator_take_answer(&c->machine, entry, &e->answer, sim->now_ms);
+        }
+    }
+    host_table_for_each (entry, c->machine.all) {
+        if (coordinator_misses(&c->machine, entry, sim->now_ms)) {
+            coordinator_take_presence(entry, departure_of(sim, host_of(entry)));
         }
     }
     if (c->gate_ends_ms != 0 && sim->now_ms >= c->gate_ends_ms) {
@@ -112,7 +188,7 @@ static void set_calls(struct sim *sim, struct host_list list, bool has_call)
 {
     for (size_t i = 0; i < list.n; i++) {
         const struct host_call *call = &list.hosts[i]->turn.call;
-        struct sim_host *h = &sim->hosts[list.hosts[i] - sim->command.table];
+        struct sim_host *h = host_of(list.hosts[i]);
         const struct sim_copy copy = {h, .is_call = true, .call = *call};
 
         if (has_call) {
@@ -122,9 +198,17 @@ static void set_calls(struct sim *sim, struct host_list list, bool has_call)
         }
         sim_trace(sim, "command: %s %s, role %d, round %d%s", has_call ? "calls" : "withdraws",
             h->name, call->role, (int)call->round, call->is_called_off ? ", off" : "");
+        if (call->turn != h->keys.call.turn && sim_changes(h)) {
+            sim->command.wave_ms = sim->now_ms;
+        }
         h->keys.has_call = has_call;
         h->keys.call = *call;
     }
+}
+
+static bool has_working_files(const struct sim_host *h)
+{
+    return h->n_services > 1 || !h->services[0].was_down;
 }
 
 static void recount(struct sim *sim)
@@ -132,10 +216,17 @@ static void recount(struct sim *sim)
     struct coordinator *c = &sim->command.machine;
 
     sim_for_each_host (h, sim) {
-        struct apply_host *entry = &c->all.hosts[h - sim->hosts];
+        struct apply_host *entry = sim->command.entries[h - sim->hosts];
 
-        if (entry->has_dropped_out && h->away_until_ms == 0 && !h->is_paused) {
+        if (!sim_changes(h) || !sim_host_takes_part(sim, h) || !has_working_files(h)) {
+            continue;
+        }
+        if (entry != NULL) {
             coordinator_take_return(c, entry);
+        } else {
+            (void)add_entry(sim, h, c->all.n);
+            coordinator_take_newcomer(c, (struct host_table){c->all.hosts, c->all.n + 1});
+            sim->totals->joined++;
         }
     }
     coordinator_recounted(c);

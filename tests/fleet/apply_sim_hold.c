@@ -78,6 +78,7 @@ static bool step(struct sim *sim, struct sim_host *h, unsigned i)
 {
     struct sim_service *s = &h->services[i];
     struct sim_runner *r = &s->runner;
+    const bool was_at_risk = r->hold.may_be_left_down;
     enum hold_work what;
 
     if (r->job != HOLD_WAIT && sim->now_ms >= r->job_done_ms) {
@@ -97,6 +98,9 @@ static bool step(struct sim *sim, struct sim_host *h, unsigned i)
             .must_stop_units = sim_has_units(sim, i) && s->files.is_new,
             .has_undone = r->has_undone,
             .has_moved = i == 0 && s->files.backend != h->agent.backend});
+    if (r->hold.may_be_left_down != was_at_risk) {
+        s->is_left_down = r->hold.may_be_left_down;
+    }
     work(sim, h, i, what);
     return what != HOLD_WAIT;
 }
@@ -130,6 +134,7 @@ enum changes_state sim_holds_step(struct sim *sim, struct sim_host *h)
         while (step(sim, h, i)) {}
         if (r->hold.verdict != CHANGES_NONE && a->failed_service == NULL) {
             a->failed_service = sim_service_names[i];
+            a->failed_state = r->hold.failure.state;
         }
         all = MAX(all, hold_changes(&r->hold, a->goal));
         if (r->hold.state == HOLD_ENDED && sim_holds_slowest(h) > HOLD_RESTORED) {

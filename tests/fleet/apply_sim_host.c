@@ -14,6 +14,9 @@ static void put_answer(struct sim *sim, struct sim_host *h, struct call_answer a
     sim_trace(sim, "%s answers %s", h->name, call_result_names[answer.result]);
     sim->totals->outdated += answer.result == CALL_OUTDATED;
     h->keys.has_answer = true;
+    if (answer.result <= CALL_PASSED) {
+        h->has_sent_pass = answer.result == CALL_PASSED;
+    }
     sim_store_add_event(sim, h, &answer);
 }
 
@@ -41,9 +44,14 @@ static void begin_turn(struct sim_agent *a, const struct host_call *call)
     a->failed_service = NULL;
 }
 
+bool sim_host_takes_part(const struct sim *sim, const struct sim_host *h)
+{
+    return sim->now_ms < h->life_ends_ms && !h->is_paused;
+}
+
 bool sim_host_is_late(const struct sim *sim, const struct sim_host *h)
 {
-    const struct apply_host *entry = &sim->command.table[h - sim->hosts];
+    const struct apply_host *entry = sim_entry_of(sim, h);
 
     if (!sim->is_written || sim->scene.rules.is_restart || !sim_changes(h)) {
         return false;
@@ -53,6 +61,9 @@ bool sim_host_is_late(const struct sim *sim, const struct sim_host *h)
     }
     if (h->services[0].is_committed && h->services[1].is_committed == h->services[1].is_changed) {
         return false;
+    }
+    if (!apply_host_changes(entry)) { /* it was away during the whole apply */
+        return true;
     }
     return coordinator_has_proven(&sim->command.machine, entry);
 }
@@ -68,7 +79,8 @@ static void claim_late_slot(struct sim *sim, struct sim_host *h)
     }
     if (n_late < late_width(sim->scene.pace, n, sim->has_late_passed[h->group])) {
         sim_trace(sim, "%s takes the version late", h->name);
-        call.services = sim->command.table[h - sim->hosts].services;
+        call.services =
+            (struct texts){(char **)sim_service_names, h->services[1].is_changed ? 2 : 1};
         begin_turn(&h->agent, &call);
         h->agent.is_late = h->agent.is_read = true;
         h->has_put = false;
@@ -86,6 +98,8 @@ static void claim(struct sim *sim, struct sim_host *h)
     begin_turn(a, call);
     a->call.plan = SIM_PLAN;
     a->done_turn = call->turn;
+    a->run = sim->command.run;
+    h->has_said_pass = h->has_left_unproven = false;
     sim->totals->resumed += a->leftovers.call.plan != 0;
     leftovers_clear(&a->leftovers);
     a->renewed_ms = h->keys.renewed_ms = sim->now_ms;
@@ -98,6 +112,12 @@ static void read_proposal(struct sim *sim, struct sim_host *h)
     const bool has_proposal = a->call.role != CALL_WITNESS && !a->call.is_restart;
     enum read_remedy remedy;
 
+    if (has_proposal && sim_is_denied(sim)) {
+        sim->totals->denied++;
+        a->is_reading = false;
+        a->trouble = CHANGES_UNFIT;
+        return;
+    }
     if (!has_proposal || !sim_store_rejects_read(sim, h)) {
         a->is_read = true;
         h->has_put = sim->revision > SIM_PLAN;
@@ -116,13 +136,16 @@ static void reach_store(struct sim *sim, struct sim_host *h)
 {
     struct sim_agent *a = &h->agent;
     const bool is_open = sim->now_ms < sim->plan_ends_ms;
+    const bool is_of_last_run = a->run == sim->command.run;
 
+    h->life_ends_ms = sim->now_ms + SIM_LIFE_MS;
     if (a->has_answer) {
         a->has_answer = false;
         put_answer(sim, h, a->answer);
     }
     a->backend = sim->backend;
     if (!a->has_call && !a->is_stopping && a->goal == GOAL_HALT) {
+        h->rested_ms = a->leftovers.call.plan == 0 ? sim->now_ms : h->rested_ms;
         if (is_open) {
             claim(sim, h);
         } else if (a->leftovers.call.plan == 0 && sim_host_is_late(sim, h)) {
@@ -136,10 +159,10 @@ static void reach_store(struct sim *sim, struct sim_host *h)
     if (a->fate == FATE_OPEN && sim->now_ms - a->renewed_ms >= turn_renew_ms(&a->call)) {
         a->renewed_ms = h->keys.renewed_ms = sim->now_ms;
     }
-    if (sim->is_written || !is_open) {
+    if (sim->is_written || !is_open || !is_of_last_run) {
         const bool has_files = a->call.role != CALL_WITNESS && !a->call.is_restart;
 
-        a->fate = sim->is_written && has_files ? FATE_WRITTEN : FATE_ABANDONED;
+        a->fate = sim->is_written && has_files && is_of_last_run ? FATE_WRITTEN : FATE_ABANDONED;
     } else if (h->keys.call.turn == a->call.turn) {
         a->call.round = h->keys.call.round;
         a->call.is_called_off = h->keys.call.is_called_off;
@@ -212,7 +235,7 @@ static enum health_state run_tests(struct sim *sim, struct sim_host *h)
     enum health_state state;
 
     if (a->machine.state == PARTICIPANT_BORROWING && !a->is_watching &&
-        sim_holds_slowest(h) > HOLD_HALTING) {
+        sim_holds_slowest(h) > HOLD_HALTING && sim->now_ms >= h->busy_until_ms) {
         watch(sim, h);
     }
     if (monitor_begin_run(&a->connection, &connection)) {
@@ -225,6 +248,7 @@ static enum health_state run_tests(struct sim *sim, struct sim_host *h)
 
         if (finding_is_set(&monitor_of(h, i)->watch.failure) && a->failed_service == NULL) {
             a->failed_service = sim_service_names[i];
+            a->failed_state = SERVICE_VERIFY_FAILED;
         }
         state = MAX(state, monitor_state(monitor_of(h, i), &f));
     }
@@ -233,18 +257,20 @@ static enum health_state run_tests(struct sim *sim, struct sim_host *h)
 
 /* ---- the machine's work ---- */
 
-static void answer(struct sim_host *h)
+static void answer(struct sim *sim, struct sim_host *h)
 {
     struct sim_agent *a = &h->agent;
     const bool names_service = a->machine.cause == NULL && a->failed_service != NULL;
 
+    sim_note_answer(sim, h, a->machine.result);
     a->has_answer = !a->is_late;
     a->answer = (struct call_answer){.round = a->machine.round,
         .result = a->machine.result,
+        .parting = a->machine.parting,
         .revision = SIM_PLAN + h->has_put,
         .service = names_service ? a->failed_service : "",
-        .state = names_service ? SERVICE_VERIFY_FAILED
-                               : (h->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN)};
+        .state =
+            names_service ? a->failed_state : (h->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN)};
 }
 
 static void begin_end(struct sim *sim, struct sim_host *h, enum hold_goal goal)
@@ -252,6 +278,9 @@ static void begin_end(struct sim *sim, struct sim_host *h, enum hold_goal goal)
     struct sim_agent *a = &h->agent;
 
     sim_trace(sim, "%s ends its turn with goal %d", h->name, goal);
+    if (a->is_stopping || h->is_paused) {
+        sim_note_departure(sim, h);
+    }
     a->goal = goal;
     a->is_reading = false;
     a->trouble = CHANGES_NONE;
@@ -304,7 +333,7 @@ static void work(struct sim *sim, struct sim_host *h, enum participant_work what
         ask_services(h);
         break;
     case PARTICIPANT_ANSWER:
-        answer(h);
+        answer(sim, h);
         break;
     case PARTICIPANT_COMMIT:
         begin_end(sim, h, GOAL_COMMIT);
@@ -369,6 +398,7 @@ static void step_leftovers(struct sim *sim, struct sim_host *h)
 void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms)
 {
     sim_trace(sim, "%s: its agent ends", h->name);
+    sim_note_departure(sim, h);
     for (unsigned i = 0; i < h->n_services; i++) {
         struct sim_runner *r = &h->services[i].runner;
 
@@ -423,6 +453,7 @@ void sim_host_tick(struct sim *sim, struct sim_host *h)
     if (a->leftovers.call.plan != 0) {
         step_leftovers(sim, h);
     } else if (a->is_stopping && !a->has_call && !a->has_answer) {
+        h->life_ends_ms = sim->now_ms >= h->cut_until_ms ? 0 : h->life_ends_ms;
         sim_host_crash(sim, h, chance_below(&sim->chance, h->is_spared ? 1000 : 8000));
     }
 }

@@ -2,11 +2,13 @@
  * the command claims.
  *
  * - whole: In the end each host has the previous files, unless the version is written.
- * - write: At the write, each host that the command counts has the version, and no more hosts have
- *   failed than max_failures allows. No fault is overlooked that a test could have shown.
+ * - verdict: apply_sim_verdict.c.
+ * - write: A host that fails after its confirmation still stops the write, if it reaches the store.
+ * - lock: No job takes back a permission that the plan of another job needs.
  * - consent: No version is written unless half of the hosts of each group have taken part.
  * - skip: No healthy host is skipped, whatever the store compacts or answers.
  * - harm: A fault that each host would meet harms one host of a kind, also if a put brings it.
+ *   A repeated apply leaves no second host down.
  * - veto: A good version reaches all healthy hosts, whatever was broken before.
  * - pace: Restarts never take a whole group down, also when the command is killed.
  * - bake: No host of a wave gets the version before all earlier hosts have had it for a bake.
@@ -27,10 +29,7 @@
 
 #include "apply_sim.h"
 
-enum {
-    NOTICE_MS = 9000, /* a sweep has shown a dead service by then */
-    LIVE_MS = 10 * 1000,
-};
+enum { LIVE_MS = 10 * 1000 };
 
 void sim_trace(const struct sim *sim, const char *format, ...)
 {
@@ -60,11 +59,6 @@ void sim_violate(struct sim *sim, const char *format, ...)
     sim->has_failed = true;
 }
 
-static const struct apply_host *entry_of(const struct sim *sim, const struct sim_host *h)
-{
-    return &sim->command.table[h - sim->hosts];
-}
-
 static bool was_healthy(const struct sim_host *h)
 {
     return !h->services[0].was_down && !h->services[1].was_down;
@@ -80,13 +74,14 @@ static bool has_trouble(struct sim *sim)
     return false;
 }
 
-/* Whether all its changed services have and run the new files, or all the previous files. */
+/* Whether all its changed services have and run the new files, or all the previous files. A service
+ * that was down may lack the new files. */
 static bool has_all_files(const struct sim_host *h, bool is_new)
 {
     for (unsigned i = 0; i < h->n_services; i++) {
         const struct sim_service *s = &h->services[i];
 
-        if (s->is_changed &&
+        if (s->is_changed && !(is_new && s->was_down) &&
             (s->files.is_new != is_new || (s->running.is_new != is_new && !s->is_owed))) {
             return false;
         }
@@ -107,7 +102,8 @@ void sim_judge_reload(struct sim *sim, const struct sim_host *h, const struct si
     if (is_of_version && sim->scene.drains && !r->is_drained) {
         sim_violate(sim, "drain: %s reloads while it gets requests", h->name);
     }
-    if (h->is_spared && !sim->command.has_ended && sim->command.machine.stop == APPLY_GOES_ON) {
+    if (h->is_spared && !s->was_down && !sim->command.has_ended &&
+        sim->command.machine.stop == APPLY_GOES_ON) {
         sim_violate(sim, "restart: %s restarts together with its agent", h->name);
     }
 }
@@ -161,11 +157,11 @@ static void note_harm(struct sim *sim, struct sim_host *victim)
 
 static void judge_bake(struct sim *sim, struct sim_host *newest)
 {
-    const struct apply_host *entry = entry_of(sim, newest);
+    const struct apply_host *entry = sim_entry_of(sim, newest);
 
     newest->changed_ms = sim->now_ms;
     sim_for_each_host (h, sim) {
-        const struct apply_host *other = entry_of(sim, h);
+        const struct apply_host *other = sim_entry_of(sim, h);
         const bool is_earlier =
             other->turn.state == TURN_HOLDING && other->wave_number < entry->wave_number;
 
@@ -235,19 +231,16 @@ void sim_judge_tick(struct sim *sim)
 
 /* ---- at the write ---- */
 
-static bool is_long_dead(const struct sim *sim, const struct sim_host *h)
+static bool has_failed_unnoticed(const struct sim *sim, const struct sim_host *h)
 {
     for (unsigned i = 0; i < h->n_services; i++) {
         const struct sim_service *s = &h->services[i];
-        const bool is_recent = s->fault < FAULT_WRONG && sim->now_ms < s->dies_at_ms + NOTICE_MS;
-        const bool crashes = s->fault == FAULT_CRASH && sim->now_ms >= h->changed_ms + NOTICE_MS;
-        const bool works = (s->was_down ? sim_serves : sim_is_announced)(sim, h, i);
 
-        if (s->is_changed && (crashes || (!works && !is_recent))) {
+        if (s->is_changed && !s->was_down && sim_is_long_dead(sim, h, i)) {
             return true;
         }
     }
-    return false;
+    return h->is_shut_in && h->services[0].running.is_new;
 }
 
 static void judge_holder(struct sim *sim, const struct sim_host *h)
@@ -259,7 +252,7 @@ static void judge_holder(struct sim *sim, const struct sim_host *h)
         sim_violate(sim, "write: %s does not hold the version", h->name);
     } else if (h->agent.machine.result != CALL_PASSED) {
         sim_violate(sim, "write: %s has taken its pass back", h->name);
-    } else if (is_long_dead(sim, h) || (h->is_shut_in && sim_changes(h))) {
+    } else if (has_failed_unnoticed(sim, h)) {
         sim_violate(sim, "write: %s has failed unnoticed", h->name);
     }
 }
@@ -292,10 +285,11 @@ static void judge_consent(struct sim *sim, unsigned group)
     unsigned n = 0, n_silent = 0;
 
     sim_for_each_host (h, sim) {
-        if (h->group == group && sim_changes(h)) {
+        const struct apply_host *entry = sim_entry_of(sim, h);
+
+        if (h->group == group && apply_host_changes(entry) && !entry->has_missed_plan) {
             n++;
-            n_silent += h->changed_ms == 0 && was_healthy(h) &&
-                entry_of(sim, h)->turn.state == TURN_SKIPPED;
+            n_silent += h->changed_ms == 0 && was_healthy(h) && entry->turn.state == TURN_SKIPPED;
         }
     }
     if (2 * n_silent > n) {
@@ -311,14 +305,14 @@ void sim_judge_write(struct sim *sim)
         return;
     }
     sim_for_each_host (h, sim) {
-        const struct apply_host *entry = entry_of(sim, h);
+        const struct apply_host *entry = sim_entry_of(sim, h);
 
         if (entry->turn.state == TURN_HOLDING) {
             judge_holder(sim, h);
         } else if (sim_changes(h) && entry->turn.state == TURN_WAITING) {
             sim_violate(sim, "write: %s was never called", h->name);
         }
-        if (sim_changes(h) && !c->rules.is_revert && coordinator_has_proven(c, entry)) {
+        if (apply_host_changes(entry) && !c->rules.is_revert && coordinator_has_proven(c, entry)) {
             judge_proof(sim, h);
         }
     }
@@ -329,9 +323,7 @@ void sim_judge_write(struct sim *sim)
     for (unsigned group = 0; group < SIM_GROUPS; group++) {
         judge_consent(sim, group);
     }
-    if (c->counts[TURN_FAILED] > c->rules.max_failures.n) {
-        sim_violate(sim, "write: %zu hosts have failed", c->counts[TURN_FAILED]);
-    }
+    sim_judge_version(sim);
 }
 
 /* ---- at the end ---- */
@@ -345,7 +337,10 @@ static bool must_succeed(struct sim *sim)
         return false;
     }
     sim_for_each_host (h, sim) {
-        if (sim->scene.rules.is_strict && !was_healthy(h)) {
+        /* The excuse of the first service does not cover the second, which cannot go alone. */
+        const bool needs_broken_service = h->shares_program && h->services[0].fault != FAULT_NONE;
+
+        if ((sim->scene.rules.is_strict || needs_broken_service) && !was_healthy(h)) {
             return false;
         }
     }

@@ -22,7 +22,7 @@ bool sim_serves(const struct sim *sim, const struct sim_host *h, unsigned servic
 {
     const struct sim_service *s = &h->services[service];
 
-    if (sim->now_ms < s->starts_at_ms) {
+    if (sim->now_ms < s->starts_at_ms || s->is_killed) {
         return false;
     }
     if (h->shares_program && h->services[0].files.is_new != h->services[1].files.is_new) {
@@ -85,9 +85,11 @@ static void begin_reload(struct sim *sim, const struct sim_host *h, struct sim_s
 
     sim_judge_reload(sim, h, s);
     if (!s->running.is_new) {
+        s->changed_ms = sim->now_ms;
         s->dies_at_ms = sim->now_ms + chance_below(&sim->chance, life_ms);
     }
     s->running = s->files;
+    s->is_killed = s->is_killed || (s->files.is_new && s->fault == FAULT_FATAL && !s->was_down);
     s->starts_at_ms = sim->scene.restarts ? sim->now_ms + RESTART_MS : 0;
     s->was_down = s->was_down && !sim->scene.rules.is_restart;
     s->n_reloads++;
@@ -311,6 +313,9 @@ void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service)
     const struct cycle_facts f = facts_of(sim, h, service);
     uint64_t deadline_ms;
 
+    if (!r->is_held && !h->services[service].running.is_new && sim_serves(sim, h, service)) {
+        h->services[service].is_left_down = false;
+    }
     tell_news(sim, h, service);
     if (r->done_ms != 0 && sim->now_ms >= r->done_ms) {
         r->done_ms = 0;

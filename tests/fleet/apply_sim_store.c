@@ -57,6 +57,17 @@ bool sim_store_delays(struct sim *sim, struct late_writer *writer, struct sim_co
     return true;
 }
 
+void sim_store_drop_calls(struct sim *sim)
+{
+    struct sim_store *s = &sim->store;
+
+    for (size_t i = s->n_copies; i-- > 0;) {
+        if (s->copies[i].is_call) {
+            s->copies[i] = s->copies[--s->n_copies];
+        }
+    }
+}
+
 static void deliver(struct sim *sim, const struct sim_copy *copy)
 {
     struct sim_host *h = copy->host;

@@ -48,6 +48,7 @@ static void make_hosts(struct sim *sim)
         h->kind = h->group * n_branches + below(sim, n_branches);
         h->n_services = n_services;
         h->away_until_ms = sim->now_ms;
+        h->life_ends_ms = sim->now_ms + SIM_LIFE_MS;
         h->services[0].is_changed = h->group == 0 || (h->group == 1 && changes_second_group);
         h->services[1].is_changed = sim_changes(h) && n_services == 2 && changes_both;
         h->shares_program = shares_program && sim_changes(h);
@@ -97,7 +98,8 @@ static void make_fault(struct sim *sim)
         break;
     case 7: /* it comes late */
         odd->is_shut_in = odd->has_trouble = true;
-        odd->away_until_ms += RESULT_MS;
+        odd->away_until_ms += one_in(sim, 2) ? RESULT_MS : below(sim, BUSY_MS);
+        odd->life_ends_ms = 0;
         break;
     default:
         scene->has_fault = false;
@@ -153,7 +155,8 @@ static void make_scene(struct sim *sim)
         .is_strict = one_in(sim, 10),
         .has_gate = one_in(sim, 5),
         .max_failures.n = one_in(sim, 4),
-        .result_ms = RESULT_MS};
+        .result_ms = RESULT_MS,
+        .silence_ms = SIM_SILENCE_MS};
     scene->gate_says_no = scene->rules.has_gate && one_in(sim, 4);
     scene->put_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
     scene->kill_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
@@ -182,10 +185,10 @@ static void make_scene(struct sim *sim)
 static void make_trouble(struct sim *sim)
 {
     struct sim_host *h = some_host(sim);
-    const uint64_t ms = 1 + below(sim, one_in(sim, 2) ? 3000 : 3 * TURN_LEASE_S * 1000);
+    const uint64_t ms = 1 + below(sim, one_in(sim, 2) ? 3000 : 5 * TURN_LEASE_S * 1000);
 
     h->has_trouble = true;
-    switch (below(sim, 5)) {
+    switch (below(sim, 7)) {
     case 0:
         sim_host_crash(sim, h, ms);
         break;
@@ -201,6 +204,14 @@ static void make_trouble(struct sim *sim)
         sim_trace(sim, "%s is paused", h->name);
         h->is_paused = true;
         sim->totals->paused += h->agent.has_call;
+        break;
+    case 4:
+        sim_trace(sim, "%s is busy", h->name);
+        h->busy_until_ms = sim->now_ms + ms;
+        break;
+    case 5:
+        sim_trace(sim, "root revokes the permission");
+        sim->jobs.revoked_until_ms = sim->now_ms + ms;
         break;
     default:
         sim_trace(sim, "all hosts lose the store");
@@ -229,7 +240,7 @@ static void happen(struct sim *sim)
         sim_trace(sim, "somebody puts a key");
         sim->revision++;
     }
-    if (sim->command.has_ended) {
+    if (sim_jobs_have_ended(sim) || sim->is_written) {
         return;
     }
     sim->backend += scene->has_live_key && sim->now_ms % LIVE_KEY_MS == 0;
@@ -237,11 +248,12 @@ static void happen(struct sim *sim)
         sim->command.machine.wave > 0) {
         upgrade_agents(sim);
     }
-    if (sim->now_ms >= scene->kill_at_ms) {
+    if (sim->now_ms >= scene->kill_at_ms && !sim->command.has_ended) {
         const unsigned lease_s =
             scene->rules.waves.bake_ms > 0 ? (unsigned)BAKE_LEASE_S : APPLY_TTL_S;
 
         sim_trace(sim, "the command is killed");
+        scene->kill_at_ms = SIM_NEVER;
         sim->command.is_killed = sim->command.has_ended = true;
         sim->plan_ends_ms = sim->now_ms + below(sim, lease_s * 1000);
     }
@@ -265,7 +277,7 @@ static bool is_at_rest(struct sim *sim)
             return false;
         }
     }
-    return sim->now_ms >= sim->plan_ends_ms;
+    return sim_jobs_have_ended(sim) && sim->now_ms >= sim->plan_ends_ms;
 }
 
 bool apply_sim_run(uint64_t seed, bool is_traced, struct apply_totals *counts)
@@ -277,14 +289,16 @@ bool apply_sim_run(uint64_t seed, bool is_traced, struct apply_totals *counts)
     sim->chance = chance_of(seed, 1);
     sim->is_traced = is_traced;
     sim->totals = counts;
-    sim->plan_ends_ms = SIM_NEVER;
+    sim->command.has_ended = true;
     sim->revision = SIM_PLAN;
     make_scene(sim);
     sim_store_start(sim);
-    sim_command_start(sim);
+    sim_jobs_start(sim);
     for (; !is_at_rest(sim) && !sim->has_failed; sim->now_ms += SIM_TICK_MS) {
         happen(sim);
+        sim_note_absences(sim);
         sim_store_tick(sim);
+        sim_jobs_tick(sim);
         sim_command_tick(sim);
         sim_for_each_host (h, sim) {
             sim_host_tick(sim, h);

@@ -76,7 +76,7 @@ struct snapshot {
     struct bytes marks, freeze;
     int64_t time_ms; /* by the clock of the command, after it has read the statements */
     bool is_on_etcd;
-    bool is_busy; /* a plan is open, or a command waits for its turn */
+    bool is_busy; /* a plan is open, or a command holds the lock or waits for it */
 
     struct versions versions;
     struct kept_version *kept;         /* one for each of `versions` */

@@ -94,6 +94,9 @@ static int ask_hosts(struct apply *a, struct texts defining)
         .progress = &a->progress};
 
     request.question.groups = o->group != NULL ? (struct texts){(char **)&o->group, 1} : defining;
+    if (a->lock_error.code != 0) {
+        return err_copy(&a->error, &a->lock_error);
+    }
     apply_set_lease(a);
     return a->answers.n_awaited > 0
         ? plan_ask_in(&a->plan, &request, &a->answers, &no_diffs, &a->error)
@@ -200,7 +203,7 @@ static int run_steps(struct apply *a)
     if (r != 0) {
         return fail(a, r);
     }
-    if (apply_judge_plan(a, &(struct strbuf){0}) > 0) {
+    if (!apply_judge_plan(a, &(struct strbuf){0})) {
         apply_say(a, "Not all hosts have passed their checks, so nothing is restarted.\n");
         return EXIT_HOST_REFUSED;
     }

@@ -12,14 +12,17 @@ enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
 enum habit {
     PASSES,
     REFUSES,
-    IS_MUTE,
+    IS_MUTE, /* it runs, and never answers */
+    IS_GONE, /* its sign of life has ended */
     HANGS,
     VANISHES,
     REFUSES_AT_LAST,
     MEETS_PUT,
     STOPS,
+    STOPS_UNPROVEN,
     PAUSES,
     IS_UNFIT,
+    REFUSES_ONCE,
 };
 
 struct scenario {
@@ -31,7 +34,7 @@ struct scenario {
     unsigned event_wave;
     const char *returning; /* before the recount */
     size_t n_newcomers;    /* the last hosts */
-    struct amount pace;
+    struct amount paces[2];
     struct strbuf trace;
     uint64_t now_ms, alarm_ms; /* from then on the gate fails */
     struct arena memory;
@@ -40,7 +43,8 @@ struct scenario {
 /* Hosts from "x" on are in the group "lb", which the version leaves alone. */
 static void begin(struct scenario *s, const char *names)
 {
-    *s = (struct scenario){.c = {.rules.result_ms = RESULT_MS, .all.hosts = s->hosts},
+    *s = (struct scenario){
+        .c = {.rules = {.result_ms = RESULT_MS, .silence_ms = RESULT_MS}, .all.hosts = s->hosts},
         .stopping = "",
         .vanishing = "",
         .returning = "",
@@ -54,7 +58,7 @@ static void begin(struct scenario *s, const char *names)
             .order = "",
             .groups = group,
             .state = CANDIDATE_HEALTHY};
-        h->paces = &s->pace;
+        h->paces = s->paces;
         h->zone = "";
         texts_add(&s->memory, &h->groups, group);
         if (*name < 'x') {
@@ -75,11 +79,27 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
     }
 }
 
+static void break_service(struct scenario *s, struct apply_host *h)
+{
+    h->candidate.state = CANDIDATE_FAILING;
+    texts_add(&s->memory, &h->health.failing, "app");
+    texts_add(&s->memory, &h->excused, "app");
+}
+
+static enum call_parting parting_of(enum habit habit)
+{
+    if (habit == STOPS) {
+        return PARTING_UNTOUCHED;
+    }
+    return habit == STOPS_UNPROVEN ? PARTING_UNPROVEN : PARTING_PASSED;
+}
+
 static void say(struct scenario *s, struct apply_host *h, enum call_result result)
 {
     const struct call_answer answer = {.turn = h->turn.call.turn,
         .round = h->turn.call.round,
         .result = result,
+        .parting = parting_of(s->habits[h - s->hosts]),
         .revision = 1,
         .state = s->habits[h - s->hosts] == PAUSES ? SERVICE_PAUSED : SERVICE_UNHEALTHY,
         .service = "app"};
@@ -92,15 +112,18 @@ static void answer(struct scenario *s, struct apply_host *h)
     const struct host_call *call = &h->turn.call;
     enum habit *habit = &s->habits[h - s->hosts];
 
-    if (*habit == IS_MUTE) {
+    if (*habit == IS_MUTE || *habit == IS_GONE) {
         return;
     }
-    if (call->is_called_off || *habit == STOPS) {
+    if (call->is_called_off || *habit == STOPS || *habit == STOPS_UNPROVEN) {
         say(s, h, CALL_BACK);
     } else if (*habit == REFUSES || (*habit == REFUSES_AT_LAST && call->round > 0)) {
         say(s, h, CALL_REFUSED);
     } else if (*habit == IS_UNFIT || (*habit == PAUSES && call->round > 0)) {
         say(s, h, CALL_UNFIT);
+    } else if (*habit == REFUSES_ONCE) {
+        *habit = PASSES;
+        say(s, h, CALL_REFUSED);
     } else if (*habit == MEETS_PUT) {
         *habit = PASSES;
         say(s, h, CALL_OUTDATED);
@@ -137,7 +160,17 @@ static void lose_hosts(struct scenario *s)
         if (strstr(s->stopping, h->candidate.host) != NULL) {
             say(s, h, CALL_BACK);
         } else if (strstr(s->vanishing, h->candidate.host) != NULL) {
+            s->habits[h - s->hosts] = IS_GONE;
             coordinator_take_loss(&s->c, h, s->now_ms);
+        }
+    }
+}
+
+static void look_for_departures(struct scenario *s)
+{
+    host_table_for_each (h, s->c.all) {
+        if (coordinator_misses(&s->c, h, s->now_ms) && s->habits[h - s->hosts] == IS_GONE) {
+            coordinator_take_presence(h, DEPARTURE_GONE);
         }
     }
 }
@@ -150,7 +183,7 @@ static void recount(struct scenario *s)
             coordinator_take_return(&s->c, h);
         }
     }
-    for (size_t i = 0; i < s->n_newcomers; i++) {
+    for (; s->n_newcomers > 0; s->n_newcomers--) {
         coordinator_take_newcomer(&s->c, (struct host_table){s->hosts, s->c.all.n + 1});
     }
     coordinator_recounted(&s->c);
@@ -175,6 +208,7 @@ static void work(struct scenario *s, struct coordinator_action action)
     } else if (action.work == COORDINATOR_WRITE) {
         coordinator_written(&s->c);
     }
+    look_for_departures(s);
     s->now_ms += 100;
 }
 
@@ -199,7 +233,7 @@ TEST(apply, a_good_version_passes_canary_wave_and_witness)
     struct scenario s;
 
     begin(&s, "abcxy");
-    expect(&s, "witness:x canary:a wave:bc again:ax written");
+    expect(&s, "witness:x canary:a wave:bc again:abcx written");
 }
 
 TEST(apply, a_failed_canary_spares_the_other_hosts)
@@ -217,7 +251,7 @@ TEST(apply, hosts_roll_back_at_the_pace_of_their_waves)
     struct scenario s;
 
     begin(&s, "abcdef");
-    s.pace.n = 2;
+    s.paces[0].n = 2;
     s.habits[4] = REFUSES;
     expect(&s, "canary:a wave:bc wave:de e=refused off:a off:bc off:d stopped");
 }
@@ -244,7 +278,7 @@ TEST(apply, a_witness_can_stop_it_but_not_a_revert)
 
     begin(&s, "abx");
     s.habits[2] = REFUSES_AT_LAST;
-    expect(&s, "witness:x canary:a wave:b again:ax x=refused off:ab stopped");
+    expect(&s, "witness:x canary:a wave:b again:abx x=refused off:ab stopped");
     begin(&s, "abx");
     s.habits[1] = s.habits[2] = REFUSES;
     s.c.rules.is_revert = true;
@@ -258,24 +292,22 @@ TEST(apply, a_broken_follower_gets_the_whole_time_for_its_setup)
 
         begin(&s, "abc");
         s.habits[2] = HANGS;
-        s.hosts[2].candidate.state = CANDIDATE_FAILING;
         s.hosts[2].runs_setup = runs_setup;
-        texts_add(&s.memory, &s.hosts[2].health.failing, "app");
-        expect(&s, "canary:a wave:bc c=broken again:a written");
+        break_service(&s, &s.hosts[2]);
+        expect(&s, "canary:a wave:bc c=broken again:ab written");
         assert_int_equal(s.now_ms >= RESULT_MS, runs_setup);
     }
 }
 
-TEST(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict)
+TEST(apply, gone_and_broken_hosts_have_a_veto_only_if_it_is_strict)
 {
     for (int is_strict = 0; is_strict <= 1; is_strict++) {
         struct scenario s;
 
         begin(&s, "abc");
-        s.habits[0] = IS_MUTE;
+        s.habits[0] = IS_GONE;
         s.habits[2] = REFUSES;
-        s.hosts[2].candidate.state = CANDIDATE_FAILING;
-        texts_add(&s.memory, &s.hosts[2].health.failing, "app");
+        break_service(&s, &s.hosts[2]);
         s.c.rules.is_strict = is_strict;
         expect(&s,
             is_strict ? "canary:a a=skipped stopped"
@@ -289,7 +321,7 @@ TEST(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves)
 
     begin(&s, "abcd");
     s.hosts[0].has_failed_before = true;
-    expect(&s, "canary:b wave:a wave:cd again:a written");
+    expect(&s, "canary:b wave:a wave:cd again:abcd written");
 }
 
 TEST(apply, a_version_that_stops_each_agent_fails)
@@ -307,7 +339,7 @@ TEST(apply, after_a_put_one_host_goes_alone)
 
     begin(&s, "abcd");
     s.habits[1] = s.habits[2] = s.habits[3] = MEETS_PUT;
-    expect(&s, "canary:a wave:bcd canary:b wave:cd again:a written");
+    expect(&s, "canary:a wave:bcd canary:b wave:cd again:abcd written");
 }
 
 TEST(apply, the_host_of_a_member_needs_a_witness_for_the_network)
@@ -354,7 +386,7 @@ TEST(apply, a_pace_divides_a_wave_without_a_bake_between)
     struct scenario s;
 
     begin_with_bakes(&s, "abcde");
-    s.pace.n = 2;
+    s.paces[0].n = 2;
     expect(&s, "canary:a again:a wave:b again:ab wave:cd wave:e again:abcde written");
 }
 
@@ -376,15 +408,15 @@ TEST(apply, half_of_a_group_may_drop_out_and_no_more)
     struct scenario s;
 
     begin(&s, "abcd");
-    s.habits[2] = s.habits[3] = IS_MUTE;
-    expect(&s, "canary:a wave:bcd c=skipped d=skipped again:a written");
+    s.habits[2] = s.habits[3] = IS_GONE;
+    expect(&s, "canary:a wave:bcd c=skipped d=skipped again:ab written");
 
     begin(&s, "abc");
-    s.habits[1] = s.habits[2] = IS_MUTE;
+    s.habits[1] = s.habits[2] = IS_GONE;
     expect(&s, "canary:a wave:bc b=skipped c=skipped off:a stopped");
 
     begin(&s, "abc");
-    s.habits[1] = s.habits[2] = IS_MUTE;
+    s.habits[1] = s.habits[2] = IS_GONE;
     s.c.rules.is_revert = true;
     expect(&s, "canary:a wave:bc b=skipped c=skipped written");
 }
@@ -401,7 +433,7 @@ TEST(apply, hosts_that_were_mute_in_the_plan_count)
     for (int i = 0; i < 3; i++) {
         turnout_add_asked(&s.c.turnout, "web", i == 0);
     }
-    s.habits[1] = IS_MUTE;
+    s.habits[1] = IS_GONE;
     expect(&s, "canary:a wave:b b=skipped off:a stopped");
 }
 
@@ -414,8 +446,8 @@ TEST(apply, a_second_canary_that_drops_out_with_the_version_stops_it)
     expect(&s, "canary:a a=skipped canary:b b=skipped stopped");
 
     begin(&s, "abcd");
-    s.habits[0] = s.habits[1] = IS_MUTE;
-    expect(&s, "canary:a a=skipped canary:b b=skipped canary:c wave:d again:c written");
+    s.habits[0] = s.habits[1] = IS_GONE;
+    expect(&s, "canary:a a=skipped canary:b b=skipped canary:c wave:d again:cd written");
 }
 
 TEST(apply, only_a_whole_bake_excuses_a_stop)
@@ -450,7 +482,7 @@ TEST(apply, one_power_cut_after_the_canaries_is_no_verdict)
     begin_with_bakes(&s, "abcd");
     s.vanishing = "ab";
     s.event_wave = 2;
-    expect(&s, "canary:a again:a wave:b again:ab wave:cd a=skipped b=lost off:cd stopped");
+    expect(&s, "canary:a again:a wave:b again:ab wave:cd b=lost off:acd stopped");
 
     begin_with_bakes(&s, "abcd");
     s.vanishing = "a";
@@ -466,7 +498,7 @@ TEST(apply, a_canary_loses_its_veto_with_the_first_wave)
     begin(&s, "abc");
     s.habits[0] = REFUSES_AT_LAST;
     s.c.rules.max_failures.n = 1;
-    expect(&s, "canary:a wave:bc again:a a=refused written");
+    expect(&s, "canary:a wave:bc again:abc a=refused written");
 }
 
 TEST(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake)
@@ -474,10 +506,10 @@ TEST(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake)
     struct scenario s;
 
     begin_with_bakes(&s, "abc");
-    s.habits[1] = IS_MUTE;
+    s.habits[1] = IS_GONE;
     s.returning = "b";
     s.n_newcomers = 1;
-    expect(&s, "canary:a again:a wave:b b=skipped wave:bc again:a written");
+    expect(&s, "canary:a again:a wave:b b=skipped wave:bc again:abc written");
 
     begin(&s, "abc");
     s.n_newcomers = 1;
@@ -487,34 +519,109 @@ TEST(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake)
     begin(&s, "ab");
     s.n_newcomers = 1;
     s.c.rules.has_gate = true;
-    expect(&s, "canary:a gate0@0 wave:b gate1@0 again:a written");
+    expect(&s, "canary:a gate0@0 wave:b gate1@0 again:ab written");
 
     begin(&s, "abc");
     s.n_newcomers = 1;
     s.habits[2] = IS_UNFIT;
+    break_service(&s, &s.hosts[2]);
     s.c.rules.is_strict = true;
-    expect(&s, "canary:a wave:b wave:c c=broken again:a written");
+    expect(&s, "canary:a wave:b wave:c c=broken again:ab written");
 }
 
-TEST(apply, a_strict_apply_rolls_back_when_its_time_is_over)
+TEST(apply, an_apply_rolls_back_when_its_time_is_over)
 {
     struct scenario s;
 
     begin(&s, "abc");
-    s.pace.n = 1;
+    s.paces[0].n = 1;
     s.c.rules.waves_ms = 50;
-    s.c.rules.is_strict = true;
     expect(&s, "canary:a wave:b off:a off:b stopped");
 }
 
-TEST_MAIN(UNIT(apply, half_of_a_group_may_drop_out_and_no_more),
+TEST(apply, a_running_host_that_never_answers_fails_it)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[2] = IS_MUTE;
+    expect(&s, "canary:a wave:bc c=refused off:ab stopped");
+    assert_true(s.now_ms >= RESULT_MS);
+}
+
+TEST(apply, a_host_cannot_excuse_itself)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[2] = IS_UNFIT;
+    expect(&s, "canary:a wave:bc c=refused off:ab stopped");
+
+    begin(&s, "abc");
+    s.habits[2] = IS_UNFIT;
+    s.c.rules.is_revert = true;
+    expect(&s, "canary:a wave:bc c=broken written");
+}
+
+TEST(apply, an_excuse_covers_a_single_service)
+{
+    struct scenario s;
+
+    begin(&s, "ab");
+    break_service(&s, &s.hosts[1]);
+    s.habits[1] = REFUSES_ONCE;
+    texts_add(&s.memory, &s.hosts[1].services, "cron");
+    texts_add(&s.memory, &s.hosts[1].candidate.services, "web/cron");
+    expect(&s, "canary:a wave:b b=broken wave:b again:ab written");
+}
+
+TEST(apply, an_excuse_ends_with_a_pass)
+{
+    struct scenario s;
+
+    begin(&s, "ab");
+    break_service(&s, &s.hosts[1]);
+    s.habits[1] = REFUSES_AT_LAST;
+    expect(&s, "canary:a wave:b again:ab b=refused off:a stopped");
+}
+
+TEST(apply, a_host_that_was_left_down_is_the_canary)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    break_service(&s, &s.hosts[2]);
+    texts_add(&s.memory, &s.hosts[2].health.left_down, "app");
+    s.hosts[2].has_failed_before = true;
+    s.habits[2] = REFUSES;
+    expect(&s, "canary:c c=refused stopped");
+}
+
+TEST(apply, a_host_may_leave_but_not_with_unproven_files)
+{
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[2] = STOPS;
+    expect(&s, "canary:a wave:bc c=skipped again:ab written");
+
+    begin(&s, "abc");
+    s.habits[2] = STOPS_UNPROVEN;
+    expect(&s, "canary:a wave:bc c=refused off:ab stopped");
+}
+
+TEST_MAIN(UNIT(apply, a_running_host_that_never_answers_fails_it),
+    UNIT(apply, a_host_cannot_excuse_itself), UNIT(apply, an_excuse_covers_a_single_service),
+    UNIT(apply, an_excuse_ends_with_a_pass), UNIT(apply, a_host_that_was_left_down_is_the_canary),
+    UNIT(apply, a_host_may_leave_but_not_with_unproven_files),
+    UNIT(apply, half_of_a_group_may_drop_out_and_no_more),
     UNIT(apply, hosts_that_were_mute_in_the_plan_count),
     UNIT(apply, a_second_canary_that_drops_out_with_the_version_stops_it),
     UNIT(apply, only_a_whole_bake_excuses_a_stop),
     UNIT(apply, one_power_cut_after_the_canaries_is_no_verdict),
     UNIT(apply, a_canary_loses_its_veto_with_the_first_wave),
     UNIT(apply, new_and_returned_hosts_make_a_last_wave_without_a_bake),
-    UNIT(apply, a_strict_apply_rolls_back_when_its_time_is_over),
+    UNIT(apply, an_apply_rolls_back_when_its_time_is_over),
     UNIT(apply, the_gate_watches_each_bake_and_all_hosts_verify_at_its_end),
     UNIT(apply, a_failure_in_a_bake_spares_the_later_waves),
     UNIT(apply, a_pace_divides_a_wave_without_a_bake_between),
@@ -525,7 +632,7 @@ TEST_MAIN(UNIT(apply, half_of_a_group_may_drop_out_and_no_more),
     UNIT(apply, max_failures_counts_refusals_losses_and_timeouts),
     UNIT(apply, a_witness_can_stop_it_but_not_a_revert),
     UNIT(apply, a_broken_follower_gets_the_whole_time_for_its_setup),
-    UNIT(apply, mute_and_broken_hosts_have_a_veto_only_if_it_is_strict),
+    UNIT(apply, gone_and_broken_hosts_have_a_veto_only_if_it_is_strict),
     UNIT(apply, a_host_that_failed_before_is_no_canary_and_leads_the_waves),
     UNIT(apply, a_version_that_stops_each_agent_fails),
     UNIT(apply, after_a_put_one_host_goes_alone),

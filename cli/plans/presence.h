@@ -1,0 +1,27 @@
+/* Finds out whether silent hosts have left. An apply waits for a host until its sign of life ends,
+ * or until an operator pauses it. The order of `decree pause` counts by itself, since a host that
+ * answers nothing does not confirm its pause either. */
+#ifndef DECREE_CLI_PRESENCE_H
+#define DECREE_CLI_PRESENCE_H
+
+#include "apply_host.h"
+#include "host_record.h"
+#include "rpc.h"
+
+struct presence {
+    /* Given, and borrowed. */
+    const char *host;
+    struct texts groups;
+    const struct host_record *record; /* an earlier state of the host; or NULL */
+
+    /* Found. */
+    enum departure departure;
+    int64_t paused_ms; /* the time of the order, since 1970 */
+};
+
+/* Outcomes as rpc_call. */
+int presence_read(struct rpc *rpc, struct presence *hosts, size_t n, struct err *reterr);
+/* Tells the operator for which of these hosts the command still waits, and how to go on. */
+void presence_name_awaited(const struct presence *hosts, size_t n);
+
+#endif

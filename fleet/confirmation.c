@@ -1,0 +1,55 @@
+/* Only evidence that the command has gathered counts. No answer of an agent is an excuse. */
+#include "confirmation.h"
+
+static bool has_confirmed(const struct apply_host *h, int64_t last_round)
+{
+    if (h->turn.state != TURN_HOLDING || last_round == 0) {
+        return false;
+    }
+    return h->turn.passed_round == last_round;
+}
+
+/* An autoscaler removes a host that fails, so a departure may be the work of the version. */
+static bool has_left_in_peace(const struct apply_host *h)
+{
+    if (h->turn.departure == DEPARTURE_NONE) {
+        return false;
+    }
+    return h->turn.parting != PARTING_UNPROVEN;
+}
+
+static bool is_wholly_excused(const struct apply_host *h)
+{
+    for (size_t i = 0; i < h->services.n; i++) {
+        if (!texts_have(h->set_aside, h->services.items[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum confirmation confirmation_of(const struct apply_host *h, int64_t last_round)
+{
+    if (!apply_host_changes(h)) {
+        return CONFIRMATION_NEEDLESS;
+    }
+    if (has_confirmed(h, last_round)) {
+        return CONFIRMATION_GIVEN;
+    }
+    if (has_left_in_peace(h)) {
+        return CONFIRMATION_LEFT;
+    }
+    if (is_wholly_excused(h)) {
+        return CONFIRMATION_EXCUSED;
+    }
+    return CONFIRMATION_MISSING;
+}
+
+bool confirmation_excuses_service(const struct apply_host *h, const char *service)
+{
+    /* A failing host is a canary only if no healthy host can test its service. */
+    if (h->turn.call.role != CALL_FOLLOWER) {
+        return false;
+    }
+    return texts_have(h->turn.call.services, service) && texts_have(h->excused, service);
+}

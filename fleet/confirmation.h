@@ -1,0 +1,32 @@
+/* Decides whether a host lets an apply store its version. Pure.
+ *
+ * A turn can end in many ways: a host refuses, is busy, is denied a key, loses its link, or is shut
+ * down. If each way had a rule of its own, a forgotten way would store a version that nobody has
+ * tested. So there is one rule. A changed host must confirm the version after the last wave, and
+ * anything else is a failure. The rule has two exceptions:
+ *
+ * - The host has left (enum departure), and not with new files that had yet to pass.
+ * - Each changed service has failed, and the live version had not worked for it either.
+ *
+ * For example, web3 answers that it is busy with a put. It has not left, and its nginx was working.
+ * So web3 is unconfirmed, and the apply fails. */
+#ifndef DECREE_FLEET_CONFIRMATION_H
+#define DECREE_FLEET_CONFIRMATION_H
+
+#include "apply_host.h"
+
+enum confirmation {
+    CONFIRMATION_NEEDLESS, /* the version changes nothing on the host */
+    CONFIRMATION_GIVEN,
+    CONFIRMATION_EXCUSED,
+    CONFIRMATION_LEFT,
+    CONFIRMATION_MISSING,
+};
+
+/* last_round: the number of the newest round in which all hosts were asked to verify again. */
+enum confirmation confirmation_of(const struct apply_host *h, int64_t last_round);
+/* Whether the failure of this service in the present call of the host says nothing of the version.
+ */
+bool confirmation_excuses_service(const struct apply_host *h, const char *service);
+
+#endif

@@ -1,0 +1,87 @@
+/* The first promise: a version is stored only if each host has confirmed it.
+ *
+ * This judge asks the command for nothing but the times of its steps. It compares the stored
+ * version with what each host has really done, whatever troubles the host has had. A changed
+ * service is in order if its host has said truthfully, after the last wave, that it passes; or if
+ * it was down before any version came. A host is in order if all its changed services are, or if it
+ * was absent when the command last looked, or has left since. It must not have left with files that
+ * had yet to pass. No more hosts may be out of order than max_failures allows. */
+#include "apply_sim.h"
+
+enum { NOTICE_MS = 9000 }; /* a sweep has shown a dead service by then */
+
+bool sim_is_long_dead(const struct sim *sim, const struct sim_host *h, unsigned service)
+{
+    const struct sim_service *s = &h->services[service];
+    const bool is_recent = s->fault < FAULT_WRONG && sim->now_ms < s->dies_at_ms + NOTICE_MS;
+    const bool works = (s->was_down ? sim_serves : sim_is_announced)(sim, h, service);
+
+    if (s->fault == FAULT_CRASH && sim->now_ms >= s->changed_ms + NOTICE_MS) {
+        return true;
+    }
+    return !works && !is_recent;
+}
+
+void sim_note_answer(struct sim *sim, struct sim_host *h, enum call_result result)
+{
+    if (result <= CALL_PASSED) {
+        h->has_said_pass = result == CALL_PASSED;
+    }
+    for (unsigned i = 0; i < h->n_services && result == CALL_PASSED; i++) {
+        struct sim_service *s = &h->services[i];
+
+        if (s->files.is_new && s->running.is_new && !sim_is_long_dead(sim, h, i)) {
+            s->confirmed_ms = sim->now_ms;
+        }
+    }
+}
+
+void sim_note_absences(struct sim *sim)
+{
+    sim_for_each_host (h, sim) {
+        if (!sim_host_takes_part(sim, h) || h->agent.is_stopping) {
+            h->absent_ms = sim->now_ms;
+        }
+    }
+}
+
+void sim_note_departure(struct sim *sim, struct sim_host *h)
+{
+    const struct sim_agent *a = &h->agent;
+    const bool has_turn = a->has_call && a->run == sim->command.run && a->goal == GOAL_SWAP;
+
+    if (has_turn && !h->has_said_pass && !h->has_sent_pass) {
+        h->has_left_unproven = true;
+    }
+}
+
+static bool are_services_in_order(const struct sim *sim, const struct sim_host *h)
+{
+    for (unsigned i = 0; i < h->n_services; i++) {
+        const struct sim_service *s = &h->services[i];
+
+        if (s->is_changed && !s->was_down && s->confirmed_ms < sim->command.wave_ms) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_in_order(const struct sim *sim, const struct sim_host *h)
+{
+    if (are_services_in_order(sim, h)) {
+        return true;
+    }
+    return h->absent_ms >= sim->command.wave_ms && !h->has_left_unproven;
+}
+
+void sim_judge_version(struct sim *sim)
+{
+    unsigned n = 0;
+
+    sim_for_each_host (h, sim) {
+        if (!is_in_order(sim, h) && ++n > sim->scene.rules.max_failures.n) {
+            sim_violate(sim, "verdict: %s has not confirmed the stored version", h->name);
+        }
+    }
+}
