@@ -137,6 +137,8 @@ decree_test(integration/chaos ${sanitized} ${here}/chaos/chaos --minutes 1.1 --c
 decree_test(integration/chaos_tls ${sanitized} ${here}/chaos/chaos --tls --minutes 1.1 --callers 2 --shortest 0.6
     --longest 2 --options "--snapshot-count=500 --heartbeat-interval=30 --election-timeout=300")
 decree_test(integration/host_outages ${sanitized} ${here}/chaos/host_outages --steps 6)
+decree_test(integration/rival_applies ${sanitized} ${here}/chaos/rival_applies --seeds 40)
+decree_test(integration/host_churn ALONE ${released} ${here}/chaos/host_churn)
 decree_test(integration/power_cuts ${sanitized} ${here}/chaos/power_cuts --cuts 30 --of-three 4)
 decree_test(integration/bit_flips ${sanitized} ${here}/chaos/bit_flips --flips 60 --of-three 12
     --refusals-allowed)

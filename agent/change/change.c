@@ -3,6 +3,7 @@
 #include "change.h"
 
 #include <errno.h>
+#include <fcntl.h>
 
 #include "change_edits.h"
 #include "change_end.h"
@@ -321,6 +322,39 @@ int change_check_places(const struct change *c, struct err *reterr)
     return rc == 0 ? job_check_names(c, reterr) : rc;
 }
 
+/* A file without a name leaves no trace in the directory. */
+static int check_room_in(const struct place_dir *d, const char *dest, struct err *reterr)
+{
+    _cleanup_close_ int fd = openat(d->fd, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    const bool has_failed = fd < 0 || write(fd, "", 1) < 0;
+
+    if (has_failed && (errno == ENOSPC || errno == EDQUOT)) {
+        return err_because(reterr, -errno, "cannot write %s", dest);
+    }
+    return 0;
+}
+
+int change_check_room(const struct change *c, struct err *reterr)
+{
+    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
+    _cleanup_free_ char *checked = xstrdup("");
+
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->kind == CHANGE_NONE || f->kind == CHANGE_REMOVE) {
+            continue;
+        }
+        if (place_dir_visit_any(&d, f->dest, NULL) < 0 || strcmp(d.path, checked) == 0) {
+            continue;
+        }
+        free(checked);
+        checked = xstrdup(d.path);
+        if (check_room_in(&d, f->dest, reterr) < 0) {
+            return -ENOSPC;
+        }
+    }
+    return 0;
+}
+
 bool change_can_write_present_files(const struct change *c)
 {
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
@@ -333,6 +367,9 @@ bool change_can_write_present_files(const struct change *c)
         }
         if (place_dir_visit_any(&d, f->dest, &unused) < 0 ||
             place_check_writable(&d, f->dest, &file_attrs_private, &unused) < 0) {
+            return false;
+        }
+        if (check_room_in(&d, f->dest, &unused) < 0) {
             return false;
         }
     }

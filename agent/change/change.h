@@ -184,6 +184,8 @@ int change_stage(struct change *c, struct err *reterr);
 int change_compare(struct change *c, struct err *reterr);
 /* After change_compare: fails with a text if a changed file could not be written. */
 int change_check_places(const struct change *c, struct err *reterr);
+/* Returns -ENOSPC with a text if the disk of a changed file is full. */
+int change_check_room(const struct change *c, struct err *reterr);
 /* Whether the host could write the files that the service has had until now. */
 bool change_can_write_present_files(const struct change *c);
 /* Takes the files out of the change that have become is_left_out since they were compared. */

@@ -269,6 +269,9 @@ static void run_job(uv_work_t *work)
         describe_units(t);
         t->job_rc = awaits_setup(t) ? 0 : change_check_places(&t->change, &t->error);
     }
+    if (t->job_rc == 0 && t->question.wants_control && !awaits_setup(t)) {
+        t->job_rc = change_check_room(&t->change, &t->error);
+    }
     if (t->job_rc < 0 && t->question.wants_control && is_host_at_fault(t)) {
         t->line.control = PLAN_CONTROL_FAILED;
     }

@@ -22,6 +22,11 @@ struct runner_times {
     uint64_t tried_ms; /* when the last reload with new files began */
 };
 
+struct runner_shown {
+    enum service_state state;
+    bool is_left_down; /* see runner_set_left_down */
+};
+
 /* The runs of the monitor, beside the work of the cycle. */
 struct runner_signs {
     struct service_command verify;
@@ -103,8 +108,7 @@ struct runner {
 
     /* runner_status.c */
     struct finding config_error, no_trial;
-    enum service_state shown;
-    bool is_left_down;
+    struct runner_shown shown;
     struct runner_times times;
 
     /* runner_definitions.c. All are references, and all but the first two may be NULL. */

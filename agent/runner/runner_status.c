@@ -34,13 +34,13 @@ void runner_init_status(struct runner *r)
 {
     _cleanup_strbuf_ struct strbuf unused = {0};
 
-    r->is_left_down = state_queue_read(r->env->dir, STATE_LEFT_DOWN, r->s->name, &unused);
+    r->shown.is_left_down = state_queue_read(r->env->dir, STATE_LEFT_DOWN, r->s->name, &unused);
 }
 
 void runner_set_left_down(struct runner *r, bool is_left_down)
 {
-    if (r->is_left_down != is_left_down) {
-        r->is_left_down = is_left_down;
+    if (r->shown.is_left_down != is_left_down) {
+        r->shown.is_left_down = is_left_down;
         state_queue_write(
             r->env->dir, STATE_LEFT_DOWN, r->s->name, bytes_str(is_left_down ? "yes\n" : ""));
     }
@@ -48,19 +48,19 @@ void runner_set_left_down(struct runner *r, bool is_left_down)
 
 bool runner_is_left_down(const struct runner *r)
 {
-    return r->is_left_down;
+    return r->shown.is_left_down;
 }
 
 void runner_show_status(struct runner *r)
 {
     enum service_state state = shown_finding(r)->state;
 
-    if (state != r->shown) {
+    if (state != r->shown.state) {
         r->times.since_ms = clock_wall_ms();
-        r->times.success_ms = r->shown == SERVICE_OK ? r->times.since_ms
-            : state == SERVICE_OK                    ? 0
-                                                     : r->times.success_ms;
-        r->shown = state;
+        r->times.success_ms = r->shown.state == SERVICE_OK ? r->times.since_ms
+            : state == SERVICE_OK                          ? 0
+                                                           : r->times.success_ms;
+        r->shown.state = state;
         if (state == SERVICE_OK) { /* the output of failed commands is history */
             (void)unlinkat(r->env->dir->output_fd, r->s->name, 0);
             runner_set_left_down(r, false);
@@ -93,7 +93,7 @@ struct service_line runner_status(const struct runner *r)
         .file_changed_ms = (int64_t)r->times.file_changed_ms,
         .reloaded_ms = (int64_t)r->times.reloaded_ms};
 
-    line.reason.is_left_down = r->is_left_down && f->state != SERVICE_OK;
+    line.reason.is_left_down = r->shown.is_left_down && f->state != SERVICE_OK;
     if (rollout_denial_of(r) != NULL) {
         line.reason.cause = rollout_denial_of(r);
     } else if (f->state == SERVICE_OK && finding_is_set(&r->no_trial)) {
@@ -186,7 +186,7 @@ void runner_fill_mask(struct runner *r, struct mask *mask)
 struct journal_span runner_journal_span(const struct runner *r)
 {
     const struct runner_times *t = &r->times;
-    const bool is_refusal = service_state_has(r->shown, TRAIT_REFUSAL);
+    const bool is_refusal = service_state_has(r->shown.state, TRAIT_REFUSAL);
 
     return (struct journal_span){t->tried_ms, is_refusal ? MAX(t->since_ms, t->tried_ms) : 0};
 }

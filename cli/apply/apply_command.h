@@ -23,7 +23,7 @@ int apply_command_run(struct cli *cli, const struct args *args, enum apply_kind 
 #define TIMEOUT_OF_WAVES                                                                           \
     {                                                                                              \
         FLAG_WAIT_TIMEOUT,                                                                         \
-            "after this time for the waves, store the version even if untested, and exit with 7"   \
+            "roll all hosts back if the waves, or a silent host, take longer than this"            \
     }
 
 #endif

@@ -110,7 +110,7 @@ static int read_wanted(struct apply *a)
 
 /* ---- the store ---- */
 
-/* A dry run that only compares also works for a user who may write nothing. */
+/* A dry run without checks needs no permission to write. */
 static bool needs_lock(const struct apply *a)
 {
     return !a->options.is_dry_run || !a->options.skips_checks;

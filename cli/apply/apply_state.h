@@ -64,7 +64,7 @@ struct apply_earlier {
     struct shaped secrets; /* of --secrets, since a pipe can be read only once */
     bool has_secrets;
     bool has_asked;
-    bool had_asked; /* in an earlier run; that yes holds only for the change that was shown then */
+    bool had_asked; /* in an earlier run. A yes holds only for the change shown before it */
 };
 
 /* All owned, but for the first two members. */

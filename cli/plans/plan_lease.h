@@ -20,7 +20,7 @@ struct plan_lease {
 
 /* Outcomes as rpc_call. *ret is the caller's. */
 int plan_lease_grant(struct rpc *rpc, int ttl_s, struct plan_lease **ret, struct err *reterr);
-/* The same in two halves, so that the request travels beside others. */
+/* The same in two halves, so the request can share a round trip. */
 struct rpc_request *plan_lease_ask(struct rpc *rpc, int ttl_s);
 int plan_lease_finish(struct rpc *rpc, struct rpc_request *request_consume, struct plan_lease **ret,
     struct err *reterr);

@@ -460,7 +460,7 @@ static bool is_unheard(const struct arrivals *all)
     for (size_t i = 0; i < all->n_hosts; i++) {
         const struct arrival_host *h = all->hosts[i];
 
-        if (!h->verdict.is_concerned || h->is_unchanged) {
+        if (!h->verdict.is_concerned) {
             continue;
         }
         if (h->is_alive) {

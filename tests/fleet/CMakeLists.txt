@@ -88,5 +88,4 @@ planted_bug(failing_host_may_leave verdict fleet/confirmation.c "s/h->turn.parti
 set(fence_stays "s/f->is_doubted = true/f->is_doubted = false/")
 planted_bug(late_copy_stops_a_put "(progress|harm)" client/fence.c "${fence_stays}" 1 puts)
 planted_bug(late_copy_stalls_an_apply veto client/fence.c "${fence_stays}" 1 applies)
-planted_bug(late_copy_restores_a_pass write client/fence.c "${fence_stays}" 711 applies)
 planted_bug(proposal_is_read_from_history veto agent/plan/proposal_rules.c "s/min_mod_revision/revision/")

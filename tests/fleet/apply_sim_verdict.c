@@ -4,7 +4,7 @@
  * version with what each host has really done, whatever troubles the host has had. A changed
  * service is in order if its host has said truthfully, after the last wave, that it passes; or if
  * it was down before any version came. A host is in order if all its changed services are, or if it
- * was absent when the command last looked, or has left since. It must not have left with files that
+ * was absent at some time since the last wave. It must not have left with files that
  * had yet to pass. No more hosts may be out of order than max_failures allows. */
 #include "apply_sim.h"
 

@@ -9,7 +9,7 @@ static int run_revert(struct cli *cli, const struct args *args)
 }
 
 static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
-    TIMEOUT_OF_WAVES,
+    {FLAG_WAIT_TIMEOUT, "after this time for the waves, store the rollback, and exit with 7"},
     {FLAG_GATE, "run this shell command here after each canary; if it fails, write nothing"},
     {FLAG_WRITE_FIRST,
         "for an emergency: write at once; only a host's own check or reload can refuse it"},

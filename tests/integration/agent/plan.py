@@ -105,7 +105,7 @@ class Plans(Case):
                       r"^HOST.*h1 +nginx +passed +\+1 -1 +\S+/main +touch .*without --apply")
             self.assertEqual(keys(h, SECRET), [])
             out = self.says(run(h, "plan", "put", "/web/a", "many", "--apply"), 1,
-                            "refused.*output/nginx.plan")
+                            "failed.*output/nginx.plan")
             self.assertNotIn("many", out + h.log())
             self.assertIn("invalid value", read(h.state, "output/nginx.plan"))
             self.says(run(h, "plan", "put", "/web/sites/c", "nonsense;"), 1, r"refused +\+1 -0")
@@ -131,7 +131,7 @@ class Plans(Case):
             with at_gate(h, "put", "/app/w", "slow and bad") as p:
                 h.put("/app/v", "two")
                 until(LIMIT_S, "the real change", lambda: read(h.dest()) == "two\n")
-                self.assertIn("refused", pass_gate(h, p))
+                self.assertIn("failed", pass_gate(h, p))
             with at_gate(h, "put", "/app/w", "slow", "--apply") as p:
                 h.put("/app/w", "mine")
                 self.assertIn("somebody has changed", pass_gate(h, p))
@@ -242,7 +242,7 @@ class Rights(Case):
             grant("read", "/web/a")
             self.says(ann("plan", "put", "/web/a", "2"), 4, "cannot propose")
             grant("readwrite", "/web/a")
-            self.says(ann("plan", "put", "/web/a", "many"), 1, "nginx +refused")
+            self.says(ann("plan", "put", "/web/a", "many"), 1, "nginx +failed")
             self.says(ann("plan", "put", "/web/a", "2", "--diff", "web1"), 4, "cannot read a diff")
             grant("read", "--prefix", "/web/")
             out = self.says(ann("plan", "put", "/web/a", "2", "--diff", "web1", "--apply", "-o", "json"), 0)

@@ -94,7 +94,7 @@ class Verifying(unittest.TestCase):
     def test_a_later_failure_is_reported_and_changes_no_file(self):
         h, first = self.h, self.begin_stamped()
         h.write("loaded", "")
-        h.wait_status("down", also=lambda s: s.get("detail") == "unhealthy")
+        h.wait_status("unhealthy")
         done = decree("agent", "status", endpoints=h.store.url)
         self.assertEqual((done.returncode, "unhealthy" in done.stdout), (1, True), done.stdout)
         self.assertEqual(h.store.metrics()["decree_services_unhealthy"], 1)

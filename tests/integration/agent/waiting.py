@@ -161,7 +161,7 @@ class Rights(Case):
         with SiteLab() as lab:
             lab.join("a", "b")
             lab.apply()
-            self.assertIn("1 of 1 ok, from web", lab.run("hosts"))
+            self.assertRegex(lab.run("hosts"), r"a +ok +1 +web .* 1 of 1 ok")
             self.assertIn("app (from web)", lab.run("agent", "status"))
             for key, text in (("/_host/b/web/a", "1 of 1"), ("/_group/web/web/a", "hidden   b"),
                               ("/_group/web/other", "no host"), ("/_group/db/web/a", "no host")):

@@ -13,7 +13,7 @@ class Status(CliTest):
     members = 3
 
     def test_a_single_endpoint_shows_all_members(self):
-        lines = self.ok("status", endpoints=self.store.members[0].url).splitlines()
+        lines = self.ok("status", endpoints=self.store.members[0].url).split("\n\n")[0].splitlines()
         self.assertEqual(lines[0].split(), ["ENDPOINT", "NAME", "ID", "API", "SIZE", "LEADER",
                                             "TERM", "INDEX", "STATE"])
         self.assertEqual(sorted(line.split()[1] for line in lines[1:]), ["m1", "m2", "m3"])

@@ -50,7 +50,7 @@ class RemovedMembers(unittest.TestCase):
 
     def test_a_host_without_values_takes_any_token_of_its_groups(self):
         self.remove()
-        self.lab.apply()
+        self.lab.apply(code=7)  # its only host does not run
         self.agent.start("--services-from-store", "--join", self.lab.store.token("--agent", "--group", "web"))
         until(LIMIT_S, "the host has the version", lambda: read(self.agent.dir, "app") == "v1 one\n")
 

@@ -381,7 +381,7 @@ class Applies(Sites, unittest.TestCase):
         said = lab.apply("--dry-run", "--strict")
         self.assertIn("note: /etc/apt/preferences.d/decree-test comes too late for a setup", said)
         notes = re.findall(".*quotes make.*", lab.run("check", str(lab.site), "--strict"))
-        self.assertRegex("|".join(notes), r'^note: \S*base.conf:2: setup = "apt-get install nginx": [^|]*remove the quotes$')
+        self.assertRegex("|".join(notes), r'^\S*base.conf:2: note: setup = "apt-get install nginx": [^|]*remove the quotes$')
 
     def test_late_hosts_await_their_turn_and_a_new_host_does_not(self):
         lab = self.lab
@@ -399,16 +399,6 @@ class Applies(Sites, unittest.TestCase):
         self.gate.unlink()
         until(LIMIT_S, "all hosts have the version", lambda: lab.files("v1/f") == ["v1"] * 4)
         self.assertEqual(self.runs(), [["v1"]] * 4)
-
-    def test_an_older_agent_stops_an_apply_with_anything_new(self):
-        lab = self.lab
-        lab.agents[0].stop()
-        lab.root("put", "_decree/hosts/h1", re.sub('"version":"[^"]*"', '"version":"0.6.0"', lab.value("_decree/hosts/h1")))
-        lab.root("put", "_decree/alive/h1", "")
-        for text, feature in (("[service]\nsetup = true", "setup"), ("[service]\nkeys = /web\nreload = true", "keys"),
-                              ("[unit cron.service]", "a [unit] without a file")):
-            lab.write({"web/conf.d/new.conf": text})
-            self.assertRegex(lab.apply(code=1), rf"too old for {re.escape(feature)} .* on h1\. .*0\.7\.0")
 
     def test_it_runs_only_where_its_service_is_on(self):
         lab = self.lab

@@ -9,6 +9,8 @@ import machine
 from site_folder import MISTAKE, SiteFolder, write_files
 
 TEXT = "SHELL=/bin/bash\nTITLE = 'grüne Liste'\n\n# Tidies up.\n15 6 * * mon-fri root cd /tmp && nice tidy.sh $(date +\\%F) &>>log\n"
+HOST = socket.gethostname()
+SHOP = f"cron-shop-{HOST}"
 PLACES = {"cron.d": "/etc/cron.d", "crontabs": "/var/spool/cron/crontabs"}
 
 
@@ -36,12 +38,12 @@ class Files(unittest.TestCase):
     def test_only_the_host_of_the_crontab_gets_the_jobs_and_the_copy(self):
         self.assertIn("Jobs send no mail", self.adopt(TEXT))
         self.lab.run("check", "--strict")
-        service = self.site()["web/conf.d/cron-shop.conf"].decode()
-        self.assertIn("# Tidies up.\n[job cron-shop-tidy]\non    = 15 6 * * mon-fri ", service)
+        service = self.site()[f"web/conf.d/{SHOP}.conf"].decode()
+        self.assertIn(f"# Tidies up.\n[job {SHOP}-tidy]\non    = 15 6 * * mon-fri ", service)
         self.assertIn("env   = TITLE='grüne Liste'\nshell = /bin/bash\nrun   = cd /tmp && nice tidy.sh $(date +%F) &>>log\n", service)
-        self.lab.render(host=socket.gethostname())
+        self.lab.render(host=HOST)
         copy, _ = next(self.lab.out.rglob("shop")).read_text().split("# Decree writes this file.")
-        self.assertEqual(copy, TEXT.replace("15 6", "# Decree runs this as the job cron-shop-tidy: 15 6"))
+        self.assertEqual(copy, TEXT.replace("15 6", f"# Decree runs this as the job {SHOP}-tidy: 15 6"))
         self.lab.render(host="another")
         self.assertEqual(list(self.lab.out.rglob("*shop*")), [])
         self.assertIn("already", self.lab.run("adopt", "/etc/cron.d/shop", "--jobs", code=MISTAKE))
@@ -52,9 +54,7 @@ class Files(unittest.TestCase):
         for saved in TEXT.replace("\n", "\r\n"), TEXT.replace("\n", "\r"), TEXT[:-1], "\ufeff" + TEXT:
             self.assertIn("misread", self.adopt(saved))
             self.assertEqual(self.site(), expected)
-        self.adopt(b"# gr\xfcn\n@hourly root true\n")
-        self.assertIn(b"# gr\xfcn\n", self.site()["web/files/cron-shop/shop"])
-        self.lab.run("check", "--strict")
+        self.assertIn("UTF-8", self.adopt(b"# gr\xfcn\n@hourly root true\n", code=MISTAKE))
 
     def test_a_line_that_would_fail_the_plan_stays(self):
         reasons = {"root echo $(date +%F)": "first %", "root /no/such": "program is missing", "no-such-user true": "user is missing"}
@@ -66,7 +66,7 @@ class Files(unittest.TestCase):
 
     def test_a_guarded_line_is_named_after_its_work_and_gets_a_warning(self):
         said = self.adopt("@hourly root [ -d /mnt/disk ] && backup\n@hourly root test -e /run/done || report\n")
-        self.assertRegex(said, "(?s)cron-shop-backup.*cron-shop-report.*warning: line 1 may exit with 1")
+        self.assertRegex(said, f"(?s){SHOP}-backup.*{SHOP}-report.*warning: line 1 may exit with 1")
         self.assertNotIn("line 2 may", said)
 
     def test_a_password_reaches_only_the_secrets(self):
@@ -74,7 +74,7 @@ class Files(unittest.TestCase):
         for line in "@hourly mysql -phunter2", "# @hourly mysql -phunter2", "DB_PASS=hunter2":
             said = self.adopt(f"@hourly true\n{line}\n@hourly false\n", path="crontabs/root")
             self.assertNotIn("hunter2", said + str(self.site()))
-            self.assertIn(f"\n{line}\n", (secrets / "private/web/cron-root/root").read_text())
+            self.assertIn(f"\n{line}\n", (secrets / f"private/web/cron-root-{HOST}/root").read_text())
             self.lab.run("check", "--strict", "--secrets", secrets)
             shutil.rmtree(secrets)
 

@@ -30,7 +30,7 @@ class Check(unittest.TestCase):
             self.expect(0, "^2 files checked", on=on)
 
     def test_a_suspended_job_with_a_wrong_schedule_gets_a_note(self):
-        self.expect(0, "note: web/conf.d/a.conf:2: .*0 to 23", on="0 25 * * *\nwhen = /at/enabled")
+        self.expect(0, "web/conf.d/a.conf:2: note: .*0 to 23", on="0 25 * * *\nwhen = /at/enabled")
 
     def test_without_systemd_only_a_schedule_of_cron_is_checked(self):
         self.expect(0, "Only a cluster knows whether systemd", on="25:00", env=environment(PATH="/nonexistent"))
@@ -46,21 +46,21 @@ class Check(unittest.TestCase):
 
     def test_text_that_stays_text_is_named(self):
         for run in "rm /srv/*.log", "ls ~/a", "ls a[12]":
-            self.expect(0, "note: web/conf.d/a.conf:3: .*shell = yes", run)
-        self.expect(0, "note: .*write %", 'date "+\\%F"\nshell = yes')
+            self.expect(0, "web/conf.d/a.conf:3: note: .*shell = yes", run)
+        self.expect(0, ": note: .*write %", 'date "+\\%F"\nshell = yes')
         self.expect(0, "note: .*ASCII", "a\nuser = \uff52oot")
         for run in 'a {{value "/at/good"}}', "a '{{ getv \"/a.b\" }}'\nshell = yes":
-            self.expect(1, "warning: web/conf.d/a.conf:3: run is not a template", run)
+            self.expect(1, "web/conf.d/a.conf:3: warning: run is not a template", run)
 
     def test_words_of_bash_get_a_note_under_sh(self):
         for run in "a &>/dev/null", "a&>>/log", "source /env && a", "if a; then source ~/env; fi":
-            self.expect(0, "note: web/conf.d/a.conf:3: .*shell = /bin/bash", f"{run}\nshell = yes")
+            self.expect(0, "web/conf.d/a.conf:3: note: .*shell = /bin/bash", f"{run}\nshell = yes")
             self.expect(0, "^2 files checked", f"{run}\nshell = /bin/bash")
         self.expect(0, "^2 files checked", "a source '&>' \"; source\" \\&>/log &&>/b\nshell = yes")
 
     def test_a_relative_path_gets_a_note_without_a_directory(self):
         for run, path in (("bin/a", "bin/a"), ("A=b/c nice ./a", "./a"), ("a 2>&1 | b >> a.log", "a.log"), ("a <in; cd /", "in"), ("2>/log b/a", "b/a")):
-            self.expect(0, f"note: web/conf.d/a.conf:3: {path} is a relative path.*dir = ~", f"{run}\nshell = yes")
+            self.expect(0, f"web/conf.d/a.conf:3: note: {path} is a relative path.*dir = ~", f"{run}\nshell = yes")
             self.expect(0, "^2 files checked", f"{run}\nshell = yes\ndir = ~")
             self.expect(0, "^2 files checked", f"cd /srv && {run}\nshell = yes")
         for run in '~/a b/c >"$HOME/log" 2>&-', "[[ a > b ]] && ((2 > 1)) && a $((2>1)) <<<b > >(c) d/e", "$(dirname /a/b)/c":

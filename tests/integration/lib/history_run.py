@@ -69,6 +69,10 @@ class Run:
     def running(self):
         return [host for host in self.hosts.values() if not host.absence]
 
+    def codes_of_success(self):
+        """An apply exits with 7 if it concerns only hosts that do not run."""
+        return (0, 7) if len(self.running()) < len(self.hosts) else 0
+
     def reports(self):
         return {row["host"]: row for row in json.loads(self.lab.store.attempt("hosts", "-o", "json").stdout or "{}").get("hosts", [])}
 
@@ -180,7 +184,7 @@ class Run:
         self.write(site)
         removes = not keeps and (site.removes_files or "--remove-files" in flags)
         changed = {service for service in site.groups if site.setup_word(service) != self.site.setup_word(service)}
-        report = self.lab.report("--prune", *flags)
+        report = self.lab.report("--prune", *flags, code=self.codes_of_success())
         for host in self.running():
             host.left_setups -= changed
         self.take_version(site, Rules(removes, not keeps), report)
@@ -219,7 +223,7 @@ class Run:
         host.start()
         if process.wait(2 * LIMIT_S) != 0 and self.lab.versions() == before:
             self.check()
-        report = self.lab.report("--prune")
+        report = self.lab.report("--prune", code=self.codes_of_success())
         self.take_version(site, Rules(site.removes_files, True), {**report, "written": self.lab.versions() != before})
 
     def revert(self, distance, *flags):
@@ -326,7 +330,7 @@ class Run:
 
     def apply_site(self, site, *flags):
         self.write(site)
-        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags))
+        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags, code=self.codes_of_success()))
         assert self.has_left_setups() or not self.lab.report("--prune")["written"], "a second apply has written a version"
 
     # ---- hosts ----

@@ -79,7 +79,7 @@ class SiteLab(Lab):
 
     def run(self, *words, code=0, user=None, **more):
         done = decree(*words, *user, endpoints=self.store.url) if user else self.store.attempt(*words, **more)
-        assert done.returncode == code, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
+        assert done.returncode in (code if isinstance(code, tuple) else (code,)), f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
         return PROGRESS_LINE.sub("", done.stdout) + ("" if "json" in words else done.stderr)
 
     def apply(self, *words, **more):

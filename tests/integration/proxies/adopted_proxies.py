@@ -67,7 +67,7 @@ class Nginx(ApplicationsCase):
     def test_mistakes_stop_and_good_versions_pass(self):
         for line in (*(f"verify asks https://{name}/" for name in NAMES), "verify asks http://example/",
                      "inner.example listens at 127.0.0.9:81", "others.conf: certbot edits it", "all.crt: a program such as certbot",
-                     "modules-enabled/geoip: a package"):
+                     "files as packages ship them"):
             self.assertIn(line, self.said)
         self.mistakes_stop()
         self.stops_at_the_canary("api", "api.example", "lost.example", "has an invalid certificate")

@@ -279,7 +279,7 @@ class Site(Case):
     def test_site_check_names_a_wrong_url_and_a_proxy_without_any(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app", more="verify = http://a/ htps://b/")})
-        self.assertIn("app.conf:5: verify: 'htps://b/' is not a valid URL", lab.run("check", str(lab.site), code=2))
+        self.assertIn("app.conf:5: error: verify: 'htps://b/' is not a valid URL", lab.run("check", str(lab.site), code=2))
         lab.write({"web/conf.d/app.conf": "[service]\nreload = systemd:reload nginx\n[file a]\nsrc = app\ndest = /a\nkeys = /web\n"})
         self.assertRegex(lab.run("check", "--strict", str(lab.site)), "note: web/conf.d/app.conf: .*verify = ")
 

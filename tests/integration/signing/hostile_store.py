@@ -72,7 +72,7 @@ class HostileStore(unittest.TestCase):
         self.write_evil_version()
         self.lab.write({"signers": None})
         for words in (("--dry-run",), (), ("--no-plan",)):
-            self.assertIn("older than 0.5.0", self.lab.apply("--overwrite", *words, code=REFUSED))
+            self.assertIn("no signature covers the offered site", self.lab.apply("--overwrite", *words, code=REFUSED))
         self.lab.expect("one")
         self.assert_no_harm()
 
@@ -220,7 +220,7 @@ class HostileStore(unittest.TestCase):
         lab.set_signers("ann", "eve")
         lab.force(by="eve")
         lab.run("rollback", "1")
-        self.assertEqual(lab.run("site", "diff", "1", "3"), "")
+        self.assertEqual(lab.run("site", "diff", "1", "3"), "Nothing differs.\n")
 
     def test_an_export_cannot_vouch_for_itself(self):
         lab, export = self.lab, pathlib.Path(self.lab.folder, "export")
@@ -233,7 +233,7 @@ class HostileStore(unittest.TestCase):
         (export / "signers").write_text(lab.public_key("ann") + lab.public_key("bob"))
         told = lab.answer("n", "apply", export, code=1)
         self.assertRegex(told, '(?s)difference from version 1.*evil.conf.*check = touch.*a new template.*NOT SHOWN.*"one" -> "evil"')
-        self.assertIn({"action": "change", "key": "/web/a"}, json.loads(lab.run("plan", export, "-o", "json", by=None))["unverified"])
+        self.assertIn({"action": "change", "key": "/web/a"}, json.loads(lab.run("plan", export, "--no-plan", "-o", "json", by=None))["unverified"])
         self.assert_no_harm()
 
     def test_the_forger_of_an_export_does_not_choose_what_is_hidden(self):
@@ -250,7 +250,7 @@ class HostileStore(unittest.TestCase):
         self.assertRegex(told, '(?s)whole difference.*check = touch.*"one" -> "evil"')
         self.assertIn(f"you would sign {path} without seeing", told)
         self.assertNotIn("1ABC", told)
-        logged = lab.run("plan", export, by=None)
+        logged = lab.run("plan", export, "--no-plan", by=None)
         self.assertIn("you would sign /web/a without seeing", logged)
         self.assertNotIn('"evil"', logged)
         self.assert_no_harm()

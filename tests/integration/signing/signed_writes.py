@@ -57,7 +57,7 @@ class Writes(unittest.TestCase):
             self.assertIn("would ignore", lab.run("put", "/web/a", "two", code=1))
         revision = lab.revision()
         lab.apply()
-        self.assertEqual(lab.revision(), revision)
+        self.assertEqual(lab.revision(), revision + 2)  # it has taken the lock, and given it back
 
     def test_an_unsigned_site_costs_no_request_and_no_denial(self):
         lab, hook = self.lab, self.add_hook()

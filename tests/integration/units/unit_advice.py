@@ -13,7 +13,7 @@ class Advice(FleetCase):
         self.start_fleet()
         site = {"values.yaml": "app: {time: never}\n", "web/templates/app": UNIT, "web/conf.d/app.conf": SECTION}
         said = self.apply(site, code=6)
-        self.assertRegex(said, "infer .*keys = /app")
+        self.assertIn("the permission to read /app/", said)
         self.assertIn("A canary has failed", said)
         self.assertNotIn("--write-first", said)
         self.assertIn("GROUP.NAME", self.decree("jobs app", code=1))

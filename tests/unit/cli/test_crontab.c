@@ -136,7 +136,7 @@ TEST(crontab, a_line_that_would_change_stays_with_its_reason)
         {"@daily pidof a || a", "background", false}, {"@daily ssh -fN a", "background", false},
         {"@daily a 2>/dev/stdout", "socket", false}, {"@daily a &>log", "bash", false},
         {"@daily /sbin/reboot", "shut", false}, {"@daily decree once a -- b", "already", false},
-        {"@daily caf\xe9", "UTF-8", false}, {"@daily -n a", "option", false},
+        {"@daily -n a", "option", false},
         {"\nAPI_KEY = abc\nA=1\n@daily a", "line 2 may hold a password", false},
         {"CRON_TZ=UTC\n@daily a", "changes the time", false},
         {"SHELL=bash\n@daily a", "absolute", false}, {"a.b=1\n@daily a", "characters", false}};

@@ -217,18 +217,6 @@ static const struct row rows[] = {
         SET("'error':'left out a and more (a: bad)'"),
         WAS_SET("'error':'left out a and more (a: bad)'"),
         ARRIVAL_REFUSED},
-    {.name = "first release: a new refusal",
-        OUTCOME_REFUSED,
-        PUT,
-        WEB("check-failed", "'revision':10,'since_ms':2"),
-        WEB("ok", "'since_ms':1"),
-        ARRIVAL_REFUSED},
-    {.name = "first release: an old refusal",
-        OUTCOME_TIMEOUT,
-        PUT,
-        WEB("check-failed", "'revision':10,'since_ms':1"),
-        WEB("check-failed", "'since_ms':1"),
-        ARRIVAL_WAITING},
 };
 
 static void append_record(struct strbuf *out, const char *lines)

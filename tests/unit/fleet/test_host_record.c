@@ -168,7 +168,7 @@ TEST(host_record, the_memo_and_the_reader_follow_each_field)
     service_line_memo_deinit(&memo);
 }
 
-TEST(host_record, earlier_releases_see_an_unhealthy_service_as_down)
+TEST(host_record, an_unhealthy_service_differs_from_a_service_that_is_down)
 {
     struct host_record_writer w = {0};
     _cleanup_free_ char *text = NULL;
@@ -180,9 +180,9 @@ TEST(host_record, earlier_releases_see_an_unhealthy_service_as_down)
     add(&w, "b", SERVICE_DOWN, "");
     rest = text = host_record_take(&w, &h1);
     head = next_line(&rest);
-    expect_states(head, 0, 2, 0);
+    expect_states(head, 0, 1, 0);
     json_decref(head);
-    expect(next_line(&rest), "state", "down");
+    expect(next_line(&rest), "state", "unhealthy");
     r = host_record_parse(bytes_str(text));
     assert_int_equal(host_record_lines(r).items[0].state, SERVICE_UNHEALTHY);
     assert_int_equal(host_count_in(&r->head, SERVICE_UNHEALTHY), 1);
@@ -222,7 +222,7 @@ TEST(host_record, a_healthy_host_needs_no_parsed_line_and_dropped_lines_come_bac
 }
 
 TEST_MAIN(UNIT(host_record, the_memo_and_the_reader_follow_each_field),
-    UNIT(host_record, earlier_releases_see_an_unhealthy_service_as_down),
+    UNIT(host_record, an_unhealthy_service_differs_from_a_service_that_is_down),
     UNIT(host_record, the_sentence_of_a_released_agent_gives_fields),
     UNIT(host_record, a_healthy_host_needs_no_parsed_line_and_dropped_lines_come_back),
     UNIT(host_record, services_with_trouble_come_first),

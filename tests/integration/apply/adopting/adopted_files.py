@@ -97,7 +97,7 @@ class Applies(unittest.TestCase):
         self.lab.join("web1")
         flags = "--strict", "--secrets", f"{self.lab.site}-secrets"
         conf = (self.lab.site / "web/conf.d/shop.conf").read_text()
-        self.assertIn("note: web/conf.d/shop.conf:3: nothing loads", self.lab.run("check", str(self.lab.site), *flags))
+        self.assertIn("web/conf.d/shop.conf:3: note: nothing loads", self.lab.run("check", str(self.lab.site), *flags))
         self.assertTrue(is_named({}))
         self.assertTrue(is_named({"web/files/shop/a": "2"}))
         self.assertTrue(is_named({f"{flags[2]}/private/web/shop/key": "hunter23"}))
@@ -155,7 +155,7 @@ class Answers(SourceCase):
         self.enterContext(mock.patch.dict(os.environ, PATH=f"{self.bin}:{os.environ['PATH']}"))
 
     def answer(self, files, dirs=("/etc/a",), **more):
-        record = entry(dirs[0], dirs=[entry(path) for path in dirs], files=files, **more)
+        record = entry(dirs[0], host="web1", dirs=[entry(path) for path in dirs], files=files, **more)
         (self.bin / "ssh.answer").write_text(f"Welcome\ndecree-survey={json.dumps(record)}\n")
 
     @machine.needs("root")
@@ -186,7 +186,7 @@ class Answers(SourceCase):
         self.assertNotRegex(told + (self.site.site / "web/conf.d/a.conf").read_text(), r"\x1b|\n\[file x")
 
     def test_mistakes_leave_no_trace(self):
-        self.rejects("must be absolute", "localhost:etc")
+        self.rejects("with an absolute path", "localhost:etc")
         self.rejects("not a host for ssh", "a b:/etc")
         (self.bin / "ssh.answer").write_text('decree-survey={"path": "')
         self.rejects("incomplete", "localhost:/etc/a")
@@ -223,7 +223,7 @@ class Guards(SourceCase):
 
     def test_it_adds_to_a_site_for_several_clusters(self):
         self.site.write({"site.conf": "clusters = a, b\n", "clusters/a.yaml": "x: 1", "clusters/b.yaml": "x: 2"})
-        self.assertRegex(self.site.run("adopt", self.source, "--to", "b"), r"decree plan \S+ --to b")
+        self.assertRegex(self.site.run("adopt", self.source), r"decree plan ")
 
     def test_an_encrypted_file_arrives_as_it_is(self):
         text, out = "$ANSIBLE_VAULT;1.1;AES256\n3031\n", self.site.folder / "out"
@@ -255,8 +255,10 @@ class Guards(SourceCase):
         self.site.write({"web/templates/shop/private.tmpl": "ours"})
         self.rejects("private.tmpl exists", self.source)
         self.site.write({"web/templates/shop/private.tmpl": None}).run("adopt", self.source)
-        self.rejects("shop.conf exists", self.source)
-        self.rejects("belongs to the service", self.source / "public")
+        before = state_of(self.site.folder)
+        for source in self.source, self.source / "public":  # a second adoption needs the store, to compare with the live version
+            self.assertIn("the service shop has this path", self.site.run("adopt", source, code=3))
+        self.assertEqual(state_of(self.site.folder), before)
 
     def test_it_rejects_a_directory_past_the_limits(self):
         os.truncate(self.source / "private", 2 << 20)

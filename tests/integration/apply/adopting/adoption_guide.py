@@ -77,7 +77,7 @@ class AdoptionGuide(unittest.TestCase):
         self.assertIn("run decree site export site", web1.run("cd; decree adopt /etc/nginx").stdout)
         told = web1.run("cd; rm -r site site-secrets; decree site export site && decree adopt /etc/nginx").stdout
         self.assertIn("left out /etc/nginx/conf.d/hello.conf: another service", told)
-        self.assertNotIn("warning", told)
+        self.assertEqual(re.findall("warning: .*", told), ["warning: the group web also has web2, web3, which would get the shared files."])
         web1.run("cd; decree apply --yes --secrets site-secrets")
         self.assertNotIn("--secrets", web1.run("cd; decree apply --yes --strict").stdout)
         web1.run("cd; find site-secrets -type f ! -name '.*' | while read -r file; do echo '# edited' >>$file; done")
@@ -115,18 +115,19 @@ class AdoptionGuide(unittest.TestCase):
         web1, web2, web3 = self.hosts.values()
         self.type = Workstation(self, [web1, web2, web3]).type
         told = self.type("decree adopt web1:/etc/nginx; decree plan --yes --secrets site-secrets")
-        self.assertEqual(drift(told), [("differs", "/etc/nginx/sites-available/shop", "web2"), ("extra", "/etc/nginx/sites-enabled/old", "web3")])
+        self.assertEqual([row for row in drift(told) if row[2] != "web1, web2, web3"],
+                         [("differs", "/etc/nginx/sites-available/shop", "web2"), ("extra", "/etc/nginx/sites-enabled/old", "web3")])
         self.type("decree apply --yes --secrets site-secrets")
         wait(web2, "curl -sk https://127.0.0.1:8443 | grep shop")
 
         for host in web1, web2, web3:
-            host.run("echo '# the fix of a package' >>/etc/nginx/proxy_params")
+            host.run("echo '# the fix' >>/etc/nginx/sites-available/shop")
         wait(web1, "decree hosts | grep '3 edited'")
         advice = re.search(r"(decree adopt \S+) fetches the edit", self.type("decree why web2 || true"))[1]
         self.assertEqual(advice, "decree adopt web2:/etc/nginx/")
-        self.assertIn("differs  /etc/nginx/proxy_params  on web2", self.type(advice))
+        self.assertIn("differs  /etc/nginx/sites-available/shop  on web2", self.type(advice))
         self.type("rm -r site/web/hosts; decree adopt web1,web2,web3:/etc/nginx; decree apply --yes --strict")
-        self.type("grep 'the fix' site/web/files/nginx/proxy_params; test -f site/web/files/nginx/mime.types")
+        self.type("grep 'the fix' site/web/files/nginx/sites-available/shop")
         self.assertEqual(self.type("find site/web/hosts ! -type d"), "site/web/hosts/web3/nginx/sites-enabled/old\n")
         wait(web1, "decree hosts | grep '3 hosts, 3 ok'")
 

@@ -51,7 +51,7 @@ class OverSsh(FleetCase):
             host.run("useradd cashier; chown cashier /etc/shop/*; echo A=1 >/etc/default/till; systemctl start till")
         self.assertEqual(reload_of("/etc/default/till"), "systemd:restart till.service")
         self.assertEqual(reload_of("/etc/pam.d/sshd"), "systemd:restart ssh.service")
-        self.assertEqual((reload_of("/etc/till"), reload_of("/etc/init.d")), (None, None))
+        self.assertEqual(reload_of("/etc/till"), None)
         self.assertEqual(reload_of("/etc/shop", "site"), "systemd:restart till.service")
         self.type("grep 'owner = cashier' site/web/conf.d/shop.conf")
         self.type("printf new >site/web/files/shop/config.yml; decree apply --yes --strict")

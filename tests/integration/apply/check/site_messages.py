@@ -120,13 +120,13 @@ class Messages(unittest.TestCase):
                         "-c", "qa!"], cwd=self.top, stdin=subprocess.DEVNULL, check=False)
         self.assertEqual((self.top / "place").read_text(), f"site/{MAIN}:2\n")
 
-    def test_a_pipe_keeps_the_words_that_scripts_search_for(self):
+    def test_a_pipe_gets_the_place_and_then_the_kind(self):
         site = SiteFolder(self, "text", "web: {a: 1}", "mode = 0644")
         site.write({"web/conf.d/b.conf": "[service]\nkeys = /db\nreload = echo {{value \"/db\"}}\nverify = grep {{hostname}} x\n"})
         said = site.run("check")
-        self.assertRegex(said, r"(?m)^warning: web/conf.d/b.conf:3: reload is not a template")
-        self.assertRegex(said, r"(?m)^note: web/conf.d/b.conf:4: verify is not a template")
-        self.assertRegex(site.write({"values.yaml": "a: ["}).run("check", code=2), r"(?m)^mistake: ")
+        self.assertRegex(said, r"(?m)web/conf.d/b.conf:3: warning: reload is not a template")
+        self.assertRegex(said, r"(?m)web/conf.d/b.conf:4: note: verify is not a template")
+        self.assertRegex(site.write({"values.yaml": "a: ["}).run("check", code=2), r"values.yaml:\d+: error: ")
 
     def test_no_source_line_has_an_unmarked_password(self):
         for path, text in (("values.yaml", "db:\n  password: |\n    hunter2222\n port: 5\n"),

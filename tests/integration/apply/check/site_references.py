@@ -118,7 +118,7 @@ class References(unittest.TestCase):
                 (f"  a: {refer('/app')}\n", "values.yaml:2: /app/a.*circle"),
                 (chain(33), "values.yaml:33: .*more than 32 values"),
                 ("  a: !template '{{value \"/other/x\" 1}}'\n", "t:1.*values.yaml:2: /app/a.*/other/x.*outside the keys"),
-                ("  a: 1\n  b: !template '{{value'\n", "values.yaml:3: /app/b"),
+                ("  a: 1\n  b: !template '{{value'\n", "values.yaml:3: error: /app/b"),
                 ("  a: !template '{{getenv \"HOME\"}}'\n", "values.yaml:2: .*cannot call getenv"),
                 ("  a: !template '{{.dir}}'\n", "values.yaml:2: .*has no .dir"),
                 ("  a: !template {{value \"/x\"}}\n", "values.yaml:2: .*in quotes")]

@@ -25,7 +25,7 @@ class Rendered(unittest.TestCase):
 
     def test_each_distinct_diff_stands_once_with_its_hosts(self):
         self.begin('name {{hostname}}\nport {{value "/web/port"}}\n', "web: {port: 80}\n", {"hosts/web3.yaml": "web: {port: 81}\n"})
-        self.assertEqual(self.diff({"values.yaml": "# a comment\nweb: {port: 80}\n"}, *self.hosts, code=0), "")
+        self.assertEqual(self.diff({"values.yaml": "# a comment\nweb: {port: 80}\n"}, *self.hosts, code=0), "Nothing differs.\n")
         told = self.diff({"values.yaml": "web: {port: 90}\n", "hosts/web3.yaml": "web: {port: 91}\n"}, *self.hosts)
         self.assertEqual(told, "change   /etc/app (web/app) on 2 hosts: web1, web2\n@@ -1,2 +1,2 @@\n name web1\n-port 80\n+port 90\n\n"
                                "change   /etc/app (web/app) on 1 host: web3\n@@ -1,2 +1,2 @@\n name web3\n-port 81\n+port 91\n\n")

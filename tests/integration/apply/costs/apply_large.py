@@ -174,7 +174,7 @@ class Large(unittest.TestCase):
         lab.write({"web/files/www/1": None, **{f"g{i}/templates/t": bytes(30 * MIB) for i in range(2)}})
         refuse("64 MiB")
         lab.write({"site.conf": "\nlarge_files = perhaps\n", "g0/templates/t": None, "g1/templates/t": None})
-        refuse("site.conf:2: large_files must be yes or no")
+        refuse("site.conf:2: error: large_files must be yes or no")
 
     @machine.needs("trials")
     def test_one_version_changes_very_many_values_at_once(self):

@@ -86,17 +86,17 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         service = f"[service]\n[file more]\nsrc = more\ndest = {self.lab.folder}/{{{{.host}}}}/more\n"
         self.lab.write({"web/conf.d/more.conf": service, "values.d/db.yaml": "".join(f"db/k{i}: v\n" for i in range(30)),
                         "web/templates/more": "".join(f'{{{{value "/db/k{i}"}}}}' for i in range(30))})
-        self.expect_at_most(12, "plan", "--yes")
-        self.expect_at_most(24, "apply", "--yes")
+        self.expect_at_most(17, "plan", "--yes")  # it tests its lock before each change of a role
+        self.expect_at_most(28, "apply", "--yes")
         self.assertEqual(self.lab.files("more"), ["v" * 30] * 3)
-        self.expect_at_most(24, "rollback")
+        self.expect_at_most(28, "rollback")
 
         secrets = self.lab.site.parent / "secrets.yaml"
         self.lab.write({"web/templates/more": '{{range gets "/certs/*"}}{{.Value}}{{end}}'})
         for age in "old", "new":
             secrets.write_text("".join(f"certs/c{i}: {age}\n" for i in range(30)))
-            self.expect_at_most(12, "plan", "--yes", "--secrets", secrets)
-            self.expect_at_most(24, "apply", "--yes", "--secrets", secrets)
+            self.expect_at_most(17, "plan", "--yes", "--secrets", secrets)
+            self.expect_at_most(28, "apply", "--yes", "--secrets", secrets)
         self.expect_at_most(24, "rollback")
         self.assertEqual(self.lab.files("more"), ["old" * 30] * 3)
 

@@ -43,7 +43,7 @@ class Versions(unittest.TestCase):
         lab.write({path: "junk" for path in ("README.md", ".git/conf.d/a.conf", "values.yaml~", "values.yaml.bak",
                                              "web/conf.d/.app.conf.swp", "web/templates/.DS_Store")})
         self.assertFalse(lab.report()["written"])
-        self.assertEqual(self.revision(), before)
+        self.assertEqual(int(self.revision()), int(before) + 2)  # it has taken the lock, and given it back
         lab.write({"values.yaml": "web:\r\n  a: one\r\n".encode("utf-16"), "web/values.yaml": "# none yet\n"})
         self.assertEqual(lab.report()["values"], [])
 
@@ -54,7 +54,7 @@ class Versions(unittest.TestCase):
         slow = lab.asking()
         lab.write({"values.yaml": "web: {a: quick}"})
         lab.apply()
-        self.assertIn("another apply", slow(b"y\n")[0])
+        self.assertIn("Another change came first", slow(b"y\n")[0])
         lab.write({"values.yaml": "web: {a: late, slow: 1}"})
         late = lab.asking()
         lab.root("put", "/web/a", "by hand")
@@ -72,7 +72,7 @@ class Versions(unittest.TestCase):
         keys = lab.root("get", "--prefix", "--keys-only", "_decree/site/")
         self.assertEqual((keys.count("/parts/"), keys.count("/bundles/")), (20, 2))
         self.assertRegex(lab.run("site", "diff", "3", "4", code=1), r'-text 3\n +\+text 4\nchange +/web/a +"3" -> "4"')
-        self.assertEqual(lab.run("site", "diff", str(lab.site)), "")
+        self.assertEqual(lab.run("site", "diff", str(lab.site)), "Nothing differs.\n")
         lab.run("site", "export", f"{lab.folder}/copy")
         subprocess.run(["diff", "-r", lab.site, f"{lab.folder}/copy"], check=True)
         self.assertIn("no version 2", lab.run("rollback", "2", code=1))

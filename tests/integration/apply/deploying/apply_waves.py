@@ -42,7 +42,7 @@ class Failures(WaveCase):
         self.start("a", "b", "c", "d", odd="c", more="settle = 0\nrollout = 1")
         before = lab.snapshot()
         told = lab.apply(code=REFUSED)
-        self.assertRegex(told, r"wave 1 +b: passed.*\nfailed +c: app: verify-failed.*\n +v2 one\nback +a\nback +b\n"
+        self.assertRegex(told, r"wave 1 +b: passed.*\nfailed +c: app: verify-failed.*\n +v2 one\nrolled back a\nrolled back b\n"
                                r".*failed on c\. Nothing is written.*\n.*--max-failures 1")
         self.assertEqual((lab.snapshot(), lab.versions(), self.harmed("v2")), (before, [1], ["a", "b", "c"]))
         lab.run("hosts")
@@ -147,15 +147,14 @@ class Failures(WaveCase):
         self.wait_for_files(["v2 one"] * 2)
 
     @machine.needs("trials")
-    def test_a_host_that_cannot_place_a_file_is_broken(self):
+    def test_a_host_that_cannot_place_a_new_file_stops_the_version(self):
         lab = self.lab
         self.start("a", "b")
         self.marker("a", "new").touch()
         self.marker("b", "new").mkdir()
         lab.write({"web/conf.d/app.conf": lab.service("app").replace("/app\nkeys", "/new/app\nkeys")})
-        self.assertRegex(lab.apply("--strict", code=REFUSED), r"a +app +broken")
-        self.assertRegex(lab.apply(), r"broken +a")
-        self.assertEqual(self.marker("b", "new/app").read_text(), "v2 one\n")
+        self.assertRegex(lab.apply(code=REFUSED), r"a +app +failed")
+        self.assertFalse(self.marker("b", "new/app").exists())
 
 
 class Patience(WaveCase):
@@ -167,12 +166,12 @@ class Patience(WaveCase):
         report = lab.report()
         self.assertEqual((report["untested"], [f["result"] for f in report["followers"]]), ([], ["passed"]))
 
-    def test_a_given_timeout_ends_the_waves_and_the_rest_follows(self):
+    def test_after_a_given_timeout_all_hosts_roll_back(self):
         lab = self.lab
         self.start("a", "b", "c", "d", more="settle = 2s\nrollout = 1")
-        report = lab.report("--wait-timeout=1500ms", code=TIME_IS_OVER)
-        self.assertEqual((report["written"], report["untested"][0]["hosts"]), (True, ["c", "d"]))
-        self.wait_for_files(["v2 one"] * 4)
+        report = lab.report("--wait-timeout=1500ms", code=REFUSED)
+        self.assertEqual((report["written"], self.harmed("v2")), (False, ["a", "b"]))
+        self.wait_for_files(["v1 one"] * 4)
 
     def test_strict_without_a_plan_writes_nothing_beside_a_silent_host(self):
         lab = self.lab

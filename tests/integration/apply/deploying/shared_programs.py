@@ -62,8 +62,8 @@ class Steps(unittest.TestCase):
     def test_a_failure_in_the_file_of_another_service_names_that_service(self):
         self.write(common="no directive;\n", shop=line_of("$a again"))
         said = self.lab.apply(code=REFUSED)
-        self.assertRegex(said, r"h1, shop: the check exited with status 1, and names \S+/etc/conf/common of the service common")
-        self.assertIn("h1, common: the check exited with status 1;", said)
+        self.assertRegex(said, r"h1: shop: the check exited with status 1, and names \S+/etc/conf/common of the service common")
+        self.assertIn("h1: common: the check exited with status 1", said)
 
 
 if __name__ == "__main__":

@@ -30,7 +30,7 @@ class Waiting(absent_hosts_lab.AbsenceCase):
         self.start_baking(FOR_EVER)
         urgent = self.queue("fix", "59 min left, and further waves may follow. To end that apply")
         self.lab.run("rollback")
-        self.expect_end(urgent, 0, "Version 2 is written")
+        self.expect_end(urgent, 0, "Version 2 is live")
 
     def test_no_waiting_apply_undoes_a_revert(self):
         self.begin("a")

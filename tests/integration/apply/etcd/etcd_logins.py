@@ -67,7 +67,7 @@ class Settings(EtcdCase):
         password.write_text(lab.root("hosts", "add", "a"))
         conf.write_text(f"role = agent\nendpoints = {lab.store.url}\nusername = host:a\npassword-file = {password}\n{more}")
         lab.root("group", "add", "web", "a")
-        lab.apply()
+        lab.apply(code=7)  # no agent runs
         lab.root("put", "/other", "x")
         return environment(HOME=lab.folder, DECREE_CONFIG_FILE=str(conf))
 

@@ -108,7 +108,7 @@ class Commands(EtcdCase):
             self.set_value(word)
             lab.apply(code=REFUSED)
         self.assertEqual(lab.files(), ["v1 two", "v1 other"])
-        self.assertIn("refused", lab.run("plan", "put", "/web/a", "bad", code=1))
+        self.assertIn("failed", lab.run("plan", "put", "/web/a", "bad", code=1))
         n_hooks = len(read(a.dir, "hooks"))
         lab.run("put", "/flags/x", "on", "--wait")
         self.assertEqual(len(read(a.dir, "hooks")), n_hooks + 1)

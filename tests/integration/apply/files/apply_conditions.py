@@ -24,7 +24,7 @@ class Offline(unittest.TestCase):
 
     def test_a_condition_is_a_single_key(self):
         for condition in "not /a", "/a == 1", "a", "/a, /b":
-            self.assertRegex(SiteFolder(self, section=f"when = {condition}").run("check", code=MISTAKE), "app.conf:4: when must be a single key")
+            self.assertRegex(SiteFolder(self, section=f"when = {condition}").run("check", code=MISTAKE), "app.conf:4: error: when must be a single key")
 
 
 class OnHosts(unittest.TestCase):

@@ -136,7 +136,7 @@ class OnHosts(unittest.TestCase):
         self.lab.write({"web/files/app/main": "1", "web/files/f": "1"})
         self.lab.apply("--strict")
         self.lab.write({"hosts/b.yaml": "web: {on: true}"})
-        self.assertRegex(self.lab.apply(code=REFUSED), "b, app: .*no user 'nobody-at-all'")
+        self.assertRegex(self.lab.apply(code=REFUSED), "b: app: .*no user 'nobody-at-all'")
 
     def test_a_setup_runs_only_where_its_service_has_a_section(self):
         lab = self.lab
@@ -182,7 +182,7 @@ class Offline(unittest.TestCase):
         mistakes = json.loads(self.folder.run("check", "-o", "json", code=MISTAKE))["mistakes"]
         self.assertEqual([bool(re.search("h2.*dest /etc/app belongs", line)) for line in mistakes], [True])
         self.folder.write({"web/conf.d/app.conf": section.format("one", "web*")})
-        self.assertIn("app.conf:2: only_on lists the names of hosts", self.folder.run("check", code=MISTAKE))
+        self.assertIn("app.conf:2: error: only_on lists the names of hosts", self.folder.run("check", code=MISTAKE))
 
     def test_a_copy_without_a_source_is_named(self):
         self.folder.write({"web/hosts/h1/etc/app": "misplaced", "web/hosts/h1/c~": "leftover"})

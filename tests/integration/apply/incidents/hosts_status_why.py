@@ -48,7 +48,7 @@ class Answers(BakeCase):
         lab.apply("--max-failures=1", code=REFUSED)
         self.await_versions(a=3, paused=1, away=1, failing=2, other=3, local=None)
         table = lab.run("hosts", code=SAID_NO)
-        self.assertRegex(table, r"\na +ok +3 +\d+\.\d+\.\d+ +1 of 1 ok")
+        self.assertRegex(table, r"\na +ok +3 +web +\d+\.\d+\.\d+ +1 of 1 ok")
         self.assertRegex(table, r"\nlocal +ok +no site ")
         self.assertRegex(lab.run("site", "log"), r"\n3 .* partial .*\[failed on failing: app: verify-failed")
         self.assertRegex(lab.run("site", "log"), r"\n2 .* arrived .*\[silent: away; paused: paused\]")
@@ -74,7 +74,7 @@ class Answers(BakeCase):
         cause = "failed on a: app: reload-failed: "
         self.assertRegex(lab.run("status"), rf"^live +version 1 by root .*\nfailed +version 2 by ci \(.*@.*\), .* ago, "
                                             rf"from commit {commit[:8]}: a risk\n +cause +{cause}")
-        self.assertRegex(lab.run("site", "log"), rf"\n\(2\) .* refused +ci +{commit[:8]} .*a risk \[{cause}")
+        self.assertRegex(lab.run("site", "log"), rf"\n\(2\) .* ci +failed +{commit[:8]} .*a risk \[{cause}")
         self.assertRegex(lab.run("site", "log", "2"),
                          rf'(?s)2, not written.*commit +{commit}.*/web/a  "one" -> "deadly".*canary +failed +a: app: reload')
         self.assertRegex(lab.run("why"), r"(?s)^No service is failing now.*version 2 by ci.*a, app: reload-failed.*\n    v1 deadly\n")
@@ -123,7 +123,7 @@ class Answers(BakeCase):
         lab.agents[0].stop()
         for n in range(21):
             lab.write({"values.yaml": f"other: {n}"})
-            lab.apply()
+            lab.apply(code=(0, 7))  # 7 if the version concerns the stopped host
             lab.apply("--waves=x", code=USAGE)
         self.assertEqual(len(lab.run("get", "--prefix", "_decree/site/versions/reports/", "--keys-only").split()), 2 * 40)
 

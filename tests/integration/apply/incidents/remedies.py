@@ -96,7 +96,9 @@ class Words(LabCase):
 
     def test_a_terminal_and_a_pipe_get_the_same_words(self):
         def words_of(text):
-            return re.sub(r"[\d.]+", "N", text).split()
+            """A terminal's width cuts the table, and wraps the lines."""
+            lines = [line for line in text.splitlines() if not re.match(r"HOST |[ab, ]+ +app ", line)]
+            return re.sub(r"[\d.]+", "N", " ".join(lines)).split()
 
         for good, bad in ("three", "bad"), ("five", "deadly"):
             said = []

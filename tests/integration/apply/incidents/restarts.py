@@ -143,7 +143,7 @@ class Drains(CanaryCase):
     def test_drain_needs_announce(self):
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app", more="drain = 10s")})
-        self.assertRegex(lab.store.attempt("check", str(lab.site)).stderr, "app.conf:5: drain .* needs announce")
+        self.assertRegex(lab.store.attempt("check", str(lab.site)).stderr, "app.conf:5: error: drain .* needs announce")
 
 
 if __name__ == "__main__":

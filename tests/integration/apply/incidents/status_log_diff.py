@@ -71,10 +71,10 @@ class Questions(unittest.TestCase):
         for flag in "--only app", "--host web1":
             self.ask(f"apply {flag}", "hosts/NAME.yaml.*decree pause", fits=False)
 
-    def test_a_pipe_keeps_the_lines_of_scripts(self):
-        for words, titles in ((["hosts"], "HOST STATE VERSION RELEASE SERVICES REASON"), (["status"], "HOST STATE VERSION RELEASE SERVICES REASON"),
+    def test_a_pipe_gets_the_tables_of_a_terminal(self):
+        for words, titles in ((["hosts"], "HOST STATE VERSION GROUPS RELEASE SERVICES REASON"),
                               (["status"], "ENDPOINT NAME ID API SIZE LEADER TERM INDEX STATE"),
-                              (["site", "log"], "VERSION TIME REVISION OUTCOME USER COMMIT AUTHOR MESSAGE"),
+                              (["site", "log"], "VERSION TIME USER OUTCOME CHANGES"),
                               (["plan", self.lab.site], "HOST SERVICE RESULT LINES FILES RELOAD")):
             self.assertIn(titles.split(), [line.split() for line in self.lab.store.attempt(*words).stdout.splitlines()], words)
         self.assertNotIn("_group", self.lab.root("log", "/web/a"))

@@ -66,7 +66,7 @@ class Plans(Case):
         told = lab.apply("--dry-run", code=REFUSED, user=deployer)
         self.assertRegex(told, rf"{self.real_line('/new/17')} \| +return 301 /new page;\n +from web/templates/return.tmpl:2\n"
                                r" +2 \| return {{.code}} {{.to}};\n +with /web/redirects/17/code, /web/redirects/17/to\n")
-        self.assertIn('"/new/17" -> "/new page"\n    from web/values.yaml:21\n', told)
+        self.assertIn('web/values.yaml:21  /web/redirects/17/to  "/new/17" -> "/new page"\n', told)
         self.assertIn("from web/templates/return.tmpl:2", lab.run("why"))
         self.edit("web/values.yaml", "/new page,", "/new/17,")
         self.edit("web/templates/main.tmpl", "set $token", "set $token too many")

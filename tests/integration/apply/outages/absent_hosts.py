@@ -14,7 +14,7 @@ class Silence(AbsenceCase):
         self.begin("a", "b")
         for agent in self.lab.agents:
             self.freeze(agent.process)
-        self.assertRegex(self.lab.apply(code=REFUSED), r"group web have dropped out.*\n.*: a, b\.\n.*--write-first")
+        self.assertRegex(self.lab.apply("--wait-timeout=15s", code=REFUSED), r"no answer from a, b\. Nothing is written.\n.*decree pause")
         self.assertEqual(self.lab.versions(), [1])
 
     def test_the_group_is_paused_in_a_bake(self):

@@ -22,8 +22,8 @@ class Troubles(unittest.TestCase):
         for value, user in ("two", None), ("three", deployer):
             lab.write({"values.yaml": f"web/a: {value}"})
             told = lab.apply("--strict", "--debug", user=user)
-            self.assertEqual(told.splitlines()[-1], f"note: the member {lost.name} of the store is unreachable, so the next failure "
-                                                    "stops the cluster; see decree status")
+            self.assertEqual(told.splitlines()[-1], f"note: the member {lost.name} of the store is unreachable; if another member fails, "
+                                                    "you cannot deploy. See decree status")
             self.assertNotIn(f"> POST {lost.url}", told)
             self.assertEqual(lab.files(), [f"v1 {value}"])
 

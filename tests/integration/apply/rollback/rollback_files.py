@@ -97,7 +97,7 @@ class Reverts(unittest.TestCase):
         for directory in lab.site, lab.site / "typo":
             lab.run("apply", str(directory), code=2)
             self.assertIn("decree rollback 1", lab.run("rollback"))
-        self.assertEqual(lab.root("site", "log").count("not written"), 4)
+        self.assertEqual(lab.root("site", "log").count("\n("), 4)  # the numbers of unwritten versions
         lab.run("rollback")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 

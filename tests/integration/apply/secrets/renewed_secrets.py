@@ -66,7 +66,7 @@ class Secrets(unittest.TestCase):
         lab.write({"defaults.d/app.yaml": "web: {pw: other}\n"})
         lab.apply("--overwrite")
         self.assertEqual(self.live(), "supplied")
-        self.assertEqual(lab.run("site", "diff", str(lab.site)), "")
+        self.assertEqual(lab.run("site", "diff", str(lab.site)), "Nothing differs.\n")
         self.assertIn("older value of the secret /web/pw", lab.run("rollback", "1"))
         self.assertEqual(self.live(), "changeme")
         self.renew("put")
@@ -85,7 +85,7 @@ class Secrets(unittest.TestCase):
         self.assertNotIn("/web/pw", lab.run("site", "diff", "2", "3", code=1))
         told = lab.run("rollback", "1")
         self.assertRegex(told, "older value of the secret /web/pw.*--keep-secrets")
-        self.assertEqual((self.live(), "hunter" in told, lab.run("site", "diff", "1", "4")), ("hunter-one", False, ""))
+        self.assertEqual((self.live(), "hunter" in told, lab.run("site", "diff", "1", "4")), ("hunter-one", False, "Nothing differs.\n"))
 
     def test_a_deployer_needs_no_permission_for_secrets_that_stay(self):
         lab = self.lab

@@ -131,7 +131,7 @@ class Grants(Team):
 
     def test_access_narrows_before_a_plan_has_the_secret(self):
         lab, secrets = self.lab, self.add_secret_beside_a_value()
-        self.assertIn("could read its new secrets", lab.run("plan", str(lab.site), "--yes", *secrets, user=self.ci))
+        self.assertIn("could read its new secrets", lab.run("plan", str(lab.site), "--yes", *secrets, user=self.ci, code=6))
         lab.write({"web/templates/app": 'v2 {{getv "/web/a"}}\n'})
         look = shlex.join([lab.store.attempt("version").args[0], "get", "/web/password", *flags(lab.agents[0].credentials), "--endpoints", lab.store.url])
         self.assertIn("permission denied", lab.apply(*secrets, "--gate", look, user=self.ci, code=REFUSED))

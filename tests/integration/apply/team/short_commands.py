@@ -87,7 +87,8 @@ class WithCluster(Typing):
         lab.write({**self.without_keys(), "site.conf": "secret = /db/private/\n", "values.yaml": "web/a: 1\ndb/host: 2\nmail/host: 3\n",
                    "web/templates/app": '{{value "/web/a"}}{{value "/db/host"}}{{value "/mail/host"}}{{range gets "/be/x/*"}}{{end}}'})
         said = self.answering(b"y\ny\n", "decree apply")
-        self.assertIn("web/conf.d/app.conf: keys = /be, /db/host, /mail/host, /web\n", said)
+        self.assertRegex(said, r"(?s)grant .*/be/.*/db/host.*/mail/host.*/web/")
+        self.assertNotRegex(said, r"(?m)^grant .*/db/(,|$)")
         self.assertIn("The hosts of the group web need to read the values in /web/.", said)
         self.assertEqual(lab.files(), ["123"])
         self.assertIn("Nothing would change", self.sh("decree plan"))
@@ -119,7 +120,7 @@ class WithCluster(Typing):
             apply = "echo 'tls/key: hunter2222' | decree apply --yes --secrets -"
             self.sh(self.sh(apply, 4, DECREE_LOGIN=login).split("Root can grant what is missing:")[1])
             self.sh(apply, DECREE_LOGIN=login)
-        self.assertRegex(self.sh("decree rollback", DECREE_LOGIN=login), r"merge, would undo this rollback.\n.*after_rollback = error")
+        self.assertRegex(self.sh("decree rollback", DECREE_LOGIN=login), "the next apply brings the change back")
         self.assertRegex(self.sh("decree user delete ci"), r"(?s)tokens stay valid.* agent ")
         self.sh("decree token create --for bob --role rot", 4)
         self.assertNotIn("bob", self.sh("decree user list"))
