@@ -108,7 +108,7 @@ const struct command_row commands[] = {
     {.command = &cmd_del, .examples = "decree del /web/backends/app7 --wait\n"},
     {.command = &cmd_watch},
     {.command = &cmd_txn},
-    {.command = &cmd_log, .examples = "decree log /web/port\ndecree log --prefix /web/\n"},
+    {.command = &cmd_log, .examples = "decree log 9\ndecree log /web/port\n"},
     {.command = &cmd_edit},
     {.command = &cmd_diff, .examples = "decree diff 7 9\n"},
     {.command = &cmd_revert},

@@ -7,6 +7,7 @@
  * fails on web3 with the new files and also with the present files, and passes on web1. Then web3
  * is called broken, and the plan passes. A rollback needs only that no healthy host refuses it. */
 #include "apply_state.h"
+#include "presence.h"
 #include "verdict.h"
 
 /* Why a host stops the plan. The first reason of a host counts. */
@@ -240,15 +241,11 @@ static void explain(struct apply *a, enum objection objection, const json_t *nam
         apply_say(a, "The plan has failed on %zu host%s. Nothing is written.\n", n, ending);
         break;
     case OBJECTION_NO_ANSWER:
-        apply_say(a,
-            "The plan has no answer from %s. Nothing is written.\n"
-            "To go on without a host: decree pause %s\n",
-            hosts, to_pause);
+        apply_say(a, "The plan has no answer from %s. Nothing is written.\n" PAUSE_ADVICE, hosts,
+            to_pause);
         break;
     case OBJECTION_UNCHECKED:
-        apply_say(a,
-            "The version could not be checked on %s. Nothing is written.\n"
-            "To go on without a host: decree pause %s\n",
+        apply_say(a, "The version could not be checked on %s. Nothing is written.\n" PAUSE_ADVICE,
             hosts, to_pause);
         break;
     case OBJECTION_NO_PERMISSION:

@@ -1,5 +1,6 @@
 /* Tells the operator why the hosts have stopped a version, and what to do next. */
 #include "apply_state.h"
+#include "presence.h"
 
 static const struct apply_host *failed_canary(const struct apply *a)
 {
@@ -61,8 +62,7 @@ static bool has_no_verdict(const struct apply *a, const char *host)
 
 static void advise_pause(struct apply *a)
 {
-    apply_say(a, "To go on without a host: decree pause %s\n",
-        a->record.failed.n == 1 ? a->record.failed.items[0] : "HOST");
+    apply_say(a, PAUSE_ADVICE, a->record.failed.n == 1 ? a->record.failed.items[0] : "HOST");
 }
 
 static void explain_canary(struct apply *a)

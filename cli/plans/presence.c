@@ -101,7 +101,7 @@ void presence_name_awaited(const struct presence *hosts, size_t n)
     text = names_brief(names);
     (void)fflush(stdout);
     hint_printf(stderr,
-        "decree: waiting for an answer from %s. A dead host drops out within a minute.\n"
-        "To go on without a host: decree pause %s\n",
+        "decree: waiting for an answer from %s. A dead host drops out within a "
+        "minute.\n" PAUSE_ADVICE,
         text, json_array_size(names) == 1 ? text : "HOST");
 }

@@ -8,6 +8,9 @@
 #include "host_record.h"
 #include "rpc.h"
 
+/* A format for the name of a host. */
+#define PAUSE_ADVICE "To go on without a host: decree pause %s -m 'blocks the apply'\n"
+
 struct presence {
     /* Given, and borrowed. */
     const char *host;

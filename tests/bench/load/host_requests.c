@@ -183,6 +183,7 @@ static bool is_fenced(enum host_request r)
     case ASK_ANSWER:
     case ASK_CLAIM:
     case ASK_RESULT:
+    case ASK_CONFIRMATION:
     case ASK_REPORT:
     case ASK_LEAVE:
     case ASK_JOIN:
@@ -297,6 +298,11 @@ static void add_txn(struct writer *w, enum host_request r)
         break;
     case ASK_RESULT:
         add_write(w, ANSWER, "{\"plan\":$P,\"turn\":$T,\"result\":\"passed\",\"revision\":$V}",
+            h->answer_lease);
+        break;
+    case ASK_CONFIRMATION: /* without a bake, the last round is the first */
+        add_write(w, ANSWER,
+            "{\"plan\":$P,\"turn\":$T,\"result\":\"passed\",\"round\":1,\"revision\":$V}",
             h->answer_lease);
         break;
     case ASK_CALL:

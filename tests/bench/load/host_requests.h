@@ -23,6 +23,7 @@ enum host_request {
     ASK_ANSWER,
     ASK_CLAIM,
     ASK_RESULT,
+    ASK_CONFIRMATION,
     ASK_CALL,
     ASK_PROBE,
     ASK_SITE,

@@ -33,6 +33,7 @@ SCRIPT(planning, ASK_AUTH, ASK_PROPOSAL, ASK_VALUES);
 SCRIPT(working, ASK_ANSWER_LEASE, ASK_WORKING);
 SCRIPT(answering, ASK_ANSWER_LEASE, ASK_ANSWER);
 SCRIPT(turn, ASK_ANSWER_LEASE, ASK_CLAIM, ASK_VALUES, ASK_RESULT);
+SCRIPT(confirming, ASK_CONFIRMATION);
 SCRIPT(holding, ASK_ANSWER_RENEWAL, ASK_CALL);
 SCRIPT(following, ASK_PROBE, ASK_SITE);
 SCRIPT(reporting, ASK_REPORT);
@@ -105,6 +106,8 @@ static void take_event(struct host *h, struct bytes kv)
         h->is_patient = number_behind(value, "\"patient\":") >= 0;
         h->due_ms[TIMER_WORKING] = h->swarm->now_ms + PLAN_PROGRESS_MS;
         start(h, planning);
+    } else if (!bytes_is(key, PLAN_OPEN) && number_behind(value, "\"round\":") >= 0) {
+        start(h, confirming);
     } else if (!bytes_is(key, PLAN_OPEN) && number_behind(value, "\"turn\":") >= 0) {
         h->knows.call_revision = wire_find(kv, MOD_REVISION).number;
         h->knows.turn = number_behind(value, "\"turn\":");

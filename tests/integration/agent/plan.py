@@ -108,10 +108,10 @@ class Plans(Case):
                             "failed.*output/nginx.plan")
             self.assertNotIn("many", out + h.log())
             self.assertIn("invalid value", read(h.state, "output/nginx.plan"))
-            self.says(run(h, "plan", "put", "/web/sites/c", "nonsense;"), 1, r"refused +\+1 -0")
-            self.says(run(h, "plan", "del", "/web/sites/a"), 1, r"refused +\+0 -1")
+            self.says(run(h, "plan", "put", "/web/sites/c", "nonsense;"), 1, r"failed +\+1 -0")
+            self.says(run(h, "plan", "del", "/web/sites/a"), 1, r"failed +\+0 -1")
             self.says(run(h, "plan", "del", "--prefix", "/web/sites/"), 0, r"passed +\+0 -2 +2: ")
-            self.says(run(h, "plan", "del", "/web/a"), 1, "refused.*/web/a")
+            self.says(run(h, "plan", "del", "/web/a"), 1, "failed.*/web/a")
             self.says(run(h, "plan", "put", "/web/unused", "x"), 0, "h1 +- +unchanged")
             self.says(run(h, "plan", "put", "/webs", "x"), 0, "No host reads")
             self.says(run(h, "plan", "txn", "--apply", text='value("/web/a") = "7"\n\n\ndel /web/a'),

@@ -46,7 +46,7 @@ class Files(unittest.TestCase):
         self.assertEqual(copy, TEXT.replace("15 6", f"# Decree runs this as the job {SHOP}-tidy: 15 6"))
         self.lab.render(host="another")
         self.assertEqual(list(self.lab.out.rglob("*shop*")), [])
-        self.assertIn("already", self.lab.run("adopt", "/etc/cron.d/shop", "--jobs", code=MISTAKE))
+        self.assertIn("has its crontab", self.lab.run("adopt", "/etc/cron.d/shop", "--jobs"))
 
     def test_each_way_of_saving_gives_the_same_site_with_a_warning(self):
         self.assertNotIn("misread", self.adopt(TEXT))
@@ -59,7 +59,8 @@ class Files(unittest.TestCase):
     def test_a_line_that_would_fail_the_plan_stays(self):
         reasons = {"root echo $(date +%F)": "first %", "root /no/such": "program is missing", "no-such-user true": "user is missing"}
         report = json.loads(self.adopt("".join(f"@hourly {line}\n" for line in [*reasons, "root true", "root true"]), "-o", "json"))
-        self.assertEqual(report["jobs"], [{"line": 4, "name": "cron-shop-true"}, {"line": 5, "name": "cron-shop-true-2"}])
+        report, = report["crontabs"]
+        self.assertEqual(report["jobs"], [{"line": 4, "name": f"{SHOP}-true"}, {"line": 5, "name": f"{SHOP}-true-2"}])
         for line, reason in zip(report["in_cron"], reasons.values(), strict=True):
             self.assertIn(reason, line["reason"])
         self.assertIn("unknown user in line 3", report["warnings"][-1])
@@ -74,12 +75,17 @@ class Files(unittest.TestCase):
         for line in "@hourly mysql -phunter2", "# @hourly mysql -phunter2", "DB_PASS=hunter2":
             said = self.adopt(f"@hourly true\n{line}\n@hourly false\n", path="crontabs/root")
             self.assertNotIn("hunter2", said + str(self.site()))
-            self.assertIn(f"\n{line}\n", (secrets / f"private/web/cron-root-{HOST}/root").read_text())
+            self.assertIn(f"\n{line}\n", next(path for path in secrets.rglob("root") if path.is_file()).read_text())
             self.lab.run("check", "--strict", "--secrets", secrets)
             shutil.rmtree(secrets)
 
+    def test_a_crontab_stays_if_no_line_moves(self):
+        for text in "", "@reboot root true\n":
+            self.assertIn("No line moves", self.adopt(text))
+            self.assertEqual(self.site(), {})
+
     def test_a_refusal_names_its_cause_and_writes_nothing(self):
-        for text, cause in (("", "no line"), ("@reboot root true\n", "line 1 stays in cron: @reboot"), ("# a\n\0\n", "shop:2: this is not a text"),
+        for text, cause in (("# a\n\0\n", "shop:2: this is not a text"),
                             ("@hourly root true\n" * 1001, "split it"), ("\n" * 10001, "split it"), ("#" * 600_000, "512 KiB"),
                             (TEXT.encode("utf-16"), "UTF-16")):
             self.assertIn(cause, self.adopt(text, code=MISTAKE))

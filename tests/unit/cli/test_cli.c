@@ -287,6 +287,14 @@ TEST(table, sizes_and_ages_are_short)
     }
 }
 
+/* With the number of a version, `decree log` is `decree site log`, and likewise `decree diff`. */
+static bool stands_for(const struct command *typed, const struct command *run)
+{
+    _cleanup_free_ char *of_site = xasprintf("site %s", typed->name);
+
+    return run == typed || strcmp(run->name, of_site) == 0;
+}
+
 TEST(command, each_example_is_a_valid_line_of_its_command)
 {
     for (const struct command_row *row = commands; row->command != NULL; row++) {
@@ -296,7 +304,7 @@ TEST(command, each_example_is_a_valid_line_of_its_command)
             struct line l;
 
             line_read(&l, text);
-            if (l.r != 0 || l.command != row->command) {
+            if (l.r != 0 || !stands_for(row->command, l.command)) {
                 fail_msg("%s: %s", text, l.r != 0 ? l.e.text : "is another command");
             }
             line_free(&l);

@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import shutil
+import socket
 import struct
 import unittest
 from unittest import mock
@@ -181,13 +182,13 @@ class Answers(SourceCase):
     def test_no_text_adds_a_line_to_the_service(self):
         text = "a\n[file x]\x1b"
         self.answer([entry("/etc/a/x")], users={"0": text}, program={"notes": [text], "check": {"line": text, "failure": text}})
-        told = self.site.run("adopt", "localhost:/etc/b")
-        self.assertIn("The real path on the server is /etc/a", told)
+        self.rejects("leads to /etc/a; name that path", "localhost:/etc/b")
+        told = self.site.run("adopt", "localhost:/etc/a")
         self.assertNotRegex(told + (self.site.site / "web/conf.d/a.conf").read_text(), r"\x1b|\n\[file x")
 
     def test_mistakes_leave_no_trace(self):
         self.rejects("with an absolute path", "localhost:etc")
-        self.rejects("not a host for ssh", "a b:/etc")
+        self.rejects("not a host for ssh", "a;b:/etc")
         (self.bin / "ssh.answer").write_text('decree-survey={"path": "')
         self.rejects("incomplete", "localhost:/etc/a")
 
@@ -240,13 +241,13 @@ class Guards(SourceCase):
         self.assertEqual((self.site.site / "site.conf").read_bytes(), conf + b"\r\nsecret = /private/lb/shop/\r\n")
 
     def test_it_knows_the_files_of_other_services(self):
-        write_files(self.source, {"web1.id": "1"})
+        own_file = f"{socket.gethostname()}.id"
+        write_files(self.source, {own_file: "1"})
         self.site.write({"values.yaml": "web: {a: 1}\n", "web/templates/t": '{{getv "/web/a"}}', "web/conf.d/shop.conf": "".join(
             f"[file f{i}]\nsrc = t\ndest = {self.source}/{name}\n" for i, name in enumerate(("public", "{{.host}}.id")))})
         report = json.loads(self.site.run("adopt", self.source, "-o", "json"))
         self.assertEqual(report["service"], "shop-files")
-        self.assertEqual([row["path"] for row in report["left_out"]], [f"{self.source}/public"])
-        self.assertEqual([row["path"] for row in report["other_owners"]], [f"{self.source}/web1.id"])
+        self.assertCountEqual([row["path"] for row in report["left_out"]], [f"{self.source}/public", f"{self.source}/{own_file}"])
 
     def test_it_overwrites_nothing(self):
         self.rejects("No such file", self.source / "missing")

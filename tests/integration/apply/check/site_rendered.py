@@ -18,14 +18,14 @@ class Rendered(unittest.TestCase):
 
     def diff(self, files, *words, code=1, **more):
         write_files(self.new, files)
-        return self.old.run("diff", self.new, "--rendered", *words, code=code, **more)
+        return self.old.run("site diff", self.new, "--rendered", *words, code=code, **more)
 
     def rows(self, files, *words):
         return json.loads(self.diff(files, "-o", "json", *words))["diffs"]
 
     def test_each_distinct_diff_stands_once_with_its_hosts(self):
         self.begin('name {{hostname}}\nport {{value "/web/port"}}\n', "web: {port: 80}\n", {"hosts/web3.yaml": "web: {port: 81}\n"})
-        self.assertEqual(self.diff({"values.yaml": "# a comment\nweb: {port: 80}\n"}, *self.hosts, code=0), "Nothing differs.\n")
+        self.assertEqual(self.diff({"values.yaml": "# a comment\nweb: {port: 80}\n"}, *self.hosts, code=0), "")
         told = self.diff({"values.yaml": "web: {port: 90}\n", "hosts/web3.yaml": "web: {port: 91}\n"}, *self.hosts)
         self.assertEqual(told, "change   /etc/app (web/app) on 2 hosts: web1, web2\n@@ -1,2 +1,2 @@\n name web1\n-port 80\n+port 90\n\n"
                                "change   /etc/app (web/app) on 1 host: web3\n@@ -1,2 +1,2 @@\n name web3\n-port 81\n+port 91\n\n")
@@ -64,5 +64,5 @@ class Rendered(unittest.TestCase):
     def test_a_mistake_names_its_hosts(self):
         self.begin('{{value "/port" | atoi}}', "port: 80\n")
         self.assertRegex(self.diff({"hosts/web2.yaml": "port: eighty\n"}, *self.hosts, code=MISTAKE), r"t:1:.*\(web2\)")
-        self.assertIn("two directories", self.old.run("diff", "--rendered", code=MISTAKE))
-        self.assertIn("need --rendered", self.old.run("diff", *self.hosts, code=MISTAKE))
+        self.assertIn("two directories", self.old.run("site diff", "--rendered", code=MISTAKE))
+        self.assertIn("need --rendered", self.old.run("site diff", *self.hosts, code=MISTAKE))

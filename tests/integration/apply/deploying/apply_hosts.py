@@ -26,7 +26,7 @@ class Hosts(unittest.TestCase):
         self.assertEqual(lab.files(), ["v1 one"] * 3)
         for text in ("bad\n", '{{getv "/web/missing"}}'):
             lab.write({"web/templates/app": text})
-            self.assertIn("refused", lab.apply(code=REFUSED))
+            self.assertIn("failed", lab.apply(code=REFUSED))
         self.assertEqual((lab.files("app.seen"), lab.versions()), (["v1 one"] * 3, [1]))
 
         lab.write({"web/templates/app": "deadly\n"})

@@ -58,7 +58,7 @@ class Versions(unittest.TestCase):
         lab.write({"values.yaml": "web: {a: late, slow: 1}"})
         late = lab.asking()
         lab.root("put", "/web/a", "by hand")
-        self.assertIn("has just changed /web/a", late(b"y\n")[0])
+        self.assertRegex(late(b"y\n")[0], r"(?s)begins again.*conflict .*/web/a")
         self.assertEqual((lab.versions(), lab.value("/web/slow")), ([2, 1], None))
 
     def test_twenty_versions_outlast_compaction(self):
@@ -77,7 +77,7 @@ class Versions(unittest.TestCase):
         subprocess.run(["diff", "-r", lab.site, f"{lab.folder}/copy"], check=True)
         self.assertIn("no version 2", lab.run("rollback", "2", code=1))
         lab.run("rollback", "3")
-        self.assertEqual((lab.value("/web/a"), lab.run("site", "diff", "22", str(lab.site))), ("3", ""))
+        self.assertEqual((lab.value("/web/a"), lab.run("site", "diff", "22", str(lab.site))), ("3", "Nothing differs.\n"))
         self.assertIn("+text 3", lab.run("site", "diff", code=1))
 
 

@@ -10,7 +10,7 @@ import unittest
 from cluster import until
 from site_lab import LIMIT_S, REFUSED, TIME_IS_OVER, SiteLab
 
-PAUSE_ADVICE = "To go on without a host: decree pause web3\n"
+PAUSE_ADVICE = "To go on without a host: decree pause web3 -m 'blocks the apply'\n"
 
 
 @contextlib.contextmanager
@@ -63,7 +63,7 @@ class SilentHost(Fleet):
     def pass_by_pause(self, process):
         self.assertIn("waiting for an answer from web3", read_until(process, PAUSE_ADVICE))
         self.assertEqual(self.lab.value("/web/a"), "one")
-        self.lab.run("pause", "web3", "--wait-timeout=1s", code=TIME_IS_OVER)
+        self.lab.run("pause", "web3", "-m", "blocks the apply", "--wait-timeout=1s", code=TIME_IS_OVER)
         told = process.communicate()[0]
         self.assertEqual(process.returncode, 0, told)
         self.assertEqual(self.lab.files(), ["v1 two", "v1 two", "v1 one"])
@@ -127,7 +127,7 @@ class Excuses(Fleet):
         self.assertEqual(self.lab.value("/web/a"), "one")
 
         self.propose("two")
-        self.assertRegex(self.lab.apply(), r"untested web3: app: broken before this apply")
+        self.assertRegex(self.lab.apply(), r"untested app on web3: broken before this apply")
         self.assertEqual(self.lab.files("other"), ["v1 two"] * 3)
 
     def test_a_missing_directory_of_a_new_file_is_no_excuse(self):

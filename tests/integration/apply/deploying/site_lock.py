@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import program, until
+from cluster import end_process, program, until
 from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
 
@@ -22,16 +22,18 @@ class SiteLock(unittest.TestCase):
                 "web/templates/app": 'v1 {{getv "/%s/a"}}\n' % prefix}
 
     def make_site(self, prefix, word):
-        site = shutil.copytree(self.lab.site, f"{self.lab.folder}/{word}")
+        site = shutil.copytree(self.lab.site, self.lab.site.with_name(word))
         write_files(site, self.files_reading(prefix, word))
         return site
 
     def start(self, *words, stdin=subprocess.DEVNULL):
-        return self.enterContext(subprocess.Popen([program("decree"), *words], stdin=stdin, stdout=subprocess.PIPE,
-                                                  stderr=subprocess.STDOUT, text=True, env=self.lab.command_environment()))
+        process = self.enterContext(subprocess.Popen([program("decree"), *words], stdin=stdin, stdout=subprocess.PIPE,
+                                                     stderr=subprocess.STDOUT, text=True, env=self.lab.command_environment()))
+        self.addCleanup(end_process, process)
+        return process
 
     def may_read(self, prefix):
-        return f"/{prefix}/" in self.lab.root("group", "list")
+        return f"/{prefix}/" in self.lab.root("role", "get", "_group:web")
 
     def test_plans_and_applies_that_need_the_same_permission_all_pass(self):
         for prefix in ("db", "cache", "mail"):

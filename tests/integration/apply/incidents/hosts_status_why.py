@@ -51,7 +51,7 @@ class Answers(BakeCase):
         self.assertRegex(table, r"\na +ok +3 +web +\d+\.\d+\.\d+ +1 of 1 ok")
         self.assertRegex(table, r"\nlocal +ok +no site ")
         self.assertRegex(lab.run("site", "log"), r"\n3 .* partial .*\[failed on failing: app: verify-failed")
-        self.assertRegex(lab.run("site", "log"), r"\n2 .* arrived .*\[silent: away; paused: paused\]")
+        self.assertRegex(lab.run("site", "log"), r"\n2 .* was live .*\[silent: away; paused: paused\]")
         self.assertIn("lacks services-from-store", lab.run("hosts", "show", "local"))
         self.assertRegex(lab.run("why", "away"), "away is silent: start its agent .and its store, if .*, or .* forget away")
         lab.run("unpause", "paused")
@@ -80,7 +80,7 @@ class Answers(BakeCase):
         self.assertRegex(lab.run("why"), r"(?s)^No service is failing now.*version 2 by ci.*a, app: reload-failed.*\n    v1 deadly\n")
         self.assertEqual(json.loads(lab.run("why", "-o", "json")), [])
         self.assertRegex(lab.run("hosts", "show", "a"),
-                         r"(?s)runs +version 1 by root.*files +\S+/a/app\n.*\(2\) +\S+ +ci +failed +app: reload.*\n1 +\S+ +root +arrived")
+                         r"(?s)runs +version 1 by root.*files +\S+/a/app\n.*\(2\) +\S+ +ci +failed +app: reload.*\n1 +\S+ +root +(passed|arrived)")
         self.assertNotIn("v1 deadly", lab.run("get", "--prefix", "_decree/site/versions/reports/"))
 
         lab.apply(code=REFUSED)

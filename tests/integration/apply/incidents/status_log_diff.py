@@ -74,7 +74,7 @@ class Questions(unittest.TestCase):
     def test_a_pipe_gets_the_tables_of_a_terminal(self):
         for words, titles in ((["hosts"], "HOST STATE VERSION GROUPS RELEASE SERVICES REASON"),
                               (["status"], "ENDPOINT NAME ID API SIZE LEADER TERM INDEX STATE"),
-                              (["site", "log"], "VERSION TIME USER OUTCOME CHANGES"),
+                              (["site", "log"], "VERSION TIME USER OUTCOME COMMIT CHANGES"),
                               (["plan", self.lab.site], "HOST SERVICE RESULT LINES FILES RELOAD")):
             self.assertIn(titles.split(), [line.split() for line in self.lab.store.attempt(*words).stdout.splitlines()], words)
         self.assertNotIn("_group", self.lab.root("log", "/web/a"))

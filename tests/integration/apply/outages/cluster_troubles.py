@@ -23,7 +23,7 @@ class Troubles(unittest.TestCase):
             lab.write({"values.yaml": f"web/a: {value}"})
             told = lab.apply("--strict", "--debug", user=user)
             self.assertEqual(told.splitlines()[-1], f"note: the member {lost.name} of the store is unreachable; if another member fails, "
-                                                    "you cannot deploy. See decree status")
+                                                    "you cannot deploy; see decree status")
             self.assertNotIn(f"> POST {lost.url}", told)
             self.assertEqual(lab.files(), [f"v1 {value}"])
 
