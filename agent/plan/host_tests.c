@@ -248,12 +248,25 @@ struct host_tests *host_tests_free(struct host_tests *t)
 
 /* ---- questions ---- */
 
+/* A service that is down repeats its reload, and no test can run meanwhile. Then its earlier state
+ * counts. The host judges it again before its turn. */
+static bool is_failing(const struct service_entry *e)
+{
+    const struct monitor *m = runner_monitor(e->runner);
+    const bool has_verify = runner_monitor_facts(e->runner).has_sign[SIGN_VERIFY];
+
+    if (has_verify && m->watch.signs[SIGN_VERIFY].baseline == BASELINE_UNKNOWN) {
+        return e->has_failed_plan || runner_cycle(e->runner)->failures > 0;
+    }
+    return monitor_was_broken(m);
+}
+
 struct host_health host_tests_baseline(const struct host_tests *t, struct arena *a)
 {
     struct host_health health = {.cannot_connect = monitor_was_broken(&t->connection)};
 
     service_set_for_each (e, t->env.set) {
-        if (monitor_was_broken(runner_monitor(e->runner))) {
+        if (is_failing(e)) {
             texts_add(a, &health.failing, e->name);
         }
         if (runner_is_left_down(e->runner)) {
@@ -270,7 +283,8 @@ struct host_health host_tests_baseline(const struct host_tests *t, struct arena 
 void host_tests_remember(const struct host_tests *t, int64_t plan)
 {
     service_set_for_each (e, t->env.set) {
-        e->passed_plan = monitor_was_broken(runner_monitor(e->runner)) ? 0 : plan;
+        e->has_failed_plan = is_failing(e);
+        e->passed_plan = e->has_failed_plan ? 0 : plan;
     }
 }
 

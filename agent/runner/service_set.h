@@ -33,6 +33,7 @@ struct service_entry {
 
     bool is_test_due;        /* see host_tests.c */
     int64_t passed_plan;     /* likewise: the last plan in which its tests have passed */
+    bool has_failed_plan;    /* it was failing when the last plan tested it */
     int64_t waived_revision; /* see late_host.c */
 };
 
