@@ -18,6 +18,8 @@ enum {
     LATE_CLAIM_MS = 500,       /* a claim may be on its way while the host is called off */
     BROKEN_MS = 30 * 1000,     /* the result of a broken host decides nothing */
     BACK_MS = 30 * 1000,
+    /* By then its sign of life has ended, or the host is back and has given the version up. */
+    VANISHED_MS = 70 * 1000,
     RESTART_MARGIN_MS = 1000,
     VANISHED_PERCENT = 2, /* of the hosts with the version */
 };
@@ -682,7 +684,7 @@ static void await_vanished_host(struct coordinator *c, struct apply_host *h, uin
     move(c, h, TURN_CALLED);
     h->turn.has_vanished = true;
     h->turn.called_ms = now_ms;
-    h->turn.patience_ms = must_confirm(c, h) ? c->rules.silence_ms : 0;
+    h->turn.patience_ms = must_confirm(c, h) ? VANISHED_MS : 0;
 }
 
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms)

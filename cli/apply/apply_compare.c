@@ -149,7 +149,7 @@ static int take_lock(struct apply *a)
     struct plan_queue *queue = &a->plan.queue;
     int r;
 
-    if (!needs_lock(a) || queue->is_holder || a->first_round.denial.code != 0) {
+    if (!needs_lock(a) || a->first_round.denial.code != 0) {
         return 0;
     }
     r = plan_queue_take_lock(queue, a->cli->rpc, a->store.is_busy, &a->error);
@@ -225,7 +225,7 @@ static int check_rollbacks(struct apply *a)
     for (size_t i = 0; i < a->store.versions.n && arrived_at != 0; i++) {
         const struct version_record *v = &a->store.versions.all[i];
 
-        if (v->left != 0 && v->revision > arrived_at) {
+        if (v->left != 0 && v->revision >= arrived_at) {
             return err_set(&a->error, CMD_SAID_NO,
                 "%s has reverted version %" PRId64 " while this apply was waiting, and it would "
                 "undo that, so nothing is written; see decree site log, and apply again if the "

@@ -194,9 +194,17 @@ int apply_take_loan_back(struct apply *a)
     return r;
 }
 
+/* Another apply may have revoked a permission meanwhile, since its own site did not need it. */
 int apply_lend_again(struct apply *a)
 {
-    return send_edits(a, &a->grants.edits, ANY_VERSION);
+    struct role_edits *lent = &a->grants.edits;
+
+    for (size_t i = 0; i < lent->n; i++) {
+        if (!lent->all[i].revokes) {
+            lent->all[i].state = EDIT_OPEN;
+        }
+    }
+    return send_edits(a, lent, ANY_VERSION);
 }
 
 /* ---- before the write ---- */
@@ -297,6 +305,10 @@ int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret)
     }
     if (ret->n == 0) {
         return 0;
+    }
+    if (!a->plan.queue.is_holder) { /* after a no. send_edits finds out whether this has worked */
+        a->plan.queue.manner = LOCK_WAITS_BRIEFLY;
+        (void)plan_queue_take_lock(&a->plan.queue, a->cli->rpc, false, &a->error);
     }
     rpc_defer_interrupts(a->cli->rpc, true);
     r = send_edits(a, ret, is_current ? a->result.revision : a->store.head->revision);

@@ -181,7 +181,8 @@ static enum objection objection_to_unchecked(
 static enum objection objection_to_gap(
     const struct apply *a, const struct plan_host *h, const struct plan_line *line)
 {
-    if (!apply_needs_answers(a)) {
+    /* A plan that would leak a secret asks no host, and the apply then says that it needs --yes. */
+    if (!apply_needs_answers(a) || apply_would_leak(a)) {
         return OBJECTION_NONE;
     }
     if (line->result == PLAN_NO_ANSWER && h->is_needed) {

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "apply_state.h"
+#include "fleet_pages.h"
 
 enum { PROMPT_LOOK_MS = 100 };
 
@@ -32,7 +33,37 @@ static bool hears_yes(const struct apply *a, const char *question)
     return input.revents != 0 && cmd_read_yes();
 }
 
-static int step_in_again(struct apply *a)
+/* The coordinator looks for further hosts only after a wave, and there is none without a changed
+ * host.
+ */
+static bool has_changed_host(const struct apply *a)
+{
+    host_table_for_each (h, a->turns.all) {
+        if (apply_host_changes(h)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns CMD_SAID_NO if a host was absent in the plan, and runs now. */
+static int check_hosts(struct apply *a)
+{
+    _cleanup_fleet_ struct fleet now = {0};
+    const int r = fleet_read_brief(a->cli->rpc, &now, &a->error);
+
+    for (size_t i = 0; i < now.n && r == 0; i++) {
+        const struct host_record *h = now.hosts[i];
+        const bool was_absent = json_is_true(json_object_get(a->unproven, h->head.name));
+
+        if (was_absent && h->is_alive && !h->head.pause.is_set) {
+            return CMD_SAID_NO;
+        }
+    }
+    return r;
+}
+
+int apply_step_in_again(struct apply *a)
 {
     int r = plan_queue_take_lock(&a->plan.queue, a->cli->rpc, true, &a->error);
 
@@ -40,6 +71,9 @@ static int step_in_again(struct apply *a)
         return r;
     }
     r = apply_check_unchanged(a);
+    if (r == 0 && json_object_size(a->unproven) > 0 && !has_changed_host(a)) {
+        r = check_hosts(a);
+    }
     if (r == CMD_SAID_NO) {
         a->verdict = APPLY_IS_OVERTAKEN;
         return APPLY_BEGINS_AGAIN;
@@ -66,5 +100,5 @@ int apply_confirm(struct apply *a, const char *question)
     if (!hears_yes(a, question)) {
         return err_set(&a->error, CMD_SAID_NO, "nothing is written");
     }
-    return step_in_again(a);
+    return apply_step_in_again(a);
 }

@@ -264,7 +264,7 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
 
         apply_init(&a, cli, options);
         a.earlier = &earlier;
-        if (place.is_holder) {
+        if (place.arrived_at != 0) {
             a.plan.queue = place;
         }
         end = run_steps(&a);
@@ -272,9 +272,10 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
             apply_say(&a, "Another change came first, so this command begins again.\n\n");
             earlier.had_asked = earlier.has_asked;
             place = a.plan.queue;
-            if (place.is_holder) {
-                a.plan.queue = (struct plan_queue){0};
+            if (place.arrived_at == 0) { /* so it notices a rollback that has come first */
+                place.arrived_at = a.store.head->revision + 1;
             }
+            a.plan.queue = (struct plan_queue){0};
             continue;
         }
         plan_queue_leave(&a.plan.queue);

@@ -331,6 +331,8 @@ enum { APPLY_BEGINS_AGAIN = CMD_SAID_NO + 1 }; /* the store has changed; see `ve
 
 /* Waits for a yes, without the lock. May also return APPLY_BEGINS_AGAIN. */
 int apply_confirm(struct apply *a, const char *question);
+/* After a time without the lock. May also return APPLY_BEGINS_AGAIN. */
+int apply_step_in_again(struct apply *a);
 
 /* ---- apply_rollback.c ---- */
 

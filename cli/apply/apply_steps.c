@@ -93,6 +93,12 @@ static int sign_after_consent(struct apply *a)
     return apply_sign(a, STATEMENT_FOR_APPLY) != 0 ? -EINVAL : 0;
 }
 
+/* Nothing renews the lease of the lock while a person types a passphrase. */
+static bool may_have_lost_lock(const struct apply *a)
+{
+    return plan_queue_may_have_expired(&a->plan.queue);
+}
+
 /* ---- the plan ---- */
 
 static int spare_secrets(struct apply *a)
@@ -298,6 +304,7 @@ static const struct step {
 } steps[] = {
     {confirm_signing, NULL},
     {sign, NULL},
+    {apply_step_in_again, may_have_lost_lock},
     {spare_secrets, NULL},
     {require_lock, has_plan},
     {grant_for_plan, has_plan},
@@ -306,6 +313,7 @@ static const struct step {
     {preview, NULL}, /* a dry run ends here */
     {ask, must_ask},
     {sign_after_consent, NULL},
+    {apply_step_in_again, may_have_lost_lock},
     {find_touched, NULL},
     {write_first, writes_first}, /* and --write-first here */
     {note_start, NULL},

@@ -120,6 +120,16 @@ static int try_lock(struct plan_queue *q, struct rpc *rpc, struct err *reterr)
     return 0;
 }
 
+bool plan_queue_may_have_expired(const struct plan_queue *q)
+{
+    enum { MARGIN_MS = 2000 };
+
+    if (!q->is_holder) {
+        return false;
+    }
+    return clock_boot_ms() - q->lease->renewed_ms >= PLAN_TTL_S * 1000 - MARGIN_MS;
+}
+
 int plan_queue_check_lock(struct plan_queue *q, struct rpc *rpc, struct err *reterr)
 {
     const int r = try_lock(q, rpc, reterr);
@@ -255,7 +265,8 @@ static int step_towards_lock(struct wait *w, struct err *reterr)
 int plan_queue_take_lock(struct plan_queue *q, struct rpc *rpc, bool is_busy, struct err *reterr)
 {
     struct wait w = {q, rpc, .began_ms = clock_boot_ms()};
-    int r = is_busy ? get_lease(q, rpc, reterr) : try_lock(q, rpc, reterr);
+    const bool must_look = is_busy && !q->is_holder;
+    int r = must_look ? get_lease(q, rpc, reterr) : try_lock(q, rpc, reterr);
 
     while (r == 0 && !q->is_holder) {
         r = step_towards_lock(&w, reterr);

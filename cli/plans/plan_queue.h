@@ -24,6 +24,8 @@ struct plan_queue {
 void plan_queue_prepare(struct plan_queue *q, struct rpc *rpc);
 /* Returns when this command holds the lock. is_busy: another command was at work a moment ago. */
 int plan_queue_take_lock(struct plan_queue *q, struct rpc *rpc, bool is_busy, struct err *reterr);
+/* Whether this command has taken the lock, but has not renewed its lease in time. */
+bool plan_queue_may_have_expired(const struct plan_queue *q);
 /* Before a change of a role. Takes an expired lock again, and fails if another command has it. */
 int plan_queue_check_lock(struct plan_queue *q, struct rpc *rpc, struct err *reterr);
 /* Gives up the lock, or the place in the queue. */

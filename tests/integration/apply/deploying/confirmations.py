@@ -94,6 +94,16 @@ class SilentHost(Fleet):
         self.assertIn("no running host has taken it", self.lab.apply(code=TIME_IS_OVER))
         self.assertEqual(self.lab.value("/web/a"), "two")
 
+    def test_a_host_that_returns_during_the_question_is_tested(self):
+        for host in self.hosts:
+            host.stop()
+        self.propose("bad")
+        answer = self.lab.asking()
+        self.hosts[0].start("--services-from-store")
+        until(LIMIT_S, "web1 runs", lambda: self.lab.value("_decree/alive/web1") is not None)
+        told, code = answer(b"y\n")
+        self.assertEqual((code, self.lab.value("/web/a")), (REFUSED, "one"), told)
+
 
 class Excuses(Fleet):
     def test_a_program_that_a_failed_apply_has_left_down_is_no_excuse(self):
