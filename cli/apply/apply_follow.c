@@ -45,10 +45,13 @@ static bool is_mute(const struct apply *a, const char *name, const struct apply_
         return called->turn.state == TURN_SKIPPED &&
             (called->has_dropped_out || !called->turn.has_claimed);
     }
-    if (asked == NULL || !asked->is_awaited) {
+    if (asked == NULL) {
         return false;
     }
-    return !asked->is_working;
+    if (asked->is_awaited) {
+        return !asked->is_working;
+    }
+    return asked->answer.n_lines > 0 && asked->answer.lines[0].result == PLAN_PAUSED;
 }
 
 static bool is_held_by_any_host(const struct apply *a)
@@ -249,7 +252,7 @@ struct followed apply_follow(struct apply *a)
     has_outcome = result->is_written ? result->arrival != NULL : code == EXIT_DONE;
     apply_publish_end(
         a, has_outcome ? outcome_operation(result->version, outcome_of(&arrival)) : NULL);
-    if (code == EXIT_DONE && result->is_written && arrival.is_unheard && apply_needs_answers(a)) {
+    if (code == EXIT_DONE && arrival.is_unheard && apply_needs_answers(a)) {
         return (struct followed){EXIT_WAIT_OVER, .has_no_host = true};
     }
     /* A service that works nowhere with an unchanged site needs a repair, not a revert. */

@@ -148,6 +148,15 @@ static int wind_up(struct apply *a, int r)
     return code;
 }
 
+/* The next command must find the outcome of a tested version, or it would record that version as
+ * unused. An untested version may take long to arrive, and its repair need not wait for that. */
+static bool needs_lock_to_end(const struct apply *a)
+{
+    const bool is_tested = a->result.is_written && a->policy.has_turns;
+
+    return is_tested || apply_has_unused_permissions(a);
+}
+
 static struct followed run_steps(struct apply *a)
 {
     int r = apply_read(a);
@@ -167,7 +176,7 @@ static struct followed run_steps(struct apply *a)
     if (r != 0 || a->verdict != APPLY_IS_ON || !a->policy.writes) {
         return (struct followed){.code = wind_up(a, r == APPLY_BEGINS_AGAIN ? 0 : r)};
     }
-    if (!apply_has_unused_permissions(a)) { /* the next command need not wait for late hosts */
+    if (!needs_lock_to_end(a)) {
         plan_queue_leave(&a->plan.queue);
     }
     return follow(a);

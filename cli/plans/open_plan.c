@@ -67,7 +67,8 @@ int open_plan_say_ended(const struct open_plan *p, struct err *reterr)
             "the lease of the plan has ended. Nothing is written; run the command again");
     }
     return err_set(reterr, CMD_SAID_NO,
-        "a revert or another command has ended this apply, so this version is not written");
+        "a rollback or another command has ended this apply, so this version is not written; "
+        "see decree log before you repeat it");
 }
 
 static json_t *watch_request(const struct open_plan *p, const char *key, const char *end)

@@ -93,6 +93,7 @@ class SilentHost(Fleet):
             host.stop()
         self.assertIn("no running host has taken it", self.lab.apply(code=TIME_IS_OVER))
         self.assertEqual(self.lab.value("/web/a"), "two")
+        self.lab.apply(code=TIME_IS_OVER)
 
     def test_a_host_that_returns_during_the_question_is_tested(self):
         for host in self.hosts:

@@ -1,5 +1,6 @@
 """Plans, applies and rollbacks change the permissions of a group one after the other."""
 
+import json
 import os
 import pty
 import shutil
@@ -53,6 +54,15 @@ class SiteLock(unittest.TestCase):
         self.assertIn(0, [process.returncode for process in processes], told)
         self.assertNotRegex("".join(told), "untested|silent|live on [012] of")
         self.assertEqual(self.lab.files(), ["v1 db"] * 3)
+
+    def test_each_of_several_queued_applies_is_recorded_as_arrived(self):
+        for attempt in range(3):
+            sites = [self.make_site("web/part", f"word{attempt}{n}") for n in range(3)]
+            for process in [self.start("apply", site, "--yes") for site in sites]:
+                told = process.communicate()[0]
+                self.assertEqual(process.returncode, 0, told)
+        versions = json.loads(self.lab.root("site", "log", "-o", "json"))["versions"]
+        self.assertEqual([version["outcome"] for version in versions], ["arrived"] * 10)
 
     def test_a_question_holds_no_lock_and_no_permission_and_is_repeated_for_another_change(self):
         self.lab.write(self.files_reading("db", "mine") | {"site.conf": "secret = /pw\n"})
