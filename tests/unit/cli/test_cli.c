@@ -292,7 +292,7 @@ static bool stands_for(const struct command *typed, const struct command *run)
 {
     _cleanup_free_ char *of_site = xasprintf("site %s", typed->name);
 
-    return run == typed || strcmp(run->name, of_site) == 0;
+    return strcmp(run->name, typed->name) == 0 || strcmp(run->name, of_site) == 0;
 }
 
 TEST(command, each_example_is_a_valid_line_of_its_command)
