@@ -32,7 +32,7 @@ enum lock_step {
     LOCK_TAKE,
     LOCK_WAIT,
     LOCK_TAKE_TICKET,
-    LOCK_END_APPLY, /* close its plan, so that its hosts roll back */
+    LOCK_END_APPLY, /* close the running apply's plan, so the hosts roll back */
     LOCK_BREAK,     /* delete the lock of a command that does not give way */
     LOCK_GIVE_UP,
 };

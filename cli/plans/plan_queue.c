@@ -162,14 +162,20 @@ static int end_apply(
     return delete_key(rpc, PLAN_OPEN, plan->lease, reterr);
 }
 
-static bool is_silent(struct rpc *rpc, int64_t lease)
+enum lease_state { LEASE_IS_RENEWED, LEASE_IS_SILENT, LEASE_HAS_ENDED };
+
+static enum lease_state ask_lease_state(struct rpc *rpc, int64_t lease)
 {
     json_auto_t *reply = NULL;
+    int64_t silent_s;
 
     (void)rpc_call(rpc, V3_READ, "/lease/timetolive", json_pack("{s:o}", "ID", v3_from_int(lease)),
         &reply, NULL);
-    return v3_int(reply, "TTL") < 0 ||
-        v3_int(reply, "grantedTTL") - v3_int(reply, "TTL") > PLAN_TTL_S;
+    if (v3_int(reply, "TTL") < 0) {
+        return LEASE_HAS_ENDED;
+    }
+    silent_s = v3_int(reply, "grantedTTL") - v3_int(reply, "TTL");
+    return silent_s > PLAN_TTL_S ? LEASE_IS_SILENT : LEASE_IS_RENEWED;
 }
 
 /* A job of CI has the same user on each runner. The author counts if the store tells no user. */
@@ -190,7 +196,7 @@ static bool may_take_over(const struct plan_queue *q, struct rpc *rpc, const str
     if (q->manner == LOCK_WAITS_BRIEFLY || plan->lease == 0) {
         return false;
     }
-    return is_silent(rpc, plan->lease) && is_of_same_user(rpc, plan);
+    return ask_lease_state(rpc, plan->lease) == LEASE_IS_SILENT && is_of_same_user(rpc, plan);
 }
 
 /* ---- waiting ---- */
@@ -221,7 +227,8 @@ static int await_rivals(struct wait *w, const struct rivals *rivals, struct err 
 /* The plan of a killed apply ends by itself, and soon. */
 static int give_up(struct wait *w, const struct rivals *rivals, struct err *reterr)
 {
-    if (rivals->plan.lease != 0 && is_silent(w->rpc, rivals->plan.lease)) {
+    if (rivals->plan.lease != 0 &&
+        ask_lease_state(w->rpc, rivals->plan.lease) != LEASE_IS_RENEWED) {
         return await_rivals(w, rivals, reterr);
     }
     return err_set(reterr, CMD_SAID_NO,

@@ -44,7 +44,7 @@ void rivals_await_change(const struct rivals *r, struct rpc *rpc, uint64_t deadl
 bool rival_is_apply(const struct rival *r);
 /* Prints "decree: DEED the apply of AUTHOR". */
 void rival_name(const struct rival *r, const char *deed);
-/* Says for whom this command waits, unless it has said so already. */
+/* Names the rival, and the length of the queue, once after each change. */
 void rivals_tell(const struct rivals *r, struct rpc *rpc, struct rivals_told *told);
 
 #endif
