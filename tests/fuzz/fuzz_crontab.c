@@ -60,7 +60,7 @@ static void move_crontab(const char *path, struct bytes text)
     LIST_ADD(o->files, o->n) = (struct original){path, &dir, .contents = text};
     s.cron.lines = arena_calloc(&o->memory, tab.n + 1, sizeof(*s.cron.lines));
     s.cron.n_lines = tab.n;
-    if (cron_move_make(&a, &s, "web", &move, NULL) == 0) {
+    if (cron_move_make(&a, &s, "web", &move, NULL) == 0 && move.n_jobs > 0) {
         check_copy(o, &tab, &move);
         check_service(&a, move.n_jobs);
     }

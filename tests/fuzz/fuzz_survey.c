@@ -6,14 +6,27 @@
 
 #include "cron_move.h"
 
-static void check_paths(const struct tree *files, const char *pattern, const char *exception)
+static const char *const places_of_files[] = {
+    "web/*/new/?*", "web/hosts/*/new/?*", "web/*.d/new.????", NULL};
+static const char *const places_of_secrets[] = {"private/web/new/?*", NULL};
+
+static bool lies_in(const char *path, const char *const *places)
+{
+    for (; *places != NULL; places++) {
+        if (fnmatch(*places, path, FNM_PATHNAME | FNM_LEADING_DIR) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void check_paths(const struct tree *files, const char *const *places)
 {
     for (size_t i = 0; i < files->n; i++) {
         const char *path = (const char *)files->entries[i].key.data;
 
         decree_assert(strstr(path, "/../") == NULL);
-        decree_assert(fnmatch(pattern, path, FNM_PATHNAME | FNM_LEADING_DIR) == 0 ||
-            fnmatch(exception, path, FNM_PATHNAME) == 0);
+        decree_assert(lies_in(path, places));
     }
 }
 
@@ -38,8 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     (void)recipe_parse(&s.originals.memory, "recipe", bytes_make(data, size), &r, NULL);
     if (server_survey_read(&s, record, NULL) == 0 && draft(&a, &s) == 0) {
-        check_paths(&a.files, "web/*/new/?*", "web/*.d/new.????");
-        check_paths(&a.secrets, "private/web/new/?*", "");
+        check_paths(&a.files, places_of_files);
+        check_paths(&a.secrets, places_of_secrets);
     }
     return 0;
 }
