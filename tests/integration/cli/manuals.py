@@ -47,7 +47,7 @@ class Pages(unittest.TestCase):
                 ("decree.conf.5", "{} =", '(?!X.CONFIG_FILE)' + options, "daemon/options/options.h"),
                 ("site.conf.5", "{}", *SITE_OPTIONS),
                 # The meanings of these names come from the tables of docs/reference/services.md.
-                ("decree-service.5", "{}", r'{"(\w+)", "[\d.]+", \w+, set_', "agent/config/service_ini_names.c")):
+                ("decree-service.5", "{}", r'{"(\w+)", \w+, set_', "agent/config/service_ini_names.c")):
             missing = [name for name in in_sources(pattern, files)
                        if not re.search(rf"([\nA-Z]|\n   \S.*)\n +{form.format(name)}\s", pages[page])]
             self.assertEqual(missing, [], page)

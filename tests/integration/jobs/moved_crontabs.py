@@ -28,6 +28,8 @@ INPUTS = ["a", " ", "%", r"\%", "\\", "\\\\", "'", '"', "$V1", " #", "-n", r"\c"
 VALUES = ["one", "two  words", "$HOME/bin", "~", "a # b", "50%", "a\\b", "\"it's\"", "' padded '", '""', "\"'twice'\"", 'a"b', "a;b, c", "ü", "{{x}}", "a\tb"]
 SETTINGS = ["SHELL=/bin/bash", "SHELL=/bin/sh", "SHELL=/srv/shell", "PATH=/srv:/bin", "HOME=/srv", "HOME=/nowhere", "TZ=America/Lima",
             'MAILTO=""', "LOGNAME=other", "FROM_PAM1=own", "# a comment", ""]
+# A line with * as its minute stays in cron, and the test cannot wait for a rarer one.
+EACH_MINUTE = "0-29,30-59 * * * *"
 
 
 def invent_line(chance, number, due, users):
@@ -84,7 +86,7 @@ class Moved(FleetCase):
         until(240, "cron has run all lines", lambda: len(web.run("ls /srv/seen").stdout.split()) == 200, 1)
         by_cron = self.take_seen()
 
-        reports = [json.loads(self.decree(f"adopt {path} /srv/site --jobs -o json")) for path in paths]
+        reports = [json.loads(self.decree(f"adopt {path} /srv/site --jobs -o json"))["crontabs"][0] for path in paths]
         jobs = [job["name"] for report in reports for job in report["jobs"]]
         self.assertGreaterEqual(len(jobs), 190, [report["in_cron"] for report in reports])
         self.assertEqual([report["warnings"] for report in reports], [[]] * 5)
@@ -118,8 +120,8 @@ class Moved(FleetCase):
         paths = f"{SPOOL}/billing /etc/cron.d/shop"
         for host in self.hosts:
             host.write("/srv/note", "echo $(date +%R) $(grep -q /cron.service /proc/self/cgroup && echo cron || echo job) >>/srv/seen/$1\n")
-            host.run("crontab -u billing -", input=f"# of {host.name}\n* * * * * sh /srv/note user\n* * * * * sh /srv/note kept --password=hunter2\n")
-            host.write("/etc/cron.d/shop", "* * * * * root sh /srv/note system\n")
+            host.run("crontab -u billing -", input=f"# of {host.name}\n{EACH_MINUTE} sh /srv/note user\n* * * * * sh /srv/note kept --password=hunter2\n")
+            host.write("/etc/cron.d/shop", f"{EACH_MINUTE} root sh /srv/note system\n")
         before = {host: state(host) for host in self.hosts}
         type_in = Workstation(self, self.hosts).type
         type_in("decree init; decree apply --yes")
@@ -145,7 +147,7 @@ class Moved(FleetCase):
         # The timers must not catch up on the minute that cron has just run.
         type_in("decree apply --yes --secrets site-secrets")
         self.await_runner(source, "job")
-        type_in("rm site/web/*.d/cron-*; decree apply --yes --prune")
+        type_in("rm site/web/conf.d/cron-*; decree apply --yes --prune")
         self.assertEqual({host: state(host) for host in self.hosts}, before)
         for name in "user", "system":
             minutes = [minute for minute, _ in self.runs(source, name)]
@@ -155,7 +157,7 @@ class Moved(FleetCase):
 
     def test_the_only_service_of_a_signed_site_gives_its_lines_back(self):
         def holders():
-            return web.run("crontab -u billing -l").stdout == text, web.show("cron-billing-true.timer", "ActiveState") == "active"
+            return web.run("crontab -u billing -l").stdout == text, web.show("cron-billing-web1-true.timer", "ActiveState") == "active"
 
         web, = self.start_hosts(1)
         text = "0 4 * * * true\n30 2 * * * date\n"
@@ -166,10 +168,10 @@ class Moved(FleetCase):
         self.assertEqual(holders(), (True, False))
         self.assertIn("signed by", self.apply({"web/conf.d/bad.conf": None}))
         self.assertEqual(holders(), (False, True))
-        service = web.run("cat /srv/site/web/conf.d/cron-billing.conf").stdout
-        self.apply({"web/conf.d/cron-billing.conf": None}, "--prune --remove-files")
+        service = web.run("cat /srv/site/web/conf.d/cron-billing-web1.conf").stdout
+        self.apply({"web/conf.d/cron-billing-web1.conf": None}, "--prune --remove-files")
         self.assertEqual(holders(), (True, False))
-        self.apply({"web/conf.d/cron-billing.conf": service})
+        self.apply({"web/conf.d/cron-billing-web1.conf": service})
         self.decree("rollback --yes")
         self.assertEqual(holders(), (True, False))
 

@@ -98,8 +98,8 @@ class Details(AdoptionCase):
 
     def test_a_packaged_file_is_public_unless_it_is_for_credentials(self):
         self.start(PROGRAMS["chrony"], 1)
-        self.first.run(PROGRAMS["pgbouncer"].prepare + "; rm -f /var/log/redis/* /var/log/postgresql/*")
-        said = "".join(self.decree(f"adopt /etc/{name} /srv/site") for name in ("redis", "pgbouncer", "chrony", "sudoers"))
+        self.first.run(PROGRAMS["pgbouncer"].prepare + "; rm -f /var/log/redis/* /var/log/postgresql/*; echo >/etc/pgbouncer/own.ini")
+        said = "".join(self.decree(f"adopt /etc/{name} /srv/site") for name in ("redis/redis.conf", "pgbouncer", "chrony", "sudoers"))
         self.assertIn("left out /etc/pgbouncer/userlist.txt: it is for credentials", said)
         self.assertEqual(self.first.run("cd /srv/site-secrets/private/web; ls */*").stdout, "chrony/chrony-keys\n")
         self.apply({}, "--strict --secrets /srv/site-secrets")

@@ -68,7 +68,7 @@ class FiveHosts(unittest.TestCase):
             before = times("/etc/nginx/conf.d/decree.conf")
             done = first.run(f"sed -i s/listen/lisen/ /root/site/web/templates/nginx*; {APPLY}", check=False)
             self.assertEqual((done.returncode, times("/etc/nginx/conf.d/decree.conf")), (REFUSED, before))
-            self.assertIn("decree why --plan web1 nginx", done.stdout)
+            self.assertIn('unknown directive "lisen"', done.stdout)
             self.assertIn("lisen", first.run("decree why --plan web2 nginx", check=False).stdout)
 
             before = times("/etc/systemd/system/heartbeat.service")
