@@ -33,7 +33,7 @@ enum lock_step {
     LOCK_WAIT,
     LOCK_TAKE_TICKET,
     LOCK_END_APPLY, /* close the running apply's plan, so the hosts roll back */
-    LOCK_BREAK,     /* delete the lock of a command that does not give way */
+    LOCK_BREAK,     /* delete the lock, since its holder has not given way */
     LOCK_GIVE_UP,
 };
 

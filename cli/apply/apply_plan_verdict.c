@@ -181,7 +181,7 @@ static enum objection objection_to_unchecked(
 static enum objection objection_to_gap(
     const struct apply *a, const struct plan_host *h, const struct plan_line *line)
 {
-    /* A plan that would leak a secret asks no host, and the apply then says that it needs --yes. */
+    /* No host is asked if a secret would leak. The apply then stops, and names --yes. */
     if (!apply_needs_answers(a) || apply_would_leak(a)) {
         return OBJECTION_NONE;
     }

@@ -26,7 +26,7 @@ struct rivals {
     struct arena memory;
 };
 
-/* What the user has been told already. Begin with {0}. */
+/* The last words about the rivals, so none are printed twice. Begin with {0}. */
 struct rivals_told {
     uint64_t rival; /* a hash of the sentence */
     int64_t bake_ends_ms;
