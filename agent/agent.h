@@ -5,6 +5,7 @@
 #include "agent_options.h"
 
 enum {
+    AGENT_GRACE_MS = 3 * 1000, /* before a stop, the test of an apply may go on for so long */
     AGENT_STOP_MS = 6 * 1000,  /* a stop waits so long for a running reload, and then leaves it
                                   alone; containers are killed after 10 s */
     AGENT_ONCE_MS = 15 * 1000, /* --once waits so long for the store */

@@ -42,6 +42,7 @@ struct agent {
     struct plan_desk *plans;     /* likewise */
     struct job_reporter *jobs;   /* likewise, and from the stop on */
     struct job_publisher *runs;  /* with `jobs` */
+    uint64_t stop_at_ms;         /* on the loop's clock; 0 unless a stop waits for a test */
     int exit_code;
 };
 
@@ -169,6 +170,30 @@ static void on_program_end(void *data)
 
 /* ---- signals ---- */
 
+enum { GRACE_LOOK_MS = 20 };
+
+static void on_grace_look(uv_timer_t *timer)
+{
+    struct agent *a = timer->data;
+
+    if (!plan_desk_awaits_pass(a->plans) || uv_now(&a->loop) >= a->stop_at_ms) {
+        stop(a);
+    }
+}
+
+/* A host that leaves with untested files fails the apply on all hosts. An autoscaler stops hosts
+ * at any time, so the agent lets a short test end first. A second signal ends that wait. */
+static void stop_after_test(struct agent *a)
+{
+    if (a->stop_at_ms != 0 || a->program != NULL || !plan_desk_awaits_pass(a->plans)) {
+        stop(a);
+        return;
+    }
+    log_info("the test of an apply may go on for up to %d s", AGENT_GRACE_MS / 1000);
+    a->stop_at_ms = uv_now(&a->loop) + AGENT_GRACE_MS;
+    (void)uv_timer_start(&a->timer, on_grace_look, GRACE_LOOK_MS, GRACE_LOOK_MS);
+}
+
 static void stop_on_signal(struct agent *a, bool is_kill, int number)
 {
     if (is_kill) {
@@ -181,7 +206,7 @@ static void stop_on_signal(struct agent *a, bool is_kill, int number)
     }
     if (a->state == AGENT_RUNNING) {
         log_info("stopping on signal %d", number);
-        stop(a);
+        stop_after_test(a);
     } else if (a->program == NULL) {
         log_info("still stopping: a running command may take up to %d s", AGENT_STOP_MS / 1000);
     }

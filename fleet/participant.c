@@ -43,6 +43,11 @@ static bool has_swapped(const struct participant *p)
     return p->state >= PARTICIPANT_INSTALLING;
 }
 
+bool participant_awaits_pass(const struct participant *p)
+{
+    return has_swapped(p) && p->state < PARTICIPANT_HOLDING && p->result != CALL_PASSED;
+}
+
 /* ---- the end of a turn ---- */
 
 static bool give_up(struct participant *p, enum call_result result, const char *cause)

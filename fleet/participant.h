@@ -133,6 +133,8 @@ struct participant {
 
 /* Call it after all news and at the deadline, and each time until it returns PARTICIPANT_WAIT. */
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f);
+/* Whether the host has the new files, and has yet to pass with them for the first time. */
+bool participant_awaits_pass(const struct participant *p);
 /* 0: none. */
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f);
 

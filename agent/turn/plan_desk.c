@@ -143,6 +143,11 @@ bool plan_desk_is_busy(const struct plan_desk *d)
     return d != NULL && turn_shell_is_busy(d->turn);
 }
 
+bool plan_desk_awaits_pass(const struct plan_desk *d)
+{
+    return d != NULL && turn_shell_awaits_pass(d->turn);
+}
+
 void plan_desk_stop(struct plan_desk *d)
 {
     if (d != NULL) {

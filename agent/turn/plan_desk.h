@@ -22,6 +22,8 @@ void plan_desk_take_event(struct plan_desk *d, const struct v3_event *event);
 void plan_desk_wake(struct plan_desk *d);
 /* Files of a proposal may be live. */
 bool plan_desk_is_busy(const struct plan_desk *d);
+/* See turn_shell_awaits_pass. */
+bool plan_desk_awaits_pass(const struct plan_desk *d);
 /* Rolls back. set->on_status follows when it is no longer busy. */
 void plan_desk_stop(struct plan_desk *d);
 /* After plan_desk_stop: waits for no command. The next start rolls back. */

@@ -515,6 +515,11 @@ bool turn_shell_is_busy(const struct turn_shell *t)
     return t->link.state != LINK_IDLE || t->now.call != NULL || t->leftovers.call.plan != 0;
 }
 
+bool turn_shell_awaits_pass(const struct turn_shell *t)
+{
+    return !is_late(t) && participant_awaits_pass(&t->machine);
+}
+
 void turn_shell_stop(struct turn_shell *t)
 {
     t->is_stopping = true;

@@ -35,6 +35,8 @@ struct late_host *turn_shell_late_host(struct turn_shell *t);
 void turn_shell_see(struct turn_shell *t);
 /* Files of a proposal may be live, or the last answer is not sent. */
 bool turn_shell_is_busy(const struct turn_shell *t);
+/* Whether an apply would fail if the agent stopped now, because its files have yet to pass. */
+bool turn_shell_awaits_pass(const struct turn_shell *t);
 /* Rolls back. set->on_status follows when it is no longer busy. */
 void turn_shell_stop(struct turn_shell *t);
 /* After turn_shell_stop: waits for no command. The next start rolls back. */

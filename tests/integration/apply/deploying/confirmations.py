@@ -151,6 +151,17 @@ class Excuses(Fleet):
         self.lab.apply(code=REFUSED)
         self.assertEqual(self.lab.versions(), [1])
 
+    def test_a_stopping_agent_ends_a_short_test_first(self):
+        self.lab.write(self.service("app", "! grep -q two app || touch reloaded"))
+        self.lab.apply()
+        self.propose("two")
+        process = self.start()
+        until(LIMIT_S, "web3 reloads", self.flag("reloaded").exists)
+        self.hosts[2].stop()
+        told = process.communicate()[0]
+        self.assertEqual(process.returncode, 0, told)
+        self.assertEqual(self.lab.files()[:2], ["v1 two"] * 2)
+
     def test_a_host_that_stops_before_it_has_passed_has_failed(self):
         files = self.service("app", "rm -f app.down; ! test -e frail || ! grep -q bad app || touch app.down")
         files["web/conf.d/app.conf"] = files["web/conf.d/app.conf"].replace("= 1s", "= 60s")
