@@ -21,7 +21,7 @@ decree_library(services
 # Renders a service from a mirror. Also for `decree render`.
 decree_library(render
     SOURCES rollout/inputs.c rollout/rollout_change.c rollout/service_inputs.c rollout/value_gate.c
-        render/hook_values.c render/lookups.c render/machine_facts.c render/set_members.c render/minimums.c render/readset.c
+        render/found_secrets.c render/hook_values.c render/lookups.c render/machine_facts.c render/set_members.c render/minimums.c render/readset.c
         render/recall.c render/service_render.c render/settings.c render/view.c render/view_layers.c render/unit_mark.c render/url_values.c
         render/mask.c render/line_quote.c render/mask_pack.c render/mask_search.c render/signed_render.c
     LIBS decree_consul_mirror decree_fleet decree_services
@@ -46,7 +46,7 @@ decree_library(agent
         site/host_site.c site/older_store.c site/site_gate.c site/site_read.c
         source/feed.c source/host_pause.c source/origins.c source/host_rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
-        change/change.c change/change_end.c change/change_file.c change/change_swap.c
+        change/change.c change/change_end.c change/change_file.c change/change_hazards.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
         change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
@@ -56,7 +56,7 @@ decree_library(agent
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
         runner/runner_pages.c runner/runner_reloads.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
-        plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
+        plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_hazards.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c
         turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c

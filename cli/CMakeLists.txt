@@ -44,9 +44,9 @@ cli_sources(site
     site_free_keys.c site_inference.c site_keep.c site_lists.c site_references.c site_secrets.c
     site_signers.c site_values.c)
 cli_sources(checks
-    adoption_pages.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
+    adoption_pages.c cron_clock.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
-    site_typos.c site_undecided.c)
+    site_typos.c site_undecided.c skipped_times.c)
 cli_sources(versions
     checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c site_diff.c site_difference.c
     site_pack.c site_undo.c value_reads.c version_lookup.c versions.c)
@@ -65,7 +65,7 @@ cli_sources(apply
     apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
     apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
-    apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
+    apply_stops.c apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
     turn_rows.c value_origins.c)
 cli_sources(cluster
     cluster_options.c member.c new_file.c)

@@ -17,7 +17,9 @@
 #include "dispatch.h"
 #include "help.h"
 #include "hint.h"
+#include "inspect_commands.h"
 #include "join_commands.h"
+#include "keys_commands.h"
 #include "log.h"
 #include "login.h"
 #include "login_reach.h"
@@ -177,6 +179,34 @@ static int cli_prepare(
         &cli->rpc, reterr);
 }
 
+/* A command that is not listed counts as a write, so that a new command is safe. */
+static bool may_write(const struct command *command, const struct args *args)
+{
+    static const struct command *const readers[] = {&cmd_plan, &cmd_site_init, &cmd_adopt,
+        &cmd_site_check, &cmd_site_render, &cmd_site_log, &cmd_site_diff, &cmd_site_export,
+        &cmd_pin, &cmd_hosts, &cmd_hosts_show, &cmd_services, &cmd_why, &cmd_show, &cmd_page,
+        &cmd_agent_status, &cmd_agent_render, &cmd_rollout, &cmd_token_list, &cmd_group,
+        &cmd_group_show, &cmd_get, &cmd_watch, &cmd_log, &cmd_diff, &cmd_export, &cmd_secret_list,
+        &cmd_lease_timetolive, &cmd_lease_list, &cmd_catalog, &cmd_locks, &cmd_observe, &cmd_status,
+        &cmd_backup_save, &cmd_backup_status, &cmd_snapshot_save, &cmd_snapshot_status,
+        &cmd_member_list, &cmd_alarm_list, &cmd_login, &cmd_user_get, &cmd_user_list, &cmd_role_get,
+        &cmd_role_list, &cmd_auth_status, &cmd_auth_explain, &cmd_ca_show, &cmd_consul_token_list,
+        &cmd_version};
+
+    if (command == &cmd_jobs || command == &cmd_jobs_run) {
+        return args_has(args, FLAG_RUN_NOW);
+    }
+    if (command == &cmd_site_cluster) {
+        return args->n_words > 0;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(readers); i++) {
+        if (command == readers[i]) {
+            return false;
+        }
+    }
+    return !args_has(args, FLAG_DRY_RUN);
+}
+
 /* cron mails each line of a job's output. */
 static bool must_be_quiet(const struct command *command, const char *first_word)
 {
@@ -226,6 +256,9 @@ int main(int argc, char **argv)
     }
     exit_code = cli_prepare(&cli, command, &args, &e);
     exit_code = exit_code < 0 ? -EINVAL : exit_code;
+    if (exit_code == 0 && needs_store(command, &args) && may_write(command, &args)) {
+        exit_code = chosen_cluster_require(&cli, &e);
+    }
     exit_code = exit_code != 0 ? exit_code : login_begin(&cli, &args, &e);
     /* A login can read the name only when it has succeeded. */
     if (exit_code == 0 && command != &cmd_login && expected_cluster(&cli, command, &args) != NULL) {

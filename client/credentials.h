@@ -9,6 +9,8 @@
 
 /* Beside the directory of the credentials: see store_login.c. */
 #define CREDENTIALS_MEMBERS "members"
+/* The agent's unit creates it for all users to read. It has a list of the members too. */
+#define PUBLIC_RUN_DIR "/run/decree"
 
 struct credentials {
     char *dir, *ca, *cert, *key; /* owned paths */

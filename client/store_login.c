@@ -9,10 +9,23 @@
 #include "file.h"
 #include "log.h"
 
+/* `decree connect` has no privilege, and leads only to the addresses of this cluster. */
+static void publish_members(const struct store_login *l, const char *members)
+{
+    static const struct file_attrs public = {0644, (uid_t)-1, (gid_t)-1};
+    _cleanup_close_ int dir = open(PUBLIC_RUN_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    _cleanup_free_ char *text = xasprintf("%s,%s", l->endpoints, members);
+
+    if (l->is_public && dir >= 0) {
+        (void)file_replace_at(dir, CREDENTIALS_MEMBERS, bytes_str(text), &public, NULL);
+    }
+}
+
 static void set_members(struct store_login *l, char *members_consume)
 {
     free(l->members);
     l->options.members = l->members = members_consume;
+    publish_members(l, l->members);
 }
 
 static bool is_listed(const char *list, const char *endpoint)
@@ -118,8 +131,10 @@ int store_login_open(
     bool has_own_endpoints;
     int rc;
 
-    *l = (struct store_login){
-        .options = spec->options, .state_dir = spec->state_dir, .is_read_only = spec->is_read_only};
+    *l = (struct store_login){.options = spec->options,
+        .state_dir = spec->state_dir,
+        .is_read_only = spec->is_read_only,
+        .is_public = spec->is_public};
     rc = o->tls.ca == NULL && o->tls.cert == NULL ? join(l, spec, reterr) : 0;
     if (rc < 0) {
         return rc;

@@ -13,6 +13,7 @@ struct store_login_spec {
     bool endpoints_are_default;      /* the endpoints of the credentials win */
     struct credentials_request join; /* its token may be NULL */
     bool is_read_only;               /* writes no file, so neither joins nor renews */
+    bool is_public;                  /* lists the members in PUBLIC_RUN_DIR too */
     /* The data directory, if the endpoint is the socket of the member on this host; or NULL.
      * Without a login of its own, the daemon then uses the other members too. Must outlive the
      * login. */
@@ -30,7 +31,7 @@ struct store_login {
     /* Private. */
     const char *state_dir, *member_dir;
     struct member_files member_files;
-    bool is_read_only;
+    bool is_read_only, is_public;
     struct credentials credentials;
     struct credentials_renewer *renewer; /* owned; or NULL */
 };

@@ -97,7 +97,8 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .has_failed_version = field_flag(json, "failed_version"),
         .is_pausing = field_flag(json, "pausing"),
         .setup = read_setup(a, json_object_get(json, "setup")),
-        .left_setups = field_texts(a, json, "left_setups")};
+        .left_setups = field_texts(a, json, "left_setups"),
+        .hazards = hazards_read(a, json)};
     return json != NULL;
 }
 

@@ -7,6 +7,7 @@
 #define DECREE_FLEET_HOST_RECORD_H
 
 #include "buf.h"
+#include "hazard.h"
 #include "operator_hold.h"
 #include "pin.h"
 #include "reason.h"
@@ -97,6 +98,7 @@ struct host_head {
     bool is_pausing;            /* a reload or a rollback is still under way */
     struct host_setup setup;
     struct texts left_setups; /* services whose setups a rollback or a failed apply has left */
+    struct hazards hazards;   /* the exposed secrets in the files of its site */
 };
 
 /* A record with thousands of services does not list them all. */

@@ -67,6 +67,7 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     field_set_flag(head, "failed_version", h->has_failed_version);
     field_set_flag(head, "pausing", h->is_pausing);
     field_set_texts(head, "left_setups", h->left_setups);
+    hazards_write(h->hazards, head);
     if (h->setup.group != 0) {
         (void)json_object_set_new(head, "setup",
             json_pack("{s:o, s:o, s:I, s:I}", "service", text_json(h->setup.service), "log_path",

@@ -78,6 +78,7 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .is_undecided = field_flag(json, "undecided"),
         .is_edit = field_flag(json, "edited"),
         .warnings = field_texts(a, json, "warnings"),
+        .hazards = hazards_read(a, json),
         .canary = read_canary(a, json_object_get(json, "canary"))};
 }
 
@@ -236,6 +237,7 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     if (line->warnings.n > 0) {
         (void)json_object_set_new(json, "warnings", texts_json(line->warnings));
     }
+    hazards_write(line->hazards, json);
     write_units(line, json);
     if (line->n_drift > 0) {
         (void)json_object_set_new(json, "drift", drift_json(line));

@@ -3,6 +3,7 @@
 #define DECREE_FLEET_PLAN_ANSWER_H
 
 #include "amount.h"
+#include "hazard.h"
 #include "reason.h"
 
 /* The worst comes first. */
@@ -95,6 +96,7 @@ struct plan_line {
     bool is_undecided;     /* its check reads no changed file, and fails with the present files */
     bool is_edit;          /* the files differ only because somebody has edited them */
     struct texts warnings;
+    struct hazards hazards;
     struct texts units[PLAN_UNIT_VERBS];
     struct plan_drift *drift;
     size_t n_drift;

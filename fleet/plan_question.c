@@ -57,6 +57,7 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .diff_host = field_text(a, json, "diff"),
         .marks = field_text(a, json, "secrets"),
         .wants_control = field_flag(json, "control"),
+        .wants_hazards = field_flag(json, "hazards"),
         .is_patient = field_flag(json, "patient"),
         .wants_progress = field_flag(json, "progress"),
         .has_calls = field_flag(json, "calls"),
@@ -112,6 +113,7 @@ char *plan_question_format(const struct plan_question *q)
     field_set_text(json, "diff", q->diff_host);
     field_set_text(json, "secrets", q->marks);
     field_set_flag(json, "control", q->wants_control);
+    field_set_flag(json, "hazards", q->wants_hazards);
     field_set_flag(json, "progress", q->wants_progress);
     field_set_flag(json, "patient", q->is_patient);
     field_set_flag(json, "calls", q->has_calls);

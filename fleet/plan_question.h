@@ -45,6 +45,7 @@ struct plan_question {
     const char *diff_host; /* this host sends diffs; may be NULL or "" */
     const char *marks;     /* of secret keys */
     bool wants_control;    /* in an apply: a failed check runs again with the current files */
+    bool wants_hazards;    /* else they come as warnings, which a command of 0.8.0 prints */
     bool wants_progress;   /* a host with slow checks reports its progress */
     bool is_patient;       /* ... and may do so less often */
     bool has_calls;        /* calls follow, so a host tests its health and keeps the proposal */

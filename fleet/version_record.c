@@ -30,10 +30,11 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .has_pieces = field_flag(json, "pieces"),
         .has_replaced = field_flag(json, "replaced"),
         .services = field_texts(a, json, "services"),
+        .kept_services = field_texts(a, json, "kept_services"),
         .names_services = json_object_get(json, "services") != NULL,
         .secret_shapes = field_bytes(a, json, "secret_shapes"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors"),
-            field_flag(json, "uncommitted")},
+            field_flag(json, "uncommitted"), field_count(json, "commit_time")},
         .statement = field_text(a, json, "statement"),
         .signer = field_text(a, json, "signer"),
         .left = field_count(json, "left"),
@@ -97,9 +98,11 @@ char *version_record_format(const struct version_record *v)
         (void)json_object_set_new(json, "secrets", secrets_json(v));
         field_set_flag(json, "pieces", v->has_pieces);
         (void)json_object_set_new(json, "services", texts_json(v->services));
+        field_set_texts(json, "kept_services", v->kept_services);
         field_set_flag(json, "replaced", v->has_replaced);
         field_set_text(json, "statement", v->statement);
         field_set_text(json, "ancestors", v->checkout.ancestors);
+        field_set_count(json, "commit_time", v->checkout.time_s);
     }
     if (v->number != 0 && v->secret_shapes.len > 0) {
         (void)json_object_set_new(json, "secret_shapes", bytes_json(v->secret_shapes));

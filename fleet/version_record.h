@@ -19,6 +19,7 @@ struct checkout {
     const char *commit;
     const char *ancestors; /* their first digits, each after a blank */
     bool has_changes;      /* the site differs from the commit */
+    int64_t time_s;        /* of the commit, since 1970; 0: unknown */
 };
 
 struct version_record {
@@ -35,10 +36,11 @@ struct version_record {
     int64_t number;
     int64_t revision; /* found by the reader */
     const char *digest;
-    bool has_pieces;       /* it has large_files */
-    bool has_replaced;     /* it has VERSIONS_REPLACED */
-    struct texts services; /* the changed services as GROUP/NAME, or "*" */
-    bool names_services;   /* found by the reader: false before 0.7.0 */
+    bool has_pieces;            /* it has large_files */
+    bool has_replaced;          /* it has VERSIONS_REPLACED */
+    struct texts services;      /* the changed services as GROUP/NAME, or "*" */
+    struct texts kept_services; /* its directory has lacked them, since before 0.9.0 */
+    bool names_services;        /* found by the reader: false before 0.7.0 */
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
@@ -49,7 +51,7 @@ struct version_record {
 
     /* Of an apply without a write. */
     int64_t after;         /* the current version at this time */
-    bool is_spent;         /* a revert has heeded this failure */
+    bool is_spent;         /* it is no failed apply, but a rollback or a restart */
     bool is_resolved;      /* the current version has been applied since, with success */
     const char *restarted; /* the service of `decree restart` */
 };

@@ -10,6 +10,7 @@
 #include "change_paths.h"
 #include "change_records.h"
 #include "change_swap.h"
+#include "found_secrets.h"
 #include "job_check.h"
 #include "unit_swap.h"
 
@@ -46,7 +47,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
         return 0;
     }
     f->is_edited = left != NULL && f->now.digest != left->digest;
-    f->lines_before = f->is_edited ? left->lines : f->now.lines;
+    f->lines_before = left != NULL ? left->lines : f->now.lines;
     if (change_file_is_given_up(f)) {
         change_paths_give_up(c, d, f);
         return 0;
@@ -55,7 +56,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
         f->kind = f->now.exists ? CHANGE_REMOVE : CHANGE_NONE;
         return 0;
     }
-    f->lines = count_lines(f->contents);
+    f->lines = count_plain_lines(f->contents, f->n_secret_lines);
     if (c->is_look && left != NULL && !f->is_edited && (f->now.is_trusted || !f->now.exists)) {
         f->digest = left->digest;
         return 0;

@@ -47,6 +47,8 @@ struct change_file {
     const char *set; /* the section of a set of files or of a tree, else NULL */
     struct bytes contents;
     bool is_secret; /* a new file is private, unless attrs has a mode */
+    bool has_private_key; /* as in struct rendered_file, as is the next */
+    size_t n_secret_lines;
     struct file_attrs attrs;
     struct dir_attrs dirs;
     bool makes_dir;
@@ -62,7 +64,7 @@ struct change_file {
     enum change_kind kind;
     bool is_edited;        /* somebody has changed the file since the agent wrote it */
     struct place_look now; /* the present file */
-    size_t lines;          /* of contents */
+    size_t lines;          /* of contents, without those of secrets */
     size_t lines_before;   /* as the agent left the file, else of the present file */
     char *stage_path; /* owned; by change_show_sources, or NULL */
     char *huge_path;  /* owned; the file with the contents, if they are too large for `contents` */

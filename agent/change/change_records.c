@@ -158,6 +158,8 @@ static void note_wanted(const struct change *c, const struct change_file *f, str
     }
     r->digest = has_saved_edit ? f->edit.aside.digest : f->digest;
     r->lines = has_saved_edit ? f->edit.aside.lines : f->lines;
+    /* Without the store, the agent may lack a mark. */
+    r->lacks_secret = !f->is_secret && !f->has_private_key && (r->lacks_secret || !c->is_stale);
     if (c->s->group != NULL) {
         note_past(c, f, r);
     }

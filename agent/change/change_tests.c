@@ -152,6 +152,8 @@ static struct change_file change_file_of(const struct rendered_file *f)
         .set = service_file_set(f->file),
         .contents = strbuf_bytes(&f->contents),
         .is_secret = f->is_secret,
+        .has_private_key = f->has_private_key,
+        .n_secret_lines = f->n_secret_lines,
         .attrs = f->attrs,
         .dirs = f->dirs,
         .is_absent = f->file->kind == FILE_ABSENT,

@@ -6,6 +6,7 @@
 
 #include "change_edits.h"
 #include "change_end.h"
+#include "change_hazards.h"
 #include "change_swap.h"
 #include "change_units.h"
 #include "check_run.h"
@@ -42,6 +43,17 @@ static void name_edit(struct file_job *job)
         dest);
 }
 
+/* A new or late host takes the stored version with all puts so far, and refuses none of it. */
+static bool is_put(const struct file_job *job)
+{
+    const struct change *c = &job->change;
+
+    if (!job->follows_put || c->is_late) {
+        return false;
+    }
+    return c->s->group == NULL || c->record.revision != 0;
+}
+
 static enum staged_as judge(struct file_job *job, int outcome)
 {
     const struct change *c = &job->change;
@@ -57,6 +69,9 @@ static enum staged_as judge(struct file_job *job, int outcome)
     if (c->only_drift && !c->repairs_drift) {
         name_edit(job);
         return leave(job, SERVICE_EDITED);
+    }
+    if (is_put(job) && change_check_put(c, job->rendered, &job->error) < 0) {
+        return leave(job, SERVICE_RENDER_ERROR);
     }
     job->staged.is_shrunk = job->is_guarded && change_is_shrunk(c, job->rendered, &job->error);
     if (outcome == CHANGE_WAITS) {

@@ -14,6 +14,7 @@ struct file_job {
     struct change change;
     const struct rendered *rendered; /* borrowed */
     bool is_guarded;                 /* against shrinking */
+    bool follows_put;                /* the newest change is a put, or the service is local */
     bool is_back;                    /* WORK_STOP_UNITS precedes a rollback */
     char *refusal;                   /* owned; for change.why */
 

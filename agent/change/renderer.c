@@ -3,13 +3,15 @@
  *   host names   the resolver may take seconds (lookups.h)
  *   keys         a template of consul-template may compute their names. The service grows by their
  *                scopes, and the store is read anew, so the files still come from a single revision
- *   marks        a new file with a secret value is private from its first byte */
+ *   marks        a new file with a secret is private from its first byte, and a public file gets no
+ *                first secret (change_hazards.h) */
 #include "renderer.h"
 
 #include <errno.h>
 
 #include "log.h"
 #include "service_inputs.h"
+#include "unit_file.h"
 
 enum {
     PASSES_MAX = 16, /* names that come from keys whose names come from keys ... */
@@ -210,6 +212,34 @@ static bool needs_marks(const struct rendered *all, const struct service *s)
     return ret;
 }
 
+static bool may_expose(const struct rendered_file *f)
+{
+    struct stat st;
+
+    if (f->file->kind != FILE_TEMPLATE || f->n_found == 0) {
+        return false;
+    }
+    if (unit_path_is_of_systemd(f->dest)) {
+        return true;
+    }
+    return f->attrs.mode == (mode_t)-1 && stat(f->dest, &st) == 0 && (st.st_mode & S_IROTH) != 0;
+}
+
+/* A mark comes before its secret, so only a new value needs a new look at the marks. During an
+ * apply, the plan has had that look. */
+static bool guards_need_marks(const struct renderer *r, const struct service *s)
+{
+    if (s->is_confd || r->feed->is_held || r->files.values_digest == r->marked_digest) {
+        return false;
+    }
+    for (size_t i = 0; i < r->files.n; i++) {
+        if (may_expose(&r->files.files[i])) {
+            return true;
+        }
+    }
+    return r->files.has_long_value;
+}
+
 static void on_marks(struct marks_waiter *w)
 {
     struct renderer *r = container_of(w, struct renderer, marks_waiter);
@@ -218,6 +248,8 @@ static void on_marks(struct marks_waiter *w)
     if (w->has_failed) {
         finding_setf(
             &r->failure, SERVICE_WAITING, NULL, "the store does not answer which keys are secret");
+    } else {
+        r->marked_digest = r->files.values_digest;
     }
     e = result(r);
     if (e.ok && r->marks_hash != bytes_hash(marks_known(r->marks))) {
@@ -273,7 +305,10 @@ bool renderer_start(struct renderer *r, const struct render_request *q, struct c
     }
     drop_errors(r, q->s);
     renderer_note_left_out(r, NULL);
-    if (r->marks == NULL || q->values.is_stale || !needs_marks(&r->files, q->s)) {
+    if (r->marks == NULL || q->values.is_stale) {
+        return true;
+    }
+    if (!needs_marks(&r->files, q->s) && !guards_need_marks(r, q->s)) {
         return true;
     }
     r->marks_hash = bytes_hash(marks_known(r->marks));

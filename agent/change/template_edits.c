@@ -5,6 +5,7 @@
  * many, when they are rendered with and without the added keys. */
 #include "template_edits.h"
 
+#include "found_secrets.h"
 #include "service_inputs.h"
 
 static struct inputs *values_without_losses(
@@ -20,14 +21,15 @@ static struct inputs *values_without_losses(
 }
 
 static struct rendered render(
-    const struct service *s, const struct inputs *values, struct lookups *lookups)
+    const struct service *s, const struct inputs *values, struct edit_context x)
 {
+    _cleanup_(readset_deinit) struct readset reads = {.marks = x.marks};
     _cleanup_inputs_ struct inputs *visible = service_adopt_inputs(s, values);
     struct mirror *m = service_mirror(s, visible);
     struct rendered files = {0};
 
     (void)service_render_ungated(
-        s, (struct render_source){.m = m, .lookups = lookups}, NULL, &files, NULL);
+        s, (struct render_source){.m = m, .lookups = x.lookups}, &reads, &files, NULL);
     (void)mirror_free(m);
     return files;
 }
@@ -44,7 +46,7 @@ static const struct rendered_file *find(const struct rendered *r, const char *de
 
 static size_t lines_of(const struct rendered_file *f)
 {
-    return count_lines(strbuf_bytes(&f->contents));
+    return count_plain_lines(strbuf_bytes(&f->contents), f->n_secret_lines);
 }
 
 static size_t count_lost_lines(const struct rendered_file *from, const struct rendered_file *to)
@@ -62,7 +64,7 @@ static bool may_have_typo(const struct rendered_file *edited, const struct rende
 
 void template_edits_measure(const struct service *s, const struct service *previous,
     struct rendered *files, const struct inputs *kept, const struct inputs *wanted,
-    struct lookups *lookups)
+    struct edit_context x)
 {
     _cleanup_(rendered_deinit) struct rendered before = {0}, with_keys = {0}, with_edits = {0};
     _cleanup_inputs_ struct inputs *known = NULL, *all = NULL;
@@ -73,9 +75,9 @@ void template_edits_measure(const struct service *s, const struct service *previ
     previous = previous != NULL ? previous : s;
     known = service_adopt_inputs(s, kept);
     all = values_without_losses(known, wanted);
-    before = render(previous, known, lookups);
-    with_keys = render(previous, all, lookups);
-    with_edits = render(s, all, lookups);
+    before = render(previous, known, x);
+    with_keys = render(previous, all, x);
+    with_edits = render(s, all, x);
     for (struct rendered_file *f = files->files; f < files->files + files->n; f++) {
         const struct rendered_file *old = find(&with_keys, f->dest);
         const struct rendered_file *edited = find(&with_edits, f->dest);
@@ -84,4 +86,16 @@ void template_edits_measure(const struct service *s, const struct service *previ
             f->lines_by_template = lines_of(edited) + count_lost_lines(find(&before, f->dest), old);
         }
     }
+}
+
+bool template_edits_recall(const struct service *previous, const struct inputs *kept,
+    struct edit_context x, const char *dest, struct strbuf *ret)
+{
+    _cleanup_(rendered_deinit) struct rendered files = render(previous, kept, x);
+    const struct rendered_file *f = find(&files, dest);
+
+    if (f != NULL) {
+        strbuf_append_bytes(ret, strbuf_bytes(&f->contents));
+    }
+    return f != NULL;
 }

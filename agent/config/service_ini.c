@@ -140,7 +140,6 @@ static int begin_template(struct parser *p, const char *header)
         p->file = service_add_file(&p->s, p->s.name);
         p->s.reload.timeout_ms = p->s.verify.timeout_ms = COMMAND_TIMEOUT_MS;
         p->s.shrink_max_percent = 100;
-        p->has_rollout = true;
     }
     return 0;
 }

@@ -104,28 +104,6 @@ static void append_diff(
     }
 }
 
-void plan_files_warn(const struct change *c, struct rendered *r)
-{
-    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
-        const mode_t mode = place_wanted_attrs(&f->now, &f->attrs).mode;
-        _cleanup_free_ char *secret = NULL, *edit = NULL;
-
-        if (f->kind != CHANGE_NONE && f->is_secret && f->attrs.mode == (mode_t)-1 &&
-            (mode & S_IROTH) != 0) {
-            secret =
-                xasprintf("%s gets a secret, but keeps its mode %04o, so each user can read it; "
-                          "add mode = 0600, or another mode, to its section in the service %s",
-                    f->dest, (unsigned)mode, c->s->name);
-            rendered_warn(r, secret);
-        }
-        if (f->kind != CHANGE_NONE && f->is_edited && f->now.exists && !c->only_drift) {
-            edit = xasprintf(
-                "%s was edited on the host, and loses this edit; --diff HOST shows it", f->dest);
-            rendered_warn(r, edit);
-        }
-    }
-}
-
 /* Whether all users may read the file. Above a tree's directory, the way to it does not count. */
 static bool is_public(const struct change *c, const char *dest, const struct place_look *look)
 {
@@ -296,43 +274,6 @@ void plan_files_add_extras(const struct change *c, const struct tree *extras,
         }
     }
     line->n_unnamed_drift += (int64_t)(extras->n - n_named);
-}
-
-/* printf and join write a missing value as <nil>. */
-static size_t count_missing_values(struct bytes text)
-{
-    static const struct bytes signs[] = {BYTES_INIT("<no value>"), BYTES_INIT("<nil>")};
-    size_t n = 0;
-
-    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
-        for (size_t at = 0; (at = bytes_find(text, signs[i], at)) < text.len; at++) {
-            n++;
-        }
-    }
-    return n;
-}
-
-int plan_files_check_values(const struct change *c, const struct rendered *r, struct err *reterr)
-{
-    _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
-
-    for (size_t i = 0; i < r->n && i < c->n && !c->only_drift; i++) {
-        const struct change_file *f = &c->files[i];
-        _cleanup_strbuf_ struct strbuf present = {0};
-        struct place_look look;
-
-        if (!r->files[i].has_no_value || f->kind == CHANGE_NONE) {
-            continue;
-        }
-        if (place_dir_visit_any(&d, f->dest, NULL) == 0) {
-            (void)place_look(&d, f->dest, f->attrs.uid, &look, &present, NULL);
-        }
-        if (count_missing_values(f->contents) > count_missing_values(strbuf_bytes(&present))) {
-            return err_set(reterr, -EINVAL,
-                "this adds <no value> to %s; correct %s or its values", f->dest, r->files[i].file->src);
-        }
-    }
-    return 0;
 }
 
 bool plan_files_have_moved(const struct change *c)

@@ -10,8 +10,6 @@
 /* The hand-made files in a diff. It always shows the agent's own files. */
 enum plan_sight { SEES_NO_OTHERS, SEES_PUBLIC_FILES, SEES_ALL_FILES };
 
-/* Warns of lost edits, and of readable secrets. */
-void plan_files_warn(const struct change *c, struct rendered *r);
 /* Sets the files of the line and their numbers. Their list lies in the arena. Appends to diff,
  * unless it is NULL. */
 int plan_files_describe(const struct change *c, struct plan_line *line, struct arena *a,
@@ -21,7 +19,5 @@ void plan_files_add_extras(const struct change *c, const struct tree *extras,
     struct plan_line *line, struct arena *a, struct strbuf *diff, enum plan_sight sight);
 /* Whether a file to be changed was replaced on the host since the comparison. */
 bool plan_files_have_moved(const struct change *c);
-/* Fails if a template prints more missing values than its present file has. */
-int plan_files_check_values(const struct change *c, const struct rendered *r, struct err *reterr);
 
 #endif

@@ -10,16 +10,18 @@
 
 #include "argv.h"
 #include "change_edits.h"
-#include "plan_units.h"
+#include "change_hazards.h"
 #include "check_run.h"
 #include "crc32c.h"
 #include "edit_advice.h"
 #include "host_record.h"
 #include "job_check.h"
-#include "saved_values.h"
 #include "plan_files.h"
+#include "plan_hazards.h"
+#include "plan_units.h"
 #include "rejected_lines.h"
 #include "reloads.h"
+#include "saved_values.h"
 #include "scope.h"
 #include "secret_keys.h"
 #include "service_inputs.h"
@@ -128,6 +130,24 @@ static void finish_silently(struct plan_service *t)
     uv_close((uv_handle_t *)&t->timer, on_closed);
 }
 
+static struct edit_context context_of(const struct plan_service *t)
+{
+    return (struct edit_context){t->lookups, bytes_str(t->env.question->marks)};
+}
+
+static void add_hazards(struct plan_service *t)
+{
+    const struct hazards found = t->line.is_compared
+        ? plan_hazards_find(&t->change, &t->rendered, t->present, context_of(t), &t->memory)
+        : (struct hazards){0};
+
+    if (t->question.wants_hazards) {
+        t->line.hazards = found;
+    } else {
+        plan_hazards_warn(found, &t->rendered);
+    }
+}
+
 static void finish(struct plan_service *t, enum plan_result result, const char *note)
 {
     _cleanup_free_ char *left_out = rendered_describe_left_out(&t->rendered);
@@ -139,7 +159,7 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
         finish_silently(t);
         return;
     }
-    plan_files_warn(&t->change, &t->rendered);
+    add_hazards(t);
     t->line.warnings = (struct texts){t->rendered.warnings, t->rendered.n_warnings};
     if (note[0] == '\0' && left_out != NULL) {
         note = left_out;
@@ -226,8 +246,12 @@ static bool gives_up_files(const struct change *c)
 static int check_new_version(struct plan_service *t)
 {
     const bool is_checked_apply = t->question.wants_control && !t->question.is_unchecked;
+    const bool is_put = !t->question.wants_control && !t->question.joins;
 
-    if (is_checked_apply && plan_files_check_values(&t->change, &t->rendered, &t->error) < 0) {
+    if (is_checked_apply && change_check_values(&t->change, &t->rendered, &t->error) < 0) {
+        return -EINVAL;
+    }
+    if (is_put && change_check_put(&t->change, &t->rendered, &t->error) < 0) {
         return -EINVAL;
     }
     return awaits_setup(t) ? 0 : job_check_plan(&t->change, &t->due_times, &t->error);
@@ -490,7 +514,7 @@ static bool is_shrunk(struct plan_service *t)
     }
     kept = kept_values_load(t->env.dir, t->s->name);
     wanted = service_inputs(t->s, t->env.values, 1);
-    template_edits_measure(t->s, t->present, &t->rendered, kept, wanted, t->lookups);
+    template_edits_measure(t->s, t->present, &t->rendered, kept, wanted, context_of(t));
     return change_is_shrunk(&t->change, &t->rendered, &t->error);
 }
 

@@ -70,6 +70,9 @@ void path_record_encode(const struct path_record *draft, struct strbuf *out)
     for (size_t i = 0; i < draft->n_kept; i++) {
         encode_saved(&draft->kept[i], out);
     }
+    if (draft->lacks_secret) {
+        enc_u8(out, true);
+    }
 }
 
 /* ---- decoding ---- */
@@ -136,6 +139,7 @@ static void decode_fields(struct dec *d, struct shared_record *shared)
         LIST_ADD(shared->kept, r->n_kept) = decode_saved(d);
     }
     r->kept = shared->kept;
+    r->lacks_secret = dec_left(d) > 0 && dec_u8(d) != 0;
 }
 
 const struct path_record *path_record_decode(struct bytes encoded)

@@ -6,13 +6,14 @@
 #include "argv.h"
 #include "cert.h"
 #include "crc32c.h"
+#include "found_secrets.h"
 #include "gopath.h"
 #include "hook_values.h"
-#include "set_members.h"
 #include "minimums.h"
 #include "replace.h"
 #include "service_impl.h"
 #include "service_job.h"
+#include "set_members.h"
 #include "unit_mark.h"
 #include "url_values.h"
 #include "view.h"
@@ -72,6 +73,7 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     }
     if (v->f->kind != FILE_TEMPLATE) {
         render_plain(name, ret);
+        found_secrets_describe(&(struct tree){0}, (struct bytes){0}, ret);
         return 0;
     }
     env.value_key = v->f->has_value_field ? key : NULL;
@@ -89,6 +91,7 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     }
     v->n_found = v->n_missed = 0;
     v->has_empty_list = v->is_secret = v->has_no_value = false;
+    tree_deinit(&v->secrets);
     env.origins = v->wants_origins && v->f->job == NULL ? &ret->origins : NULL;
     rc = v->f->purpose == PURPOSE_KEYS
         ? hook_values_render(v->f, &env, &ret->contents, &e)
@@ -101,6 +104,8 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     ret->has_empty_list = v->has_empty_list;
     ret->is_secret = v->is_secret;
     ret->has_no_value = v->has_no_value;
+    found_secrets_describe(
+        &v->secrets, v->reads != NULL ? v->reads->marks : (struct bytes){0}, ret);
     ret->error = e.text;
     ret->awaits_key = rc == -ENOKEY;
     return rc;

@@ -25,6 +25,9 @@ struct rendered_file {
     size_t lines_by_template; /* with the previous values (template_edits.h); SIZE_MAX: unknown */
     bool has_empty_list;      /* it has asked for the keys below a prefix, and there were none */
     bool is_secret;           /* it has found a key with a mark in reads->marks */
+    bool shows_secret;        /* of a unit: its text has such a value */
+    bool has_private_key;     /* only found for a section without a mode */
+    size_t n_secret_lines;    /* that are lines of a secret */
     bool has_no_value;        /* its template has printed a missing value */
     struct line_origins origins; /* owned; only with wants_origins, and for a template */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
@@ -48,6 +51,8 @@ struct rendered {
     struct digest_id stamp; /* empty unless the service has_stamp */
     /* If the service reads_time: equal for two renders that differ only by the time. Else 0. */
     uint64_t timeless;
+    uint64_t values_digest; /* changes with each put of a value that the templates have found */
+    bool has_long_value;    /* such a value has several lines */
     char **warnings; /* owned: "NAME:LINE: text", the first few */
     size_t n_warnings;
     bool is_off;          /* the condition of the service is false, so it has no files */

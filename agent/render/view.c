@@ -47,6 +47,22 @@ static bool is_free_key(const struct service *s, struct bytes key)
         value_list_is_unsigned(s->signed_values->unsigned_scopes, key);
 }
 
+static void note_value(struct view *v, const struct mirror_entry *e)
+{
+    const struct bytes key = mirror_key(e), value = mirror_value(e);
+    const bool is_marked = v->reads != NULL && secret_is_marked(v->reads->marks, key);
+    const bool is_long = value.len > 1 && memchr(value.data, '\n', value.len - 1) != NULL;
+
+    if (v->result != NULL && key.data[0] == '/') {
+        v->result->values_digest = v->result->values_digest * 31 + (uint64_t)e->mod_revision;
+        v->result->has_long_value = v->result->has_long_value || is_long;
+    }
+    if (is_marked || (is_long && secret_has_private_key(value))) {
+        tree_add(&v->secrets, (struct tree_entry){.key = key, .value = value});
+    }
+    v->is_secret = v->is_secret || is_marked;
+}
+
 void view_note_found(struct view *v, const struct mirror_entry *e)
 {
     v->n_found++;
@@ -56,8 +72,7 @@ void view_note_found(struct view *v, const struct mirror_entry *e)
     if (v->s->reads_time) {
         v->found_digest = crc32c(v->found_digest, e->data, e->key_len + e->value_len);
     }
-    v->is_secret =
-        v->is_secret || (v->reads != NULL && secret_is_marked(v->reads->marks, mirror_key(e)));
+    note_value(v, e);
 }
 
 static bool view_get(void *data, struct bytes key, struct bytes *ret_value)
@@ -438,6 +453,7 @@ struct template_env view_env(struct view *v)
 
 void view_deinit(struct view *v)
 {
+    tree_deinit(&v->secrets);
     strbuf_deinit(&v->key);
     strbuf_deinit(&v->layered);
     free(v->address);

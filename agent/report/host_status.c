@@ -233,6 +233,21 @@ static struct str_list list_left_setups(const struct service_set *set)
     return names;
 }
 
+static struct hazards list_exposures(const struct service_set *set, struct arena *memory)
+{
+    struct hazards all = {0};
+
+    service_set_for_each (e, set) {
+        const struct hazards own = runner_exposures(e->runner);
+
+        for (size_t i = 0; i < own.n && !e->is_leaving; i++) {
+            hazards_add(memory, &all,
+                (struct hazard){own.all[i].kind, e->name, own.all[i].path, .is_old = true});
+        }
+    }
+    return all;
+}
+
 /* The user of a host without a token, the caller's; or NULL. */
 static char *user_of(const struct agent_options *o)
 {
@@ -284,6 +299,7 @@ char *host_status_describe(
         ? xasprintf("%s/%s" SETUP_LOG_SUFFIX, set->setups.directory, setup->service)
         : NULL;
     _cleanup_str_list_ struct str_list left = list_left_setups(set);
+    _cleanup_arena_ struct arena memory = {0};
     struct lazy_mask mask = {0};
     bool lacks_rights = false, has_failed = false;
 
@@ -326,5 +342,6 @@ char *host_status_describe(
             .pause = pause->order,
             .is_pausing = pause->is_pausing,
             .setup = {setup->service, log, setup->since_ms, setup->group},
-            .left_setups = {(char *const *)left.items, left.n}});
+            .left_setups = {(char *const *)left.items, left.n},
+            .hazards = list_exposures(set, &memory)});
 }

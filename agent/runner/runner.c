@@ -21,6 +21,7 @@ static void on_closed(uv_handle_t *timer)
     r->env->on_stopped(r->data);
     cycle_deinit(&r->cycle);
     renderer_deinit(&r->renderer);
+    arena_deinit(&r->exposed.memory);
     service_command_deinit(&r->command);
     service_command_deinit(&r->signs.verify);
     instance_check_reset(&r->signs.instance);

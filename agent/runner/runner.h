@@ -148,6 +148,8 @@ struct feed *runner_feed(struct runner *r);
 const struct cycle *runner_cycle(const struct runner *r);
 /* Fills state, reason, progress and times. Valid until the loop runs. */
 struct service_line runner_status(const struct runner *r);
+/* The files of its site whose secrets each user can read. Valid until the loop runs. */
+struct hazards runner_exposures(const struct runner *r);
 /* Its reason advises FLEET_GRANT. */
 bool runner_lacks_rights(const struct runner *r);
 /* The keys that its signed service ignores at present; only the newest, if they are many. */

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "change_edits.h"
+#include "change_hazards.h"
 #include "clock.h"
 #include "log.h"
 #include "runner_impl.h"
@@ -51,11 +52,13 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
         wanted_paths_replace(&c->paths.wanted, r->env->wanted_paths(r->data));
         c->paths.revision = site->written_revision;
     }
+    r->job.follows_put = r->s->group == NULL || r->feed.revision > site->written_revision;
     r->job.is_guarded =
         a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, &r->renderer.files);
     if (r->job.is_guarded && !omits_shared(r->cycle.round.omits)) {
         template_edits_measure(r->s, r->installed, &r->renderer.files, r->cycle.values.kept,
-            r->renderer.inputs, r->renderer.lookups);
+            r->renderer.inputs,
+            (struct edit_context){r->renderer.lookups, marks_known(r->env->marks)});
     }
 }
 
@@ -73,7 +76,7 @@ void runner_stage(struct runner *r, const struct cycle_action *a)
     c->is_look = a->is_look;
     c->setup = runner_setup_phase(r, a);
     c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
-    r->job.is_guarded = false;
+    r->job.is_guarded = r->job.follows_put = false;
     if (runner_has_terms(r)) {
         add_terms(&r->terms, c);
     } else {
@@ -94,6 +97,22 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
     file_job_start(&r->job, a->work);
 }
 
+/* A change may still fail, so the list waits for files that stay. */
+static void note_exposures(struct runner *r)
+{
+    arena_deinit(&r->exposed.memory);
+    r->exposed = (struct runner_exposed){0};
+    if (r->s->group != NULL) {
+        change_list_exposures(
+            &r->job.change, &r->renderer.files, &r->exposed.memory, &r->exposed.files);
+    }
+}
+
+struct hazards runner_exposures(const struct runner *r)
+{
+    return r->exposed.files;
+}
+
 static void after_stage(struct runner *r)
 {
     const struct change *c = &r->job.change;
@@ -109,6 +128,9 @@ static void after_stage(struct runner *r)
     if (r->job.staged.is_shrunk) {
         shrink_guard_hold(&r->shrink, &r->renderer.files, r->cohort,
             newest != NULL ? newest->version.revision : r->cycle.revision, &r->job.error);
+    }
+    if (r->job.staged.as == STAGED_LEFT && r->job.left == SERVICE_EDITED) {
+        note_exposures(r);
     }
     change_note_left_out(c, &r->renderer.files);
     renderer_note_left_out(&r->renderer, NULL);
@@ -174,6 +196,7 @@ static void on_job(struct file_job *job)
     if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
         (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {
         accept_instances(r);
+        note_exposures(r);
         report_spared_edits(r);
     }
     for (size_t i = 0; i < job->change.n; i++) {

@@ -98,6 +98,11 @@ struct runner_units {
     struct runner_retries retries;
 };
 
+struct runner_exposed {
+    struct hazards files;
+    struct arena memory;
+};
+
 struct runner {
     /* runner.c */
     const struct runner_env *env;
@@ -134,6 +139,7 @@ struct runner {
     /* runner_files.c */
     struct file_job job;
     struct shrink_guard shrink;
+    struct runner_exposed exposed;
     struct digest_id stamp; /* of the live files */
 
     /* runner_checks.c */

@@ -12,7 +12,8 @@ int store_link_open(
         .endpoints_are_default = o->endpoints_are_default,
         .member_dir = o->once ? NULL : o->member_dir,
         .join = {.token = o->token, .name = o->name},
-        .is_read_only = o->preview != PREVIEW_NONE};
+        .is_read_only = o->preview != PREVIEW_NONE,
+        .is_public = o->preview == PREVIEW_NONE && !o->once};
     int rc = o->values != NULL ? v3_client_new(loop, &spec.options, &l->client, reterr)
                                : store_login_open(l, loop, &spec, reterr);
 

@@ -160,8 +160,7 @@ static int extend_conf(struct init *x, const struct adoption *a)
     const bool is_open = x->conf_lines.len == 0 && conf.len > 0 && conf.data[conf.len - 1] != '\n';
 
     if (x->is_new_site && x->conf_lines.len == 0) {
-        strbuf_printf(
-            &x->conf_lines, "%slarge_files = yes\nremove_files = yes\n", x->request.conf_line);
+        strbuf_printf(&x->conf_lines, "%slarge_files = yes\n", x->request.conf_line);
     }
     if (!has_unmarked_secret(x, a)) {
         return 0;

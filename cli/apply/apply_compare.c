@@ -296,6 +296,7 @@ static void take_record(struct apply *a)
     a->record.left = c->record.left;
     a->record.undone_alone = c->record.undone_alone;
     a->record.services = c->record.services;
+    a->record.kept_services = c->record.kept_services;
     a->record.secrets = c->record.secrets;
     a->record.n_secrets = c->record.n_secrets;
     a->record.secret_shapes = c->record.secret_shapes;
@@ -328,7 +329,7 @@ static int (*const deciding[])(struct apply *a) = {
     check_rollbacks,
     check_own_version,
     check_freeze,
-    rollback_heed_failures,
+    rollback_check_last_event,
     decide,
     apply_check_user,
 };

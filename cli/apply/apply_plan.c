@@ -198,6 +198,7 @@ static struct plan_question question_of(struct apply *a)
         .diff_host = o->skips_checks ? NULL : o->diff_host,
         .marks = strbuf_cstr(&a->change.marks),
         .wants_control = true,
+        .wants_hazards = true,
         .wants_progress = true,
         .has_calls = has_calls(a),
         .tries_refused = !o->writes_first,

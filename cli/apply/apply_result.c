@@ -20,6 +20,7 @@ struct apply_result apply_result_make(bool is_json)
         .gaps = json_object(),
         .closed_gaps = json_object(),
         .messages = json_array(),
+        .stops = json_array(),
         .warnings = json_array()};
 }
 
@@ -27,7 +28,7 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles, r->messages, r->setups};
+        r->unverified, r->troubles, r->messages, r->setups, r->stops};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -177,6 +178,9 @@ json_t *apply_result_json(const struct apply_result *r)
     (void)json_object_set(json, "messages", r->messages);
     if (json_array_size(r->setups) > 0) {
         (void)json_object_set(json, "setups", r->setups);
+    }
+    if (json_array_size(r->stops) > 0) {
+        (void)json_object_set(json, "stops", r->stops);
     }
     if (r->unverified != NULL) {
         (void)json_object_set(json, "unverified", r->unverified);

@@ -1,22 +1,12 @@
 /* The rules of `decree rollback` for the command; agent/health/rollback_rules.h has the rules for
  * a host. A rollback that stops always advises a single command that gets further.
  *
- * A failed apply has rolled back by itself. After it, a rollback without a number is ambiguous: a
- * script may run `apply || rollback`, or somebody on call may want to leave a bad version.
- *
- *     a terminal, without --yes     is asked
- *     the user of that apply        changes nothing, and exits with 0, once
- *     any other user                changes nothing, and exits with 1
- */
+ * Without a number, the command has to guess its target. That guess is wrong after a failed apply,
+ * which has rolled back by itself, and after a rollback, which it would undo. So a person is asked,
+ * and a script needs --yes, which counts only if the last event was a successful apply. */
 #include <inttypes.h>
 
 #include "apply_state.h"
-#include "outcomes.h"
-
-/* Of the failed applies, only the last of each user counts. Both records may be NULL. */
-struct failures {
-    const struct version_record *own, *other;
-};
 
 static bool is_asked_for(const struct apply *a)
 {
@@ -52,12 +42,11 @@ static void advise_way_on(struct apply *a)
 
 static void warn_of_directory(struct apply *a)
 {
-    if (a->change.site.refuses_returns || a->store.last.refuses_returns) {
-        apply_say(a,
-            "Your directory is unchanged. Its applies fail while it has all the undone changes.\n");
+    if (a->change.site.allows_returns) {
+        apply_say(a, "Fix the site too, or the next apply brings the change back.\n");
         return;
     }
-    apply_say(a, "Fix the site too, or the next apply brings the change back.\n");
+    apply_say(a, "Fix the site too: an apply stops while it has all the undone changes.\n");
 }
 
 int rollback_end(struct apply *a, int code)
@@ -77,125 +66,57 @@ int rollback_end(struct apply *a, int code)
     return code;
 }
 
-/* ---- failed applies ---- */
+/* ---- without a number ---- */
 
-/* A store without an audit log does not tell the user. */
-static bool have_same_user(const struct version_record *a, const struct version_record *b)
+bool rollback_lacks_number(const struct apply *a)
 {
-    if (a->user[0] == '\0' || b->user[0] == '\0') {
-        return strcmp(a->author, b->author) == 0;
-    }
-    return strcmp(a->user, b->user) == 0;
+    return is_asked_for(a) && a->options.target == NULL;
 }
 
-static bool is_last_of_its_user(const struct versions *all, const struct version_record *failure)
+/* The newest apply that has failed since the live version; or NULL. */
+static const struct version_record *find_failed_apply(const struct apply *a)
 {
-    for (const struct version_record *newer = all->all; newer < failure; newer++) {
-        if (have_same_user(newer, failure)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool is_own(struct apply *a, const struct version_record *failure)
-{
-    apply_find_user(a);
-    return have_same_user(failure, &a->record);
-}
-
-/* An apply may have failed because a rollback has ended it. Its script must not undo that. */
-static bool has_given_way(const struct version_record *failure, const struct version_record *head)
-{
-    return head->left != 0 && failure->after == head->left &&
-        failure->outcome == VERSION_INTERRUPTED;
-}
-
-static struct failures find_failures(struct apply *a)
-{
-    const struct version_record *head = a->store.head;
     const struct versions *all = &a->store.unwritten;
-    struct failures found = {0};
 
     for (size_t i = 0; i < all->n && !all->all[i].is_resolved; i++) {
-        const struct version_record *failure = &all->all[i];
-        const bool is_recent = failure->after == head->number;
-
-        if (failure->is_spent || !is_last_of_its_user(all, failure)) {
-            continue;
-        }
-        if ((is_recent || has_given_way(failure, head)) && is_own(a, failure)) {
-            found.own = failure;
-        } else if (is_recent && found.other == NULL) {
-            found.other = failure;
+        if (!all->all[i].is_spent && all->all[i].after == a->store.head->number) {
+            return &all->all[i];
         }
     }
-    if (found.own != NULL && a->policy.writes) {
-        unwritten_spend(a->cli->rpc, found.own);
-    }
-    return found;
+    return NULL;
 }
 
-static int stay(struct apply *a, const struct version_record *target)
+/* Says why the guess may be wrong; or returns NULL. The caller frees the text. */
+static char *describe_last_event(const struct apply *a)
 {
-    a->result.version = a->store.head->number;
-    if (a->plan.queue.has_ended_apply) {
-        apply_say(a, "Its hosts now return to version %" PRId64 "; decree hosts shows them.\n",
-            a->store.head->number);
-    } else {
-        apply_say(a, "The last apply has written nothing, so there is nothing to roll back.\n");
-    }
-    if (target != NULL && target->number == a->store.head->left) {
-        apply_say(a, "Version %" PRId64 " is a rollback itself, from version %" PRId64 ".\n",
-            a->store.head->number, a->store.head->left);
-    }
-    if (target != NULL) {
-        _cleanup_free_ char *command = rollback_command(&a->options, target->number, NULL);
+    const struct version_record *head = a->store.head, *failure = find_failed_apply(a);
 
-        apply_say(a, "To roll back from version %" PRId64 ": %s\n", a->store.head->number, command);
+    if (failure != NULL) {
+        return xasprintf(
+            "the last apply, of %s, has failed and written nothing, so the hosts still "
+            "have version %" PRId64,
+            version_record_user(failure), head->number);
     }
-    return ROLLBACK_STAYS;
+    if (head->left != 0) {
+        return xasprintf("version %" PRId64 " is a rollback itself, from version %" PRId64,
+            head->number, head->left);
+    }
+    return NULL;
 }
 
-static int doubt(struct apply *a, const struct version_record *failure, int64_t target)
+static int demand_number(struct apply *a, const char *cause)
 {
-    _cleanup_free_ char *command = rollback_command(&a->options, target, NULL);
-    _cleanup_free_ char *question = xasprintf("Roll back further, to version %" PRId64, target);
-    _cleanup_free_ char *news = xasprintf(
-        "an apply of %s has failed and written nothing, so the hosts still have version %" PRId64,
-        version_record_user(failure), a->store.head->number);
+    struct way_back back = {0};
+    _cleanup_free_ char *command = NULL;
+    _cleanup_err_ struct err no_target = {0};
 
-    if (!apply_asks_person(a)) {
-        return err_set(&a->error, CMD_SAID_NO,
-            "%s. Nothing is rolled back.\nIf that version is the bad one: %s", news, command);
+    if (rollback_find_versions(&a->store, &a->options, &back, &no_target) != 0) {
+        return err_set(&a->error, CMD_SAID_NO, "%s", no_target.text);
     }
-    text_printf(stderr, "decree: %s\n", news);
-    return apply_confirm(a, question);
-}
-
-int rollback_heed_failures(struct apply *a)
-{
-    const struct version_record *target = versions_revert_target(&a->store.versions);
-    const struct failures f = is_asked_for(a) ? find_failures(a) : (struct failures){0};
-    const struct version_record *failure = f.own != NULL ? f.own : f.other;
-
-    if (!is_asked_for(a) || a->options.target != NULL) {
-        return 0;
-    }
-    if (a->plan.queue.has_ended_checks || (a->plan.queue.has_ended_apply && failure != NULL)) {
-        return stay(a, target);
-    }
-    if (f.own != NULL && (target == NULL || !apply_asks_person(a))) {
-        return stay(a, target);
-    }
-    return failure != NULL && target != NULL ? doubt(a, failure, target->number) : 0;
-}
-
-/* ---- before it ends a running command ---- */
-
-static bool meets_rollback(struct apply *a)
-{
-    return a->store.is_busy && !apply_asks_person(a) && plan_queue_has_revert(a->cli->rpc);
+    command = rollback_command(&a->options, back.target->number, NULL);
+    return err_set(&a->error, CMD_SAID_NO,
+        "%s. Nothing is rolled back.\nTo go from version %" PRId64 " to version %" PRId64 ": %s",
+        cause, a->store.head->number, back.target->number, command);
 }
 
 int rollback_check_start(struct apply *a)
@@ -208,12 +129,52 @@ int rollback_check_start(struct apply *a)
     if (a->options.target != NULL) {
         return rollback_find_versions(&a->store, &a->options, &unused, &a->error);
     }
-    if (!meets_rollback(a) || find_failures(a).own == NULL) {
+    if (apply_asks_person(a) || a->options.is_dry_run) {
         return 0;
     }
+    if (!a->options.has_consent) {
+        return demand_number(a, "nobody can be asked, so a rollback needs its version, or --yes");
+    }
+    if (a->store.is_busy && plan_queue_has_revert(a->cli->rpc)) {
+        return demand_number(a, "another rollback is running");
+    }
+    return 0;
+}
+
+/* The user wants that apply undone, and its hosts do so by themselves. */
+static int stay_after_ended_apply(struct apply *a)
+{
+    const struct version_record *target = versions_revert_target(&a->store.versions);
+
     a->result.version = a->store.head->number;
-    apply_say(a,
-        "Your last apply has written nothing, and another rollback is running, so there is "
-        "nothing to roll back.\n");
+    apply_say(a, "Its hosts now return to version %" PRId64 "; decree hosts shows them.\n",
+        a->store.head->number);
+    if (target != NULL) {
+        _cleanup_free_ char *command = rollback_command(&a->options, target->number, NULL);
+
+        apply_say(a, "To roll back from version %" PRId64 ": %s\n", a->store.head->number, command);
+    }
     return ROLLBACK_STAYS;
+}
+
+int rollback_check_last_event(struct apply *a)
+{
+    const struct plan_queue *queue = &a->plan.queue;
+    _cleanup_free_ char *event = NULL;
+
+    if (!rollback_lacks_number(a)) {
+        return 0;
+    }
+    if (queue->has_ended_checks || (queue->has_ended_apply && find_failed_apply(a) != NULL)) {
+        return stay_after_ended_apply(a);
+    }
+    event = describe_last_event(a);
+    if (event == NULL) {
+        return 0;
+    }
+    if (a->options.has_consent) {
+        return demand_number(a, event);
+    }
+    apply_warn(a, bytes_str(event));
+    return 0;
 }

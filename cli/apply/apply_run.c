@@ -52,7 +52,7 @@ static void revoke_rights(struct apply *a, bool is_current)
 
     if (apply_revoke(a, is_current, &edits) != 0) {
         apply_explain_leftovers(a, &edits);
-    } else if (grants_again(&edits)) {
+    } else if (a->store.is_on_etcd && grants_again(&edits)) {
         apply_warn(a,
             BYTES_LITERAL(
                 "the groups have their wider permissions again, and the history of the store "
@@ -157,6 +157,21 @@ static bool needs_lock_to_end(const struct apply *a)
     return is_tested || apply_has_unused_permissions(a);
 }
 
+/* The steps may have ended before the stops, and an unchanged site has no steps. r: their outcome,
+ * which this returns unless it finds a stop. */
+static int heed_untold_stops(struct apply *a, int r)
+{
+    if (a->has_told_stops || r == APPLY_BEGINS_AGAIN || a->verdict == APPLY_IS_OVERTAKEN) {
+        return r;
+    }
+    if (r != 0 || a->verdict != APPLY_IS_ON) {
+        (void)apply_tell_stops(a);
+        return r;
+    }
+    r = apply_heed_stops(a);
+    return r != 0 ? r : apply_ask_about_stops(a);
+}
+
 static struct followed run_steps(struct apply *a)
 {
     int r = apply_read(a);
@@ -172,6 +187,7 @@ static struct followed run_steps(struct apply *a)
     if (r == 0 && a->result.is_changed) {
         r = apply_act(a);
     }
+    r = heed_untold_stops(a, r);
     open_plan_end(&a->plan);
     if (r != 0 || a->verdict != APPLY_IS_ON || !a->policy.writes) {
         return (struct followed){.code = wind_up(a, r == APPLY_BEGINS_AGAIN ? 0 : r)};
@@ -257,6 +273,7 @@ static int end_apply(struct apply *a, struct followed end)
 static void earlier_deinit(struct apply_earlier *earlier)
 {
     shaped_deinit(&earlier->secrets);
+    arena_deinit(&earlier->memory);
 }
 
 /* Another command may write a version while this command lacks the lock, as during a question. This
@@ -273,12 +290,16 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
 
         apply_init(&a, cli, options);
         a.earlier = &earlier;
+        a.options.pruned_services = earlier.pruned_services;
         if (place.arrived_at != 0) {
             a.plan.queue = place;
         }
         end = run_steps(&a);
-        if (a.verdict == APPLY_IS_OVERTAKEN) {
-            apply_say(&a, "Another change came first, so this command begins again.\n\n");
+        if (a.verdict == APPLY_IS_OVERTAKEN || a.verdict == APPLY_IS_AMENDED) {
+            apply_say(&a, "%s\n",
+                a.verdict == APPLY_IS_OVERTAKEN
+                    ? "Another change came first, so this command begins again.\n"
+                    : "");
             earlier.had_asked = earlier.has_asked;
             place = a.plan.queue;
             if (place.arrived_at == 0) { /* so it notices a rollback that has come first */

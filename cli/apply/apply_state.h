@@ -56,7 +56,12 @@ struct apply_publisher {
 };
 
 /* How a run has ended before the write, apart from errors. */
-enum apply_verdict { APPLY_IS_ON, APPLY_IS_REFUSED, APPLY_IS_OVERTAKEN };
+enum apply_verdict {
+    APPLY_IS_ON,
+    APPLY_IS_REFUSED,
+    APPLY_IS_OVERTAKEN,
+    APPLY_IS_AMENDED, /* by the answer to a question */
+};
 
 /* A command begins again if another command has changed the store under it. It keeps these things
  * meanwhile. Begin with {0}. */
@@ -65,6 +70,8 @@ struct apply_earlier {
     bool has_secrets;
     bool has_asked;
     bool had_asked; /* in an earlier run. A yes holds only for the change shown before it */
+    struct texts pruned_services; /* in `memory`; as in struct apply_options */
+    struct arena memory;
 };
 
 /* All owned, but for the first two members. */
@@ -84,10 +91,12 @@ struct apply {
     struct snapshot store; /* its fleet lasts until apply_follow */
     struct changeset change;
     struct cluster_troubles troubles;
-    struct err lock_error; /* why a dry run lacks the lock, and so asks no host */
-    bool retries;          /* the site is unchanged, and its failed hosts try again */
-    bool runs_setups;      /* the site is unchanged, and hosts run the setups that were left */
-    bool is_for_edits;     /* the target equals the current version, as after --repair */
+    struct err lock_error;       /* why a dry run lacks the lock, and so asks no host */
+    enum stop_effect worst_stop; /* with has_told_stops */
+    bool has_told_stops;
+    bool retries;      /* the site is unchanged, and its failed hosts try again */
+    bool runs_setups;  /* the site is unchanged, and hosts run the setups that were left */
+    bool is_for_edits; /* the target equals the current version, as after --repair */
 
     /* On the hosts. */
     struct open_plan plan;
@@ -334,16 +343,27 @@ int apply_confirm(struct apply *a, const char *question);
 /* After a time without the lock. May also return APPLY_BEGINS_AGAIN. */
 int apply_step_in_again(struct apply *a);
 
+/* ---- apply_stops.c ---- */
+
+/* Prints the causes of the change set and of the hosts' answers, once. Returns the worst effect. */
+enum stop_effect apply_tell_stops(struct apply *a);
+/* The same, but returns CMD_SAID_NO if no question can lift them all. */
+int apply_heed_stops(struct apply *a);
+/* Then: asks about each kind of cause. May also return APPLY_BEGINS_AGAIN. */
+int apply_ask_about_stops(struct apply *a);
+
 /* ---- apply_rollback.c ---- */
 
 enum {
     ROLLBACK_STAYS = APPLY_BEGINS_AGAIN + 1
 }; /* there is nothing to roll back, and the user knows */
 
-/* Both act only in a rollback that a user has asked for. Before the queue: a mistyped number must
- * end no running apply, and the script of a failed apply no rollback. */
+/* Whether the user has named no version, so that the command chooses its target. */
+bool rollback_lacks_number(const struct apply *a);
+/* Before the lock, since a rollback that stops must end no running command. */
 int rollback_check_start(struct apply *a);
-int rollback_heed_failures(struct apply *a);
+/* With the lock. May also return ROLLBACK_STAYS. */
+int rollback_check_last_event(struct apply *a);
 /* Prints the last lines. Returns the exit code. */
 int rollback_end(struct apply *a, int code);
 

@@ -1,6 +1,6 @@
 /* Carries a change set out, up to the write of its version:
  *
- *     sign -> grant -> plan -> ask -> canaries -> waves -> witnesses -> write
+ *     sign -> grant -> plan -> stop or ask -> canaries -> waves -> witnesses -> write
  *
  * The table at the end has the steps. A step returns 0 to go on, STEPS_END, or a failure. Whatever
  * happens, apply_run.c then ends the plan, and takes back the permissions that it has lent. */
@@ -56,7 +56,8 @@ static int confirm_signing(struct apply *a)
     return r;
 }
 
-/* A rollback asks only in doubt. The signer of a former signer's version has read all of it. */
+/* A rollback with a number asks only in doubt. The signer of a former signer's version has read all
+ * of it. */
 static bool must_ask(const struct apply *a)
 {
     const bool has_doubts = a->change.back.is_doubtful && !a->change.signing.is_of_former_signer;
@@ -64,7 +65,10 @@ static bool must_ask(const struct apply *a)
     if (!apply_has_consent(a)) {
         return true;
     }
-    return (has_doubts || a->earlier->had_asked) && apply_asks_person(a);
+    if (!apply_asks_person(a)) {
+        return false;
+    }
+    return has_doubts || rollback_lacks_number(a) || a->earlier->had_asked;
 }
 
 static enum statement_purpose first_purpose(const struct apply *a)
@@ -107,8 +111,19 @@ static int spare_secrets(struct apply *a)
         return 0;
     }
     return end_untested(a,
-        "all: another group could read its new secrets, so a dry run asks no host. Apply the marks "
-        "in site.conf first");
+        "all: a group must lose a permission before the hosts get the new secrets. To allow that "
+        "for the time of the plan, add --yes");
+}
+
+/* The plan itself would reveal the secret, so no host is asked. */
+static int spare_history(struct apply *a)
+{
+    for (size_t i = 0; i < a->change.n_stops; i++) {
+        if (a->change.stops[i].kind == STOP_SHARED_PREFIX) {
+            return apply_heed_stops(a);
+        }
+    }
+    return 0;
 }
 
 static bool has_plan(const struct apply *a)
@@ -188,6 +203,7 @@ static int plan(struct apply *a)
     if (apply_judge_plan(a, &diffs)) {
         return 0;
     }
+    (void)apply_tell_stops(a);
     apply_explain_plan(a);
     return end_with(a, APPLY_IS_REFUSED);
 }
@@ -196,29 +212,25 @@ static int plan(struct apply *a)
 
 static int preview(struct apply *a)
 {
-    const struct way_back *back = &a->change.back;
-
     apply_preview_setups(a);
     if (!a->options.writes_first) {
         apply_find_hosts(a);
         apply_show_waves(a);
-    }
-    if (back->returning != NULL) {
-        _cleanup_free_ char *text = xasprintf("this brings back version %" PRId64
-                                              ", which %s has reverted; see decree site log",
-            version_record_undone(back->undone_by), version_record_user(back->undone_by));
-
-        apply_warn(a, bytes_str(text));
     }
     return a->policy.writes ? 0 : STEPS_END;
 }
 
 static int ask(struct apply *a)
 {
-    if (a->policy.merges) {
-        return apply_confirm(a, "Undo that version");
+    _cleanup_free_ char *question = NULL;
+
+    if (!a->policy.goes_back) {
+        return apply_confirm(a, "Apply this version");
     }
-    return apply_confirm(a, a->policy.goes_back ? "Go back to that version" : "Apply this version");
+    question = a->policy.merges
+        ? xasprintf("Undo version %" PRId64, a->change.back.undone->number)
+        : xasprintf("Go back to version %" PRId64, a->change.back.target->number);
+    return apply_confirm(a, question);
 }
 
 /* ---- the write ---- */
@@ -302,15 +314,18 @@ static const struct step {
     int (*run)(struct apply *a);
     bool (*is_due)(const struct apply *a); /* NULL: always */
 } steps[] = {
+    {spare_history, NULL},
     {confirm_signing, NULL},
     {sign, NULL},
     {apply_step_in_again, may_have_lost_lock},
-    {spare_secrets, NULL},
     {require_lock, has_plan},
     {grant_for_plan, has_plan},
+    {spare_secrets, NULL},
     {upload_pieces, has_plan},
     {plan, has_plan},
+    {apply_heed_stops, NULL},
     {preview, NULL}, /* a dry run ends here */
+    {apply_ask_about_stops, NULL},
     {ask, must_ask},
     {sign_after_consent, NULL},
     {apply_step_in_again, may_have_lost_lock},

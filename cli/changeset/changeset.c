@@ -36,6 +36,7 @@ void changeset_deinit(struct changeset *c)
     needs_deinit(&c->needs);
     err_clear(&c->refusal);
     free(c->notices);
+    free(c->stops);
     site_deinit(&c->site);
     site_deinit(&c->back.before);
     site_deinit(&c->back.after);
@@ -144,35 +145,26 @@ static int suggest_large_files(struct changeset *c)
 
 /* ---- the last refusals ---- */
 
-static bool heeds_checkout(const struct changeset *c)
+/* The group loses its wide permission for the plan, but gets it back if the apply fails. Decree's
+ * store hides the past of proposed values from it, and etcd cannot. */
+static int check_history(struct changeset *c)
 {
-    return c->is_changed && c->policy.reads_directory && c->store->head->number != 0;
-}
+    for (size_t i = 0; i < c->roles.n && c->store->is_on_etcd && c->policy.reads_directory; i++) {
+        const struct role_change *role = &c->roles.all[i];
+        _cleanup_free_ char *keys = texts_brief(role->leaks);
+        _cleanup_free_ char *cause =
+            xasprintf("the group %s reads %s, so it could find a new secret "
+                      "in etcd's history if this apply failed",
+                role->group, keys);
 
-static void checkout_need(struct changeset *c)
-{
-    if (heeds_checkout(c)) {
-        need_version(&c->needs, c->store, c->store->head, VERSION_ORDER);
+        if (role->leaks.n > 0) {
+            stops_add(c,
+                (struct stop){.kind = STOP_SHARED_PREFIX,
+                    .cause = cause,
+                    .remedy = "Apply the line `secret =` of " SITE_CONF_FILE
+                              " first, and the secret with its use afterwards"});
+        }
     }
-}
-
-static int check_checkout(struct changeset *c)
-{
-    const struct version_record *head = c->store->head;
-    _cleanup_free_ char *text = NULL;
-
-    if (!heeds_checkout(c) || !snapshot_version(c->store, head)->is_newer_than_checkout) {
-        return 0;
-    }
-    text = xasprintf(
-        "%s: its commit %.12s is older than %.12s, from which %s has applied version %" PRId64
-        ", so this apply would undo newer work. Run git pull first",
-        c->options->directory, c->record.checkout.commit, head->checkout.commit, head->author,
-        head->number);
-    if ((c->site.refuses_stale || c->store->last.refuses_stale) && !c->options->overwrites) {
-        return refuse(c, "%s, or add --overwrite. Nothing is written", text);
-    }
-    notice_warning(c, "%s", text);
     return 0;
 }
 
@@ -217,7 +209,7 @@ static const struct stage {
     {NULL, trust_begin},
     {trust_need, trust_find_base},
     {signers_need, signers_check},
-    {NULL, target_keep_services},
+    {target_need, target_keep_services},
     {NULL, target_narrow_keys},
     {NULL, target_announce},
     {puts_need, puts_restore},
@@ -230,8 +222,8 @@ static const struct stage {
     {NULL, signing_complete_site},
     {comparison_need, compare},
     {NULL, etcd_limits_check},
-    {checkout_need, check_checkout},
-    {NULL, returns_check},
+    {stale_checkout_need, stale_checkout_find},
+    {NULL, check_history},
     {NULL, suggest_large_files},
     {NULL, old_agents_check},
     {NULL, check_conflicts},

@@ -18,6 +18,7 @@
 #include "policy.h"
 #include "signed_store.h"
 #include "site_difference.h"
+#include "stops.h"
 
 enum { CHANGESET_REFUSED = 1, CHANGESET_LACKS_READS };
 
@@ -142,6 +143,8 @@ struct changeset {
     struct err refusal;
     struct notice *notices;
     size_t n_notices;
+    struct stop *stops; /* the command adds those of the hosts */
+    size_t n_stops;
 
     /* The new version. */
     struct site site;

@@ -237,7 +237,7 @@ static bool removes_files(const struct changeset *c)
     if (c->options->keeps_files) {
         return false;
     }
-    return c->policy.goes_back || c->options->removes_files || c->site.removes_files;
+    return c->policy.goes_back || c->options->removes_files || !c->site.keeps_files;
 }
 
 static bool is_kept_in(const struct given_up *list, const char *dest)
@@ -381,12 +381,26 @@ static bool is_gone_in_target(const struct listing *l, const char *dest)
     return false;
 }
 
-/* A target that was a rollback itself has left the given-up files as its own target had them. */
+/* Whether a rollback has ended the keeping of some file in this list. */
+static bool has_reverted_keeping(const struct given_up *list)
+{
+    for (const struct given_up_line *line = list->lines; line < list->lines + list->n; line++) {
+        if (line->kind == GIVEN_UP_KEPT && line->reverts_to != 0 &&
+            line->reverts_to <= line->revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A target that was a rollback itself has left the given-up files as its own target had them. The
+ * applies after a rollback carry its line on, but may have kept further files since. */
 static int64_t revision_of_target(const struct listing *l)
 {
     const struct given_up *list = &l->of_target;
+    const bool ends_with_rollback = list->n > 0 && list->lines[list->n - 1].kind == GIVEN_UP_BACK;
 
-    if (list->n > 0 && list->lines[list->n - 1].kind == GIVEN_UP_BACK) {
+    if (ends_with_rollback && (l->c->back.target->left != 0 || has_reverted_keeping(list))) {
         return list->lines[list->n - 1].revision;
     }
     /* After a partial rollback, the files keep the changes of the later versions. */

@@ -146,6 +146,22 @@ void returns_need(struct changeset *c)
     }
 }
 
+static void add_stop(struct changeset *c)
+{
+    const char *source =
+        c->options->secrets_path != NULL ? "the directory and in --secrets" : "the directory";
+    _cleanup_free_ char *cause =
+        xasprintf("this brings back version %" PRId64 ", which %s has rolled back",
+            version_record_undone(c->back.undone_by), version_record_user(c->back.undone_by));
+    _cleanup_free_ char *remedy = c->policy.goes_back
+        ? xstrdup("See decree log")
+        : xasprintf("Undo or fix that change in %s. To bring it back on purpose, run: decree "
+                    "rollback %" PRId64,
+              source, c->back.returning->number);
+
+    stops_add(c, (struct stop){.kind = STOP_RETURN, .cause = cause, .remedy = remedy});
+}
+
 void returns_find(struct changeset *c)
 {
     const struct version_record *rollback = c->store->head, *left = left_by(c, rollback);
@@ -156,22 +172,8 @@ void returns_find(struct changeset *c)
     }
     c->back.returning = left;
     c->back.undone_by = left != NULL ? rollback : NULL;
-    c->back.is_doubtful = left != NULL;
-}
-
-int returns_check(struct changeset *c)
-{
-    const bool is_forbidden = c->site.refuses_returns || c->store->last.refuses_returns;
-
-    if (c->back.returning == NULL || c->policy.goes_back || !is_forbidden || asks_person(c)) {
-        return 0;
+    if (left != NULL) {
+        c->back.is_doubtful = true;
+        add_stop(c);
     }
-    return refuse(c,
-        "this brings back version %" PRId64 ", which %s has rolled back, and " SITE_CONF_FILE
-        " has after_rollback = error. Nothing is written.\n"
-        "Undo or fix that change in %s. To bring it back on purpose, apply at a "
-        "terminal without --yes, or run: decree rollback %" PRId64,
-        version_record_undone(c->back.undone_by), version_record_user(c->back.undone_by),
-        c->options->secrets_path != NULL ? "the directory and in --secrets" : "the directory",
-        c->back.returning->number);
 }

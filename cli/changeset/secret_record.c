@@ -146,17 +146,22 @@ static const struct version_record *find_former(const struct changeset *c, struc
 }
 
 /* Secrets are not in git, so a current checkout may come with an old copy of them. */
-static void warn_of_stale_copy(struct changeset *c, struct key_change k, const char *name)
+static void find_stale_copy(struct changeset *c, struct key_change k)
 {
     const struct version_record *former = find_former(c, k);
+    _cleanup_free_ char *cause = NULL;
 
-    if (former != NULL) {
-        notice_warning(c,
-            "--secrets brings back the value that %s had in version %" PRId64
-            ", although version %" PRId64
-            " has replaced it. If your copy is old, leave out --secrets",
-            name, former->number, former->number + 1);
+    if (former == NULL) {
+        return;
     }
+    cause = xasprintf("--secrets brings back the value that %s had in version %" PRId64
+                      ", although version %" PRId64 " has replaced it",
+        (const char *)k.key.data, former->number, former->number + 1);
+    stops_add(c,
+        (struct stop){.kind = STOP_OLD_SECRET,
+            .cause = cause,
+            .remedy = "If your copy is old, update it, or leave out --secrets. To go back to the "
+                      "older value on purpose, add --overwrite"});
 }
 
 /* The older value may have expired or leaked. */
@@ -178,10 +183,8 @@ void secret_record_warn_of_older(struct changeset *c, struct states s)
             "the secret %s gets its signed value back. If a program renews it, declare it "
             "unsigned in " SITE_CONF_FILE,
             name);
-    } else if (is_renewed) {
-        notice_warning(c, "--overwrite replaces the renewed secret %s with its older value", name);
     } else {
-        warn_of_stale_copy(c, s.k, name);
+        find_stale_copy(c, s.k);
     }
 }
 

@@ -2,7 +2,7 @@
  * the apply leaves alone: they hide their defaults, keep their shapes, and need no permission.
  *
  * A secret stays unless the apply supplies it, supplies the list around it, prunes it, or reverts
- * the version that has added it. */
+ * the version that has added it. A placeholder goes too (placeholders.c). */
 #include "shape.h"
 #include "stages.h"
 
@@ -91,13 +91,18 @@ static bool has_list_with_secrets(const struct changeset *c, struct bytes key)
     return items.first == items.end;
 }
 
+static bool is_taken_away(const struct changeset *c, struct bytes key)
+{
+    return prunes_secrets(c) || secrets_replace_list(c, key) || placeholder_has_left(c, key);
+}
+
 static bool is_dropped(const struct changeset *c, const struct secret *s)
 {
     if (tree_find(&c->back.unwanted_secrets, s->key) != NULL ||
         tree_find(&c->back.puts, s->key) != NULL) {
         return true;
     }
-    if (prunes_secrets(c) || secrets_replace_list(c, s->key)) {
+    if (is_taken_away(c, s->key)) {
         return true;
     }
     return s->recorded == NULL && has_list_with_secrets(c, s->key);
@@ -132,7 +137,7 @@ static enum fate signed_fate_of(const struct changeset *c, const struct secret *
     const enum fate usual = fate_of(c, s);
 
     if (is_sealed && !is_replaced) {
-        const bool is_pruned = prunes_secrets(c) || secrets_replace_list(c, s->key);
+        const bool is_pruned = is_taken_away(c, s->key);
 
         return is_pruned || (s->is_of_base && has_list_with_secrets(c, s->key)) ? FATE_COMPARED
                                                                                 : FATE_STAYS;
@@ -332,6 +337,7 @@ int secrets_decide(struct changeset *c)
     if (!c->policy.goes_back) {
         site_lint_secrets(&c->site, &c->secrets.supplied.values, &warnings);
         notice_warning(c, "%s", strbuf_cstr(&warnings));
+        placeholders_find_hidden(c);
     }
     return 0;
 }

@@ -77,7 +77,8 @@ void tree_undo(
 
 /* ---- target.c ---- */
 
-/* For an apply: keeps the services that have left the directory. */
+void target_need(struct changeset *c);
+/* For an apply: keeps the services that have left the directory, and adds a stop for each. */
 int target_keep_services(struct changeset *c);
 /* For a rollback: a secret may have been marked since its target. */
 int target_narrow_keys(struct changeset *c);
@@ -147,8 +148,21 @@ void unknown_hosts_name(struct changeset *c);
 
 void returns_need(struct changeset *c);
 void returns_find(struct changeset *c);
-/* Heeds after_rollback. */
-int returns_check(struct changeset *c);
+
+/* ---- stale_checkout.c ---- */
+
+void stale_checkout_need(struct changeset *c);
+int stale_checkout_find(struct changeset *c);
+
+/* ---- placeholders.c ---- */
+
+/* After site_set_secrets: adds a stop for each value that hides a secret. */
+void placeholders_find_hidden(struct changeset *c);
+/* Adds a stop if this write puts a value of the site in the place of a supplied secret. */
+void placeholders_check_write(struct changeset *c, struct key_change k);
+/* Whether this key has left the site's files, and hides a supplied secret. It is deleted then. Any
+ * other secret stays when it leaves them, since an export of the site has no secrets. */
+bool placeholder_has_left(const struct changeset *c, struct bytes key);
 
 /* ---- given_up_files.c ---- */
 

@@ -13,6 +13,56 @@ static int check_faults(struct changeset *c, const char *remedy)
 
 /* ---- an apply ---- */
 
+/* The releases before 0.9.0 have noted a kept service only in the stored diff of the version. */
+static char *key_of_old_diff(const struct changeset *c)
+{
+    const struct version_record *head = c->store->head;
+
+    if (!c->policy.reads_directory || head->number == 0 ||
+        strverscmp(head->release, "0.9.0") >= 0) {
+        return NULL;
+    }
+    return report_key(head->time_ms, VERSIONS_REPORT_DIFF);
+}
+
+void target_need(struct changeset *c)
+{
+    _cleanup_free_ char *key = key_of_old_diff(c);
+
+    if (key != NULL) {
+        need_optional_value(&c->needs, c->store, bytes_str(key));
+    }
+}
+
+static bool was_kept(const struct changeset *c, const char *service)
+{
+    _cleanup_free_ char *key = key_of_old_diff(c);
+    _cleanup_free_ char *row = xasprintf("keep     service %s,", service);
+    const struct tree_entry *diff =
+        key != NULL ? tree_find(&c->store->keys.values, bytes_str(key)) : NULL;
+
+    if (diff != NULL) {
+        return bytes_find(diff->value, bytes_str(row), 0) < diff->value.len;
+    }
+    return texts_have(c->store->head->kept_services, service);
+}
+
+static void add_stop(struct changeset *c, const char *service)
+{
+    const bool is_old = was_kept(c, service);
+    _cleanup_free_ char *cause =
+        xasprintf("the directory lacks the service %s, which still runs on the hosts", service);
+
+    if (is_old) {
+        texts_add(&c->memory, &c->record.kept_services, service);
+    }
+    stops_add(c,
+        (struct stop){STOP_LEFT_SERVICE, cause,
+            "If it shall stay, get it back with git pull or decree site export. To remove it with "
+            "its files, add --prune",
+            is_old});
+}
+
 int target_keep_services(struct changeset *c)
 {
     _cleanup_strbuf_ struct strbuf warnings = {0};
@@ -22,9 +72,11 @@ int target_keep_services(struct changeset *c)
     if (!c->policy.reads_directory || c->options->prunes) {
         return 0;
     }
-    r = site_keep_services(&c->site, &c->store->last, kept, &warnings, &c->refusal);
+    r = site_keep_services(
+        &c->site, &c->store->last, c->options->pruned_services, kept, &warnings, &c->refusal);
     v3_for_each (name, kept) {
         texts_add(&c->memory, &c->kept_services, json_string_value(name));
+        add_stop(c, json_string_value(name));
     }
     if (c->signing.is_on && !c->signing.trusts_last && c->kept_services.n > 0) {
         _cleanup_free_ char *names = texts_brief(c->kept_services);

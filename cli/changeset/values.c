@@ -4,11 +4,11 @@
  *     else, the new version has a new value           a conflict: nothing is written
  *     else                                            the store counts
  *
- * With --overwrite the new version always counts. A key of neither version is never touched, and a
- * key with a lease is never deleted. Versions hold no value from --secrets, only its revision and
- * its digest. Derived keys belong to the command, so the new version always counts for them. So it
- * does for signed keys, since no pinned host has taken a put. A rollback has a rule of its own
- * (restore_puts.c). */
+ * With --overwrite the new version counts, but for a renewed secret. A key of neither version is
+ * never touched, and a key with a lease is never deleted. Versions hold no value from --secrets,
+ * only its revision and its digest. Derived keys belong to the command, so the new version always
+ * counts for them. So it does for signed keys, since no pinned host has taken a put. A rollback has
+ * a rule of its own (restore_puts.c). */
 
 #include "quantity.h"
 #include "secret_record.h"
@@ -42,11 +42,28 @@ static bool was_signed(const struct changeset *c, struct bytes key)
     return c->signing.base != NULL && site_signs_key(c->signing.base, key);
 }
 
+/* Somebody has put a newer certificate since, and --secrets still has the one that has expired. */
+static bool is_renewed_secret(const struct changeset *c, struct states s)
+{
+    return !s.has_new_value && tree_find(&c->secrets.supplied.values, s.k.key) != NULL;
+}
+
+static bool is_overwritten(const struct changeset *c, struct states s)
+{
+    if (!c->options->overwrites) {
+        return false;
+    }
+    /* When signing begins for a key, the hosts would ignore its renewal. */
+    if (c->policy.reads_directory && c->signing.is_on && site_signs_key(&c->site, s.k.key)) {
+        return true;
+    }
+    return c->policy.goes_back ? s.is_conflict : !is_renewed_secret(c, s);
+}
+
 /* Returns whether the key is written. */
 static bool decide(struct changeset *c, struct states s)
 {
-    const bool overwrites = c->options->overwrites && (s.is_conflict || !c->policy.goes_back);
-    const bool may_write = s.is_untouched || overwrites || was_signed(c, s.k.key);
+    const bool may_write = s.is_untouched || is_overwritten(c, s) || was_signed(c, s.k.key);
 
     if (same_value(s.k.before, s.k.after)) {
         return false;
@@ -159,6 +176,9 @@ static void compare_key(struct changeset *c, struct bytes key)
     if (tree_find(&c->secrets.supplied.values, key) != NULL) {
         secret_record_add(c, s, is_written);
         find_new_type(c, s.k);
+    }
+    if (is_written && c->policy.reads_directory) {
+        placeholders_check_write(c, s.k);
     }
     if (is_written && may_be_older_secret(c, s.k)) {
         secret_record_warn_of_older(c, s);

@@ -282,6 +282,7 @@ static int merge(struct changeset *c)
     site_set_secrets(&c->site, &secrets);
     back->until = back->undone->revision;
     c->record.checkout = c->store->head->checkout;
+    c->record.kept_services = c->store->head->kept_services;
     c->record.checkout.has_changes = c->record.checkout.commit[0] != '\0';
     c->record.undone_alone = back->undone->number;
     return check_later_secrets(c);
@@ -292,6 +293,7 @@ static int go_back(struct changeset *c)
     const int r = load_target(c, &c->store->last, &c->site);
 
     c->record.checkout = c->back.target->checkout;
+    c->record.kept_services = c->back.target->kept_services;
     tree_add_all(&c->back.secrets, &c->site.secrets.values);
     list_changed_secrets(c, &c->store->last.secrets.values);
     return r;

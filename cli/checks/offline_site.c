@@ -104,6 +104,13 @@ static void make_keys(struct offline *o, const struct site_input *input, bool ha
     o->is_read = true;
 }
 
+static void add_placeholder(void *faults, const struct tree_entry *value, const char *secret)
+{
+    _cleanup_free_ char *cause = site_describe_placeholder(value, secret);
+
+    strbuf_printf(faults, "%s. " SITE_PLACEHOLDER_REMEDY "\n", cause);
+}
+
 int offline_read(
     struct offline *o, const struct site_input *input, bool has_any_host, struct err *reterr)
 {
@@ -127,6 +134,7 @@ int offline_read(
     make_keys(o, input, has_any_host);
     if (o->has_secrets) {
         site_lint_secrets(s, &o->secrets.values, &s->warnings);
+        site_find_hidden_secrets(s, add_placeholder, &s->faults);
     }
     return 0;
 }

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 
 #include "escape.h"
+#include "found_secrets.h"
 #include "host_bundles.h"
 #include "offline_site.h"
 #include "progress.h"
@@ -110,6 +111,25 @@ static void check_jobs(
     findings_add(f->mistakes, strbuf_bytes(&mistakes));
 }
 
+/* Only a host knows the mode of an existing file. A new file with a secret is private, but a
+ * private key without a mark does not make it so. */
+static void check_exposures(const struct service *s, const struct rendered *r, struct findings *f)
+{
+    for (const struct rendered_file *x = r->files; x < r->files + r->n; x++) {
+        const struct hazard h = {
+            .kind = rendered_file_exposure(x, !x->is_secret), .service = s->name, .path = x->dest};
+        _cleanup_free_ char *cause = NULL, *line = NULL;
+
+        if (h.kind == HAZARD_NONE) {
+            continue;
+        }
+        cause = hazard_describe(&h);
+        line = xasprintf("%s/conf.d/%s.conf:%d: %s. %s", s->group, s->name, x->file->line, cause,
+            hazard_remedy(h.kind));
+        findings_add(h.kind == HAZARD_SECRET_IN_UNIT ? f->mistakes : f->warnings, bytes_str(line));
+    }
+}
+
 /* Returns whether the service renders. A failure without a proof is no mistake. */
 static bool try_service(
     struct offline *o, struct service *s, struct findings *f, struct err *reterr)
@@ -122,6 +142,7 @@ static bool try_service(
     if (rc == 0) {
         add_render_warnings(o, &r, is_guess, f);
         check_jobs(o, s, &r, f);
+        check_exposures(s, &r, f);
     }
     if (rc < 0 && is_guess) {
         _cleanup_free_ char *line = xasprintf("whether this fails there too: %s", e.text);
@@ -280,11 +301,21 @@ static void check_service(struct offline *o, struct service *s, struct findings 
     }
 }
 
+static void add_skipped_time(void *findings, const char *cause)
+{
+    _cleanup_free_ char *line = xasprintf("%s. " SKIPPED_TIME_REMEDY, cause);
+
+    findings_add(((struct findings *)findings)->mistakes, bytes_str(line));
+}
+
 static struct findings check_cluster(const struct site_input *input, const struct shaped *secrets)
 {
     _cleanup_(offline_deinit) struct offline o = {.given_secrets = secrets};
     struct findings f = read_site(&o, input, true);
 
+    if (o.is_read) {
+        site_jobs_find_skipped(&(struct site){0}, &o.site, add_skipped_time, &f);
+    }
     for (size_t g = 0; g < o.site.n_groups && o.is_read; g++) {
         for (size_t i = 0; i < o.site.groups[g].config->n; i++) {
             check_service(&o, o.site.groups[g].config->services[i], &f);

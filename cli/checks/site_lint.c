@@ -698,5 +698,4 @@ void site_lint_secrets(const struct site *s, const struct tree *supplied, struct
     (void)tree_sort(&l.traps);
     visit_files(&l, check_reads);
     finish(&l, ret_lines);
-    site_find_hidden_secrets(s, ret_lines);
 }

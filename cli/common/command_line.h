@@ -104,7 +104,7 @@ enum exit_code {
     X(FORCE, "force", 0, NULL, "write it although the pinned hosts of a signed site ignore it")    \
     X(RENDERED, "rendered", 0, NULL, "compare the files of the hosts, without a cluster")          \
     X(REMOVE_FILES, "remove-files", 0, NULL,                                                       \
-        "remove the files of deleted and switched-off sections [remove_files in site.conf]")       \
+        "remove the files of deleted and switched-off sections, despite remove_files = no")        \
     X(SECRETS_FROM, "secrets", 0, "PATH",                                                          \
         "secret values: YAML, a directory, or - for standard input")                               \
     X(MESSAGE, "message", 'm', "TEXT", "a line for decree site log, such as a commit")             \

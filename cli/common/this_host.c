@@ -12,8 +12,8 @@
 
 const char *const this_host_keys[HOST_SETTINGS] = {"data-dir", "state-dir", "agent-socket",
     "listen-client-urls", "endpoints", "cacert", "cert", "key", "name", "role", "dns-name",
-    "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted", "secure", "services-from-store",
-    "username", "password-file"};
+    "backup-dir", "backup-keep", "backup-recipient", "backup-hook", "backup-unencrypted", "secure",
+    "services-from-store", "username", "password-file", "advertise-client-urls"};
 
 struct this_host {
     char *values[HOST_SETTINGS]; /* owned */

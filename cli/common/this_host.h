@@ -28,6 +28,7 @@ enum host_setting {
     HOST_TAKES_SITE,
     HOST_USERNAME,
     HOST_PASSWORD_FILE,
+    HOST_ADVERTISED_URLS,
     HOST_SETTINGS
 };
 extern const char *const this_host_keys[HOST_SETTINGS];

@@ -2,7 +2,7 @@
  *
  *     --to                      the cluster of that login
  *     a listed member or agent  its cluster
- *     a login, and no --name    a terminal is asked; with --yes, the hosts found their own
+ *     a login, and no --name    a terminal is asked, and a script must choose
  *
  * A new login goes through the listed members, as the installation did. It then still works when
  * the operator closes the store's ports. An existing login keeps its way. */
@@ -104,14 +104,18 @@ static const char *word_for(struct installer *x, const char *place)
 static bool offer_newest_login(struct installer *x)
 {
     _cleanup_str_list_ struct str_list places = kept_logins_list(LOGIN_CERTIFICATE);
-    const bool may_ask = x->wish.name == NULL && install_may_ask(x);
     const char *word;
 
-    if (places.n == 0 || !may_ask) {
+    if (places.n == 0 || x->wish.name != NULL) {
         return true;
     }
     (void)credentials_init(&x->login, places.items[0]);
     word = word_for(x, places.items[0]);
+    if (!install_may_ask(x)) {
+        return install_fail("you have a cluster already, and none of these hosts is in it. To add "
+                            "them, use --to %s. To create another cluster, name it with --name",
+            word[0] != '\0' ? word : "MEMBER");
+    }
     text_printf(stderr,
         "Shall these hosts join your cluster (%s)? Otherwise they found a new one. [y/N] ",
         word[0] != '\0' ? word : x->login.endpoints);

@@ -40,8 +40,9 @@ struct job {
     uint64_t called_ms;   /* by clock_boot_ms */
     int64_t boot_time_ms; /* plus clock_boot_ms: the corrected time since 1970 */
     struct slot slot;
-    json_t *key, *runs;   /* owned */
-    int64_t mod_revision; /* of the runs */
+    json_t *key, *runs;      /* owned */
+    int64_t mod_revision;    /* of the runs */
+    int64_t unstarted_token; /* of a run that this call may have recorded, and has not begun */
 };
 
 static inline int64_t job_now_ms(const struct job *j)

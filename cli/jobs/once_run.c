@@ -2,8 +2,8 @@
  *
  *     the command -> after a failure: a pause, and the command again -> its background processes
  *
- * The next holder repeats a run whose record has no exit code. So the code is stored as soon as it
- * is certain that nobody shall repeat the run, even while processes are left. */
+ * The next holder may repeat a run whose record has no exit code. So the code is stored as soon as
+ * it is certain that nobody shall repeat the run, even while processes are left. */
 #include <signal.h>
 
 #include "job_results.h"
@@ -68,7 +68,7 @@ static void store(const struct run *run)
     if (run->job->section.is_local) {
         once_save_runs(run->job);
     } else if (once_update_run(run->job, run->record, &e) != 0) {
-        (void)fprintf(stderr, "decree: the result is not confirmed, so %s may run again: %s\n",
+        (void)fprintf(stderr, "decree: the result is not confirmed, so %s may count as lost: %s\n",
             run->job->name, e.text);
     }
 }
@@ -143,12 +143,11 @@ static void record_end(const struct run *run, const struct guard_result *result)
     const bool is_cut_short = result->exit_code != 0 && result->was_asked_to_end;
 
     (void)json_object_set_new(run->record, "took_ms", json_integer(took_ms));
-    field_set_count(run->record, "retries", run->n_retried);
     field_set_text(run->record, "stopped", result->stopped);
     if (result->exit_code != 0) {
         field_set_text(run->record, "output", strbuf_cstr(&j->output));
     }
-    /* After a shutdown of this host, or without the program, the next host takes over. */
+    /* After a shutdown of this host, or without the program, the next host may take over. */
     if (result->cannot_start) {
         (void)json_object_set_new(run->record, "start_error", json_integer(result->exit_code));
     } else if (!is_cut_short || run->is_aborted) {
@@ -287,19 +286,29 @@ static bool needs_retry(const struct run *run, const struct guard_result *result
     return result->exit_code != 0 && run->n_retried < run->job->n_retries;
 }
 
+/* A host that takes this run over must know how many retries are left. */
+static void count_retry(struct run *run)
+{
+    field_set_count(run->record, "retries", ++run->n_retried);
+    store(run);
+}
+
 int once_run(struct job *j, struct guard_result *ret, struct err *reterr)
 {
     json_auto_t *record = json_incref(json_array_get(j->runs, 0));
-    struct run run = {j, record, .began_ms = (int64_t)clock_wall_ms()};
-    int pause_ms = PAUSE_MS_MIN, r = try_command(&run, ret, reterr);
+    struct run run = {j, record, .began_ms = (int64_t)clock_wall_ms(),
+        .n_retried = field_count(record, "retries")};
+    int pause_ms = PAUSE_MS_MIN, r;
 
+    j->unstarted_token = 0;
+    r = try_command(&run, ret, reterr);
     while (r == 0 && needs_retry(&run, ret)) {
         text_printf(stderr, "decree: %s has failed with %d; retry %d of %d follows in %s\n",
             j->name, ret->exit_code, (int)run.n_retried + 1, (int)j->n_retries,
             text_age(pause_ms).text);
         r = rpc_idle(j->lock.rpc, pause_ms);
         if (r == 0) {
-            run.n_retried++;
+            count_retry(&run);
             pause_ms = MIN(2 * pause_ms, (int)PAUSE_MS_MAX);
             r = try_command(&run, ret, reterr);
         }

@@ -1,6 +1,7 @@
 /* All hosts queue for the lock of a job (job_record.h has the keys). Each holder in turn reads the
  * latest run, and begins a run if the job is still due: by its slot with --every, and else by its
- * schedule. So the hosts behind the runner are its substitutes. */
+ * schedule. So the hosts behind the runner are its substitutes, if it cannot start the command or
+ * if the job has a retry left. */
 #include <errno.h>
 
 #include "job_unit.h"
@@ -141,11 +142,31 @@ static int write_runs(struct job *j, bool with_schedule, struct err *reterr)
     return r;
 }
 
-static struct slot_run latest_run(const struct job *j)
+/* Whether the command of this run has never begun, so that no work would be done twice. */
+static bool is_unstarted(const struct job *j, const json_t *run)
+{
+    if (json_object_get(run, "start_error") != NULL) {
+        return true;
+    }
+    return j->unstarted_token != 0 && v3_int(run, "token") == j->unstarted_token;
+}
+
+/* The newest run if this host shall take it over; else NULL. Nobody knows how much a run has done
+ * before it was cut off, so it runs again only as one of its retries. */
+static const json_t *run_to_repeat(const struct job *j)
 {
     const json_t *run = json_array_get(j->runs, 0);
 
-    return (struct slot_run){v3_int(run, "slot_ms"), json_object_get(run, "exit_code") != NULL};
+    if (run == NULL || json_object_get(run, "exit_code") != NULL) {
+        return NULL;
+    }
+    return is_unstarted(j, run) || field_count(run, "retries") < j->n_retries ? run : NULL;
+}
+
+static struct slot_run latest_run(const struct job *j)
+{
+    return (struct slot_run){
+        v3_int(json_array_get(j->runs, 0), "slot_ms"), run_to_repeat(j) == NULL};
 }
 
 /* ---- the turn ---- */
@@ -163,10 +184,10 @@ static bool is_forced(const struct job *j)
     return j->runs_again;
 }
 
-static bool is_due(const struct job *j)
+/* run: an unfinished run, which makes the job due too; or NULL. */
+static bool is_due_with(const struct job *j, const json_t *run)
 {
     const struct job_schedule *schedule = &j->calendar.schedule;
-    const json_t *run = json_array_get(j->runs, 0);
 
     /* The job may have left this host while the call waited for the store or the lock. */
     if (j->section.had_timer && !job_unit_has_timer(j->name)) {
@@ -176,7 +197,7 @@ static bool is_due(const struct job *j)
         return true;
     }
     if (j->has_slots) {
-        return slot_is_due(j->slot, latest_run(j));
+        return slot_is_due(j->slot, (struct slot_run){latest_run(j).slot_ms, run == NULL});
     }
     /* A paused host comes late, and must not be the first host for the next due time. */
     if (j->section.is_paused) {
@@ -184,6 +205,30 @@ static bool is_due(const struct job *j)
             job_schedule_is_due(schedule, run, j->slot.start_ms);
     }
     return job_schedule_is_due(schedule, run, job_now_ms(j));
+}
+
+static bool is_due(const struct job *j)
+{
+    return is_due_with(j, run_to_repeat(j));
+}
+
+/* Before it has the lock, a host cannot tell a running run from one that will need a substitute. */
+static bool must_queue(const struct job *j)
+{
+    const json_t *run = json_array_get(j->runs, 0);
+
+    return is_due_with(j, json_object_get(run, "exit_code") == NULL ? run : NULL);
+}
+
+/* The retries that the next run has used up when it begins. */
+static int64_t count_used_retries(const struct job *j)
+{
+    const json_t *run = run_to_repeat(j);
+
+    if (run == NULL || is_due_with(j, NULL)) {
+        return 0;
+    }
+    return field_count(run, "retries") + (is_unstarted(j, run) ? 0 : 1);
 }
 
 /* Whether no run has begun for the time of this call. */
@@ -198,6 +243,7 @@ static int record_start(struct job *j, const json_t *self, struct err *reterr)
     /* A repeated run must not make a later slot due again. */
     int64_t slot_ms =
         slot_is_due(j->slot, latest_run(j)) ? j->slot.start_ms : latest_run(j).slot_ms;
+    const int64_t n_retried = count_used_retries(j);
 
     json_array_insert_new(j->runs, 0,
         json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "host", v3_text(self, "host"), "token",
@@ -205,6 +251,7 @@ static int record_start(struct job *j, const json_t *self, struct err *reterr)
             (json_int_t)slot_ms, "started_ms", (json_int_t)job_now_ms(j), "max_missed",
             (json_int_t)j->max_missed, "success_ms", (json_int_t)job_success_ms(j->runs)));
     job_set_losses(json_array_get(j->runs, 0), j->runs);
+    field_set_count(json_array_get(j->runs, 0), "retries", n_retried);
     field_set_text(json_array_get(j->runs, 0), "agent", j->section.agent);
     field_set_count(json_array_get(j->runs, 0), "request", j->section.request);
     while (json_array_remove(j->runs, JOB_RUNS_MAX) == 0) {}
@@ -212,6 +259,7 @@ static int record_start(struct job *j, const json_t *self, struct err *reterr)
         once_calendar_start(&j->calendar, json_array_get(j->runs, 0), reterr) < 0) {
         return -EINVAL;
     }
+    j->unstarted_token = j->lock.token;
     return write_runs(j, !j->has_slots, reterr);
 }
 
@@ -220,7 +268,7 @@ static int await_turn(struct job *j, struct err *reterr)
 {
     int waited = 0, r = read_job(j, reterr);
 
-    if (r == 0 && !is_due(j)) {
+    if (r == 0 && !must_queue(j)) {
         return CMD_SAID_NO;
     }
     if (r == 0) {

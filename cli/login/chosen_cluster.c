@@ -1,5 +1,8 @@
-/* Without --to, the newest login serves. Scripts rely on that, so only a person is asked. */
+/* Without --to, the newest login serves. A person sees which cluster that is, but a script would
+ * write to another cluster after each new login. */
 #include "chosen_cluster.h"
+
+#include <errno.h>
 
 #include "commands.h"
 #include "escape.h"
@@ -31,6 +34,19 @@ void chosen_cluster_announce(struct cli *cli)
         text_printf(stderr, "cluster: %s (your newest login; choose with --to)\n", cli->guess);
     }
     hint_set_cluster(&name);
+}
+
+int chosen_cluster_require(const struct cli *cli, struct err *reterr)
+{
+    if (cli->standing != CLI_OF_LOGIN || cli->cluster != NULL || isatty(STDIN_FILENO) == 1) {
+        return 0;
+    }
+    if (!has_several_logins()) {
+        return 0;
+    }
+    return err_set(reterr, -EINVAL,
+        "you have logins for several clusters, so a script must name the one that it changes. Add "
+        "--to NAME, or set " CLUSTER_VARIABLE ". Nothing is changed");
 }
 
 int chosen_cluster_confirm(

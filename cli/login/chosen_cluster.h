@@ -6,6 +6,10 @@
 
 /* With several logins, names the cluster on standard error and in all hints. Sets cli->guess. */
 void chosen_cluster_announce(struct cli *cli);
+/* For a command that writes. Returns -EINVAL with a text if a script has left the cluster to
+ * chance.
+ */
+int chosen_cluster_require(const struct cli *cli, struct err *reterr);
 /* Asks a person before a change of a guessed cluster. deed: as in "Roll back". Returns 0, or
  * CMD_SAID_NO with a text. */
 int chosen_cluster_confirm(

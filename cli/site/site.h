@@ -105,10 +105,10 @@ struct site {
     struct strbuf unsigned_scopes; /* as VALUE_LIST_UNSIGNED */
     struct pairs signers;          /* of a directory, as in a statement; site_parse keeps them */
     struct arena signers_memory;
-    bool refuses_stale;   /* an old checkout */
-    bool refuses_returns; /* of a change that was rolled back */
-    bool removes_files;   /* each apply has --remove-files */
-    char *first;          /* the group of the first canaries, or NULL */
+    bool allows_stale;   /* stale_checkout = warning */
+    bool allows_returns; /* after_rollback = warning */
+    bool keeps_files;    /* remove_files = no */
+    char *first;         /* the group of the first canaries, or NULL */
     struct amount max_failures;
     struct wave_rules waves;
     bool has_large_files;
@@ -184,6 +184,8 @@ struct str_list site_conf_clusters(const char *directory);
 int site_infer_keys(struct site *s, struct bytes further_marks, struct err *reterr);
 /* For a stored version: infers its keys again where a secret has been marked since. */
 int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *reterr);
+/* The file of a service whose inferred keys would cover a secret with this mark; or NULL. */
+const char *site_find_wide_keys(const struct site *s, struct bytes mark);
 bool site_is_inferred_line(const char *path, struct bytes line);
 /* Appends the file as it was before the inference. */
 void site_drop_inferred_lines(const struct tree_entry *file, struct strbuf *out);
@@ -237,8 +239,18 @@ int site_secrets_read(struct shaped *ret, const char *path, struct err *reterr);
  * empty lists and maps without a mark. */
 int site_check_secrets(
     const struct site *s, struct shaped *secrets, struct bytes marks, struct err *reterr);
-/* Appends a line for each value that hides a secret of site_set_secrets from some hosts. */
-void site_find_hidden_secrets(const struct site *s, struct strbuf *ret_lines);
+/* Visits each value that hides a secret of site_set_secrets from some hosts, with the secret's key.
+ */
+void site_find_hidden_secrets(const struct site *s,
+    void (*visit)(void *data, const struct tree_entry *value, const char *secret), void *data);
+/* The message for such a value, the caller's. */
+char *site_describe_placeholder(const struct tree_entry *value, const char *secret);
+#define SITE_PLACEHOLDER_REMEDY                                                                    \
+    "Remove the value, or move it into " SITE_DEFAULTS_DIRECTORY                                   \
+    "/. A group's own secret belongs "                                                             \
+    "below /_group/GROUP/ in --secrets"
+/* Whether both keys are the same setting, and some hosts get the first in place of the second. */
+bool site_key_hides(struct bytes key, struct bytes secret);
 /* Refuses a mark that marks nothing, is not among the known marks, and narrowly misses a value. */
 int site_check_marks(
     const struct site *s, const struct tree *secrets, struct bytes known, struct err *reterr);
@@ -308,8 +320,8 @@ int site_undo(struct site_history h, struct bytes marks, struct site *ret, struc
 /* ---- site_keep.c ---- */
 
 /* Copies the services that only `last` has into s, with the templates and values that they may
- * need. Appends "GROUP/SERVICE" for each to the array. */
-int site_keep_services(struct site *s, const struct site *last, json_t *ret_kept,
-    struct strbuf *ret_warnings, struct err *reterr);
+ * need. Appends "GROUP/SERVICE" for each to the array. pruned: such names, which it leaves out. */
+int site_keep_services(struct site *s, const struct site *last, struct texts pruned,
+    json_t *ret_kept, struct strbuf *ret_warnings, struct err *reterr);
 
 #endif

@@ -85,8 +85,8 @@ static int set_clusters(struct site *s, struct ini_value v, int line _unused_, s
 
 static int set_stale(struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
 {
-    s->refuses_stale = strcasecmp(v.text, "error") == 0;
-    return s->refuses_stale || strcasecmp(v.text, "warning") == 0
+    s->allows_stale = strcasecmp(v.text, "warning") == 0;
+    return s->allows_stale || strcasecmp(v.text, "error") == 0
         ? 0
         : err_set(reterr, -EINVAL, "stale_checkout must be warning or error");
 }
@@ -94,8 +94,8 @@ static int set_stale(struct site *s, struct ini_value v, int line _unused_, stru
 static int set_after_rollback(
     struct site *s, struct ini_value v, int line _unused_, struct err *reterr)
 {
-    s->refuses_returns = strcasecmp(v.text, "error") == 0;
-    return s->refuses_returns || strcasecmp(v.text, "warning") == 0
+    s->allows_returns = strcasecmp(v.text, "warning") == 0;
+    return s->allows_returns || strcasecmp(v.text, "error") == 0
         ? 0
         : err_set(reterr, -EINVAL, "after_rollback must be warning or error");
 }
@@ -123,7 +123,7 @@ static int set_remove_files(
 {
     const int meaning = ini_boolean(v.text);
 
-    s->removes_files = meaning == 1;
+    s->keeps_files = meaning == 0;
     return meaning >= 0 ? 0 : err_set(reterr, -EINVAL, "remove_files must be yes or no");
 }
 
@@ -182,8 +182,7 @@ static int refuse_line(const struct ini *ini, bool is_pair, struct err *reterr)
     return err_set(reterr, -EINVAL,
         "this file has only lines such as: secret = /lb/certs/, first = staging, waves = 10%%, "
         "clusters = production, bake = 5m, spread = zone, max_failures = 1, large_files = yes, "
-        "remove_files = yes, unsigned = /lb/certs/, after_rollback = error, or stale_checkout = "
-        "error");
+        "or unsigned = /lb/certs/; see decree help site.conf");
 }
 
 static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *reterr)

@@ -188,6 +188,19 @@ static bool is_service_file(const char *path)
     return below_group != NULL && below_group == strstr(path, "/conf.d/");
 }
 
+const char *site_find_wide_keys(const struct site *s, struct bytes mark)
+{
+    for (const struct tree_entry *e = s->files.entries; e < s->files.entries + s->files.n; e++) {
+        const char *path = (const char *)e->key.data;
+        _cleanup_strbuf_ struct strbuf unused = {0};
+
+        if (is_service_file(path) && blank_wide_keys(e->value, mark, &unused)) {
+            return path;
+        }
+    }
+    return NULL;
+}
+
 bool site_is_inferred_line(const char *path, struct bytes line)
 {
     return is_service_file(path) && bytes_find(line, BYTES_LITERAL(COMMENT), 0) < line.len;

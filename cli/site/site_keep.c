@@ -11,6 +11,7 @@ enum { WARNINGS_MAX = 20 };
 
 struct keeping {
     const struct site *s, *last;
+    struct texts pruned;
     struct tree files;
     struct shaped kept;
 };
@@ -83,12 +84,14 @@ static void keep_group(struct keeping *k, const struct site_group *g, json_t *re
     {
         _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", g->name, service);
         const struct tree_entry *file = tree_find(&k->last->files, bytes_str(path));
+        _cleanup_free_ char *name = xasprintf("%s/%s", g->name, service);
         json_auto_t *sources = json_array();
 
-        if (file == NULL || tree_find(&k->s->files, file->key) != NULL) {
+        if (file == NULL || tree_find(&k->s->files, file->key) != NULL ||
+            texts_have(k->pruned, name)) {
             continue;
         }
-        json_array_append_new(ret_kept, json_sprintf("%s/%s", g->name, service));
+        json_array_append_new(ret_kept, json_string(name));
         tree_add(&k->files, *file);
         site_list_sources(file, sources);
         v3_for_each (source, sources) {
@@ -129,10 +132,10 @@ static void name_read_values(const struct keeping *k, const json_t *kept, struct
     }
 }
 
-int site_keep_services(struct site *s, const struct site *last, json_t *ret_kept,
-    struct strbuf *ret_warnings, struct err *reterr)
+int site_keep_services(struct site *s, const struct site *last, struct texts pruned,
+    json_t *ret_kept, struct strbuf *ret_warnings, struct err *reterr)
 {
-    _cleanup_(keeping_deinit) struct keeping k = {.s = s, .last = last};
+    _cleanup_(keeping_deinit) struct keeping k = {.s = s, .last = last, .pruned = pruned};
 
     for (size_t i = 0; i < last->n_groups; i++) {
         keep_group(&k, &last->groups[i], ret_kept);

@@ -138,8 +138,9 @@ static bool is_same_layer(struct layered_key a, struct layered_key b)
     return bytes_eq(a.host, b.host) && bytes_eq(a.group, b.group);
 }
 
-/* by_setting: each key is the setting of a secret, a NUL, and the key of the secret. Returns a
- * secret among the keys that begin with `start`, if the entry of the site hides it; or NULL. */
+/* by_setting: each key is the setting of a secret, a NUL, and the key of the secret. Returns the
+ * key of a secret among the keys that begin with `start`, if the entry of the site hides it; or
+ * NULL. */
 static const char *find_hidden(const struct tree *by_setting, struct bytes start,
     const struct tree_entry *e, bool hides_own_layer)
 {
@@ -152,31 +153,39 @@ static const char *find_hidden(const struct tree *by_setting, struct bytes start
             layered_key_parse(bytes_str(setting + strlen(setting) + 1));
 
         if (comes_first(value, secret) && (hides_own_layer || !is_same_layer(value, secret))) {
-            return setting;
+            return setting + strlen(setting) + 1;
         }
     }
     return NULL;
 }
 
 /* Within a layer, a key wins against a shape, and an empty text gives way to the keys below it. */
-static void name_hider(
-    const struct tree *by_setting, const struct tree_entry *e, bool is_text, struct strbuf *out)
+static const char *find_hidden_by(
+    const struct tree *by_setting, const struct tree_entry *e, bool is_text)
 {
     const struct bytes setting = layered_key_parse(e->key).setting;
     _cleanup_free_ char *below = xasprintf("%s/", (const char *)setting.data);
     const char *secret =
         find_hidden(by_setting, bytes_make(setting.data, setting.len + 1), e, false);
 
-    secret = secret != NULL ? secret : find_hidden(by_setting, bytes_str(below), e, is_text);
-    if (secret != NULL) {
-        strbuf_printf(out,
-            "%s:%u: this value hides the secret %s, so its hosts do not get the secret. Remove the "
-            "value, or move it into " SITE_DEFAULTS_DIRECTORY "/\n",
-            e->source, e->line, secret);
-    }
+    return secret != NULL ? secret : find_hidden(by_setting, bytes_str(below), e, is_text);
 }
 
-void site_find_hidden_secrets(const struct site *s, struct strbuf *ret_lines)
+bool site_key_hides(struct bytes key, struct bytes secret)
+{
+    const struct layered_key a = layered_key_parse(key), b = layered_key_parse(secret);
+
+    return bytes_eq(a.setting, b.setting) && comes_first(a, b) && !is_same_layer(a, b);
+}
+
+char *site_describe_placeholder(const struct tree_entry *value, const char *secret)
+{
+    return xasprintf("%s:%u: this value hides the secret %s, so its hosts do not get the secret",
+        value->source, value->line, secret);
+}
+
+void site_find_hidden_secrets(const struct site *s,
+    void (*visit)(void *data, const struct tree_entry *value, const char *secret), void *data)
 {
     _cleanup_tree_ struct tree by_setting = {0};
     _cleanup_strbuf_ struct strbuf key = {0};
@@ -190,14 +199,20 @@ void site_find_hidden_secrets(const struct site *s, struct strbuf *ret_lines)
     }
     (void)tree_sort(&by_setting);
     for (size_t i = 0; i < s->values.n && by_setting.n > 0; i++) {
-        name_hider(
-            &by_setting, &s->values.entries[i], s->values.entries[i].value.len > 0, ret_lines);
+        const struct tree_entry *e = &s->values.entries[i];
+        const char *secret = find_hidden_by(&by_setting, e, e->value.len > 0);
+
+        if (secret != NULL) {
+            visit(data, e, secret);
+        }
     }
     for (size_t i = 0; i < s->shapes.n && by_setting.n > 0; i++) {
-        const struct shape shape = shape_of(&s->shapes.entries[i]);
+        const struct tree_entry *e = &s->shapes.entries[i];
+        const bool may_hide = shape_of(e).kind == SHAPE_NULL || shape_is_list(shape_of(e));
+        const char *secret = may_hide ? find_hidden_by(&by_setting, e, false) : NULL;
 
-        if (shape.kind == SHAPE_NULL || shape_is_list(shape)) {
-            name_hider(&by_setting, &s->shapes.entries[i], false, ret_lines);
+        if (secret != NULL) {
+            visit(data, e, secret);
         }
     }
 }

@@ -96,6 +96,9 @@ static void ask_for_version(const struct fetcher *f, struct round *round, struct
     if (need.fact == VERSION_ORDER) {
         kept->is_newer_than_checkout =
             checkout_is_older(f->directory, f->checkout, need.record->checkout);
+    } else if (need.fact == VERSION_PULLED) {
+        kept->is_missing_from_checkout =
+            checkout_lacks(f->directory, f->checkout, need.record->checkout);
     } else if (need.fact == VERSION_SIGNERS) {
         kept->checkout_leaves_signers =
             checkout_has_left_signers_alone(f->directory, f->checkout, need.record->checkout);

@@ -5,7 +5,8 @@
  *
  *     decree-connect-1 NAME PORT... HOST:PORT...
  *
- * It leads to each PORT of any host, to each HOST:PORT, and nowhere else.
+ * It leads to each HOST:PORT, and nowhere else. Release 0.8.0 also lists each PORT to which it
+ * leads on any host.
  *
  * Frames follow in both directions. A frame has a type of one byte, then stream, number and length
  * of four bytes each, and then the payload. A reader ignores unknown types. */
@@ -17,7 +18,7 @@
 enum {
     CONNECT_NAME_BYTES_MAX = 255, /* as in DNS */
     CONNECT_PORTS_MAX = 16,
-    CONNECT_ENDPOINTS_MAX = 16,
+    CONNECT_ENDPOINTS_MAX = 64,
     CONNECT_PAYLOAD_BYTES_MAX = 32 * 1024,
     CONNECT_WINDOW_BYTES = 2 * 1024 * 1024, /* the first credit of a stream; as in OpenSSH */
     CONNECT_BEAT_MS = 2000,

@@ -10,7 +10,7 @@ endforeach()
 file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2] = {\n${rows}{0}};\n")
 
 target_sources(decree_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/recipe_texts.c
-    adopted_program.c cron_clock.c cron_survey.c crontab.c crontab_rules.c line_trial.c new_host.c originals.c own_names.c
+    adopted_program.c cron_survey.c crontab.c crontab_rules.c line_trial.c new_host.c originals.c own_names.c
     packages.c recipe.c server_survey.c survey_record.c survey_remote.c unit_search.c)
 
 decree_unit_test(recipe LIBS decree_cli)

@@ -1,6 +1,5 @@
 /* A stale checkout has usually not fetched the applied commit, so git cannot compare the two. The
- * record of a version therefore lists the ancestors of its commit. A checkout with commits of its
- * own need not be older: a merge may have squashed or rebased the applied commit. */
+ * record of a version therefore lists the ancestors of its commit. */
 #include "checkout.h"
 
 #include <fcntl.h>
@@ -68,42 +67,108 @@ static bool has_changes(const char *directory, const struct tree *files)
     return false;
 }
 
+/* A shallow clone has no ancestors, but its commit still names its parents. */
+static void add_parents(const char *directory, struct strbuf *ancestors)
+{
+    _cleanup_strbuf_ struct strbuf commit = {0};
+
+    (void)run_git(directory, (const char *[WORDS_MAX]){"cat-file", "commit", "HEAD"}, &commit);
+    for (struct bytes rest = strbuf_bytes(&commit); rest.len > 0 && rest.data[0] != '\n';) {
+        struct bytes line = bytes_cut(&rest, '\n');
+
+        if (bytes_is(bytes_cut(&line, ' '), "parent") && line.len >= SHORT_DIGITS) {
+            strbuf_printf(ancestors, " %.*s", SHORT_DIGITS, (const char *)line.data);
+        }
+    }
+}
+
 struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files)
 {
-    const struct checkout none = {"", "", false};
+    const char *const history[WORDS_MAX] = {
+        "rev-list", "--timestamp", ("--max-count=" ANCESTORS_MAX), "HEAD", "--"};
+    struct checkout own = {.commit = "", .ancestors = ""};
     _cleanup_strbuf_ struct strbuf output = {0}, ancestors = {0};
-    _cleanup_free_ char *head = NULL;
-    struct bytes rest;
+    struct bytes rest, head;
 
-    if (!run_git(directory,
-            (const char *[WORDS_MAX]){"rev-list", "--max-count=" ANCESTORS_MAX, "HEAD", "--"},
-            &output)) {
-        return none;
+    if (!run_git(directory, history, &output)) {
+        return own;
     }
-    head = xstrndup(strbuf_cstr(&output), strcspn(strbuf_cstr(&output), "\n"));
+    own.time_s = strtoll(strbuf_cstr(&output), NULL, 10);
     rest = strbuf_bytes(&output);
-    for ((void)bytes_cut(&rest, '\n'); rest.len > 0;) {
+    (void)bytes_cut(&rest, ' ');
+    head = arena_copy(a, bytes_cut(&rest, '\n'));
+    if (!is_commit((const char *)head.data)) {
+        return own;
+    }
+    while (rest.len > 0) {
+        (void)bytes_cut(&rest, ' ');
         strbuf_printf(&ancestors, " %.*s", SHORT_DIGITS, (const char *)bytes_cut(&rest, '\n').data);
     }
-    return is_commit(head)
-        ? (struct checkout){text_keep(a, head), text_keep(a, strbuf_cstr(&ancestors)),
-              has_changes(directory, files)}
-        : none;
+    if (ancestors.len == 0) {
+        add_parents(directory, &ancestors);
+    }
+    own.commit = (const char *)head.data;
+    own.ancestors = text_keep(a, strbuf_cstr(&ancestors));
+    own.has_changes = has_changes(directory, files);
+    return own;
+}
+
+static bool is_ancestor(const char *directory, struct checkout older, struct checkout newer)
+{
+    _cleanup_free_ char *word = xasprintf(" %.*s", SHORT_DIGITS, older.commit);
+    const char *const question[WORDS_MAX] = {
+        "merge-base", "--is-ancestor", older.commit, newer.commit};
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    return strstr(newer.ancestors, word) != NULL || run_git(directory, question, &output);
+}
+
+static bool are_different_commits(struct checkout own, struct checkout applied)
+{
+    return is_commit(own.commit) && is_commit(applied.commit) &&
+        strcmp(own.commit, applied.commit) != 0;
 }
 
 bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied)
 {
-    _cleanup_free_ char *word = xasprintf(" %.*s", SHORT_DIGITS, own.commit);
+    return are_different_commits(own, applied) && is_ancestor(directory, own, applied);
+}
+
+static bool is_shallow(const char *directory)
+{
     _cleanup_strbuf_ struct strbuf output = {0};
 
-    if (!is_commit(own.commit) || !is_commit(applied.commit) ||
-        strcmp(own.commit, applied.commit) == 0) {
+    (void)run_git(
+        directory, (const char *[WORDS_MAX]){"rev-parse", "--is-shallow-repository"}, &output);
+    return strcmp(strbuf_cstr(&output), "true\n") == 0;
+}
+
+/* The reflog of a branch lists each commit at which it has stood. */
+static bool was_on_branch(const char *directory, const char *commit)
+{
+    _cleanup_strbuf_ struct strbuf name = {0}, commits = {0};
+
+    if (!run_git(directory, (const char *[WORDS_MAX]){"symbolic-ref", "-q", "HEAD"}, &name)) {
         return false;
     }
-    return strstr(applied.ancestors, word) != NULL ||
-        run_git(directory,
-            (const char *[WORDS_MAX]){"merge-base", "--is-ancestor", own.commit, applied.commit},
-            &output);
+    name.len = strcspn(strbuf_cstr(&name), "\n");
+    (void)run_git(
+        directory, (const char *[WORDS_MAX]){"rev-list", "-g", strbuf_cstr(&name), "--"}, &commits);
+    return strstr(strbuf_cstr(&commits), commit) != NULL;
+}
+
+bool checkout_lacks(const char *directory, struct checkout own, struct checkout applied)
+{
+    if (!are_different_commits(own, applied) || is_ancestor(directory, applied, own)) {
+        return false;
+    }
+    if (is_ancestor(directory, own, applied)) {
+        return true;
+    }
+    if (is_shallow(directory)) {
+        return own.time_s < applied.time_s;
+    }
+    return !was_on_branch(directory, applied.commit);
 }
 
 /* The range of the commits after the newest shared commit; or NULL. The caller frees it. */

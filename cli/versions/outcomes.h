@@ -25,8 +25,6 @@ void unwritten_take(struct versions *ret, const json_t *pairs);
 void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
 /* The same for a restart. */
 void restarts_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
-/* A rollback has heeded this failure, so the next rollback goes on. */
-void unwritten_spend(struct rpc *rpc, const struct version_record *failure);
 /* This version has been applied again with success, so the last failure is history. */
 void unwritten_resolve(struct rpc *rpc, int64_t version);
 

@@ -59,12 +59,25 @@ static bool goes_on(struct check *c)
 
 static void need_range(struct check *c, unsigned rights, struct bytes key, struct bytes range_end);
 
-static bool is_proposed(struct bytes key, struct bytes range_end)
+bool auth_is_proposed(struct bytes key, struct bytes range_end)
 {
-    decree_assert(key.len != 0);
     return bytes_starts_with(key, BYTES_LITERAL(PLAN_VALUES "/")) &&
         (range_end.len == 0 || bytes_starts_with(range_end, BYTES_LITERAL(PLAN_VALUES "/")) ||
             bytes_eq(range_end, BYTES_LITERAL(PLAN_VALUES "0")));
+}
+
+bool auth_reads_past_proposal(const struct txn_op *op)
+{
+    const struct txn_request *t = op->kind == OP_TXN ? op->txn : NULL;
+
+    for (size_t i = 0; t != NULL && i < t->n_success + t->n_failure; i++) {
+        if (auth_reads_past_proposal(
+                i < t->n_success ? &t->success[i] : &t->failure[i - t->n_success])) {
+            return true;
+        }
+    }
+    return op->kind == OP_RANGE && op->range.revision > 0 &&
+        auth_is_proposed(op->range.key, op->range.range_end);
 }
 
 static struct bytes real_key(struct bytes proposed)
@@ -138,7 +151,7 @@ static void need_range(struct check *c, unsigned rights, struct bytes key, struc
         return;
     }
     spend(c, RANGE_STEPS + key.len / KEY_STEP_BYTES);
-    if (is_proposed(key, range_end)) {
+    if (auth_is_proposed(key, range_end)) {
         key = real_key(key);
         range_end = real_key(range_end);
     }
@@ -181,7 +194,7 @@ static bool next_in_doubt(
     struct span span;
 
     decree_assert(c->status == 0);
-    if (is_proposed(key, (struct bytes){0})) {
+    if (auth_is_proposed(key, (struct bytes){0})) {
         prefix = BYTES_LITERAL(PLAN_VALUES);
         key = real_key(key);
         limit = BYTES_LITERAL("0");

@@ -44,6 +44,15 @@ bool auth_prepare_role(struct auth *a, const char *role);
 int auth_check_role(
     struct auth *a, const char *role, unsigned rights, struct bytes key, struct bytes range_end);
 
+/* ---- proposed values (plan_keys.h) ---- */
+
+/* Whether all keys of the range are proposed values. Each has the rights of its real key. */
+bool auth_is_proposed(struct bytes key, struct bytes range_end);
+/* A group loses a wide permission before a plan proposes a secret below it, and gets it back if the
+ * apply fails. So only root may read proposed values in the history. The rule holds before the log,
+ * and so leaves old entries alone. */
+bool auth_reads_past_proposal(const struct txn_op *op);
+
 /* ---- requests ---- */
 
 /* How far a check has come. Begin with {0}, and set `steps` for each slice. After AUTH_LATER, call

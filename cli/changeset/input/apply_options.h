@@ -3,6 +3,7 @@
 #define DECREE_CLI_APPLY_OPTIONS_H
 
 #include "amount.h"
+#include "fleet_json.h"
 #include "wave_rules.h"
 
 enum apply_kind { APPLY_WRITES, APPLY_REVERTS, APPLY_RESTARTS };
@@ -20,6 +21,7 @@ struct apply_options {
     /* The contents of the version. */
     const char *message, *secrets_path;
     const char *restored_signers; /* names, with commas */
+    struct texts pruned_services; /* as GROUP/NAME; a person has agreed to remove them */
     bool overwrites, prunes, repairs;
     bool keeps_files, removes_files;
     bool keeps_secrets;

@@ -39,6 +39,7 @@ enum version_fact {
     VERSION_FILES,
     VERSION_REPLACED,
     VERSION_ORDER,   /* of its commit and the user's checkout */
+    VERSION_PULLED,  /* whether that checkout has its commit */
     VERSION_SIGNERS, /* whether that checkout has changed the signers since */
     VERSION_FACTS
 };
@@ -49,6 +50,7 @@ struct kept_version {
     struct err problem;   /* why the files cannot be read */
     struct tree replaced; /* sorted; a value is empty if no member has opened it */
     bool is_newer_than_checkout;
+    bool is_missing_from_checkout;
     bool checkout_leaves_signers;
 };
 

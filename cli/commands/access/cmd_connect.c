@@ -1,46 +1,85 @@
-/* decree connect: finds the name of this host and the store's client ports in decree.conf, which
- * every user may read. cli/ssh/connect_server.c does the rest. */
+/* decree connect: finds the name of this host and the addresses of its cluster. It has no
+ * privilege, so it reads decree.conf and the agent's list of members, which every user may read.
+ * cli/ssh/connect_server.c does the rest. */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/socket.h>
 
 #include "access_commands.h"
 #include "connect_server.h"
+#include "credentials.h"
+#include "file.h"
 #include "this_host.h"
 
 #define PACKER "/usr/local/lib/decree/install"
 
-enum { USUAL_CLIENT_PORT = 2379 };
+#define USUAL_CLIENT_URL "https://localhost:2379"
 
-/* An endpoint may have a port such as 443, which other hosts use for other things. */
-static void add_urls(struct connect_hello *hello, const char *urls, bool is_for_any_host)
+static void add_urls(struct connect_hello *hello, const char *urls)
 {
     _cleanup_str_list_ struct str_list all = str_list_split(urls != NULL ? urls : "");
 
     for (size_t i = 0; i < all.n; i++) {
         _cleanup_address_ struct address address = {0};
 
-        if (address_parse(all.items[i], ADDRESS_ENDPOINT, &address, NULL) != 0 ||
-            address.host == NULL) {
-            continue;
-        }
-        if (is_for_any_host) {
-            connect_hello_add_port(hello, address.port);
-        } else {
+        if (address_parse(all.items[i], ADDRESS_ENDPOINT, &address, NULL) == 0 &&
+            address.host != NULL) {
             connect_hello_add_endpoint(hello, bytes_str(address.host), address.port);
         }
     }
 }
 
+/* A member listens on all its addresses, and a login may know it by any of them. */
+static void add_own_port(struct connect_hello *hello, const struct this_host *host, uint16_t port)
+{
+    const char *dns_name = this_host_setting(host, HOST_DNS_NAME);
+    const char *names[] = {address_host_name(), "localhost", dns_name != NULL ? dns_name : ""};
+    const int families[] = {AF_INET, AF_INET6};
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        connect_hello_add_endpoint(hello, bytes_str(names[i]), port);
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
+        _cleanup_str_list_ struct str_list own = address_list_own(families[i], false);
+
+        for (size_t k = 0; k < own.n; k++) {
+            connect_hello_add_endpoint(hello, bytes_str(own.items[k]), port);
+        }
+    }
+}
+
+static void add_own_member(struct connect_hello *hello, const struct this_host *host)
+{
+    const char *role = this_host_setting(host, HOST_ROLE);
+    const char *urls = this_host_setting(host, HOST_CLIENT_URLS);
+    _cleanup_str_list_ struct str_list all = str_list_split(urls != NULL ? urls : USUAL_CLIENT_URL);
+
+    if (role != NULL && strcmp(role, "agent") == 0) {
+        return;
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        _cleanup_address_ struct address address = {0};
+
+        if (address_parse(all.items[i], ADDRESS_ENDPOINT, &address, NULL) == 0 &&
+            address.host != NULL) {
+            add_own_port(hello, host, address.port);
+        }
+    }
+}
+
+/* A command of 0.8.0 reads only the first 16 addresses, so the members come first. */
 static struct connect_hello describe_this_host(void)
 {
     struct this_host *host = this_host_new();
     const char *name = this_host_setting(host, HOST_NAME);
+    _cleanup_free_ char *members = file_load(PUBLIC_RUN_DIR, CREDENTIALS_MEMBERS);
     struct connect_hello hello = {0};
 
     (void)snprintf(hello.name, sizeof(hello.name), "%s", name != NULL ? name : address_host_name());
-    connect_hello_add_port(&hello, USUAL_CLIENT_PORT);
-    add_urls(&hello, this_host_setting(host, HOST_CLIENT_URLS), true);
-    add_urls(&hello, this_host_setting(host, HOST_ENDPOINTS), false);
+    add_urls(&hello, this_host_setting(host, HOST_ENDPOINTS));
+    add_urls(&hello, members);
+    add_urls(&hello, this_host_setting(host, HOST_ADVERTISED_URLS));
+    add_own_member(&hello, host);
     this_host_free(host);
     return hello;
 }
@@ -91,8 +130,8 @@ const struct command cmd_connect = {
     .name = "connect",
     .summary = "carry the connections of a command that comes through SSH",
     .details = "A command with --ssh runs this on the SSH host. It needs no privilege and no\n"
-               "login. It leads only to the endpoints in decree.conf, and on any host to port\n"
-               "2379 and the ports of listen-client-urls. To allow a key nothing else,\n"
+               "login. It leads only to the store of this host, to the members that its agent\n"
+               "knows, and to the endpoints in decree.conf. To allow a key nothing else,\n"
                "begin its line in authorized_keys with: restrict,command=\"decree connect\"\n"
                "Such a key can also fetch the programs: " PACKER " --pack\n",
     .run = run_connect,

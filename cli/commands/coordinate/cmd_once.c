@@ -134,8 +134,8 @@ const struct command cmd_once = {
     .usage = "NAME --on CALENDAR -- COMMAND...",
     .summary = "run a command on one host for each due time",
     .details = "Call it from a timer or crontab on all hosts. One host runs the command and\n"
-               "exits with its code. The other hosts wait, take over if that host dies or\n"
-               "lacks the program, and otherwise exit with 0.\n"
+               "exits with its code. The other hosts wait, and exit with 0. One takes over if\n"
+               "that host lacks the program, or if it dies and --retries allows another run.\n"
                "With --on, each run stores the next due time, and an earlier call does nothing.\n"
                "A calendar is as in systemd.time(7) or crontab(5), and in UTC unless it ends with\n"
                "a time zone. A lost store is awaited until the next due time. With --again, --on\n"

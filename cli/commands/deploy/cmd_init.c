@@ -17,9 +17,7 @@ static const struct {
 } files[] = {
     {SITE_CONF_FILE,
         "# Allow large files, by sending each host only those that have changed.\n"
-        "large_files = yes\n"
-        "# When you stop deploying a file, remove it from the hosts.\n"
-        "remove_files = yes\n"},
+        "large_files = yes\n"},
     {SITE_VALUES_FILE,
         "# Values for all hosts.\n"
         "web:\n"

@@ -24,9 +24,9 @@ const struct command cmd_site_revert = {
                "files, secrets and puts that they have replaced. VERSION 0 undoes version 1 too.\n"
                "With --only, it undoes a single version, as git revert does.\n"
                "\n"
-               "It asks before it undoes several versions, if a later put would stay, and\n"
-               "if you have several logins and name no cluster with --to. After a failed apply,\n"
-               "a script changes nothing unless it names a VERSION.\n",
+               "Without a VERSION, it names its target, and asks. A script needs a VERSION or\n"
+               "--yes, and --yes alone stops after a rollback or a failed apply. It also asks\n"
+               "before it undoes several versions, and if a later put would stay.\n",
     .flags = {APPLY_FLAGS, FLAG(ONLY_VERSION), FLAG(KEEP_SECRETS), FLAG(REPAIR)},
     .flag_texts = revert_flag_texts,
     .traits = COMMAND_MULTIPLEXES,

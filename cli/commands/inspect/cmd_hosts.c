@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "commands.h"
+#include "escape.h"
 #include "fleet.h"
 #include "hosts_table.h"
 #include "inspect_commands.h"
@@ -88,6 +90,12 @@ static int run_hosts(struct cli *cli, const struct args *args)
             hosts_table_print(&all);
         }
     }
+    if (all.pattern != NULL && !all.has_match) { /* a typo must not look healthy */
+        _cleanup_free_ char *name = text_escaped(bytes_str(all.pattern));
+
+        return cmd_fail(
+            err_set(&e, CMD_SAID_NO, "there is no host \"%s\"; see decree hosts", name), &e);
+    }
     return all.counts[HOST_OK] == all.n ? EXIT_DONE : EXIT_SAID_NO;
 }
 
@@ -95,29 +103,29 @@ const struct command cmd_hosts = {
     .name = "hosts",
     .usage = "[PATTERN]",
     .summary = "show which hosts are ok, behind, edited, held, paused, down, refused or silent",
-    .details =
-        "Exits with 1 unless all hosts in the list are ok. PATTERN selects names, as in\n"
-        "'web*'. Of more than 50 hosts, a terminal shows the sums and some troubled hosts.\n"
-        "--limit shows the worst hosts: refused, down, silent, paused, held, edited,\n"
-        "behind, ok. The sums and the exit code still cover the whole list.\n"
-        "\n"
-        "  ok       all services use the files that the store wants\n"
-        "  behind   a newer change is not applied yet\n"
-        "  edited   somebody has changed a file on the host\n"
-        "  held     another host has refused the newest change; see decree rollout.\n"
-        "           Or the host is newer than the store, or rejects a signature\n"
-        "  paused   an operator keeps Decree off the host; decree unpause ends that\n"
-        "  down     a service does not run, fails its verify, or is broken\n"
-        "  refused  a service failed with the newest files, or they cannot be rendered;\n"
-        "           or the cluster does not know the host, or it is a copy of another host\n"
-        "  silent   no agent runs on the host; decree hosts forget NAME removes it\n"
-        "\n"
-        "VERSION is the newest version of the site from which the host lacks nothing, and\n"
-        "RELEASE is Decree's own. 'no site': the host is in no group, or takes no services\n"
-        "from the store.\n"
-        "\n"
-        "decree hosts show has the details, and decree why the output of failed commands.\n"
-        "Works without a majority, and says so.\n",
+    .details = "Exits with 1 unless all hosts in the list are ok, and if PATTERN fits no host. It\n"
+               "selects names, as in 'web*'. Of more than 50 hosts, a terminal shows the sums and\n"
+               "some troubled hosts.\n"
+               "--limit shows the worst hosts: refused, down, silent, paused, held, edited,\n"
+               "behind, ok. The sums and the exit code still cover the whole list.\n"
+               "\n"
+               "  ok       all services use the files that the store wants\n"
+               "  behind   a newer change is not applied yet\n"
+               "  edited   somebody has changed a file on the host\n"
+               "  held     another host has refused the newest change; see decree rollout.\n"
+               "           Or the host is newer than the store, or rejects a signature\n"
+               "  paused   an operator keeps Decree off the host; decree unpause ends that\n"
+               "  down     a service does not run, fails its verify, or is broken\n"
+               "  refused  a service failed with the newest files, or they cannot be rendered;\n"
+               "           or the cluster does not know the host, or it is a copy of another host\n"
+               "  silent   no agent runs on the host; decree hosts forget NAME removes it\n"
+               "\n"
+               "VERSION is the newest version of the site from which the host lacks nothing, and\n"
+               "RELEASE is Decree's own. 'no site': the host is in no group, or takes no services\n"
+               "from the store.\n"
+               "\n"
+               "decree hosts show has the details, and decree why the output of failed commands.\n"
+               "Works without a majority, and says so.\n",
     .flags = {FLAG(STATE), FLAG(LIMIT)},
     .flag_texts = FLAG_TEXTS({FLAG_LIMIT, "show only the N worst hosts, the worst first"}),
     .traits = COMMAND_MULTIPLEXES,

@@ -289,6 +289,7 @@ static int read_page(struct reading *r, struct fleet_pages *pages, struct err *r
     for (size_t i = 0; i < page.n; i++) {
         lone_hosts_count(&r->lone, page.hosts[i]);
         if (fleet_selects(r->all->pattern, page.hosts[i]->head.name)) {
+            r->all->has_match = true;
             LIST_ADD(selected.hosts, selected.n) = TAKE_PTR(page.hosts[i]);
         }
     }
@@ -371,6 +372,7 @@ int host_rows_read(struct host_rows *all, struct cli *cli, struct err *reterr)
         qsort(all->rows, all->n, sizeof(*all->rows), by_name);
     }
     while (json_object_size(r.denied) > 0) {
+        all->has_match = true;
         add_row_without_record(&r, json_object_iter_key(json_object_iter(r.denied)));
     }
     rpc_drop_ahead(cli->rpc);

@@ -40,6 +40,7 @@ struct host_rows {
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
     size_t n, counts[HOST_STATES];
     bool has_majority;
+    bool has_match; /* the pattern selects some host, in any state */
     json_t
         *ca_refusals; /* owned; {ADDRESS: whether a silent host has it}; NULL without such hosts */
     json_t *ignored_keys;   /* an array, for all hosts; may be NULL */

@@ -240,6 +240,6 @@ const struct command cmd_install_hosts = {
     .flag_texts = FLAG_TEXTS({FLAG_NAME, "name the cluster, to tell it from your other clusters"},
         {FLAG_ONLY_GROUP, "hosts without a group join this one [web, and only new hosts]"},
         {FLAG_SITE, "pin new hosts to the signers of this site, before they join"},
-        {FLAG_YES, "do not ask; without --to or a member, create a new cluster"}),
+        {FLAG_YES, "do not ask; if you have a cluster, name a member, --to or --name"}),
     .run = run_install,
 };

@@ -5,6 +5,7 @@
 #include "watch_stream.h"
 
 #include "audit.h"
+#include "auth_check.h"
 #include "encode.h"
 #include "event_pieces.h"
 #include "hmap.h"
@@ -77,6 +78,10 @@ static struct watch_response response(struct watch_stream *s, int64_t id)
 
 static int check(const struct watch *w)
 {
+    /* As in auth_reads_past_proposal. No host watches these keys. */
+    if (auth_is_proposed(w->watcher.key, w->watcher.range_end)) {
+        return login_check(w->stream->ex, RIGHT_ROOT);
+    }
     return login_may_read(w->stream->ex, w->watcher.key, w->watcher.range_end);
 }
 

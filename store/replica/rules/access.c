@@ -150,13 +150,30 @@ static bool puts_side_key(const struct store_call *c)
     return c->kind == STORE_PUT && consul_side_key_is_put(&(struct txn_op){OP_PUT, .put = c->put});
 }
 
+static bool reads_past_proposal(const struct store_call *c)
+{
+    struct txn_request txn;
+
+    if (c->kind == STORE_TXN) {
+        txn = c->txn;
+        return auth_reads_past_proposal(&(struct txn_op){OP_TXN, .txn = &txn});
+    }
+    return c->kind == STORE_RANGE &&
+        auth_reads_past_proposal(&(struct txn_op){OP_RANGE, .range = c->range});
+}
+
+static bool is_for_root(const struct store_call *c)
+{
+    return !c->by.is_checked && (puts_side_key(c) || reads_past_proposal(c));
+}
+
 int access_admit(struct store *s, const struct store_call *c)
 {
     decree_assert(s->state != REPLICA_STOPPED);
     if (is_free(s, c)) {
         return 0;
     }
-    if (!c->by.is_checked && puts_side_key(c) && check_user(s->auth, &c->by) == 0) {
+    if (is_for_root(c) && check_user(s->auth, &c->by) == 0) {
         return need_root(s->auth, c->by.user);
     }
     return right_of(c->kind) == RIGHT_RULE ? check_user(s->auth, &c->by) : check(s, c, NULL);

@@ -188,6 +188,10 @@ static void answer(const struct model_store *m, struct snapshot *s, const struct
 
         s->kept[position].knows[v->fact] = true;
         s->kept[position].is_newer_than_checkout = m->is_checkout_older;
+        if (v->fact == VERSION_PULLED) {
+            s->kept[position].is_missing_from_checkout =
+                m->pulled != 0 && v->record->number > m->pulled;
+        }
         s->kept[position].checkout_leaves_signers = m->checkout_leaves_signers;
         if (v->fact == VERSION_FILES) {
             read_files(m, s, position);

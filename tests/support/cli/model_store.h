@@ -16,6 +16,7 @@ struct model_store {
     const char *denied;  /* borrowed: the user may not read this prefix; or NULL */
     const char *cluster; /* borrowed: its name; or NULL */
     /* The answers of git about the user's checkout, for each version. */
+    int64_t pulled; /* the checkout lacks the commits of all later versions; 0: it has all */
     bool is_checkout_older, checkout_leaves_signers;
 };
 

@@ -36,6 +36,27 @@ static void say_keys(const char *verb, const char *group, struct texts keys, str
     strbuf_append_char(out, '\n');
 }
 
+static void say_stop(const struct changeset *c, const struct stop *s, struct strbuf *out)
+{
+    static const char *const verbs[] = {
+        [EFFECT_NAMED] = "names", [EFFECT_ASKS] = "asks", [EFFECT_STOPS] = "stops"};
+    const enum stop_effect effect = stop_effect(c, s);
+
+    if (effect != EFFECT_NONE) {
+        strbuf_printf(out, "%s: %s\n", verbs[effect], s->cause);
+    }
+}
+
+static bool is_stopped(const struct changeset *c)
+{
+    for (size_t i = 0; i < c->n_stops; i++) {
+        if (stop_effect(c, &c->stops[i]) == EFFECT_STOPS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void say_decisions(const struct changeset *c, struct strbuf *out)
 {
     for (size_t i = 0; i < c->kept_services.n; i++) {
@@ -58,9 +79,8 @@ static void say_decisions(const struct changeset *c, struct strbuf *out)
     if (c->roles.needs_root) {
         strbuf_append_str(out, "needs root\n");
     }
-    if (c->back.returning != NULL) {
-        strbuf_printf(
-            out, "brings back version %" PRId64 "\n", version_record_undone(c->back.undone_by));
+    for (size_t i = 0; i < c->n_stops; i++) {
+        say_stop(c, &c->stops[i], out);
     }
     for (const struct notice *n = c->notices; n < c->notices + c->n_notices; n++) {
         for (struct bytes rest = bytes_str(n->text); rest.len > 0;) {
@@ -138,7 +158,7 @@ static void change(
 {
     struct apply_options o = {.kind = kind, .directory = "site"};
     struct wanted w = {.options = &o,
-        .checkout = {"c0ffee", "", false},
+        .checkout = {.commit = "c0ffee", .ancestors = ""},
         .seed.data = {(uint8_t)t->store.n_versions}};
     struct snapshot s;
     struct changeset c;
@@ -160,6 +180,8 @@ static void change(
     model_signer_say(&c, out);
     if (r != 0) {
         strbuf_printf(out, "refused: %s\n", c.refusal.text);
+    } else if (is_stopped(&c)) {
+        strbuf_append_str(out, "stopped\n");
     } else if (!c.is_changed) {
         strbuf_append_str(out, "unchanged\n");
     } else if (c.policy.writes) {
@@ -256,6 +278,7 @@ void model_team_run(struct model_team *t, struct bytes command, struct strbuf *o
         t->store.cluster = keep(t, command);
     } else if (bytes_is(verb, "checkout")) {
         t->store.is_checkout_older = bytes_is(command, "older");
+        t->store.pulled = strtol(keep(t, command), NULL, 10);
         t->store.checkout_leaves_signers = bytes_is(command, "stale");
     } else if (bytes_is(verb, "tamper")) {
         tamper(t, command);

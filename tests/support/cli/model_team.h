@@ -9,6 +9,7 @@
  *     signers NAME…        writes this file of the directory
  *     as NAME              this person signs from now on; at first it is ann
  *     checkout older       or `checkout stale`: it lacks a change of signers
+ *     checkout 2           it lacks the commits of the versions after 2; 0: it has all
  *     tamper N PATH TEXT   the store changes a file of version N
  *     apply [FLAG…] [KEY=SECRET…]
  *     rollback [VERSION] [FLAG…]

@@ -1,0 +1,15 @@
+/* Finds the hazards of a compared change, for the answer to a plan (fleet/hazard.h). */
+#ifndef DECREE_AGENT_PLAN_HAZARDS_H
+#define DECREE_AGENT_PLAN_HAZARDS_H
+
+#include "change.h"
+#include "hazard.h"
+#include "template_edits.h"
+
+/* present: the service that has written the present files; or NULL. The list lies in the arena. */
+struct hazards plan_hazards_find(const struct change *c, const struct rendered *r,
+    const struct service *present, struct edit_context x, struct arena *a);
+/* For a command that does not ask for hazards: adds those of this change as warnings. */
+void plan_hazards_warn(struct hazards list, struct rendered *r);
+
+#endif

@@ -1,0 +1,82 @@
+/* A site often has `password: changeme` among its values, while --secrets has the real password.
+ * The value of a group or a host comes before a shared secret, so those hosts would get `changeme`.
+ * A default never does that, and so is the right place for a placeholder. */
+#include "stages.h"
+
+static bool is_supplied(const struct tree_entry *recorded)
+{
+    return recorded != NULL && !recorded->is_skipped;
+}
+
+static bool was_hidden(
+    const struct changeset *c, const struct tree_entry *value, struct bytes secret)
+{
+    const struct site *last = &c->store->last;
+    const bool is_new_secret = tree_find(&c->secrets.supplied.values, secret) != NULL &&
+        tree_find(&last->secrets.values, secret) == NULL;
+
+    if (is_new_secret) {
+        return false;
+    }
+    return same_value(value, tree_find(&last->values, value->key)) ||
+        same_value(value, tree_find(&last->shapes, value->key));
+}
+
+static void add_hidden(void *data, const struct tree_entry *value, const char *secret)
+{
+    struct changeset *c = data;
+    _cleanup_free_ char *cause = site_describe_placeholder(value, secret);
+
+    stops_add(c,
+        (struct stop){STOP_PLACEHOLDER, cause, SITE_PLACEHOLDER_REMEDY,
+            was_hidden(c, value, bytes_str(secret))});
+}
+
+void placeholders_find_hidden(struct changeset *c)
+{
+    site_find_hidden_secrets(&c->site, add_hidden, c);
+}
+
+void placeholders_check_write(struct changeset *c, struct key_change k)
+{
+    const bool is_pruned = c->options->secrets_path != NULL && c->options->prunes;
+    _cleanup_free_ char *cause = NULL;
+
+    if (k.before == NULL || k.after == NULL || site_find_given(&c->site, k.key) != k.after) {
+        return;
+    }
+    if (is_pruned || !is_secret(c, k.key) ||
+        !is_supplied(tree_find(&c->store->last.secrets.values, k.key))) {
+        return;
+    }
+    cause = xasprintf("%s:%u: this value would replace the stored secret %s", k.after->source,
+        k.after->line, (const char *)k.key.data);
+    stops_add(c,
+        (struct stop){.kind = STOP_PLACEHOLDER,
+            .cause = cause,
+            .remedy = "Remove the value, or move it into " SITE_DEFAULTS_DIRECTORY
+                      "/. To give the secret up, leave it out of --secrets, and add --prune"});
+}
+
+static bool hides_any(struct bytes key, const struct tree *secrets)
+{
+    for (const struct tree_entry *e = secrets->entries; e < secrets->entries + secrets->n; e++) {
+        if (is_supplied(e) && site_key_hides(key, e->key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool placeholder_has_left(const struct changeset *c, struct bytes key)
+{
+    const struct site *last = &c->store->last;
+    const struct tree_entry *recorded = tree_find(&last->secrets.values, key);
+    const bool came_from_site =
+        recorded != NULL ? recorded->is_skipped : site_find_given(last, key) != NULL;
+
+    if (!c->policy.reads_directory || !came_from_site || site_find_given(&c->site, key) != NULL) {
+        return false;
+    }
+    return hides_any(key, &c->secrets.supplied.values) || hides_any(key, &last->secrets.values);
+}

@@ -1,0 +1,97 @@
+/* A yes at a terminal does what the flag would do, but only for the causes that it has shown. No
+ * yes lifts a leak, since a line in the site ends it, and nothing takes it back. */
+#include "stages.h"
+
+const char *const stop_kind_names[STOP_KINDS] = {"public secret", "secret in unit", "placeholder",
+    "shared prefix", "skipped time", "stale checkout", "left service", "return", "old secret",
+    "lost edit"};
+
+void stops_add(struct changeset *c, struct stop s)
+{
+    s.cause = text_keep(&c->memory, s.cause);
+    s.remedy = text_keep(&c->memory, s.remedy);
+    LIST_ADD(c->stops, c->n_stops) = s;
+}
+
+void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts)
+{
+    static const enum stop_kind kinds[HAZARD_NONE] = {[HAZARD_PUBLIC_SECRET] = STOP_PUBLIC_SECRET,
+        [HAZARD_SECRET_IN_UNIT] = STOP_SECRET_IN_UNIT,
+        [HAZARD_LOST_EDIT] = STOP_LOST_EDIT};
+    _cleanup_free_ char *harm = hazard_describe(h);
+    _cleanup_free_ char *cause = xasprintf("%s (on %s)", harm, hosts);
+    /* An unchanged site is stored already, and a host that tries it again only catches up. */
+    const bool is_stored = !c->differs && h->kind != HAZARD_LOST_EDIT;
+
+    stops_add(
+        c, (struct stop){kinds[h->kind], cause, hazard_remedy(h->kind), h->is_old || is_stored});
+}
+
+const char *stop_question(enum stop_kind kind)
+{
+    static const char *const questions[STOP_KINDS] = {
+        [STOP_STALE_CHECKOUT] = "Undo that newer work",
+        [STOP_LEFT_SERVICE] = "Remove the missing services from the hosts",
+        [STOP_RETURN] = "Bring back what the rollback has undone",
+        [STOP_OLD_SECRET] = "Bring back the older secrets",
+        [STOP_LOST_EDIT] = "Overwrite these edits"};
+
+    return questions[kind];
+}
+
+/* With --prune and with --repair, the change has no such cause in the first place. */
+static bool is_chosen_by_flag(const struct changeset *c, enum stop_kind kind)
+{
+    return (kind == STOP_STALE_CHECKOUT || kind == STOP_OLD_SECRET) && c->options->overwrites;
+}
+
+/* Only the directory counts, so that a commit can change these options. */
+static bool is_allowed_by_site(const struct changeset *c, enum stop_kind kind)
+{
+    if (kind == STOP_STALE_CHECKOUT) {
+        return c->site.allows_stale;
+    }
+    return kind == STOP_RETURN && c->site.allows_returns;
+}
+
+enum stop_effect stop_effect(const struct changeset *c, const struct stop *s)
+{
+    if (is_chosen_by_flag(c, s->kind)) {
+        return EFFECT_NONE;
+    }
+    /* Nothing that is stored already may block an urgent fix or a rollback. */
+    if (s->is_old || !c->policy.reads_directory || is_allowed_by_site(c, s->kind)) {
+        return EFFECT_NAMED;
+    }
+    if (stop_question(s->kind) != NULL && c->can_ask && c->policy.writes) {
+        return EFFECT_ASKS;
+    }
+    return EFFECT_STOPS;
+}
+
+static bool is_touched_by_flag(
+    const struct changeset *c, enum stop_kind kind, const struct value_change *v)
+{
+    if (kind == STOP_LEFT_SERVICE) {
+        return v->action == VALUE_SECRET_KEPT && c->options->secrets_path != NULL;
+    }
+    if (kind != STOP_STALE_CHECKOUT && kind != STOP_OLD_SECRET) {
+        return false;
+    }
+    if (v->action == VALUE_KEPT) { /* a renewed secret stays in any case */
+        return tree_find(&c->secrets.supplied.values, v->k.key) == NULL;
+    }
+    return v->action == VALUE_CONFLICT;
+}
+
+struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a)
+{
+    struct texts keys = {0};
+
+    for (const struct value_change *v = c->values; v < c->values + c->n_values; v++) {
+        if (is_touched_by_flag(c, kind, v)) {
+            texts_add(a, &keys, (const char *)v->k.key.data);
+        }
+    }
+    return keys;
+}

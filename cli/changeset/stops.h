@@ -1,0 +1,55 @@
+/* An apply stops where it would lose work, undo somebody's change or reveal a secret. For example,
+ * Bob has not pulled Ann's fix, so his apply would take it off the hosts.
+ *
+ * No decision refuses such an apply by itself. Each adds its cause to a list, and so do the hosts'
+ * answers to the plan. The user then gets all causes in one run, and stop_effect judges each. */
+#ifndef DECREE_CLI_STOPS_H
+#define DECREE_CLI_STOPS_H
+
+#include "hazard.h"
+
+struct changeset;
+
+/* In the order of the message and of the questions. */
+enum stop_kind {
+    STOP_PUBLIC_SECRET,
+    STOP_SECRET_IN_UNIT,
+    STOP_PLACEHOLDER,
+    STOP_SHARED_PREFIX, /* on etcd: another group could read a proposed secret in the history */
+    STOP_SKIPPED_TIME,  /* daylight saving skips the time of a new job */
+    STOP_STALE_CHECKOUT,
+    STOP_LEFT_SERVICE,
+    STOP_RETURN, /* of a change that a rollback has undone */
+    STOP_OLD_SECRET,
+    STOP_LOST_EDIT,
+    STOP_KINDS
+};
+extern const char *const stop_kind_names[STOP_KINDS];
+
+/* Both texts are single lines without a full stop, and may have any bytes of the user. */
+struct stop {
+    enum stop_kind kind;
+    const char *cause;  /* with its place */
+    const char *remedy; /* the harmless way first, and then the way to go on */
+    bool is_old;        /* the live version has this fault too, and the new one leaves it alone */
+};
+
+enum stop_effect {
+    EFFECT_NONE,  /* a flag has chosen this */
+    EFFECT_NAMED, /* the command names it, and goes on */
+    EFFECT_ASKS,
+    EFFECT_STOPS,
+};
+
+/* Copies the texts into the change set. */
+void stops_add(struct changeset *c, struct stop s);
+/* hosts: their names, for people. */
+void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts);
+
+enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);
+/* The question at a terminal, without its question mark; NULL if no yes lifts such a stop. */
+const char *stop_question(enum stop_kind kind);
+/* The keys that the flag for this kind of stop would also replace or delete. */
+struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a);
+
+#endif
