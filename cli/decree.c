@@ -197,7 +197,7 @@ static bool may_write(const struct command *command, const struct args *args)
         return args_has(args, FLAG_RUN_NOW);
     }
     if (command == &cmd_site_cluster) {
-        return args->n_words > 0;
+        return false; /* --to needs the name that this command gives */
     }
     for (size_t i = 0; i < ARRAY_SIZE(readers); i++) {
         if (command == readers[i]) {

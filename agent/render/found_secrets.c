@@ -23,7 +23,12 @@ static bool shows_any(const struct tree *found, struct bytes marks, struct bytes
     _cleanup_strbuf_ struct strbuf masked = {0};
 
     for (size_t i = 0; i < found->n; i++) {
-        mask_add(&mask, found->entries[i].key, found->entries[i].value);
+        const struct tree_entry *e = &found->entries[i];
+
+        if (bytes_is(e->value, SECRET_MASK) && bytes_find(contents, e->value, 0) < contents.len) {
+            return true; /* the stand-in of `decree check`, which no mask hides */
+        }
+        mask_add(&mask, e->key, e->value);
     }
     mask_apply(&mask, contents, &masked);
     return !bytes_eq(strbuf_bytes(&masked), contents);

@@ -115,7 +115,6 @@ static struct followed follow(struct apply *a)
 static void end_dry_run(struct apply *a)
 {
     if (a->result.is_changed) {
-        apply_preview_lines(a);
         apply_say(a, "A dry run: nothing is written.\n");
         return;
     }

@@ -210,6 +210,17 @@ static int plan(struct apply *a)
 
 /* ---- the question ---- */
 
+static bool is_dry_run(const struct apply *a)
+{
+    return !a->policy.writes;
+}
+
+static int show_lines(struct apply *a)
+{
+    apply_preview_lines(a);
+    return 0;
+}
+
 static int preview(struct apply *a)
 {
     apply_preview_setups(a);
@@ -323,6 +334,7 @@ static const struct step {
     {spare_secrets, NULL},
     {upload_pieces, has_plan},
     {plan, has_plan},
+    {show_lines, is_dry_run},
     {apply_heed_stops, NULL},
     {preview, NULL}, /* a dry run ends here */
     {apply_ask_about_stops, NULL},

@@ -3,9 +3,10 @@
  * A default never does that, and so is the right place for a placeholder. */
 #include "stages.h"
 
+/* A version records a digest only for a value from --secrets. */
 static bool is_supplied(const struct tree_entry *recorded)
 {
-    return recorded != NULL && !recorded->is_skipped;
+    return recorded != NULL && !recorded->is_skipped && recorded->value.len > 0;
 }
 
 static bool was_hidden(

@@ -46,7 +46,8 @@ int chosen_cluster_require(const struct cli *cli, struct err *reterr)
     }
     return err_set(reterr, -EINVAL,
         "you have logins for several clusters, so a script must name the one that it changes. Add "
-        "--to NAME, or set " CLUSTER_VARIABLE ". Nothing is changed");
+        "--to NAME, or set " CLUSTER_VARIABLE
+        ". A cluster gets its name by decree site cluster NAME. Nothing is changed");
 }
 
 int chosen_cluster_confirm(

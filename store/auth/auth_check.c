@@ -7,6 +7,7 @@
 #include "scope.h"
 #include "site_keys.h"
 #include "site_rights.h"
+#include "why_keys.h"
 
 enum {
     PREPARE_STEPS = 250,
@@ -66,6 +67,17 @@ bool auth_is_proposed(struct bytes key, struct bytes range_end)
             bytes_eq(range_end, BYTES_LITERAL(PLAN_VALUES "0")));
 }
 
+/* It lies among the proposed values only to get their rights, and is none itself. */
+static bool is_proof_of_why(const struct range_request *r)
+{
+    const struct bytes name = BYTES_LITERAL("/" WHY_PROOF);
+
+    if (r->range_end.len > 0 || r->key.len < name.len) {
+        return false;
+    }
+    return bytes_eq(bytes_skip(r->key, r->key.len - name.len), name);
+}
+
 bool auth_reads_past_proposal(const struct txn_op *op)
 {
     const struct txn_request *t = op->kind == OP_TXN ? op->txn : NULL;
@@ -76,7 +88,7 @@ bool auth_reads_past_proposal(const struct txn_op *op)
             return true;
         }
     }
-    return op->kind == OP_RANGE && op->range.revision > 0 &&
+    return op->kind == OP_RANGE && op->range.revision > 0 && !is_proof_of_why(&op->range) &&
         auth_is_proposed(op->range.key, op->range.range_end);
 }
 

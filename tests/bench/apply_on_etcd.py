@@ -44,7 +44,7 @@ class Side:
     def rollback(self):
         self.new_value()
         self.values.pop()
-        return self.time_of("rollback")
+        return self.time_of("rollback", "--yes")
 
 
 def compare(both, step, rounds):

@@ -150,7 +150,7 @@ class Decree:
         self.lab.apply("--strict")
 
     def roll_back(self, _text):
-        self.lab.run("rollback", "--strict", user=self.user)
+        self.lab.run("rollback", "--yes", "--strict", user=self.user)
 
 
 class Ansible:

@@ -114,7 +114,7 @@ class Secrets(Case):
             with self.subTest(reports), Host() as h:
                 h.put("/app/pw", "hunter2")
                 h.begin(template='{{getv "/app/v"}} {{getv "/app/pw"}} {{base64Encode (getv "/app/pw")}}\n',
-                        check=h.script("check", f"! grep bad {h.dest()}"), report_output=reports)
+                        check=h.script("check", f"! grep bad {h.dest()}"), report_output=reports, mode="0600")
                 run(h, "secret", "add", "/app/pw")
                 line = r"bad \(secret\) \(secret\)"
                 self.hides(run(h, "plan", "txn", "--diff=h1", text="\nput /app/v bad\nput /app/pw hunter3"),

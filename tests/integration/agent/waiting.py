@@ -160,6 +160,7 @@ class Rights(Case):
     def test_a_service_from_the_store_needs_the_role_deploy(self):
         with SiteLab() as lab:
             lab.join("a", "b")
+            lab.make_private()
             lab.apply()
             self.assertRegex(lab.run("hosts"), r"a +ok +1 +web .* 1 of 1 ok")
             self.assertIn("app (from web)", lab.run("agent", "status"))

@@ -161,7 +161,7 @@ class Page(unittest.TestCase):
         browser.sees("To take it back, run: decree rollback", "#question")
         self.assertTrue(browser.run("return $('question-confirm').disabled"))
         browser.click("Cancel", "#question")
-        member.root("rollback")
+        member.root("rollback", "--yes")
         browser.sees("ok 3")
 
         self.assertEqual(apply("broken", 82, "-m", MARKUP).returncode, 6)

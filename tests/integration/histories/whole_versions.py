@@ -114,7 +114,7 @@ class WholeVersions(unittest.TestCase):
             lab.write({f"web/conf.d/{name}.conf": tree + name, f"web/files/{name}/{name}": "1"})
         lab.apply()
         lab.write({"web/conf.d/kept.conf": None})
-        lab.apply("--prune")
+        lab.apply("--prune", "--keep-files")
         lab.write({"web/conf.d/wrong.conf": tree + "wrong\nowner = no-such-user", "web/files/stays/stays": "2"})
         lab.store.attempt("apply", str(lab.site), "--yes", "--write-first", "--no-plan")
         until(LIMIT_S, "the tree has changed", lambda: read(self.a.dir, "etc/stays") == "2")

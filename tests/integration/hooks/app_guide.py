@@ -128,6 +128,7 @@ class Waiting(unittest.TestCase):
         lab = self.lab
         lab.write({"site.conf": "secret = /web/password\n", "values.yaml": "web: {a: one}\n", "../secrets/web/password": "open-sesame",
                    "web/conf.d/app.conf": lab.service("app", more="report_output = yes")})
+        lab.make_private()
         lab.apply("--secrets", f"{lab.folder}/secrets")
         said = lab.run("put", "/web/own/mode", "bad", "--wait", user=self.user, code=REFUSED)
         self.assertRegex(said, "exited with status 1: .*bad")

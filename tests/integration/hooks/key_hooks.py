@@ -302,7 +302,7 @@ class InSite(unittest.TestCase):
     def test_a_removed_hook_does_not_run_and_leaves_no_values(self):
         lab = self.lab
         self.set_flags("{a: 1}")
-        for n_runs, words in enumerate((("apply", str(lab.site), "--prune"), ("rollback",)), 1):
+        for n_runs, words in enumerate((("apply", str(lab.site), "--prune"), ("rollback", "--yes")), 1):
             add_hook(lab)
             self.assertNotIn("edited", lab.apply())
             (lab.site / "web/conf.d/flags.conf").unlink()

@@ -227,6 +227,7 @@ class Applies(Sites, unittest.TestCase):
         said = lab.run("rollback", "1", "--yes")
         self.assertEqual(lab.files(), ["b1"] * 3, said)
         self.await_run()
+        lab.allow_undone_changes()
         process = lab.start_apply("--yes", stderr=subprocess.DEVNULL)
         self.gate.unlink()
         self.assertEqual(process.wait(LIMIT_S), 0)

@@ -148,7 +148,7 @@ class Runs(JobCase):
             web2.run("systemctl kill -s KILL tick" if "trap" in script else "true")
             self.await_rest()
             self.assertEqual(self.runs()[0]["token"], run["token"])
-        self.apply(job(HOLD))
+        self.apply(job(HOLD, "retries = 1\n"))
         self.queue(web2, web1)
         web1.run("touch /srv/go")
         web2.run("systemctl exit", check=False)

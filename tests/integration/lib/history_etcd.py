@@ -74,6 +74,6 @@ class EtcdRun(Run):
         assert process.returncode != 0 or told["written"] == is_written, f"the apply has misreported its write: {told}"
         if not is_written:
             self.check()
-        report = self.lab.report("--prune")
+        report = self.report()
         self.take_version(site, Rules(site.removes_files, True), {**report, "written": self.lab.versions() != before})
         self.revive(leader)

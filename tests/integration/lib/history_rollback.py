@@ -79,14 +79,14 @@ class RollbackRun:
 
     signed = etcd = rollbacks
 
-    def run(self, who, *words):
+    def run(self, who, *words, **more):
         key = {"DECREE_SIGNING_KEY": self.lab.environment(who)["DECREE_SIGNING_KEY"]} if self.is_signed else {}
         if who in self.logins:
-            done = decree(*words, stderr=subprocess.STDOUT, env=environment(DECREE_LOGIN=self.logins[who], **key))
+            done = decree(*words, stderr=subprocess.STDOUT, env=environment(DECREE_LOGIN=self.logins[who], **key), **more)
         elif self.is_signed:
-            done = decree(*words, stderr=subprocess.STDOUT, env=self.lab.environment(who))
+            done = decree(*words, stderr=subprocess.STDOUT, env=self.lab.environment(who), **more)
         else:
-            done = self.lab.store.attempt(*words, stderr=subprocess.STDOUT)
+            done = self.lab.store.attempt(*words, stderr=subprocess.STDOUT, **more)
         print(f"{who}$ decree {shlex.join(words)}\n{done.stdout}")
         return done
 
@@ -128,7 +128,7 @@ class RollbackRun:
         shutil.rmtree(self.lab.site)
         files = files_of(site, self.lab.folder + "/{{.host}}")
         self.lab.write({path: text for path, text in files.items() if text is not None})
-        self.lab.write({"site.conf": f"secret = {PASSWORD}\n" + (f"clusters = {self.lab.cluster}\n" if self.is_signed else "")})
+        self.lab.write({"site.conf": f"secret = {PASSWORD}\nremove_files = no\n" + (f"clusters = {self.lab.cluster}\n" if self.is_signed else "")})
         if self.is_signed:
             self.lab.set_signers(*TEAM)
         self.must(0, who, "apply", str(self.lab.site), "--yes", "--prune", "--secrets", f"{self.lab.folder}/secrets.yaml",
@@ -138,7 +138,8 @@ class RollbackRun:
             is_changed = site.get(item) != self.site.get(item)
             is_named = site.get(item) or self.site.get(item)
             is_kept_file = item == EXTRA and not site.get(item)
-            if (is_changed or (overwrites and is_named)) and not is_kept_file:
+            is_overwritten = overwrites and is_named and item not in SECRETS  # a renewed secret stays
+            if (is_changed or is_overwritten) and not is_kept_file:
                 live[item] = site.get(item)
         self.take_version(site, live)
 

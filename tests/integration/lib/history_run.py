@@ -15,6 +15,7 @@ from history_oracle import KEEPS_FILES, Rules
 from history_site import Impossible, Site, line_of, need
 from history_steps import HOSTS
 from history_store import Members
+from signed_lab import typed
 from site_lab import LIMIT_S, REFUSED
 
 PATIENCE_S = float(os.environ.get("DECREE_PATIENCE", LIMIT_S))
@@ -156,6 +157,29 @@ class Run:
         shutil.rmtree(self.lab.site)
         self.lab.write(files)
 
+    def edited_files(self):
+        """Those that the site manages, on the hosts that will answer a plan."""
+        return {(host, path): host.oracle.seen[path] for host in self.running() for path in host.oracle.wanted
+                if host.oracle.is_edited(path) and host.oracle.seen.get(path)}
+
+    def report(self, *flags, code=0):
+        """Applies without a terminal, which loses no edit. After a stop, which needs a cause, a person says yes."""
+        before, edits, files = self.lab.versions(), self.edited_files(), [host.files() for host in self.running()]
+        codes = code if isinstance(code, tuple) else (code,)
+        told = self.lab.report("--prune", *flags, code=(1, *codes))
+        if "stops" not in told or not told.get("error"):
+            assert not told.get("error") or code == REFUSED, told["error"]
+            lost = [f"{host.name}:{path}" for (host, path), text in edits.items() if host.files().get(path) != text]
+            assert not lost or "--repair" in flags, f"an unattended apply has lost the edits of {lost}"
+            return told
+        causes = {"lost edit": any(any(host.oracle.edits.values()) for host in self.running()),
+                  "return": "back to version" in self.lab.root("site", "log")}
+        assert all(causes.get(stop["kind"]) for stop in told["stops"]), f"it stops without a cause: {told['stops']}"
+        assert (before, files) == (self.lab.versions(), [host.files() for host in self.running()]), "a stopped apply has left a trace"
+        with typed("yyyy") as terminal:
+            self.lab.apply("--prune", *flags, code=code, stdin=terminal)
+        return {"version": self.lab.versions()[0], "written": self.lab.versions() != before}
+
     def take_version(self, site, rules, report):
         self.versions.append((int(report["version"]), site))
         if rules.target is not None:
@@ -184,7 +208,7 @@ class Run:
         self.write(site)
         removes = not keeps and (site.removes_files or "--remove-files" in flags)
         changed = {service for service in site.groups if site.setup_word(service) != self.site.setup_word(service)}
-        report = self.lab.report("--prune", *flags, code=self.codes_of_success())
+        report = self.report(*flags, code=self.codes_of_success())
         for host in self.running():
             host.left_setups -= changed
         self.take_version(site, Rules(removes, not keeps), report)
@@ -207,7 +231,7 @@ class Run:
         before = [(host.files(), host.modes()) for host in self.running()]
         self.write(self.site.edited(edits), POISON[fault])
         self.leave_setups(self.site.edited(edits))
-        assert not self.lab.report("--prune", "--gate=false", code=REFUSED)["written"], "a bad version is written"
+        assert not self.report("--gate=false", code=REFUSED)["written"], "a bad version is written"
         self.check()
         assert before == [(host.files(), host.modes()) for host in self.running()], "a bad version has left a trace"
 
@@ -223,7 +247,7 @@ class Run:
         host.start()
         if process.wait(2 * LIMIT_S) != 0 and self.lab.versions() == before:
             self.check()
-        report = self.lab.report("--prune", code=self.codes_of_success())
+        report = self.report(code=self.codes_of_success())
         self.take_version(site, Rules(site.removes_files, True), {**report, "written": self.lab.versions() != before})
 
     def revert(self, distance, *flags):
@@ -330,7 +354,7 @@ class Run:
 
     def apply_site(self, site, *flags):
         self.write(site)
-        self.take_version(site, Rules(site.removes_files, True), self.lab.report("--prune", *flags, code=self.codes_of_success()))
+        self.take_version(site, Rules(site.removes_files, True), self.report(*flags, code=self.codes_of_success()))
         assert self.has_left_setups() or not self.lab.report("--prune")["written"], "a second apply has written a version"
 
     # ---- hosts ----

@@ -33,9 +33,9 @@ class SignedTeamRun(TeamRun):
         of_root = self.lab.environment(self.keys[who])
         return of_root if who == "root" else environment(DECREE_LOGIN=self.logins[who], DECREE_SIGNING_KEY=of_root["DECREE_SIGNING_KEY"])
 
-    def run(self, who, *words):
+    def run(self, who, *words, **more):
         """Follows the advice for the version of a former signer."""
-        done = decree(*words, *self.link.flags * (who == "ci"), stderr=subprocess.STDOUT, env=self.variables(who))
+        done = decree(*words, *self.link.flags * (who == "ci"), stderr=subprocess.STDOUT, env=self.variables(who), **more)
         if refused := re.search(r"decree: the site is signed, and no present signer has signed version (\d+)", done.stdout):
             number = int(refused[1])
             assert done.returncode == 1 and self.teams[number] != self.signers(), done.stdout

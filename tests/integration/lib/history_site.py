@@ -140,7 +140,7 @@ class Site:
     def files(self, commands, top):
         """top: the directory of a host."""
         values = {key[1:]: value for key, value in self.flags.items()}
-        files = {"site.conf": "remove_files = yes\n" if self.removes_files else ""}
+        files = {"site.conf": "" if self.removes_files else "remove_files = no\n"}
         for service, group in self.groups.items():
             own = {name: s for name, s in self.sections.items() if s.service == service}
             text = commands + ("live = /live\n" if any(s.kind == "live" for s in own.values()) else "")

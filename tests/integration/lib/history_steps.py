@@ -165,7 +165,7 @@ def history_of(seed, length=21):
 
 
 def complete(seed, generator, steps):
-    """Each second history has remove_files = yes, and a third each has URLs in verify, a hook, or setups."""
+    """Each second history has the default of remove_files, and a third each has URLs in verify, a hook, or setups."""
     return ["remove_files"] * (seed % 2) + [["urls"], ["hooks"], ["setups"]][seed % 3] + steps + ([generator.go_back()] if generator.n_saved else [])
 
 

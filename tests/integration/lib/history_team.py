@@ -18,6 +18,7 @@ from history_site import need
 from history_team_site import HOSTS, SECRET, TEAM, TeamSite, is_worse
 from long_link import FlakyLink
 from secure_lab import flags
+from signed_lab import typed
 from site_folder import write_files
 from site_lab import LIMIT_S, REFUSED
 
@@ -68,16 +69,21 @@ class TeamRun:
         self.lab.cleanups.callback(end_process, subprocess.Popen(["nginx", "-p", top, "-c", "nginx.conf", "-e", "error.log"]))
         until(LIMIT_S, "the applications run", (top / "http").exists)
 
-    def run(self, who, *words):
+    def run(self, who, *words, **more):
         if who == "root":
-            done = self.lab.store.attempt(*words, stderr=subprocess.STDOUT)
+            done = self.lab.store.attempt(*words, stderr=subprocess.STDOUT, **more)
         else:
-            done = decree(*words, *self.link.flags * (who == "ci"), stderr=subprocess.STDOUT, env=environment(DECREE_LOGIN=self.logins[who]))
+            done = decree(*words, *self.link.flags * (who == "ci"), stderr=subprocess.STDOUT,
+                          env=environment(DECREE_LOGIN=self.logins[who]), **more)
         print(f"{who}$ decree {shlex.join(words)}\n{done.stdout}")
         return done
 
     def must(self, code, who, *words):
         done = self.run(who, *words)
+        if code == 0 and "This stops the apply" in done.stdout:
+            assert all("brings back" in cause for cause in re.findall(r"(?m)^  - (.*)", done.stdout)), done.stdout
+            with typed("yyyy") as terminal:
+                done = self.run(who, *words, stdin=terminal)
         has_no_host = code == 0 and done.returncode == 7 and "no running host has taken it" in done.stdout
         assert done.returncode == code or has_no_host, f"{who}: decree {shlex.join(words)} exits with {done.returncode}, not with {code}\n{done.stdout}"
         return done.stdout
@@ -178,6 +184,7 @@ class TeamRun:
         """decree apply || decree rollback"""
         self.bad_apply(who)
         self.stay(who)
+        self.stay(who, "--yes")
 
     def freeze(self, who):
         need(self.versions)
@@ -186,10 +193,10 @@ class TeamRun:
 
     # ---- rollbacks ----
 
-    def stay(self, who):
-        said = self.must(0, who, "rollback")
-        assert "nothing to roll back" in said and self.lab.versions()[0] == max(self.versions), said
-        self.failed.remove(who)
+    def stay(self, who, *flags):
+        said = self.must(1, who, "rollback", *flags)
+        assert "Nothing is rolled back" in said or len(self.versions) == 1, said
+        assert self.lab.versions()[0] == max(self.versions), said
         return said
 
     def advice(self, said):
@@ -229,10 +236,10 @@ class TeamRun:
         need(len(earlier) >= int(distance or 1))
         if distance:
             words = ["rollback", str(earlier[-int(distance)])]
-        elif self.failed:
-            words = self.advice(self.stay(who) if who in self.failed else self.must(1, who, "rollback"))
+        elif self.failed or max(self.versions) not in self.applied:
+            words = self.advice(self.stay(who, "--yes"))
         else:
-            words = ["rollback"]
+            words = ["rollback", "--yes"]
         self.compact()
         done = self.run(who, *words)
         named = re.search(r"Rolling back to version (\d+)", done.stdout)
@@ -244,7 +251,7 @@ class TeamRun:
             assert "A canary has failed" in done.stdout, done.stdout
             self.must(0, who, *self.advice(done.stdout))
         self.take_version(target, self.fixes[int(named[1])])
-        self.failed = set() if max(self.versions) != before else self.failed - {who}
+        self.failed = set() if max(self.versions) != before else self.failed
 
     # ---- applications and hosts ----
 

@@ -1,6 +1,7 @@
 """A signed site on two hosts, its signers, and a store that root abuses."""
 
 import base64
+import contextlib
 import http.server
 import json
 import os
@@ -26,11 +27,17 @@ def make_key(path, *options):
     return pathlib.Path(f"{path}.pub").read_text()
 
 
-def at_terminal(words, variables, answers):
-    """Runs the command with these answers typed ahead, such as "yyn"."""
+@contextlib.contextmanager
+def typed(answers):
+    """Gives a terminal with these answers typed ahead, such as "yyn"."""
     ours, theirs = pty.openpty()
     with open(ours, "wb", buffering=0) as keyboard, open(theirs, "rb") as terminal:
         keyboard.write("".join(f"{answer}\n" for answer in answers).encode())
+        yield terminal
+
+
+def at_terminal(words, variables, answers):
+    with typed(answers) as terminal:
         return subprocess.run([program("decree"), *words], stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               env=variables, text=True, timeout=LIMIT_S, check=False)
 

@@ -49,6 +49,16 @@ class SiteLab(Lab):
     def write(self, files):
         write_files(self.site, files)
 
+    def allow_undone_changes(self):
+        """An apply may then bring back what a rollback has undone."""
+        conf = self.site / "site.conf"
+        self.write({"site.conf": (conf.read_text(encoding="utf-8") if conf.exists() else "") + "\nafter_rollback = warning\n"})
+
+    def make_private(self, name="app"):
+        """The file of this service may then get a secret."""
+        conf = self.site / f"web/conf.d/{name}.conf"
+        conf.write_text(conf.read_text(encoding="utf-8") + "mode = 0600\n", encoding="utf-8")
+
     def write_first_site(self):
         self.write({"values.yaml": "web:\n  a: one\n", "web/conf.d/app.conf": self.service("app"),
                     "web/templates/app": 'v1 {{getv "/web/a"}}\n'})

@@ -53,7 +53,7 @@ class Neighbours(FleetCase):
         self.assertIn('unknown directive "typo"', self.apply(boxed("three", "typo;"), code=6))
         self.assertEqual(self.first.run("cat /srv/box/nginx.conf").stdout, conf("two"))
         self.first.write("/srv/box/nginx.conf", conf("two", "typo;"))
-        self.apply(boxed("four"))
+        self.apply(boxed("four"), "--repair")
         self.expect_page("four")
         self.apply(version(conf("five"), f"check = nginx --typo\n{BOX_RELOAD}", "/srv/box"), "--dry-run", code=6)
 

@@ -62,7 +62,7 @@ class HostileStore(unittest.TestCase):
         self.write_evil_version()
         self.lab.write({"signers": None})
         self.lab.force()
-        self.assertIn("Version 1 was signed by ann", self.lab.run("rollback", by="bob"))
+        self.assertIn("Version 1 was signed by ann", self.lab.run("rollback", "--yes", by="bob"))
         self.lab.await_ok()
         self.assertIn("no present signer has signed version 2", self.lab.run("rollback", "2", code=1))
         self.lab.expect("one")
@@ -130,6 +130,7 @@ class HostileStore(unittest.TestCase):
         secrets = pathlib.Path(lab.folder, "secrets.yaml")
         secrets.write_text("web:\n  a: hunter2\n")
         lab.write({"site.conf": "clusters = production\nsecret = /web/a\n", "values.yaml": "", "defaults.d/a.yaml": "web:\n  a: evil\n"})
+        lab.make_private()
         lab.apply("--secrets", secrets)
         self.assertNotIn(b"hunter2", b"".join(lab.dump(SITE_KEYS).values()))
         for words in (("put", "/web/a", "evil"), ("del", "/web/a")):

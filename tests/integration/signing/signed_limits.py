@@ -34,5 +34,5 @@ class LargeSite(unittest.TestCase):
         lab.write({"hosts/h1.yaml": "web/own: new\n"})
         self.apply("one host's value")
         self.assertEqual(lab.value(own_key), "new")
-        lab.run("rollback", timeout=COMMAND_LIMIT_S)
+        lab.run("rollback", "--yes", timeout=COMMAND_LIMIT_S)
         self.assertEqual((lab.value("/web/a"), lab.value(own_key)), ("two", "v1"))

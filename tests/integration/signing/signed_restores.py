@@ -37,6 +37,7 @@ class LostSigners(unittest.TestCase):
         lab.run("rollback", "1", by="ann")
         lab.await_pins("ok", "ok")
         lab.set_value("two")
+        lab.allow_undone_changes()
         self.assertIn("decree pin", lab.apply(by="bob", code=REFUSED))
         lab.pin(lab.agents[1], "--yes")
         lab.apply(by="bob")

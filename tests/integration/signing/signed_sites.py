@@ -34,7 +34,7 @@ class SwitchingOn(SignedCase):
         lab.await_pins("ok", "ok")
         self.assertIn("Version 2 is unchanged", lab.apply("--strict"))
         self.assertEqual(lab.files("app.seen"), reloads)
-        self.assertIn("decree site export DIR 1", lab.run("rollback", code=1))
+        self.assertIn("decree site export DIR 1", lab.run("rollback", "--yes", code=1))
         lab.run("site", "export", f"{lab.folder}/export")
         pathlib.Path(lab.folder, "export/signers").write_text(lab.public_key("ann"))
         self.assertIn("Version 2 is unchanged", lab.run("apply", f"{lab.folder}/export", "--yes"))
@@ -75,11 +75,12 @@ class SwitchingOn(SignedCase):
         lab.apply(by=None)
         lab.agents[1].start("--services-from-store")
         lab.await_pins(None, None)
-        lab.run("rollback", by=None)
+        lab.run("rollback", "--yes", by=None)
         lab.run("put", "/web/a", "put", "--wait")
         lab.expect("put")
         self.assertIsNone(lab.value("/_host/h1/.site/list"))
         lab.set_signers("eve")
+        lab.allow_undone_changes()
         lab.apply("--overwrite", by="eve")
         lab.await_pins("ok", "ok")
 
@@ -137,7 +138,7 @@ class Keys(SignedCase):
         lab.await_pins("ok", "ok", "ok")
         lab.await_ok()
         lab.expect("ci")
-        self.assertIn("no present signer has signed version 3", lab.run("rollback", by="ci", code=1))
+        self.assertIn("no present signer has signed version 3", lab.run("rollback", "--yes", by="ci", code=1))
 
     def test_a_token_before_the_first_version_pins_a_member(self):
         lab = self.lab
@@ -224,7 +225,7 @@ class Hosts(SignedCase):
         lab.write({"../secrets/_group/bare/time/key": "second"})
         lab.apply("--secrets", f"{lab.folder}/secrets")
         self.assertEqual(lab.files("time"), ["second"] * 2)
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(lab.files("time") + lab.files(), ["first", "first", "one 1 [b0]", "one - [b0]"])
         self.assertNotIn("ignored", lab.run("hosts"))
 
@@ -298,7 +299,7 @@ class Secrets(SignedCase):
         self.assertIn("is unchanged", lab.apply(by="bob"))
         self.assertIn("is unchanged", lab.apply(*self.secrets("first")))
         lab.apply(*self.secrets("second"), by="bob")
-        self.assertIn("Version 3 was signed by bob", lab.run("rollback", "--keep-secrets"))
+        self.assertIn("Version 3 was signed by bob", lab.run("rollback", "--yes", "--keep-secrets"))
         lab.expect("second")
         lab.run("rollback", "2", by="bob")
         lab.expect("first")
@@ -325,8 +326,8 @@ class Secrets(SignedCase):
         lab.apply(*self.secrets("second"))
         lab.root("compact", str(lab.revision()))
         lab.root("user", "delete", "_old_secrets")
-        self.assertFalse(json.loads(lab.run("rollback", "-o", "json", code=1))["written"])
-        lab.run("rollback", "--keep-secrets")
+        self.assertFalse(json.loads(lab.run("rollback", "--yes", "-o", "json", code=1))["written"])
+        lab.run("rollback", "--yes", "--keep-secrets")
         lab.expect("second")
 
 

@@ -124,8 +124,9 @@ class Changes(unittest.TestCase):
         lab.answer("y", "rollback", "2")
         lab.expect("two")
         self.assert_signers("ann")
+        lab.allow_undone_changes()
         lab.apply()
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         lab.expect("two")
 
     def test_a_token_waits_for_a_change_of_signers(self):

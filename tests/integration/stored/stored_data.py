@@ -146,7 +146,7 @@ class HostCase(StoredCase):
 
     def expect_originals(self, lab):
         lab.write_site(SET + KEPT, "two", a=3, b=3, c=3)
-        lab.apply_with("third-secret", "--overwrite")
+        lab.apply_with("third-secret", "--overwrite", "--repair")
         lab.write_site("", "two", a=3)
         lab.apply_with("third-secret", "--remove-files", "--prune")
         self.assertEqual(lab.own_files(), ORIGINALS)

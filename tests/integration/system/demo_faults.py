@@ -43,7 +43,7 @@ class Faults(unittest.TestCase):
         template.write_text(good.replace("%s from", "oops %s from"))
         fleet.run("apply", "site", "--yes")
         fleet.await_pages("oops hello")
-        fleet.run("rollback")
+        fleet.run("rollback", "--yes")
         fleet.await_pages("hello")
         self.assertEqual(self.files(), files)
 

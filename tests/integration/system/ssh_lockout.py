@@ -18,7 +18,7 @@ class Lockout(LockoutCase):
         self.lab.write({"values.yaml": "web/a: two"})
         self.assertEqual(logins_of(*apply), 1)
         self.set_keys(self.keys + "# more\n")
-        self.assertEqual([logins_of(*apply, "--dry-run"), logins_of(*apply), logins_of("rollback")], [0, 2, 0])
+        self.assertEqual([logins_of(*apply, "--dry-run"), logins_of(*apply), logins_of("rollback", "--yes")], [0, 2, 0])
         self.assertEqual(self.lab.files("authorized_keys"), [self.keys.strip()])
 
     def test_a_changed_host_key_is_untested_and_fails_no_version(self):

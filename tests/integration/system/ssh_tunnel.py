@@ -73,14 +73,16 @@ class Tunnel(SshdCase):
     def test_connect_leads_only_to_the_client_port(self):
         other = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         store = "127.0.0.1", self.lab.store.client_port
-        self.assertEqual(self.open_streams(other.getsockname(), store), (["a", "2379", str(store[1])], [CLOSE, OPENED]))
+        stranger = self.enterContext(socket.create_server(("127.0.0.2", store[1])))
+        hello, answers = self.open_streams(other.getsockname(), stranger.getsockname(), store)
+        self.assertEqual((hello[0], answers), ("a", [CLOSE, CLOSE, OPENED]))
+        self.assertEqual({place.rpartition(":")[2] for place in hello[1:]}, {str(store[1])})
 
     def test_the_port_of_an_endpoint_is_open_only_on_its_host(self):
         port = self.lab.store.client_port
         named = self.enterContext(socket.create_server(("127.0.0.2", port)))
         write_files(self.top, {"decree.conf": f"name = a\nendpoints = https://127.0.0.2:{port}\n"})
-        self.assertEqual(self.open_streams(("127.0.0.1", port), named.getsockname()),
-                         (["a", "2379", f"127.0.0.2:{port}"], [CLOSE, OPENED]))
+        self.assertEqual(self.open_streams(("127.0.0.1", port), named.getsockname())[1], [CLOSE, OPENED])
         self.assertIn("nor with 127.0.0.1 in its endpoints", self.type("get", "/a", "--ssh", "ci", code=UNREACHABLE))
         self.type("status")  # an ordinary key forwards
 

@@ -53,13 +53,14 @@ class Units(FleetCase):
 
     def test_rollback_and_revert_restore_the_state_of_a_packaged_unit(self):
         self.first.write("/lib/systemd/system/app.service", sleeps(900))
+        self.apply({"site.conf": "after_rollback = warning\n"})
         for command, before in ("disable", []), ("start", ["900"]), ("enable", ["enabled", "900"]), ("stop", ["enabled"]):
             self.first.run(f"systemctl {command} app")
             self.apply(owned({"app.service": sleeps(901)}), **REFUSED)
             self.assertEqual(self.state(), before)
             self.apply({})
             self.assertEqual(self.state(), ["enabled", "901"])
-            self.decree("rollback 1 --yes")
+            self.decree("rollback 2 --yes")
             self.assertEqual(self.state(), before)
 
     def test_a_masked_unit_is_named_and_left_alone(self):

@@ -61,7 +61,7 @@ TEST(service, a_template_section_is_a_service_with_one_file)
     assert_string_equal(s->reload.argv[1], "-c=/etc/a.conf");
     assert_string_equal(s->reload.argv[2], "");
     assert_int_equal(s->reload.timeout_ms, 30000);
-    assert_int_equal(s->rollout.mode, ROLLOUT_ALL);
+    assert_int_equal(s->rollout.mode, ROLLOUT_CANARY);
     assert_int_equal(s->shrink_max_percent, 100);
     service_free(s);
 }

@@ -112,6 +112,7 @@ class Rounds(FleetCase):
         self.assert_site_has_all(site, top)
         self.apply_unchanged(top, apply)
         self.apply_unchanged(top, "decree rollback --yes --strict" + (" 0" if is_first else ""))
+        self.type(f"echo after_rollback = warning >>{site}/site.conf")
         self.apply_unchanged(top, apply)
 
         edited = chance.sample(self.hosts, chance.randint(1, 3))

@@ -78,8 +78,11 @@ class Secrets(unittest.TestCase):
             lab.apply("--strict")
             lab.write({"site.conf": "secret = web/pw/\n", "web/templates/app":
                        '{{$pw := value "/web/pw"}}{{urlquery $pw}} {{html $pw}} {{toUpper $pw}} {{print "u:" $pw | base64Encode}}'})
-            told = lab.apply("--diff", "a", "--secrets", "-", stdin=None, input='web: {pw: "hun&ter 2<"}')
+            words, given = ("--diff", "a", "--secrets", "-"), {"stdin": None, "input": 'web: {pw: "hun&ter 2<"}'}
+            told = lab.apply(*words, **given, code=1)
+            lab.make_private()
+            told += lab.apply(*words, **given)
             for form in ("hun", "HUN", "dTpodW4"):
                 self.assertIn(form, file.read_text())
                 self.assertNotIn(form, told)
-            self.assertIn("gets a secret, but keeps its mode 0644", told)
+            self.assertIn("would have a secret, and each user can read it", told)

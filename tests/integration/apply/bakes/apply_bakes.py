@@ -25,7 +25,7 @@ class Bakes(BakeCase):
         self.assertEqual({f["host"]: f["wave"] for f in report["followers"]}, {"b": 1, "c": 1, "d": 2, "e": 2, "n": 3})
         self.assertEqual(pathlib.Path(lab.folder, "gates").read_text().splitlines(), [
             "0 a: a / b c d e n", "1 a: a b c / d e n", "2 a: a b c d e / n", "3 a: a b c d e n /"])
-        self.assertNotIn("bake", lab.run("rollback"))
+        self.assertNotIn("bake", lab.run("rollback", "--yes"))
 
     def test_a_late_failure_or_a_repeated_gate_ends_a_bake(self):
         lab = self.lab
@@ -43,7 +43,7 @@ class Bakes(BakeCase):
     def test_a_revert_ends_a_bake_and_names_its_author(self):
         self.begin("a", "b")
         process = self.start_baking(FOR_EVER)
-        self.assertRegex(self.lab.run("rollback"), r"rolling back the apply of \S+@\S+")
+        self.assertRegex(self.lab.run("rollback", "--yes"), r"rolling back the apply of \S+@\S+")
         self.assertEqual(self.end_of(process)[1], SAID_NO)
         self.wait_for_files(["v1 one"] * 2)
 
@@ -95,11 +95,11 @@ class Freeze(BakeCase):
         self.assertIn("_deploy", lab.run("site", "freeze", "-m", "x", user=lab.login("ann"), code=4))
         lab.run("site", "freeze", "-m", "the \x1b[2J sale")
         self.assertRegex(lab.apply(code=SAID_NO), r"frozen by \S+ since .* UTC: the \S+2J sale\n.*--ignore-freeze")
-        self.assertIn("nothing to roll back", lab.run("rollback"))
+        self.assertIn("nothing to roll back", lab.run("rollback", "--yes"))
         self.assertIn("warning: the site is frozen", lab.apply("--dry-run"))
         self.assertEqual((lab.versions(), self.harmed("two")), ([1], []))
         lab.apply("--ignore-freeze")
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         lab.run("put", "/web/b", "1")
         lab.apply(code=SAID_NO)
         lab.run("site", "unfreeze")

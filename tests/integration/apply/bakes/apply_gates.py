@@ -77,7 +77,7 @@ class Gates(CanaryCase):
             a.process.wait()
             a.start("--services-from-store")
 
-        for end in (lambda p: p.send_signal(signal.SIGINT), lambda p: lab.run("rollback"),
+        for end in (lambda p: p.send_signal(signal.SIGINT), lambda p: lab.run("rollback", "--yes"),
                     lambda p: (restart(a.stop), p.terminate()), lambda p: (restart(a.process.kill), p.terminate()),
                     lab.kill_apply):
             until(LIMIT_S, "all hosts are ok", lambda: lab.store.attempt("hosts").returncode == 0, 0.1)
@@ -88,7 +88,7 @@ class Gates(CanaryCase):
             until(LIMIT_S, "the canary is back", lambda: lab.snapshot() == before
                   and lab.files("app.seen")[0].endswith("v1 one"))
         self.assertEqual((lab.versions(), self.harmed("v2")), ([1], ["a"]))
-        self.assertIn("nothing to roll back", lab.run("rollback"))
+        self.assertIn("nothing to roll back", lab.run("rollback", "--yes"))
 
     def test_a_waiting_canary_takes_live_keys_and_is_still_verified(self):
         lab = self.lab

@@ -55,7 +55,7 @@ class Layers(unittest.TestCase):
             rng = random.Random(seed)
             *upper, shared = [random_layer(rng, [i for i in range(N_NAMES) if rng.random() < 0.4]) for _ in LAYERS]
             defaults = random_layer(rng, range(N_NAMES))
-            secrets = {name: random_secret(rng) for name in defaults if name not in shared and rng.random() < 0.5}
+            secrets = {name: random_secret(rng) for name in defaults if not any(name in layer for layer in (*upper, shared)) and rng.random() < 0.5}
             secrets["always"] = "word", "word"
             site = SiteFolder(self, '{{value "/top" | toJson}}').write({
                 "site.conf": "secret = /top/\n", "defaults.d/role.yaml": as_yaml(defaults),

@@ -67,7 +67,7 @@ class Secrets(unittest.TestCase):
 
     def test_each_value_that_hides_a_secret_is_named(self):
         for path, text in ("web/values.yaml", "db: {pw: x}"), ("hosts/h.yaml", "db: {pw: ~}"), ("web/values.yaml", "db: []"), ("values.yaml", "db: x"):
-            self.assertIn(f"{path}:1: warning: this value hides the secret /db/pw", self.check({path: text}, "db: {pw: real}"))
+            self.assertIn(f"{path}:1: error: this value hides the secret /db/pw", self.check({path: text}, "db: {pw: real}", code=MISTAKE))
         for path, secrets in ("defaults.d/a.yaml", "db: {pw: real}"), ("web/values.yaml", "_host/h/db/pw: real"):
             self.assertIn("0 warnings", self.check({path: "db: {pw: x}"}, secrets))
         self.assertIn("0 warnings", self.check({"defaults.d/a.yaml": "db:\n  pw:\n"}, "db: {pw: real}"))

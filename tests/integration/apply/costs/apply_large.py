@@ -188,7 +188,7 @@ class Large(unittest.TestCase):
         for letter in "ab":
             lab.write({"values.yaml": "web/a: one\nlist:\n" + "".join(f"  {letter}{i}: {letter * 350}\n" for i in range(n))})
             lab.apply("--strict")
-        lab.run("rollback", "--strict")
+        lab.run("rollback", "--yes", "--strict")
         self.assertEqual([seen.split() for seen in lab.files("list.seen")], [f"{n} a {n} b {n} a".split()] * 2)
 
     def test_only_a_deployer_has_the_higher_limits(self):

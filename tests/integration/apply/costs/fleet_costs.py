@@ -124,7 +124,7 @@ class Floods(unittest.TestCase):
             for secret in "first-secret", "second-secret":
                 lab.apply("--secrets", "-", stdin=None, input=json.dumps({"web": {"pw": secret}}))
             self.flood(lab, 200)
-            lab.run("rollback")
+            lab.run("rollback", "--yes")
             self.assertEqual(lab.files(), ["first-secret"])
             self.flood(lab, 1200)  # more than the quota
 

@@ -75,7 +75,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.lab.write({"values.yaml": "web/a: three"})
         self.expect_at_most(12, "plan")
         self.expect_at_most(24, "apply", "--yes")
-        self.expect_at_most(24, "rollback")
+        self.expect_at_most(24, "rollback", "--yes")
         self.expect_at_most(7, "status", connections=2)
         self.expect_at_most(5, "hosts")
         self.expect_at_most(5, "why", "a")
@@ -89,7 +89,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.expect_at_most(17, "plan", "--yes")  # it tests its lock before each change of a role
         self.expect_at_most(28, "apply", "--yes")
         self.assertEqual(self.lab.files("more"), ["v" * 30] * 3)
-        self.expect_at_most(28, "rollback")
+        self.expect_at_most(28, "rollback", "--yes")
 
         secrets = self.lab.site.parent / "secrets.yaml"
         self.lab.write({"web/templates/more": '{{range gets "/certs/*"}}{{.Value}}{{end}}'})
@@ -97,7 +97,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
             secrets.write_text("".join(f"certs/c{i}: {age}\n" for i in range(30)))
             self.expect_at_most(17, "plan", "--yes", "--secrets", secrets)
             self.expect_at_most(28, "apply", "--yes", "--secrets", secrets)
-        self.expect_at_most(24, "rollback")
+        self.expect_at_most(24, "rollback", "--yes")
         self.assertEqual(self.lab.files("more"), ["old" * 30] * 3)
 
     def test_files_go_up_once_also_after_a_failure_and_do_not_come_down(self):
@@ -107,7 +107,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         for value in "two", "three":
             self.lab.write({"values.yaml": f"web/a: {value}"})
             self.lab.apply(*self.afar)
-        self.lab.run("rollback", *self.afar, cwd=self.lab.folder)
+        self.lab.run("rollback", "--yes", *self.afar, cwd=self.lab.folder)
         self.assertEqual(self.lab.files("www/7"), [(self.lab.site / "web/files/www/7").read_text()] * 3)
         self.assertLess(self.link.sent, 1.2 * 20 * FILE_BYTES)
         self.assertLess(self.link.received, 5 * FILE_BYTES)
@@ -143,6 +143,6 @@ class SignedRoundTrips(unittest.TestCase):
         lab = self.enterContext(SignedLab()).begin()
         afar = ["--endpoints", lab.store.url, *lab.login("deployer", "_deploy")]
         lab.set_value("two")
-        for limit, *words in (24, "apply", "--yes"), (24, "rollback"), (8, "status"), (4, "put", "/web/up/x", "b1"):
+        for limit, *words in (24, "apply", "--yes"), (24, "rollback", "--yes"), (8, "status"), (4, "put", "/web/up/x", "b1"):
             told = lab.run(*words, "--debug", *afar, cwd=lab.site)
             self.assertIn(round_trips(told), range(HANDSHAKE + 1, limit + 1), told)

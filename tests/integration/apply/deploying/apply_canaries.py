@@ -17,6 +17,7 @@ class Canaries(CanaryCase):
         lab = self.lab
         lab.join("a", "b")
         lab.write({"site.conf": "secret = /web/key\n"})
+        lab.make_private()
         lab.apply()
         before = lab.snapshot()
         lab.write({"values.yaml": "web: {a: one, key: hunter2-hunter2}", "web/templates/app": 'deadly {{getv "/web/key"}}\n'})

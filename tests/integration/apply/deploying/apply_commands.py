@@ -46,7 +46,7 @@ class Definitions(unittest.TestCase):
             lab.write({"web/conf.d/app.conf": service, "web/templates/app": word})
             lab.apply(code=REFUSED)
             self.assertEqual((lab.files(), self.harmed(word)), (["v1 one"] * 3, 1))
-            lab.run("rollback", "--strict", "--wait-timeout=40s")
+            lab.run("rollback", "--yes", "--strict", "--wait-timeout=40s")
 
     def test_a_canary_that_is_ahead_of_all_hosts_refuses_a_lasting_harm(self):
         lab = self.lab

@@ -32,7 +32,7 @@ class Hosts(unittest.TestCase):
         lab.write({"web/templates/app": "deadly\n"})
         for _ in range(2):
             self.assertIn("decree rollback 1", lab.apply("--write-first", code=REFUSED))
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(lab.files(), ["v1 one"] * 3)
         self.assertEqual(sum("deadly" in seen for seen in lab.files("app.seen")), 1)
         lab.apply("--write-first", code=REFUSED)
@@ -67,7 +67,7 @@ class Hosts(unittest.TestCase):
         lab.root("group", "remove", "eu", "b")
         until(LIMIT_S, "b has the value for all", lambda: lab.files()[1] == "v1 one")
         lab.write({"web/conf.d/rack.conf": None, "web/templates/rack": None})
-        self.assertEqual(lab.report()["kept_services"], ["web/rack"])
+        self.assertEqual(lab.report(code=1)["kept_services"], ["web/rack"])
         lab.run("get", "/racks/a", user=flags(a.credentials))
         lab.apply("--prune")
         lab.run("get", "/racks/a", user=flags(a.credentials), code=4)

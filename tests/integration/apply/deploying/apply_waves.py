@@ -70,7 +70,7 @@ class Failures(WaveCase):
         lab.apply()
         self.assertEqual(lab.files(), ["v2 one"] * 4)
         self.assertFalse(lab.report()["changed"])
-        self.assertIn("Rolling back to version 2.", lab.run("rollback"))
+        self.assertIn("Rolling back to version 2.", lab.run("rollback", "--yes"))
 
     def test_wrong_limits_are_refused(self):
         for word in "-1", "101%", "some":
@@ -249,7 +249,7 @@ class Reverts(WaveCase):
         until(LIMIT_S, "a host has refused it", lambda: "reload-failed" in lab.store.attempt("hosts").stdout, 0.1)
         lab.write({"web/templates/app": "v3\n"})
         lab.apply()
-        self.assertIn("Rolling back to version 1", lab.run("rollback"))
+        self.assertIn("Rolling back to version 1", lab.run("rollback", "--yes"))
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "arrived", "refused", "arrived"]))
 
     def test_the_automatic_revert_keeps_the_options_of_its_apply(self):
@@ -264,7 +264,7 @@ class Reverts(WaveCase):
         lab = self.lab
         self.start("a")
         lab.apply()
-        self.assertNotIn("warning", lab.run("rollback"))
+        self.assertNotIn("warning", lab.run("rollback", "--yes"))
         lab.write({"values.yaml": "web: {a: one, b: new}"})
         self.assertIn("brings back version 2", lab.apply("--dry-run"))
         self.assertIn("brings back version 2", lab.run("rollback", "--dry-run"))
@@ -272,7 +272,7 @@ class Reverts(WaveCase):
         self.assertNotIn("brings back", lab.apply())
         lab.write({"web/templates/app": "v4\n"})
         lab.apply()
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         lab.run("rollback", "1")
         self.assertIn("brings back version 5, which root has reverted", lab.apply("--dry-run"))
 
@@ -283,5 +283,5 @@ class Reverts(WaveCase):
         lab.write({"web/templates/app": "v3\n"})
         lab.apply()
         self.marker("c").touch()
-        lab.run("rollback", code=REFUSED)
+        lab.run("rollback", "--yes", code=REFUSED)
         self.assertEqual((lab.files(), lab.versions()), (["v2 one", "v2 one", "v3"], [4, 3, 2, 1]))

@@ -29,7 +29,7 @@ class Waiting(absent_hosts_lab.AbsenceCase):
         self.begin("a")
         self.start_baking(FOR_EVER)
         urgent = self.queue("fix", "59 min left, and further waves may follow. To end that apply")
-        self.lab.run("rollback")
+        self.lab.run("rollback", "--yes")
         self.expect_end(urgent, 0, "Version 2 is live")
 
     def test_no_waiting_apply_undoes_a_revert(self):

@@ -62,7 +62,7 @@ class Guide(unittest.TestCase):
         """The job has only the host's password."""
         for path, text in job("echo ran >/srv/log").items():
             host.write(f"/root/site/{path}", text)
-        host.run("cd; sed -i 's/80810/8080/' site/web/templates/hello.conf.tmpl; decree apply --yes; mv .config/decree .config/away")
+        host.run("cd; sed -i 's/80810/8080/' site/web/templates/hello.conf.tmpl; decree rollback 2; decree apply --yes; mv .config/decree .config/away")
         host.run("decree jobs run web.tick")
         self.assertEqual(host.run("cat /srv/log").stdout, "ran\n")
         until(LIMIT_S, "the run is recorded", lambda: json.loads(host.run("decree jobs web.tick -o json").stdout)[0].get("state") == "ok")

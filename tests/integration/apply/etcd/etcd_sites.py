@@ -136,7 +136,7 @@ class Commands(EtcdCase):
         self.set_value("two")
         self.assertIn("signed by ann", lab.apply(env=signer))
         lab.root("put", "/_group/web/web/a", "forged", "--force")
-        lab.run("rollback", env=signer)
+        lab.run("rollback", "--yes", env=signer)
         self.assertEqual(read(lab.agents[0].dir, "app.seen").split("\n"), ["v1 one", "v1 two", "v1 one", ""])
 
     def test_an_apply_outlasts_tokens_that_end_with_each_grant(self):
@@ -182,7 +182,7 @@ class Refusals(EtcdCase):
         deployer = self.add_user("deployer", "readwrite", "--from-key", "")
         before = self.state()
         self.assertIn("only users with the role root", lab.apply(user=deployer, code=DENIED))
-        self.assertIn("only users with the role root", lab.run("rollback", user=deployer, code=DENIED))
+        self.assertIn("only users with the role root", lab.run("rollback", "--yes", user=deployer, code=DENIED))
         for words, remedy in ((("token", "create", "--agent", "--group", "web"), "decree hosts add"), (("token", "list"), "decree hosts add"),
                               (("log", "--audit"), "decree site log"), (("log", "/web/a"), "decree site log"), (("page",), "decree hosts")):
             self.assertIn(remedy, lab.run(*words, code=DENIED))
@@ -265,7 +265,7 @@ class Secrets(EtcdCase):
         self.assertIn(REPLACED, seen)
         self.assertNotIn(OLD, seen)
         self.assertIn("permission denied", etcdctl(lab.store.url, *monitor, "role", "get", "_old_secrets").stderr)
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(read(self.db.dir, "pg"), OLD)
         lab.root("role", "delete", "_old_secrets")
         lab.compact()
@@ -277,7 +277,7 @@ class Secrets(EtcdCase):
         self.supply(NEW)
         lab.compact()
         etcdctl(lab.store.url, *ROOT, "put", "_decree/site/versions/seal-half", "x" * 32)
-        self.assertIn("--keep-secrets", lab.run("rollback", code=1))
+        self.assertIn("--keep-secrets", lab.run("rollback", "--yes", code=1))
 
     def test_a_permission_for_a_plan_comes_and_goes_with_that_for_the_keys(self):
         lab = self.lab
@@ -285,6 +285,7 @@ class Secrets(EtcdCase):
         lab.root("role", "grant-permission", "_group:web", "read", "--prefix", f"{PROPOSED}/db/")
         self.set_value("two")
         pathlib.Path(lab.folder, "secrets").write_text(f"db/password: {NEW}\n")
+        self.assertIn("XX", lab.apply("--dry-run", "--secrets", f"{lab.folder}/secrets"))
         process = lab.apply_up_to_gate("--secrets", f"{lab.folder}/secrets")
         self.assertIn("permission denied", self.ask(self.web, "get", f"{PROPOSED}/db/password"))
         lab.open_gate()

@@ -42,7 +42,7 @@ class OnHosts(unittest.TestCase):
         self.assertEqual(lab.files("more"), ["", "v1 two"])
 
     @machine.needs("trials")
-    def test_a_file_that_is_switched_off_stays_and_a_revert_removes_it(self):
+    def test_a_file_goes_with_its_condition_and_with_a_rollback(self):
         lab = self.lab
         lab.write({"values.yaml": "web: {a: one, l: [x, y]}\n", "web/conf.d/app.conf": lab.service("app") + (
             f"[file more]\nwhen = /web/on\nsrc = app\ndest = {self.top}/more\nkeys = /web\n"
@@ -51,12 +51,12 @@ class OnHosts(unittest.TestCase):
         lab.write({"hosts/a.yaml": "web: {on: yes}\n"})
         lab.apply("--strict")
         self.assertEqual((lab.files("more"), (self.a / "x").is_symlink()), (["v1 one", ""], True))
-        lab.run("rollback", "--strict")
+        lab.run("rollback", "--yes", "--strict")
         self.assertEqual(((self.a / "more").exists(), (self.a / "x").is_symlink()), (False, False))
-        lab.apply("--strict")
+        lab.run("rollback", "2", "--strict")
         lab.write({"hosts/a.yaml": "web: {on: no, a: two}\n"})
         lab.apply("--strict")
-        self.assertEqual((lab.files(), lab.files("more"), (self.a / "x").is_symlink()), (["v1 two", "v1 one"], ["v1 one", ""], True))
+        self.assertEqual((lab.files(), lab.files("more"), (self.a / "x").is_symlink()), (["v1 two", "v1 one"], ["", ""], False))
 
     @machine.needs("trials")
     def test_a_service_that_is_off_runs_no_command_and_is_not_announced(self):
@@ -82,7 +82,7 @@ class OnHosts(unittest.TestCase):
         self.assertFalse((self.b / "app").exists())
         lab.write({"hosts/b.yaml": "on: yes\n", "hosts/a.yaml": None})
         lab.apply("--strict")
-        self.assertEqual(lab.files(), ["v1 two"] * 2)
+        self.assertEqual(lab.files(), ["", "v1 two"])
         until(LIMIT_S, "only b is announced", lambda: announced() == ["b"])
         self.assertEqual((self.b / "log").read_text().count("announces app as passing"), 1)
         lab.run("pause", "--group", "web", "-m", "a start of the agent keeps the condition")
@@ -93,7 +93,6 @@ class OnHosts(unittest.TestCase):
         until(LIMIT_S, "both are paused", lambda: lab.store.attempt("agent", "status").stdout.count(" paused") >= 4)
         self.assertEqual(announced(), ["b"])
         lab.run("unpause", "--group", "web")
-        (self.a / "app").unlink()
         lab.run("put", "/web/a", "three", "--wait")
         self.assertEqual(lab.files(), ["", "v1 three"])
         lab.run("put", "/_host/a/on", "yes", "--wait")

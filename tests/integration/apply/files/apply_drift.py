@@ -9,6 +9,7 @@ from unittest import mock
 
 import machine
 from cluster import until
+from signed_lab import typed
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 SERVICE = """[service]
@@ -35,6 +36,7 @@ class Drift(unittest.TestCase):
         self.lab = self.enterContext(SiteLab())
         self.top = self.join("h1")
         self.site(TREE, a="1", b="1", c="1")
+        self.lab.allow_undone_changes()
 
     def join(self, name):
         top = pathlib.Path(self.lab.join(name)[0].dir, "etc")
@@ -50,8 +52,14 @@ class Drift(unittest.TestCase):
         self.site(sections, **files)
         return drift(self.lab.apply("--strict", *flags))
 
+    def overwrite(self, *flags, **files):
+        """Says yes to the loss of the edits that the change meets."""
+        self.site(**files)
+        with typed("y") as terminal:
+            return drift(self.lab.apply("--strict", *flags, stdin=terminal))
+
     def revert(self, *words):
-        return drift(self.lab.run("rollback", "--strict", *words))
+        return drift(self.lab.run("rollback", "--yes", "--strict", *words))
 
     def by_hand(self, top=None, **files):
         for name, text in files.items():
@@ -99,7 +107,7 @@ class Drift(unittest.TestCase):
         self.lab.apply(code=REFUSED)
         self.expect(a="fix", b="2", c="1")
         for text in "3", None:
-            self.assertEqual(self.apply(a=text, b="2"), ["differs a h1"])
+            self.assertEqual(self.overwrite(a=text, b="2"), ["differs a h1"])
             self.assertEqual(self.revert(), ["restore a h1"])
             self.expect(a="fix", b="2", c="1")
             self.assertEqual((self.top / "a").stat().st_mode & 0o777, 0o640)
@@ -119,7 +127,7 @@ class Drift(unittest.TestCase):
         self.apply()
         for flags in (), ("--write-first",):
             self.by_hand(a="overwritten", b="spared")
-            self.apply(a="2")
+            self.overwrite(a="2")
             self.expect(a="2", b="spared", c="1")
             self.revert("--repair", *flags)
             self.expect(a="1", b="1", c="1")
@@ -138,7 +146,7 @@ class Drift(unittest.TestCase):
     def test_only_the_edit_that_fails_the_check_is_overwritten(self):
         self.apply()
         self.by_hand(a="fix", b="bad")
-        self.assertEqual(self.apply(c="2"), ["differs b h1", "keep a h1"])
+        self.assertEqual(self.overwrite(c="2"), ["differs b h1", "keep a h1"])
         self.expect(a="fix", b="1", c="2")
         self.revert()
         self.expect(a="fix", b="1", c="1")
@@ -175,7 +183,7 @@ class Drift(unittest.TestCase):
     def test_an_edit_returns_with_a_revert_that_writes_first(self):
         self.apply()
         self.by_hand(a="fix")
-        self.apply("--write-first", a="2")
+        self.overwrite("--write-first", a="2")
         self.revert("--write-first")
         self.expect(a="fix", b="1", c="1")
 

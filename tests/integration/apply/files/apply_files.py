@@ -185,10 +185,11 @@ class Files(unittest.TestCase):
         before = state_of(self.top)
         self.service(kept + "[file c]\ncopy = c\ndest = TOP/c\n", {})
         self.lab.apply("--strict")
-        self.lab.run("rollback", "--strict")
+        self.lab.run("rollback", "--yes", "--strict")
         self.assertTrue(state_of(self.top) == before)
 
     def test_a_removed_file_comes_back_with_its_readers(self):
+        self.lab.allow_undone_changes()
         self.service("[file c]\ncopy = c\ndest = TOP/c\n[tree t]\nsrc = www\ndest = TOP/www\n", {"c": "1", "www/a": "1", "www/b": "1"})
         self.original("www/a")
         originals = state_of(self.top)
@@ -198,7 +199,7 @@ class Files(unittest.TestCase):
         self.service("[file c]\nabsent = yes\ndest = TOP/c\n[tree t]\nsrc = www\ndest = TOP/www\n", {"www/a": None})
         self.lab.apply("--strict")
         self.assertEqual(list(state_of(self.top)), ["www/b"])
-        self.lab.run("rollback", "--strict")
+        self.lab.run("rollback", "--yes", "--strict")
         self.assertEqual(state_of(self.top), before)
         self.lab.apply("--strict")
         self.lab.run("rollback", "1", "--strict")
@@ -213,7 +214,7 @@ class Files(unittest.TestCase):
         before = state_of(self.top)
         self.lab.write({f"web/files/www/{i % 400}/{i}": "new" for i in range(1100)})
         self.lab.apply("--strict")
-        self.lab.run("rollback", "--strict")
+        self.lab.run("rollback", "--yes", "--strict")
         self.assertTrue(state_of(self.top) == before)
 
     def test_a_later_apply_still_removes_a_file_of_a_reverted_tree(self):
@@ -222,7 +223,7 @@ class Files(unittest.TestCase):
         self.lab.apply("--strict")
         self.lab.write({"web/files/www/c": "1"})
         self.lab.apply("--strict")
-        self.lab.run("rollback", "--strict")
+        self.lab.run("rollback", "--yes", "--strict")
         self.lab.write({"web/files/www/c": None, "web/files/www/a": None})
         self.lab.apply("--strict")
         self.assertEqual(list(state_of(self.top)), ["www/b"])
@@ -235,7 +236,7 @@ class Files(unittest.TestCase):
         self.lab.write({"web/files/www/a": "1"})
         self.lab.apply("--strict")
         self.agent.stop()
-        self.lab.store.attempt("rollback", "--write-first", "--wait-timeout=1s")
+        self.lab.store.attempt("rollback", "--yes", "--write-first", "--wait-timeout=1s")
         self.lab.write({"web/files/www/a": None, "web/files/www/x": None})
         self.lab.store.attempt("apply", str(self.lab.site), "--yes", "--write-first", "--no-plan", "--wait-timeout=1s")
         self.restart()

@@ -150,7 +150,7 @@ class Plain(unittest.TestCase):
                             **{f"web/files/{name}": data for name, data in files.items()}})
             self.lab.apply("--strict")
             self.assertTrue(contents(top) == files)
-        self.lab.run("rollback", "--strict")
+        self.lab.run("rollback", "--yes", "--strict")
         self.assertTrue(contents(top) == versions[0])
         self.lab.run("site", "export", f"{self.lab.folder}/copy")
         self.assertTrue(contents(pathlib.Path(self.lab.folder, "copy/web/files")) == versions[0])

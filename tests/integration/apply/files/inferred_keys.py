@@ -60,7 +60,7 @@ class OnHosts(unittest.TestCase):
         lab.write({"values.yaml": VALUES.replace("status: online", "status: closed")})
         lab.apply("--remove-files")
         self.assertFalse(pathlib.Path(host.dir, "open").exists())
-        self.assertTrue(json.loads(lab.run("rollback", "-o", "json"))["written"])
+        self.assertTrue(json.loads(lab.run("rollback", "--yes", "-o", "json"))["written"])
         self.assertEqual(lab.files("open"), ["open"])
 
     def test_a_group_gets_no_secret_that_only_another_group_renders(self):

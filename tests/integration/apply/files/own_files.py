@@ -93,7 +93,7 @@ class OnHosts(unittest.TestCase):
         lab.run("rollback", "--yes", "--strict")
         self.assertEqual(self.files(), [{"own": "of a"}, {"own": "original"}, {}])
 
-        lab.apply("--strict")
+        lab.run("rollback", "2", "--strict")
         lab.write({"web/hosts/b/app/own": None})
         lab.apply("--strict")
         self.assertEqual(self.files(), [{"own": "of a"}, {}, {}])

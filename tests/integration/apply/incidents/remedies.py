@@ -115,7 +115,7 @@ class Words(LabCase):
         self.assertIn("\n(3) ", self.at_terminal("log"))
         lab.write({"values.yaml": "web/a: three"})
         self.assertRegex(self.at_terminal("apply", "--yes"), r"passed in .*\nVersion 3 is live on 2 of 2 hosts.\n$")
-        self.assertNotIn("arrived", lab.run("rollback"))
+        self.assertNotIn("arrived", lab.run("rollback", "--yes"))
         self.assertRegex(self.at_terminal("log", "3"), r"(?s)version +3\noutcome +rolled back\n.*passed.*\n\nFor the failed apply before it: decree site log 3\n$")
         self.assertRegex(self.at_terminal("site", "log", "3"), r"(?s)version +3\n.*version +none.*\noutcome +failed\n")
         self.assertRegex(self.at_terminal("log"), r"(?s) live .* rolled back .* failed .* was live ")

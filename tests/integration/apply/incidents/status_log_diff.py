@@ -26,7 +26,7 @@ class Questions(unittest.TestCase):
         for value in "three", "four":
             lab.write({"web/values.yaml": f"web:\n  a: {value}\n"})
             lab.apply()
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         lab.store.attempt("once", "web.invoices", "--every", "24h", "--", "sh", "-c", "exit 2")
         pathlib.Path(cls.file).write_text("by hand\n", "ascii")
         pathlib.Path(hosts[2].dir, "dead").touch()

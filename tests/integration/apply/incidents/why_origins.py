@@ -107,7 +107,7 @@ class Plans(Case):
         self.assertIn("\n-        set $token (secret);\n+        set $other (secret);\n", told)
         self.lab.write({"values.yaml": "web/keepalive: 65\nweb/token: in-the-site\n"})
         self.edit("web/templates/main.tmpl", '"/web/token"', '"/web/token" | base64Encode')
-        told += self.lab.apply("--dry-run")
+        told += self.lab.apply("--dry-run", code=1)
         self.assertNotRegex(told, f"{TOKEN}|another-token|in-the-site|aW4tdGhlLXNpdGU")
 
     def test_no_apply_adds_a_missing_value_but_the_live_version_and_a_rollback_keep_theirs(self):

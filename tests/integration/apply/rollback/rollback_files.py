@@ -32,7 +32,7 @@ class Reverts(unittest.TestCase):
                    "web/conf.d/new.conf": lab.service("new"), "web/templates/new": "x\n"})
         lab.apply()
         self.b.stop()
-        self.assertIn("remove   group web", lab.run("rollback"))
+        self.assertIn("remove   group web", lab.run("rollback", "--yes"))
         lab.write({"web/conf.d/app.conf": "# later\n" + lab.service("app"), "web/conf.d/new.conf": None, "web/templates/new": None})
         lab.apply()
         self.b.start("--services-from-store")
@@ -61,7 +61,7 @@ class Reverts(unittest.TestCase):
         lab.write({"web/files/t/added": "two"})
         lab.apply()
         pathlib.Path(self.b.dir, "t/added").write_text("by hand")
-        self.assertIn(f"keeps {self.b.dir}/t/added", lab.run("rollback"))
+        self.assertIn(f"keeps {self.b.dir}/t/added", lab.run("rollback", "--yes"))
         self.assertEqual(lab.files("t/added"), ["", "by hand"])
 
     def test_an_edited_file_stays_and_is_named(self):
@@ -69,16 +69,16 @@ class Reverts(unittest.TestCase):
         lab.write({"web/conf.d/app.conf": lab.service("app") + self.section("added")})
         lab.apply()
         pathlib.Path(self.b.dir, "added").write_text("by hand")
-        self.assertIn(f"keeps {self.b.dir}/added", lab.run("rollback"))
+        self.assertIn(f"keeps {self.b.dir}/added", lab.run("rollback", "--yes"))
         self.assertEqual(lab.files("added"), ["", "by hand"])
 
-    def test_only_a_new_dest_and_a_flag_remove_files_in_an_apply(self):
+    def test_only_a_flag_keeps_a_file_that_leaves_the_site(self):
         lab = self.lab
         sections = {name: self.section(name) for name in ("one", "two", "three", "four")}
         for change, flags, left in ({}, [], "one two three four"), \
                 ({"one": self.section("one", "moved")}, [], "moved two three four"), \
                 ({"two": self.section("two", "kept")}, ["--keep-files"], "moved two kept three four"), \
-                ({"three": ""}, [], "moved two kept three four"), ({"four": ""}, ["--remove-files"], "moved two kept three"):
+                ({"three": ""}, ["--keep-files"], "moved two kept three four"), ({"four": ""}, [], "moved two kept three"):
             sections.update(change)
             lab.write({"web/conf.d/app.conf": lab.service("app") + "".join(sections.values())})
             lab.apply(*flags)
@@ -91,14 +91,14 @@ class Reverts(unittest.TestCase):
         for value in "bad", "deadly":
             lab.write({"values.yaml": f"web/a: {value}"})
             lab.apply(code=REFUSED)
-            self.assertIn("decree rollback 1", lab.run("rollback"))
+            self.assertIn("decree rollback 1", lab.run("rollback", "--yes", code=1))
             self.assertEqual((lab.files(), lab.versions()), (["v1 two"] * 2, [2, 1]))
         lab.write({"web/templates/app": "{{ if }"})
         for directory in lab.site, lab.site / "typo":
             lab.run("apply", str(directory), code=2)
-            self.assertIn("decree rollback 1", lab.run("rollback"))
+            self.assertIn("decree rollback 1", lab.run("rollback", "--yes", code=1))
         self.assertEqual(lab.root("site", "log").count("\n("), 4)  # the numbers of unwritten versions
-        lab.run("rollback")
+        lab.run("rollback", "1")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 
     def test_it_goes_to_the_last_version_that_worked(self):
@@ -106,7 +106,7 @@ class Reverts(unittest.TestCase):
         for value in "deadly", "still-deadly":
             lab.write({"values.yaml": f"web/a: {value}"})
             self.assertIn("decree rollback 1", lab.apply("--write-first", code=REFUSED))
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "refused", "arrived"]))
 
     def test_a_later_refusal_can_revert_by_itself(self):
@@ -114,7 +114,7 @@ class Reverts(unittest.TestCase):
         lab.write({"values.yaml": "web/a: b", "web/conf.d/app.conf": lab.service("app").replace("deadly", "-w {{.host}}")})
         report = lab.report("--write-first", "--revert-on-refusal", code=REFUSED)
         self.assertEqual((report["written"], report["revert"]["arrival"]["outcome"]), (True, "arrived"))
-        lab.run("rollback")
+        lab.run("rollback", "--yes", code=1)
         self.assertEqual((lab.files(), self.outcomes()), (["v1 one"] * 2, ["arrived", "refused", "arrived"]))
         lab.run("hosts")
 
@@ -136,11 +136,12 @@ class Reverts(unittest.TestCase):
         lab = self.lab
         lab.write({"web/templates/app": "line\n" * 30})
         lab.apply()
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(lab.files(), ["v1 one"] * 2)
 
     def test_secrets_come_back_also_after_a_compaction(self):
         lab = self.lab
+        lab.make_private()
         lab.write({"site.conf": "secret = /web/key/", "web/templates/app": '{{range gets "/web/key/*"}}{{.Value}} {{end}}'})
 
         def rotate(**keys):
@@ -149,9 +150,9 @@ class Reverts(unittest.TestCase):
 
         rotate(x="old")
         rotate(x="new", y="added")
-        self.assertNotRegex(lab.run("rollback"), r"\bold\b")
+        self.assertNotRegex(lab.run("rollback", "--yes"), r"\bold\b")
         self.assertEqual(lab.files(), ["old"] * 2)
         rotate(x="newer")
         lab.root("compact", str(json.loads(lab.root("get", "/web/a", "-o", "json"))["header"]["revision"]))
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(lab.files(), ["old"] * 2)

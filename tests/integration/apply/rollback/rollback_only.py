@@ -106,13 +106,14 @@ class Edits(unittest.TestCase):
 
     def test_it_restores_the_edits_of_its_version_and_no_others(self):
         self.app.write_text("edited app")
-        self.version({"web/templates/app": "v2\n"})
+        self.version({"web/templates/app": "v2\n"}, "--repair")
         self.other.write_text("edited other")
         self.version({}, "--repair")
         self.lab.run("rollback", "--only", "2")
         self.assertEqual(self.texts(), ("edited app", "other 1\n"))
 
     def test_a_repaired_edit_returns_beside_the_change_of_another_group(self):
+        self.lab.allow_undone_changes()
         for words in ["--only", "2"], []:
             self.other.write_text("edited other")
             self.version({"web/templates/app": "v2\n"}, "--repair")
@@ -123,7 +124,7 @@ class Edits(unittest.TestCase):
         service = self.lab.service("app")
         section = f"[file tls]\nsrc = tls\ndest = {self.app.parent}/tls\n"
         self.version({"web/conf.d/app.conf": service + section, "web/templates/tls": "tls 1.2"})
-        self.version({"web/conf.d/app.conf": service})
+        self.version({"web/conf.d/app.conf": service}, "--keep-files")
         self.version({"web/conf.d/app.conf": service + section, "web/templates/tls": "tls 1.3"})
         self.lab.run("rollback", "--only", "4")
         self.assertEqual(self.app.with_name("tls").read_text(), "tls 1.2")
@@ -174,14 +175,15 @@ class Advice(unittest.TestCase):
         lab.apply()
         for word in "bad", "still bad":
             lab.run("put", "/web/extra", word, "--wait", code=REFUSED)
-        said = lab.run("rollback", code=REFUSED)
+        said = lab.run("rollback", "--yes", code=REFUSED)
         self.assertNotIn("--write-first", said)
         self.follow(said, "revert")
         lab.run("rollback", "4")
         self.assertEqual(lab.files(), ["two"] * 2)
         lab.run("put", "/web/a", "bad", "--wait", code=REFUSED)
+        lab.allow_undone_changes()
         lab.apply("--overwrite")
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(lab.files(), ["two"] * 2)
 
     def test_a_terminal_is_asked_before_several_versions_go(self):
@@ -208,11 +210,13 @@ class Signed(unittest.TestCase):
         lab.run("rollback", "--only", "2")
         lab.expect("one")
         lab.set_signers("ann")
+        lab.allow_undone_changes()
         lab.apply()
         self.assertIn("no present signer", lab.run("rollback", "--only", "2", code=1))
 
     def test_forged_records_bring_no_rotated_secret_back(self):
         lab = self.lab
+        lab.make_private()
         lab.write({"site.conf": "clusters = production\nsecret = /web/pw\n", "web/templates/app": '{{getv "/web/a"}} {{getv "/web/pw"}}'})
         for value, password in ("one", "leaked"), ("two", "leaked"), ("two", "fresh"):
             lab.set_value(value)
@@ -227,5 +231,5 @@ class Signed(unittest.TestCase):
         lab.run("rollback", "0")
         self.assertEqual([list(pathlib.Path(agent.dir).glob("app")) for agent in lab.agents], [[], []])
         self.assertEqual(lab.pinned_names(), [["ann", "bob"]] * 2)
-        lab.apply()
+        lab.run("rollback", "1")
         lab.expect("one")

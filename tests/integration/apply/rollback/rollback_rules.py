@@ -29,7 +29,7 @@ class Rollbacks(unittest.TestCase):
         (self.top / "dead").write_text("\n".join(words))
 
     def rolls_back(self, *words, **more):
-        said = self.lab.run("rollback", *words, **more)
+        said = self.lab.run("rollback", "--yes", *words, **more)
         self.assertEqual(self.lab.files(), ["old"] * len(self.lab.agents), said)
         return said
 
@@ -45,7 +45,7 @@ class Hosts(Rollbacks):
         self.version("old", self.fails_if_dead)
         self.version("new", self.fails_if_dead + " >/dev/null")
         self.kill_backends("old")
-        self.assertIn("decree rollback 1 --keep-files --write-first", self.lab.run("rollback", "--keep-files", code=REFUSED))
+        self.assertIn("decree rollback 1 --keep-files --write-first", self.lab.run("rollback", "--yes", "--keep-files", code=REFUSED))
         self.assertEqual(sorted(seen.split()[2:3] for seen in self.lab.files("app.seen")), [[], ["old"]])
         self.rolls_back("1", "--write-first")
 
@@ -66,7 +66,7 @@ class Hosts(Rollbacks):
             self.version(text, self.fails_if_dead)
         self.kill_backends("old", "new")
         self.b.stop()
-        self.assertIn("does not stop a rollback", self.lab.run("rollback"))
+        self.assertIn("does not stop a rollback", self.lab.run("rollback", "--yes"))
         self.b.start("--services-from-store")
         until(LIMIT_S, "the late host ends its turn", lambda: "version is written" in self.b.log().partition("takes a missed")[2])
         self.assertEqual(self.lab.files(), ["old"] * 2)
@@ -80,7 +80,7 @@ class Hosts(Rollbacks):
         for agent in self.a, self.b:
             agent.process.send_signal(signal.SIGSTOP)
             self.lab.cleanups.callback(agent.process.send_signal, signal.SIGCONT)
-        self.assertIn("No running host has got its files", self.lab.run("rollback", code=REFUSED))
+        self.assertIn("No running host has got its files", self.lab.run("rollback", "--yes", code=REFUSED))
 
     def test_a_file_that_a_set_has_skipped_before_does_not_fail_it(self):
         dest = f"{self.top}/{{{{.host}}}}/{{{{.name}}}}"
@@ -91,14 +91,14 @@ class Hosts(Rollbacks):
             self.lab.apply()
         self.lab.run("put", "/web/ports/other", "text", "--wait", code=REFUSED)
         until(LIMIT_S, "both hosts skip the file", lambda: all("left out" in agent.log() for agent in self.lab.agents))
-        self.lab.run("rollback")
+        self.lab.run("rollback", "--yes")
         self.assertEqual(self.lab.files(), ["1"] * 2)
 
     def test_the_advice_brings_a_later_host_that_has_refused(self):
         for text in "old", "new":
             self.version(text, "test {{.host}} = a || " + self.fails_if_dead)
         self.kill_backends("old")
-        self.assertIn("decree rollback 1 --write-first", self.lab.run("rollback", code=REFUSED))
+        self.assertIn("decree rollback 1 --write-first", self.lab.run("rollback", "--yes", code=REFUSED))
         self.assertEqual(self.lab.files(), ["old", "new"])
         self.assertNotIn("keeps its previous files", self.rolls_back("1", "--write-first"))
 
@@ -108,7 +108,7 @@ class WriteFirst(Rollbacks):
         for text in "old", "new":
             self.version(text, more="rollout = 1")
         pathlib.Path(self.a.dir, "app.broken").touch()
-        self.lab.run("rollback", "--write-first", code=REFUSED)
+        self.lab.run("rollback", "--yes", "--write-first", code=REFUSED)
         self.assertEqual(self.lab.files(), ["new", "old"])
 
     def test_order_and_pace_stay(self):
@@ -134,7 +134,7 @@ class WriteFirst(Rollbacks):
             self.version(text + ' {{getv "/web/word" "good"}}', self.fails_if_dead)
         self.kill_backends("harm")
         lab.run("put", "/web/word", "harm", "--wait", code=REFUSED)
-        lab.store.attempt("rollback", "--write-first")
+        lab.store.attempt("rollback", "--yes", "--write-first")
         until(LIMIT_S, "both hosts have the accepted value", lambda: lab.files() == ["old good"] * 2)
         self.assertLessEqual(sum("old harm" in seen for seen in lab.files("app.seen")), 1)
 
@@ -162,13 +162,14 @@ class FailedApplies(Rollbacks):
         self.assertIn("decree rollback 1", self.lab.run("rollback", "--yes", code=1, stdin=self.terminal(b"y\n")))
         self.assertIn("to version 1? [y/N]", self.lab.run("rollback", code=1, stdin=self.terminal(b"n\n")))
         self.assertEqual(self.lab.files(), ["new"] * 2)
-        self.rolls_back(stdin=self.terminal(b"y\n"))
+        self.lab.run("rollback", stdin=self.terminal(b"y\n"))
+        self.assertEqual(self.lab.files(), ["old"] * 2)
 
-    def test_each_script_finds_its_own_failure(self):
+    def test_no_script_rolls_back_after_a_failure(self):
         self.fail_apply(user=self.ci)
         self.fail_apply()
         for user in None, self.ci:
-            self.assertIn("nothing to roll back", self.lab.run("rollback", user=user))
+            self.assertIn("has failed and written nothing", self.lab.run("rollback", "--yes", user=user, code=1))
         self.assertEqual(self.lab.files(), ["new"] * 2)
 
     def test_the_script_of_an_ended_apply_does_not_undo_the_rollback(self):
@@ -176,7 +177,7 @@ class FailedApplies(Rollbacks):
         apply = self.lab.apply_up_to_gate()
         self.rolls_back("1", user=self.ci)
         self.assertEqual(apply.wait(LIMIT_S), 1)
-        self.assertIn("nothing to roll back", self.rolls_back())
+        self.assertIn("is a rollback itself", self.rolls_back(code=1))
 
     def test_a_script_does_not_end_a_running_rollback(self):
         self.fail_apply()
@@ -184,9 +185,9 @@ class FailedApplies(Rollbacks):
         with subprocess.Popen([program("decree"), "rollback", "1", *self.ci, "--endpoints", self.lab.store.url, "--gate",
                                f"touch {gate}; while test -e {gate}; do sleep 0.05; done"], stdin=subprocess.DEVNULL) as rollback:
             until(LIMIT_S, "the gate runs", gate.exists)
-            done = self.lab.store.attempt("rollback")
+            done = self.lab.store.attempt("rollback", "--yes")
             gate.unlink()
-        self.assertEqual((done.returncode, rollback.returncode, self.lab.files()), (0, 0, ["old"] * 2))
+        self.assertEqual((done.returncode, rollback.returncode, self.lab.files()), (1, 0, ["old"] * 2))
 
 
 class LateHost(Rollbacks):

@@ -67,7 +67,7 @@ class Commands(unittest.TestCase):
         lab.apply("--secrets", f"{lab.folder}/token.yaml")
         (lab.site / "web/conf.d/two.conf").unlink()
         lab.write({"values.yaml": "web:\n  a: two\n"})
-        lab.apply()
+        lab.apply("--prune")
         self.assertEqual(lab.files("one"), ["v1 two"])
 
 

@@ -109,11 +109,11 @@ class OldSecrets(OldSecretsCase):
     def test_root_destroys_them(self):
         lab = self.lab
         lab.root("user", "delete", "_old_secrets")
-        self.assertIn("decree rollback 1 --keep-secrets", lab.run("rollback", code=1))
+        self.assertIn("decree rollback 1 --keep-secrets", lab.run("rollback", "--yes", code=1))
         self.assertEqual((lab.versions(), lab.files()), ([2, 1], [NEW]))
         self.supply("third")
         self.compact()
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual(lab.files(), [NEW])
 
     def test_they_go_with_their_version(self):
@@ -142,7 +142,7 @@ class LargeRenewals(OldSecretsCase):
         old = self.renew(n, size)
         self.renew(n, size)
         self.compact()
-        lab.run("rollback")
+        lab.run("rollback", "--yes")
         self.assertEqual([name for name, text in old.items() if read(host.dir, name) != text], [])
 
     def test_on_decrees_store(self):

@@ -70,6 +70,7 @@ class Secrets(unittest.TestCase):
         self.assertIn("older value of the secret /web/pw", lab.run("rollback", "1"))
         self.assertEqual(self.live(), "changeme")
         self.renew("put")
+        lab.allow_undone_changes()
         for words in (), ("--overwrite",):
             lab.apply(*words)
             self.assertEqual(self.live(), "put")
@@ -97,7 +98,7 @@ class Secrets(unittest.TestCase):
         self.greet("two")
         lab.apply(user=user)
         self.assertEqual(self.live("a"), "two")
-        lab.run("rollback", user=user)
+        lab.run("rollback", "--yes", user=user)
         self.assertEqual([lab.value(f"/db/{name}") for name in ("pw", "other", "unset")], ["real", "real", "changeme"])
         lab.write({"defaults.d/db.yaml": "db: {pw: changeme, unset: new}\n"})
         self.assertIn("/db/unset", lab.apply(user=user, code=4))
@@ -113,7 +114,7 @@ class Secrets(unittest.TestCase):
 
     def test_a_private_key_in_files_is_never_printed(self):
         lab = self.lab
-        lab.write({"web/conf.d/key.conf": f"[file k]\ncopy = k\ndest = {lab.folder}/{{{{.host}}}}/k\n"})
+        lab.write({"web/conf.d/key.conf": f"[file k]\ncopy = k\ndest = {lab.folder}/{{{{.host}}}}/k\nmode = 0600\n"})
         for key in KEY, KEY.replace("bm90", "b3Ro"):
             lab.write({"web/files/k": key})
             self.assertNotIn("IGEga2V5", lab.apply("--diff", "a"))
@@ -124,7 +125,7 @@ class Secrets(unittest.TestCase):
         lab.write({"web/templates/app": '{{value "/web/pw"}}port 80\n'})
         self.supply(KEY)
         pathlib.Path(lab.agents[0].dir, "app").write_text(KEY.replace("bm90", "aGFu") + "port 90\n")
-        told = self.supply(KEY.replace("bm90", "b3Ro"), "--dry-run", "--diff", "a")
+        told = self.supply(KEY.replace("bm90", "b3Ro"), "--dry-run", "--diff", "a", code=1)
         self.assertIn("-(secret)\n+port 80\n", told)
         self.assertNotIn("IGEga2V5", told)
 
@@ -143,7 +144,7 @@ class Secrets(unittest.TestCase):
                    "defaults.d/other.yaml": "other: 1\n"})
         self.supply("real")
         lab.write({"web/conf.d/app.conf": None, "values.yaml": "", "defaults.d/app.yaml": "web: {a: default}\n"})
-        self.supply("newer")
-        self.assertEqual(json.loads(lab.files()[0]), {"a": "one", "b": "one!", "pw": "newer"})
+        self.assertIn("lacks the service web/app", self.supply("newer", code=1))
+        self.assertEqual(json.loads(lab.files()[0]), {"a": "one", "b": "one!", "pw": "real"})
         lab.run("site", "export", f"{lab.folder}/copy")
         self.assertIn("!template", pathlib.Path(lab.folder, "copy/defaults.d/values.yaml").read_text())

@@ -84,9 +84,9 @@ class Grants(Team):
         lab.apply("--secrets", "-", stdin=None, input="db/password: horse-battery\n")
         lab.write({"values.yaml": "web/a: one\ncdn/ttl: 5\n"})
         lab.apply()
-        said = lab.run("rollback", user=self.ci, code=DENIED)
+        said = lab.run("rollback", "--yes", user=self.ci, code=DENIED)
         self.root(*re.findall(r"(?m)^  decree (.*)", said))
-        lab.run("rollback", user=self.ci)
+        lab.run("rollback", "--yes", user=self.ci)
         self.assertEqual(("--keep-secrets" in said, self.reads("/db/password", self.ci)), (False, False))
 
     def test_the_two_kinds_of_permissions_come_and_go(self):
@@ -131,14 +131,15 @@ class Grants(Team):
 
     def test_access_narrows_before_a_plan_has_the_secret(self):
         lab, secrets = self.lab, self.add_secret_beside_a_value()
-        self.assertIn("could read its new secrets", lab.run("plan", str(lab.site), "--yes", *secrets, user=self.ci, code=6))
+        self.assertIn("must lose a permission", lab.run("plan", str(lab.site), *secrets, user=self.ci, code=6))
+        lab.run("plan", str(lab.site), "--yes", *secrets, user=self.ci)
         lab.write({"web/templates/app": 'v2 {{getv "/web/a"}}\n'})
         look = shlex.join([lab.store.attempt("version").args[0], "get", "/web/password", *flags(lab.agents[0].credentials), "--endpoints", lab.store.url])
         self.assertIn("permission denied", lab.apply(*secrets, "--gate", look, user=self.ci, code=REFUSED))
         lab.run("put", "/web/a", "two")
         until(LIMIT_S, "the host has its keys again", lambda: lab.files() == ["v1 two"])
         lab.apply(*secrets, user=self.ci)
-        lab.run("rollback", "--keep-secrets", user=self.ci)
+        lab.run("rollback", "--yes", "--keep-secrets", user=self.ci)
         self.assertEqual((lab.files(), self.reads("/web/password")), (["v1 two"], False))
 
     def test_the_advice_grants_no_secret_that_the_apply_does_not_need(self):

@@ -120,7 +120,7 @@ class WithCluster(Typing):
             apply = "echo 'tls/key: hunter2222' | decree apply --yes --secrets -"
             self.sh(self.sh(apply, 4, DECREE_LOGIN=login).split("Root can grant what is missing:")[1])
             self.sh(apply, DECREE_LOGIN=login)
-        self.assertRegex(self.sh("decree rollback", DECREE_LOGIN=login), "the next apply brings the change back")
+        self.assertRegex(self.sh("decree rollback --yes", DECREE_LOGIN=login), "Fix the site too")
         self.assertRegex(self.sh("decree user delete ci"), r"(?s)tokens stay valid.* agent ")
         self.sh("decree token create --for bob --role rot", 4)
         self.assertNotIn("bob", self.sh("decree user list"))
@@ -134,14 +134,15 @@ class WithCluster(Typing):
         self.assertIn("cluster: https://", self.sh("decree site cluster production"))
         for text in "one", "two":
             lab.write({"site.conf": "clusters = production\n", "web/templates/app": text})
-            self.assertIn("cluster: production", self.sh("decree apply --yes"))
+            self.assertIn("must name the one that it changes", self.sh("decree apply --yes", 2))
+            self.assertIn("cluster: production", self.sh("decree apply --yes --to production"))
         self.assertIn("see decree --to staging hosts", self.sh("decree why a --to staging", 1))
         for command in "rollback", "apply", "restart app":
             self.assertIn("production? [y/N]", self.answering(b"\n", f"decree {command}", 1))
         self.assertEqual(lab.files(), ["two"])
         self.assertIn("Cluster: production", self.answering(b"y\n", "decree rollback"))
         self.assertEqual(lab.files(), ["one"])
-        self.sh("decree rollback 2")
+        self.sh("decree rollback 2", DECREE_TO="production")
         self.assertEqual(lab.files(), ["two"])
 
 

@@ -102,7 +102,7 @@ class TwoClusters(Laptop):
         login = self.sh(f"decree login {self.token(self.production, 'ci')} --print").split()[-1]
         self.assertIn("is production, not staging", self.sh("decree apply site -y --to staging", 2, DECREE_LOGIN=login))
         self.assertIn("is production, not staging", self.production.run("put", "/a", "b", "--to", "staging", code=2))
-        self.assertIn("choose with --to", self.sh("decree apply site -y", 2))
+        self.assertIn("Add --to NAME", self.sh("decree apply site -y", 2))
         self.assertIn("not a valid name for a cluster", self.sh("decree apply site -y --to ''", 2))
         self.assertIn("only for production, staging", self.sh("decree apply site -y --to prod", 2))
         self.sh("cp -R site other; rm -r other/clusters other/site.conf")

@@ -1,3 +1,4 @@
 decree_integration_test(short_commands)
 decree_integration_test(site_clusters)
 decree_python_test(integration/deployer_grants deployer_grants.Grants)
+decree_integration_test(stops)

@@ -46,7 +46,7 @@ class ReleasedSites(FleetCase):
         self.apply({}, flags)
         self.assertIn("welcome", self.visit(8080))
         self.assertNotEqual(self.states()[0][-1], before[0][-1], "the count of reloads notices none")
-        self.decree("rollback --strict")
+        self.decree("rollback --yes --strict")
         self.assertIn("hello", self.visit(8080))
 
     def test_the_site_of_the_tutorial(self):
