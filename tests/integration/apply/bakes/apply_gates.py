@@ -88,7 +88,7 @@ class Gates(CanaryCase):
             until(LIMIT_S, "the canary is back", lambda: lab.snapshot() == before
                   and lab.files("app.seen")[0].endswith("v1 one"))
         self.assertEqual((lab.versions(), self.harmed("v2")), ([1], ["a"]))
-        self.assertIn("nothing to roll back", lab.run("rollback", "--yes"))
+        self.assertIn("no version before version 1", lab.run("rollback", "--yes", code=1))
 
     def test_a_waiting_canary_takes_live_keys_and_is_still_verified(self):
         lab = self.lab

@@ -74,7 +74,7 @@ class Hosts(unittest.TestCase):
         shutil.rmtree(lab.site / "web")
         lab.write({"values.yaml": "other: 1"})
         lab.apply("--prune")
-        self.assertEqual(lab.files(), ["v1 mine"] + ["v1 one"] * 3)
+        self.assertEqual(lab.files(), [""] * 4)
         self.assertNotIn("app", lab.store.attempt("agent", "status").stdout)
 
     @machine.needs("trials")

@@ -260,13 +260,13 @@ class Reverts(WaveCase):
         self.assertEqual([row["action"] for row in report["revert"]["given_up"]], ["keep"])
         self.assertEqual((report["revert"]["arrival"]["outcome"], lab.files()), ("arrived", ["v1 one"]))
 
-    def test_the_way_back_to_a_reverted_version_gets_a_warning(self):
+    def test_only_a_rollback_brings_an_undone_version_back(self):
         lab = self.lab
         self.start("a")
         lab.apply()
         self.assertNotIn("warning", lab.run("rollback", "--yes"))
         lab.write({"values.yaml": "web: {a: one, b: new}"})
-        self.assertIn("brings back version 2", lab.apply("--dry-run"))
+        self.assertIn("brings back version 2", lab.apply("--dry-run", code=1))
         self.assertIn("brings back version 2", lab.run("rollback", "--dry-run"))
         lab.write({"web/templates/app": "v3\n"})
         self.assertNotIn("brings back", lab.apply())
@@ -274,7 +274,7 @@ class Reverts(WaveCase):
         lab.apply()
         lab.run("rollback", "--yes")
         lab.run("rollback", "1")
-        self.assertIn("brings back version 5, which root has reverted", lab.apply("--dry-run"))
+        self.assertIn("brings back version 5, which root has rolled back", lab.apply("--dry-run", code=1))
 
     def test_a_later_host_does_not_stop_a_revert(self):
         lab = self.lab

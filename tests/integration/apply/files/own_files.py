@@ -93,7 +93,8 @@ class OnHosts(unittest.TestCase):
         lab.run("rollback", "--yes", "--strict")
         self.assertEqual(self.files(), [{"own": "of a"}, {"own": "original"}, {}])
 
-        lab.run("rollback", "2", "--strict")
+        lab.allow_undone_changes()
+        lab.apply("--strict")
         lab.write({"web/hosts/b/app/own": None})
         lab.apply("--strict")
         self.assertEqual(self.files(), [{"own": "of a"}, {}, {}])

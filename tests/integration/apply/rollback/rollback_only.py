@@ -114,7 +114,7 @@ class Edits(unittest.TestCase):
 
     def test_a_repaired_edit_returns_beside_the_change_of_another_group(self):
         self.lab.allow_undone_changes()
-        for words in ["--only", "2"], []:
+        for words in ["--only", "2"], ["--yes"]:
             self.other.write_text("edited other")
             self.version({"web/templates/app": "v2\n"}, "--repair")
             self.lab.run("rollback", *words)

@@ -106,11 +106,11 @@ class TwoClusters(Laptop):
         self.assertIn("not a valid name for a cluster", self.sh("decree apply site -y --to ''", 2))
         self.assertIn("only for production, staging", self.sh("decree apply site -y --to prod", 2))
         self.sh("cp -R site other; rm -r other/clusters other/site.conf")
-        for flag in "", "--to production":
-            self.assertIn("only sites that list it", self.sh(f"rm -f other/site.conf; decree apply other -y {flag}", 2))
-            self.assertIn("only for mail", self.sh(f"echo clusters = mail >other/site.conf; decree apply other -y {flag}", 2))
+        for command in "plan other", "apply other -y --to production":
+            self.assertIn("only sites that list it", self.sh(f"rm -f other/site.conf; decree {command}", 2))
+            self.assertIn("only for mail", self.sh(f"echo clusters = mail >other/site.conf; decree {command}", 2))
         self.production.root("site", "cluster", "--remove")
-        self.assertIn("has no name", self.sh("decree apply other -y", 2))
+        self.assertIn("has no name", self.sh("decree plan other", 2))
         self.assertFalse((self.home / "ran").exists())
         self.sh("decree apply site -y", DECREE_TO="staging")
         self.assertTrue((self.home / "ran").exists())
