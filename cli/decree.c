@@ -274,8 +274,11 @@ int main(int argc, char **argv)
     }
     set_cluster(&cli, name);
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
-    command_advise(command, exit_code);
-    login_advise(&cli, exit_code);
+    /* Any other exit code of such a command is that of the program which it has run. */
+    if ((command->traits & COMMAND_TAKES_REST) == 0 || cmd_has_failed()) {
+        command_advise(command, exit_code);
+        login_advise(&cli, exit_code);
+    }
     if (cli.last_line != NULL) {
         hint_printf(stderr, "%s\n", cli.last_line);
         free(cli.last_line);

@@ -36,6 +36,7 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .is_revert = field_flag(json, "revert"),
         .reverts_to = field_count(json, "reverts_to"),
         .reverts_until = field_count(json, "reverts_until"),
+        .runs_left_setups = field_flag(json, "setups"),
         .repairs = field_flag(json, "repair"),
         .is_restart = field_flag(json, "restart"),
         .has_bakes = field_flag(json, "bakes"),
@@ -65,6 +66,7 @@ char *host_call_format(const struct host_call *call)
     field_set_flag(json, "keeps_edits", true); /* or an agent of 0.8.0 overwrites edits by hand */
     field_set_count(json, "reverts_to", call->reverts_to);
     field_set_count(json, "reverts_until", call->reverts_until);
+    field_set_flag(json, "setups", call->runs_left_setups);
     field_set_flag(json, "repair", call->repairs);
     field_set_flag(json, "restart", call->is_restart);
     field_set_flag(json, "bakes", call->has_bakes);

@@ -27,6 +27,7 @@ struct host_call {
     bool is_forced;        /* as in struct version_proof; only a late host has such a call */
     int64_t reverts_to;    /* as in struct version_place */
     int64_t reverts_until; /* likewise */
+    bool runs_left_setups; /* the site is unchanged */
     bool repairs;          /* edited files are written again */
     bool is_restart;       /* the host restarts `services`, and changes no file */
     bool has_bakes;        /* the leases are long */

@@ -1,6 +1,6 @@
 /* A master blocks its reload signal while it loads, and so does a new worker until it is ready.
  * From version 3.1, HAProxy forks before it parses, so only this second sign tells a starting
- * worker from a ready worker.
+ * worker from a ready worker. But a worker of HAProxy 1.8 keeps the signal blocked for life.
  *
  * A new worker of nginx unblocks the signal before it starts its modules, and keeps the master's
  * title until they run.
@@ -20,9 +20,11 @@ enum {
     QUIET_MS = 500,            /* a quick rejection is never seen as loading */
     HANDOVER_MS = 3000,        /* an old worker may be busy with a request */
     START_MS = 30 * 1000,      /* nginx replaces a worker that crashes in its start for ever */
+    LOAD_MS = 2 * 60 * 1000,   /* enough for many thousands of certificates */
     STAT_FIELDS_TO_START = 20, /* after the name (proc(5)) */
     PIDFILE_BYTES_MAX = 4096,
     PROC_BYTES_MAX = 1024 * 1024,
+    PROGRAM_BYTES_MAX = 64 * 1024 * 1024,
 };
 
 struct process {
@@ -173,12 +175,29 @@ static bool note_workers_now(struct master *m)
     return m->n_workers > 0;
 }
 
+/* Up to version 2.3, the program has this name. It may belong to another user, so it is not run. */
+static bool is_old_haproxy(const struct master *m)
+{
+    _cleanup_free_ char *path = xasprintf("/proc/%d/exe", (int)m->pid);
+    _cleanup_strbuf_ struct strbuf program = {0};
+
+    if (m->kind != MASTER_HAPROXY || file_read(path, PROGRAM_BYTES_MAX, &program, NULL) < 0) {
+        return false;
+    }
+    return bytes_find(strbuf_bytes(&program), BYTES_LITERAL("HA-Proxy version"), 0) < program.len;
+}
+
 /* An HAProxy without workers serves by itself, and may never be idle. */
 bool master_note_workers(struct master *m)
 {
-    while (note_workers_now(m) && is_busy(look_at(m->pid, m->kind))) {
+    for (unsigned ms = 0; note_workers_now(m) && is_busy(look_at(m->pid, m->kind)); ms += POLL_MS) {
+        if (ms >= LOAD_MS) {
+            m->n_workers = 0;
+            return false;
+        }
         uv_sleep(POLL_MS);
     }
+    m->is_old_haproxy = is_old_haproxy(m);
     return note_workers_now(m);
 }
 
@@ -216,7 +235,7 @@ static enum master_state judge_workers(const struct master *m)
         if (!has_master_title(pid) && !is_worker(m, pid)) {
             continue;
         }
-        if (look_at(pid, m->kind).defers_signal) {
+        if (!m->is_old_haproxy && look_at(pid, m->kind).defers_signal) {
             return MASTER_LOADING;
         }
         if (is_starting_worker(pid)) {
@@ -248,7 +267,7 @@ enum master_state master_await(const struct master *m)
     enum master_state last = MASTER_LOADING;
     unsigned starting_ms = 0;
 
-    for (unsigned same_ms = 0;; same_ms += POLL_MS) {
+    for (unsigned ms = 0, same_ms = 0; ms < LOAD_MS; ms += POLL_MS, same_ms += POLL_MS) {
         const enum master_state state = look(m);
 
         starting_ms += state == MASTER_STARTING ? POLL_MS : 0;
@@ -264,4 +283,5 @@ enum master_state master_await(const struct master *m)
         last = state;
         uv_sleep(POLL_MS);
     }
+    return MASTER_LOADING;
 }

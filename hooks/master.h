@@ -24,6 +24,7 @@ struct master {
     enum master_kind kind;
     pid_t *workers; /* owned; by master_note_workers */
     size_t n_workers;
+    bool is_old_haproxy; /* likewise */
 };
 
 /* Both give MASTER_NONE for any other program. */
@@ -33,9 +34,10 @@ const char *master_name(const struct master *m);
 /* Whether it has started after this process. */
 bool master_is_younger(const struct master *m);
 /* Waits until the master is idle, since a busy HAProxy loses a signal. Returns false if it has no
- * workers, or if /proc hides them. */
+ * workers, if /proc hides them, or if it stays busy for two minutes. */
 bool master_note_workers(struct master *m);
-/* After a reload: waits until the master has taken or rejected it, however long it loads. */
+/* After a reload: waits until the master has taken or rejected it. MASTER_LOADING: it has done
+ * neither in two minutes. */
 enum master_state master_await(const struct master *m);
 
 #endif

@@ -38,7 +38,7 @@ enum option {
 static const char *const option_names[OPTIONS] = {
     "--pidfile", "--unit", "--spare", "--excuse", "--reset", "--revive", "--file"};
 static const char *const verdict_names[RELOAD_VERDICTS] = {
-    "unproven", "proven", "started", "spared", "rejected"};
+    "unproven", "proven", "started", "unfinished", "spared", "rejected"};
 
 /* ---- in the agent ---- */
 
@@ -237,6 +237,9 @@ static enum reload_verdict end_proof(const struct proof *p)
     }
     if (has_new_master(p)) {
         return RELOAD_STARTED;
+    }
+    if (state == MASTER_LOADING) {
+        return RELOAD_UNFINISHED;
     }
     if (p->pidfile == NULL && unit_changed_us(p) == p->unit_changed_us) {
         return RELOAD_UNPROVEN;

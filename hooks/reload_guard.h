@@ -22,7 +22,8 @@ struct reload_guard {
 enum reload_verdict {
     RELOAD_UNPROVEN,
     RELOAD_PROVEN,
-    RELOAD_STARTED, /* there is a new master */
+    RELOAD_STARTED,    /* there is a new master */
+    RELOAD_UNFINISHED, /* the master is still loading */
     RELOAD_SPARED,
     RELOAD_REJECTED,
     RELOAD_VERDICTS

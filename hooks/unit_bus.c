@@ -136,6 +136,18 @@ bool unit_is_masked(struct unit u)
     return unit_has(u, OF_UNIT, "LoadState", "masked");
 }
 
+bool unit_has_processes(struct unit u)
+{
+    _cleanup_message_ sd_bus_message *reply = NULL;
+
+    if (sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "GetUnitProcesses",
+            NULL, &reply, "s", u.name) < 0) {
+        return false;
+    }
+    (void)sd_bus_message_enter_container(reply, 'a', "(sus)");
+    return sd_bus_message_at_end(reply, false) == 0;
+}
+
 struct str_list unit_list_loaded(sd_bus *bus, const char *pattern)
 {
     _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
@@ -235,11 +247,38 @@ void unit_fail(struct unit u, const char *trouble)
 
 /* ---- links ---- */
 
+/* The property UnitFileState may be older than the links. */
+static bool has_file_state(struct unit u, const char *wanted)
+{
+    _cleanup_message_ sd_bus_message *reply = NULL;
+    const char *state = "";
+
+    if (sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "GetUnitFileState",
+            NULL, &reply, "s", u.name) >= 0) {
+        (void)sd_bus_message_read(reply, "s", &state);
+    }
+    return strcmp(state, wanted) == 0;
+}
+
+/* systemd enables no alias, such as sshd.service on Debian. The caller's. */
+static char *real_name(struct unit u)
+{
+    return has_file_state(u, "alias") ? unit_text(u, OF_UNIT, "Id") : xstrdup(u.name);
+}
+
+bool unit_file_is(struct unit u, const char *state)
+{
+    _cleanup_free_ char *name = real_name(u);
+
+    return has_file_state((struct unit){u.bus, name}, state);
+}
+
 int unit_enable(struct unit u, struct err *reterr)
 {
+    _cleanup_free_ char *name = real_name(u);
     _cleanup_(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
     const int rc = sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
-        "EnableUnitFiles", &error, NULL, "asbb", 1, u.name, false, false);
+        "EnableUnitFiles", &error, NULL, "asbb", 1, name, false, false);
 
     if (rc >= 0) {
         return 0;
@@ -271,9 +310,11 @@ static void restore_link_of_other(struct unit u, const char *path)
 
 void unit_disable(struct unit u)
 {
+    _cleanup_free_ char *name = real_name(u);
     _cleanup_message_ sd_bus_message *changes = NULL;
     const char *path;
 
+    u.name = name;
     if (sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "DisableUnitFiles",
             NULL, &changes, "asb", 1, u.name, false) < 0) {
         return;

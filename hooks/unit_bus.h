@@ -39,6 +39,7 @@ bool unit_is_busy(struct unit u);
 /* It is inactive or failed, and systemd will not start it again. */
 bool unit_has_ended(struct unit u);
 bool unit_is_masked(struct unit u);
+bool unit_has_processes(struct unit u);
 /* The loaded units which match a pattern of fnmatch(3). */
 struct str_list unit_list_loaded(sd_bus *bus, const char *pattern);
 uint64_t unit_active_since_us(struct unit u);
@@ -53,6 +54,8 @@ _noreturn_ void unit_fail(struct unit u, const char *trouble);
 /* Also resets the counter of the start limit. */
 void unit_reset_failed(struct unit u);
 
+/* state: as `systemctl is-enabled` prints it. Here and below, an alias stands for its unit. */
+bool unit_file_is(struct unit u, const char *state);
 /* Makes the links of [Install]. Returns 0, or -errno with a text. */
 int unit_enable(struct unit u, struct err *reterr);
 /* Removes them, but leaves the units of Also= enabled. */

@@ -131,7 +131,7 @@ static void read_names(const char *setting, const char *pattern, struct str_list
     }
 }
 
-static void read_install(struct unit_file *f)
+static void read_sections(struct unit_file *f)
 {
     const struct bytes byte_order_mark = BYTES_LITERAL("\xef\xbb\xbf");
     struct bytes rest = f->body;
@@ -147,7 +147,10 @@ static void read_install(struct unit_file *f)
 
         if (line[0] == '[') {
             is_within = strcmp(line, "[Install]") == 0;
-        } else if (is_within && strchr("#;", line[0]) == NULL) {
+        }
+        if (!is_within && line[0] != '\0') {
+            strbuf_printf(&f->settings, "%s\n", text);
+        } else if (is_within && strchr("[#;", line[0]) == NULL) {
             strbuf_printf(&f->install, "%s\n", line);
             read_names(line, "@(Wanted|Required|Upheld)By*=*", &f->targets);
             read_names(line, "Also*=*", &f->also);
@@ -179,7 +182,7 @@ struct unit_file unit_file_parse(struct bytes text)
 
         f.instances = str_list_split(line + strlen(MARK INSTANCES));
     }
-    read_install(&f);
+    read_sections(&f);
     return f;
 }
 
@@ -188,6 +191,7 @@ void unit_file_deinit(struct unit_file *f)
     str_list_deinit(&f->instances);
     str_list_deinit(&f->targets);
     str_list_deinit(&f->also);
+    strbuf_deinit(&f->settings);
     strbuf_deinit(&f->install);
 }
 

@@ -36,6 +36,7 @@ struct unit_file {
     bool is_owned;
     struct bytes body;             /* borrowed; without the mark and the last line breaks */
     struct str_list instances;     /* of an owned template, without its name */
+    struct strbuf settings;        /* the lines outside of [Install] */
     struct strbuf install;         /* the settings of [Install] */
     struct str_list targets, also; /* the units in them */
     bool starts;                   /* they start the unit on a running host */

@@ -274,7 +274,7 @@ void unit_job_main(char *const *words)
         load_changed_unit(u);
     }
     if (unit_has(u, OF_UNIT, "LoadState", "not-found")) {
-        manager_give_up("this host has no unit %s", u.name);
+        manager_give_up(UNIT_IS_MISSING_TEXT "%s", u.name);
     }
     if (verb->spares_stopped && unit_has(u, OF_UNIT, "ActiveState", "inactive")) {
         (void)fputs(UNIT_JOB_STOPPED_TEXT, stderr);

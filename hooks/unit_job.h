@@ -13,6 +13,9 @@
 /* In the answer of a host, it follows the name of a unit and a blank. Commands look for it. */
 #define UNIT_STAYS_STOPPED_TEXT "is stopped, and stays stopped"
 
+/* It precedes the name of a unit. Commands look for it too. */
+#define UNIT_IS_MISSING_TEXT "this host has no unit "
+
 /* Only the agent names this command: UNIT_JOB_REPORT UNIT [OPTION OF JOURNALCTL]… prints a line with
  * the state of the unit, and then becomes journalctl. Its output may have secrets. */
 #define UNIT_JOB_REPORT "systemd:report"

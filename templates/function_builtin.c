@@ -72,6 +72,9 @@ static bool index_value(
     }
     if (is_map) {
         found = value_map_get(v->u.map, by->u.s);
+        if (found == NULL && r->env->is_made_up_host != NULL && r->env->is_made_up_host(by->u.s)) {
+            r->lacks_own_entry = true;
+        }
         if (found == NULL && v->u.map->missing != VALUE_NONE) {
             return return_missing(r, v->u.map, ret);
         }

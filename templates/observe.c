@@ -72,6 +72,9 @@ static void observe_no_value(struct render *r)
     if (r->env->on_no_value != NULL) {
         r->env->on_no_value(r->env->data);
     }
+    if (r->lacks_own_entry && r->missing.map == NULL) {
+        return;
+    }
     if (r->missing.map != NULL && r->env->warn != NULL) {
         text = describe_missing(r->missing);
     }

@@ -47,6 +47,7 @@ struct render {
         const struct value_map *map; /* NULL: the running action has missed no field */
         struct bytes name;
     } missing;
+    bool lacks_own_entry;        /* a map has no entry for a host that is only made up */
     struct hmap references;      /* owned: the values with !template so far (reference.c) */
     struct reference *reference; /* the innermost of them that is being rendered; or NULL */
 };

@@ -162,6 +162,8 @@ struct template_env {
     const char *value_key; /* not NULL: a further field, {{.value}}, has the `value` of this key */
     /* "NAME:LINE: text" for output that nobody can have meant. May be NULL. */
     void (*warn)(void *data, const char *text);
+    /* Whether this is the name of a host that a check has made up. May be NULL. */
+    bool (*is_made_up_host)(struct bytes name);
     /* The template prints a missing value. May be NULL. */
     void (*on_no_value)(void *data);
     struct line_origins *origins; /* gets the origin of each line of the output; may be NULL */

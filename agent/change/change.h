@@ -129,6 +129,7 @@ struct change {
     bool needs_turn;      /* new contents are only compared */
     bool is_late;         /* with needs_turn: so are new attributes and gained paths */
     enum setup_phase setup;
+    bool skips_setup;     /* its own setup does not run, so the text of it needs no reload */
     bool stays_staged;    /* even without a check, another step precedes the swap */
     bool is_proposed;     /* by a version: another owner or mode counts as a change ... */
     bool has_new_commands; /* ... and with this, each file does, unless is_adoption */

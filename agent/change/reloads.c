@@ -1,6 +1,8 @@
 /* A reload that is still owed does not say for which files, so all commands run then. */
 #include "reloads.h"
 
+#include <fnmatch.h>
+
 #include "argv.h"
 #include "replace.h"
 #include "unit_file.h"
@@ -117,6 +119,25 @@ static bool has_changed(const struct change_file *f)
     return f->kind != CHANGE_NONE;
 }
 
+/* The text of a setup is a file of its service, and also changes with a rename or a rollback. */
+static bool is_skipped_setup(const struct change *c, const struct change_file *f)
+{
+    if (!c->skips_setup || c->is_owed || f->kind == CHANGE_NONE) {
+        return false;
+    }
+    return fnmatch("*/" STATE_GENERATED "/*" SERVICE_SETUP_SUFFIX, f->dest, 0) == 0;
+}
+
+static size_t count_skipped_setups(const struct change *c)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < c->n; i++) {
+        n += is_skipped_setup(c, &c->files[i]) && !c->files[i].is_rewritten;
+    }
+    return n;
+}
+
 static bool has_other_change(const struct change *c, const struct service *s)
 {
     for (size_t i = 0; i < c->n; i++) {
@@ -124,6 +145,9 @@ static bool has_other_change(const struct change *c, const struct service *s)
         const struct service_file *section;
 
         if ((!c->is_owed && !has_changed(f)) || unit_path_is_of_systemd(f->dest)) {
+            continue;
+        }
+        if (is_skipped_setup(c, f)) {
             continue;
         }
         section = section_of(s, f);
@@ -146,10 +170,10 @@ void reloads_choose(
     if (judge != c->s) {
         (void)add_own(r, c, c->s, true);
     }
-    n_own = add_own(r, c, judge, false);
+    n_own = add_own(r, c, judge, false) + count_skipped_setups(c);
     if (service_owns_units(judge)) {
         n_own += count_units(c, judge);
-        r->has_other_files = count_units(c, judge) < c->n_changed;
+        r->has_other_files = count_units(c, judge) + count_skipped_setups(c) < c->n_changed;
         r->restarts_units = judge->reload.argv == NULL && has_other_change(c, judge);
     }
     if (n_own == 0 || n_own < c->n_changed) {

@@ -81,14 +81,12 @@ bool setups_awaits_first_files(const struct record_set *record)
 
 /* ---- runs ---- */
 
-void setups_inherit(const struct setups *all, const struct service *s)
+bool setups_inherit(const struct setups *all, const struct service *s)
 {
     if (service_setup(s).len == 0 || setup_record_exists(all->directory, s->name)) {
-        return;
+        return false;
     }
-    if (!setups_lack(all, s)) {
-        (void)setup_record_write(all->directory, s->name, id_of(s).text);
-    }
+    return !setups_lack(all, s) && setup_record_write(all->directory, s->name, id_of(s).text) == 0;
 }
 
 static void look(struct setups *all)

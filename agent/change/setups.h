@@ -39,8 +39,9 @@ bool setups_lack(const struct setups *all, const struct service *s);
 bool setups_is_left(const struct setups *all, const struct service *s);
 /* Whether the host has started a setup for s that does not belong to its current files. */
 bool setups_is_prepared(const struct setups *all, const struct service *s);
-/* Gives s a record of its own if its text has succeeded under another name, or in release 0.7.0. */
-void setups_inherit(const struct setups *all, const struct service *s);
+/* Gives s a record of its own if its text has succeeded under another name, or in release 0.7.0.
+ * Returns whether it has done so. */
+bool setups_inherit(const struct setups *all, const struct service *s);
 /* Starts the setup of s, unless another text runs. Returns the number of the run with its text,
  * which is n_begun; or 0. */
 unsigned setups_begin(struct setups *all, const struct service *s);

@@ -276,11 +276,71 @@ static const struct loaded_copy *load_copy(struct loader *l, const char *path, s
     return c;
 }
 
+static int add_named_copy(struct loader *l, struct service_file *f, const char *path,
+    uint32_t *digest, struct err *reterr)
+{
+    _cleanup_free_ char *name = set_name_in(f->src, path), *own = xasprintf("%s\n", path);
+    const size_t first_own = tree_seek(&l->host_copies, bytes_str(own));
+    const struct loaded_copy *c;
+
+    if (name == NULL) {
+        return 0;
+    }
+    if (first_own < l->host_copies.n &&
+        bytes_starts_with(l->host_copies.entries[first_own].key, bytes_str(own))) {
+        return err_set(reterr, -EINVAL,
+            "a host has its own copy of %s, which a copy with " SERVICE_SET_NAME
+            " does not take; give that host a section with only_on",
+            path);
+    }
+    c = load_copy(l, path, reterr);
+    if (c == NULL) {
+        return -EINVAL;
+    }
+    tree_add(&f->named_copies,
+        (struct tree_entry){.key = bytes_str(name), .value = buf_bytes(c->bytes)});
+    *digest = crc32c(crc32c(*digest, name, strlen(name) + 1), &c->digest, sizeof(c->digest));
+    return 0;
+}
+
+/* The names come from values, so the service loads each file that may be meant. `copy` gets all
+ * their contents, for the limit of size and for the search for private keys. */
+static int add_named_copies(
+    struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
+{
+    _cleanup_free_ char *top =
+        xstrndup(f->src, (size_t)(strstr(f->src, SERVICE_SET_NAME) - f->src));
+    _cleanup_(paths_deinit) struct paths paths = {0};
+    struct strbuf all = strbuf_begin_buf(0);
+    int rc = 0;
+
+    *strrchr(top, '/') = '\0';
+    if (l->bundle != NULL) {
+        list_bundled(l, top, &paths);
+    } else {
+        rc = list_local(top, &paths, reterr);
+    }
+    *ret_digest = 0;
+    for (size_t i = 0; i < paths.n && rc == 0; i++) {
+        rc = add_named_copy(l, f, paths.list[i], ret_digest, reterr);
+    }
+    (void)tree_sort(&f->named_copies);
+    for (size_t i = 0; i < f->named_copies.n; i++) {
+        strbuf_append_bytes(&all, f->named_copies.entries[i].value);
+    }
+    f->copy = strbuf_take_buf(&all);
+    return rc;
+}
+
 int loader_add_plain(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)
 {
     if (f->copy != NULL) { /* from the parser */
         *ret_digest = 0;
+    } else if (service_file_copies_by_name(f)) {
+        if (add_named_copies(l, f, ret_digest, reterr) < 0) {
+            return -EINVAL;
+        }
     } else if ((f->kind == FILE_COPY || f->tree != NULL) && !f->hosts.is_missing) {
         const struct loaded_copy *c = load_copy(l, f->src, reterr);
 

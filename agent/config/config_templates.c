@@ -9,6 +9,7 @@
 #include "path_clean.h"
 #include "service_impl.h"
 #include "service_job.h"
+#include "site_keys.h"
 #include "suggest.h"
 #include "survey.h"
 
@@ -236,6 +237,12 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
 
         if (f->n_scopes == 0 && !f->finds_keys) {
             template_each_need(f->template, note_keys, &reads_keys);
+        }
+        if (reads_keys && s->group != NULL && key_inference_reads_host_layer(f->template)) {
+            return err_set(reterr, -EINVAL,
+                "%s:%d: the template reads below " SITE_HOST_VALUES
+                ", but no host may read the values of another. " OTHER_HOSTS_ADVICE,
+                path, f->line);
         }
         if (reads_keys) {
             return err_set(reterr, -EINVAL,

@@ -5,6 +5,10 @@
 #include "bytes.h"
 #include "err.h"
 
+/* A check without a cluster makes up a host, and a member for each group that a template lists. */
+#define SITE_ANY_HOST "NAME-OF-THE-HOST"
+#define SITE_ANY_MEMBER "HOST"
+
 /* A NULL text counts as empty. */
 struct host_facts {
     const char *name;

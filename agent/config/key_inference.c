@@ -7,6 +7,7 @@
 #include <ctype.h>
 
 #include "secret_keys.h"
+#include "site_keys.h"
 #include "survey.h"
 
 struct inference {
@@ -113,6 +114,22 @@ static void add_rendered_path(void *paths, const struct template_read *read)
 void key_inference_add_rendered_paths(const struct template *t, struct str_list *paths)
 {
     template_survey(t, &(struct template_survey){.data = paths, .on_read = add_rendered_path});
+}
+
+static void note_host_layer(void *is_found, const struct template_read *read)
+{
+    if (read->pattern != NULL &&
+        bytes_starts_with(bytes_str(read->pattern), BYTES_LITERAL(SITE_HOST_VALUES))) {
+        *(bool *)is_found = true;
+    }
+}
+
+bool key_inference_reads_host_layer(const struct template *t)
+{
+    bool is_found = false;
+
+    template_survey(t, &(struct template_survey){.data = &is_found, .on_read = note_host_layer});
+    return is_found;
 }
 
 static int by_text(const void *a, const void *b)

@@ -14,4 +14,10 @@ void key_inference_add_rendered_paths(const struct template *t, struct str_list 
 /* Whether a mark lies below the key `top`, or covers it. */
 bool key_is_near_secret(struct bytes marks, const char *top);
 
+/* Whether the template spells a key below the values of single hosts. */
+bool key_inference_reads_host_layer(const struct template *t);
+#define OTHER_HOSTS_ADVICE                                                                         \
+    "For a value of each host, put a map by host names into values.yaml, and read it as in index " \
+    "(value \"/vpn/addresses\") hostname"
+
 #endif

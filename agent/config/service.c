@@ -179,6 +179,7 @@ void service_file_deinit(struct service_file *f)
     }
     free(f->owners.error);
     buf_unref(f->copy);
+    tree_deinit(&f->named_copies);
     command_set(&f->reload, NULL);
     free(f->left_delimiter);
     free(f->right_delimiter);

@@ -32,13 +32,14 @@
 #include "command.h"
 #include "err.h"
 #include "file.h"
+#include "file_digest.h"
 #include "file_hosts.h"
 #include "host_facts.h"
 #include "place.h"
 #include "rollout_policy.h"
-#include "file_digest.h"
 #include "set_names.h"
 #include "template.h"
+#include "tree.h"
 
 enum {
     SERVICE_TEXT_MAX = 1024 * 1024, /* of an INI file: some thousand sections */
@@ -98,6 +99,7 @@ struct service_file {
     enum file_purpose purpose;
     char *src;        /* path of the template or of the copy; the target of a link */
     struct buf *copy; /* a reference; unless it is a template. Of a tree's link: the target */
+    struct tree named_copies; /* if src has SERVICE_SET_NAME: the contents by each name that fits */
     char *tree;       /* the name of its [tree NAME], or NULL */
     char *tree_dest;  /* the dest of that tree, with a slash at its end */
     char *dest; /* absolute, without empty, "." and ".." components; of a set: with SERVICE_SET_NAME
@@ -136,6 +138,11 @@ struct service_file {
     bool is_shadowed;  /* of a tree: a section has the same dest, and wins unless it is off */
     bool keeps_backup; /* the previous file stays as DEST.bak */
 };
+
+static inline bool service_file_copies_by_name(const struct service_file *f)
+{
+    return f->kind == FILE_COPY && f->each != NULL && strstr(f->src, SERVICE_SET_NAME) != NULL;
+}
 
 /* The name of its set or tree; else NULL. */
 static inline const char *service_file_set(const struct service_file *f)

@@ -31,14 +31,17 @@ static int set_plain_path(struct parser *p, const char *value)
     _cleanup_free_ char *padded = xasprintf("/%s/", value);
     _cleanup_free_ char *files =
         xasprintf("%s/../" SERVICE_FILES_DIRECTORY, p->origin->template_dir);
+    _cleanup_free_ char *path = text_replace(value, "{{ .name }}", SERVICE_SET_NAME);
+    _cleanup_free_ char *rest =
+        text_replace(path, SERVICE_SET_NAME, p->section == IN_FILES ? "" : SERVICE_SET_NAME);
 
-    if (value[0] == '/' || strstr(padded, "/../") != NULL || strstr(value, "{{") != NULL) {
+    if (value[0] == '/' || strstr(padded, "/../") != NULL || strstr(rest, "{{") != NULL) {
         return fail(p,
             "%s must be a path below " SERVICE_FILES_DIRECTORY
-            "/, without .. and braces; this is '%s'",
+            "/, without .. and braces, except for " SERVICE_SET_NAME " in a set; this is '%s'",
             p->row->name, value);
     }
-    service_file_set_src(p->file, files, value);
+    service_file_set_src(p->file, files, path);
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "crc32c.h"
+#include "key_inference.h"
 #include "replace.h"
 #include "scope.h"
 #include "service_ini.h"
@@ -115,7 +116,7 @@ int service_ini_name_key(struct parser *p, const char *key, bool is_own)
         return fail(p,
             "a service of a group may not name the key %s, since its hosts could read the "
             "values of other hosts. Name a key such as /web: it includes the values for the "
-            "host and its groups",
+            "host and its groups. " OTHER_HOSTS_ADVICE,
             key[0] != '\0' ? key : "/");
     }
     if (s->group != NULL && strstr(key, "{{") != NULL) {

@@ -372,6 +372,7 @@ static void compare(struct plan_service *t)
     t->change.has_new_check = t->present != NULL && !service_checks_alike(t->present, t->s);
     t->change.is_retired = t->env.is_retired;
     t->change.setup = awaits_setup(t) ? BEFORE_SETUP : WITHOUT_SETUP;
+    t->change.skips_setup = t->env.setup != PLAN_SETUP_DUE;
     wanted_paths_replace(&t->change.paths.wanted, t->env.paths);
     start_job(t, TRY_COMPARING);
 }

@@ -269,12 +269,12 @@ static bool wants_left_setup(const struct planner *p, const struct service *s)
     return p->round.question.runs_setups && setups_is_left(&p->env.set->setups, s);
 }
 
-static bool is_changed(const struct planner *p, const struct proposed_service *x)
+static bool needs_setup_now(const struct planner *p, const struct proposed_service *x)
 {
-    const bool is_put = !p->round.question.wants_control;
+    const struct service_set *set = p->env.set;
 
-    if (is_put && setups_is_left(&p->env.set->setups, x->s)) {
-        return false;
+    if (setups_is_left(&set->setups, x->s) && setups_know_service(set->runners.dir, x->s)) {
+        return p->round.question.runs_setups;
     }
     return x->is_new || is_retried(p, x->s) || sees_changes(p->round.proposal, x->s);
 }
@@ -289,7 +289,7 @@ static bool is_setup_due(const struct planner *p, const struct proposed_service 
     if (x->is_retired || service_is_for_others(x->s) || !setups_lack(&set->setups, x->s)) {
         return false;
     }
-    if (!is_changed(p, x) && !wants_left_setup(p, x->s)) {
+    if (!needs_setup_now(p, x)) {
         return false;
     }
     if (x->s->when != NULL) {

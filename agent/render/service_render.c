@@ -55,6 +55,21 @@ static void render_plain(const char *name, struct rendered_file *ret)
         &ret->contents, target != NULL ? bytes_str(target) : buf_bytes(ret->file->copy));
 }
 
+static int render_named_copy(const char *name, struct rendered_file *ret)
+{
+    const struct tree_entry *copy = tree_find(&ret->file->named_copies, bytes_str(name));
+    _cleanup_free_ char *path = text_replace(ret->file->src, SERVICE_SET_NAME, name);
+
+    if (copy == NULL) {
+        ret->error =
+            xasprintf("there is no file %s for '%s' of %s; add the file, or remove that item", path,
+                name, ret->file->each);
+        return -EINVAL;
+    }
+    strbuf_append_bytes(&ret->contents, copy->value);
+    return 0;
+}
+
 static size_t *absent_owners(const struct view *v)
 {
     return v->awaits_setup ? &v->result->n_absent_owners : NULL;
@@ -72,7 +87,11 @@ static int render_file(struct view *v, const char *name, const char *key, struct
         return -EINVAL;
     }
     if (v->f->kind != FILE_TEMPLATE) {
-        render_plain(name, ret);
+        if (!service_file_copies_by_name(v->f)) {
+            render_plain(name, ret);
+        } else if (render_named_copy(name, ret) < 0) {
+            return -EINVAL;
+        }
         found_secrets_describe(&(struct tree){0}, (struct bytes){0}, ret);
         return 0;
     }

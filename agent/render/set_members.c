@@ -169,9 +169,10 @@ int member_find_owners(const struct member *m, struct rendered_file *ret, size_t
 
         if (name != NULL && !find_id(ret, i, name, n_absent)) {
             ret->error = xasprintf(
-                "this host has no %s '%s' for %s: add the %s first, perhaps with a setup%s", what,
-                name, ret->dest, what,
-                ret->file->skips_failed ? ", or apply with --no-plan" : ", or set on_error = skip");
+                "this host has no %s '%s' for %s: add the %s first, perhaps with a setup. If a "
+                "reload adds it, %sapply with --no-plan",
+                what, name, ret->dest, what,
+                ret->file->skips_failed ? "" : "set on_error = skip, and ");
             return -EINVAL;
         }
     }

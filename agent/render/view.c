@@ -163,6 +163,11 @@ static void view_warn(void *data, const char *text)
     rendered_warn(r, text);
 }
 
+static bool view_is_made_up_host(struct bytes name)
+{
+    return bytes_is(name, SITE_ANY_HOST) || bytes_is(name, SITE_ANY_MEMBER);
+}
+
 static void view_no_value(void *data)
 {
     ((struct view *)data)->has_no_value = true;
@@ -426,6 +431,7 @@ struct template_env view_env(struct view *v)
         .may_read = view_may_read,
         .stand_in = s->is_elsewhere ? view_stand_in : NULL,
         .warn = view_warn,
+        .is_made_up_host = s->is_elsewhere ? view_is_made_up_host : NULL,
         .on_no_value = view_no_value,
         .on_derived = v->reads != NULL && v->reads->on_derived != NULL ? view_derived : NULL,
         .fact = view_fact,

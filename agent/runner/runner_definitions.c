@@ -142,7 +142,6 @@ static void take_next(struct runner *r)
     const bool is_installed = r->installed != NULL && service_equal(r->installed, r->next);
 
     r->is_retired = r->will_retire;
-    r->setup.is_redefined = r->setup.is_redefined || !service_equal(r->s, r->next);
     if (r->former == NULL && r->next->group != NULL && !is_installed) {
         r->former = service_ref(r->s);
     }

@@ -75,6 +75,7 @@ void runner_stage(struct runner *r, const struct cycle_action *a)
     c->is_retired = runner_is_retired(r);
     c->is_look = a->is_look;
     c->setup = runner_setup_phase(r, a);
+    c->skips_setup = !runner_has_run_setup(r);
     c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
     r->job.is_guarded = r->job.follows_put = false;
     if (runner_has_terms(r)) {

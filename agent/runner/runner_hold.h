@@ -21,8 +21,9 @@ struct runner_terms {
     bool is_proposed, has_new_commands, has_new_check, repairs; /* as in struct change */
     struct version_place version;
     enum rollback_kind rollback;
-    bool leaves_setups; /* somebody is waiting for this rollback */
-    bool had_instance;  /* its announced check has passed before the version */
+    bool leaves_setups;    /* somebody is waiting for this rollback */
+    bool runs_left_setups; /* as in struct host_call */
+    bool had_instance;     /* its announced check has passed before the version */
 };
 
 /* It ends its round, and halts. Until the release it takes no new definition, and must not stop. */

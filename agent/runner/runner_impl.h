@@ -60,7 +60,7 @@ struct runner_setup {
     /* Of its own setup. It is due from the new definition on, until a round knows better. */
     enum { SETUP_SETTLED, SETUP_DUE, SETUP_FAILED } state;
     bool is_waiting;   /* the round, for any setup */
-    bool is_redefined; /* without a turn, and no round has settled the setup since */
+    bool is_inherited; /* its text has run under another name of the service */
     unsigned run;      /* as from setups_begin */
 };
 
@@ -68,7 +68,6 @@ struct runner_setup {
 struct runner_restarts {
     struct command *commands;
     size_t n;
-    struct str_list units;
 };
 
 struct runner_updates {
@@ -89,6 +88,7 @@ struct runner_units {
     bool has_tasks;                    /* changed files of systemd wait for unit_helper.h */
     struct str_list owned;             /* the service units of the last render */
     struct str_list changed;           /* as in NOTE_CHANGED */
+    bool has_unwatched;                /* NOTE_UNWATCHED has units */
     bool has_jobs;                     /* NOTE_JOBS has units */
     uint64_t version_began_ms;         /* since 1970 */
     struct str_list interrupted;       /* as in NOTE_INTERRUPTED */
@@ -227,6 +227,8 @@ void runner_before_render(struct runner *r, const struct cycle_action *a);
 /* After the render. If it returns true, the rendered files are gone, and an event follows. */
 bool runner_awaits_setup(struct runner *r, const struct cycle_action *a);
 enum setup_phase runner_setup_phase(const struct runner *r, const struct cycle_action *a);
+/* Whether the text of its setup has run for this service. */
+bool runner_has_run_setup(const struct runner *r);
 
 /* ---- runner_files.c ---- */
 

@@ -85,6 +85,10 @@ static void note_own_reload(struct runner *r, const struct service_command *c)
     if (c->ok && c->verdict == RELOAD_UNPROVEN && !r->terms.policy.is_live_only) {
         note_missing_proof(r);
     }
+    if (c->verdict == RELOAD_UNFINISHED) {
+        str_list_put(&r->evidence.gaps,
+            "nothing proves the reload, since the program was still loading after two minutes");
+    }
     if (r->s->proxy.socket != NULL) {
         count_reload(&r->updates, r->s->name);
     }

@@ -1,12 +1,8 @@
-/* A package starts its daemon with its own defaults, and a reload may ignore a setting such as the
- * listening address. So a unit that a setup has started is restarted with the first files of each
- * service that reloads it.
- *
- * A daemon may die of a signal just after its start. So a restart, also for a changed unit file,
- * replaces a reload that would follow at once and does nothing else. */
+/* Fits the reloads of a service to its units (unit_rules.h): it adds the restarts that they need,
+ * and drops each command that has nothing left to do. */
 #include "runner_impl.h"
 #include "setup_record.h"
-#include "unit_tasks.h"
+#include "unit_rules.h"
 
 static bool has_first_files(const struct runner *r)
 {
@@ -24,73 +20,59 @@ static void add_restart(struct runner_restarts *all, const char *unit, bool leav
     argv[0] = xstrdup(leaves_stopped ? "systemd:try-restart" : "systemd:restart");
     argv[1] = xstrdup(unit);
     command_set(&command, argv);
-    str_list_put(&all->units, unit);
     LIST_ADD(all->commands, all->n) = command;
 }
 
-static void find_restarts(struct runner *r, const struct unit_command *reload)
+static bool has_defaults(const struct runner *r, const char *unit)
 {
-    for (const struct unit_use *use = reload->uses; use < reload->uses + reload->n; use++) {
-        if ((use->verb & UNIT_MAY_RELOAD) == 0 ||
-            str_list_has(&r->units.restarts.units, use->unit)) {
-            continue;
-        }
-        if (setup_record_has_unit(r->env->setups->directory, use->unit)) {
-            add_restart(&r->units.restarts, use->unit, reload->leaves_stopped);
-        }
+    if (r->env->setups == NULL || r->terms.policy.is_restart || !has_first_files(r)) {
+        return false;
     }
+    return setup_record_has_unit(r->env->setups->directory, unit);
 }
 
-/* The tasks run before all reloads. */
-static void note_restarts_of_tasks(struct runner *r)
+/* Returns whether the command must still run. tasks: gets the added restarts too. */
+static bool fit_command(struct runner *r, const struct unit_command *c, struct unit_tasks *tasks)
 {
-    _cleanup_unit_tasks_ struct unit_tasks tasks = unit_tasks_load(r->env->dir->fd, r->s->name);
+    bool is_needed = c->n == 0 || c->does_more;
 
-    for (size_t i = 0; i < tasks.n; i++) {
-        if (tasks.list[i].run == RUN_RESTART) {
-            str_list_put(&r->units.restarts.units, tasks.list[i].unit);
+    for (const struct unit_use *use = c->uses; use < c->uses + c->n; use++) {
+        struct unit_task *task = unit_tasks_get(tasks, use->unit);
+        const enum unit_need need = unit_rules_need(*task, use->verb, has_defaults(r, use->unit));
+
+        if (need == NEEDS_RESTART) {
+            add_restart(&r->units.restarts, use->unit, c->leaves_stopped);
+            task->run = RUN_RESTART;
         }
+        is_needed = is_needed || need == NEEDS_COMMAND;
     }
+    return is_needed;
 }
 
-static bool is_replaced(const struct runner_restarts *all, const struct unit_command *reload)
-{
-    for (size_t i = 0; i < reload->n; i++) {
-        const struct unit_use *use = &reload->uses[i];
-
-        if ((use->verb & UNIT_MAY_RELOAD) == 0 || !str_list_has(&all->units, use->unit)) {
-            return false;
-        }
-    }
-    return reload->n > 0 && !reload->does_more;
-}
-
+/* The tasks run first, and then the added restarts. A command that stays may make a file for the
+ * daemon, as postmap does, so all later commands stay too. */
 void runner_add_restarts(struct runner *r)
 {
+    _cleanup_unit_tasks_ struct unit_tasks tasks = {0};
     struct reloads *reloads = &r->reloads;
     struct reload *list = NULL;
-    size_t n = 0;
-    bool has_other_command = false; /* it may make a file for the daemon, as postmap does */
+    size_t n = 0, first_kept = reloads->n;
 
     runner_deinit_restarts(r);
     if (r->units.has_tasks) {
-        note_restarts_of_tasks(r);
+        tasks = unit_tasks_load(r->env->dir->fd, r->s->name);
     }
-    if (r->env->setups != NULL && !r->terms.policy.is_restart && has_first_files(r)) {
-        for (size_t i = 0; i < reloads->n; i++) {
-            find_restarts(r, &reloads->list[i].command->units);
+    for (size_t i = 0; i < reloads->n; i++) {
+        if (fit_command(r, &reloads->list[i].command->units, &tasks)) {
+            first_kept = MIN(first_kept, i);
         }
     }
     for (size_t i = 0; i < r->units.restarts.n; i++) {
         r->units.restarts.commands[i].timeout_ms = r->s->reload.timeout_ms;
         LIST_ADD(list, n) = (struct reload){.command = &r->units.restarts.commands[i]};
     }
-    for (size_t i = 0; i < reloads->n; i++) {
-        if (has_other_command ||
-            !is_replaced(&r->units.restarts, &reloads->list[i].command->units)) {
-            has_other_command = true;
-            LIST_ADD(list, n) = reloads->list[i];
-        }
+    for (size_t i = first_kept; i < reloads->n; i++) {
+        LIST_ADD(list, n) = reloads->list[i];
     }
     free(reloads->list);
     reloads->list = list;
@@ -103,6 +85,5 @@ void runner_deinit_restarts(struct runner *r)
         command_set(&r->units.restarts.commands[i], NULL);
     }
     free(r->units.restarts.commands);
-    str_list_deinit(&r->units.restarts.units);
     r->units.restarts = (struct runner_restarts){0};
 }

@@ -9,7 +9,7 @@
  *
  * A rollback runs no setup, since somebody is waiting for the files. The setup is then *left*: the
  * host has the service's files, and has last started another text. A failed apply leaves it too. A
- * left setup runs only with a version, and never for a put or a start of the agent. */
+ * left setup runs only with an apply of the unchanged site, so it blocks no other change. */
 #include "runner_impl.h"
 
 /* ---- whether a setup concerns the round ---- */
@@ -20,15 +20,6 @@ static bool is_rollback(const struct runner *r)
         return r->terms.leaves_setups;
     }
     return host_site_reverted_at(site_follower_site(r->env->feeds->site), r->s) != 0;
-}
-
-/* Without a turn, a version shows only by another definition. */
-static bool takes_version(const struct runner *r)
-{
-    if (runner_has_terms(r) || r->setup.is_redefined) {
-        return true;
-    }
-    return r->installed != NULL && !service_equal(r->installed, r->s);
 }
 
 static bool skips_setups(const struct runner *r)
@@ -47,7 +38,10 @@ static bool needs_own_setup(const struct runner *r)
     if (!setups_lack(r->env->setups, r->s) || skips_setups(r)) {
         return false;
     }
-    return takes_version(r) || !setups_is_left(r->env->setups, r->s);
+    if (runner_has_terms(r) && r->terms.runs_left_setups) {
+        return true;
+    }
+    return !setups_is_left(r->env->setups, r->s) || !setups_know_service(r->env->dir, r->s);
 }
 
 static bool needs_other_setups(const struct runner *r)
@@ -73,12 +67,14 @@ static bool must_wait(struct runner *r)
 {
     struct runner_setup *x = &r->setup;
 
-    setups_inherit(r->env->setups, r->s);
+    if (setups_inherit(r->env->setups, r->s)) {
+        x->is_inherited = true;
+    }
     if (!needs_own_setup(r)) {
         x->state = SETUP_SETTLED;
-        x->is_redefined = false;
         return needs_other_setups(r);
     }
+    x->is_inherited = false;
     if (x->state != SETUP_FAILED) { /* no service waits for a repetition */
         x->state = SETUP_DUE;
     }
@@ -159,6 +155,14 @@ enum setup_phase runner_setup_phase(const struct runner *r, const struct cycle_a
         return WITHOUT_SETUP;
     }
     return r->env->has_setups(r->data) ? AFTER_SETUP : WITHOUT_SETUP;
+}
+
+bool runner_has_run_setup(const struct runner *r)
+{
+    if (r->env->setups == NULL || !runner_has_setup(r) || runner_is_retired(r)) {
+        return false;
+    }
+    return !r->setup.is_inherited && !setups_lack(r->env->setups, r->s);
 }
 
 /* ---- for other services ---- */

@@ -23,6 +23,7 @@ void runner_find_unit_tasks(struct runner *r)
     u->has_tasks = unit_tasks_exist(fd, r->s->name);
     str_list_deinit(&u->changed);
     u->changed = unit_note_load(fd, NOTE_CHANGED, r->s->name);
+    u->has_unwatched = unit_note_exists(fd, NOTE_UNWATCHED, r->s->name);
     u->has_jobs = unit_note_exists(fd, NOTE_JOBS, r->s->name);
     str_list_deinit(&u->interrupted);
     u->interrupted = unit_note_load(fd, NOTE_INTERRUPTED, r->s->name);
@@ -279,7 +280,7 @@ bool runner_needs_unit_judge(const struct runner *r)
 {
     const struct runner_units *u = &r->units;
 
-    if (u->has_tasks || u->interrupted.n > 0) {
+    if (u->has_tasks || u->has_unwatched || u->interrupted.n > 0) {
         return true;
     }
     if (r->reloads.is_back) {

@@ -127,9 +127,9 @@ static void start(struct held_service *x, struct runner_terms terms, enum cycle_
 }
 
 /* Such a setup counts as a changed command, so a reload and a verify follow it. */
-static bool runs_left_setup(const struct held_service *x)
+static bool runs_left_setup(const struct held_service *x, const struct host_call *call)
 {
-    if (x->version.leaves_setups || x->version.is_retired) {
+    if (!call->runs_left_setups || x->version.is_retired) {
         return false;
     }
     return setups_is_left(&x->entry->set->setups, x->version.s);
@@ -149,8 +149,8 @@ static void install(struct held_service *x, const struct host_call *call)
         terms.has_new_commands = service_set_has_new_commands(x->entry->set, previous, terms.s);
         terms.has_new_check = previous != NULL && !service_checks_alike(previous, terms.s);
     }
-    if (runs_left_setup(x)) {
-        terms.is_proposed = terms.has_new_commands = true;
+    if (runs_left_setup(x, call)) {
+        terms.runs_left_setups = terms.is_proposed = terms.has_new_commands = true;
     }
     start(x, terms, EVENT_WAKE);
 }

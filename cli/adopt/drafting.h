@@ -3,6 +3,7 @@
 #define DECREE_CLI_DRAFTING_H
 
 #include "adoption.h"
+#include "host_facts.h"
 #include "path_merge.h"
 
 struct drafting {

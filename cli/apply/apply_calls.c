@@ -43,6 +43,7 @@ static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct 
     call.is_revert = a->policy.is_lenient;
     call.reverts_to = a->change.back.revision;
     call.reverts_until = a->change.back.until;
+    call.runs_left_setups = a->runs_setups;
     call.repairs = a->options.repairs;
     call.marks = strbuf_cstr(&a->change.marks);
     call.seal_key = bytes_make(c->keys.public_key, SEAL_KEY_BYTES);

@@ -1,6 +1,7 @@
 /* Tells the operator why the hosts have stopped a version, and what to do next. */
 #include "apply_state.h"
 #include "presence.h"
+#include "unit_job.h"
 
 static const struct apply_host *failed_canary(const struct apply *a)
 {
@@ -26,6 +27,14 @@ static bool starts_units(const struct apply *a, const char *host, const char *se
     return false;
 }
 
+/* The second text is that of systemctl. */
+static bool lacks_unit(const struct turn_row *failure)
+{
+    _cleanup_free_ char *said = xasprintf("%s\n%s", failure->reason, failure->output);
+
+    return strstr(said, UNIT_IS_MISSING_TEXT) != NULL || strstr(said, ".service not found") != NULL;
+}
+
 /* A reload cannot start a program that has never had its files. */
 static bool may_need_files_first(
     const struct apply *a, const struct apply_host *h, const struct turn_row *failure)
@@ -33,7 +42,7 @@ static bool may_need_files_first(
     const struct host_record *record = fleet_find(&a->store.fleet, h->candidate.host);
     const bool is_new = host_record_service(record, failure->service) == NULL;
 
-    if (starts_units(a, h->candidate.host, failure->service)) {
+    if (lacks_unit(failure) || starts_units(a, h->candidate.host, failure->service)) {
         return false;
     }
     return apply_host_is_broken(h) || (is_new && failure->state == SERVICE_RELOAD_FAILED);

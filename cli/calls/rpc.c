@@ -9,6 +9,7 @@
 #include <sys/signalfd.h>
 
 #include "clock.h"
+#include "grpc.h"
 #include "plan_keys.h"
 #include "rpc_state.h"
 #include "tunnel.h"
@@ -425,15 +426,14 @@ static void on_status(void *data, const struct v3_reply *reply)
     json_object_set_new(p->row, "took_ms", json_real((double)(clock_boot_ns() - p->sent_ns) / 1e6));
     json_object_update_new(
         p->row, json_pack("{s:O*, s:s*}", "status", reply->body, "error", reply->reason));
+    if (reply->grpc_code == GRPC_PERMISSION_DENIED) {
+        (void)json_object_set_new(p->row, "denied", json_true());
+    }
     p->sent_ns = 0;
 }
 
-json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms)
-{
-    return rpc_ask_each(c, "/maintenance/status", urls, timeout_ms);
-}
-
-json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64_t timeout_ms)
+static json_t *ask_each(
+    struct rpc *c, const char *path, const json_t *body, const json_t *urls, uint64_t timeout_ms)
 {
     _cleanup_free_ struct probe *probes = xcalloc(json_array_size(urls) + 1, sizeof(*probes));
     json_t *rows = json_array();
@@ -447,7 +447,7 @@ json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64
         *p = (struct probe){.row = json_pack("{s:O}", "endpoint", url), .sent_ns = clock_boot_ns()};
         json_array_append_new(rows, p->row);
         if (client != NULL) {
-            p->request = v3_post(client, V3_READ, path, json_object(), on_status, p);
+            p->request = v3_post(client, V3_READ, path, json_deep_copy(body), on_status, p);
         } else {
             on_status(p, &(struct v3_reply){.reason = e.text});
         }
@@ -455,6 +455,39 @@ json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64
     for (struct probe *p = probes; p->row != NULL; p++) {
         while (p->sent_ns != 0 && rpc_wait_loop(c, c->signal_fd, -1) == 0) {}
         v3_cancel(p->sent_ns != 0 ? p->request : NULL);
+    }
+    return rows;
+}
+
+json_t *rpc_ask_each(struct rpc *c, const char *path, const json_t *urls, uint64_t timeout_ms)
+{
+    json_auto_t *body = json_object();
+
+    return ask_each(c, path, body, urls, timeout_ms);
+}
+
+/* Some releases of etcd tell their status only to root. But each answers a read, also with a
+ * denial, only after a majority has confirmed its leader. */
+json_t *rpc_statuses(struct rpc *c, const json_t *urls, uint64_t timeout_ms)
+{
+    json_t *rows = rpc_ask_each(c, "/maintenance/status", urls, timeout_ms);
+    json_auto_t *read = json_pack("{s:o}", "key", v3_from_bytes(BYTES_LITERAL("_decree/")));
+    json_auto_t *denied = json_array(), *their_urls = json_array(), *answers = NULL;
+
+    v3_for_each (row, rows) {
+        if (v3_bool(row, "denied")) {
+            (void)json_array_append(denied, row);
+            (void)json_array_append(their_urls, json_object_get(row, "endpoint"));
+        }
+    }
+    answers = ask_each(c, "/kv/range", read, their_urls, timeout_ms);
+    for (size_t i = 0; i < json_array_size(answers); i++) {
+        const json_t *answer = json_array_get(answers, i);
+        const bool has_leader =
+            json_object_get(answer, "status") != NULL || v3_bool(answer, "denied");
+
+        (void)json_object_set_new(
+            json_array_get(denied, i), "has_leader", json_boolean(has_leader));
     }
     return rows;
 }

@@ -27,7 +27,7 @@ static void make_up_roster(const struct site *s, struct tree *ret)
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         json_object_foreach(g->listed, group, unused)
         {
-            roster_add(ret, group, (struct roster_host){"HOST", OFFLINE_ADDRESS, ""});
+            roster_add(ret, group, (struct roster_host){SITE_ANY_MEMBER, OFFLINE_ADDRESS, ""});
         }
     }
 }

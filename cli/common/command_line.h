@@ -115,7 +115,7 @@ enum exit_code {
         "let --diff show hand-made files that are not world-readable")                             \
     X(NO_WARNINGS, "strict", 0, NULL, "exit with 1 if there is a warning")                         \
     X(SURVEY, "survey", 0, NULL, "internal: decree adopt runs this on the host")                   \
-    X(FOR_GROUP, "group", 0, "NAME", "the group of these hosts [web]")                             \
+    X(FOR_GROUP, "group", 0, "NAME", "the group of these hosts [their own, or web]")               \
     X(AS_JOBS, "jobs", 0, NULL, "turn the lines of a crontab into jobs")                           \
     X(HOST_NAME, "host", 0, "NAME", "the host whose files are rendered")                           \
     X(ITS_GROUPS, "group", 0, "GROUPS", "its groups, in their order: web,common")                  \

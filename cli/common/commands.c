@@ -22,10 +22,18 @@ static const char *login_advice(int cause)
         : "";
 }
 
+static bool has_failed;
+
+bool cmd_has_failed(void)
+{
+    return has_failed;
+}
+
 int cmd_fail(int outcome, const struct err *e)
 {
     const char *text = e->text != NULL ? e->text : "failed";
 
+    has_failed = true;
     (void)fflush(stdout);
     hint_printf(stderr, "decree: %s%s\n", text, login_advice(e->cause));
     switch (outcome) {

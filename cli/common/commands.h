@@ -19,6 +19,8 @@ int cmd_read_input(const char *path, struct strbuf *ret, struct err *reterr);
 /* Prints the error on standard error and returns the exit code for it. The outcome is negative for
  * usage errors, positive (enum v3_outcome) for answers of the store. */
 int cmd_fail(int outcome, const struct err *e);
+/* Whether this process has called cmd_fail. */
+bool cmd_has_failed(void);
 /* Calls the store, and prints the reply with -o json. Returns 0 with the reply, the caller's; or
  * prints the error and returns the exit code. */
 int cmd_call(

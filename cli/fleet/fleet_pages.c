@@ -22,10 +22,19 @@ static enum fitness fitness_of(const json_t *status)
     return json_object_get(status, "errors") != NULL ? MEMBER_TROUBLED : MEMBER_HEALTHY;
 }
 
+/* row: as from rpc_statuses. */
+static enum fitness fitness_of_row(const json_t *row)
+{
+    if (v3_bool(row, "denied")) {
+        return v3_bool(row, "has_leader") ? MEMBER_HEALTHY : MEMBER_LEADERLESS;
+    }
+    return fitness_of(json_object_get(row, "status"));
+}
+
 bool fleet_pages_all_healthy(const json_t *statuses)
 {
     v3_for_each (row, statuses) {
-        if (fitness_of(json_object_get(row, "status")) != MEMBER_HEALTHY) {
+        if (fitness_of_row(row) != MEMBER_HEALTHY) {
             return false;
         }
     }
@@ -39,7 +48,7 @@ static enum fitness choose_member(struct cli *cli, const char *endpoints)
     enum fitness best = MEMBER_SILENT;
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        const enum fitness fitness = fitness_of(json_object_get(json_array_get(rows, i), "status"));
+        const enum fitness fitness = fitness_of_row(json_array_get(rows, i));
 
         if (fitness > best) {
             best = fitness;

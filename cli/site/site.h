@@ -25,8 +25,6 @@
 #define SITE_SEALED_FILE ".sealed"     /* of a version: site_lists.h */
 #define SITE_CLUSTERS_DIRECTORY "clusters"
 #define SITE_HOSTS_DIRECTORY "hosts"
-/* The loader needs the valid name of a host. */
-#define SITE_ANY_HOST "NAME-OF-THE-HOST"
 
 enum {
     SITE_BYTES_MAX = 32 << 20,      /* the members keep 20 versions in memory */

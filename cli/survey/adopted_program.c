@@ -195,19 +195,26 @@ static struct adopted_program follow_recipe(struct originals *o, const struct re
     return p;
 }
 
-static const char *find_setup(struct originals *o, const struct recipe_match *m)
+static const char *find_setup(
+    struct originals *o, const struct recipe_match *m, const struct unit_facts *unit)
 {
     const struct texts known =
         m->recipe != NULL ? m->recipe->lists[RECIPE_PACKAGES] : (struct texts){0};
-    _cleanup_strbuf_ struct strbuf names = {0};
+    const char *const files[] = {unit->program, unit->definition};
+    struct package_clues clues = {.path = m->recipe != NULL ? m->path : o->top};
     char *line;
 
     for (size_t i = 0; i < known.n; i++) {
-        _cleanup_free_ char *name = recipe_fill(m, known.items[i]);
-
-        strbuf_printf(&names, "%s ", name);
+        LIST_ADD(clues.patterns.items, clues.patterns.n) = recipe_fill(m, known.items[i]);
     }
-    line = packages_install_line(m->recipe != NULL ? m->path : o->top, strbuf_cstr(&names));
+    for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+        if (files[i] != NULL && files[i][0] == '/') {
+            str_list_put(&clues.files, files[i]);
+        }
+    }
+    line = packages_install_line(&clues);
+    str_list_deinit(&clues.patterns);
+    str_list_deinit(&clues.files);
     return line != NULL ? keep_line(&o->memory, line) : NULL;
 }
 
@@ -215,9 +222,11 @@ struct adopted_program adopted_program_find(struct originals *o)
 {
     const struct recipe_match m = recipes_match(&o->memory, &o->recipes, o->top);
     struct adopted_program p = m.recipe != NULL ? follow_recipe(o, &m) : guess_program(o);
+    const struct unit_facts unit =
+        p.unit != NULL ? unit_search_facts(&o->memory, p.unit) : (struct unit_facts){0};
 
-    p.setup = find_setup(o, &m);
-    p.is_enabled = p.unit != NULL && unit_search_facts(&o->memory, p.unit).is_enabled;
+    p.setup = find_setup(o, &m, &unit);
+    p.is_enabled = unit.is_enabled;
     return p;
 }
 

@@ -252,7 +252,7 @@ bool original_is_link_of_package(const struct original *f)
 static bool is_shipped(const struct original *f, json_t **digests)
 {
     if (f->is_link) {
-        return original_is_link_of_package(f);
+        return original_is_link_of_package(f) || packages_ship_link(f->path, f->contents);
     }
     if (*digests == NULL) {
         *digests = packages_read_digests();
@@ -266,6 +266,7 @@ static bool has_password(struct bytes text)
 {
     static const char pattern[] = "(pass(wd|word)?|pwd|secrets?|token)\\\\?=[^ \t]"
                                   "|key\\\\?=[^ \t/]"
+                                  "|(^|[ \t;{])secret([ \t\"]|$)"
                                   "|://[^/ \t]*:[^ \t]*@"
                                   "|--password[ \t]+[^- \t]"
                                   "|[ \t](-u|--user)[ \t]+[^ \t:,]+:[^ \t]"

@@ -75,6 +75,24 @@ bool packages_ship(const json_t *digests, const char *path, struct bytes content
     return strcmp(strbuf_cstr(&text), shipped) == 0;
 }
 
+static void add_line(void *lines, const char *line)
+{
+    str_list_put(lines, line);
+}
+
+/* dpkg does not keep the targets of links. */
+bool packages_ship_link(const char *path, struct bytes target)
+{
+    _cleanup_free_ char *wanted =
+        xasprintf("%s %.*s", path, (int)target.len, (const char *)target.data);
+    _cleanup_str_list_ struct str_list lines = {0};
+
+    if (!has_dpkg()) {
+        ASK(add_line, &lines, "rpm", "-qf", "--qf", "[%{FILENAMES} %{FILELINKTOS}\n]", path);
+    }
+    return str_list_has(&lines, wanted);
+}
+
 /* ---- configuration files ---- */
 
 struct configuration {
@@ -170,17 +188,30 @@ static void on_owners(void *owners, const char *line)
     }
 }
 
+/* dpkg knows a file by the path in its package, which may lack the /usr of today's systems. */
+static void add_owners(const char *path, struct str_list *owners)
+{
+    const bool is_in_usr = fnmatch("/usr/*", path, 0) == 0;
+    _cleanup_free_ char *twin =
+        is_in_usr ? xstrdup(path + strlen("/usr")) : xasprintf("/usr%s", path);
+
+    if (!has_dpkg()) {
+        ASK(on_owners, owners, "rpm", "-qf", "--qf", "%{NAME}: /\n", path);
+    } else if (fnmatch("/etc/*", path, 0) == 0) {
+        ASK(on_owners, owners, "dpkg-query", "-S", path);
+    } else {
+        ASK(on_owners, owners, "dpkg-query", "-S", path, twin);
+    }
+}
+
+/* Of the path, or of its nearest parent below /etc. */
 static struct str_list list_owners(const char *path)
 {
     _cleanup_free_ char *at = xstrdup(path);
     struct str_list owners = {0};
 
     for (; owners.n == 0 && fnmatch("/etc/*", at, 0) == 0; *strrchr(at, '/') = '\0') {
-        if (has_dpkg()) {
-            ASK(on_owners, &owners, "dpkg-query", "-S", at);
-        } else {
-            ASK(on_owners, &owners, "rpm", "-qf", "--qf", "%{NAME}: /\n", at);
-        }
+        add_owners(at, &owners);
     }
     return owners;
 }
@@ -207,34 +238,50 @@ static void on_package(void *names, const char *line)
     }
 }
 
-static struct str_list match_packages(const char *patterns)
+static void add_installed(const char *pattern, struct str_list *names)
 {
-    _cleanup_str_list_ struct str_list words = str_list_split(patterns);
-    struct str_list names = {0};
-
-    for (size_t i = 0; i < words.n; i++) {
-        if (strchr(words.items[i], '*') == NULL) {
-            str_list_put(&names, words.items[i]);
-        } else {
-            ASK(on_package, &names, "dpkg-query", "-W", "-f", "${db:Status-Status} ${Package}\n",
-                words.items[i]);
-        }
+    if (has_dpkg()) {
+        ASK(on_package, names, "dpkg-query", "-W", "-f", "${db:Status-Status} ${Package}\n",
+            pattern);
+    } else {
+        ASK(on_package, names, "rpm", "-qa", "--qf", "installed %{NAME}\n", pattern);
     }
-    return names;
 }
 
-char *packages_install_line(const char *path, const char *on_debian)
+/* The owner of a directory may have no program, as Red Hat's nginx-filesystem has none. */
+static struct str_list list_packages(const struct package_clues *clues)
 {
-    const bool is_known = has_dpkg() && on_debian[0] != '\0';
-    _cleanup_str_list_ struct str_list names =
-        is_known ? match_packages(on_debian) : list_owners(path);
+    struct str_list names = {0};
+
+    for (size_t i = 0; i < clues->patterns.n; i++) {
+        add_installed(clues->patterns.items[i], &names);
+    }
+    for (size_t i = 0; i < clues->files.n; i++) {
+        add_owners(clues->files.items[i], &names);
+    }
+    if (names.n > 0) {
+        return names;
+    }
+    names = list_owners(clues->path);
+    if (are_of_one_program(&names)) {
+        return names;
+    }
+    str_list_deinit(&names);
+    return (struct str_list){0};
+}
+
+/* The line also runs on the adopted hosts, where it must upgrade nothing. */
+char *packages_install_line(const struct package_clues *clues)
+{
+    _cleanup_str_list_ struct str_list names = list_packages(clues);
     struct strbuf line = {0};
 
-    if (names.n == 0 || (!is_known && !are_of_one_program(&names))) {
+    if (names.n == 0) {
         return NULL;
     }
-    strbuf_append_str(
-        &line, has_dpkg() ? "apt-get update && apt-get install -y --no-upgrade" : "dnf install -y");
+    strbuf_append_str(&line,
+        has_dpkg() ? "apt-get update && apt-get install -y --no-upgrade"
+                   : "dnf install -y --nobest");
     for (size_t i = 0; i < names.n; i++) {
         _cleanup_free_ char *word = shell_word(names.items[i]);
 

@@ -17,7 +17,7 @@ extern const char *const recipe_texts[][2]; /* a name and a text; NULL-ended */
 const char *const recipe_step_names[RECIPE_STEPS] = {"check", "reload", "verify"};
 
 static const char *const list_names[RECIPE_LISTS] = {"paths", "units", "packages", "host_files",
-    "credentials", "access_rules", "foreign", "created", "defaults", "page_dirs"};
+    "credentials", "access_rules", "foreign", "created", "defaults", "page_dirs", "main"};
 
 /* ---- the file ---- */
 
@@ -171,14 +171,28 @@ struct recipe_match recipes_match(struct arena *a, const struct recipes *r, cons
     return (struct recipe_match){0};
 }
 
+static const char *main_file_of(const struct recipe *r)
+{
+    const struct texts all = r->lists[RECIPE_MAIN_FILES];
+
+    for (size_t i = 0; i < all.n; i++) {
+        if (i + 1 == all.n || access(all.items[i], F_OK) == 0) {
+            return all.items[i];
+        }
+    }
+    return "";
+}
+
 char *recipe_fill(const struct recipe_match *m, const char *text)
 {
-    char *filled = text_replace(text, "{path}", m->path);
+    enum { PARTS_MAX = 2 };
+    _cleanup_free_ char *with_main = text_replace(text, "{main}", main_file_of(m->recipe));
+    char *filled = text_replace(with_main, "{path}", m->path);
 
-    for (size_t i = 0; i < m->parts.n; i++) {
+    for (size_t i = 0; i < PARTS_MAX; i++) {
         _cleanup_free_ char *name = xasprintf("{%zu}", i + 1), *before = filled;
 
-        filled = text_replace(before, name, m->parts.items[i]);
+        filled = text_replace(before, name, i < m->parts.n ? m->parts.items[i] : "");
     }
     return filled;
 }

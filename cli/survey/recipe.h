@@ -19,6 +19,7 @@ enum recipe_list {
     RECIPE_CREATED,
     RECIPE_DEFAULTS,
     RECIPE_PAGE_DIRS,
+    RECIPE_MAIN_FILES,
     RECIPE_LISTS
 };
 
@@ -52,7 +53,7 @@ struct recipes recipes_built_in(struct arena *a);
 bool recipes_list(const struct recipes *r, enum recipe_list list, const char *path);
 /* top has no links. It may also be the parent of a single version, such as /etc/postgresql. */
 struct recipe_match recipes_match(struct arena *a, const struct recipes *r, const char *top);
-/* Replaces {path}, {1}, {2} and so on. The caller's. */
+/* Replaces {path}, {main}, {1} and {2}. A part that the path lacks is empty. The caller's. */
 char *recipe_fill(const struct recipe_match *m, const char *text);
 
 #endif

@@ -183,6 +183,17 @@ const char *unit_search_among(struct arena *a, const char *path, struct texts na
 }
 
 /* Debian keeps options in /etc/default, also if only a script of the unit reads them. */
+/* ExecStart is shown as "{ path=/usr/sbin/nginx ; argv[]=…". A wrapper says nothing of a package.
+ */
+static const char *program_of(struct arena *a, const json_t *unit)
+{
+    const char *field = strstr(v3_text(unit, "ExecStart"), "path=/");
+    const char *start = field != NULL ? field + strlen("path=") : "";
+    _cleanup_free_ char *path = xstrndup(start, strcspn(start, " "));
+
+    return fnmatch("*/@(sh|bash|env|true)", path, FNM_EXTMATCH) == 0 ? "" : text_keep(a, path);
+}
+
 struct unit_facts unit_search_facts(struct arena *a, const char *name)
 {
     json_auto_t *units = show_units(&name, 1);
@@ -191,5 +202,8 @@ struct unit_facts unit_search_facts(struct arena *a, const char *name)
         name, v3_text(unit, "EnvironmentFiles"), v3_text(unit, "FragmentPath"),
         v3_text(unit, "DropInPaths"));
 
-    return (struct unit_facts){has(unit, "UnitFileState", "enabled"), text_keep(a, files)};
+    return (struct unit_facts){.is_enabled = has(unit, "UnitFileState", "enabled"),
+        .files = text_keep(a, files),
+        .definition = text_keep(a, v3_text(unit, "FragmentPath")),
+        .program = program_of(a, unit)};
 }

@@ -18,6 +18,7 @@ const char *unit_search_among(struct arena *a, const char *path, struct texts na
 struct unit_facts {
     bool is_enabled;
     const char *files; /* a text in the arena, with the paths of its definition and its options */
+    const char *definition, *program; /* paths in the arena; each may be "" */
 };
 
 struct unit_facts unit_search_facts(struct arena *a, const char *name);

@@ -155,16 +155,30 @@ int unit_dependents_note_interrupted(const struct unit_host *h, const struct uni
     return add_note(h, NOTE_INTERRUPTED, &units);
 }
 
+/* The unit of an init script is such a unit. */
+static bool hides_end_of_daemon(struct unit u)
+{
+    if (unit_number(u, OF_SERVICE, "RemainAfterExit", 'b') == 0) {
+        return false;
+    }
+    return unit_has(u, OF_UNIT, "ActiveState", "active") && unit_has_processes(u);
+}
+
 int unit_dependents_note(const struct unit_host *h, const struct unit_tasks *tasks)
 {
-    _cleanup_str_list_ struct str_list changed = {0};
-    const int rc = unit_dependents_note_interrupted(h, tasks);
+    _cleanup_str_list_ struct str_list changed = {0}, unwatched = {0};
+    int rc = unit_dependents_note_interrupted(h, tasks);
 
     for (const struct unit_task *t = tasks->list; t < tasks->list + tasks->n; t++) {
-        if ((t->run == RUN_RESTART || t->run == RUN_JUDGE) && has_run(h, t->unit)) {
-            str_list_put(&changed, t->unit);
+        if ((t->run != RUN_RESTART && t->run != RUN_JUDGE) || !has_run(h, t->unit)) {
+            continue;
+        }
+        str_list_put(&changed, t->unit);
+        if (hides_end_of_daemon((struct unit){h->bus, t->unit})) {
+            str_list_put(&unwatched, t->unit);
         }
     }
+    rc = rc == 0 ? add_note(h, NOTE_UNWATCHED, &unwatched) : rc;
     return rc == 0 ? add_note(h, NOTE_CHANGED, &changed) : rc;
 }
 

@@ -180,6 +180,7 @@ static void judge(struct helper *h)
         resume_changed(&h->host);
     }
     unit_judge_tasks(&h->host, &h->tasks);
+    unit_judge_processes(&h->host, h->is_back);
     end_tasks(h);
     for (size_t i = 0; i < h->named.n && !h->is_live; i++) {
         if (h->named.uses[i].verb == UNIT_RESTARTS) { /* it may only wait for its lock */

@@ -97,6 +97,7 @@ static struct unit_request begin_task(const struct unit_host *h, struct unit_tas
     }
     unit_reset_failed((struct unit){h->bus, t->unit});
     t->run = RUN_START;
+    t->active_since_us = MAX(t->active_since_us, (uint64_t)1);
     return job;
 }
 

@@ -167,6 +167,29 @@ void unit_judge_interrupted(const struct unit_host *h, struct unit_grace grace)
     judge_ended_runs(h, &interrupted, passed_runs, grace);
 }
 
+static bool has_lost_processes(struct unit u)
+{
+    return unit_stays_active(u) && !unit_is_busy(u) && !unit_has_processes(u);
+}
+
+void unit_judge_processes(const struct unit_host *h, bool is_rollback)
+{
+    _cleanup_str_list_ struct str_list units =
+        unit_note_load(h->state_fd, NOTE_UNWATCHED, h->service);
+
+    for (size_t i = 0; i < units.n; i++) {
+        const struct unit u = {h->bus, units.items[i]};
+        struct unit_request restart = {u.name, .method = "RestartUnit"};
+
+        if (is_rollback && has_lost_processes(u)) { /* a start does nothing to an active unit */
+            (void)unit_run_jobs(u.bus, &restart, 1, UINT64_MAX, NULL);
+        }
+        if (has_lost_processes(u)) {
+            unit_fail(u, "had processes before this change, and has none");
+        }
+    }
+}
+
 void unit_judge_changed(const struct unit_host *h)
 {
     _cleanup_str_list_ struct str_list units =
@@ -175,6 +198,7 @@ void unit_judge_changed(const struct unit_host *h)
     for (size_t i = 0; i < units.n; i++) {
         expect_running(h, (struct unit){h->bus, units.items[i]});
     }
+    unit_judge_processes(h, false);
 }
 
 void unit_judge_files(sd_bus *bus, const struct str_list *paths)

@@ -18,5 +18,7 @@ void unit_judge_retries(const struct unit_host *h, const char *unit, struct unit
 void unit_judge_changed(const struct unit_host *h);
 /* At any time. A stopped unit and a failed job are no failures. */
 void unit_judge_files(sd_bus *bus, const struct str_list *paths);
+/* The units of NOTE_UNWATCHED must have processes again. A rollback restarts them if needed. */
+void unit_judge_processes(const struct unit_host *h, bool is_rollback);
 
 #endif

@@ -10,6 +10,7 @@
 static const char *const directories[] = {
     [NOTE_CHANGED] = UNIT_TASKS_DIRECTORY "/.changed",
     [NOTE_INTERRUPTED] = UNIT_TASKS_DIRECTORY "/.interrupted",
+    [NOTE_UNWATCHED] = UNIT_TASKS_DIRECTORY "/.unwatched",
     [NOTE_TO_STOP] = UNIT_TASKS_DIRECTORY "/.to-stop",
     [NOTE_JOBS] = UNIT_TASKS_DIRECTORY "/.jobs",
     [NOTE_STOPPED] = UNIT_TASKS_DIRECTORY "/.stopped",

@@ -75,21 +75,14 @@ static void read_state(
     }
 }
 
-/* The property UnitFileState may be older than the links. */
 static bool is_enabled(const struct unit_plan *p, struct unit u)
 {
     const struct unit_task *pending = unit_tasks_find(&p->pending, u.name);
-    _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
-    const char *state = "";
 
     if (pending != NULL && pending->links != LINKS_KEEP) {
         return pending->links != LINKS_DISABLE;
     }
-    if (sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "GetUnitFileState",
-            NULL, &reply, "s", u.name) >= 0) {
-        (void)sd_bus_message_read(reply, "s", &state);
-    }
-    return strcmp(state, "enabled") == 0;
+    return unit_file_is(u, "enabled");
 }
 
 /* ---- undoing ---- */
@@ -124,7 +117,7 @@ static void add_task(struct unit u, struct unit_task t, struct unit_tasks *tasks
 
     merged->run = MAX(merged->run, t.run);
     merged->links = MAX(merged->links, t.links);
-    merged->active_since_us = unit_is_active(u) ? unit_active_since_us(u) : 0;
+    merged->active_since_us = unit_has_ended(u) ? 0 : MAX(unit_active_since_us(u), (uint64_t)1);
 }
 
 /* Enabling a unit enables those of its Also=. The way back disables them only if they were
@@ -161,6 +154,7 @@ static void plan_unit(struct unit_plan *p, const struct unit_edit *edit, struct 
     }
     read_state(&p->host, &p->pending, f);
     f->is_enabled = is_enabled(p, u);
+    f->is_generated = unit_path_is_drop_in(edit->path) && unit_file_is(u, "generated");
     f->loses_only_file = loses_only_file(p, edit, u.name);
     f->will_have_timer = will_have_timer(p, f);
     f->undo = load_undo(p, edit, u.name);

@@ -1,6 +1,6 @@
 /* A unit which loses its only file is stopped and disabled. An owned unit gets what its [Install]
- * asks for, and restarts if it has changed. Other changed units are left to the commands of their
- * service.
+ * asks for, and restarts if any other section has changed. Other changed units are left to the
+ * commands of their service.
  *
  * A masked unit, the job of a timer, and a unit that is only adopted stay as they are. */
 #include "unit_rules.h"
@@ -30,6 +30,17 @@ static bool has_changed(const struct unit_facts *f)
     return !bytes_eq(f->before.body, f->after.body);
 }
 
+/* A running program never sees [Install]. */
+static bool has_new_settings(const struct unit_facts *f)
+{
+    return !bytes_eq(strbuf_bytes(&f->before.settings), strbuf_bytes(&f->after.settings));
+}
+
+static enum unit_run start_with_settings(const struct unit_facts *f)
+{
+    return has_new_settings(f) ? RUN_RESTART : RUN_START;
+}
+
 /* A list of instances asks for more than the file did. */
 static bool only_changes_owner(const struct unit_facts *f)
 {
@@ -45,7 +56,7 @@ static enum unit_run run_of_owned(const struct unit_facts *f)
     if (was_started && !starts && f->after.is_owned) {
         return RUN_STOP;
     }
-    if (has_changed(f) && f->should_run) {
+    if (has_new_settings(f) && f->should_run) {
         return RUN_RESTART;
     }
     if (starts && !was_started) {
@@ -54,7 +65,7 @@ static enum unit_run run_of_owned(const struct unit_facts *f)
     if (!has_changed(f) || !f->after.is_owned) {
         return RUN_NOTHING;
     }
-    return starts ? RUN_RESTART : RUN_JUDGE;
+    return starts ? start_with_settings(f) : RUN_JUDGE;
 }
 
 static enum unit_run run_of(const struct unit_facts *f)
@@ -65,7 +76,7 @@ static enum unit_run run_of(const struct unit_facts *f)
     if (is_owned && !f->will_have_timer) {
         return run_of_owned(f);
     }
-    if (!has_changed(f) || unit_name_is(f->unit, ".timer")) {
+    if (!has_new_settings(f) || unit_name_is(f->unit, ".timer")) {
         return RUN_NOTHING;
     }
     return is_owned && is_daemon_of_timer ? RUN_RESTART : RUN_NAME;
@@ -111,13 +122,13 @@ struct unit_task unit_rules_task(const struct unit_facts *f)
     }
     run = run_of(f);
     if (f->undo.run == RUN_START && run == RUN_STOP) {
-        run = RUN_RESTART;
+        run = start_with_settings(f);
     }
     if (run == RUN_RESTART && unit_name_is(f->unit, ".target")) {
         run = RUN_START; /* a restart would reach its unchanged parts */
     }
-    return (struct unit_task){
-        .run = MAX(run, f->undo.run), .links = MAX(links_of(f), f->undo.links)};
+    return (struct unit_task){.run = MAX(run, f->undo.run),
+        .links = f->is_generated ? LINKS_KEEP : MAX(links_of(f), f->undo.links)};
 }
 
 /* A revert may return from any later version to the state before an adoption. */
@@ -141,4 +152,21 @@ enum unit_run unit_rules_refresh(const struct unit_facts *f)
         return RUN_NOTHING;
     }
     return f->should_run && !f->is_oneshot ? RUN_RESTART : RUN_JUDGE;
+}
+
+/* A daemon may die of a signal just after its start, and a second restart only interrupts it again.
+ *
+ * A package starts its daemon with its own defaults, and a reload may ignore a setting such as the
+ * listening address. */
+enum unit_need unit_rules_need(struct unit_task task, enum unit_verb verb, bool has_defaults)
+{
+    const bool is_started = task.run == RUN_START && task.active_since_us == 0;
+
+    if ((verb & UNIT_GETS_JOB) == 0) {
+        return NEEDS_COMMAND;
+    }
+    if (is_started || task.run == RUN_RESTART) {
+        return NEEDS_NOTHING;
+    }
+    return has_defaults && (verb & UNIT_MAY_RELOAD) != 0 ? NEEDS_RESTART : NEEDS_COMMAND;
 }

@@ -24,7 +24,7 @@ struct unit_task {
     char *unit; /* owned */
     enum unit_run run;
     enum unit_links links;
-    uint64_t active_since_us; /* before the change; 0: it was not active */
+    uint64_t active_since_us; /* before the change; 0: it had ended, and is not started yet */
 };
 
 /* Begin with {0}. */

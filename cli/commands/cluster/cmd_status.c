@@ -180,6 +180,30 @@ static void add_trouble(struct strbuf *out, const json_t *members, const json_t 
     }
 }
 
+/* Completes the row. Returns true when the member is healthy. */
+static bool add_without_status(struct table *t, const json_t *row)
+{
+    const bool has_leader = v3_bool(row, "has_leader");
+
+    if (row_member_id(row) != 0) {
+        table_addf(t, "%" PRIx64, row_member_id(row));
+    } else {
+        table_addf(t, "-");
+    }
+    for (int i = 0; i < 5; i++) {
+        table_addf(t, "-");
+    }
+    if (v3_bool(row, "denied")) {
+        table_addf(t, "%s", has_leader ? "ok (only root sees more)" : "no leader");
+    } else {
+        _cleanup_free_ char *text =
+            xasprintf("down: %s%s", v3_text(row, "error"), v3_bool(row, "relay") ? " (relay)" : "");
+
+        table_add(t, bytes_str(text), 0);
+    }
+    return has_leader;
+}
+
 /* Adds a row to the table. Returns true when the member is healthy. */
 static bool print_row(const struct survey *s, struct table *t, const json_t *row)
 {
@@ -192,18 +216,7 @@ static bool print_row(const struct survey *s, struct table *t, const json_t *row
     table_add(t, bytes_str(v3_text(row, "endpoint")), 0);
     table_add(t, bytes_str(v3_text(row_member(s, row), "name")), 0);
     if (status == NULL) {
-        if (row_member_id(row) != 0) {
-            table_addf(t, "%" PRIx64, row_member_id(row));
-        } else {
-            table_addf(t, "-");
-        }
-        for (int i = 0; i < 5; i++) {
-            table_addf(t, "-");
-        }
-        strbuf_printf(
-            &trouble, "down: %s%s", v3_text(row, "error"), v3_bool(row, "relay") ? " (relay)" : "");
-        table_add(t, strbuf_bytes(&trouble), 0);
-        return false;
+        return add_without_status(t, row);
     }
     leader_id = v3_uint(status, "leader");
     leader = member_by_id(s->members, leader_id);
@@ -277,7 +290,7 @@ static int print_survey(const struct cli *cli, const struct survey *s, bool has_
         (void)json_object_set(
             row, "backup", json_object_get(s->backups, v3_text(row_member(s, row), "name")));
         all_well = print_row(s, t, row) && all_well;
-        any_up = any_up || json_object_get(row, "status") != NULL;
+        any_up = any_up || json_object_get(row, "status") != NULL || v3_bool(row, "denied");
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(s->rows);

@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 
 #include "adopt_state.h"
+#include "adopted_group.h"
 #include "adoption_name.h"
 #include "chosen_cluster.h"
 #include "deploy_commands.h"
@@ -158,10 +159,8 @@ static bool has_read(const struct adopt *a, const char *host)
     return false;
 }
 
-static int read_store(const struct cli *cli, struct adopt *a)
+static int heed_store(struct adopt *a)
 {
-    const int r = live_version_read(&a->store, cli->rpc, &a->store_error);
-
     snapshot_for_each_host (h, &a->store) {
         if (is_member(a, h->host) && !has_read(a, h->host)) {
             str_list_put(&a->unread, h->host);
@@ -170,7 +169,7 @@ static int read_store(const struct cli *cli, struct adopt *a)
     if (a->owner.service == NULL) {
         return 0;
     }
-    if (r != 0) {
+    if (a->store_error.code != 0) {
         err_prefix(&a->store_error,
             "the service %s has this path, and a fetch compares it with the live version",
             a->owner.service);
@@ -184,6 +183,21 @@ static int read_store(const struct cli *cli, struct adopt *a)
 }
 
 /* ---- the services ---- */
+
+/* Two sections would claim one file. An earlier adoption may have left its section as a comment. */
+static bool group_names_unit(const struct init *x, const char *unit)
+{
+    _cleanup_free_ char *directory = xasprintf("%s/conf.d", x->request.group);
+    _cleanup_free_ char *section = xasprintf("[unit %s]", unit);
+    const struct tree_span confs = tree_below(&x->old_files, bytes_str(directory));
+
+    for (const struct tree_entry *e = confs.first; e < confs.end; e++) {
+        if (bytes_find(e->value, bytes_str(section), 0) < e->value.len) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static int draft_new_service(struct adopt *a, struct adopted_host *hosts)
 {
@@ -199,6 +213,9 @@ static int draft_new_service(struct adopt *a, struct adopted_host *hosts)
     for (const struct server *s = first + 1; s < first + x->n_servers; s++) {
         service_head_narrow(&first->survey.program, &s->survey.program, s->survey.host,
             &first->survey.originals.memory);
+    }
+    if (first->survey.program.unit != NULL && group_names_unit(x, first->survey.program.unit)) {
+        first->survey.program.is_enabled = false;
     }
     first->adoption.service =
         adoption_choose_name(&first->survey.originals, directory, group_of(a), &x->error);
@@ -294,7 +311,7 @@ static int draft_jobs_of(struct adopt *a, struct server *s)
     return init_check_is_new(x, &s->adoption) < 0 ? -EINVAL : init_add(x, &s->adoption);
 }
 
-static int draft(const struct cli *cli, struct adopt *a)
+static int draft(struct adopt *a)
 {
     struct init *x = &a->x;
     int rc = 0;
@@ -306,30 +323,64 @@ static int draft(const struct cli *cli, struct adopt *a)
         return rc;
     }
     a->owner = site_owner_find(group_of(a), a->path, x->servers->survey.originals.top_dir != NULL);
-    rc = read_store(cli, a);
+    rc = heed_store(a);
     return rc != 0 ? rc : draft_files(a);
+}
+
+static int look(const struct cli *cli, struct adopt *a)
+{
+    int rc = list_servers(a);
+
+    rc = rc != 0 ? rc : init_begin(&a->x);
+    rc = rc != 0 ? rc : survey_servers(cli, a);
+    if (rc == 0) {
+        (void)live_version_read(&a->store, cli->rpc, &a->store_error);
+    }
+    return rc;
+}
+
+/* Only a survey tells the names of the hosts, and it leaves out what the group manages already. So
+ * a group other than the usual one needs a second survey. */
+static int look_with_own_group(const struct cli *cli, struct adopt *a, char **ret_group)
+{
+    const bool has_login = cli->standing == CLI_OF_LOGIN || cli->standing == CLI_OF_VARIABLE;
+    struct init_request request = a->x.request;
+    const int rc = look(cli, a);
+
+    if (rc != 0) {
+        return rc;
+    }
+    request.group = *ret_group = adopted_group_choose(a, has_login, &a->x.error);
+    if (request.group == NULL) {
+        return -EINVAL;
+    }
+    if (strcmp(request.group, a->x.request.group) == 0) {
+        return 0;
+    }
+    adopt_deinit(a);
+    *a = (struct adopt){.x.request = request};
+    return look(cli, a);
 }
 
 static int run_adopt(struct cli *cli, const struct args *args)
 {
-    const bool names_site = args->n_words > 1;
+    const bool names_site = args->n_words > 1, names_group = args_has(args, FLAG_FOR_GROUP);
     /* A script that names the directory may add its own line. */
-    _cleanup_free_ char *line = names_site ? xstrdup("") : chosen_cluster_line(cli);
+    _cleanup_free_ char *line = names_site ? xstrdup("") : chosen_cluster_line(cli), *group = NULL;
     const struct init_request request = {
         .directory = names_site ? args->words[1] : site_place_default(),
         .from = args->words[0],
-        .group = args_has(args, FLAG_FOR_GROUP) ? args->values[FLAG_FOR_GROUP] : INIT_USUAL_GROUP,
+        .group = names_group ? args->values[FLAG_FOR_GROUP] : INIT_USUAL_GROUP,
         .conf_line = line,
         .wants_jobs = args_has(args, FLAG_AS_JOBS)};
     _cleanup_(adopt_deinit) struct adopt a = {.x.request = request};
-    int rc = list_servers(&a);
+    int rc;
 
-    if (rc == 0 && !names_site && site_place_check_certain(&a.x.error) < 0) {
+    if (!names_site && site_place_check_certain(&a.x.error) < 0) {
         return cmd_fail(-EINVAL, &a.x.error);
     }
-    rc = rc != 0 ? rc : init_begin(&a.x);
-    rc = rc != 0 ? rc : survey_servers(cli, &a);
-    rc = rc != 0 ? rc : draft(cli, &a);
+    rc = names_group ? look(cli, &a) : look_with_own_group(cli, &a, &group);
+    rc = rc != 0 ? rc : draft(&a);
     rc = rc != 0 || a.x.files.n + a.x.new_secrets.n == 0 ? rc : init_write(&a.x);
     if (rc != 0) {
         err_prefix(&a.x.error, "nothing is written");
@@ -349,6 +400,8 @@ const struct command cmd_adopt = {
                "check, reload and verify. The command runs check and verify on each host.\n"
                "\n"
                "For a path that the site has, it fetches what has changed on the hosts.\n"
+               "Without --group, it takes the group that has the path, or else the only\n"
+               "group that the hosts share.\n"
                "\n"
                "With --jobs, PATH is /var/spool/cron/crontabs/USER, /etc/cron.d/NAME or\n"
                "/etc/crontab. Each host's lines become its jobs. A line stays in cron if it\n"

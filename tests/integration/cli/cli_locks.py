@@ -55,6 +55,8 @@ class Locks(Scene):
         self.decree("lock", "a", "--", "sh", "-c", "sleep 300 & exit 7", code=7)
         self.assertNotIn('"ss"', self.decree("lock", "a", "--", "ss", "-tnp", "dport",
                                              f":{self.leader.client_port}"))
+        for code in 2, 3, 4:  # these mean something to Decree too
+            self.assertNotIn("decree", self.decree("lock", "a", "--", "sh", "-c", f"exit {code}", code=code))
         self.assertIn("cannot run", self.decree("lock", "a", "--", "/no/such", code=127))
         self.decree("lock", "a", "--", "sh", "-c", "kill -PIPE $$", code=128 + signal.SIGPIPE)
         p = self.start("lock", "a", "--", "sh", "-c",

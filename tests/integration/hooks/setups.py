@@ -276,7 +276,7 @@ class Applies(Sites, unittest.TestCase):
         self.apply_setups("v1", "v2", "v1")
         self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 3)
 
-    def test_a_rollback_leaves_it_until_a_version_changes_its_service(self):
+    def test_a_rollback_leaves_it_until_the_unchanged_site_is_applied(self):
         lab = self.lab
         self.apply_setups("v1", "v2")
         lab.root("compact", str(json.loads(lab.root("put", "/other", "x", "-o", "json"))["header"]["revision"]))
@@ -292,8 +292,25 @@ class Applies(Sites, unittest.TestCase):
         self.assertRegex(lab.apply("--strict"), "setup +h1, h2, h3: base: a rollback .* equals the live version")
         self.assertEqual(self.runs(), [["v1", "v2"]] * 3)
         self.set_setup("v1", more="reload = true\n")
+        lab.write({"web/values.yaml": "unrelated: 1\n"})
+        lab.apply()
+        self.assertEqual(self.runs(), [["v1", "v2"]] * 3)
         self.assertNotIn("left it", lab.apply())
         self.assertEqual(self.runs(), [["v1", "v2", "v1"]] * 3)
+
+    def test_only_a_setup_that_runs_causes_a_reload(self):
+        lab = self.lab
+        home = f"{lab.folder}/{{{{.host}}}}"
+        more = f"reload = sh -c 'echo >>{home}/reloads'\n[file f]\ncopy = f\ndest = {home}/f\n"
+        lab.write({"web/files/f": "f"})
+        for word in "v1", "v2":
+            self.set_setup(word, more=more)
+            lab.apply()
+        (lab.site / "web/conf.d/base.conf").rename(lab.site / "web/conf.d/renamed.conf")
+        lab.apply("--prune")
+        lab.run("rollback", "3")
+        lab.run("rollback", "2")
+        self.assertEqual((self.runs(), [read(agent.dir, "reloads") for agent in lab.agents]), ([["v1", "v2"]] * 3, ["\n\n"] * 3))
 
     def test_a_deployer_runs_the_setup_that_a_failed_apply_has_left_by_the_unchanged_site(self):
         lab = self.lab

@@ -22,7 +22,7 @@ static const struct {
     {"a changed target", ONE OWNED, TWO OWNED, {"app.target", .should_run = true}, RUN_START,
         LINKS_KEEP},
     {"other links", ONE INSTALL OWNED, ONE INSTALL "Alias=b.service\n" OWNED, {.is_enabled = true},
-        RUN_RESTART, LINKS_RENEW},
+        RUN_START, LINKS_RENEW},
     {"loses [Install]", ONE INSTALL OWNED, ONE OWNED, {.should_run = true}, RUN_STOP,
         LINKS_DISABLE},
     {"removed", ONE OWNED, "", {.loses_only_file = true}, RUN_STOP, LINKS_DISABLE},
@@ -37,6 +37,44 @@ static const struct {
         LINKS_DISABLE},
     {"the daemon of a timer", ONE OWNED, TWO OWNED,
         {.will_have_timer = true, .has_timer = true, .should_run = true}, RUN_RESTART, LINKS_KEEP},
+};
+
+/* A whole turn: the file of a [unit] changes or not, and the service has a command for the unit. */
+static const struct {
+    const char *name, *before, *after;
+    struct unit_facts facts;
+    enum unit_verb verb;
+    bool has_defaults;
+    enum unit_run run;
+    enum unit_links links;
+    enum unit_need need;
+} turns[] = {
+    {"only [Install], running", "", INSTALL OWNED, {.should_run = true}, UNIT_RELOADS, false,
+        RUN_START, LINKS_ENABLE, NEEDS_COMMAND},
+    {"only [Install], running, restart", "", INSTALL OWNED, {.should_run = true}, UNIT_RESTARTS,
+        false, RUN_START, LINKS_ENABLE, NEEDS_COMMAND},
+    {"only [Install], stopped", "", INSTALL OWNED, {0}, UNIT_RELOADS_OR_RESTARTS, false, RUN_START,
+        LINKS_ENABLE, NEEDS_NOTHING},
+    {"only [Install] goes", INSTALL OWNED, "", {.should_run = true}, UNIT_RELOADS, false,
+        RUN_NOTHING, LINKS_KEEP, NEEDS_COMMAND},
+    {"generated", "", INSTALL OWNED, {.is_generated = true}, UNIT_RESTARTS, false, RUN_START,
+        LINKS_KEEP, NEEDS_NOTHING},
+    {"new", "", ONE INSTALL OWNED, {0}, UNIT_RESTARTS, false, RUN_START, LINKS_ENABLE,
+        NEEDS_NOTHING},
+    {"changed, reload", ONE OWNED, TWO OWNED, {.should_run = true}, UNIT_RELOADS, false,
+        RUN_RESTART, LINKS_KEEP, NEEDS_NOTHING},
+    {"changed, restart", ONE OWNED, TWO OWNED, {.should_run = true}, UNIT_RESTARTS, false,
+        RUN_RESTART, LINKS_KEEP, NEEDS_NOTHING},
+    {"changed, signal", ONE OWNED, TWO OWNED, {.should_run = true}, UNIT_USES, false, RUN_RESTART,
+        LINKS_KEEP, NEEDS_COMMAND},
+    {"changed and left stopped", ONE OWNED, TWO OWNED, {0}, UNIT_RESTARTS, false, RUN_JUDGE,
+        LINKS_KEEP, NEEDS_COMMAND},
+    {"started by a setup, reload", "", INSTALL OWNED, {.should_run = true}, UNIT_RELOADS, true,
+        RUN_START, LINKS_ENABLE, NEEDS_RESTART},
+    {"started by a setup, restart", "", INSTALL OWNED, {.should_run = true}, UNIT_RESTARTS, true,
+        RUN_START, LINKS_ENABLE, NEEDS_COMMAND},
+    {"started by a setup, with a drop-in", "", ONE OWNED, {.should_run = true}, UNIT_RELOADS, true,
+        RUN_RESTART, LINKS_KEEP, NEEDS_NOTHING},
 };
 
 static struct unit_task task_of(struct unit_facts f, const char *before, const char *after)
@@ -59,6 +97,20 @@ TEST(unit_rules, each_kind_of_change_has_its_task)
 
         if (t.run != rows[i].run || t.links != rows[i].links) {
             fail_msg("%s: run %d, links %d", rows[i].name, t.run, t.links);
+        }
+    }
+}
+
+TEST(unit_rules, a_turn_does_only_what_is_needed)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(turns); i++) {
+        struct unit_task t = task_of(turns[i].facts, turns[i].before, turns[i].after);
+        enum unit_need need;
+
+        t.active_since_us = turns[i].facts.should_run;
+        need = unit_rules_need(t, turns[i].verb, turns[i].has_defaults);
+        if (t.run != turns[i].run || t.links != turns[i].links || need != turns[i].need) {
+            fail_msg("%s: run %d, links %d, need %d", turns[i].name, t.run, t.links, need);
         }
     }
 }
@@ -115,5 +167,6 @@ TEST(unit_rules, another_file_restarts_only_running_daemons)
 }
 
 TEST_MAIN(UNIT(unit_rules, each_kind_of_change_has_its_task),
+    UNIT(unit_rules, a_turn_does_only_what_is_needed),
     UNIT(unit_rules, a_rollback_restores_each_state),
     UNIT(unit_rules, another_file_restarts_only_running_daemons))

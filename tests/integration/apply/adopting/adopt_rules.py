@@ -41,6 +41,15 @@ class Rules(FleetCase):
         self.type(APPLY)
         self.assertEqual(self.on_all("cat /etc/shop/*"), ["a\nedited\nc\n", "of web2\nedited\nc\nown\n", "a\nedited\nc\n"])
 
+    def test_the_files_go_to_the_group_of_their_hosts(self):
+        self.decree("group add lb web2 web3; decree group remove web web3")
+        self.assertIn("each of the groups", self.type("decree adopt web2:/etc/shop", 2))
+        self.assertIn("no group has all", self.type("decree adopt web1,web3:/etc/shop", 2))
+        self.type("test ! -e site")
+        self.adopt("web2,web3")
+        self.adopt("web2")
+        self.assertEqual(self.type("ls -d site/*/conf.d/*"), "site/lb/conf.d/shop.conf\n")
+
     def test_only_the_adoption_names_an_empty_directory(self):
         self.on_all("mkdir /etc/shop/spare")
         self.assertIn("/etc/shop/spare: an empty directory", self.type(f"decree adopt {ALL}:/etc/shop"))

@@ -92,7 +92,7 @@ class AdoptionGuide(unittest.TestCase):
         before = [state(*pair) for pair in programs]
         steps = list(transcript(PAGE, r"web\d#|\$"))
         self.follow(steps[:3])
-        self.type("grep -x '# setup  = apt-get install -y --no-upgrade nginx' site/web/conf.d/nginx.conf")
+        self.type("grep -x '# setup  = apt-get install -y --no-upgrade nginx .*nginx-common' site/web/conf.d/nginx.conf")
         self.assertIn("own      /etc/haproxy/old.map  on web3", self.type("decree adopt web1,web2,web3:/etc/haproxy"))
         self.type(f"{steps[1][1]} --strict; decree check --strict site; ! grep -r -e hunter22 -e 'PRIVATE KEY' site")
         self.type("rm -r site/web/conf.d/haproxy.conf site/web/*/haproxy site/web/hosts/*/haproxy site-secrets/private/web/haproxy")

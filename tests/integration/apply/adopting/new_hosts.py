@@ -9,7 +9,7 @@ import re
 import unittest
 
 from booted import connect
-from cluster import until
+from cluster import TOP, until
 from packaged_programs import OLD, PROGRAMS, PSQL
 from rebooting_host import RebootingHost
 from shipped_units import install
@@ -96,6 +96,14 @@ dpkg --purge --force-depends $names
 """
 FURTHER_PACKAGES = {"nginx": "nginx-common"}
 UNITS_OF_REMAINING_PACKAGES = {"postgresql": "postgresql"}  # a booted host begins without the links that packages have made
+UNIT_HAS_STARTED = "39f53479d3a045ac8e11786248231fbf"  # in systemd's catalog of messages
+
+
+def documented_row(name):
+    """The paths of the program on Debian, and what a change does."""
+    page = pathlib.Path(TOP, "docs/reference/adoption.md").read_text(encoding="utf-8")
+    cells = re.search(rf"^\| {name} \|.*", page, re.M | re.I)[0].split("|")
+    return re.findall("`(.*?)`", cells[2]), cells[4]
 
 
 class AdoptionCase(FleetCase):
@@ -105,7 +113,7 @@ class AdoptionCase(FleetCase):
 
     def adopt(self, path):
         report = json.loads(self.decree(f"adopt {path} /srv/site -o json"))
-        self.flags = "--strict --secrets /srv/site-secrets" if "secrets" in report else "--strict"
+        self.flags = "--strict" + " --secrets /srv/site-secrets" * (self.first.run("test -d /srv/site-secrets", check=False).returncode == 0)
         self.service = f"/srv/site/web/conf.d/{report['service']}.conf"
         return report
 
@@ -127,11 +135,24 @@ class Twins(AdoptionCase):
 
     def switch_suggestions_on(self, name):
         """Returns the packages of the setup."""
-        text = re.sub(r"^# (?=setup|\[unit)", "", self.first.run(f"cat {self.service}").stdout, flags=re.M)
+        self.first.run(r"sed -i -E 's/^# (setup|\[unit)/\1/' /srv/site/web/conf.d/*.conf")
+        text = self.first.run(f"cat {self.service}").stdout
         further = "".join(f"setup = {line}\n" for line in HOW_TOS[name].lacks.values())
-        self.first.write(self.service, re.sub("--no-upgrade.*\n", lambda line: line[0] + further, text))
+        for path in self.first.run("ls /srv/site/web/conf.d/*.conf").stdout.split():
+            self.first.write(path, re.sub("--no-upgrade.*\n", lambda line: line[0] + further, self.first.run(f"cat {path}").stdout))
         self.first.run("rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/*")
-        return " ".join(re.findall("--no-upgrade (.*)", text))
+        return " ".join(name for name in " ".join(re.findall("--no-upgrade (.*)", text)).split() if name != "systemd")
+
+    def packages_and_starts(self, name):
+        starts = f"journalctl -q -o cat MESSAGE_ID={UNIT_HAS_STARTED} UNIT={PROGRAMS[name].unit}.service | wc -l"
+        return self.first.run("dpkg-query -W").stdout, int(self.first.run(f"journalctl --sync; {starts}").stdout)
+
+    def adopt_further_paths(self, name):
+        service = self.service
+        for path in documented_row(name)[0][1:]:
+            if self.first.run(f"test -e {path}", check=False).returncode == 0:
+                self.adopt(path)
+        self.service = service
 
     def join_bare_host(self, name, packages):
         host = self.enterContext(RebootingHost("web2"))
@@ -162,10 +183,13 @@ class Twins(AdoptionCase):
         report = self.adopt(PROGRAMS[name].path)
         self.assertEqual((report["failed"], [row["path"] for row in report["lacking"]]), ({}, sorted(HOW_TOS[name].lacks)))
         self.assertIn(HOW_TOS[name].verify, self.first.run(f"grep ^verify {self.service}", check=False).stdout)
-        expected = self.answers(self.first, name)
+        self.adopt_further_paths(name)
+        expected, (installed, starts) = self.answers(self.first, name), self.packages_and_starts(name)
         self.apply({}, self.flags)
         packages = self.switch_suggestions_on(name)
         self.apply({}, self.flags)
+        self.assertEqual(self.packages_and_starts(name)[0], installed)
+        self.assertLessEqual(self.packages_and_starts(name)[1] - starts, 0 if "reloads" in documented_row(name)[1] else 1)
         self.assertEqual(self.answers(self.first, name), expected)
 
         host = self.join_bare_host(name, packages)

@@ -60,6 +60,17 @@ class Typos(unittest.TestCase):
             self.assertEqual(self.warnings(template, "values.yaml", text), "")
 
 
+class OtherHosts(unittest.TestCase):
+    def test_a_map_by_host_names_replaces_their_values(self):
+        site = SiteFolder(self, '{{value "/_host/h1/vpn/address"}}', "vpn: {addresses: {h1: 10.0.0.1}}\n", section="\n")
+        advice = 'index (value "/vpn/addresses") hostname'
+        self.assertIn(advice, site.run("check", code=MISTAKE))
+        site.write({"web/templates/t": "{{" + advice + '}}{{range groupHosts "web"}} {{index (value "/vpn/addresses") .Name}}{{end}}'})
+        self.assertEqual(site.warnings(), [])
+        site.write({"web/templates/t": '{{index (value "/vpn/addresses") "typo"}}'})
+        self.assertIn("<no value>", site.warnings()[0])
+
+
 class Secrets(unittest.TestCase):
     def check(self, files, secrets, template="", code=0):
         site = SiteFolder(self, template).write({"site.conf": "secret = /db/\n", **files})

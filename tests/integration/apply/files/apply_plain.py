@@ -68,6 +68,21 @@ class Plain(unittest.TestCase):
         self.assertEqual([contents(top) for top in tops], [first] * 2)
 
     @machine.needs("trials")
+    def test_a_set_copies_a_file_for_each_name(self):
+        top, = self.join("a")
+        self.service("[files rules]\neach = /rules\ncopy = rules/{{.name}}.yaml\ndest = TOP/{{.name}}.yml\n",
+                     {"rules/disk.yaml": "{{ $labels }}", "rules/load.yaml": BINARY, "rules/spare.yaml": "spare"})
+        self.lab.write({"values.yaml": "rules: {disk: 1, load: 1}\n"})
+        self.lab.apply()
+        self.lab.write({"web/files/rules/disk.yaml": "new"})
+        self.lab.apply()
+        self.assertEqual(contents(top), {"disk.yml": b"new", "load.yml": BINARY})
+        self.lab.run("put", "/rules/spare", "1", "--wait")
+        self.assertIn("no file web/files/rules/typo.yaml for 'typo'", self.lab.run("put", "/rules/typo", "1", "--wait", code=REFUSED))
+        self.assertEqual(contents(top), {"disk.yml": b"new", "load.yml": BINARY, "spare.yml": b"spare"})
+        self.lab.write({"web/hosts/a/rules/disk.yaml": "own"})
+        self.assertIn("a host has its own copy", self.lab.run("check", str(self.lab.site), code=2))
+
     def test_a_file_may_have_its_own_reload(self):
         self.join("a")
         for files, seen in (({"a": "1", "b": "1"}, "own main"), ({"a": "2"}, "main"), ({"b": "2"}, "own")):

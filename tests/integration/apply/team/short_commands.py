@@ -140,7 +140,7 @@ class WithCluster(Typing):
         for command in "rollback", "apply", "restart app":
             self.assertIn("production? [y/N]", self.answering(b"\n", f"decree {command}", 1))
         self.assertEqual(lab.files(), ["two"])
-        self.assertIn("Cluster: production", self.answering(b"y\n", "decree rollback"))
+        self.assertIn("Cluster: production", self.answering(b"y\ny\n", "decree rollback"))
         self.assertEqual(lab.files(), ["one"])
         self.sh("decree rollback 2", DECREE_TO="production")
         self.assertEqual(lab.files(), ["two"])
