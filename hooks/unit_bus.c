@@ -235,10 +235,13 @@ char *unit_describe_state(struct unit u)
 
 void unit_fail(struct unit u, const char *trouble)
 {
-    const char *state = unit_describe_state(u);
+    const char *state = unit_describe_state(u), *source = unit_text(u, OF_UNIT, "SourcePath");
 
     if (state[0] == '\0') {
         manager_give_up("cannot read the state of %s", u.name);
+    }
+    if (fnmatch("*/init.d/*", source, 0) == 0) {
+        trouble = xasprintf("%s (it runs the init script %s)", trouble, source);
     }
     (void)fprintf(stderr, "%s: %s; the unit is %s" MANAGER_FAILED_UNIT_TEXT "%s", u.name, trouble,
         state, u.name);
@@ -248,7 +251,7 @@ void unit_fail(struct unit u, const char *trouble)
 /* ---- links ---- */
 
 /* The property UnitFileState may be older than the links. */
-static bool has_file_state(struct unit u, const char *wanted)
+bool unit_file_is(struct unit u, const char *wanted)
 {
     _cleanup_message_ sd_bus_message *reply = NULL;
     const char *state = "";
@@ -260,25 +263,16 @@ static bool has_file_state(struct unit u, const char *wanted)
     return strcmp(state, wanted) == 0;
 }
 
-/* systemd enables no alias, such as sshd.service on Debian. The caller's. */
-static char *real_name(struct unit u)
+char *unit_real_name(struct unit u)
 {
-    return has_file_state(u, "alias") ? unit_text(u, OF_UNIT, "Id") : xstrdup(u.name);
-}
-
-bool unit_file_is(struct unit u, const char *state)
-{
-    _cleanup_free_ char *name = real_name(u);
-
-    return has_file_state((struct unit){u.bus, name}, state);
+    return unit_file_is(u, "alias") ? unit_text(u, OF_UNIT, "Id") : xstrdup(u.name);
 }
 
 int unit_enable(struct unit u, struct err *reterr)
 {
-    _cleanup_free_ char *name = real_name(u);
     _cleanup_(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
     const int rc = sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
-        "EnableUnitFiles", &error, NULL, "asbb", 1, name, false, false);
+        "EnableUnitFiles", &error, NULL, "asbb", 1, u.name, false, false);
 
     if (rc >= 0) {
         return 0;
@@ -310,11 +304,9 @@ static void restore_link_of_other(struct unit u, const char *path)
 
 void unit_disable(struct unit u)
 {
-    _cleanup_free_ char *name = real_name(u);
     _cleanup_message_ sd_bus_message *changes = NULL;
     const char *path;
 
-    u.name = name;
     if (sd_bus_call_method(u.bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "DisableUnitFiles",
             NULL, &changes, "asb", 1, u.name, false) < 0) {
         return;

@@ -54,8 +54,10 @@ _noreturn_ void unit_fail(struct unit u, const char *trouble);
 /* Also resets the counter of the start limit. */
 void unit_reset_failed(struct unit u);
 
-/* state: as `systemctl is-enabled` prints it. Here and below, an alias stands for its unit. */
+/* state: as `systemctl is-enabled` prints it. */
 bool unit_file_is(struct unit u, const char *state);
+/* Its own name, or that of the unit for which it is an alias. The caller's. */
+char *unit_real_name(struct unit u);
 /* Makes the links of [Install]. Returns 0, or -errno with a text. */
 int unit_enable(struct unit u, struct err *reterr);
 /* Removes them, but leaves the units of Also= enabled. */

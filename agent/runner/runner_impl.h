@@ -59,9 +59,10 @@ struct runner_changes {
 struct runner_setup {
     /* Of its own setup. It is due from the new definition on, until a round knows better. */
     enum { SETUP_SETTLED, SETUP_DUE, SETUP_FAILED } state;
-    bool is_waiting;   /* the round, for any setup */
-    bool is_inherited; /* its text has run under another name of the service */
-    unsigned run;      /* as from setups_begin */
+    /* SETUP_WAS_DONE: the host had run its text already, as after a rename of the service. */
+    enum { SETUP_UNSEEN, SETUP_IS_RUN, SETUP_WAS_DONE } origin;
+    bool is_waiting; /* the round, for any setup */
+    unsigned run;    /* as from setups_begin */
 };
 
 /* Of the running reloads. All is owned. */

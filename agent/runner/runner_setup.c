@@ -62,19 +62,27 @@ static bool is_late(const struct runner *r)
 
 /* ---- the wait ---- */
 
+static bool is_new_here(const struct runner *r)
+{
+    if (r->setup.origin != SETUP_UNSEEN || !runner_has_setup(r)) {
+        return false;
+    }
+    return !setups_know_service(r->env->dir, r->s);
+}
+
 /* Starts the service's own setup when its time has come. */
 static bool must_wait(struct runner *r)
 {
     struct runner_setup *x = &r->setup;
 
-    if (setups_inherit(r->env->setups, r->s)) {
-        x->is_inherited = true;
+    if (setups_inherit(r->env->setups, r->s) || is_new_here(r)) {
+        x->origin = SETUP_WAS_DONE;
     }
     if (!needs_own_setup(r)) {
         x->state = SETUP_SETTLED;
         return needs_other_setups(r);
     }
-    x->is_inherited = false;
+    x->origin = SETUP_IS_RUN;
     if (x->state != SETUP_FAILED) { /* no service waits for a repetition */
         x->state = SETUP_DUE;
     }
@@ -162,7 +170,7 @@ bool runner_has_run_setup(const struct runner *r)
     if (r->env->setups == NULL || !runner_has_setup(r) || runner_is_retired(r)) {
         return false;
     }
-    return !r->setup.is_inherited && !setups_lack(r->env->setups, r->s);
+    return r->setup.origin != SETUP_WAS_DONE && !setups_lack(r->env->setups, r->s);
 }
 
 /* ---- for other services ---- */

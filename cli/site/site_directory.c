@@ -13,6 +13,7 @@
 #include "file.h"
 #include "file_hosts.h"
 #include "link_mark.h"
+#include "set_names.h"
 #include "site.h"
 #include "stray_files.h"
 #include "v3.h"
@@ -260,6 +261,28 @@ static void mention_unused_copy(struct reading *r, const FTSENT *e, const char *
     }
 }
 
+/* Whether the copy of a set may name this file, or a file below this directory. */
+static bool fits_copy_of_set(const struct tree *named, const char *path, bool is_directory)
+{
+    for (size_t i = 0; i < named->n; i++) {
+        _cleanup_free_ char *pattern = xstrdup((const char *)named->entries[i].key.data);
+
+        if (strstr(pattern, SERVICE_SET_NAME) == NULL) {
+            continue;
+        }
+        if (!is_directory && pattern_matches(pattern, path)) {
+            return true;
+        }
+        for (char *slash; is_directory && (slash = strrchr(pattern, '/')) != NULL;) {
+            *slash = '\0';
+            if (pattern_matches(pattern, path)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Returns 1 for an entry to skip. */
 static int read_if_named(
     struct reading *r, const FTSENT *e, const struct tree *named, struct err *reterr)
@@ -274,7 +297,8 @@ static int read_if_named(
     if (leftover_on_disk(e->fts_path) && tree_find(named, bytes_str(source)) == NULL) {
         return 1;
     }
-    if (!is_wanted(named, source, e->fts_info != FTS_F)) {
+    if (!is_wanted(named, source, e->fts_info != FTS_F) &&
+        !fits_copy_of_set(named, source, e->fts_info == FTS_D)) {
         mention_unused_copy(r, e, path);
         return 1;
     }

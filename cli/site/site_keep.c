@@ -3,6 +3,7 @@
 
 #include "replace.h"
 #include "scope.h"
+#include "set_names.h"
 #include "shape.h"
 #include "site.h"
 #include "v3.h"
@@ -95,7 +96,14 @@ static void keep_group(struct keeping *k, const struct site_group *g, json_t *re
         tree_add(&k->files, *file);
         site_list_sources(file, sources);
         v3_for_each (source, sources) {
-            keep_files(k, json_string_value(source), true);
+            _cleanup_free_ char *top = xstrdup(json_string_value(source));
+            char *name_of_set = strstr(top, SERVICE_SET_NAME);
+
+            if (name_of_set != NULL) { /* it may mean each file below its directory */
+                *name_of_set = '\0';
+                *strrchr(top, '/') = '\0';
+            }
+            keep_files(k, top, true);
         }
         v3_for_each (key, keys) {
             keep_entries(k, &k->last->values, json_string_value(key), &k->kept.values);

@@ -143,25 +143,30 @@ static void plan_also(
     }
 }
 
+/* systemd enables no alias, such as sshd.service on Debian, and a disabled unit loses its aliases.
+ * So the links are a task of the real unit. */
 static void plan_unit(struct unit_plan *p, const struct unit_edit *edit, struct unit_facts *f)
 {
     const struct unit u = {p->host.bus, f->unit};
+    const bool is_drop_in = unit_path_is_drop_in(edit->path);
+    _cleanup_free_ char *real_name = is_drop_in ? unit_real_name(u) : xstrdup(u.name);
+    const struct unit real = {u.bus, real_name};
     struct unit_task t;
 
-    if (!unit_path_is_drop_in(edit->path) && !f->after.is_owned &&
-        !unit_has(u, OF_UNIT, "Id", u.name)) {
+    if (!is_drop_in && !f->after.is_owned && !unit_has(u, OF_UNIT, "Id", u.name)) {
         return; /* the file is only an alias */
     }
     read_state(&p->host, &p->pending, f);
-    f->is_enabled = is_enabled(p, u);
-    f->is_generated = unit_path_is_drop_in(edit->path) && unit_file_is(u, "generated");
+    f->is_enabled = is_enabled(p, real);
+    f->is_generated = is_drop_in && unit_file_is(u, "generated");
     f->loses_only_file = loses_only_file(p, edit, u.name);
     f->will_have_timer = will_have_timer(p, f);
     f->undo = load_undo(p, edit, u.name);
     t = unit_rules_task(f);
     plan_also(p, edit, f, t.links == LINKS_ENABLE || t.links == LINKS_RENEW);
     save_undo(p, edit, u.name, unit_rules_undo(f, t));
-    add_task(u, t, &p->tasks);
+    add_task(u, (struct unit_task){.run = t.run}, &p->tasks);
+    add_task(real, (struct unit_task){.links = t.links}, &p->tasks);
 }
 
 static struct str_list units_of(sd_bus *bus, const char *path)

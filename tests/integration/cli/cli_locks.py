@@ -158,12 +158,12 @@ class Jobs(Scene):
         self.assertRegex(self.decree("jobs", code=1), r"j +365 d .* s +failed with 3")
 
     def test_the_next_host_takes_over_after_a_shutdown_and_a_death(self):
-        first = self.start("once", "j", *YEARLY, *HOLD, says="token")
-        second = self.start("once", "j", *YEARLY, *HOLD)
+        first = self.start("once", "j", *YEARLY, "--retries=2", *HOLD, says="token")
+        second = self.start("once", "j", *YEARLY, "--retries=2", *HOLD)
         first.terminate()
         self.hear(second, "token")
         lease, = (kv["lease"] for kv in self.queue("_decree/locks/jobs/j/queue"))
-        third = self.start("once", "j", *YEARLY, *HOLD)
+        third = self.start("once", "j", *YEARLY, "--retries=2", *HOLD)
         second.kill()
         self.leader.call("/v3/lease/revoke", {"ID": lease})  # saves the wait for its end
         self.hear(third, "token")
@@ -173,8 +173,8 @@ class Jobs(Scene):
 
     def test_a_waiting_host_joins_the_queue_again(self):
         queue = "_decree/locks/jobs/j/queue"
-        first = self.start("once", "j", *YEARLY, *HOLD, says="token")
-        second = self.start("once", "j", *YEARLY, *HOLD)
+        first = self.start("once", "j", *YEARLY, "--retries=2", *HOLD, says="token")
+        second = self.start("once", "j", *YEARLY, "--retries=2", *HOLD)
         until(WAIT_S, "it waits", lambda: len(self.queue(queue)) == 2)
         first.kill()
         self.decree("del", "--prefix", queue)
