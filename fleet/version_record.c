@@ -34,7 +34,8 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .names_services = json_object_get(json, "services") != NULL,
         .secret_shapes = field_bytes(a, json, "secret_shapes"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors"),
-            field_flag(json, "uncommitted"), field_count(json, "commit_time")},
+            field_flag(json, "uncommitted"), field_count(json, "commit_time"),
+            .tree = field_text(a, json, "tree")},
         .statement = field_text(a, json, "statement"),
         .signer = field_text(a, json, "signer"),
         .left = field_count(json, "left"),
@@ -72,6 +73,7 @@ static json_t *common_json(const struct version_record *v)
     field_set_text(json, "release", v->release);
     field_set_text(json, "user", v->user);
     field_set_text(json, "commit", v->checkout.commit);
+    field_set_text(json, "tree", v->checkout.tree != NULL ? v->checkout.tree : "");
     field_set_flag(json, "uncommitted", v->checkout.has_changes);
     field_set_texts(json, "failed", v->failed);
     if (v->number == 0) {

@@ -20,6 +20,7 @@ struct checkout {
     const char *ancestors; /* their first digits, each after a blank */
     bool has_changes;      /* the site differs from the commit */
     int64_t time_s;        /* of the commit, since 1970; 0: unknown */
+    const char *tree; /* the id that git has for the directory of the site; may be "" or NULL */
 };
 
 struct version_record {

@@ -74,6 +74,8 @@ static bool index_value(
         found = value_map_get(v->u.map, by->u.s);
         if (found == NULL && r->env->is_made_up_host != NULL && r->env->is_made_up_host(by->u.s)) {
             r->lacks_own_entry = true;
+        } else if (found == NULL && by->u.s.data != r->scratch.data) { /* the name must last */
+            observe_field(r, v->u.map, by->u.s, false);
         }
         if (found == NULL && v->u.map->missing != VALUE_NONE) {
             return return_missing(r, v->u.map, ret);

@@ -133,7 +133,11 @@ int rollback_check_start(struct apply *a)
         return 0;
     }
     if (!a->options.has_consent) {
-        return demand_number(a, "nobody can be asked, so a rollback needs its version, or --yes");
+        _cleanup_free_ char *event = describe_last_event(a);
+
+        return demand_number(a,
+            event != NULL ? event
+                          : "nobody can be asked, so a rollback needs its version, or --yes");
     }
     if (a->store.is_busy && plan_queue_has_revert(a->cli->rpc)) {
         return demand_number(a, "another rollback is running");

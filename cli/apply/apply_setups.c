@@ -78,19 +78,23 @@ bool apply_has_left_setups(const struct apply *a)
     return false;
 }
 
-static bool has_line(const struct plan_host *h, const char *service)
+/* A version with another text runs that one instead. */
+static bool is_settled_now(const struct apply *a, const struct plan_host *h, const char *service)
 {
     for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {
         const struct plan_line *line = &h->answer.lines[i];
+        const char *group = line->canary.group;
 
-        if (strcmp(line->service, service) == 0 && line->canary.group != NULL) {
-            return true;
+        if (strcmp(line->service, service) != 0 || group == NULL) {
+            continue;
         }
+        return line->setup == PLAN_SETUP_DUE ||
+            !bytes_eq(site_group_setup(site_find_group(&a->store.last, group), service),
+                site_group_setup(site_find_group(&a->change.site, group), service));
     }
     return false;
 }
 
-/* A version that changes the service runs its setup, or removes the need for it. */
 static void name_left_setups(struct apply *a)
 {
     json_auto_t *left = json_object();
@@ -99,7 +103,9 @@ static void name_left_setups(struct apply *a)
         const struct host_head *host = &a->store.fleet.hosts[i]->head;
 
         for (size_t k = 0; k < host->left_setups.n; k++) {
-            if (!has_line(plan_answers_find(&a->answers, host->name), host->left_setups.items[k])) {
+            const struct plan_host *answer = plan_answers_find(&a->answers, host->name);
+
+            if (!is_settled_now(a, answer, host->left_setups.items[k])) {
                 add_host(left, host->left_setups.items[k], host->name);
             }
         }

@@ -73,11 +73,15 @@ bool placeholder_has_left(const struct changeset *c, struct bytes key)
 {
     const struct site *last = &c->store->last;
     const struct tree_entry *recorded = tree_find(&last->secrets.values, key);
-    const bool came_from_site =
-        recorded != NULL ? recorded->is_skipped : site_find_given(last, key) != NULL;
+    const bool hides_supplied = hides_any(key, &c->secrets.supplied.values);
+    const bool hides_stored = hides_any(key, &last->secrets.values);
 
-    if (!c->policy.reads_directory || !came_from_site || site_find_given(&c->site, key) != NULL) {
+    if (!c->policy.reads_directory || site_find_given(&c->site, key) != NULL) {
         return false;
     }
-    return hides_any(key, &c->secrets.supplied.values) || hides_any(key, &last->secrets.values);
+    /* It has left earlier. If it hid the secret even then, it may be a real secret of its hosts. */
+    if (recorded != NULL) {
+        return recorded->is_skipped && hides_supplied && !hides_stored;
+    }
+    return site_find_given(last, key) != NULL && (hides_supplied || hides_stored);
 }

@@ -58,7 +58,8 @@ static void add_stop(struct changeset *c, const char *service)
     }
     stops_add(c,
         (struct stop){STOP_LEFT_SERVICE, cause,
-            "If it shall stay, get it back with git pull or decree site export. To remove it with "
+            "If it shall stay, get it back with git pull or decree site export DIR. To remove it "
+            "with "
             "its files, add --prune",
             is_old});
 }
@@ -94,8 +95,9 @@ int target_keep_services(struct changeset *c)
         return r;
     }
     return check_faults(c,
-        ". Services that have left the directory stay, unless you add --prune, which deletes their "
-        "files. If this is not the site's own directory, get it with decree site export");
+        ". If you have renamed a service, add --prune. It removes the services that have left the "
+        "directory, and the files that no other service has. If this is not the site's own "
+        "directory, get it with decree site export");
 }
 
 /* ---- a rollback ---- */

@@ -82,6 +82,15 @@ static void add_parents(const char *directory, struct strbuf *ancestors)
     }
 }
 
+static const char *read_tree(struct arena *a, const char *directory)
+{
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    (void)run_git(directory, (const char *[WORDS_MAX]){"rev-parse", "HEAD:./"}, &output);
+    output.len = strcspn(strbuf_cstr(&output), "\n");
+    return is_commit(strbuf_cstr(&output)) ? text_keep(a, strbuf_cstr(&output)) : "";
+}
+
 struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files)
 {
     const char *const history[WORDS_MAX] = {
@@ -110,6 +119,7 @@ struct checkout checkout_read(struct arena *a, const char *directory, const stru
     own.commit = (const char *)head.data;
     own.ancestors = text_keep(a, strbuf_cstr(&ancestors));
     own.has_changes = has_changes(directory, files);
+    own.tree = own.has_changes ? "" : read_tree(a, directory);
     return own;
 }
 
@@ -157,20 +167,6 @@ static bool was_on_branch(const char *directory, const char *commit)
     return strstr(strbuf_cstr(&commits), commit) != NULL;
 }
 
-bool checkout_lacks(const char *directory, struct checkout own, struct checkout applied)
-{
-    if (!are_different_commits(own, applied) || is_ancestor(directory, applied, own)) {
-        return false;
-    }
-    if (is_ancestor(directory, own, applied)) {
-        return true;
-    }
-    if (is_shallow(directory)) {
-        return own.time_s < applied.time_s;
-    }
-    return !was_on_branch(directory, applied.commit);
-}
-
 /* The range of the commits after the newest shared commit; or NULL. The caller frees it. */
 static char *find_own_commits(struct checkout own, struct checkout applied)
 {
@@ -186,6 +182,36 @@ static char *find_own_commits(struct checkout own, struct checkout applied)
         }
     }
     return NULL;
+}
+
+/* A squash gives the applied work a new commit, in which the site has the same files. */
+static bool has_same_tree_since_fork(
+    const char *directory, struct checkout own, struct checkout applied)
+{
+    _cleanup_free_ char *range = find_own_commits(own, applied);
+    const char *const trees[WORDS_MAX] = {
+        "log", range, "--raw", "-t", "--no-abbrev", "--format=%T"};
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    if (range == NULL || applied.tree == NULL || !is_commit(applied.tree)) {
+        return false;
+    }
+    return run_git(directory, trees, &output) && strstr(strbuf_cstr(&output), applied.tree) != NULL;
+}
+
+bool checkout_lacks(const char *directory, struct checkout own, struct checkout applied)
+{
+    if (!are_different_commits(own, applied) || is_ancestor(directory, applied, own)) {
+        return false;
+    }
+    if (is_ancestor(directory, own, applied)) {
+        return true;
+    }
+    if (is_shallow(directory)) {
+        return own.time_s < applied.time_s;
+    }
+    return !was_on_branch(directory, applied.commit) &&
+        !has_same_tree_since_fork(directory, own, applied);
 }
 
 static bool git_finds_nothing(const char *directory, const char *const words[WORDS_MAX])

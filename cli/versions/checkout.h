@@ -10,8 +10,8 @@ struct checkout checkout_read(struct arena *a, const char *directory, const stru
 /* Whether the checkout is provably older than the applied checkout. */
 bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied);
 /* Whether the checkout lacks the applied commit. A commit that somebody has amended or rebased on
- * this very branch is not lacking. A shallow clone cannot tell which commits it has, so it lacks
- * only newer ones. False if either has no commit. */
+ * this very branch is not lacking, nor is a squashed one. A shallow clone cannot tell which commits
+ * it has, so it lacks only newer ones. False if either has no commit. */
 bool checkout_lacks(const char *directory, struct checkout own, struct checkout applied);
 /* Whether the checkout has provably not touched its signers since a commit that both checkouts
  * have. */

@@ -343,14 +343,14 @@ static int look(const struct cli *cli, struct adopt *a)
  * a group other than the usual one needs a second survey. */
 static int look_with_own_group(const struct cli *cli, struct adopt *a, char **ret_group)
 {
-    const bool has_login = cli->standing == CLI_OF_LOGIN || cli->standing == CLI_OF_VARIABLE;
+    const bool has_cluster = cli->standing != CLI_OTHER;
     struct init_request request = a->x.request;
     const int rc = look(cli, a);
 
     if (rc != 0) {
         return rc;
     }
-    request.group = *ret_group = adopted_group_choose(a, has_login, &a->x.error);
+    request.group = *ret_group = adopted_group_choose(a, has_cluster, &a->x.error);
     if (request.group == NULL) {
         return -EINVAL;
     }

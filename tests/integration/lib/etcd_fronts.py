@@ -54,3 +54,16 @@ class AnyUserStatus(NotFound):
         self.end_headers()
         for part in parts:
             self.wfile.write(part)
+
+
+class DeniedStatus(AnyUserStatus):
+    """Denies the status of its member, as etcd 3.5.28 to 3.5.31 do for all users but root."""
+
+    def do_POST(self):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            if self.path == "/v3/maintenance/status":
+                self.body()
+                denial = "etcdserver: permission denied"
+                self.answer(403, [json.dumps({"error": denial, "code": 7, "message": denial}).encode()])
+            else:
+                self.pass_on()

@@ -152,6 +152,9 @@ class InstallHosts(SshCase):
         web2.run("/usr/local/bin/decree get /mine | grep web2; /usr/local/bin/decree del /mine")
         self.assertIn("web2: has joined", self.install("--yes web1 web2"))
         self.assertIn("web1", self.type("decree get /mine"))
+        web3.run("rm /usr/local/bin/uname")
+        self.assertIn("you have a cluster already", self.install("--yes web3", 1))
+        web3.run("test ! -e /etc/decree")
 
     def previous_tarball(self):
         """The installer of the previous release, with its programs and units."""

@@ -8,7 +8,7 @@ import unittest
 
 from certificates import openssl
 from cluster import decree, environment, etcdctl, free_ports, until
-from etcd_fronts import AnyUserStatus, NotFound, serve
+from etcd_fronts import AnyUserStatus, DeniedStatus, NotFound, serve
 from etcd_lab import DENIED, ROOT, EtcdCase, EtcdLab
 from secure_lab import Agent, read
 from signed_lab import at_terminal, make_key
@@ -76,6 +76,15 @@ class OptIn(EtcdCase):
         self.assertEqual(lab.files(), ["v1 one", ""])
         lab.root("user", "grant-role", "host:late", "_site")
         until(LIMIT_S, "the agent takes the site", lambda: lab.files() == ["v1 one"] * 2)
+
+    def test_a_member_that_denies_its_status_is_up(self):
+        lab = self.begin()
+        monitor = self.add_user("monitor", "read", "--prefix", "_decree/")
+        lab.join("a")
+        lab.apply()
+        front = "--endpoints", self.enterContext(serve(DeniedStatus, etcd=lab.store.url))
+        self.assertIn("ok (only root sees more)", lab.run("status", *front, user=monitor))
+        self.assertNotIn("majority", lab.run("hosts", *front, user=monitor))
 
     def test_an_agent_takes_no_service_without_it(self):
         lab = self.begin()

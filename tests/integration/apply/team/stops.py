@@ -229,6 +229,15 @@ class Checkouts(Fleet):
         self.apply(bob)
         self.assertEqual(self.lab.files() + self.lab.files("access"), ["v1 two"] * 2 + ["allow office"] * 2)
 
+    def test_the_lines_of_a_squashed_branch_may_change_again(self):
+        bob = self.clone("bob")
+        self.fix()
+        commit(bob, {"web/templates/access": "allow office\n"})
+        git(bob, "commit", "--amend", "-m", "the squash")
+        commit(bob, {"web/templates/access": "allow vpn\n"})
+        self.apply(bob)
+        self.assertEqual(self.lab.files("access"), ["allow vpn"] * 2)
+
     def test_an_amended_commit_may_change_its_own_lines(self):
         self.fix("allow ofice\n")
         self.lab.write({"web/templates/access": "allow office\n"})
