@@ -49,7 +49,7 @@ class Fleet(unittest.TestCase):
         for web in self.webs:
             web.run("touch /tmp/hold")
         due_s = int(time.time()) + 25
-        self.apply(f"[job invoices]\non = {clock(due_s)}\nuser = billing\nttl = 20s\n"
+        self.apply(f"[job invoices]\non = {clock(due_s)}\nuser = billing\nttl = 20s\nretries = 1\n"
                    f"""run = {PROGRAM} %n '$HOME' '${{HOME}} "a" \\n' ';' '' Größe\n""")
         self.await_job(job="web.invoices", state="scheduled", next_ms=due_s * 1000)
         wait(self.store, "[ $(decree locks | grep -c waits) = 2 ]")

@@ -36,7 +36,7 @@ class Outages(JobCase):
 
     def test_a_lone_host_queues_again_after_a_lost_lock(self):
         web, = self.start_fleet()
-        self.apply(job("if mkdir /srv/began; then sleep 999; fi", "ttl = 10s\n"))
+        self.apply(job("if mkdir /srv/began; then sleep 999; fi", "ttl = 10s\nretries = 1\n"))
         self.queue(web)
         wait(web, "test -e /srv/began && systemctl stop decreed")
         wait(web, "journalctl -u tick | grep 'queues again'")
