@@ -158,8 +158,9 @@ class TeamRun:
         self.await_end_of("down")
         self.must(0, who, *self.write(site), "--ignore-freeze")
         self.failed, self.is_forced = set(), False
+        earlier = set(self.versions)
         self.take_version(site, site.fix)
-        self.applied.add(max(self.versions))
+        self.applied |= set(self.versions) - earlier  # an unchanged site writes none
 
     def fix(self, edits, who):
         """An emergency put is copied into the site, together with another change."""
