@@ -75,7 +75,7 @@ class FiveHosts(unittest.TestCase):
             done = first.run(f"sed -i 's/lisen/listen/; s,/bin/sh,/bin/false,' /root/site/web/templates/*; {APPLY}",
                              check=False)
             self.assertEqual(done.returncode, REFUSED, done.stdout)
-            first.run("decree rollback --yes --strict")
+            self.assertIn("has failed and written nothing", first.run("decree rollback --yes 2>&1", check=False).stdout)
             self.assertEqual(len(set(times("/etc/systemd/system/heartbeat.service")) - set(before)), 1)
             for web in webs:
                 web.run("systemctl is-active heartbeat")
