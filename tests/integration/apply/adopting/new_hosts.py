@@ -94,8 +94,6 @@ rm -r /tmp/packages; cd /srv/debs; dpkg-scanpackages . >Packages
 echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list
 dpkg --purge --force-depends $names
 """
-FURTHER_PACKAGES = {"nginx": "nginx-common"}
-UNITS_OF_REMAINING_PACKAGES = {"postgresql": "postgresql"}  # a booted host begins without the links that packages have made
 UNIT_HAS_STARTED = "39f53479d3a045ac8e11786248231fbf"  # in systemd's catalog of messages
 
 
@@ -160,12 +158,10 @@ class Twins(AdoptionCase):
         self.hosts.append(host)
         host.run("rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 >/etc/resolv.conf;" + HOW_TOS[name].boot)
         if packages:
-            host.run(f"names='{packages} {FURTHER_PACKAGES.get(name, '')}'{TAKE_AWAY}", timeout=600)
+            host.run(f"names='{packages}'{TAKE_AWAY}", timeout=600)
         token = self.decree("token create --agent --group web").split()[-1]
         install(host, f"role = agent\nservices-from-store = yes\njoin = {token}\n")
         host.run("mkdir -p /etc/systemd/system/multi-user.target.wants; systemctl enable --now decreed-agent")
-        if name in UNITS_OF_REMAINING_PACKAGES:
-            host.run(f"systemctl enable {UNITS_OF_REMAINING_PACKAGES[name]}")
         return host
 
     def await_twin(self, host, name):
