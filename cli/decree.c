@@ -179,7 +179,7 @@ static int cli_prepare(
         &cli->rpc, reterr);
 }
 
-/* A command that is not listed counts as a write, so that a new command is safe. */
+/* An unlisted command counts as a write, so a new command is safe. */
 static bool may_write(const struct command *command, const struct args *args)
 {
     static const struct command *const readers[] = {&cmd_plan, &cmd_site_init, &cmd_adopt,

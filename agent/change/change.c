@@ -58,7 +58,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
     }
     f->lines = count_plain_lines(f->contents, f->n_secret_lines);
     if (f->n_secret_lines > 0 && f->lines_before == f->now.lines) {
-        f->lines_before = 0; /* that count may include the lines of a secret */
+        f->lines_before = 0; /* this count may include the lines of a secret */
     }
     if (c->is_look && left != NULL && !f->is_edited && (f->now.is_trusted || !f->now.exists)) {
         f->digest = left->digest;

@@ -64,7 +64,7 @@ struct change_file {
     enum change_kind kind;
     bool is_edited;        /* somebody has changed the file since the agent wrote it */
     struct place_look now; /* the present file */
-    size_t lines;          /* of contents, without those of secrets */
+    size_t lines;          /* of contents, without the lines of secrets */
     size_t lines_before;   /* as the agent left the file, else of the present file */
     char *stage_path; /* owned; by change_show_sources, or NULL */
     char *huge_path;  /* owned; the file with the contents, if they are too large for `contents` */

@@ -1,4 +1,4 @@
-/* Finds the harm that a compared change would do, although each of its commands may pass.
+/* Finds the harm of a compared change, although each of its commands may pass.
  *
  * The plan of an apply reports it, and the command stops. But a put is stored before any host sees
  * it, and a local service has no plan, so there the host itself refuses the change. */

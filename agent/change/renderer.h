@@ -40,7 +40,7 @@ struct renderer {
     struct marks_waiter marks_waiter;
     uint64_t marks_hash;    /* at the render */
     uint64_t marked_digest; /* values_digest of the files for which it has last read the marks */
-    unsigned n_passes;      /* since the last render that had all its keys */
+    unsigned n_passes;      /* since the last render with all its keys */
     uint64_t narrow_at_ms;
 };
 

@@ -18,7 +18,7 @@ struct edit_context {
 void template_edits_measure(const struct service *s, const struct service *previous,
     struct rendered *files, const struct inputs *kept, const struct inputs *wanted,
     struct edit_context x);
-/* Appends the file that this definition has made of the kept values. Returns false if it makes no
+/* Appends the file as this definition has made it of the kept values. Returns false if it makes no
  * such file. */
 bool template_edits_recall(const struct service *previous, const struct inputs *kept,
     struct edit_context x, const char *dest, struct strbuf *ret);

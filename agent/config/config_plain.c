@@ -303,7 +303,7 @@ static int add_named_copy(struct loader *l, struct service_file *f, const char *
     return 0;
 }
 
-/* The names come from values, so the service loads each file that may be meant. `copy` gets all
+/* The names come from values, so the service loads each possible file. `copy` gets all
  * their contents, for the limit of size and for the search for private keys. */
 static int add_named_copies(
     struct loader *l, struct service_file *f, uint32_t *ret_digest, struct err *reterr)

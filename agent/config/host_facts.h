@@ -5,7 +5,7 @@
 #include "bytes.h"
 #include "err.h"
 
-/* A check without a cluster makes up a host, and a member for each group that a template lists. */
+/* A check without a cluster makes up a host, and a member for each group in a template. */
 #define SITE_ANY_HOST "NAME-OF-THE-HOST"
 #define SITE_ANY_MEMBER "HOST"
 

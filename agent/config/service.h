@@ -99,7 +99,7 @@ struct service_file {
     enum file_purpose purpose;
     char *src;        /* path of the template or of the copy; the target of a link */
     struct buf *copy; /* a reference; unless it is a template. Of a tree's link: the target */
-    struct tree named_copies; /* if src has SERVICE_SET_NAME: the contents by each name that fits */
+    struct tree named_copies; /* if src has SERVICE_SET_NAME: the contents by each fitting name */
     char *tree;       /* the name of its [tree NAME], or NULL */
     char *tree_dest;  /* the dest of that tree, with a slash at its end */
     char *dest; /* absolute, without empty, "." and ".." components; of a set: with SERVICE_SET_NAME

@@ -1,6 +1,6 @@
 /* An operator who has copied an edit into the site may change further lines with the same version.
  * So an edit is lost only if the new file lacks its lines. The agent keeps only a digest of the
- * file before the edit, and renders that file again to learn these lines. */
+ * file before the edit, and renders it again to learn these lines. */
 #include "plan_hazards.h"
 
 #include "change_hazards.h"

@@ -6,10 +6,10 @@
 #include "hazard.h"
 #include "template_edits.h"
 
-/* present: the service that has written the present files; or NULL. The list lies in the arena. */
+/* present: the service behind the present files; or NULL. The list lies in the arena. */
 struct hazards plan_hazards_find(const struct change *c, const struct rendered *r,
     const struct service *present, struct edit_context x, struct arena *a);
-/* For a command that does not ask for hazards: adds those of this change as warnings. */
+/* For a command that does not ask for hazards: adds them as warnings. */
 void plan_hazards_warn(struct hazards list, struct rendered *r);
 
 #endif

@@ -60,7 +60,7 @@ struct path_record {
     size_t lines;
     int64_t written_at;
     bool was_kept;     /* some version has kept this very file, so a revert may need it */
-    bool lacks_secret; /* false if that is unknown, as in the records of earlier releases */
+    bool lacks_secret; /* false if unknown, as in the records of earlier releases */
 
     /* Earlier files. */
     struct file_past past;

@@ -66,7 +66,7 @@ void found_secrets_describe(const struct tree *found, struct bytes marks, struct
 {
     const struct bytes contents = strbuf_bytes(&f->contents);
 
-    /* A section with a mode has said who may read the key. */
+    /* A section with a mode has named the readers of the key. */
     f->has_private_key = f->attrs.mode == (mode_t)-1 && secret_has_private_key(contents);
     f->shows_secret = f->is_secret && is_unit(f->dest) && shows_any(found, marks, contents);
     f->n_secret_lines = count_secret_lines(found, contents);

@@ -1,4 +1,4 @@
-/* What a rendered file shows of the secrets that its template has read. A template may read a whole
+/* How far a rendered file shows the secrets of its template. A template may read a whole
  * map and print only the port, so a read alone does not tell. */
 #ifndef DECREE_AGENT_FOUND_SECRETS_H
 #define DECREE_AGENT_FOUND_SECRETS_H
@@ -9,7 +9,7 @@
 /* Sets shows_secret, has_private_key and n_secret_lines of the file. found: the secret keys that
  * its template has read, with their values. */
 void found_secrets_describe(const struct tree *found, struct bytes marks, struct rendered_file *f);
-/* The lines of a file without those of its secrets. A file that is all secret has one line. */
+/* The lines of a file, apart from its secrets. A wholly secret file counts as a single line. */
 size_t count_plain_lines(struct bytes contents, size_t n_secret_lines);
 /* How each user of a host could read a secret of this file; or HAZARD_NONE. is_public: its mode on
  * the host lets all users read it. */

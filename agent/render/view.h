@@ -30,7 +30,7 @@ struct view {
 
     size_t n_found, n_missed; /* all five as in struct rendered_file */
     bool has_empty_list, is_secret, has_no_value;
-    struct tree secrets;   /* owned: those that the present file has found, with their values */
+    struct tree secrets;   /* owned: the secrets found by the present file, with their values */
     bool has_free_key;     /* with seeks_free_keys: it has found a live or an unsigned key */
     uint32_t found_digest; /* of all found values, if the service reads_time */
     bool lacks_scopes;     /* the template has named a key that the service does not follow yet */

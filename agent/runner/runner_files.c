@@ -98,7 +98,7 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
     file_job_start(&r->job, a->work);
 }
 
-/* A change may still fail, so the list waits for files that stay. */
+/* A change may still fail, so the list waits until the files stay. */
 static void note_exposures(struct runner *r)
 {
     arena_deinit(&r->exposed.memory);

@@ -1,5 +1,5 @@
-/* Fits the reloads of a service to its units (unit_rules.h): it adds the restarts that they need,
- * and drops each command that has nothing left to do. */
+/* Fits the reloads of a service to its units (unit_rules.h): it adds the needed restarts,
+ * and drops each command with nothing left to do. */
 #include "runner_impl.h"
 #include "setup_record.h"
 #include "unit_rules.h"
@@ -49,7 +49,7 @@ static bool fit_command(struct runner *r, const struct unit_command *c, struct u
     return is_needed;
 }
 
-/* The tasks run first, and then the added restarts. A command that stays may make a file for the
+/* The tasks run first, and then the added restarts. A remaining command may make a file for the
  * daemon, as postmap does, so all later commands stay too. */
 void runner_add_restarts(struct runner *r)
 {

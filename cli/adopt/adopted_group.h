@@ -1,5 +1,5 @@
 /* Finds the group for `decree adopt` without --group. A wrong guess would send the files and the
- * secrets of one kind of server to another. */
+ * secrets of the load balancers to the web servers. */
 #ifndef DECREE_CLI_ADOPTED_GROUP_H
 #define DECREE_CLI_ADOPTED_GROUP_H
 

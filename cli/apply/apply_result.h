@@ -22,7 +22,7 @@ struct apply_result {
     /* Only for the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
-    json_t *stops;      /* an array: the causes that have stopped it */
+    json_t *stops;      /* an array: the causes of its stop */
     json_t *messages;   /* an array; site_message.h */
     json_t *unproven;   /* an array like `untested` */
     json_t *setups;     /* likewise: the setups that have run */

@@ -1,7 +1,7 @@
 /* The rules of `decree rollback` for the command; agent/health/rollback_rules.h has the rules for
  * a host. A rollback that stops always advises a single command that gets further.
  *
- * Without a number, the command has to guess its target. That guess is wrong after a failed apply,
+ * Without a number, the command has to guess its target. The guess is wrong after a failed apply,
  * which has rolled back by itself, and after a rollback, which it would undo. So a person is asked,
  * and a script needs --yes, which counts only if the last event was a successful apply. */
 #include <inttypes.h>
@@ -73,7 +73,7 @@ bool rollback_lacks_number(const struct apply *a)
     return is_asked_for(a) && a->options.target == NULL;
 }
 
-/* The newest apply that has failed since the live version; or NULL. */
+/* The newest failed apply since the live version; or NULL. */
 static const struct version_record *find_failed_apply(const struct apply *a)
 {
     const struct versions *all = &a->store.unwritten;

@@ -78,7 +78,7 @@ bool apply_has_left_setups(const struct apply *a)
     return false;
 }
 
-/* A version with another text runs that one instead. */
+/* A version with another text runs its own text instead. */
 static bool is_settled_now(const struct apply *a, const struct plan_host *h, const char *service)
 {
     for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {

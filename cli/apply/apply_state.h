@@ -360,7 +360,7 @@ enum {
 
 /* Whether the user has named no version, so that the command chooses its target. */
 bool rollback_lacks_number(const struct apply *a);
-/* Before the lock, since a rollback that stops must end no running command. */
+/* Before the lock, since a stopped rollback must end no running command. */
 int rollback_check_start(struct apply *a);
 /* With the lock. May also return ROLLBACK_STAYS. */
 int rollback_check_last_event(struct apply *a);

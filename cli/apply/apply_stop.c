@@ -27,7 +27,7 @@ static bool starts_units(const struct apply *a, const char *host, const char *se
     return false;
 }
 
-/* The second text is that of systemctl. */
+/* The second text comes from systemctl. */
 static bool lacks_unit(const struct turn_row *failure)
 {
     _cleanup_free_ char *said = xasprintf("%s\n%s", failure->reason, failure->output);

@@ -1,5 +1,5 @@
-/* Tells the user all causes that stop an apply, and asks a person about those that a yes can lift.
- * cli/changeset/stops.h decides. This file adds the causes that the change set cannot see: the
+/* Tells the user all causes of a stop, and asks a person wherever a yes can lift them.
+ * cli/changeset/stops.h decides. This file adds the causes unknown to the change set: the
  * hazards of the hosts, and the times of new jobs. */
 #include "apply_state.h"
 #include "site_jobs.h"
@@ -96,7 +96,7 @@ static void add_skipped_time(void *change, const char *cause)
         (struct stop){.kind = STOP_SKIPPED_TIME, .cause = cause, .remedy = SKIPPED_TIME_REMEDY});
 }
 
-/* ---- what else a flag would do ---- */
+/* ---- the further effects of a flag ---- */
 
 static bool loses_edit(const struct plan_host *h, const char *service)
 {
@@ -248,7 +248,7 @@ enum stop_effect apply_tell_stops(struct apply *a)
     return a->worst_stop;
 }
 
-/* The log of versions and a script that reads only standard error get the first cause. */
+/* The log of versions and standard error get the first cause. */
 int apply_heed_stops(struct apply *a)
 {
     const json_t *first;

@@ -143,7 +143,7 @@ struct changeset {
     struct err refusal;
     struct notice *notices;
     size_t n_notices;
-    struct stop *stops; /* the command adds those of the hosts */
+    struct stop *stops; /* the command adds the stops of the hosts */
     size_t n_stops;
 
     /* The new version. */

@@ -1,6 +1,6 @@
 /* A site often has `password: changeme` among its values, while --secrets has the real password.
- * The value of a group or a host comes before a shared secret, so those hosts would get `changeme`.
- * A default never does that, and so is the right place for a placeholder. */
+ * The value of a group or a host comes before a shared secret, so these hosts would get `changeme`.
+ * A default never hides a secret, and so is the right place for a placeholder. */
 #include "stages.h"
 
 /* A version records a digest only for a value from --secrets. */

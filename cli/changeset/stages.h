@@ -156,7 +156,7 @@ int stale_checkout_find(struct changeset *c);
 
 /* ---- placeholders.c ---- */
 
-/* After site_set_secrets: adds a stop for each value that hides a secret. */
+/* After site_set_secrets: adds a stop wherever a value hides a secret. */
 void placeholders_find_hidden(struct changeset *c);
 /* Adds a stop if this write puts a value of the site in the place of a supplied secret. */
 void placeholders_check_write(struct changeset *c, struct key_change k);

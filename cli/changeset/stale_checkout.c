@@ -1,4 +1,4 @@
-/* Finds the live work that a checkout would undo, because it lacks the commits of the newest
+/* Finds the live work which a checkout would undo, because it lacks the commits of the newest
  * versions. A merge may have squashed or rebased these commits, so a missing commit alone proves
  * nothing. The lines decide:
  *
@@ -23,8 +23,8 @@ static bool heeds_checkout(const struct changeset *c)
     return c->store->head->number != 0 && c->record.checkout.commit[0] != '\0';
 }
 
-/* Stops at a version that the snapshot has not compared with the checkout yet. If the checkout
- * lacks all kept versions, the oldest one has to serve, unless it is the very first. */
+/* Stops at a version not yet compared with the checkout. If the checkout
+ * lacks all kept versions, the oldest version has to serve, unless it is the very first. */
 static const struct version_record *find_base(const struct changeset *c)
 {
     const struct versions *all = &c->store->versions;

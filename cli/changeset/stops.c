@@ -1,4 +1,4 @@
-/* A yes at a terminal does what the flag would do, but only for the causes that it has shown. No
+/* A yes at a terminal does what the flag would do, but only for the shown causes. No
  * yes lifts a leak, since a line in the site ends it, and nothing takes it back. */
 #include "stages.h"
 
@@ -20,7 +20,7 @@ void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *h
         [HAZARD_LOST_EDIT] = STOP_LOST_EDIT};
     _cleanup_free_ char *harm = hazard_describe(h);
     _cleanup_free_ char *cause = xasprintf("%s (on %s)", harm, hosts);
-    /* An unchanged site is stored already, and a host that tries it again only catches up. */
+    /* An unchanged site is stored already, and a further try only lets a host catch up. */
     const bool is_stored = !c->differs && h->kind != HAZARD_LOST_EDIT;
 
     stops_add(
@@ -59,7 +59,7 @@ enum stop_effect stop_effect(const struct changeset *c, const struct stop *s)
     if (is_chosen_by_flag(c, s->kind)) {
         return EFFECT_NONE;
     }
-    /* Nothing that is stored already may block an urgent fix or a rollback. */
+    /* No stored fault may block an urgent fix or a rollback. */
     if (s->is_old || !c->policy.reads_directory || is_allowed_by_site(c, s->kind)) {
         return EFFECT_NAMED;
     }

@@ -49,7 +49,7 @@ void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *h
 enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);
 /* The question at a terminal, without its question mark; NULL if no yes lifts such a stop. */
 const char *stop_question(enum stop_kind kind);
-/* The keys that the flag for this kind of stop would also replace or delete. */
+/* The further keys replaced or deleted by the flag for this kind of stop. */
 struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a);
 
 #endif

@@ -42,7 +42,7 @@ static bool was_signed(const struct changeset *c, struct bytes key)
     return c->signing.base != NULL && site_signs_key(c->signing.base, key);
 }
 
-/* Somebody has put a newer certificate since, and --secrets still has the one that has expired. */
+/* Somebody has put a newer certificate since, and --secrets still has the expired certificate. */
 static bool is_renewed_secret(const struct changeset *c, struct states s)
 {
     return !s.has_new_value && tree_find(&c->secrets.supplied.values, s.k.key) != NULL;

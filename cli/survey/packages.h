@@ -22,7 +22,7 @@ struct package_clues {
     const char *path;         /* of the configuration; it counts only if the others find nothing */
 };
 
-/* A line of `setup` that installs those of these packages that this machine has. The caller's; or
+/* A line of `setup` for these packages, as far as this machine has them. The caller's; or
  * NULL. */
 char *packages_install_line(const struct package_clues *clues);
 /* The names of the service units in the package that owns this path, or its nearest parent below

@@ -246,6 +246,8 @@ class TeamRun:
         named = re.search(r"Rolling back to version (\d+)", done.stdout)
         assert named and (distance or int(named[1]) >= earlier[-1]), f"the target is not version {earlier[-1]}:\n{done.stdout}"
         target, before = self.versions[int(named[1])], max(self.versions)
+        if target.fix == self.fixes[int(named[1])] == self.fixes[before] != self.site.fix:
+            target = target.edited([f"fix {self.site.fix}"])  # a put stays if neither version changes its key
         self.is_forced = self.harms(self.site, target)
         assert done.returncode == (REFUSED if self.is_forced else 0), f"it exits with {done.returncode}:\n{done.stdout}"
         if self.is_forced:
