@@ -145,7 +145,7 @@ int rollback_check_start(struct apply *a)
     return 0;
 }
 
-/* The user wants that apply undone, and its hosts do so by themselves. */
+/* The user wants this apply undone, and its hosts do so by themselves. */
 static int stay_after_ended_apply(struct apply *a)
 {
     const struct version_record *target = versions_revert_target(&a->store.versions);

@@ -358,7 +358,7 @@ enum {
     ROLLBACK_STAYS = APPLY_BEGINS_AGAIN + 1
 }; /* there is nothing to roll back, and the user knows */
 
-/* Whether the user has named no version, so that the command chooses its target. */
+/* Whether the user has named no version, so the command chooses its target. */
 bool rollback_lacks_number(const struct apply *a);
 /* Before the lock, since a stopped rollback must end no running command. */
 int rollback_check_start(struct apply *a);

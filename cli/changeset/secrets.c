@@ -2,7 +2,7 @@
  * the apply leaves alone: they hide their defaults, keep their shapes, and need no permission.
  *
  * A secret stays unless the apply supplies it, supplies the list around it, prunes it, or reverts
- * the version that has added it. A placeholder goes too (placeholders.c). */
+ * the version which has added it. A placeholder goes too (placeholders.c). */
 #include "shape.h"
 #include "stages.h"
 

@@ -45,7 +45,7 @@ static bool is_chosen_by_flag(const struct changeset *c, enum stop_kind kind)
     return (kind == STOP_STALE_CHECKOUT || kind == STOP_OLD_SECRET) && c->options->overwrites;
 }
 
-/* Only the directory counts, so that a commit can change these options. */
+/* Only the directory counts, so a commit can change these options. */
 static bool is_allowed_by_site(const struct changeset *c, enum stop_kind kind)
 {
     if (kind == STOP_STALE_CHECKOUT) {

@@ -19,7 +19,7 @@ enum stop_kind {
     STOP_SKIPPED_TIME,  /* daylight saving skips the time of a new job */
     STOP_STALE_CHECKOUT,
     STOP_LEFT_SERVICE,
-    STOP_RETURN, /* of a change that a rollback has undone */
+    STOP_RETURN, /* of a change undone by a rollback */
     STOP_OLD_SECRET,
     STOP_LOST_EDIT,
     STOP_KINDS
@@ -31,7 +31,7 @@ struct stop {
     enum stop_kind kind;
     const char *cause;  /* with its place */
     const char *remedy; /* the harmless way first, and then the way to go on */
-    bool is_old;        /* the live version has this fault too, and the new one leaves it alone */
+    bool is_old; /* the live version has this fault too, and the new version keeps it as is */
 };
 
 enum stop_effect {

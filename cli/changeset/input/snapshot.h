@@ -39,7 +39,7 @@ enum version_fact {
     VERSION_FILES,
     VERSION_REPLACED,
     VERSION_ORDER,   /* of its commit and the user's checkout */
-    VERSION_PULLED,  /* whether that checkout has its commit */
+    VERSION_PULLED,  /* whether this checkout has its commit */
     VERSION_SIGNERS, /* whether that checkout has changed the signers since */
     VERSION_FACTS
 };
