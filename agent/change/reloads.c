@@ -119,10 +119,11 @@ static bool has_changed(const struct change_file *f)
     return f->kind != CHANGE_NONE;
 }
 
-/* The text of a setup is a file of its service, and also changes with a rename or a rollback. */
+/* The text of a setup is a file of its service, and also changes with a rename or a rollback.
+ * New commands need their test in any case. */
 static bool is_skipped_setup(const struct change *c, const struct change_file *f)
 {
-    if (!c->skips_setup || c->is_owed || f->kind == CHANGE_NONE) {
+    if (!c->skips_setup || c->is_owed || c->has_new_commands || f->kind == CHANGE_NONE) {
         return false;
     }
     return fnmatch("*/" STATE_GENERATED "/*" SERVICE_SETUP_SUFFIX, f->dest, 0) == 0;

@@ -236,9 +236,11 @@ class Guide(TrapCase):
         self.assertEqual(self.read("/usr/share/ticket"), "1")
 
     def test_users_from_values(self):
-        self.write({"conf.d/users.conf": self.block("systemd-sysusers"), "templates/users.tmpl": self.block("range value"), "values.yaml": "users: [ann, bob]\n"})
+        self.write({"conf.d/users.conf": self.block("systemd-sysusers"), "templates/users.tmpl": self.block("range $name"),
+                    "templates/key.tmpl": "{{.value.key}}\n", "values.yaml": self.block("ssh-ed25519") + "  bob: {uid: 2002, key: of-bob}\n"})
         self.decree("apply --yes --strict")
-        self.assertRegex(self.host.run("getent passwd ann bob").stdout, "/home/ann:/bin/bash\n.*/home/bob:")
+        self.assertRegex(self.host.run("getent passwd ann bob").stdout, ":2001:.*/home/ann:/bin/bash\n.*/home/bob:")
+        self.assertIn("of-bob", self.read("/etc/ssh/authorized_keys/bob"))
 
     def test_a_setup_waits_for_another_update_and_download(self):
         self.add_package("one", {"usr/share/one": "one"})
