@@ -222,7 +222,7 @@ static int look_or_skip(
     if (rc < 0 && (f->may_skip || f->is_left_out) && place_is_users_fault(rc)) {
         f->now = (struct place_look){0};
         f->kind = CHANGE_NONE;
-        f->why_left_out = f->is_left_out ? NULL : TAKE_PTR(e.text);
+        f->notes.why_left_out = f->is_left_out ? NULL : TAKE_PTR(e.text);
         f->is_left_out = true; /* the record keeps it, so a later change removes a lost file */
         return 0;
     }
@@ -518,9 +518,9 @@ void change_drop_left_out(struct change *c)
 void change_deinit(struct change *c)
 {
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
-        free(f->stage_path);
-        free(f->kept_as);
-        free(f->why_left_out);
+        free(f->notes.stage_path);
+        free(f->notes.kept_as);
+        free(f->notes.why_left_out);
         free(f->first);
         free(f->huge_path);
         free(f->edit.aside.first);

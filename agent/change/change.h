@@ -40,6 +40,13 @@ struct file_edit {
     } aside; /* EDIT_SAVED: the site's file, or with is_dropped the edit */
 };
 
+struct change_notes {
+    char *stage_path; /* owned; by change_show_sources, or NULL */
+    char *why_left_out; /* owned; with may_skip, or NULL */
+    char *kept_as; /* owned; by change_accept: a file of somebody else was replaced, and is kept in
+                      STATEDIR/replaced under this name */
+};
+
 struct change_file {
     /* The wanted file. Borrowed until change_deinit. */
     const char *dest;
@@ -66,11 +73,8 @@ struct change_file {
     struct place_look now; /* the present file */
     size_t lines;          /* of contents, without the lines of secrets */
     size_t lines_before;   /* as the agent left the file, else of the present file */
-    char *stage_path; /* owned; by change_show_sources, or NULL */
     char *huge_path;  /* owned; the file with the contents, if they are too large for `contents` */
-    char *why_left_out; /* owned; with may_skip, or NULL */
-    char *kept_as; /* owned; by change_accept: a file of somebody else was replaced, and is kept in
-                      STATEDIR/replaced under this name */
+    struct change_notes notes;
 
     bool is_lost;     /* the service no longer has it: `work` says why */
     struct path_work work; /* of a lost file */

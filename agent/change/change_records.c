@@ -276,8 +276,8 @@ static int keep_copies_of(const struct change *c, struct change_file *f)
         }
         n += copies[i].is_needed;
     }
-    if (replaces_foreign_file(f) && f->kept_as == NULL) {
-        f->kept_as = file_copy_name(f->dest, "");
+    if (replaces_foreign_file(f) && f->notes.kept_as == NULL) {
+        f->notes.kept_as = file_copy_name(f->dest, "");
     }
     return n;
 }

@@ -364,7 +364,7 @@ static int list_source(
 {
     _cleanup_(live_file_close) struct live_file live = {.fd = -1};
 
-    f->stage_path = place_stage_path(f->dest);
+    f->notes.stage_path = place_stage_path(f->dest);
     return open_present(d, f, undo_log_add(&c->log, f->dest), &live, reterr);
 }
 
@@ -402,6 +402,6 @@ void change_hide_sources(struct change *c)
     (void)change_restore(c, NULL);
     undo_log_remove(&c->log);
     for (struct change_file *f = c->files; f < c->files + c->n; f++) {
-        free(TAKE_PTR(f->stage_path));
+        free(TAKE_PTR(f->notes.stage_path));
     }
 }

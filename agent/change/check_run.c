@@ -22,7 +22,7 @@ static const char *source_for(struct check_run *run, const struct change_file *f
         return NULL;
     }
     if (run->place != CHECK_IN_TRIAL || f->kind == CHANGE_NONE) {
-        return f->stage_path != NULL ? f->stage_path : f->dest;
+        return f->notes.stage_path != NULL ? f->notes.stage_path : f->dest;
     }
     if (f->has_source_check && !run->command.is_plan && !S_ISLNK(f->attrs.mode)) {
         check_source_make(&run->source, f);

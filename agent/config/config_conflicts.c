@@ -155,10 +155,10 @@ static void find_taken_names(const struct claims *claims, struct service *s)
         struct service_file *f = &s->files[i];
 
         if (f->each != NULL) {
-            f->taken_names = claims_find_names(claims, f->dest, &f->n_taken_names);
+            f->taken.names = claims_find_names(claims, f->dest, &f->taken.n);
         }
-        for (size_t k = 0; k < f->n_taken_names; k++) {
-            s->digest += bytes_hash(bytes_str(f->taken_names[k])); /* they come in any order */
+        for (size_t k = 0; k < f->taken.n; k++) {
+            s->digest += bytes_hash(bytes_str(f->taken.names[k])); /* they come in any order */
         }
     }
 }

@@ -183,7 +183,7 @@ void service_file_deinit(struct service_file *f)
     command_set(&f->reload, NULL);
     free(f->left_delimiter);
     free(f->right_delimiter);
-    texts_free(f->taken_names, f->n_taken_names);
+    texts_free(f->taken.names, f->taken.n);
     free(f->prefix);
     texts_free(f->scopes, f->n_scopes);
     command_set(&f->check, NULL);

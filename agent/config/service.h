@@ -92,6 +92,11 @@ struct owner_names {
     char *error;              /* about the first of those, for a host without setups */
 };
 
+struct taken_names {
+    char **names; /* of a set: last parts of keys that would make a file of another section */
+    size_t n;
+};
+
 /* A section [file NAME] or [files NAME], a file of a [tree NAME], or a file of confd. */
 struct service_file {
     char *name; /* of the section, or the path of confd's file; no two of a service are equal */
@@ -114,8 +119,7 @@ struct service_file {
     char *name_field;            /* of a set: the field with the name of a member, or NULL */
     struct template_filter filter; /* of a set: its `when` for each entry; the texts are owned */
     struct owner_names owners;
-    char **taken_names; /* of a set: last parts of keys that would make a file of another section */
-    size_t n_taken_names;
+    struct taken_names taken;
     char *prefix;  /* "" or "/..." without a slash at its end; templates do not see it */
     char **scopes; /* full keys, visible to the template; sorted, none within another (scope.h) */
     size_t n_scopes;

@@ -134,7 +134,7 @@ int member_check(const struct member *m, struct rendered_file *ret)
             f->reads_shapes ? "name" : "last part", m->key, f->reads_shapes ? "a slash or " : "");
         return -EINVAL;
     }
-    if (names_find((const char *const *)f->taken_names, f->n_taken_names, m->name) >= 0) {
+    if (names_find((const char *const *)f->taken.names, f->taken.n, m->name) >= 0) {
         ret->error = xasprintf("the key %s would replace %s, which another section of the "
                                "configuration makes: delete the key",
             m->key, ret->dest);

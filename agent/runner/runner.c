@@ -21,7 +21,7 @@ static void on_closed(uv_handle_t *timer)
     r->env->on_stopped(r->data);
     cycle_deinit(&r->cycle);
     renderer_deinit(&r->renderer);
-    arena_deinit(&r->exposed.memory);
+    arena_deinit(&r->guards.exposed.memory);
     service_command_deinit(&r->command);
     service_command_deinit(&r->signs.verify);
     instance_check_reset(&r->signs.instance);
@@ -44,7 +44,7 @@ static void end(struct runner *r)
     const bool has_left_site = r->feed.is_leaving && r->s->group != NULL;
 
     r->rollout = has_left_site ? rollout_quit(r->rollout) : rollout_leave(r->rollout);
-    shrink_guard_end(&r->shrink);
+    shrink_guard_end(&r->guards.shrink);
     renderer_stop(&r->renderer);
     (void)instance_check_cancel(&r->signs.instance);
     (void)uv_timer_stop(&r->timer);

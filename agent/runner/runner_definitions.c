@@ -125,7 +125,7 @@ void runner_configure(struct runner *r)
     r->cohort = service_group(r->s);
     r->rollout = r->is_retired ? rollout_quit(r->rollout)
                                : rollout_configure(r->env->rollouts, r->rollout, r->s, &handler, r);
-    shrink_guard_end(&r->shrink);
+    shrink_guard_end(&r->guards.shrink);
     if (runner_keeps_values(r)) {
         adopt_values(r);
         return;
@@ -182,7 +182,7 @@ void runner_note_stored(struct runner *r, unsigned notices)
         r->env->on_kept(r->data);
     }
     if ((notices & NOTICE_CURRENT) != 0) {
-        shrink_guard_end(&r->shrink);
+        shrink_guard_end(&r->guards.shrink);
     }
     tell_rollout(r, notices);
     if ((notices & NOTICE_RELEASE) != 0 && r->env->preview == NULL && r->s->parts.catalog.n > 0) {

@@ -54,7 +54,7 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     }
     r->job.follows_put = r->s->group == NULL || r->feed.revision > site->written_revision;
     r->job.is_guarded =
-        a->is_guarded && !is_revert && !shrink_guard_allows(&r->shrink, &r->renderer.files);
+        a->is_guarded && !is_revert && !shrink_guard_allows(&r->guards.shrink, &r->renderer.files);
     if (r->job.is_guarded && !omits_shared(r->cycle.round.omits)) {
         template_edits_measure(r->s, r->installed, &r->renderer.files, r->cycle.values.kept,
             r->renderer.inputs,
@@ -101,17 +101,17 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
 /* A change may still fail, so the list waits until the files stay. */
 static void note_exposures(struct runner *r)
 {
-    arena_deinit(&r->exposed.memory);
-    r->exposed = (struct runner_exposed){0};
+    arena_deinit(&r->guards.exposed.memory);
+    r->guards.exposed = (struct runner_exposed){0};
     if (r->s->group != NULL) {
-        change_list_exposures(
-            &r->job.change, &r->renderer.files, &r->exposed.memory, &r->exposed.files);
+        change_list_exposures(&r->job.change, &r->renderer.files, &r->guards.exposed.memory,
+            &r->guards.exposed.files);
     }
 }
 
 struct hazards runner_exposures(const struct runner *r)
 {
-    return r->exposed.files;
+    return r->guards.exposed.files;
 }
 
 static void after_stage(struct runner *r)
@@ -127,7 +127,7 @@ static void after_stage(struct runner *r)
         r->times.reloaded_ms = c->record.taken_ms;
     }
     if (r->job.staged.is_shrunk) {
-        shrink_guard_hold(&r->shrink, &r->renderer.files, r->cohort,
+        shrink_guard_hold(&r->guards.shrink, &r->renderer.files, r->cohort,
             newest != NULL ? newest->version.revision : r->cycle.revision, &r->job.error);
     }
     if (r->job.staged.as == STAGED_LEFT && r->job.left == SERVICE_EDITED) {
@@ -151,10 +151,10 @@ static void log_files(const struct runner *r, bool has_swapped)
             log_info("%s file=%s service=%s rev=%" PRId64,
                 f->kind == CHANGE_REMOVE ? "removed" : "wrote", f->dest, r->s->name, c->revision);
         }
-        if (f->kept_as != NULL) {
+        if (f->notes.kept_as != NULL) {
             log_warn("replaced a file that the agent had not written, and kept a copy file=%s "
                      "copy=%s/replaced/%s service=%s",
-                f->dest, r->env->dir->path, f->kept_as, r->s->name);
+                f->dest, r->env->dir->path, f->notes.kept_as, r->s->name);
         }
     }
 }
@@ -224,12 +224,13 @@ static void on_job(struct file_job *job)
 
 static void on_consent(struct shrink_guard *g)
 {
-    runner_wake(container_of(g, struct runner, shrink), EVENT_WAKE);
+    runner_wake(container_of(g, struct runner, guards.shrink), EVENT_WAKE);
 }
 
 void runner_init_files(struct runner *r)
 {
     r->job = (struct file_job){
         .loop = r->env->command.loop, .done = on_job, .rendered = &r->renderer.files};
-    r->shrink = (struct shrink_guard){.rollouts = r->env->rollouts, .on_consent = on_consent};
+    r->guards.shrink =
+        (struct shrink_guard){.rollouts = r->env->rollouts, .on_consent = on_consent};
 }

@@ -104,6 +104,11 @@ struct runner_exposed {
     struct arena memory;
 };
 
+struct runner_guards {
+    struct shrink_guard shrink;
+    struct runner_exposed exposed;
+};
+
 struct runner {
     /* runner.c */
     const struct runner_env *env;
@@ -139,8 +144,7 @@ struct runner {
 
     /* runner_files.c */
     struct file_job job;
-    struct shrink_guard shrink;
-    struct runner_exposed exposed;
+    struct runner_guards guards;
     struct digest_id stamp; /* of the live files */
 
     /* runner_checks.c */

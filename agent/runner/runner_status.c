@@ -78,7 +78,7 @@ struct service_line runner_status(const struct runner *r)
     enum service_state whole = status->whole.state;
     struct service_line line = {.state = f->state,
         .reason = f->reason,
-        .cohort = r->rollout != NULL || r->shrink.consent != NULL ? r->cohort : NULL,
+        .cohort = r->rollout != NULL || r->guards.shrink.consent != NULL ? r->cohort : NULL,
         .waits_for =
             whole == SERVICE_HELD || whole == SERVICE_QUEUED ? status->waits_for.text : NULL,
         .rendered_revision = status->rendered_revision,

@@ -219,8 +219,8 @@ static void on_news(struct feed *feed, enum feed_news news)
         if (cycle_own_values(&r->cycle)->kept != NULL) {
             kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
         }
-        shrink_guard_end(&r->shrink);
-        r->shrink.used_revision = r->changes.put_revision = 0;
+        shrink_guard_end(&r->guards.shrink);
+        r->guards.shrink.used_revision = r->changes.put_revision = 0;
         forget_history(r);
         break;
     case FEED_REREAD:

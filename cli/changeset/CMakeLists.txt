@@ -1,7 +1,7 @@
 # The decisions of an apply; in the library of the command line.
 set(sources
-    changeset.c doubts.c etcd_limits.c given_up_files.c notices.c old_agents.c placeholders.c reach.c replaced.c restore_puts.c
-    restore_secrets.c returns.c roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c stale_checkout.c
+    changeset.c doubts.c etcd_limits.c given_up_files.c notices.c old_agents.c stops/placeholders.c reach.c replaced.c restore_puts.c
+    restore_secrets.c returns.c roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c stops/stale_checkout.c
     stops.c target.c trust.c unknown_hosts.c values.c way_back.c input/needs.c input/policy.c input/snapshot.c input/snapshot_build.c)
 target_sources(decree_cli PRIVATE ${sources})
 

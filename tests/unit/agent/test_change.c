@@ -325,8 +325,8 @@ TEST(change, edit_by_hand_is_drift_and_is_kept_when_a_new_value_replaces_it)
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_int_equal(change_swap(&c, NULL), 0);
     assert_int_equal(change_accept(&c, NULL), 0);
-    assert_non_null(c.files[0].kept_as);
-    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
+    assert_non_null(c.files[0].notes.kept_as);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].notes.kept_as, 4096, &kept, NULL), 0);
     assert_string_equal(strbuf_cstr(&kept), "by hand\n");
     end_change(&c);
 }
@@ -343,9 +343,9 @@ TEST(change, file_from_before_the_agent_is_kept)
     assert_int_equal(change_stage(&c, NULL), CHANGE_DIFFERS);
     assert_int_equal(change_swap(&c, NULL), 0);
     assert_int_equal(change_accept(&c, NULL), 0);
-    assert_non_null(c.files[0].kept_as);
-    assert_null(c.files[1].kept_as);
-    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
+    assert_non_null(c.files[0].notes.kept_as);
+    assert_null(c.files[1].notes.kept_as);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].notes.kept_as, 4096, &kept, NULL), 0);
     assert_string_equal(strbuf_cstr(&kept), "of the distribution\n");
     end_change(&c);
 }
@@ -374,7 +374,7 @@ TEST(change, only_a_regular_file_is_kept)
     assert_int_equal(symlink("/etc/passwd", path), 0);
     assert_int_equal(change_swap(&c, NULL), 0);
     assert_int_equal(change_accept(&c, NULL), 0);
-    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].kept_as, 4096, &kept, NULL), 0);
+    assert_int_equal(file_read_at(h.dir.replaced_fd, c.files[0].notes.kept_as, 4096, &kept, NULL), 0);
     assert_string_equal(strbuf_cstr(&kept), "/etc/passwd"); /* the link itself */
     end_change(&c);
     assert_nothing_hidden(&h);

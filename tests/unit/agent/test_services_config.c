@@ -232,11 +232,11 @@ TEST(config, a_set_knows_the_names_that_would_make_files_of_others)
     put("conf.d/s.conf", text);
     a = loaded();
     assert_names(&a, "a:1 b:1 s:1");
-    assert_int_equal(a.services[2]->files[0].n_taken_names, 1);
-    assert_string_equal(a.services[2]->files[0].taken_names[0], "main");
+    assert_int_equal(a.services[2]->files[0].taken.n, 1);
+    assert_string_equal(a.services[2]->files[0].taken.names[0], "main");
     put_ini("a.conf", "real/main.conf");
     c = loaded();
-    assert_int_equal(c.services[2]->files[0].n_taken_names, 0);
+    assert_int_equal(c.services[2]->files[0].taken.n, 0);
     assert_false(service_equal(a.services[2], c.services[2]));
     services_config_deinit(&a);
     remove_root(&c);
