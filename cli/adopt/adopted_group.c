@@ -2,8 +2,7 @@
 
 #include <errno.h>
 
-/* A host without a group says nothing. Returns whether any host has a group.
- */
+/* A host without a group says nothing. Returns whether any host has a group. */
 static bool list_shared_groups(const struct adopt *a, struct str_list *ret)
 {
     bool has_any = false;

@@ -155,7 +155,7 @@ int unit_dependents_note_interrupted(const struct unit_host *h, const struct uni
     return add_note(h, NOTE_INTERRUPTED, &units);
 }
 
-/* The unit of an init script is such a unit. */
+/* With RemainAfterExit, as for an init script, a unit stays active after its daemon has died. */
 static bool hides_end_of_daemon(struct unit u)
 {
     if (unit_number(u, OF_SERVICE, "RemainAfterExit", 'b') == 0) {

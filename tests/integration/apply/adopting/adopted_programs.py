@@ -86,6 +86,19 @@ class Details(AdoptionCase):
         self.apply({}, self.flags)
         self.assertEqual(self.first.run(f"{PSQL} -c 'show max_connections'").stdout, "77\n")
 
+    def test_sshd_takes_a_change_behind_its_socket(self):
+        p = PROGRAMS["sshd"]
+        self.start(p, 1)
+        self.first.run("systemctl stop ssh; systemctl enable --now ssh.socket")
+        self.wait_for(p, OLD)
+        self.adopt(p.path)
+        self.apply({}, self.flags)
+        self.change(p.file, f"s/{OLD}/{NEW}/")
+        self.wait_for(p, NEW)
+        self.decree("rollback 1")
+        self.wait_for(p, OLD)
+        self.assertEqual(self.first.show("ssh.socket", "ActiveState"), "active")
+
     def test_a_mail_server_rebuilds_its_tables(self):
         self.start(PROGRAMS["postfix"], 1)
         self.first.run("cd /etc/postfix; echo ann bob >virtual; postmap virtual;"
