@@ -32,7 +32,7 @@ class Troubles(unittest.TestCase):
         lab.join("a")
         lab.root("token", "create", "--agent", "--group", "web", "--ttl", "8760h")
         self.assertNotIn("troubles", lab.report())
-        lab.root("token", "create", "--agent", "--group", "web", "--ttl", "48h")
+        lab.root("token", "create", "--agent", "--group", "web", "--ttl", "60h")  # 48 h would read "2 d" at first, and "47 h" a moment later
         backups_lab.run(lab.store, "backup", "save", backup_hook="false", backup_unencrypted="yes", code=5)
         backup, token = lab.report("--strict")["troubles"]
         self.assertIn(f"the backup on {lab.store.name} has failed", backup)
