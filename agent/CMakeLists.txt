@@ -1,4 +1,4 @@
-set(layers files records pages config rollout health cycle render site source change runner report plan turn .)
+set(layers files records pages config rollout health cycle render site source drain change runner report plan turn .)
 
 # Also for decreed-trial, a small program that starts quickly.
 decree_library(trial
@@ -51,6 +51,7 @@ decree_library(agent
         change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/foreign_path.c change/step_files.c change/setups.c change/shrink_guard.c change/template_edits.c
+        drain/drain_ledger.c drain/drains.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
@@ -79,6 +80,7 @@ decree_unit_test(pace LIBS decree_agent)
 decree_unit_test(page_rules LIBS decree_services)
 decree_unit_test(older_store LIBS decree_agent)
 decree_unit_test(path_work LIBS decree_agent)
+decree_unit_test(drain_ledger LIBS decree_agent)
 decree_unit_test(record_store LIBS decree_agent)
 decree_unit_test(rollout_rules LIBS decree_agent)
 decree_unit_test(service_config LIBS decree_services)

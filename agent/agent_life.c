@@ -82,7 +82,7 @@ static void stop(struct agent *a)
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
     host_pause_stop(&a->pause);
-    announcer_end_drains(a->services.runners.announcer);
+    drains_stop(a->services.runners.drains);
     a->jobs = job_reporter_free(a->jobs);
     a->runs = job_publisher_free(a->runs);
     source_stop(a->source);
@@ -464,6 +464,8 @@ static void start_services(struct agent *a)
         env->announcer = announcer_new(&a->loop, client, o->name, o->address);
         announcer_pause(env->announcer, true);
         announcer_tell_failures(env->announcer, service_set_doubt, &a->services);
+        env->drains =
+            drains_new(env->announcer, o->drain_file, service_set_take_drain_news, &a->services);
         env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = client,
             .host = o->name,
@@ -481,6 +483,9 @@ static int open_state(struct agent *a, struct err *reterr)
 {
     int rc = state_dir_open(&a->dir, reterr);
 
+    if (rc == 0 && !a->o->once) { /* the lock of the directory shows that no other agent drains */
+        drains_remove_file(a->o->drain_file);
+    }
     state_queue_open(&a->dir, &a->loop);
     rc = rc == 0 ? record_store_open(&a->dir, reterr) : rc;
     return rc == 0 ? old_records_import(&a->dir, reterr) : rc;
@@ -587,6 +592,7 @@ static void close_handles(struct agent *a)
     plan_desk_close(a->plans);
     service_set_deinit(&a->services);
     env->http = v3_http_free(env->http);
+    env->drains = drains_free(env->drains);
     env->announcer = announcer_free(env->announcer);
     a->program = program_free(a->program);
     env->rollouts = rollouts_free(env->rollouts);

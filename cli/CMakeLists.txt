@@ -44,7 +44,7 @@ cli_sources(site
     site_free_keys.c site_inference.c site_keep.c site_lists.c site_references.c site_secrets.c
     site_signers.c site_values.c)
 cli_sources(checks
-    adoption_pages.c cron_clock.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
+    adoption_pages.c cron_clock.c drained_urls.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
     site_typos.c site_undecided.c skipped_times.c)
 cli_sources(versions
@@ -60,7 +60,7 @@ cli_sources(origin
 cli_sources(snapshot
     etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
 cli_sources(apply
-    apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_flags.c apply_follow.c
+    apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_drains.c apply_flags.c apply_follow.c
     apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_plan_verdict.c
     apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c

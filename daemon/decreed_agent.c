@@ -224,6 +224,7 @@ static int run_agent(
         .member_dir = member_dir,
         .conf_dir = option_string(o, OPT_CONF_DIR),
         .state_dir = state_dir,
+        .drain_file = option_string(o, OPT_DRAIN_FILE),
         .prefix = "",
         .program = option_flag(o, OPT_EXEC) && !is_preview ? program : NULL,
         .address = option_string(o, OPT_ADDRESS),

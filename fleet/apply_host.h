@@ -35,11 +35,19 @@ struct host_turn {
     int64_t passed_round; /* of its newest pass */
     enum departure departure;
     enum call_parting parting; /* what it had when it was last heard of */
+    bool works_again;          /* as in its last answer */
     bool has_baked;            /* it has held the version for a whole bake */
     bool is_confirming;        /* its answer to the newest round is missing */
     uint64_t called_ms, claimed_ms;
     uint64_t patience_ms; /* from called_ms; for the claim, or for the next result */
     uint64_t took_ms;     /* from the claim to the first pass */
+};
+
+/* For batch_drains.h. Each name is GROUP/SERVICE. */
+struct host_drains {
+    struct texts services; /* its changed services that take the whole host out */
+    struct texts working;  /* such services of any host that have worked here at the beginning */
+    bool was_in_last_batch;
 };
 
 struct apply_host {
@@ -51,6 +59,7 @@ struct apply_host {
     bool restarts;              /* a changed service */
     bool runs_setup;            /* by its plan */
     uint64_t settle_ms, drain_ms;
+    struct host_drains drains;
     const char *zone;          /* "": it has none */
     struct host_health health; /* when the apply began */
     struct texts excused;      /* the live version has not worked for these services either */

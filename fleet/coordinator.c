@@ -1,5 +1,6 @@
 /* The phases. Whenever no host is at work, go_on takes the first open step. So a second call of a
  * host leads back to an earlier phase without a rule of its own. */
+#include "batch_drains.h"
 #include "coordinator_hosts.h"
 #include "wave_plan.h"
 #include "waves.h"
@@ -58,6 +59,7 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
     for (size_t i = 0; i < c->batch.n; i++) {
         turn_call(c, c->batch.hosts[i], role);
     }
+    batch_drains_order(c->all, c->batch);
     c->is_batch_open = true;
     c->is_confirmed = false;
     c->must_recount = turn_needs_confirmations(c) && c->n_recounts < RECOUNTS_MAX;
@@ -319,6 +321,7 @@ static enum coordinator_work go_back(struct coordinator *c, uint64_t now_ms)
     for (size_t i = 0; i < c->batch.n; i++) {
         turn_call_off(c, c->batch.hosts[i]);
     }
+    batch_drains_order(c->all, c->batch);
     if (c->batch.n > 0) {
         return COORDINATOR_CALL;
     }

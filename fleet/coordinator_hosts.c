@@ -106,8 +106,13 @@ static uint64_t result_ms(const struct coordinator *c, const struct apply_host *
 {
     const bool is_minor = is_call_excused(h) && !h->runs_setup;
 
-    /* A failure may drain the host a second time, for its rollback. */
-    return h->settle_ms + 2 * h->drain_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
+    /* The drain may begin late, and a failure may cause a second drain for the rollback. */
+    return h->settle_ms + 4 * h->drain_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
+}
+
+static uint64_t back_ms(const struct apply_host *h)
+{
+    return BACK_MS + turn_restart_ms(h) + 2 * h->drain_ms;
 }
 
 uint64_t turn_restart_ms(const struct apply_host *h)
@@ -182,7 +187,7 @@ void turn_confirm(struct coordinator *c, struct apply_host *h)
 void turn_call_off(struct coordinator *c, struct apply_host *h)
 {
     h->turn.has_claimed = h->turn.state != TURN_CALLED;
-    h->turn.patience_ms = h->turn.has_claimed ? BACK_MS + turn_restart_ms(h) : LATE_CLAIM_MS;
+    h->turn.patience_ms = h->turn.has_claimed ? back_ms(h) : LATE_CLAIM_MS;
     move(c, h, TURN_RETURNING);
 }
 
@@ -616,7 +621,7 @@ static void take_while_returning(
 {
     if (answer->result <= CALL_PASSED) {
         h->turn.has_claimed = true;
-        h->turn.patience_ms = BACK_MS + turn_restart_ms(h);
+        h->turn.patience_ms = back_ms(h);
     } else if (answer->result == CALL_REFUSED) {
         take_failure(c, h, answer);
     } else {
@@ -633,6 +638,7 @@ void coordinator_take_answer(
     if (!apply_host_is_active(h) || answer->turn != h->turn.call.turn) {
         return;
     }
+    h->turn.works_again = answer->works_again;
     if (h->turn.state == TURN_RETURNING) {
         take_while_returning(c, h, answer);
         return;

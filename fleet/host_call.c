@@ -8,6 +8,7 @@ const char *const call_result_names[CALL_RESULTS] = {
     "claimed", "passed", "refused", "unfit", "back", "outdated", "recovered"};
 
 static const char *const role_names[CALL_ROLES] = {"canary", "follower", "witness"};
+static const char *const drain_names[DRAIN_ORDERS] = {"", "later", "skip"};
 static const char *const parting_names[CALL_PARTINGS] = {"", "untouched", "passed", "unproven"};
 
 /* ---- calls ---- */
@@ -29,6 +30,7 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
     json_auto_t *json = json_of_text(text);
     const json_t *baseline = json_object_get(json, "baseline");
     const int role = names_find(role_names, CALL_ROLES, field_text(a, json, "role"));
+    const int drain = names_find(drain_names, DRAIN_ORDERS, field_text(a, json, "drain"));
 
     return (struct host_call){.plan = field_count(json, "plan"),
         .host = field_text(a, json, "host"),
@@ -52,7 +54,8 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .tested_revision = field_count(json, "tested"),
         .back = {field_count(json, "back_wave"), field_count(json, "back_ms")},
         .round = field_count(json, "round"),
-        .is_called_off = field_flag(json, "called_off")};
+        .is_called_off = field_flag(json, "called_off"),
+        .drain = drain >= 0 ? (enum drain_order)drain : DRAIN_LEAVES};
 }
 
 char *host_call_format(const struct host_call *call)
@@ -86,15 +89,17 @@ char *host_call_format(const struct host_call *call)
     field_set_count(json, "back_ms", call->back.ms);
     field_set_count(json, "round", call->round);
     field_set_flag(json, "called_off", call->is_called_off);
+    field_set_text(json, "drain", drain_names[call->drain]);
     return json_take_text(json);
 }
 
 /* ---- answers ---- */
 
-static struct call_gaps read_gaps(struct arena *a, const json_t *json)
+static struct call_gaps read_gaps(struct arena *a, const json_t *json, const char *name)
 {
-    struct call_gaps g = {field_texts(a, json, "unproven"), field_texts(a, json, "why_unproven"),
-        field_texts(a, json, "closed_gaps")};
+    _cleanup_free_ char *why = xasprintf("why_%s", name);
+    struct call_gaps g = {
+        field_texts(a, json, name), field_texts(a, json, why), field_texts(a, json, "closed_gaps")};
     const size_t n = MIN(g.services.n, g.reasons.n);
 
     g.services.n = g.reasons.n = MIN(n, (size_t)CALL_GAPS_MAX);
@@ -117,8 +122,10 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .state = service_state_find(field_text(a, json, "state")),
         .reason = reason_read(a, json, "note"),
         .is_unhealthy = field_flag(json, "unhealthy"),
+        .works_again = field_flag(json, "works_again"),
         .setups = field_texts(a, json, "setups"),
-        .unproven = read_gaps(a, json),
+        .unproven = read_gaps(a, json, "unproven"),
+        .undrained = read_gaps(a, json, "undrained"),
         .recovered = field_texts(a, json, "recovered"),
         .output = field_bytes(a, json, "output")};
 }
@@ -134,9 +141,12 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_texts(json, "unproven", answer->unproven.services);
     field_set_texts(json, "why_unproven", answer->unproven.reasons);
     field_set_texts(json, "closed_gaps", answer->unproven.closed);
+    field_set_texts(json, "undrained", answer->undrained.services);
+    field_set_texts(json, "why_undrained", answer->undrained.reasons);
     if (answer->result > CALL_PASSED) {
         field_set_text(json, "parting", parting_names[answer->parting]);
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
+        field_set_flag(json, "works_again", answer->works_again);
         field_set_texts(json, "recovered", answer->recovered);
         field_set_text(json, "service", answer->service);
         field_set_text(json, "state", service_state_name(answer->state));

@@ -3,6 +3,7 @@
 #ifndef DECREE_FLEET_HOST_CALL_H
 #define DECREE_FLEET_HOST_CALL_H
 
+#include "drain_order.h"
 #include "plan_answer.h"
 #include "service_state.h"
 
@@ -47,6 +48,7 @@ struct host_call {
     /* The command changes these while the host holds the version. */
     int64_t round; /* a new number asks the host to verify everything again */
     bool is_called_off;
+    enum drain_order drain;
 };
 
 /* Keys and texts are the caller's, here and below. */
@@ -93,10 +95,12 @@ struct call_answer {
     enum service_state state;
     struct reason reason;
     bool is_unhealthy;   /* CALL_UNFIT: the service fails its baseline, and may recover */
+    bool works_again;    /* after CALL_PASSED: its previous files are back, and have passed */
     struct texts setups; /* the services whose setups have begun in this turn */
     struct texts recovered;
     struct call_gaps unproven;
-    struct bytes output; /* sealed; may be empty */
+    struct call_gaps undrained; /* services that have changed while they got requests */
+    struct bytes output;        /* sealed; may be empty */
 };
 
 struct call_answer call_answer_parse(struct arena *a, struct bytes text);

@@ -45,6 +45,8 @@ static struct plan_canary read_canary(struct arena *a, const json_t *json)
         .branches = field_count(json, "branches"),
         .settle_ms = field_count(json, "settle_ms"),
         .drain_ms = field_count(json, "drain_ms"),
+        .instance = field_text(a, json, "instance"),
+        .drains_host = field_flag(json, "drains_host"),
         .pace = {(unsigned)MIN(field_count(json, "pace"), (int64_t)AMOUNT_MAX),
             field_flag(json, "pace_is_share")},
         .restarts = field_flag(json, "restarts"),
@@ -179,6 +181,8 @@ static json_t *canary_json(const struct plan_canary *c)
 
     field_set_text(json, "order", c->order);
     field_set_count(json, "drain_ms", c->drain_ms);
+    field_set_text(json, "instance", c->instance);
+    field_set_flag(json, "drains_host", c->drains_host);
     field_set_count(json, "pace", c->pace.n);
     field_set_flag(json, "pace_is_share", c->pace.is_share);
     field_set_flag(json, "restarts", c->restarts);

@@ -34,12 +34,14 @@ struct plan_canary {
     const char *order; /* the label */
     int64_t branches;  /* a digest of the way through its templates, never of values */
     int64_t settle_ms, drain_ms;
-    struct amount pace;  /* so many hosts take it at a time; 0: all */
-    bool restarts;       /* its reload restarts the program */
-    bool is_unstarted;   /* the host has the service, but has never had working files */
-    bool has_own_change; /* it reads a changed key that no other host has */
-    bool is_prepared;    /* a failed apply has run a setup of the service on this host */
-    bool is_exempt;      /* rollout = all */
+    const char *instance; /* the announced name that it drains; or "" */
+    bool drains_host;     /* it has `drain` without `announce` */
+    struct amount pace;   /* so many hosts take it at a time; 0: all */
+    bool restarts;        /* its reload restarts the program */
+    bool is_unstarted;    /* the host has the service, but has never had working files */
+    bool has_own_change;  /* it reads a changed key that no other host has */
+    bool is_prepared;     /* a failed apply has run a setup of the service on this host */
+    bool is_exempt;       /* rollout = all */
     bool is_shrunk;
 };
 

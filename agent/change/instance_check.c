@@ -1,5 +1,6 @@
 /* The announcer's last result may be seconds old, so a change runs the check itself. A warning is
- * not a pass. */
+ * not a pass. While the whole host is drained, the check may fail on purpose, and counts as passed.
+ */
 #include "instance_check.h"
 
 #include "clock.h"
@@ -10,10 +11,11 @@ static void on_result(void *data, enum catalog_status status, const char *output
 {
     struct instance_check *c = data;
     _cleanup_free_ char *cause = xstrdup(output != NULL ? output : "");
-    const bool ok = status == CATALOG_PASSING;
+    const bool is_drained = c->was_drained || announcer_suspends_checks(c->announcer);
+    const bool ok = status == CATALOG_PASSING || is_drained;
 
     (void)instance_check_cancel(c);
-    if (ok && c->vouches) {
+    if (status == CATALOG_PASSING && c->vouches) {
         announcer_vouch(c->announcer, c->url);
     }
     c->done(c,
@@ -27,6 +29,7 @@ bool instance_check_start(
     struct instance_check *c, const struct announce_spec *spec, uint64_t timeout_ms)
 {
     c->hung_at_ms = clock_boot_ms() + timeout_ms - CLOCK_SLACK_MS;
+    c->was_drained = announcer_suspends_checks(c->announcer);
     free(c->url);
     c->url = announcer_check_url(c->announcer, spec);
     if (c->url != NULL) {

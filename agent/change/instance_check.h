@@ -10,7 +10,8 @@ struct instance_check {
     /* Given. `done` gets an EVENT_DONE. */
     struct announcer *announcer;
     void (*done)(struct instance_check *c, struct cycle_event result);
-    bool vouches; /* see announcer_vouch */
+    bool was_drained; /* at the start of the run */
+    bool vouches;     /* see announcer_vouch */
 
     char *url; /* owned */
     uint64_t hung_at_ms;

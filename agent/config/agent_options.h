@@ -36,10 +36,11 @@ struct agent_options {
     const char *member_dir; /* see store_login.h */
     const char *values;     /* NULL: of the store; else as in local_values.h */
     const char *conf_dir;
-    const char *state_dir; /* absolute; made if missing, 0700 */
-    const char *prefix;    /* confd's -prefix, or "" */
-    uint64_t interval_ms;  /* confd's -interval: reads the configuration again, and writes edited
-                              files  again; 0: never */
+    const char *state_dir;  /* absolute; made if missing, 0700 */
+    const char *drain_file; /* exists while the whole host is drained. Or NULL */
+    const char *prefix;     /* confd's -prefix, or "" */
+    uint64_t interval_ms;   /* confd's -interval: reads the configuration again, and writes edited
+                               files  again; 0: never */
     const char *address, *labels; /* see host_facts.h */
     bool sync_only;               /* confd's -sync-only: runs no commands */
     bool is_sandboxed;            /* by systemd: commands run outside (outside.h) */

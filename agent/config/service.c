@@ -365,6 +365,11 @@ bool service_is_told(const struct service *s)
     return service_first_reload(s) != NULL || service_owns_units(s);
 }
 
+bool service_drains_host(const struct service *s)
+{
+    return s->announce.drain_ms != 0 && s->announce.texts[ANNOUNCE_SERVICE] == NULL;
+}
+
 bool service_reads_shapes(const struct service *s)
 {
     for (size_t i = 0; i < s->n_files; i++) {

@@ -307,6 +307,8 @@ bool service_is_for_others(const struct service *s);
 bool service_owns_units(const struct service *s);
 /* Whether a command, or the restart of an owned unit, follows a change. */
 bool service_is_told(const struct service *s);
+/* Whether it has `drain` without `announce`. */
+bool service_drains_host(const struct service *s);
 /* Whether the service needs the shapes of its values. */
 bool service_reads_shapes(const struct service *s);
 /* Whether a template of the service names this function. */

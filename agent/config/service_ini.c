@@ -14,7 +14,7 @@
 #include "unit_file.h"
 #include "unit_job.h"
 
-enum { DRAIN_PERCENT = 25 }; /* of the hosts, at a time */
+enum { DRAIN_PERCENT = 25, WHOLE_PERCENT = 100 }; /* of the hosts, at a time */
 enum { SHRINK_MAX_PERCENT = 50, SECOND_VERIFY_MS = 1000, VERIFY_INTERVAL_MS = 60 * 1000 };
 
 /* ---- sections ---- */
@@ -429,15 +429,20 @@ static int complete_restart(struct parser *p)
     return 0;
 }
 
+/* No catalog tells such a host that it is the last one, so only the pace keeps hosts in. */
 static int check_drain(struct parser *p)
 {
-    const struct service *s = &p->s;
+    const struct rollout_policy rollout = p->s.rollout;
+    const bool leaves_hosts_in = rollout.mode == ROLLOUT_COUNT ||
+        (rollout.mode == ROLLOUT_PERCENT && rollout.width < WHOLE_PERCENT);
 
-    if (s->announce.drain_ms == 0 || s->announce.texts[ANNOUNCE_SERVICE] != NULL) {
+    if (!service_drains_host(&p->s) || !p->has_rollout || leaves_hosts_in) {
         return 0;
     }
     p->line = p->drain_line;
-    return fail(p, "drain takes the instance out of the catalog, so it needs announce = NAME");
+    return fail(p,
+        "drain takes the whole host out, and this rollout would take all hosts out at once; "
+        "remove the line rollout, or write rollout = 25%%");
 }
 
 static int check_proxy(struct parser *p)

@@ -94,7 +94,6 @@ static void after_success(const struct attempt_step *s)
     struct attempt *a = s->a;
     const uint64_t ms = time_to_second_verify_ms(s);
 
-    s->action->notices |= NOTICE_UNDRAIN;
     if (ms == 0) {
         attempt_conclude_working(s);
         return;

@@ -39,7 +39,7 @@ struct cycle_facts {
     /* The definition in use. */
     bool has_check, has_reload, has_verify, has_instance, has_live_keys;
     bool has_pages;    /* verify has URLs, which are compared with their answers before the swap */
-    bool drains;       /* the instance leaves the catalog before a reload */
+    bool drains;       /* it leaves its balancers before a reload */
     bool hides_causes; /* they may quote the output of a command */
     uint64_t verify_timeout_ms;
     uint64_t settle_ms; /* for a host in its turn while other hosts wait; 0: as other hosts */
@@ -188,15 +188,14 @@ enum cycle_notice {
     NOTICE_CURRENT = 1 << 6,   /* the files have all newest values */
     NOTICE_VERDICT = 1 << 7,   /* rollout_tell */
     NOTICE_REST = 1 << 8,      /* rollout_rest */
-    NOTICE_RELEASE = 1 << 9,   /* free the rendered files */
+    NOTICE_RELEASE = 1 << 9,   /* free the rendered files, and end the drain */
     NOTICE_BEGIN = 1 << 10,    /* take the newest definition; rollout_begin */
     NOTICE_ASK = 1 << 11,      /* rollout_ask */
     NOTICE_NUDGE = 1 << 12,    /* rollout_wake */
     NOTICE_STATUS = 1 << 13,   /* cycle_status has changed */
     NOTICE_RECHECK = 1 << 14,  /* run the monitor's sign, beside any work */
     NOTICE_REVIEW = 1 << 15,  /* would the newest values give other files than the checked files? */
-    NOTICE_UNDRAIN = 1 << 16, /* the instance may return to the catalog; also at NOTICE_RELEASE */
-    NOTICE_EXCUSED = 1 << 17, /* report attempt.failure; the files stay */
+    NOTICE_EXCUSED = 1 << 16, /* report attempt.failure; the files stay */
 };
 
 /* Each work but the last ends with EVENT_DONE, at once or later. */

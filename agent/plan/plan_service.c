@@ -395,6 +395,8 @@ static struct plan_canary canary_of(const struct plan_service *t, const struct r
         .branches = (int64_t)(reads->branches >> 16),
         .settle_ms = (int64_t)s->delays.settle_ms,
         .drain_ms = (int64_t)s->announce.drain_ms,
+        .instance = s->announce.drain_ms != 0 ? s->announce.texts[ANNOUNCE_SERVICE] : NULL,
+        .drains_host = service_drains_host(s),
         .pace = reloads_pace(s, false),
         .is_prepared = t->env.is_prepared,
         .is_exempt = !needs_turn && s->rollout.is_chosen && s->rollout.mode == ROLLOUT_ALL};

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "clock.h"
-#include "drain.h"
 #include "log.h"
 #include "runner_impl.h"
 #include "saved_values.h"
@@ -60,9 +59,7 @@ static void end(struct runner *r)
 
 static void release(struct runner *r)
 {
-    if (!r->terms.policy.leaves_failure) { /* else a rollback may follow */
-        r->drain = drain_end(r->drain);
-    }
+    drains_end(r->env->drains, (struct drain_claimant){r->s->name, .is_of_turn = false});
     str_list_deinit(&r->units.spared);
     r->units.spared = (struct str_list){0};
     r->setup.is_waiting = false;
@@ -84,9 +81,6 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
         service_command_abandon(&r->command);
         r->hook = key_memory_leave(r->hook);
         proxy_update_abandon(&r->updates.job);
-    }
-    if ((notices & NOTICE_UNDRAIN) != 0) {
-        r->drain = drain_end(r->drain);
     }
     if ((notices & NOTICE_EXCUSED) != 0) {
         runner_note_excused(r, r->cycle.attempt.failure.reason.cause);
@@ -151,7 +145,8 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
         runner_start_alone(r, a);
         break;
     case WORK_DRAIN:
-        return !runner_start_drain(r);
+        runner_claim_drain(r);
+        return !runner_awaits_drain(r);
     case WORK_YIELD:
         return !r->env->others_write(r->data);
     case WORK_RELOAD:
@@ -308,7 +303,11 @@ void runner_take_crash(struct runner *r, const char *unit, bool is_retry)
 
 void runner_go_on(struct runner *r)
 {
-    if (r->cycle.attempt.state == ATTEMPT_YIELDING && !r->env->others_write(r->data)) {
+    const enum attempt_state state = r->cycle.attempt.state;
+    const bool has_yielded = state == ATTEMPT_YIELDING && !r->env->others_write(r->data);
+    const bool has_drained = state == ATTEMPT_DRAINING && !runner_awaits_drain(r);
+
+    if (has_yielded || has_drained) {
         runner_take_kind(r, EVENT_DONE);
     }
 }

@@ -5,6 +5,7 @@
 
 #include "announcer.h"
 #include "cycle.h"
+#include "drains.h"
 #include "feed.h"
 #include "host_record.h"
 #include "marks.h"
@@ -31,6 +32,8 @@ struct runner_env {
     struct marks *marks;         /* NULL: no key is secret */
     struct v3_http *http;        /* for the URLs of verify */
     struct announcer *announcer; /* or NULL */
+    struct drains *drains;       /* NULL without an announcer */
+    enum drain_order turn_drain; /* by the call of the present turn */
     struct setups *setups;       /* NULL: no setup runs */
     bool repairs_drift;          /* of all services */
     bool is_once;                /* values do not change during this run */
@@ -86,8 +89,10 @@ void runner_wake(struct runner *r, enum cycle_event_kind kind);
 bool runner_take_retry(struct runner *r, const char *unit);
 /* Ignores the units of other services. A retry counts only if the unit has got new files. */
 void runner_take_crash(struct runner *r, const char *unit, bool is_retry);
-/* Another service has written its files. */
+/* Another service has written its files, or a drain has news. */
 void runner_go_on(struct runner *r);
+/* Begins the drain of the definition in use, if it has this option. */
+void runner_claim_drain(struct runner *r);
 
 /* The service is gone from the site: the next cycle removes its given-up files, and reloads. Until
  * the next runner_set_service. */

@@ -1,6 +1,5 @@
 /* Speaks to the program of a service: drains, and the signs of its health. The monitor's
  * signs run beside the cycle, and give way to a change. */
-#include "drain.h"
 #include "log.h"
 #include "runner_impl.h"
 
@@ -47,24 +46,36 @@ static bool tries_other_verify(
 
 /* ---- the drain ---- */
 
-static void on_drained(void *data)
+static struct drain_claimant claimant_of(const struct runner *r)
 {
-    struct runner *r = data;
-
-    if (r->cycle.attempt.state == ATTEMPT_DRAINING) {
-        runner_take_kind(r, EVENT_DONE);
-    }
+    return (struct drain_claimant){r->s->name, .is_of_turn = runner_has_terms(r)};
 }
 
-bool runner_start_drain(struct runner *r)
+static enum drain_order drain_order(const struct runner *r)
+{
+    if (runner_has_terms(r)) {
+        return r->env->turn_drain;
+    }
+    return r->rollout != NULL ? rollout_drain_order(r->rollout) : DRAIN_STAYS;
+}
+
+void runner_claim_drain(struct runner *r)
 {
     const struct service *announced = r->env->announced(r->data);
 
-    if (r->drain == NULL && announced != NULL) {
-        r->drain = drain_begin(
-            r->env->announcer, &announced->announce, r->s->announce.drain_ms, on_drained, r);
+    if (runner_facts(r).drains) {
+        drains_claim(r->env->drains,
+            &(struct drain_wish){.who = claimant_of(r),
+                .wait_ms = r->s->announce.drain_ms,
+                .takes_host = service_drains_host(r->s),
+                .order = drain_order(r),
+                .instance = announced != NULL ? &announced->announce : NULL});
     }
-    return !drain_is_over(r->drain);
+}
+
+bool runner_awaits_drain(const struct runner *r)
+{
+    return drains_wait(r->env->drains, claimant_of(r));
 }
 
 /* ---- the signs of a change ---- */

@@ -1,7 +1,6 @@
 /* The runner's side of a hold. The cycle puts its status and its kept values aside, so after a
  * rollback the service is where it was, and after a commit only the kept values move on. */
 #include "clock.h"
-#include "drain.h"
 #include "runner_impl.h"
 #include "saved_values.h"
 #include "service_inputs.h"
@@ -89,10 +88,7 @@ void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision
 void runner_release(struct runner *r)
 {
     decree_assert(r->feed.is_held);
-    if (runner_has_terms(r)) {
-        decree_assert(cycle_is_halted(&r->cycle));
-        r->drain = drain_end(r->drain);
-    }
+    decree_assert(!runner_has_terms(r) || cycle_is_halted(&r->cycle));
     inputs_replace(&r->terms.values, NULL);
     r->terms = (struct runner_terms){0};
     service_replace(&r->s, r->stored);

@@ -154,7 +154,6 @@ struct runner {
     /* runner_commands.c */
     struct service_command command;
     struct instance_check instance;
-    struct drain *drain; /* NULL while the instance is in the catalog */
     struct runner_signs signs;
 
     /* runner_pages.c */
@@ -250,8 +249,7 @@ bool runner_check(struct runner *r, struct cycle_event *ret);
 
 void runner_init_commands(struct runner *r);
 struct cycle_event runner_command_event(const struct service_command *c);
-/* Returns whether the reload must wait. */
-bool runner_start_drain(struct runner *r);
+bool runner_awaits_drain(const struct runner *r);
 /* WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);

@@ -629,6 +629,14 @@ void service_set_doubt(void *set, const struct announce_spec *spec)
     }
 }
 
+void service_set_take_drain_news(void *set)
+{
+    service_set_for_each_with_guests (e, (struct service_set *)set) {
+        runner_go_on(e->runner);
+    }
+    tell_listener(set);
+}
+
 /* ---- turns ---- */
 
 struct service_entry *service_set_hold(struct service_set *set, const struct service *s)

@@ -123,6 +123,8 @@ bool service_set_take_outcomes(struct service_set *set);
     service_set_for_each_with_guests (e, set)                                                      \
         if (!(e)->is_guest)
 
+/* For drains_new. */
+void service_set_take_drain_news(void *set);
 /* For announcer_tell_failures: hurries the verify of the service with this instance. */
 void service_set_doubt(void *set, const struct announce_spec *spec);
 

@@ -237,6 +237,7 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
             .call = orders->call,
             .slowest = orders->slowest,
             .n_delayed = orders->n_delayed,
+            .awaits_drain = orders->awaits_drain,
             .signs = runner_monitor_facts(x->entry->runner),
             .excuses = runner_excuses(x->entry->runner),
             .has_previous = previous_of(x) != NULL,

@@ -22,6 +22,7 @@ struct hold_orders {
     int64_t written_revision; /* for GOAL_COMMIT */
     enum hold_state slowest;
     size_t n_delayed;
+    bool awaits_drain;
 };
 
 struct checkpoint_job {

@@ -180,8 +180,10 @@ static enum hold_work step_ending(struct hold *h, const struct hold_facts *f)
         return move(h, HOLD_COMMITTING, HOLD_COMMIT);
     }
     /* No command shall see the files half restored. */
-    return h->cycle->monitor.run.is_running ? HOLD_WAIT
-                                            : move(h, HOLD_NOTING_UNITS, HOLD_NOTE_UNITS);
+    if (h->cycle->monitor.run.is_running || f->awaits_drain) {
+        return HOLD_WAIT;
+    }
+    return move(h, HOLD_NOTING_UNITS, HOLD_NOTE_UNITS);
 }
 
 /* Services may share a program. So no check runs before all files are back, and no reload begins

@@ -82,6 +82,7 @@ struct hold_facts {
     const struct host_call *call; /* for GOAL_PREPARE and GOAL_SWAP */
     enum hold_state slowest;      /* the least hold_progress of all held services */
     size_t n_delayed;             /* of them, by hold_is_delayed */
+    bool awaits_drain;            /* the host may still get requests, so no rollback begins */
     struct monitor_facts signs;
     struct excuses excuses;
     bool has_previous;    /* it runs with files of a known definition */

@@ -99,6 +99,34 @@ void holds_prepare(struct holds *h, const struct host_call *call, const struct t
     }
 }
 
+static const struct drain_claimant whole_turn = {.is_of_turn = true};
+
+bool holds_drain(struct holds *h)
+{
+    holds_for_each (x, h) {
+        if (x->entry != NULL && x->machine.cycle->attempt.state == ATTEMPT_READY) {
+            runner_claim_drain(x->entry->runner);
+        }
+    }
+    return drains_wait(h->set->runners.drains, whole_turn);
+}
+
+void holds_end_drains(struct holds *h)
+{
+    drains_end(h->set->runners.drains, whole_turn);
+}
+
+/* A program that has never got the new files needs no drain for its way back. */
+static void drain_for_rollback(struct holds *h)
+{
+    holds_for_each (x, h) {
+        if (x->entry != NULL && x->machine.must_settle && x->machine.has_checkpoint) {
+            runner_claim_drain(x->entry->runner);
+            h->drains_back = true;
+        }
+    }
+}
+
 void holds_swap(struct holds *h)
 {
     h->orders.goal = GOAL_SWAP;
@@ -128,6 +156,7 @@ void holds_end(struct holds *h, enum hold_goal goal, int64_t written_revision)
     }
     if (goal == GOAL_ROLL_BACK) {
         announce(h, false);
+        drain_for_rollback(h);
     }
 }
 
@@ -172,6 +201,7 @@ static bool step_all(struct holds *h)
 
     h->orders.slowest = HOLD_ENDED;
     h->orders.n_delayed = 0;
+    h->orders.awaits_drain = h->drains_back && drains_wait(h->set->runners.drains, whole_turn);
     holds_for_each (x, h) {
         h->orders.slowest = MIN(h->orders.slowest, hold_progress(&x->machine));
         h->orders.n_delayed += hold_is_delayed(&x->machine);
@@ -202,6 +232,7 @@ void holds_finish(struct holds *h)
 {
     bool was_undone = false;
 
+    holds_end_drains(h);
     release_ended(h);
     list_for_each_safe (link, &h->all) {
         struct held_service *x = list_entry(link, struct held_service, link);
@@ -272,6 +303,20 @@ static void list_stopped_units(const struct held_service *x, struct arena *a, st
 
         texts_add(a, &ret->services, x->name);
         texts_add(a, &ret->reasons, text);
+    }
+}
+
+/* A service that was not working has no visitors to lose. */
+void holds_list_undrained(const struct holds *h, struct arena *a, struct call_gaps *ret)
+{
+    holds_for_each (x, h) {
+        const char *why = drains_why_skipped(
+            h->set->runners.drains, (struct drain_claimant){x->name, .is_of_turn = true});
+
+        if (why != NULL && x->machine.was_up && ret->reasons.n < CALL_GAPS_MAX) {
+            texts_add(a, &ret->services, x->name);
+            texts_add(a, &ret->reasons, why);
+        }
     }
 }
 

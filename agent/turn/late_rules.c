@@ -15,7 +15,9 @@ struct host_call late_call(const struct version_proof *proof, const char *host)
         .reverts_until = proof->reverts_until,
         .repairs = proof->repairs,
         .role = CALL_FOLLOWER,
-        .insists = true};
+        .insists = true,
+        /* A forced version has no pace. */
+        .drain = proof->is_forced || proof->n_hosts <= 1 ? DRAIN_STAYS : DRAIN_LEAVES};
 }
 
 enum apply_fate late_fate(const struct participant *p)

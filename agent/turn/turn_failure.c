@@ -122,6 +122,7 @@ static void note_aftermath(struct turn_failure *t, const char *service, const ch
     struct finding *f = &t->finding;
 
     log_warn("%s service=%s", aftermath, service);
+    t->has_aftermath = true;
     turn_failure_note(
         t, service, &(struct finding){SERVICE_DOWN, .reason.cause = "the proposal is withdrawn"});
     if (strcmp(t->service, service) == 0) {

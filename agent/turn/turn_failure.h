@@ -10,6 +10,7 @@ struct turn_failure {
     /* Found. */
     struct finding finding; /* not set without a failure */
     char *service;          /* owned; "" if the failure concerns the host */
+    bool has_aftermath;     /* a service has not come back with its previous files */
     bool was_broken;        /* that service failed before the turn too */
     struct strbuf output;
 

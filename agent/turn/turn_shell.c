@@ -209,8 +209,13 @@ static void answer(struct turn_shell *t)
         .state = feeds_of(t)->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN,
         .reason.cause = m->cause,
         .setups = {(char *const *)begun->items, t->now.is_read ? begun->n : 0},
-        .recovered = t->now.recovered};
+        .recovered = t->now.recovered,
+        .works_again = !t->failure.has_aftermath && !t->is_stopping};
 
+    holds_list_undrained(&t->holds, &memory, &a.undrained);
+    if (m->result == CALL_PASSED) {
+        holds_end_drains(&t->holds);
+    }
     if (is_late(t)) {
         return;
     }
@@ -340,6 +345,10 @@ static enum changes_state look_at_changes(struct turn_shell *t)
     if (t->machine.state == PARTICIPANT_BORROWING && holds_are_at_rest(&t->holds)) {
         look_at_baselines(t);
     }
+    if (t->machine.state == PARTICIPANT_PREPARING && state == CHANGES_READY &&
+        holds_drain(&t->holds)) {
+        state = CHANGES_PREPARING;
+    }
     if (turn_failure_is_reading(&t->failure) && !t->is_stopping) { /* the answer waits for it */
         state = MAX(state, CHANGES_INSTALLING);
     }
@@ -403,6 +412,7 @@ static void decide_leftovers(struct turn_shell *t)
         wake_at(t, leftovers_deadline_ms(&t->leftovers));
         return;
     }
+    t->env.set->runners.turn_drain = t->leftovers.call.drain;
     leftovers_note_end(&t->holds, goal, &t->leftovers.call);
     holds_end(&t->holds, goal, written);
     wake(t);
@@ -449,9 +459,12 @@ static void step(uv_timer_t *timer)
     }
     while (t->now.call != NULL) {
         const enum participant_state before = t->machine.state;
-        const struct participant_facts f = facts_of(t);
-        const enum participant_work what = participant_step(&t->machine, &f);
+        struct participant_facts f;
+        enum participant_work what;
 
+        t->env.set->runners.turn_drain = t->now.call->drain;
+        f = facts_of(t);
+        what = participant_step(&t->machine, &f);
         if (what == PARTICIPANT_WAIT) {
             wake_at(t, participant_deadline_ms(&t->machine, &f));
             return;

@@ -109,6 +109,7 @@ int catalog_node_encode(const struct catalog_node *x, struct strbuf *out, struct
  * purpose replaces its record by this text, for CATALOG_FAREWELL_TTL_S. The caller's. */
 char *catalog_farewell(const char *key);
 enum { CATALOG_FAREWELL_TTL_S = 60 };
+#define CATALOG_LAST_INSTANCE_TEXT "it is the last healthy instance"
 
 /* Read untrusted bytes into an arena without a limit. Return 0 or -EINVAL. */
 int catalog_instance_decode(struct bytes key, struct bytes value, struct arena *arena,

@@ -82,4 +82,7 @@ static inline bool fleet_grant_is_wide(const char *prefix)
 /* A record begins with this text and a revision, which automatic compaction spares; 0: none. */
 #define FLEET_KEEP "{\"keep\":"
 
+/* No key, but a file on each host: it exists while a drain takes the whole host out. */
+#define FLEET_DRAIN_FILE "/run/decree/drained"
+
 #endif

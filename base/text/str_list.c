@@ -38,6 +38,18 @@ void str_list_put_all(struct str_list *l, const struct str_list *more)
     }
 }
 
+bool str_list_remove(struct str_list *l, const char *text)
+{
+    for (size_t i = 0; i < l->n; i++) {
+        if (strcmp(l->items[i], text) == 0) {
+            free((char *)l->items[i]);
+            memmove(&l->items[i], &l->items[i + 1], (--l->n - i) * sizeof(*l->items));
+            return true;
+        }
+    }
+    return false;
+}
+
 void str_list_deinit(struct str_list *l)
 {
     for (size_t i = 0; i < l->n; i++) {

@@ -17,6 +17,8 @@ bool str_list_has(const struct str_list *l, const char *text);
 /* Adds a copy, unless the list has the text. */
 void str_list_put(struct str_list *l, const char *text);
 void str_list_put_all(struct str_list *l, const struct str_list *more);
+/* Returns whether the list had the text. */
+bool str_list_remove(struct str_list *l, const char *text);
 void str_list_deinit(struct str_list *l);
 #define _cleanup_str_list_ _cleanup_(str_list_deinit)
 

@@ -102,6 +102,9 @@ static void add_service(struct apply *a, struct apply_host *h, const struct plan
 
     texts_add(&a->memory, &c->services, name);
     texts_add(&a->memory, &h->services, line->service);
+    if (facts->drains_host) {
+        texts_add(&a->memory, &h->drains.services, name);
+    }
     c->kind += splitmix_mix(bytes_hash(bytes_str(name)) + (uint64_t)facts->branches);
     c->kind += facts->has_own_change ? bytes_hash(bytes_str(c->host)) : 0;
     if (facts->order[0] != '\0' && is_earlier) {

@@ -19,6 +19,7 @@ struct apply_result apply_result_make(bool is_json)
         .setups = json_array(),
         .gaps = json_object(),
         .closed_gaps = json_object(),
+        .undrained = json_object(),
         .messages = json_array(),
         .stops = json_array(),
         .warnings = json_array()};
@@ -28,7 +29,7 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles, r->messages, r->setups, r->stops};
+        r->unverified, r->troubles, r->messages, r->setups, r->stops, r->undrained};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -142,6 +143,43 @@ void apply_result_name_gaps(struct apply_result *r)
         {
             if (json_object_get(r->closed_gaps, why) == NULL) {
                 add_untested(r, r->unproven, names_of(hosts), json_pack("[s]", service), why);
+            }
+        }
+    }
+}
+
+void apply_result_note_undrained(
+    struct apply_result *r, const char *service, const char *host, const char *why)
+{
+    (void)object_below(object_below(object_below(r->undrained, service), why), host);
+}
+
+static json_t *take_unprinted(json_t *hosts)
+{
+    json_t *names = json_array();
+
+    for (void *at = json_object_iter(hosts); at != NULL; at = json_object_iter_next(hosts, at)) {
+        if (!json_is_true(json_object_iter_value(at))) {
+            (void)json_array_append_new(names, json_string(json_object_iter_key(at)));
+            (void)json_object_iter_set_new(hosts, at, json_true());
+        }
+    }
+    return names;
+}
+
+void apply_result_name_undrained(struct apply_result *r)
+{
+    const char *service, *why;
+    json_t *reasons, *hosts;
+
+    json_object_foreach(r->undrained, service, reasons)
+    {
+        json_object_foreach(reasons, why, hosts)
+        {
+            json_auto_t *names = take_unprinted(hosts);
+
+            if (json_array_size(names) > 0) {
+                add_untested(r, r->unproven, json_incref(names), json_pack("[s]", service), why);
             }
         }
     }

@@ -27,7 +27,8 @@ struct apply_result {
     json_t *unproven;   /* an array like `untested` */
     json_t *setups;     /* likewise: the setups that have run */
     json_t *gaps; /* until then: by service and reason, an object with the names of the hosts */
-    json_t *closed_gaps;                                /* an object with reasons */
+    json_t *undrained;   /* as `gaps`; each host is true once it is printed */
+    json_t *closed_gaps; /* an object with reasons */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* or NULL */
 };
 
@@ -48,6 +49,11 @@ void apply_result_add_unproven(struct apply_result *r, const char *why);
 void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps);
 /* Prints them as untested, although the version counts as tested. */
 void apply_result_name_gaps(struct apply_result *r);
+/* May be repeated for a host. */
+void apply_result_note_undrained(
+    struct apply_result *r, const char *service, const char *host, const char *why);
+/* As apply_result_name_gaps. A further call prints only the news. */
+void apply_result_name_undrained(struct apply_result *r);
 /* Prints each line of the array as a note, and keeps them. */
 void apply_result_name_troubles(struct apply_result *r, json_t *lines_consume);
 void apply_result_set_error(struct apply_result *r, const char *text);

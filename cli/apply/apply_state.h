@@ -165,6 +165,12 @@ uint64_t apply_silence_ms(const struct apply *a);
 /* At the end of a dry run. Without --diff, it prints the lines that would change. */
 void apply_preview_lines(struct apply *a);
 
+/* ---- apply_drains.c ---- */
+
+/* After apply_find_hosts, and before the first call. */
+void apply_foresee_drains(struct apply *a);
+void apply_note_undrained(struct apply *a, const char *host, const struct call_gaps *undrained);
+
 /* ---- apply_remedies.c ---- */
 
 /* After a refusal. Sets has_refused_puts. */

@@ -226,6 +226,7 @@ static int preview(struct apply *a)
     apply_preview_setups(a);
     if (!a->options.writes_first) {
         apply_find_hosts(a);
+        apply_foresee_drains(a);
         apply_show_waves(a);
     }
     return a->policy.writes ? 0 : STEPS_END;

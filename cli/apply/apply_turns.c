@@ -307,6 +307,7 @@ static void take_event(struct shell *s, const json_t *event)
         coordinator_take_loss(&a->turns, h, clock_boot_ms());
     } else if (answer.plan == a->plan.number) {
         apply_result_note_gaps(&a->result, host, &answer.unproven);
+        apply_note_undrained(a, host, &answer.undrained);
         apply_note_setups(a, host, &answer);
         coordinator_take_answer(&a->turns, h, &answer, clock_boot_ms());
     }
@@ -724,6 +725,7 @@ int apply_take_turns(struct apply *a)
     }
     renewer = renew_login(a);
     run(&s);
+    apply_result_name_undrained(&a->result);
     (void)credentials_renewer_free(renewer);
     c->data = NULL;
     if (s.rc != 0) {

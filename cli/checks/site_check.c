@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "drained_urls.h"
 #include "escape.h"
 #include "found_secrets.h"
 #include "host_bundles.h"
@@ -130,6 +131,15 @@ static void check_exposures(const struct service *s, const struct rendered *r, s
     }
 }
 
+static void check_health_urls(
+    const struct offline *o, const struct service *s, const struct rendered *r, struct findings *f)
+{
+    _cleanup_strbuf_ struct strbuf mistakes = {0};
+
+    drained_urls_find(site_find_group(&o->site, s->group), r, &mistakes);
+    findings_add(f->mistakes, strbuf_bytes(&mistakes));
+}
+
 /* Returns whether the service renders. A failure without a proof is no mistake. */
 static bool try_service(
     struct offline *o, struct service *s, struct findings *f, struct err *reterr)
@@ -143,6 +153,7 @@ static bool try_service(
         add_render_warnings(o, &r, is_guess, f);
         check_jobs(o, s, &r, f);
         check_exposures(s, &r, f);
+        check_health_urls(o, s, &r, f);
     }
     if (rc < 0 && is_guess) {
         _cleanup_free_ char *line = xasprintf("whether this fails there too: %s", e.text);

@@ -129,6 +129,17 @@ bool site_dest_matches(const char *dest, const char *path)
     return strcmp(dest, path) == 0 || fnmatch(pattern, path, FNM_PATHNAME | FNM_NOESCAPE) == 0;
 }
 
+void site_group_list_announced(const struct site_group *g, struct str_list *names)
+{
+    for (size_t i = 0; i < g->config->n; i++) {
+        const char *name = g->config->services[i]->announce.texts[ANNOUNCE_SERVICE];
+
+        if (name != NULL) {
+            str_list_put(names, name);
+        }
+    }
+}
+
 bool site_group_makes(const struct site_group *g, const char *path)
 {
     const json_t *unused;

@@ -21,7 +21,7 @@ struct announce_spec {
     char *texts[ANNOUNCE_FIELD_END]; /* owned; NULL: not given */
     uint16_t port;
     uint64_t interval_ms;
-    uint64_t drain_ms; /* see drain.h; two specs may be equal in spite of it */
+    uint64_t drain_ms; /* see drains.h; two specs may be equal in spite of it */
 };
 
 /* Returns 0, or an error with a text that does not name the field. */

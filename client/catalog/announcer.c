@@ -23,7 +23,6 @@ struct instance {
     int status;   /* as it was written */
     bool lacks_address;
     bool is_wanted;
-    bool is_withheld; /* a drain has its key */
 };
 
 struct announcer {
@@ -37,7 +36,8 @@ struct announcer {
     announcer_failure_cb on_failure; /* or NULL */
     void *data;
     enum v3_outcome logged;
-    bool is_refused, has_ended_drains;
+    struct str_list withheld; /* keys */
+    bool is_refused, suspends_checks;
 };
 
 static void log_denial(const struct announcer *a, const char *key)
@@ -110,7 +110,7 @@ static void publish(struct instance *x)
     if (status != x->damper.result) {
         review_later(x->announcer);
     }
-    if ((int)status == x->status || x->is_withheld) {
+    if ((int)status == x->status || str_list_has(&x->announcer->withheld, x->key)) {
         return;
     }
     x->status = (int)status;
@@ -127,6 +127,9 @@ static void on_result(void *data, enum catalog_status status, const char *output
     const struct announcer *a = x->announcer;
     const bool has_passed = x->output != NULL && x->damper.result != CATALOG_CRITICAL;
 
+    if (a->suspends_checks && x->url != NULL) {
+        return;
+    }
     if (has_passed && status == CATALOG_CRITICAL && a->on_failure != NULL) {
         a->on_failure(a->data, &x->spec);
     }
@@ -346,30 +349,48 @@ bool announcer_is_refused(const struct announcer *a)
     return a->is_refused;
 }
 
-char *announcer_withhold(struct announcer *a, const struct announce_spec *spec)
+void announcer_list_keys(
+    const struct announcer *a, const struct announce_spec *spec, struct str_list *keys)
 {
-    struct instance *x = find(a, spec);
+    list_for_each (it, &a->instances) {
+        const struct instance *x = list_entry(it, struct instance, link);
 
-    if (x == NULL || x->status != CATALOG_PASSING || x->key == NULL) {
-        return NULL;
+        if (x->key != NULL && (spec == NULL || announce_spec_equal(&x->spec, spec))) {
+            str_list_put(keys, x->key);
+        }
     }
-    if (x->is_withheld || a->has_ended_drains) {
-        return NULL;
+}
+
+static bool has_key(const struct instance *x, const char *key)
+{
+    return x->key != NULL && strcmp(x->key, key) == 0;
+}
+
+bool announcer_withhold(struct announcer *a, const char *key)
+{
+    str_list_put(&a->withheld, key);
+    list_for_each (it, &a->instances) {
+        const struct instance *x = list_entry(it, struct instance, link);
+
+        if (has_key(x, key) && x->status == CATALOG_PASSING) {
+            catalog_writer_forget(a->writer, key);
+            return true;
+        }
     }
-    x->is_withheld = true;
-    catalog_writer_forget(a->writer, x->key);
-    return xstrdup(x->key);
+    return false;
 }
 
 void announcer_release(struct announcer *a, const char *key, enum announcer_return how)
 {
+    if (!str_list_remove(&a->withheld, key)) {
+        return;
+    }
     list_for_each (it, &a->instances) {
         struct instance *x = list_entry(it, struct instance, link);
 
-        if (!x->is_withheld || x->key == NULL || strcmp(x->key, key) != 0) {
+        if (!has_key(x, key)) {
             continue;
         }
-        x->is_withheld = false;
         x->status = NO_STATUS;
         if (how == ANNOUNCER_KEEPS_RESULT && x->output != NULL) {
             publish(x);
@@ -380,11 +401,24 @@ void announcer_release(struct announcer *a, const char *key, enum announcer_retu
     }
 }
 
-void announcer_end_drains(struct announcer *a)
+void announcer_suspend_checks(struct announcer *a, bool is_suspended)
 {
-    if (a != NULL) {
-        a->has_ended_drains = true;
+    a->suspends_checks = is_suspended;
+    list_for_each (it, &a->instances) {
+        struct instance *x = list_entry(it, struct instance, link);
+        const int status = x->status;
+
+        if (!is_suspended && x->url != NULL) {
+            instance_stop(x);
+            instance_start(x);
+            x->status = status; /* the catalog still has it, unless it is withheld */
+        }
     }
+}
+
+bool announcer_suspends_checks(const struct announcer *a)
+{
+    return a->suspends_checks;
 }
 
 uv_loop_t *announcer_loop(const struct announcer *a)
@@ -425,6 +459,7 @@ struct announcer *announcer_free(struct announcer *a)
         }
         catalog_writer_free(a->writer);
         v3_http_free(a->http);
+        str_list_deinit(&a->withheld);
         free(a->node);
         free(a->address);
         uv_close((uv_handle_t *)&a->review, on_closed);

@@ -6,6 +6,7 @@
 
 #include "announce_spec.h"
 #include "health_probe.h"
+#include "str_list.h"
 #include "v3.h"
 
 struct announcer;
@@ -39,16 +40,23 @@ struct health_probe *announcer_probe(struct announcer *a, const struct health_pr
 /* Has the store ever refused its login or its rights? */
 bool announcer_is_refused(const struct announcer *a);
 
-/* ---- for drain.h ---- */
+/* ---- for drains ---- */
+
+/* Adds the key of the instance with this spec. A spec of NULL stands for all instances. */
+void announcer_list_keys(
+    const struct announcer *a, const struct announce_spec *spec, struct str_list *keys);
+/* Stops writing this key, also if another instance takes it over. Returns whether the catalog has
+ * it as healthy, so that it needs a farewell (farewell.h). */
+bool announcer_withhold(struct announcer *a, const char *key);
 
 enum announcer_return { ANNOUNCER_KEEPS_RESULT, ANNOUNCER_CHECKS_ANEW };
 
-/* Stops writing a passing instance, and returns its key, the caller's. NULL if there is none. */
-char *announcer_withhold(struct announcer *a, const struct announce_spec *spec);
-/* Writes the instance again, if it is withheld. */
+/* Writes the key again, if it is withheld. */
 void announcer_release(struct announcer *a, const char *key, enum announcer_return how);
-/* The process is about to end, and has no time for further drains. NULL is accepted. */
-void announcer_end_drains(struct announcer *a);
+/* The health URL of a drained host fails on purpose, and a check may ask it. So no result of a
+ * check counts meanwhile, and all checks begin anew afterwards. */
+void announcer_suspend_checks(struct announcer *a, bool is_suspended);
+bool announcer_suspends_checks(const struct announcer *a);
 uv_loop_t *announcer_loop(const struct announcer *a);
 struct v3_client *announcer_client(const struct announcer *a);
 

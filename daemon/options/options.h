@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "address.h"
+#include "fleet_keys.h"
 
 enum option_kind {
     OPTION_STRING,
@@ -192,6 +193,8 @@ enum option_program {
         "this host's labels, for templates and for spread")                                        \
     X(STATE_DIR, "state-dir", FOR_AGENT, STRING, "DATA-DIR/agent", "DIR", 0, 0,                    \
         "directory of the agent's state; with --user, DATA-DIR-agent")                             \
+    X(DRAIN_FILE, "drain-file", FOR_AGENT, STRING, FLEET_DRAIN_FILE, "FILE", 0, 0,                 \
+        "exists while a drain takes this whole host out of its balancers")                         \
     X(ONCE, "once", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \
         "bring all files up to date and exit, with 0 if this succeeded for all")                   \
     X(EXEC, "exec", FOR_AGENT_TOOL, FLAG, "no", "yes|no", 0, 0,                                    \

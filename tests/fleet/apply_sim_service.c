@@ -255,7 +255,7 @@ static void heed(struct sim *sim, struct sim_runner *r, unsigned notices)
     if (r->is_canceled && r->work.work == WORK_STOP_UNITS) { /* systemd goes on alone */
         r->done_ms = MIN(r->done_ms, sim->now_ms);
     }
-    r->is_drained = r->is_drained && (notices & (NOTICE_UNDRAIN | NOTICE_RELEASE)) == 0;
+    r->is_drained = r->is_drained && (notices & NOTICE_RELEASE) == 0;
     if ((notices & NOTICE_RECHECK) != 0) {
         r->sign_done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, WORK_MS);
     }

@@ -208,6 +208,7 @@ static int run_steps(struct apply *a)
         return EXIT_HOST_REFUSED;
     }
     apply_find_hosts(a);
+    apply_foresee_drains(a);
     apply_show_waves(a);
     if (a->options.is_dry_run) {
         apply_say(a, "A dry run: nothing is restarted.\n");

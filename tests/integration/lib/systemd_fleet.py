@@ -27,6 +27,9 @@ class FleetCase(unittest.TestCase):
         wait(self.first, f"""test $(decree get --prefix _decree/hosts/ | grep -c '"groups":."web"') = {count}""")
         return self.hosts
 
+    def plug(self, host):
+        connect(self.first, host)
+
     def decree(self, line, code=0):
         done = self.first.run(f"decree {line} 2>&1", check=False, timeout=300)
         if done.returncode != code:

@@ -1,0 +1,25 @@
+/* A service with `drain` and without `announce` takes its whole host out of the balancers. Decree
+ * cannot see these balancers, so it must know by itself that another host stays in. Pure.
+ *
+ * A balancer also needs some time to take a returned host back. With two hosts, the second would
+ * leave in just this gap, so it first waits for the time of the drain. */
+#ifndef DECREE_FLEET_DRAIN_ORDER_H
+#define DECREE_FLEET_DRAIN_ORDER_H
+
+#include <stddef.h>
+
+enum drain_order { DRAIN_LEAVES, DRAIN_LEAVES_LATER, DRAIN_STAYS, DRAIN_ORDERS };
+
+#define DRAIN_LAST_HOST_TEXT "no other host with this service is well"
+
+/* Both numbers count the other hosts that are well and stay in. The second number is the part of
+ * them that has only just returned. */
+static inline enum drain_order drain_order_of(size_t n_staying, size_t n_returned)
+{
+    if (n_staying == 0) {
+        return DRAIN_STAYS;
+    }
+    return n_staying > n_returned ? DRAIN_LEAVES : DRAIN_LEAVES_LATER;
+}
+
+#endif

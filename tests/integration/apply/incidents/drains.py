@@ -1,0 +1,230 @@
+"""When a host is out of its balancers. Each command of a service notes which hosts have the drain's file at that moment."""
+
+import contextlib
+import json
+import os
+import pathlib
+import unittest
+from unittest import mock
+
+from cluster import until
+from secure_lab import Agent, read
+from site_folder import write_files
+from site_lab import LIMIT_S, REFUSED, SiteLab
+
+TEMPLATE = '{{getv "/web/%s"}}\n'
+
+
+class DrainLab(SiteLab):
+    def start(self, *names):
+        for name in names:
+            with self.as_host(name) as flags:
+                self.join(name, allows=("--services-from-store", *flags))
+
+    @contextlib.contextmanager
+    def as_host(self, name):
+        """For the start of an agent. Gives its flags."""
+        with mock.patch.dict(os.environ, LAB_HOST=name):
+            yield "--drain-file", f"{self.folder}/{name}.out"
+
+    def noting(self, name, key="a", more="drain = 300ms"):
+        """`verify` fails for the value "wrong"."""
+        file = f"{self.folder}/$LAB_HOST/{name}"
+        note = f"echo {name} %s $LAB_HOST $(cat {file}) $(cd {self.folder}; ls *.out 2>/dev/null) >>{self.folder}/notes"
+        return {f"web/templates/{name}": TEMPLATE % key,
+                f"web/conf.d/{name}.conf": f"[service]\nshell = yes\nreload = {note % 'reload'}\n"
+                                           f"verify = {note % 'verify'}; ! grep wrong {file}\nverify_timeout = 500ms\nverify_interval = none\n"
+                                           f"settle = 200ms\n{more}\n[file main]\nsrc = {name}\ndest = {self.folder}/{{{{.host}}}}/{name}\nkeys = /web/{key}\n"}
+
+    def change(self, a, b="one", **more):
+        self.forget()
+        self.write({"values.yaml": f"web: {{a: {a}, b: {b}}}\n"})
+        return self.apply(**more)
+
+    def forget(self):
+        pathlib.Path(self.folder, "notes").write_text("", encoding="utf-8")
+
+    def notes(self, step, service="app"):
+        """Host, value and the drained hosts."""
+        lines = [line.split() for line in read(self.folder, "notes").splitlines()]
+        return [(host, value, [file.removesuffix(".out") for file in out]) for name, kind, host, value, *out in
+                (line for line in lines if len(line) > 3) if (name, kind) == (service, step)]
+
+    def drained(self):
+        return sorted(path.stem for path in pathlib.Path(self.folder).glob("*.out"))
+
+    def healthy(self):
+        return sorted(line.split()[1] for line in self.run("catalog").splitlines() if "passing" in line)
+
+
+class WholeHosts(unittest.TestCase):
+    def start(self, *names, **options):
+        lab = self.enterContext(DrainLab())
+        lab.start(*names)
+        lab.write(lab.noting("app", **options))
+        self.assertNotIn("not drained", lab.change("one"))
+        return lab
+
+    def expect_each_reload_alone(self, lab, value, hosts):
+        self.assertEqual(sorted(n for n in lab.notes("reload") if n[1] == value), [(host, value, [host]) for host in hosts])
+        until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
+
+    def test_each_kind_of_change_takes_one_host_out_at_a_time(self):
+        lab = self.start("a", "b", "c", more="drain = 300ms\nrestart = true")
+        self.assertNotIn("not drained", lab.change("two"))
+        self.expect_each_reload_alone(lab, "two", "abc")
+        for host in "abc":  # the first and the second verify
+            self.assertEqual([n[2] for n in lab.notes("verify") if n[:2] == (host, "two")][:2], [[host], [host]])
+        lab.forget()
+        lab.run("rollback", "1")
+        self.expect_each_reload_alone(lab, "one", "abc")
+        lab.forget()
+        lab.run("put", "/web/a", "put", "--wait")
+        self.expect_each_reload_alone(lab, "put", "abc")
+        lab.forget()
+        lab.run("restart", "app")
+        self.assertLessEqual({(host, (host,)) for host in "abc"}, {(n[0], tuple(n[2])) for n in lab.notes("verify")})
+
+    def test_a_host_is_out_while_it_fails_and_while_it_rolls_back(self):
+        lab = self.start("a", "b", "c")
+        lab.write({"hosts/c.yaml": "web: {a: wrong}\n"})
+        lab.change("two", code=REFUSED)
+        self.assertEqual([n for n in lab.notes("reload") if n[0] not in n[2]], [])
+        self.assertIn(("c", "one"), [n[:2] for n in lab.notes("reload")])
+        self.assertEqual({"c" in n[2] for n in lab.notes("verify") if n[1] == "wrong"}, {True})
+        self.assertEqual((lab.files(), lab.drained()), (["one"] * 3, []))
+
+    def test_hosts_that_have_passed_drain_again_for_a_failed_gate(self):
+        lab = self.start("a", "b")
+        lab.write({"values.yaml": "web: {a: two, b: one}\n"})
+        lab.forget()
+        lab.apply("--gate", "false", code=REFUSED)
+        canary = lab.notes("reload")[0][0]
+        self.assertEqual(lab.notes("reload"), [(canary, "two", [canary]), (canary, "one", [canary])])
+
+    def test_a_service_without_a_drain_waits_for_its_neighbour(self):
+        lab = self.start("a", "b")
+        lab.write(lab.noting("proxy", key="b", more=""))
+        lab.apply()
+        lab.change("two", b="two")
+        self.assertEqual(sorted(lab.notes("reload", "proxy")), [("a", "two", ["a"]), ("b", "two", ["b"])])
+
+    def test_the_last_well_host_stays_in_and_the_plan_says_so(self):
+        lab = self.start("a", "b")
+        lab.run("pause", "b", "-m", "test")
+        lab.write({"values.yaml": "web: {a: two, b: one}\n"})
+        line = "untested app on a: not drained, since no other host with this service is well\n"
+        self.assertIn(line, lab.run("plan", str(lab.site), "--yes"))
+        self.assertEqual(lab.change("two").count(line), 1)
+        self.assertEqual(lab.notes("reload"), [("a", "two", [])])
+        lab.forget()
+        lab.run("unpause", "b")
+        until(LIMIT_S, "the late host has the version", lambda: lab.files() == ["two", "two"] and lab.notes("reload"))
+        self.expect_each_reload_alone(lab, "two", "b")
+
+    def test_a_file_that_cannot_be_made_is_named_also_after_a_failure(self):
+        lab = self.start("a", "b")
+        for host in "ab":
+            pathlib.Path(lab.folder, f"{host}.out").mkdir()
+        self.assertRegex(lab.change("wrong", code=REFUSED), r"untested app on .: not drained, since cannot create .*out: Is a directory")
+
+    def test_a_pause_a_stop_and_a_kill_leave_no_host_out(self):
+        lab = self.start("a", "b")
+        lab.write(lab.noting("app", more="drain = 10m") | {"values.yaml": "web: {a: two, b: one}\n"})
+
+        def interrupt(how):
+            process = lab.start_apply("--yes")
+            agent = next(a for a in lab.agents if a.name == until(LIMIT_S, "a host is out", lab.drained)[0])
+            how(agent)
+            until(LIMIT_S, "the host is in again", lambda: agent.name not in lab.drained())
+            lab.kill_apply(process)
+            return agent
+
+        def restart(agent):
+            with lab.as_host(agent.name) as flags:
+                agent.start("--services-from-store", *flags)
+
+        paused = interrupt(lambda agent: lab.run("pause", agent.name, "-m", "test"))
+        until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
+        lab.run("unpause", paused.name)
+        stopped = interrupt(lambda agent: agent.stop())
+        until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
+        restart(stopped)
+        until(LIMIT_S, "both hosts are ok", lambda: "2 ok" in lab.run("status", code=(0, 1, 6, 7)))
+        interrupt(lambda agent: (agent.process.kill(), agent.process.wait(), restart(agent)))
+        self.assertEqual(lab.files(), ["one", "one"])
+
+    def test_local_services_drain_too(self):
+        lab = self.enterContext(DrainLab())
+        lab.root("put", "/web/a", "one")
+        lab.forget()
+        files = lab.noting("app")
+        token = lab.root("token", "create", "--agent", "--read", "/web/").split()[-1]
+        for name in "ab":
+            agent = Agent(lab, name)
+            write_files(pathlib.Path(agent.dir), {path.removeprefix("web/"): text for path, text in files.items()})
+            with lab.as_host(name) as flags:
+                agent.start("--join", token, *flags)
+        until(LIMIT_S, "both hosts have their files", lambda: len(lab.notes("verify")) >= 4)
+        lab.run("put", "/web/a", "settled", "--wait")
+        lab.run("put", "/web/a", "two", "--wait")
+        self.expect_each_reload_alone(lab, "two", "ab")
+
+
+class Instances(unittest.TestCase):
+    def start(self, *names):
+        lab = self.enterContext(DrainLab())
+        lab.start(*names)
+        self.announce = f"announce = shop\nannounce_address = 127.0.0.1\nannounce_port = {lab.store.client_port}\n"
+        lab.write(lab.noting("app", more=self.announce + "drain = 300ms"))
+        lab.change("one")
+        until(LIMIT_S, "all instances are healthy", lambda: lab.healthy() == list(names))
+        return lab
+
+    def test_the_last_instance_and_a_paused_proxy_are_named_in_the_plan(self):
+        lab = self.start("a")
+        lab.join("p", groups="lb")
+        lab.write({"lb/conf.d/proxy.conf": f"[file main]\nsrc = proxy\ndest = {lab.folder}/proxy\n",
+                   "lb/templates/proxy": '{{range service "shop"}}{{.Node}}{{end}}\n'})
+        lab.apply()
+        lab.run("pause", "p", "-m", "test")
+        lab.write({"values.yaml": "web: {a: two, b: one}\n"})
+        report = json.loads(lab.run("plan", str(lab.site), "--yes", "-o", "json"))
+        self.assertEqual([(row["hosts"], row["reason"]) for row in report["unproven"]], [
+            (["a"], "not drained, since it is the last healthy instance"),
+            (["p"], "it is paused, so it goes on sending requests to drained instances of shop")])
+        self.assertEqual(lab.apply().count("not drained"), 1)
+
+    def test_a_whole_host_withholds_its_instances(self):
+        lab = self.start("a", "b")
+        lab.write(lab.noting("cache", key="b"))
+        lab.apply()
+        lab.write(lab.noting("cache", key="b", more="drain = 10m") | {"values.yaml": "web: {a: one, b: two}\n"})
+        process = lab.start_apply("--yes")
+        out = until(LIMIT_S, "a host is out", lab.drained)
+        until(LIMIT_S, "its instance has left", lambda: sorted(lab.healthy() + out) == ["a", "b"])
+        lab.kill_apply(process)
+        until(LIMIT_S, "it has returned", lambda: lab.healthy() == ["a", "b"] and not lab.drained())
+
+
+class Mistakes(unittest.TestCase):
+    NGINX = "server {\n listen 8080; # location /old\n location = /health { if (-f /run/decree/drained) { return 503; } }\n}\n"
+
+    def check(self, options, code):
+        lab = self.enterContext(SiteLab())
+        lab.write({"web/templates/app": self.NGINX,
+                   "web/conf.d/app.conf": f"[service]\nreload = true\ndrain = 3s\n{options}\n[file main]\nsrc = app\ndest = /etc/app.conf\n"})
+        return lab.run("check", str(lab.site), code=code)
+
+    def test_verify_must_not_ask_the_health_url(self):
+        self.assertIn("verify asks http://localhost:8080/health, which", self.check("verify = http://localhost:8080/health", 2))
+        self.assertIn("verify asks localhost:8080/health, which", self.check("verify = curl -f localhost:8080/health", 2))
+        self.check("verify = http://localhost:9000/health http://localhost:8080/", 0)
+
+    def test_the_rollout_must_leave_hosts_in(self):
+        for rollout in "all", "canary", "100%":
+            self.assertIn("app.conf:3: error: drain takes the whole host out", self.check(f"rollout = {rollout}", 2))
+
+
+if __name__ == "__main__":
+    unittest.main()
