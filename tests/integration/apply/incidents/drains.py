@@ -1,11 +1,8 @@
 """When a host is out of its balancers. Each command of a service notes which hosts have the drain's file at that moment."""
 
-import contextlib
 import json
-import os
 import pathlib
 import unittest
-from unittest import mock
 
 from cluster import until
 from secure_lab import Agent, read
@@ -18,19 +15,15 @@ TEMPLATE = '{{getv "/web/%s"}}\n'
 class DrainLab(SiteLab):
     def start(self, *names):
         for name in names:
-            with self.as_host(name) as flags:
-                self.join(name, allows=("--services-from-store", *flags))
+            self.join(name, allows=("--services-from-store", *self.flags(name)))
 
-    @contextlib.contextmanager
-    def as_host(self, name):
-        """For the start of an agent. Gives its flags."""
-        with mock.patch.dict(os.environ, LAB_HOST=name):
-            yield "--drain-file", f"{self.folder}/{name}.out"
+    def flags(self, host):
+        return "--drain-file", f"{self.folder}/{host}.out"
 
-    def noting(self, name, key="a", more="drain = 300ms"):
+    def noting(self, name, key="a", more="drain = 300ms", host="{{.host}}"):
         """`verify` fails for the value "wrong"."""
-        file = f"{self.folder}/$LAB_HOST/{name}"
-        note = f"echo {name} %s $LAB_HOST $(cat {file}) $(cd {self.folder}; ls *.out 2>/dev/null) >>{self.folder}/notes"
+        file = f"{self.folder}/{host}/{name}"
+        note = f"echo {name} %s {host} $(cat {file}) $(cd {self.folder}; ls *.out 2>/dev/null) >>{self.folder}/notes"
         return {f"web/templates/{name}": TEMPLATE % key,
                 f"web/conf.d/{name}.conf": f"[service]\nshell = yes\nreload = {note % 'reload'}\n"
                                            f"verify = {note % 'verify'}; ! grep wrong {file}\nverify_timeout = 500ms\nverify_interval = none\n"
@@ -141,8 +134,7 @@ class WholeHosts(unittest.TestCase):
             return agent
 
         def restart(agent):
-            with lab.as_host(agent.name) as flags:
-                agent.start("--services-from-store", *flags)
+            agent.start("--services-from-store", *lab.flags(agent.name))
 
         paused = interrupt(lambda agent: lab.run("pause", agent.name, "-m", "test"))
         until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
@@ -158,17 +150,17 @@ class WholeHosts(unittest.TestCase):
         lab = self.enterContext(DrainLab())
         lab.root("put", "/web/a", "one")
         lab.forget()
-        files = lab.noting("app")
+        # Hosts share a rollout only if their local services are equal, so the commands take the name from the agent's flags.
+        files = lab.noting("app", host=r"$(grep -zo '[a-z]\.out$' /proc/$PPID/cmdline | head -c 1)")
         token = lab.root("token", "create", "--agent", "--read", "/web/").split()[-1]
-        for name in "ab":
+        for name in "xy":
             agent = Agent(lab, name)
             write_files(pathlib.Path(agent.dir), {path.removeprefix("web/"): text for path, text in files.items()})
-            with lab.as_host(name) as flags:
-                agent.start("--join", token, *flags)
+            agent.start("--join", token, *lab.flags(name))
         until(LIMIT_S, "both hosts have their files", lambda: len(lab.notes("verify")) >= 4)
         lab.run("put", "/web/a", "settled", "--wait")
         lab.run("put", "/web/a", "two", "--wait")
-        self.expect_each_reload_alone(lab, "two", "ab")
+        self.expect_each_reload_alone(lab, "two", "xy")
 
 
 class Instances(unittest.TestCase):
