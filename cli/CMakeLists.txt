@@ -44,11 +44,12 @@ cli_sources(site
     site_free_keys.c site_inference.c site_keep.c site_lists.c site_references.c site_secrets.c
     site_signers.c site_values.c)
 cli_sources(checks
-    adoption_pages.c cron_clock.c drained_urls.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c offline_render.c offline_site.c rendered_diff.c
+    adoption_pages.c cron_clock.c drained_urls.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c made_up_catalog.c offline_render.c
+    offline_site.c rendered_diff.c service_diff.c
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
     site_typos.c site_undecided.c skipped_times.c)
 cli_sources(versions
-    checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c site_diff.c site_difference.c
+    checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c public_twins.c read_role.c site_diff.c site_difference.c
     site_pack.c site_undo.c value_reads.c version_lookup.c versions.c)
 cli_sources(plans
     drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c
@@ -60,10 +61,10 @@ cli_sources(origin
 cli_sources(snapshot
     etcd_seal.c replaced_values.c snapshot_fetch.c snapshot_read.c snapshot_roles.c)
 cli_sources(apply
-    apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_drains.c apply_flags.c apply_follow.c
+    apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_drains.c apply_etcd_secrets.c apply_flags.c apply_follow.c
     apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_plan_verdict.c
     apply_preview.c
-    apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
+    apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remark.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
     apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
     apply_stops.c apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
     turn_rows.c value_origins.c)
@@ -89,7 +90,7 @@ cli_sources(commands/cluster
 cli_sources(commands/deploy
     cmd_adopt.c cmd_apply.c cmd_check_render.c cmd_init.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c
     cmd_site_cluster.c cmd_site_diff.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_log.c
-    cmd_site_plan.c cmd_site_unsign.c)
+    cmd_site_plan.c cmd_site_unsign.c live_checkout.c)
 add_subdirectory(ssh)
 add_subdirectory(changeset)
 add_subdirectory(survey)

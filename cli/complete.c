@@ -148,10 +148,10 @@ static void offer_versions(struct cli *cli, struct typed t)
     _cleanup_site_state_ struct site_state site = {0};
 
     (void)site_state_read(cli->rpc, &site, NULL);
-    for (size_t i = 0; i < site.n; i++) {
-        _cleanup_free_ char *number = xasprintf("%" PRId64, site.entries[i].record.number);
+    for (size_t i = 0; i < site.timeline.n; i++) {
+        _cleanup_free_ char *number = xasprintf("%" PRId64, site.timeline.entries[i].record.number);
 
-        if (site.entries[i].record.number != 0) {
+        if (site.timeline.entries[i].record.number != 0) {
             offer(t, number, "");
         }
     }

@@ -24,6 +24,7 @@
 #include "login.h"
 #include "login_reach.h"
 #include "named_login.h"
+#include "read_role.h"
 #include "site_place.h"
 #include "this_host.h"
 #include "tunnel.h"
@@ -278,6 +279,9 @@ int main(int argc, char **argv)
     if ((command->traits & COMMAND_TAKES_REST) == 0 || cmd_has_failed()) {
         command_advise(command, exit_code);
         login_advise(&cli, exit_code);
+    }
+    if (cmd_was_denied()) {
+        read_role_explain_denial(cli.rpc);
     }
     if (cli.last_line != NULL) {
         hint_printf(stderr, "%s\n", cli.last_line);

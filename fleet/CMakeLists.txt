@@ -4,7 +4,7 @@ decree_library(fleet
         host_models.c host_summary.c
         job_host.c job_record.c job_schedule.c operator_hold.c plan_answer.c plan_question.c reason.c rollout_record.c service_state.c verdict.c
         named_lines.c pin.c statement.c
-        site_serial.c version_outcome.c version_proof.c version_record.c
+        public_record.c site_serial.c site_timeline.c version_outcome.c version_proof.c version_record.c
         batch_drains.c canary_choice.c confirmation.c coordinator.c coordinator_hosts.c participant.c site_lock.c turnout.c
         update_counts.c wave_plan.c wave_rules.c waves.c witnesses.c
     LIBS decree_tree PkgConfig::JANSSON

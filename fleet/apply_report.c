@@ -23,6 +23,7 @@ struct apply_report apply_report_parse(struct arena *a, struct bytes text)
         .phase = field_text(a, json, "phase"),
         .bake_ends_ms = field_count(json, "bake_ends_ms"),
         .error = field_text(a, json, "error"),
+        .is_error_public = field_flag(json, "public_error"),
         .rows = arena_calloc(a, json_array_size(rows) + 1, sizeof(*r.rows))};
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -117,7 +118,18 @@ static json_t *report_json(const struct apply_report *r, json_t *rows_consume)
     field_set_text(json, "phase", r->phase);
     field_set_count(json, "bake_ends_ms", r->bake_ends_ms);
     set_first_line(json, "error", r->error);
+    field_set_flag(json, "public_error", r->is_error_public);
     return json;
+}
+
+char *apply_report_make_public(struct bytes text)
+{
+    json_t *json = json_of_text(text);
+
+    if (json_object_get(json, "error") != NULL && !field_flag(json, "public_error")) {
+        field_set_text(json, "error", "the command has ended with an error");
+    }
+    return json != NULL ? json_take_text(json) : xstrdup("");
 }
 
 json_t *apply_report_json(const struct apply_report *r)

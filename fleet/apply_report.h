@@ -43,6 +43,7 @@ struct apply_report {
     const char *phase;    /* of a running apply, in words */
     int64_t bake_ends_ms; /* since 1970; 0: there is no bake now */
     const char *error;    /* why the apply has ended, unless a row says it */
+    bool is_error_public; /* it is a fixed text, and so quotes no file */
     struct report_row *rows;
     size_t n_rows;
 };
@@ -51,6 +52,8 @@ struct apply_report {
 struct apply_report apply_report_parse(struct arena *a, struct bytes text);
 /* Takes a row for each host, and merges them. The caller's. */
 char *apply_report_format(const struct apply_report *r);
+/* The stored text, with a fixed error in the place of any other error. The caller's. */
+char *apply_report_make_public(struct bytes text);
 /* For `decree site log`. */
 json_t *apply_report_json(const struct apply_report *r);
 

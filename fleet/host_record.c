@@ -271,6 +271,14 @@ uint64_t host_count_in(const struct host_head *head, enum service_state state)
     return t != NULL ? (uint64_t)t->n : 0;
 }
 
+bool service_line_has_newest_files(const struct service_line *s)
+{
+    if (s->is_behind || s->is_redefined || s->state == SERVICE_PAUSED) {
+        return false;
+    }
+    return service_state_has(s->state, TRAIT_CURRENT | TRAIT_WORKS);
+}
+
 enum host_state service_line_coarse(const struct service_line *s)
 {
     return s->is_behind ? HOST_BEHIND : service_state_coarse(s->state);

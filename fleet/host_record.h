@@ -162,6 +162,8 @@ const struct tally *tallies_find(struct tallies all, const char *name);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);
 enum host_state service_line_coarse(const struct service_line *s);
+/* A service that is down or edited has still taken its newest files. */
+bool service_line_has_newest_files(const struct service_line *s);
 /* The first service with the worst coarse state, which is the state of a living host. NULL if all
  * services are ok. */
 const struct service_line *host_record_worst(const struct host_record *r);

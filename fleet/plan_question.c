@@ -46,6 +46,7 @@ struct plan_question plan_question_parse(struct arena *a, struct bytes text, int
         .asks_all = json_object_get(json, "scopes") == NULL,
         .scopes = read_set(a, json_object_get(json, "scopes")),
         .lacks_values = field_flag(json, "no_values"),
+        .secret_roles = field_texts(a, json, "secret_roles"),
         .has_site = field_flag(json, "site"),
         .names_groups = json_object_get(json, "groups") != NULL,
         .groups = field_texts(a, json, "groups"),
@@ -104,6 +105,7 @@ char *plan_question_format(const struct plan_question *q)
 
     field_set_count(json, "plan", q->number);
     field_set_flag(json, "no_values", q->lacks_values);
+    field_set_texts(json, "secret_roles", q->secret_roles);
     field_set_flag(json, "site", q->has_site);
     field_set_flag(json, "joins", q->joins);
     field_set_flag(json, "edits", q->wants_edits);

@@ -31,9 +31,10 @@ struct plan_question {
     /* The asked services. */
     bool asks_all; /* all services; else the services with any of these scopes */
     struct texts scopes;
-    bool lacks_values; /* none is proposed */
-    bool has_site;     /* there are proposed bundles ... */
-    bool names_groups; /* ... and only for these groups */
+    bool lacks_values;         /* none is proposed */
+    struct texts secret_roles; /* these roles have values below PLAN_ETCD_SECRETS */
+    bool has_site;             /* there are proposed bundles ... */
+    bool names_groups;         /* ... and only for these groups */
     struct texts groups;
     bool joins;          /* the host counts the group of its "trial" */
     bool wants_edits;    /* all services of the site also answer for files edited by hand */

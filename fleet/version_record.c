@@ -23,6 +23,8 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .user = field_text(a, json, "user"),
         .release = field_text(a, json, "release"),
         .changes = field_texts(a, json, "changes"),
+        .remark = field_text(a, json, "remark"),
+        .revision = field_count(json, "revision"),
         .failed = field_texts(a, json, "failed"),
         .outcome = version_outcome_find(field_text(a, json, "outcome")),
         .number = field_count(json, "version"),
@@ -70,6 +72,7 @@ static json_t *common_json(const struct version_record *v)
     json_t *json = json_pack("{s:I, s:o, s:o, s:o}", "time_ms", (json_int_t)v->time_ms, "author",
         text_json(v->author), "message", text_json(v->message), "changes", texts_json(v->changes));
 
+    field_set_text(json, "remark", v->remark);
     field_set_text(json, "release", v->release);
     field_set_text(json, "user", v->user);
     field_set_text(json, "commit", v->checkout.commit);
@@ -109,6 +112,21 @@ char *version_record_format(const struct version_record *v)
     if (v->number != 0 && v->secret_shapes.len > 0) {
         (void)json_object_set_new(json, "secret_shapes", bytes_json(v->secret_shapes));
     }
+    return json_take_text(json);
+}
+
+char *version_record_format_public(const struct version_record *v)
+{
+    static const char *const fields[] = {"version", "after", "outcome", "time_ms", "user", "author",
+        "signer", "commit", "uncommitted", "restarted", "left", "undone", "resolved", "spent",
+        "release", "message", "remark", "failed", "changes"};
+    json_auto_t *all = common_json(v);
+    json_t *json = json_object();
+
+    for (size_t i = 0; i < ARRAY_SIZE(fields); i++) {
+        (void)json_object_set(json, fields[i], json_object_get(all, fields[i]));
+    }
+    field_set_count(json, "revision", v->revision);
     return json_take_text(json);
 }
 

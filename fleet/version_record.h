@@ -20,6 +20,7 @@ struct checkout {
     const char *ancestors; /* their first digits, each after a blank */
     bool has_changes;      /* the site differs from the commit */
     int64_t time_s;        /* of the commit, since 1970; 0: unknown */
+    const char *subject;   /* of the commit; not stored, and may be NULL */
     const char *tree; /* the id that git has for the directory of the site; may be "" or NULL */
 };
 
@@ -29,13 +30,14 @@ struct version_record {
     const char *user;     /* as whom the store has authenticated the author; "" before 0.3.0 */
     const char *release;  /* of the command; "" before 0.3.0 */
     struct texts changes; /* for people */
+    const char *remark;   /* for people: what a version without changes of the directory does */
     struct texts failed;  /* these hosts have failed it before the write */
     enum version_outcome outcome;
     struct checkout checkout;
 
     /* Of a written version. */
     int64_t number;
-    int64_t revision; /* found by the reader */
+    int64_t revision; /* found by the reader; a public record that was made later has it */
     const char *digest;
     bool has_pieces;            /* it has large_files */
     bool has_replaced;          /* it has VERSIONS_REPLACED */
@@ -62,6 +64,9 @@ struct version_record version_record_parse(struct arena *a, struct bytes text);
 /* As it is stored. A written version has a number, and its outcome has a key of its own. The
  * caller's. */
 char *version_record_format(const struct version_record *v);
+/* Without any digest, and with the first facts for the audit log, which cuts long values. If
+ * `revision` is not 0, the record names it. The caller's. */
+char *version_record_format_public(const struct version_record *v);
 /* The revision at which the store got this secret of the version. */
 int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s);
 /* As whom the store has authenticated the author, or else the author's own name. */

@@ -605,6 +605,7 @@ static void read_proposal(struct planner *p)
         .lease = r->plan_lease,
         .has_site = has_proposed_group(p, &r->question),
         .lacks_values = r->question.lacks_values,
+        .secret_roles = r->question.secret_roles,
         .joins = r->question.joins,
         .handler = {is_asked, add_line, on_read, p}});
 }

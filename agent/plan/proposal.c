@@ -8,6 +8,7 @@
 
 #include "catalog_keys.h"
 #include "host_rights.h"
+#include "joining.h"
 #include "log.h"
 #include "plan_keys.h"
 #include "plan_service.h"
@@ -113,20 +114,17 @@ static void fetch_proposed(struct proposal *p);
 /* Returns false if somebody has changed a key of the plan. */
 static bool take_proposed(struct proposal *p, const json_t *range)
 {
-    const size_t skip = strlen(PLAN_VALUES);
-
     v3_for_each (kv, json_object_get(range, "kvs")) {
         _cleanup_free_ char *key_memory = NULL, *value_memory = NULL;
-        const struct bytes key = v3_bytes(kv, "key", &key_memory);
+        const struct bytes key = proposed_value_key(v3_bytes(kv, "key", &key_memory));
         const struct bytes value = v3_bytes(kv, "value", &value_memory);
         const enum proposed_origin origin = proposed_value_origin(p->env.number, kv);
 
         if (origin == PROPOSED_AND_CHANGED) {
             return false;
         }
-        if (origin == PROPOSED_BY_PLAN && key.len > skip && value.len > 0) {
-            tree_add(
-                &p->proposed, (struct tree_entry){.key = bytes_skip(key, skip), .value = value});
+        if (origin == PROPOSED_BY_PLAN && key.len > 0 && value.len > 0) {
+            tree_add(&p->proposed, (struct tree_entry){.key = key, .value = value});
         }
     }
     return true;
@@ -164,6 +162,26 @@ static void on_proposed(void *data, const struct v3_reply *reply)
     }
 }
 
+static void add_secrets_of(
+    const struct proposal *p, const char *kind, const char *name, json_t *reads)
+{
+    _cleanup_free_ char *role = xasprintf("%s%s", kind, name);
+
+    if (str_list_has(&p->secret_roles, role)) {
+        (void)json_array_append_new(reads, proposed_secrets_read(p->env.number, role));
+    }
+}
+
+static void add_secrets(const struct proposal *p, json_t *reads)
+{
+    const struct host_site *site = p->site.n > 0 ? &p->site : present_site(p);
+
+    add_secrets_of(p, JOIN_HOST_PREFIX, p->env.set->o->name, reads);
+    for (size_t i = 0; i < site->n; i++) {
+        add_secrets_of(p, SITE_GROUP_ROLE, site->groups[i], reads);
+    }
+}
+
 static void fetch_proposed(struct proposal *p)
 {
     const size_t n_regions = mirror_n_regions(p->values);
@@ -183,6 +201,9 @@ static void fetch_proposed(struct proposal *p)
             (void)json_array_append_new(
                 reads, proposed_values_read(p->env.number, start, mirror_region_end(p->values, i)));
         }
+    }
+    if (p->n_fetched == 0) {
+        add_secrets(p, reads);
     }
     /* The proposed keys end with the plan, and their absence must not pass for a proposal. */
     p->request = v3_post(source_client(p->env.set->source), V3_READ, "/kv/txn",
@@ -510,6 +531,9 @@ struct proposal *proposal_read(const struct proposal_env *env)
     p->env.has_site = env->has_site && env->lease != 0 && env->set->runners.feeds->site != NULL;
     p->groups_revision = present_site(p)->groups_revision;
     p->serial = pinned_serial(p);
+    for (size_t i = 0; i < env->secret_roles.n; i++) {
+        str_list_put(&p->secret_roles, env->secret_roles.items[i]);
+    }
     (void)uv_timer_init(env->set->runners.command.loop, &p->timer);
     p->timer.data = p;
     go_on(p, p->env.has_site ? recheck_rights : take_present_services, 0);
@@ -550,6 +574,7 @@ static void on_closed(uv_handle_t *timer)
     mirror_update_deinit(&p->update);
     tree_deinit(&p->changed);
     tree_deinit(&p->proposed);
+    str_list_deinit(&p->secret_roles);
     host_site_deinit(&p->site);
     json_decref(p->reader);
     wanted_paths_replace(&p->paths, NULL);

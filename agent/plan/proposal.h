@@ -21,10 +21,11 @@ struct proposal_handler {
 
 struct proposal_env {
     struct service_set *set;
-    int64_t number, lease; /* of the plan */
-    bool has_site;         /* there are proposed bundles */
-    bool lacks_values;     /* no values are proposed */
-    bool joins;            /* the host counts the group of its trial */
+    int64_t number, lease;     /* of the plan */
+    bool has_site;             /* there are proposed bundles */
+    bool lacks_values;         /* no values are proposed */
+    struct texts secret_roles; /* as in struct plan_question; it is copied */
+    bool joins;                /* the host counts the group of its trial */
     struct proposal_handler handler;
 };
 
@@ -63,6 +64,7 @@ struct proposal {
     bool was_denied;      /* a read of the values */
     struct tree proposed; /* the values in the first n_fetched regions of the mirror */
     size_t n_fetched;
+    struct str_list secret_roles;
     unsigned n_errors; /* of the store */
 };
 

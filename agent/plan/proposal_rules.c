@@ -25,6 +25,23 @@ json_t *proposed_values_read(int64_t plan, struct bytes start, struct bytes end)
         "range_end", proposed_key(end), "min_mod_revision", v3_from_int(plan));
 }
 
+json_t *proposed_secrets_read(int64_t plan, const char *role)
+{
+    _cleanup_free_ char *start = xasprintf(PLAN_ETCD_SECRETS "%s/", role);
+    _cleanup_free_ char *end = xasprintf(PLAN_ETCD_SECRETS "%s0", role);
+
+    return json_pack("{s:{s:o, s:o, s:o}}", "request_range", "key", v3_from_bytes(bytes_str(start)),
+        "range_end", v3_from_bytes(bytes_str(end)), "min_mod_revision", v3_from_int(plan));
+}
+
+struct bytes proposed_value_key(struct bytes key)
+{
+    if (bytes_starts_with(key, BYTES_LITERAL(PLAN_ETCD_SECRETS))) {
+        return bytes_skip(key, bytes_find(key, BYTES_LITERAL("/"), strlen(PLAN_ETCD_SECRETS)));
+    }
+    return bytes_skip(key, MIN(key.len, strlen(PLAN_VALUES)));
+}
+
 enum proposed_origin proposed_value_origin(int64_t plan, const json_t *kv)
 {
     if (v3_int(kv, "create_revision") > plan) {

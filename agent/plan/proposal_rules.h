@@ -7,6 +7,10 @@
 
 /* An operation for a txn, the caller's. It reads what the plan proposes for [start, end). */
 json_t *proposed_values_read(int64_t plan, struct bytes start, struct bytes end);
+/* The same for the copies of a role below PLAN_ETCD_SECRETS. */
+json_t *proposed_secrets_read(int64_t plan, const char *role);
+/* The key for which a key of either read proposes a value. */
+struct bytes proposed_value_key(struct bytes key);
 
 enum proposed_origin {
     PROPOSED_BY_PLAN,

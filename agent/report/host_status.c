@@ -90,6 +90,19 @@ static void add_progress(const struct service_entry *e, struct service_line *lin
     line->has_own = f->s->own.n > 0 && (differ & INPUT_OWN) == 0;
 }
 
+/* The state `paused` hides whether the service was current, and readers then judge by its last
+ * render. An edited service has not rendered for long, so its host would seem to lose versions. */
+static void keep_version_in_pause(struct service_entry *e, struct service_line *line)
+{
+    const struct site_follower *site = e->feed->feeds->site;
+
+    if (line->state == SERVICE_PAUSED) {
+        line->rendered_revision = MAX(line->rendered_revision, e->current_until);
+    } else if (site != NULL && !e->feed->has_news && service_line_has_newest_files(line)) {
+        e->current_until = site_follower_read_revision(site);
+    }
+}
+
 static bool waits_for_newer_site(const struct feed *f, enum service_state state)
 {
     const bool lacks_values = state == SERVICE_WAITING || state == SERVICE_NO_KEYS;
@@ -216,6 +229,7 @@ static void add_service(
     }
     line.rendered_revision = MIN(line.rendered_revision, line.revision);
     line.tried_revision = MIN(line.tried_revision, line.revision);
+    keep_version_in_pause(e, &line);
     host_record_add(w, &line, &e->memo);
 }
 

@@ -154,16 +154,30 @@ static const char *awaited_host(const struct rollout_reading *reading, enum roll
     }
 }
 
+/* The writer of a later put may not know which earlier put holds the service. */
+static char *describe_hold(const struct rollout_record *record, const char *host)
+{
+    const char *keys = record->hold.change.names.text;
+
+    if (record->order == ROLLOUT_ABORTED) {
+        return xasprintf("revision %" PRId64 " was aborted; revert the keys, or put correct values",
+            record->last.revision);
+    }
+    if (keys[0] == '\0') {
+        return xasprintf(
+            "%s refused: %s. For the ways out, run: decree rollout", host, record->reason.text);
+    }
+    return xasprintf(
+        "%s refused: %s. Correct or revert %s. For other ways out, run: decree rollout", host,
+        record->reason.text, keys);
+}
+
 static char *describe_wait(
     const struct rollout_record *record, enum rollout_action wait, const char *host)
 {
     switch (wait) {
     case ROLLOUT_WAIT_HELD:
-        return record->order == ROLLOUT_ABORTED
-            ? xasprintf("revision %" PRId64 " was aborted; revert the keys, or put correct values",
-                  record->last.revision)
-            : xasprintf("%s refused: %s. For the ways out, run: decree rollout", host,
-                  record->reason.text);
+        return describe_hold(record, host);
     case ROLLOUT_WAIT_DRAIN:
         return xasprintf("waits until all hosts have revision %" PRId64, record->last.revision);
     case ROLLOUT_WAIT_KEYS:

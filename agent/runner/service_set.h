@@ -24,6 +24,7 @@ struct service_entry {
     bool was_redefining;      /* a new definition had no outcome at the last report */
     enum service_state state; /* as it was last reported */
     struct service_line_memo memo;
+    int64_t current_until; /* it has had the newest files up to this revision; 0: unknown */
 
     /* While a turn holds it. */
     bool is_guest;                   /* only the turn's version has this service */

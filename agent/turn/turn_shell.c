@@ -125,6 +125,7 @@ static void read_proposal(struct turn_shell *t)
     t->now.proposal = proposal_read(&(struct proposal_env){.set = t->env.set,
         .number = call->plan,
         .lease = t->link.plan_lease,
+        .secret_roles = t->env.watch->question.secret_roles,
         .has_site = call->has_site,
         .handler = handler_of(t)});
 }

@@ -7,6 +7,12 @@
  *                         one plan can be open at a time
  *     PLAN_VALUES KEY     PLAN_PUT and the proposed value, or PLAN_DELETE. It has the rights of KEY
  *
+ * etcd cannot give a key below _decree/ the rights of another key. So a proposed secret lies
+ * outside of this prefix there, in a copy for each role that needs it. The question names these
+ * roles:
+ *
+ *     PLAN_ETCD_SECRETS ROLE KEY   as in PLAN_VALUES. ROLE belongs to a group or to a host
+ *
  * Each asked agent answers in a single transaction:
  *
  *     PLAN_ANSWERS HOST   the services that would change (fleet/plan_answer.h)
@@ -45,6 +51,8 @@
 #define PLAN_SECRETS "_decree/plan/secret/"
 #define PLAN_DIFFS PLAN_SECRETS "diffs/"
 #define PLAN_VALUES PLAN_SECRETS "values" /* services read only keys that begin with a slash */
+
+#define PLAN_ETCD_SECRETS "_proposed/"
 
 #define PLAN_PUT "+"
 #define PLAN_DELETE "-"

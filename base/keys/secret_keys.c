@@ -60,7 +60,11 @@ bool secret_is_marked(struct bytes marks, struct bytes key)
 bool secret_is_hidden(struct bytes marks, struct bytes key)
 {
     if (bytes_starts_with(key, BYTES_LITERAL(SITE_KEYS))) {
-        return !bytes_eq(key, BYTES_LITERAL(SECRET_MARKS));
+        return !bytes_eq(key, BYTES_LITERAL(SECRET_MARKS)) &&
+            !bytes_starts_with(key, BYTES_LITERAL(SITE_HISTORY));
+    }
+    if (bytes_starts_with(key, BYTES_LITERAL(PLAN_ETCD_SECRETS))) {
+        return true;
     }
     return bytes_starts_with(key, BYTES_LITERAL(PLAN_SECRETS)) || secret_is_marked(marks, key);
 }

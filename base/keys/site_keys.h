@@ -24,6 +24,7 @@
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_FREEZE                      the order of `decree site freeze`
  *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
+ *     SITE_HISTORY …                   their public records (fleet/public_record.h)
  *
  * A transaction that changes SITE_CURRENT, or the groups of a host, also puts SITE_NOTICE among the
  * values of this group or host. So an agent learns of the change in step with the values. It trusts
@@ -47,6 +48,7 @@
 #define SITE_GROUPS SITE_KEYS "groups/"
 #define SITE_VERSIONS SITE_KEYS "versions/"
 #define SITE_VERSIONS_PIECES SITE_VERSIONS "pieces/" /* of the files outside the bundles */
+#define SITE_HISTORY SITE_KEYS "history/"
 #define SITE_FREEZE SITE_KEYS "freeze"
 #define SITE_CURRENT "/current"
 #define SITE_BUNDLES "/bundles/"
@@ -74,6 +76,7 @@
 /* In a group's permission to read, it stands for the name of each host. */
 #define SITE_HOST_WORD "{{.host}}"
 #define SITE_DEPLOY_ROLE "_deploy"
+#define SITE_READ_ROLE "_read" /* cli/groups/read_role.h */
 
 /* A request carries so much of a bundle or a version. The key of a larger bundle has only
  * SITE_IN_PARTS, and the keys with ".000", ".001" and so on behind it have the parts. */

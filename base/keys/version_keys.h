@@ -36,6 +36,11 @@
 #define VERSIONS_REPORT_HOSTS "/hosts"
 #define VERSIONS_SECRETS SITE_VERSIONS "secrets"
 
+/* The public twins of these lists (fleet/public_record.h). */
+#define HISTORY_LOG SITE_HISTORY "versions/log/"
+#define HISTORY_UNWRITTEN SITE_HISTORY "versions/unwritten/"
+#define HISTORY_RESTARTS SITE_HISTORY "versions/restarts/"
+
 #define VERSIONS_SEAL_USER "_old_secrets"
 
 enum {

@@ -39,7 +39,7 @@ static void add_call(struct apply_calls *c, struct calls_txn *txn, const struct 
     _cleanup_free_ char *key = host_call_key(h->groups, h->candidate.host), *text = NULL;
 
     call.plan = a->plan.number;
-    call.has_site = a->bundles.n > 0;
+    call.has_site = a->proposal.bundles.n > 0;
     call.is_revert = a->policy.is_lenient;
     call.reverts_to = a->change.back.revision;
     call.reverts_until = a->change.back.until;
@@ -149,8 +149,9 @@ int apply_calls_begin(struct apply_calls *c)
         return 0;
     }
     c->is_running = true;
-    r = open_plan_begin(&a->plan, (struct plan_contents){&question, &a->change.writes, &a->bundles},
-        PLAN_WAIT_MS, &a->error);
+    r = open_plan_begin(&a->plan,
+        (struct plan_contents){&question, &a->change.writes, &a->proposal.bundles}, PLAN_WAIT_MS,
+        &a->error);
     if (r != 0) {
         return r;
     }

@@ -12,6 +12,7 @@
 #include "apply_state.h"
 #include "outcomes.h"
 #include "plan_keys.h"
+#include "public_twins.h"
 #include "replaced_values.h"
 #include "request_limits.h"
 #include "signed_scopes.h"
@@ -117,8 +118,8 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
-    return json_pack(
-        "{s:o, s:o}", "compare", guards(v), "success", txn_nest(txn_nest(list_consume)));
+    return json_pack("{s:o, s:o}", "compare", guards(v), "success",
+        txn_nest(txn_nest(public_twins_add(list_consume))));
 }
 
 /* ---- replaced values ---- */

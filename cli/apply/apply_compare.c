@@ -292,6 +292,9 @@ static void take_record(struct apply *a)
 
         a->record.message = text_keep(&a->memory, message);
     }
+    if (c->back.target == NULL && a->options.message == NULL) {
+        apply_take_subject(a);
+    }
     a->record.checkout = c->record.checkout;
     a->record.left = c->record.left;
     a->record.undone_alone = c->record.undone_alone;

@@ -172,7 +172,7 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g)
         _cleanup_free_ char *proposed = piece_proposed_key(g->name, piece);
 
         if (!piece->is_in_list && !is_stored(a, key)) {
-            tree_add(&a->bundles,
+            tree_add(&a->proposal.bundles,
                 (struct tree_entry){.key = bytes_str(proposed), .value = piece->bytes});
         }
     }

@@ -28,11 +28,11 @@ static void propose_group(
         xasprintf(SITE_GROUPS "%s" SITE_PROPOSED SITE_PROPOSED_SIGNED, name);
 
     if (a->change.signing.is_on) {
-        tree_add(&a->bundles,
+        tree_add(&a->proposal.bundles,
             (struct tree_entry){
                 .key = bytes_str(signed_key), .value = a->signature.statement.stored});
     }
-    tree_add(&a->bundles, (struct tree_entry){.key = bytes_str(key), .value = bundle});
+    tree_add(&a->proposal.bundles, (struct tree_entry){.key = bytes_str(key), .value = bundle});
     texts_add(&a->memory, names, name);
 }
 
@@ -192,6 +192,7 @@ static struct plan_question question_of(struct apply *a)
 
     return (struct plan_question){.names_groups = !wants_edits(a),
         .groups = propose_groups(a),
+        .secret_roles = a->proposal.secret_roles,
         .wants_edits = wants_edits(a),
         .retries = a->retries,
         .runs_setups = a->runs_setups,
@@ -228,14 +229,15 @@ void apply_set_lease(struct apply *a)
 int apply_plan(struct apply *a, struct strbuf *ret_diffs)
 {
     const struct apply_options *o = &a->options;
-    struct plan_request request = {.proposal = &a->change.writes,
-        .bundles = &a->bundles,
+    struct plan_request request = {.proposal = &a->proposal.values,
+        .bundles = &a->proposal.bundles,
         .wait_ms = MIN(o->timeout_ms, (uint64_t)PLAN_WAIT_MS),
         .is_urgent = a->policy.is_lenient && !o->is_strict,
         .silence_ms = apply_needs_answers(a) ? apply_silence_ms(a) : 0,
         .began_ms = a->record.time_ms,
         .shows_private = o->shows_secrets,
         .progress = &a->progress};
+    int r;
 
     apply_set_lease(a);
     a->answers = plan_answers_expect(&a->store.fleet, &a->change.writes, NULL);
@@ -259,6 +261,10 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
     }
     if (a->lock_error.code != 0) {
         return err_copy(&a->error, &a->lock_error);
+    }
+    r = apply_propose_values(a);
+    if (r != 0) {
+        return r;
     }
     request.question = question_of(a);
     return plan_ask_in(&a->plan, &request, &a->answers, ret_diffs, &a->error);

@@ -75,7 +75,7 @@ static bool has_accepted_statement(const struct apply *a, const struct plan_host
             return true;
         }
     }
-    return a->bundles.n == 0;
+    return a->proposal.bundles.n == 0;
 }
 
 /* Before the first signature, no host has a pin. */

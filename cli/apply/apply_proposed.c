@@ -6,16 +6,15 @@
 #include "plan_keys.h"
 #include "value_reads.h"
 
-/* Only keys with a leading slash are proposed (open_plan.c). */
 static void list_proposed(const struct apply *a, struct tree *ret)
 {
     if (a->plan.number == 0 || a->turns.choice.n == 0) {
         return;
     }
-    for (size_t i = 0; i < a->change.writes.n; i++) {
-        const struct bytes key = a->change.writes.entries[i].key;
+    for (size_t i = 0; i < a->proposal.values.n; i++) {
+        const struct bytes key = a->proposal.values.entries[i].key;
 
-        if (bytes_starts_with(key, BYTES_LITERAL("/"))) {
+        if (open_plan_proposes(key)) {
             tree_add(ret, (struct tree_entry){.key = key});
         }
     }
@@ -25,8 +24,7 @@ static json_t *proposed_range(const struct tree_entry *e)
 {
     _cleanup_strbuf_ struct strbuf key = {0};
 
-    strbuf_append_str(&key, PLAN_VALUES);
-    strbuf_append_bytes(&key, e->key);
+    open_plan_key_of(e->key, &key);
     return json_pack("{s:o, s:b}", "key", v3_from_bytes(strbuf_bytes(&key)), "keys_only", 1);
 }
 

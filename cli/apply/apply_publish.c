@@ -4,6 +4,7 @@
 #include "apply_state.h"
 #include "clock.h"
 #include "outcomes.h"
+#include "public_twins.h"
 
 enum {
     DIFF_BYTES_MAX = 32 * 1024,
@@ -207,7 +208,8 @@ static json_t *next_report(struct apply *a, bool is_running)
     all.report = (struct apply_report){.plan = a->plan.last_number,
         .phase = is_running ? phase_of(&all, &a->turns) : NULL,
         .bake_ends_ms = is_running ? bake_end_of(a) : 0,
-        .error = error_of(a)};
+        .error = error_of(a),
+        .is_error_public = error_of(a) != a->result.error};
     add_plan(a, &all);
     add_turns(a, &all);
     for (size_t i = 0; i < all.report.n_rows && !is_running; i++) {
@@ -285,7 +287,8 @@ void apply_publish_progress(struct apply *a)
     put = next_report(a, true);
     if (put != NULL) {
         p->request = rpc_start(a->cli->rpc, V3_FENCED_ONCE, "/kv/txn",
-            json_pack("{s:[o], s:[o]}", "compare", open_plan_guard(&a->plan), "success", put));
+            json_pack("{s:[o], s:o}", "compare", open_plan_guard(&a->plan), "success",
+                public_twins_add(json_pack("[o]", put))));
     }
     p->due_ms = clock_boot_ms() + PUBLISH_MS + a->turns.all.n / HOSTS_PER_MS;
 }

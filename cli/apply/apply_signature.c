@@ -105,10 +105,10 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
     a->signature.statement = statement;
     a->record.statement = (const char *)statement.stored.data;
     a->record.signer = pairs_get(s->usable, statement.key);
-    for (size_t i = 0; i < a->bundles.n; i++) { /* of the plan before the question */
-        if (strstr((const char *)a->bundles.entries[i].key.data,
+    for (size_t i = 0; i < a->proposal.bundles.n; i++) { /* of the plan before the question */
+        if (strstr((const char *)a->proposal.bundles.entries[i].key.data,
                 SITE_PROPOSED SITE_PROPOSED_SIGNED) != NULL) {
-            a->bundles.entries[i].value = statement.stored;
+            a->proposal.bundles.entries[i].value = statement.stored;
         }
     }
     return 0;

@@ -50,6 +50,16 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
     a->record.message = keep_message(a, options->message);
 }
 
+/* A second apply of the live commit does something else, such as a repair. */
+void apply_take_subject(struct apply *a)
+{
+    const struct checkout own = a->record.checkout;
+
+    if (own.subject != NULL && strcmp(own.commit, a->store.head->checkout.commit) != 0) {
+        a->record.message = keep_message(a, own.subject);
+    }
+}
+
 void apply_deinit(struct apply *a)
 {
     rpc_drop_ahead(a->cli->rpc);
@@ -65,7 +75,8 @@ void apply_deinit(struct apply *a)
     json_decref(a->unproven);
     json_decref(a->setups);
     strbuf_deinit(&a->commit.replaced);
-    tree_deinit(&a->bundles);
+    tree_deinit(&a->proposal.bundles);
+    tree_deinit(&a->proposal.values);
     role_edits_deinit(&a->grants.edits);
     plan_answers_deinit(&a->answers);
     apply_result_deinit(&a->result);

@@ -26,6 +26,13 @@ struct apply_grants {
     bool has_marked;  /* the new secrets */
 };
 
+/* What the open plan shows to the hosts. */
+struct apply_proposal {
+    struct tree bundles; /* by their keys without the lease */
+    struct tree values;  /* as in struct plan_contents */
+    struct texts secret_roles;
+};
+
 /* Of apply_signature.c. */
 struct apply_signature {
     struct statement statement;
@@ -100,7 +107,7 @@ struct apply {
 
     /* On the hosts. */
     struct open_plan plan;
-    struct tree bundles; /* the proposals, by their keys without the lease */
+    struct apply_proposal proposal;
     struct plan_answers answers;
     struct coordinator turns;
     json_t *positions; /* in turns.all, by the names of the hosts */
@@ -141,6 +148,8 @@ static inline int64_t apply_number(const struct apply *a)
 /* ---- apply_state.c ---- */
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
+/* Without -m, the subject of a new commit is the message. */
+void apply_take_subject(struct apply *a);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
 /* The files to which the messages about this site lead. */
@@ -170,6 +179,16 @@ void apply_preview_lines(struct apply *a);
 /* After apply_find_hosts, and before the first call. */
 void apply_foresee_drains(struct apply *a);
 void apply_note_undrained(struct apply *a, const char *host, const struct call_gaps *undrained);
+
+/* ---- apply_etcd_secrets.c ---- */
+
+/* Once the asked hosts are known: fills the values of a->proposal. */
+int apply_propose_values(struct apply *a);
+
+/* ---- apply_remark.c ---- */
+
+/* After the plan. Fills record.remark. */
+void apply_make_remark(struct apply *a);
 
 /* ---- apply_remedies.c ---- */
 

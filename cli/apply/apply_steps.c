@@ -223,6 +223,7 @@ static int show_lines(struct apply *a)
 
 static int preview(struct apply *a)
 {
+    apply_make_remark(a);
     apply_preview_setups(a);
     if (!a->options.writes_first) {
         apply_find_hosts(a);

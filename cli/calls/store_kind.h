@@ -6,7 +6,7 @@
  *     guards SITE_KEYS                       root opts in with SITE_ETCD_ROLE; only root applies
  *     lets each host read marks and catalog  SITE_ETCD_ROLE has these permissions
  *     gives PLAN_VALUES KEY the readers of   each permission for values has a twin (grant.h)
- *     KEY
+ *     KEY                                    and secrets have copies (apply_etcd_secrets.c)
  *     opens replaced values                  the command does (cli/snapshot/etcd_seal.h)
  *     takes large txns, fills in             cli/changeset/etcd_limits.c refuses such a version
  *     SITE_HOST_WORD, lets hosts announce

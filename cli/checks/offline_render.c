@@ -112,9 +112,11 @@ static void note_unknowns(struct offline *o, const struct service *s)
 
     for (size_t i = 0; i < ARRAY_SIZE(unknowns); i++) {
         const bool is_known = o->has_store && i < CATALOG_UNKNOWNS;
+        const bool is_made_up = o->has_made_up_catalog && i < CATALOG_UNKNOWNS;
 
         if (!is_known && calls(o, s, unknowns[i].function)) {
-            offline_note(o, s, unknowns[i].text);
+            offline_note(o, s,
+                is_made_up ? "the catalog; the site's announce lines stand in" : unknowns[i].text);
         }
     }
     if (has_live_keys && !o->has_store) {

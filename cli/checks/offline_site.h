@@ -21,7 +21,8 @@ struct offline {
     const struct shaped *given_secrets; /* given and borrowed: --secrets is read already; or NULL */
     bool hides_time, wants_origins;     /* given */
     bool has_secrets, has_roster, is_read;
-    bool has_store;   /* `keys` has the live keys and the catalog */
+    bool has_store; /* `keys` has the live keys and the catalog */
+    bool has_made_up_catalog;
     bool is_borrowed; /* the site, but for its marks */
     json_t *unknown;  /* as in struct findings */
 };

@@ -5,9 +5,11 @@
  * masked afterwards: so the line of a changed secret shows. */
 #include "escape.h"
 #include "host_files.h"
+#include "made_up_catalog.h"
 #include "progress.h"
 #include "replace.h"
 #include "scope.h"
+#include "service_diff.h"
 #include "v3.h"
 
 struct comparison {
@@ -345,7 +347,7 @@ static void compare_all(struct comparison *c, const json_t *hosts, struct findin
 }
 
 struct findings site_diff_rendered(
-    const char *older, const struct site_input *input, json_t *ret_diffs)
+    const char *older, const struct site_input *input, json_t *ret_diffs, json_t *ret_services)
 {
     json_auto_t *distinct = json_object(), *mistakes = json_object(), *warnings = json_object();
     struct comparison c = {.older.hides_time = true,
@@ -366,7 +368,10 @@ struct findings site_diff_rendered(
     } else if (c.newer.site.faults.len > 0) {
         findings_add(f.mistakes, strbuf_bytes(&c.newer.site.faults));
     } else {
+        made_up_catalog_add(&c.older, input->hosts);
+        made_up_catalog_add(&c.newer, input->hosts);
         compare_all(&c, input->hosts, &f);
+        service_diff_add(&c.older.site, &c.newer.site, ret_services);
     }
     f.unknown = json_incref(c.newer.unknown);
     findings_locate(&f, &c.newer.site, input->directory);

@@ -44,9 +44,10 @@ struct findings site_render(
 
 /* Renders each host of input->hosts, or else each group, from both directories. `input` names the
  * newer directory. Appends {"dest", "service", "action", "hosts", "groups", "diff"} to the array
- * for each distinct difference. Secrets are masked. */
+ * for each distinct difference. Secrets are masked. The second array gets the rows of
+ * service_diff.h. */
 struct findings site_diff_rendered(
-    const char *older, const struct site_input *input, json_t *ret_diffs);
+    const char *older, const struct site_input *input, json_t *ret_diffs, json_t *ret_services);
 /* Adds each line of the text to an object of struct findings. */
 void findings_add(json_t *to, struct bytes text);
 /* Gives each message its place and its source lines. */

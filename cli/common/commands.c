@@ -22,7 +22,12 @@ static const char *login_advice(int cause)
         : "";
 }
 
-static bool has_failed;
+static bool has_failed, was_denied;
+
+bool cmd_was_denied(void)
+{
+    return was_denied;
+}
 
 bool cmd_has_failed(void)
 {
@@ -34,6 +39,7 @@ int cmd_fail(int outcome, const struct err *e)
     const char *text = e->text != NULL ? e->text : "failed";
 
     has_failed = true;
+    was_denied = e->cause == DECREE_EPERMISSION_DENIED;
     (void)fflush(stdout);
     hint_printf(stderr, "decree: %s%s\n", text, login_advice(e->cause));
     switch (outcome) {

@@ -21,6 +21,8 @@ int cmd_read_input(const char *path, struct strbuf *ret, struct err *reterr);
 int cmd_fail(int outcome, const struct err *e);
 /* Whether this process has called cmd_fail. */
 bool cmd_has_failed(void);
+/* Whether a missing permission was the cause. */
+bool cmd_was_denied(void);
 /* Calls the store, and prints the reply with -o json. Returns 0 with the reply, the caller's; or
  * prints the error and returns the exit code. */
 int cmd_call(

@@ -41,8 +41,8 @@ static json_t *ranges_of(const struct service_line *s, json_t *filter)
 
 static bool is_of_version(const struct site_state *site, int64_t revision)
 {
-    for (size_t i = 0; site != NULL && i < site->n; i++) {
-        if (site->entries[i].record.revision == revision) {
+    for (size_t i = 0; site != NULL && i < site->timeline.n; i++) {
+        if (site->timeline.entries[i].record.revision == revision) {
             return true;
         }
     }
@@ -169,8 +169,8 @@ bool last_change_name_writes(struct rpc *rpc, const struct service_line *s,
     take_keys(reply, s, site, &puts);
     name_puts(&puts, s, since, out);
     /* Versions delete keys too, so the search begins at the live version. */
-    if (puts.n == 0 && site->live != NULL) {
-        return name_deleted(rpc, s, MAX(since, site->live->record.revision), out);
+    if (puts.n == 0 && site->timeline.live != NULL) {
+        return name_deleted(rpc, s, MAX(since, site->timeline.live->record.revision), out);
     }
     return true;
 }
@@ -182,8 +182,8 @@ const struct version_record *last_change_find_version(
 {
     _cleanup_free_ char *name = xasprintf("%s/%s", s->from, s->name);
 
-    for (size_t i = 0; i < site->n; i++) {
-        const struct version_record *v = &site->entries[i].record;
+    for (size_t i = 0; i < site->timeline.n; i++) {
+        const struct version_record *v = &site->timeline.entries[i].record;
 
         if (v->number == 0) {
             continue;

@@ -65,10 +65,12 @@ static char *describe(const struct site_entry *e)
         append_change(changes.items[i], &text);
     }
     strbuf_append_str(&text, changes.n > CHANGES_MAX ? " and more" : "");
+    strbuf_append_str(&text, text.len == 0 ? e->record.remark : "");
     if (text.len > 0 && notes[0] != '\0') {
         strbuf_append_str(&text, e->record.message[0] != '\0' ? ": " : " ");
     }
     strbuf_append_str(&text, notes);
+    strbuf_append_str(&text, text.len == 0 ? "no file or value of the site has changed" : "");
     return strbuf_take_cstr(&text);
 }
 
@@ -80,14 +82,15 @@ void site_history_print(const struct site_state *s)
                             : "VERSION|TIME|USER|OUTCOME|COMMIT?|CHANGES");
     bool has_unwritten = false;
 
-    for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
+    for (const struct site_entry *e = s->timeline.entries; e < s->timeline.entries + s->timeline.n;
+         e++) {
         const struct checkout *from = &e->record.checkout;
         _cleanup_free_ char *number = site_entry_shown_cell(s, e), *changes = describe(e);
 
         table_addf(t, "%s", number);
         add_time(t, e->record.time_ms);
         table_addf(t, "%s", site_entry_user(e));
-        table_addf(t, "%s", site_entry_fate(s, e));
+        table_addf(t, "%s", site_entry_fate(&s->timeline, e));
         if (is_signed) {
             table_addf(t, "%s", e->record.signer[0] != '\0' ? e->record.signer : "-");
         }

@@ -3,32 +3,20 @@
 #ifndef DECREE_CLI_SITE_STATE_H
 #define DECREE_CLI_SITE_STATE_H
 
-#include "apply_report.h"
 #include "rpc.h"
-#include "version_record.h"
-
-/* A version, an apply without a write, or a restart. */
-struct site_entry {
-    struct version_record record;
-    struct apply_report report; /* without rows if its command was older than 0.3.0 */
-    int64_t revision;           /* of its first record */
-    bool is_running;
-};
+#include "site_timeline.h"
 
 /* Begin with the first member. All owned. After a failed read, it is a site without entries. */
 struct site_state {
     bool is_linearizable; /* else a single member answers, also without a majority */
 
-    struct site_entry *entries; /* the newest first */
-    size_t n;
-    const struct site_entry *live, *running; /* or NULL */
-    const struct site_entry *failed; /* the last apply or restart, if it has failed; or NULL */
+    struct site_timeline timeline;
+    bool is_public; /* the user may read only the public records, and so no diff */
     struct operator_hold freeze;
 
     /* Private. */
     json_t *changed_at; /* {GROUP: the revision of its last version} */
     json_t *testers;    /* {HOST: true}: it has the version of the running apply */
-    struct arena memory;
 };
 
 /* Has only the reports of `running` and `failed`. */
@@ -43,13 +31,8 @@ void site_state_deinit(struct site_state *s);
 
 static inline bool site_state_is_signed(const struct site_state *s)
 {
-    return s->live != NULL && s->live->record.signer[0] != '\0';
+    return s->timeline.live != NULL && s->timeline.live->record.signer[0] != '\0';
 }
-
-/* The number that the entry has, or would have had. 0 for a restart. */
-int64_t site_entry_number(const struct site_entry *e);
-/* The written version with this number, or NULL. */
-const struct site_entry *site_state_find(const struct site_state *s, int64_t number);
 
 struct host_version {
     int64_t number;  /* the newest version from which the host lacks nothing; 0: unknown */

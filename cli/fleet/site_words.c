@@ -11,11 +11,6 @@ const char *site_entry_user(const struct site_entry *e)
     return e->record.user[0] != '\0' ? e->record.user : e->record.author;
 }
 
-static const char *site_entry_outcome(const struct site_entry *e)
-{
-    return e->is_running ? "running" : version_outcome_names[e->record.outcome];
-}
-
 char *site_entry_cell(const struct site_entry *e)
 {
     if (site_entry_number(e) == 0) {
@@ -23,24 +18,6 @@ char *site_entry_cell(const struct site_entry *e)
     }
     return e->record.number != 0 ? xasprintf("%" PRId64, e->record.number)
                                  : xasprintf("(%" PRId64 ")", site_entry_number(e));
-}
-
-const char *site_entry_fate(const struct site_state *s, const struct site_entry *e)
-{
-    for (const struct site_entry *later = s->entries; later < e; later++) {
-        const bool is_written = later->record.number != 0 && e->record.number != 0;
-
-        if (is_written && version_record_undone(&later->record) == e->record.number) {
-            return "rolled back";
-        }
-    }
-    if (e == s->live && e->record.outcome == VERSION_ARRIVED) {
-        return "live";
-    }
-    if (e->record.outcome == VERSION_ARRIVED) {
-        return "was live";
-    }
-    return e->record.outcome == VERSION_REFUSED ? "failed" : site_entry_outcome(e);
 }
 
 const char *report_result_word(enum report_result result)
@@ -51,17 +28,9 @@ const char *report_result_word(enum report_result result)
     return report_result_names[result == REPORT_ARRIVED ? REPORT_PASSED : result];
 }
 
-bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e)
-{
-    if (e->record.number != 0 || s->live == NULL) {
-        return false;
-    }
-    return site_entry_number(e) <= s->live->record.number;
-}
-
 char *site_entry_shown_cell(const struct site_state *s, const struct site_entry *e)
 {
-    return site_entry_hides_number(s, e) ? xstrdup("-") : site_entry_cell(e);
+    return site_entry_hides_number(&s->timeline, e) ? xstrdup("-") : site_entry_cell(e);
 }
 
 char *site_entry_sentence(const struct site_entry *e)
@@ -199,6 +168,30 @@ char *site_entry_notes(const struct site_entry *e)
     return strbuf_take_cstr(&text);
 }
 
+json_t *site_entry_json(const struct site_entry *e)
+{
+    json_t *json = version_record_json(&e->record);
+    _cleanup_free_ char *trouble = site_entry_trouble(e);
+
+    field_set_flag(json, "running", e->is_running);
+    field_set_text(json, "trouble", trouble);
+    return json;
+}
+
+static json_t *entry_or_null(const struct site_entry *e)
+{
+    return e != NULL ? site_entry_json(e) : json_null();
+}
+
+json_t *site_state_json(const struct site_state *s)
+{
+    const struct site_timeline *t = &s->timeline;
+
+    return json_pack("{s:o, s:o, s:o, s:b}", "live", entry_or_null(t->live), "running",
+        entry_or_null(t->running), "failed", entry_or_null(t->failed), "frozen",
+        operator_hold_is_active(&s->freeze, (int64_t)clock_wall_ms()));
+}
+
 void print_field(const char *label, char *text_consume)
 {
     _cleanup_free_ char *text = text_consume;
@@ -220,17 +213,17 @@ void site_entry_print_failure(const struct site_entry *e, bool has_cause)
 
 void site_state_print(const struct site_state *s)
 {
-    if (s->live != NULL) {
-        print_field("live", site_entry_sentence(s->live));
+    if (s->timeline.live != NULL) {
+        print_field("live", site_entry_sentence(s->timeline.live));
     }
     if (operator_hold_is_active(&s->freeze, (int64_t)clock_wall_ms())) {
         print_field("frozen", operator_hold_sentence(&s->freeze));
     }
-    if (s->running != NULL) {
-        print_field("running", site_entry_sentence(s->running));
-        print_field("  now", site_entry_progress(s->running));
+    if (s->timeline.running != NULL) {
+        print_field("running", site_entry_sentence(s->timeline.running));
+        print_field("  now", site_entry_progress(s->timeline.running));
     }
-    if (s->failed != NULL) {
-        site_entry_print_failure(s->failed, true);
+    if (s->timeline.failed != NULL) {
+        site_entry_print_failure(s->timeline.failed, true);
     }
 }

@@ -9,10 +9,6 @@
 const char *site_entry_user(const struct site_entry *e);
 /* "8", "(9)" without a write, or "-" for a restart. */
 char *site_entry_cell(const struct site_entry *e);
-/* The outcome for people: also "live" and "rolled back". The entry belongs to s. */
-const char *site_entry_fate(const struct site_state *s, const struct site_entry *e);
-/* A failed apply has no number once a version has taken this number. */
-bool site_entry_hides_number(const struct site_state *s, const struct site_entry *e);
 /* As site_entry_cell, but "-" for a hidden number. */
 char *site_entry_shown_cell(const struct site_state *s, const struct site_entry *e);
 /* "version 8 by ci (runner@build), 3 h ago, from commit 4748dcbf: new certificate" */
@@ -30,6 +26,10 @@ const char *report_result_word(enum report_result result);
 char *report_row_step(const struct report_row *row);
 /* "nginx: verify-failed: …", or "" */
 char *report_row_reason(const struct report_row *row);
+
+/* For -o json; both are the caller's. The state has "live", "running", "failed" and "frozen". */
+json_t *site_entry_json(const struct site_entry *e);
+json_t *site_state_json(const struct site_state *s);
 
 /* As table_print_pair, but prints nothing for an empty text. */
 void print_field(const char *label, char *text_consume);

@@ -54,10 +54,14 @@ static bool is_inherent(const json_t *role, const json_t *twins, const json_t *p
     const bool is_of_hosts = bytes_starts_with(name, BYTES_LITERAL(JOIN_HOST_PREFIX)) ||
         groups_of_role(role)[0] != '\0' || bytes_is(name, SITE_ETCD_ROLE);
 
+    if (bytes_is(name, SITE_READ_ROLE)) { /* it reads only public records */
+        return true;
+    }
     if (!is_of_hosts || bytes_is(key, SITE_KEYS) || bytes_is(key, SITE_GROUPS)) {
         return false;
     }
     return bytes_starts_with(key, BYTES_LITERAL(SITE_KEYS)) ||
+        bytes_starts_with(key, BYTES_LITERAL(PLAN_ETCD_SECRETS)) ||
         grant_find(twins, permission) != NULL;
 }
 
@@ -76,7 +80,8 @@ static enum reach reach_of_role(const char *name, const json_t *role)
         if (strcmp(type, "WRITE") == 0 || is_inherent(role_name, twins, permission)) {
             continue;
         }
-        if (is_in_site || overlaps(permission, PLAN_SECRETS)) {
+        if (is_in_site || overlaps(permission, PLAN_SECRETS) ||
+            overlaps(permission, PLAN_ETCD_SECRETS)) {
             reach = REACH_READS;
         }
     }

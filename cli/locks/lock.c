@@ -8,6 +8,7 @@
 #include "cert.h"
 #include "clock.h"
 #include "file.h"
+#include "fleet_keys.h"
 #include "shell_word.h"
 #include "site_keys.h"
 #include "table.h"
@@ -97,18 +98,52 @@ static char *role_of(const struct cli *cli)
     return name != NULL ? xasprintf(JOIN_HOST_PREFIX "%s", name) : xstrdup("ROLE");
 }
 
+/* A host may take each lock below _decree/locks/ whose name begins with one of its groups and a
+ * dot. The name is not translated, since two releases would then take different locks. Returns the
+ * permitted name, the caller's; or NULL. */
+static char *permitted_name(const struct cli *cli, const char *name)
+{
+    json_auto_t *groups = lock_host_groups(cli);
+
+    if (json_array_size(groups) == 0 || strchr(name, '/') != NULL) {
+        return NULL;
+    }
+    v3_for_each (group, groups) {
+        _cleanup_free_ char *start = xasprintf("%s.", json_string_value(group));
+
+        if (bytes_starts_with(bytes_str(name), bytes_str(start))) {
+            return xasprintf(OWN_KEYS "locks/%s", name);
+        }
+    }
+    return xasprintf(OWN_KEYS "locks/%s.%s", json_string_value(json_array_get(groups, 0)), name);
+}
+
+static char *suggest_name(const struct cli *cli, const char *name)
+{
+    _cleanup_free_ char *permitted = permitted_name(cli, name);
+    _cleanup_free_ char *word = permitted != NULL ? shell_word(permitted) : NULL;
+
+    return word != NULL ? xasprintf("This host may use the name %s instead. Otherwise: ", word)
+                        : xstrdup("");
+}
+
 int lock_advise(
     const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr)
 {
-    if (outcome == V3_REFUSED && reterr->cause == DECREE_EPERMISSION_DENIED) {
-        _cleanup_free_ char *role = role_of(cli), *role_word = shell_word(role);
-        _cleanup_free_ char *prefix = xasprintf("%s/", name), *word = shell_word(prefix);
+    _cleanup_free_ char *role = NULL, *role_word = NULL, *prefix = NULL, *word = NULL, *way = NULL;
 
-        err_set(reterr, outcome,
-            "%s. Root can allow it, on a member: decree role grant-permission %s %s --prefix %s%s",
-            err_text(DECREE_EPERMISSION_DENIED), role_word, rights, prefix[0] == '-' ? "-- " : "", word);
+    if (outcome != V3_REFUSED || reterr->cause != DECREE_EPERMISSION_DENIED) {
+        return outcome;
     }
-    return outcome;
+    way = suggest_name(cli, name);
+    role = role_of(cli);
+    role_word = shell_word(role);
+    prefix = xasprintf("%s/", name);
+    word = shell_word(prefix);
+    return err_set(reterr, outcome,
+        "%s. %sRoot can allow it, on a member: decree role grant-permission %s %s --prefix %s%s",
+        err_text(DECREE_EPERMISSION_DENIED), way, role_word, rights, prefix[0] == '-' ? "-- " : "",
+        word);
 }
 
 int lock_read_queue(struct rpc *rpc, const char *name, json_t **ret, struct err *reterr)

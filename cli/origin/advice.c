@@ -88,7 +88,7 @@ static void count_hosts(struct fault *f, const struct fleet *all)
 static struct fault examine(const struct adviser *x, const struct service_line *s)
 {
     const struct version_record *v = last_change_find_version(x->site, s);
-    const int64_t since = v != NULL ? v->revision : x->site->live->record.revision;
+    const int64_t since = v != NULL ? v->revision : x->site->timeline.live->record.revision;
     struct fault f = {.line = s,
         .version = v,
         .hosts = json_array(),
@@ -156,7 +156,7 @@ static void write_start(const struct adviser *x, const struct fault *f)
     _cleanup_site_ struct site live = {0};
 
     write_hosts(x, f, "is down");
-    if (versions_load(x->rpc, &x->site->live->record, NULL, &live, NULL) == 0) {
+    if (versions_load(x->rpc, &x->site->timeline.live->record, NULL, &live, NULL) == 0) {
         advice_write_start(&live, f->line->name, x->out);
     }
 }
@@ -201,7 +201,8 @@ static void write_rollback(const struct adviser *x, const struct fault *f, const
 static bool advise(const struct adviser *x, const struct service_line *s)
 {
     _cleanup_(fault_deinit) struct fault f = examine(x, s);
-    const bool is_live = f.version != NULL && f.version->number == x->site->live->record.number;
+    const bool is_live =
+        f.version != NULL && f.version->number == x->site->timeline.live->record.number;
 
     switch (remedy_choose(&f.evidence)) {
     case REMEDY_NONE:
@@ -252,7 +253,7 @@ bool advice_write(
     struct adviser x = {.rpc = rpc, .site = site, .out = out};
     bool blames_version = false;
 
-    if (site->live != NULL && fleet_read_brief(rpc, &x.all, NULL) == 0) {
+    if (site->timeline.live != NULL && fleet_read_brief(rpc, &x.all, NULL) == 0) {
         blames_version = advise_hosts(&x, chosen != NULL ? chosen : &x.all);
     }
     fleet_deinit(&x.all);

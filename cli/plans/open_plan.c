@@ -273,12 +273,27 @@ void bundle_split(const char *key, struct bytes bundle, struct tree *ret)
             .key = bytes_str(key), .value = is_large ? BYTES_LITERAL(SITE_IN_PARTS) : bundle});
 }
 
+static bool is_secret_copy(struct bytes key)
+{
+    return bytes_starts_with(key, BYTES_LITERAL(PLAN_ETCD_SECRETS));
+}
+
+bool open_plan_proposes(struct bytes key)
+{
+    return bytes_starts_with(key, BYTES_LITERAL("/")) || is_secret_copy(key);
+}
+
+void open_plan_key_of(struct bytes key, struct strbuf *out)
+{
+    strbuf_append_str(out, is_secret_copy(key) ? "" : PLAN_VALUES);
+    strbuf_append_bytes(out, key);
+}
+
 static json_t *propose(const struct tree_entry *e, int64_t lease)
 {
     _cleanup_strbuf_ struct strbuf key = {0}, value = {0};
 
-    strbuf_append_str(&key, PLAN_VALUES);
-    strbuf_append_bytes(&key, e->key);
+    open_plan_key_of(e->key, &key);
     strbuf_append_str(&value, e->is_deleted ? PLAN_DELETE : PLAN_PUT);
     strbuf_append_bytes(&value, e->value);
     return v3_put_operation(strbuf_bytes(&key), strbuf_bytes(&value), lease);
@@ -293,7 +308,7 @@ static json_t *opening(const struct open_plan *p, struct plan_contents contents)
     for (size_t i = 0; i < contents.proposal->n; i++) {
         const struct tree_entry *e = &contents.proposal->entries[i];
 
-        if (bytes_starts_with(e->key, BYTES_LITERAL("/"))) {
+        if (open_plan_proposes(e->key)) {
             json_array_append_new(all, propose(e, p->lease));
         }
     }

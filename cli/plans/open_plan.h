@@ -41,6 +41,11 @@ struct plan_contents {
     const struct tree *parts;    /* put first, with the number of the lease appended; or NULL */
 };
 
+/* A plan has only the keys of a proposal that begin with a slash, or with PLAN_ETCD_SECRETS. */
+bool open_plan_proposes(struct bytes key);
+/* Appends the key under which the plan has such a key. */
+void open_plan_key_of(struct bytes key, struct strbuf *out);
+
 /* Waits up to wait_ms for an earlier plan to end. Call open_plan_end in each case. */
 int open_plan_begin(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr);

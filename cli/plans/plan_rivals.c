@@ -154,7 +154,7 @@ static void name_bake(struct rpc *rpc, struct rivals_told *told)
     int64_t ends_ms;
 
     (void)site_state_read(rpc, &site, NULL); /* it only informs */
-    ends_ms = site.running != NULL ? site.running->report.bake_ends_ms : 0;
+    ends_ms = site.timeline.running != NULL ? site.timeline.running->report.bake_ends_ms : 0;
     if (ends_ms == 0 || ends_ms == told->bake_ends_ms) {
         return;
     }

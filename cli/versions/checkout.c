@@ -91,6 +91,16 @@ static const char *read_tree(struct arena *a, const char *directory)
     return is_commit(strbuf_cstr(&output)) ? text_keep(a, strbuf_cstr(&output)) : "";
 }
 
+static const char *read_subject(struct arena *a, const char *directory)
+{
+    _cleanup_strbuf_ struct strbuf output = {0};
+
+    (void)run_git(directory,
+        (const char *[WORDS_MAX]){"log", "-1", "--no-show-signature", "--format=%s"}, &output);
+    output.len = strcspn(strbuf_cstr(&output), "\n");
+    return text_keep(a, strbuf_cstr(&output));
+}
+
 struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files)
 {
     const char *const history[WORDS_MAX] = {
@@ -120,7 +130,37 @@ struct checkout checkout_read(struct arena *a, const char *directory, const stru
     own.ancestors = text_keep(a, strbuf_cstr(&ancestors));
     own.has_changes = has_changes(directory, files);
     own.tree = own.has_changes ? "" : read_tree(a, directory);
+    own.subject = own.has_changes ? "" : read_subject(a, directory);
     return own;
+}
+
+/* An index of its own leaves the user's checkout alone. */
+static bool extract(const char *directory, const char *commit, const char *into)
+{
+    _cleanup_free_ char *index = xasprintf("%s/index", into);
+    _cleanup_free_ char *prefix = xasprintf("--prefix=%s/tree/", into);
+    _cleanup_strbuf_ struct strbuf unused = {0};
+    bool has_files;
+
+    if (setenv("GIT_INDEX_FILE", index, 1) < 0) {
+        return false;
+    }
+    has_files = run_git(directory, (const char *[WORDS_MAX]){"read-tree", commit}, &unused) &&
+        run_git(directory, (const char *[WORDS_MAX]){"checkout-index", "-a", prefix}, &unused);
+    (void)unsetenv("GIT_INDEX_FILE");
+    return has_files;
+}
+
+char *checkout_extract(const char *directory, const char *commit, const char *into)
+{
+    _cleanup_strbuf_ struct strbuf place = {0};
+
+    if (!is_commit(commit) || !extract(directory, commit, into)) {
+        return NULL;
+    }
+    (void)run_git(directory, (const char *[WORDS_MAX]){"rev-parse", "--show-prefix"}, &place);
+    place.len = strcspn(strbuf_cstr(&place), "\n");
+    return xasprintf("%s/tree/%s", into, strbuf_cstr(&place));
 }
 
 static bool is_ancestor(const char *directory, struct checkout older, struct checkout newer)

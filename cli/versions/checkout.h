@@ -7,6 +7,9 @@
 
 /* Its texts are "" without git, and else lie in the arena. files: of the site, sorted. */
 struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files);
+/* Writes this directory as the commit has it, below the empty directory `into`. Returns the path of
+ * the copy, the caller's; or NULL if the repository lacks the commit. */
+char *checkout_extract(const char *directory, const char *commit, const char *into);
 /* Whether the checkout is provably older than the applied checkout. */
 bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied);
 /* Whether the checkout lacks the applied commit. A commit that somebody has amended or rebased on

@@ -50,7 +50,7 @@ static int say_unreadable(struct err *reterr)
 {
     return err_set(reterr, CMD_SAID_NO,
         "a part is missing, or a later release has written it. Upgrade decree, or forget all "
-        "versions: decree del --prefix " SITE_VERSIONS);
+        "versions: decree del --prefix " SITE_VERSIONS "; decree del --prefix " SITE_HISTORY);
 }
 
 static int fetch_pieces(struct rpc *rpc, const char *group, struct pieces *p, struct err *reterr)

@@ -225,6 +225,17 @@ groups:
             "decree hosts" lists them, and "decree why" shows what verify prints. If they have
             failed since the last apply, "decree rollback" takes it back.
 
+      - alert: DecreeApplyFailed
+        expr: |
+          max without (instance) (decree_site_apply_failed{job=~"decree.*"}
+            and on (job, instance) etcd_server_has_leader == 1) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last apply, rollback or restart of {{ $labels.job }} has failed.'
+          description: >-
+            "decree status" shows the cause, and the version that is live. The next good apply
+            ends this alert.
+
       - alert: DecreeHostsSilent
         expr: |
           max without (instance) (decree_hosts_silent{job=~"decree.*"}

@@ -293,3 +293,17 @@ tests:
       - expr: count(ALERTS{alertname="DecreeBackupOld",alertstate="firing"})
         eval_time: 51h
         exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - series: decree_site_apply_failed{job="decree",instance="a"}
+        values: 0x9 1x9 0x9
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DecreeApplyFailed, eval_time: 9m, exp_alerts: []}
+      - {alertname: DecreeApplyFailed, eval_time: 25m, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeApplyFailed",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]

@@ -18,8 +18,8 @@ static bool is_pause(struct bytes key)
 
 bool journal_is_order(struct bytes key)
 {
-    static const char *const prefixes[] = {
-        VERSIONS_HEAD, VERSIONS_LOG, VERSIONS_RESTARTS, SITE_FREEZE};
+    static const char *const prefixes[] = {VERSIONS_HEAD, VERSIONS_LOG, VERSIONS_RESTARTS,
+        SITE_FREEZE, HISTORY_LOG, HISTORY_UNWRITTEN, HISTORY_RESTARTS};
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
         if (bytes_starts_with(key, bytes_str(prefixes[i]))) {

@@ -10,6 +10,8 @@
 #include "join_commands.h"
 #include "keys_commands.h"
 #include "login.h"
+#include "read_role.h"
+#include "site_keys.h"
 #include "store_kind.h"
 #include "table.h"
 #include "version_keys.h"
@@ -179,9 +181,14 @@ static int run_grant_permission(struct cli *cli, const struct args *args)
 static int run_grant_role(struct cli *cli, const struct args *args)
 {
     const char *user = args->words[0], *role = args->words[1];
-    int r = cmd_change(cli, "/auth/user/grant", json_pack("{s:s, s:s}", "user", user, "role", role),
-        "Role %s is granted to user %s\n", role, user);
+    _cleanup_err_ struct err e = {0};
+    int r = strcmp(role, SITE_READ_ROLE) == 0 ? read_role_ensure(cli->rpc, &e) : 0;
 
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = cmd_change(cli, "/auth/user/grant", json_pack("{s:s, s:s}", "user", user, "role", role),
+        "Role %s is granted to user %s\n", role, user);
     if (r == EXIT_DONE) {
         wide_grant_check_membership(cli->rpc, user, role);
     }

@@ -37,6 +37,10 @@ static const struct line etcdctl[] = {
     {"ETCDCTL_CACERT=", "cacert", "\n"},
     {"ETCDCTL_CERT=", "cert", "\n"},
     {"ETCDCTL_KEY=", "key", "\n"},
+    {"DECREE_ENDPOINTS=", "endpoints", "\n"},
+    {"DECREE_CACERT=", "cacert", "\n"},
+    {"DECREE_CERT=", "cert", "\n"},
+    {"DECREE_KEY=", "key", "\n"},
     {0},
 };
 

@@ -397,11 +397,11 @@ static bool print_site(struct cli *cli, const struct survey *s)
     const int r = host_rows_read(&all, cli, &e);
     const size_t n_troubled = all.n - all.counts[HOST_OK];
 
-    if (r != 0 || (all.site.n == 0 && n_troubled == 0)) {
+    if (r != 0 || (all.site.timeline.n == 0 && n_troubled == 0)) {
         return false;
     }
     site_state_print(&all.site);
-    (void)fputs(all.site.n > 0 ? "\n" : "", stdout);
+    (void)fputs(all.site.timeline.n > 0 ? "\n" : "", stdout);
     host_rows_sort_worst_first(&all);
     if (is_brief(cli)) {
         status_brief_print(cli, &all, MIN(n_troubled, (size_t)HOSTS_MAX));
@@ -411,10 +411,11 @@ static bool print_site(struct cli *cli, const struct survey *s)
     print_held_hosts(&all);
     print_gaps_of_signing(&all);
     print_unknown_refusals(all.ca_refusals);
-    if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 && all.has_majority && all.site.n > 0) {
+    if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 && all.has_majority &&
+        all.site.timeline.n > 0) {
         advice_print(cli->rpc, &all.site, NULL);
     }
-    if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.failed != NULL) {
+    if (all.counts[HOST_DOWN] + all.counts[HOST_REFUSED] > 0 || all.site.timeline.failed != NULL) {
         hint_printf(stdout, "For the output of failed commands, run: decree why\n");
     }
     (void)putchar('\n');
@@ -433,6 +434,21 @@ static void show_name(const struct cli *cli, json_t *rows)
     }
     if (cli->format != OUTPUT_JSON) {
         (void)printf("Cluster: %s\n\n", name.text);
+    }
+}
+
+/* Each row gets it, since the output is the array of the members. */
+static void add_site(const struct cli *cli, json_t *rows)
+{
+    _cleanup_site_state_ struct site_state site = {0};
+    json_auto_t *json = NULL;
+
+    if (site_state_read(cli->rpc, &site, NULL) != 0 || site.timeline.n == 0) {
+        return;
+    }
+    json = site_state_json(&site);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        (void)json_object_set(json_array_get(rows, i), "site", json);
     }
 }
 
@@ -492,6 +508,9 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
     if (list != NULL) {
         show_name(cli, rows);
     }
+    if (list != NULL && cli->format == OUTPUT_JSON) {
+        add_site(cli, rows);
+    }
     if (list != NULL && cli->format != OUTPUT_JSON) {
         /* Only root gets the options, and the tokens. They arrive during the next reads. */
         struct rpc_request *tokens = json_object_size(options) > 0
@@ -510,10 +529,11 @@ const struct command cmd_status = {
     .name = "status",
     .usage = "[NAME]",
     .summary = "show the live version, an apply, troubled hosts and jobs, and each member",
-    .details = "Only the members decide the exit code, and -o json has only them: 1 when a member\n"
-               "is down or has a problem, and 3 when no member answers. For a script, decree hosts\n"
-               "judges the hosts. The age of the last backup comes last.\n"
-               "With the name of a host, a service or a job, it is the same as decree why.\n",
+    .details =
+        "Only the members decide the exit code: 1 when a member is down or has a problem,\n"
+        "and 3 when no member answers. -o json lists the members, each with the site. For a\n"
+        "script, decree hosts judges the hosts. The age of the last backup comes last.\n"
+        "With the name of a host, a service or a job, it is the same as decree why.\n",
     .traits = COMMAND_MULTIPLEXES,
     .run = run_status,
 };

@@ -8,6 +8,7 @@
 #include "file.h"
 #include "keys_commands.h"
 #include "lasting_lock.h"
+#include "run_as.h"
 
 enum {
     GROUP_TTL_MS = 10 * 60 * 1000, /* the longest lease that an agent's login gets */
@@ -17,8 +18,20 @@ enum {
 struct wishes {
     int64_t limit;
     uint64_t until_ms;
-    bool lasts; /* --ttl none */
+    bool lasts;       /* --ttl none */
+    struct run_as as; /* its user is borrowed */
 };
+
+static int read_user(
+    const struct args *args, struct lock *l, struct wishes *ret, struct err *reterr)
+{
+    if (args->n_rest == 0) {
+        return err_set(reterr, -EINVAL, "--as needs a command after --");
+    }
+    ret->as.user = (char *)args->values[FLAG_RUN_AS];
+    l->terms.as = &ret->as;
+    return run_as_check(ret->as.user, reterr);
+}
 
 static int read_flags(
     const struct args *args, struct lock *l, struct wishes *ret, struct err *reterr)
@@ -40,6 +53,9 @@ static int read_flags(
     }
     if ((!ret->lasts && args_duration(args, FLAG_LOCK_TTL, &l->ttl_ms, reterr) < 0) ||
         args_int64(args, FLAG_HOLDERS, &ret->limit, reterr) < 0) {
+        return -EINVAL;
+    }
+    if (args_has(args, FLAG_RUN_AS) && read_user(args, l, ret, reterr) < 0) {
         return -EINVAL;
     }
     if (l->name[0] == '\0') {
@@ -256,7 +272,8 @@ const struct command cmd_lock = {
                "Without a command it holds the lock until Ctrl-C.\n"
                "The lock of a --group stays after decree has ended, until --release or --ttl.\n"
                "With --ttl none, only --release and decree hosts forget free it.\n",
-    .flags = {FLAG(HOLDERS), FLAG(LOCK_WAIT), FLAG(LOCK_TTL), FLAG(GROUP), FLAG(RELEASE)},
+    .flags = {FLAG(HOLDERS), FLAG(LOCK_WAIT), FLAG(LOCK_TTL), FLAG(GROUP), FLAG(RELEASE),
+        FLAG(RUN_AS)},
     .traits = COMMAND_TAKES_REST,
     .run = run_lock,
 };

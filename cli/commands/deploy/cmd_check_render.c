@@ -1,15 +1,18 @@
-/* check, render and site diff --rendered. None asks a store or runs a command of a
- * service. */
+/* check, render and site diff --rendered. None runs a command of a service, and only a diff
+ * against the live commit asks the store. */
 #include <errno.h>
+#include <inttypes.h>
 #include <sys/stat.h>
 
 #include "arena.h"
+#include "cluster_name.h"
 #include "colour.h"
 #include "deploy_commands.h"
 #include "escape.h"
 #include "fleet_json.h"
 #include "groups.h"
 #include "joining.h"
+#include "live_checkout.h"
 #include "progress.h"
 #include "saved_text.h"
 #include "site_check.h"
@@ -240,42 +243,98 @@ static void append_diff(const json_t *row, struct strbuf *out)
     strbuf_printf(out, "\n%s\n", v3_text(row, "diff"));
 }
 
-int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
+static void print_diffs(
+    const json_t *diffs, const json_t *services, const struct live_checkout *live)
 {
-    _cleanup_(findings_deinit) struct findings f = {0};
     _cleanup_strbuf_ struct strbuf text = {0};
-    _cleanup_err_ struct err e = {0};
-    json_auto_t *hosts = NULL, *diffs = json_array(), *all = NULL;
 
-    if (args->n_words != 2) {
-        return cmd_fail(err_set(&e, -EINVAL,
-                            "--rendered compares two directories; decree site export DIR VERSION "
-                            "writes a version"),
-            &e);
+    v3_for_each (row, services) {
+        strbuf_printf(&text, "%-8s service %s\n%s\n", v3_text(row, "action"),
+            v3_text(row, "service"), v3_text(row, "diff"));
     }
-    if (read_hosts(args, &hosts, &e) < 0) {
-        return cmd_fail(-EINVAL, &e);
+    v3_for_each (row, diffs) {
+        append_diff(row, &text);
     }
-    f = site_diff_rendered(args->words[0],
-        &(struct site_input){args->words[1], args->values[FLAG_SECRETS_FROM], hosts, cli->cluster},
-        diffs);
+    if (live != NULL) {
+        strbuf_printf(&text,
+            "%s the live version %" PRId64 ", commit %.8s. Puts are not compared.\n",
+            text.len > 0 ? "This is the difference from" : "No file and no command differs from",
+            live->version, live->commit);
+    }
+    colour_print_report(strbuf_bytes(&text));
+    (void)fflush(stdout);
+}
+
+/* live is NULL unless `older` is its directory. */
+static int diff_directories(struct cli *cli, const char *older, const struct site_input *input,
+    const struct live_checkout *live)
+{
+    json_auto_t *diffs = json_array(), *services = json_array();
+    _cleanup_(findings_deinit) struct findings f =
+        site_diff_rendered(older, input, diffs, services);
+
+    if (live != NULL && live->has_changes) {
+        findings_add(f.warnings,
+            BYTES_LITERAL("the live version differs from its commit, so an apply would also undo "
+                          "changes that this diff lacks"));
+    }
     if (cli->format == OUTPUT_JSON) {
-        all = json_pack("{s:O, s:o, s:o, s:O, s:I}", "diffs", diffs, "mistakes",
-            names_of(f.mistakes), "warnings", names_of(f.warnings), "unknown", f.unknown, "files",
-            (json_int_t)f.n_files);
+        json_auto_t *all = json_pack("{s:O, s:O, s:o, s:o, s:O, s:I}", "diffs", diffs, "services",
+            services, "mistakes", names_of(f.mistakes), "warnings", names_of(f.warnings), "unknown",
+            f.unknown, "files", (json_int_t)f.n_files);
+
+        field_set_count(all, "version", live != NULL ? live->version : 0);
+        field_set_text(all, "commit", live != NULL ? live->commit : NULL);
         cmd_print_json(all);
     } else {
-        v3_for_each (row, diffs) {
-            append_diff(row, &text);
-        }
-        colour_print_report(strbuf_bytes(&text));
-        (void)fflush(stdout);
+        print_diffs(diffs, services, json_object_size(f.mistakes) == 0 ? live : NULL);
         print_findings(&f, stderr);
     }
     if (json_object_size(f.mistakes) > 0) {
         return EXIT_USAGE;
     }
-    return json_array_size(diffs) > 0 ? EXIT_SAID_NO : EXIT_DONE;
+    return json_array_size(diffs) + json_array_size(services) > 0 ? EXIT_SAID_NO : EXIT_DONE;
+}
+
+static int diff_against_live_commit(struct cli *cli, const struct args *args, const json_t *hosts)
+{
+    _cleanup_(live_checkout_deinit) struct live_checkout live = {0};
+    _cleanup_err_ struct err e = {0};
+    struct cluster_name name;
+    int r = live_checkout_make(cli, args->words[0], &live, &e);
+
+    if (r == 0) {
+        r = cluster_name_read(cli->rpc, &name, &e);
+    }
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return diff_directories(cli, live.directory,
+        &(struct site_input){args->words[0], args->values[FLAG_SECRETS_FROM],
+            hosts != NULL ? hosts : live.hosts, name.text},
+        &live);
+}
+
+int cmd_site_diff_rendered(struct cli *cli, const struct args *args)
+{
+    _cleanup_err_ struct err e = {0};
+    json_auto_t *hosts = NULL;
+
+    if (args->n_words == 0) {
+        return cmd_fail(err_set(&e, -EINVAL,
+                            "--rendered compares a directory with the live commit, or two "
+                            "directories; decree site export DIR VERSION writes a version"),
+            &e);
+    }
+    if (read_hosts(args, &hosts, &e) < 0) {
+        return cmd_fail(-EINVAL, &e);
+    }
+    if (args->n_words == 1) {
+        return diff_against_live_commit(cli, args, hosts);
+    }
+    return diff_directories(cli, args->words[0],
+        &(struct site_input){args->words[1], args->values[FLAG_SECRETS_FROM], hosts, cli->cluster},
+        NULL);
 }
 
 const struct command cmd_site_check = {

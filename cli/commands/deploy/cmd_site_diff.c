@@ -178,9 +178,10 @@ const struct command cmd_site_diff = {
         "Each side is the number of a version, or a directory. A missing side is the current\n"
         "version. Without both it shows the last apply. Exits with 1 if the sides differ.\n"
         "\n"
-        "With --rendered, both sides are directories. It renders each host of --hosts, or else "
-        "each\n"
-        "group, and prints each distinct difference once. It runs nothing, and masks secrets.\n",
+        "--rendered shows how the hosts' files and commands change. It runs nothing, and\n"
+        "masks secrets. It compares a lone directory with the commit of the live version,\n"
+        "for which the role _read is enough. Two directories need no login; it then\n"
+        "renders each host of --hosts, or else each group.\n",
     .flags = {FLAG(RENDERED), FLAG(HOSTS_FROM), FLAG(SECRETS_FROM)},
     .flag_texts = diff_flag_texts,
     .run = run_diff,

@@ -10,6 +10,7 @@
 #include "etcd_users.h"
 #include "grant.h"
 #include "groups.h"
+#include "read_role.h"
 #include "secret_keys.h"
 #include "store_kind.h"
 #include "table.h"
@@ -92,7 +93,7 @@ static int enable(struct rpc *rpc, bool is_new, struct err *reterr)
     grant_allow(&g, "READ", GRANT_KEY, SECRET_MARKS, "");
     grant_allow(&g, "READ", GRANT_KEY, CLUSTER_NAME_KEY, "");
     grant_allow(&g, "READ", GRANT_PREFIX, CATALOG_KEYS, "");
-    return grant_outcome(&g, reterr);
+    return g.outcome != 0 ? grant_outcome(&g, reterr) : read_role_ensure(rpc, reterr);
 }
 
 /* ---- the command ---- */

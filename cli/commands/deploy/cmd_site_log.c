@@ -26,25 +26,28 @@ static int shorten_list(const struct args *args, struct site_state *s, struct er
         args_int64(args, FLAG_RECORDS, &limit, reterr) < 0) {
         return -EINVAL;
     }
-    while (n < s->n && s->entries[n].record.time_ms >= since_ms) {
+    while (n < s->timeline.n && s->timeline.entries[n].record.time_ms >= since_ms) {
         n++;
     }
-    s->n = limit > 0 ? MIN(n, (size_t)limit) : n;
+    s->timeline.n = limit > 0 ? MIN(n, (size_t)limit) : n;
     return 0;
 }
 
 /* ---- a single version ---- */
 
-/* An apply of an earlier release has only the names of its changes. */
-static int read_diff(
-    struct rpc *rpc, const struct site_entry *e, struct strbuf *ret, struct err *reterr)
+/* A public record, and an apply of an earlier release, have only the names of their changes. */
+static int read_diff(struct rpc *rpc, const struct site_state *s, const struct site_entry *e,
+    struct strbuf *ret, struct err *reterr)
 {
     _cleanup_free_ char *key = report_key(e->record.time_ms, VERSIONS_REPORT_DIFF);
     _cleanup_strbuf_ struct strbuf marks = {0};
     _cleanup_tree_ struct tree stored = {0};
-    int r = tree_store_read(&stored, rpc, (struct selection){key, false}, 0, reterr);
+    int r =
+        s->is_public ? 0 : tree_store_read(&stored, rpc, (struct selection){key, false}, 0, reterr);
 
-    r = r != 0 ? r : secret_marks_read(rpc, &marks, reterr);
+    if (r == 0 && stored.n > 0) {
+        r = secret_marks_read(rpc, &marks, reterr);
+    }
     if (r == 0 && stored.n > 0) {
         site_diff_mask(stored.entries[0].value, strbuf_bytes(&marks), ret);
     }
@@ -79,7 +82,7 @@ static void print_hosts(const struct apply_report *r)
 /* The caller's. */
 static char *describe_number(const struct site_state *s, const struct site_entry *e)
 {
-    if (site_entry_hides_number(s, e)) {
+    if (site_entry_hides_number(&s->timeline, e)) {
         return xstrdup("none: an earlier apply, which has written nothing");
     }
     return xasprintf(
@@ -91,7 +94,7 @@ static void print_entry(const struct site_state *s, const struct site_entry *e, 
     const struct version_record *v = &e->record;
 
     print_field("version", describe_number(s, e));
-    print_field("outcome", xstrdup(site_entry_fate(s, e)));
+    print_field("outcome", xstrdup(site_entry_fate(&s->timeline, e)));
     print_field(e->is_running ? "now" : "trouble",
         e->is_running ? site_entry_progress(e) : site_entry_trouble(e));
     print_field("time", xstrdup(text_time((uint64_t)v->time_ms).text));
@@ -102,6 +105,7 @@ static void print_entry(const struct site_state *s, const struct site_entry *e, 
     print_field("commit",
         xasprintf("%s%s", v->checkout.commit, v->checkout.has_changes ? " with changes" : ""));
     print_field("message", xstrdup(v->message));
+    print_field("change", xstrdup(v->remark));
     if (v->left != 0) {
         print_field("reverts", xasprintf("version %" PRId64, v->left));
     }
@@ -124,11 +128,8 @@ static const char *list_name(const struct site_entry *e)
 
 static json_t *add_json(json_t *lists, const struct site_entry *e)
 {
-    json_t *json = version_record_json(&e->record);
-    _cleanup_free_ char *trouble = site_entry_trouble(e);
+    json_t *json = site_entry_json(e);
 
-    field_set_flag(json, "running", e->is_running);
-    field_set_text(json, "trouble", trouble);
     (void)json_array_append_new(json_object_get(lists, list_name(e)), json);
     return json;
 }
@@ -140,18 +141,19 @@ static int show_version(const struct cli *cli, const struct site_state *s, int64
 {
     size_t n = 0, n_left_out = 0;
 
-    for (const struct site_entry *e = s->entries; e < s->entries + s->n; e++) {
+    for (const struct site_entry *e = s->timeline.entries; e < s->timeline.entries + s->timeline.n;
+         e++) {
         _cleanup_strbuf_ struct strbuf diff = {0};
         int r;
 
         if (site_entry_number(e) != number) {
             continue;
         }
-        if (is_brief && n > 0 && site_entry_hides_number(s, e)) {
+        if (is_brief && n > 0 && site_entry_hides_number(&s->timeline, e)) {
             n_left_out++;
             continue;
         }
-        r = read_diff(cli->rpc, e, &diff, reterr);
+        r = read_diff(cli->rpc, s, e, &diff, reterr);
         if (r != 0) {
             return r;
         }
@@ -204,8 +206,8 @@ static int show_log(struct cli *cli, const struct args *args, bool is_short_form
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    for (size_t i = 0; i < s.n && number == 0; i++) {
-        (void)add_json(lists, &s.entries[i]);
+    for (size_t i = 0; i < s.timeline.n && number == 0; i++) {
+        (void)add_json(lists, &s.timeline.entries[i]);
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(lists);

@@ -23,7 +23,7 @@ struct shown_host {
 static char *version_of(const struct shown_host *h)
 {
     const struct host_version version = h->row->version;
-    const struct site_entry *e = site_state_find(h->site, version.number);
+    const struct site_entry *e = site_timeline_find(&h->site->timeline, version.number);
 
     if (e != NULL) {
         return site_entry_sentence(e);
@@ -41,7 +41,7 @@ static void print_head(const struct shown_host *h)
 
     print_field("runs", version_of(h));
     if (h->row->version.is_testing) {
-        print_field("tests", site_entry_sentence(h->site->running));
+        print_field("tests", site_entry_sentence(h->site->timeline.running));
     }
     print_field("release", xstrdup(head->version));
     print_field("groups", cmd_join(groups, ", "));
@@ -118,8 +118,8 @@ static json_t *applies_json(const struct shown_host *h, bool is_for_table)
 {
     json_t *applies = json_array();
 
-    for (size_t i = 0; i < h->site->n && json_array_size(applies) < APPLIES_MAX; i++) {
-        const struct site_entry *e = &h->site->entries[i];
+    for (size_t i = 0; i < h->site->timeline.n && json_array_size(applies) < APPLIES_MAX; i++) {
+        const struct site_entry *e = &h->site->timeline.entries[i];
         const struct report_row *row = apply_report_find(&e->report, h->row->name);
         _cleanup_free_ char *reason = row != NULL ? report_row_reason(row) : NULL;
         _cleanup_free_ char *cell =

@@ -148,20 +148,21 @@ static void show_failed_apply(
     struct inquiry x = {.rows = rows, .questions = questions};
     _cleanup_err_ struct err e = {0};
 
-    if (site_state_read(rpc, &site, NULL) == 0 && site.failed != NULL) {
-        add_failures(&x, &site.failed->report, fleet, args->n_words > 1 ? args->words[1] : NULL);
+    if (site_state_read(rpc, &site, NULL) == 0 && site.timeline.failed != NULL) {
+        add_failures(
+            &x, &site.timeline.failed->report, fleet, args->n_words > 1 ? args->words[1] : NULL);
     }
     if (!is_well && fleet->has_majority) {
         advice_print(rpc, &site, fleet);
     }
-    if (site.failed == NULL || (json_array_size(rows) == 0 && args->n_words > 0)) {
+    if (site.timeline.failed == NULL || (json_array_size(rows) == 0 && args->n_words > 0)) {
         (void)fputs(is_well ? "No service has failed\n" : "", stdout);
         return;
     }
     (void)fputs(is_well ? "No service is failing now.\n" : "", stdout);
     (void)inquiry_ask(&x, rpc, &e);
     (void)putchar('\n');
-    site_entry_print_failure(site.failed, json_array_size(rows) == 0);
+    site_entry_print_failure(site.timeline.failed, json_array_size(rows) == 0);
     (void)fputs(json_array_size(rows) > 0 ? "\n" : "", stdout);
     print_rows(rows);
     if (e.text != NULL) {

@@ -51,7 +51,7 @@ static void add_reason(struct table *t, const struct host_row *row)
 static void add_version(struct table *t, const struct host_rows *all, const struct host_row *row)
 {
     if (row->version.is_testing) {
-        table_addf(t, "testing %" PRId64, site_entry_number(all->site.running));
+        table_addf(t, "testing %" PRId64, site_entry_number(all->site.timeline.running));
     } else if (row->version.number != 0) {
         table_addf(t, "%" PRId64, row->version.number);
     } else {

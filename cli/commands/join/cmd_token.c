@@ -17,6 +17,7 @@
 #include "joining.h"
 #include "login.h"
 #include "member.h"
+#include "read_role.h"
 #include "site_keys.h"
 #include "table.h"
 #include "token_pin.h"
@@ -141,7 +142,9 @@ static int ensure_user(struct rpc *rpc, const char *name, const char *role, stru
 {
     int r = rpc_call(rpc, V3_READ, "/auth/ca", json_object(), NULL, reterr);
 
-    if (r == 0 && strcmp(role, "root") != 0) {
+    if (r == 0 && strcmp(role, SITE_READ_ROLE) == 0) {
+        r = read_role_ensure(rpc, reterr);
+    } else if (r == 0 && strcmp(role, "root") != 0) {
         r = rpc_call(rpc, V3_READ, "/auth/role/get", json_pack("{s:s}", "role", role), NULL, reterr);
     }
     if (r != 0) {

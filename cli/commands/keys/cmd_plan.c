@@ -14,7 +14,9 @@
 #include "plan_ask.h"
 #include "plan_keys.h"
 #include "request_limits.h"
+#include "secret_keys.h"
 #include "secret_marks.h"
+#include "store_kind.h"
 #include "tree_files.h"
 #include "tree_store.h"
 
@@ -149,6 +151,29 @@ static int check_proposal(struct plan *p)
               PLAN_KEYS_MAX, PLAN_BYTES_MAX >> 20);
 }
 
+/* Only an apply knows the roles that need a secret, and can keep it from all other readers. */
+static int refuse_secrets_on_etcd(
+    struct rpc *rpc, const struct tree *proposal, struct bytes marks, struct err *reterr)
+{
+    bool has_secret = false;
+    struct store_kind kind;
+    int r;
+
+    for (const struct tree_entry *e = proposal->entries; e < proposal->entries + proposal->n; e++) {
+        has_secret = has_secret || (!e->is_deleted && secret_is_marked(marks, e->key));
+    }
+    if (!has_secret) {
+        return 0;
+    }
+    r = store_kind_read(rpc, &kind, reterr);
+    if (r != 0 || !kind.is_etcd) {
+        return r;
+    }
+    return err_set(reterr, CMD_SAID_NO,
+        "on etcd, this plan would show a secret to each reader of " OWN_KEYS
+        ". Put the secret without a plan, or give it to decree plan --secrets");
+}
+
 static int ask(struct plan *p, struct cli *cli, const struct args *args)
 {
     struct plan_request q = {.proposal = &p->proposal,
@@ -169,6 +194,9 @@ static int ask(struct plan *p, struct cli *cli, const struct args *args)
         return r;
     }
     r = secret_marks_read(cli->rpc, &marks, &p->error);
+    if (r == 0) {
+        r = refuse_secrets_on_etcd(cli->rpc, &p->proposal, strbuf_bytes(&marks), &p->error);
+    }
     if (r != 0) {
         return r;
     }

@@ -1,5 +1,5 @@
 decree_library(api_pages
-    SOURCES fleet_metrics.c job_metrics.c metrics.c pages.c probes.c status_page.c
+    SOURCES fleet_metrics.c job_metrics.c metrics.c pages.c probes.c site_metrics.c status_page.c
     LIBS decree_api_v3 decree_api_v2 decree_fleet PRIVATE_LIBS decree_page_html)
 decree_library(page_html SOURCES page_html.c LIBS decree_base PRIVATE_LIBS decree_cert)
 

@@ -109,6 +109,45 @@ static void add_pause(struct fleet_metrics *m, const struct operator_hold *pause
     }
 }
 
+/* Both lists are sorted, so a single pass compares them. */
+static bool is_alive(struct fleet_metrics *m, struct bytes host)
+{
+    while (m->alive_seen < m->alive.len) {
+        struct bytes rest = bytes_skip(strbuf_bytes(&m->alive), m->alive_seen);
+        const struct bytes name = bytes_cut(&rest, '\n');
+        const int order = bytes_cmp(name, host);
+
+        if (order >= 0) {
+            return order == 0;
+        }
+        m->alive_seen += name.len + 1;
+    }
+    return false;
+}
+
+static void name_if_absent(struct fleet_metrics *m, const struct host_head *host)
+{
+    const bool is_silent = !is_alive(m, bytes_str(host->name));
+    const bool is_paused = operator_hold_is_active(&host->pause, (int64_t)m->now_ms);
+
+    if ((!is_silent && !is_paused) || m->n_absent == FLEET_TROUBLES_MAX) {
+        return;
+    }
+    m->n_absent++;
+    strbuf_append_str(&m->absent, "decree_host_absent{");
+    add_label(&m->absent, "host", host->name);
+    strbuf_printf(&m->absent, ",state=\"%s\"} 1\n", is_silent ? "silent" : "paused");
+}
+
+static void add_sign_of_life(struct fleet_metrics *m, struct bytes name)
+{
+    m->n_alive++;
+    if (name.len <= LABEL_BYTES_MAX && bytes_find(name, BYTES_LITERAL("\n"), 0) == name.len) {
+        strbuf_append_bytes(&m->alive, name);
+        strbuf_append_char(&m->alive, '\n');
+    }
+}
+
 static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf *out)
 {
     struct bytes record = bytes_make(kv->value.data, MIN(kv->value.len, (size_t)RECORD_BYTES_MAX));
@@ -124,6 +163,9 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
     n_troubles = host_count_services(&host) - host_count_in(&host, SERVICE_OK);
     n_troubles -= MIN(n_troubles, host_count_in(&host, SERVICE_PAUSED));
     add_pause(m, &host.pause);
+    if (is_own && strlen(host.name) <= LABEL_BYTES_MAX) {
+        name_if_absent(m, &host);
+    }
     update_counts_add(&m->updates, &host.updates);
     m->n_hosts++;
     m->n_unhealthy += host_count_in(&host, SERVICE_UNHEALTHY);
@@ -160,9 +202,10 @@ void fleet_metrics_add(struct fleet_metrics *m, const struct kv *kvs, size_t n, 
             job_metrics_add(&m->jobs, &kvs[i], (int64_t)m->now_ms);
         } else if (bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_BACKUPS))) {
             add_backup(m, kvs[i].value);
+        } else if (bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_ALIVE))) {
+            add_sign_of_life(m, bytes_skip(kvs[i].key, strlen(FLEET_ALIVE)));
         } else {
             m->n_denied += bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_DENIED));
-            m->n_alive += bytes_starts_with(kvs[i].key, BYTES_LITERAL(FLEET_ALIVE));
         }
     }
 }
@@ -188,6 +231,12 @@ void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
 
     job_metrics_write(&m->jobs, out);
     write_updates(&m->updates, out);
+    if (m->n_absent > 0) {
+        strbuf_append_str(out,
+            "# HELP decree_host_absent Silent and paused hosts, which take no changes.\n"
+            "# TYPE decree_host_absent gauge\n");
+        strbuf_append_bytes(out, strbuf_bytes(&m->absent));
+    }
     strbuf_printf(out,
         "# HELP decree_backup_last_timestamp_seconds The newest backup of any member, or 0.\n"
         "# TYPE decree_backup_last_timestamp_seconds gauge\n"
@@ -219,4 +268,10 @@ void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
         add_label(out, "state", m->states[i].name);
         strbuf_printf(out, "} %" PRIu64 "\n", m->states[i].n);
     }
+}
+
+void fleet_metrics_deinit(struct fleet_metrics *m)
+{
+    strbuf_deinit(&m->alive);
+    strbuf_deinit(&m->absent);
 }

@@ -32,7 +32,14 @@ struct fleet_metrics {
     int64_t backup_ms; /* the newest backup of any member */
     size_t n_failed_backups;
     struct job_metrics jobs;
+    struct strbuf
+        alive;         /* the names so far, each with a line break; they come before the records */
+    size_t alive_seen; /* bytes of it */
+    struct strbuf absent; /* the series of silent and paused hosts */
+    size_t n_absent;
 };
+
+void fleet_metrics_deinit(struct fleet_metrics *m);
 
 /* The range with all keys that fleet_metrics_add wants. */
 struct range_request fleet_metrics_range(void);

@@ -12,6 +12,7 @@
 #include "metrics.h"
 #include "probes.h"
 #include "release.h"
+#include "site_metrics.h"
 #include "status_page.h"
 #include "v2.h"
 
@@ -25,11 +26,16 @@ struct pages {
     struct job next_large;
 };
 
+struct scrape {
+    struct fleet_metrics fleet;
+    struct txn_op site_ranges[SITE_METRICS_RANGES];
+};
+
 /* exchange.state */
 struct page_request {
     struct store_call call;
-    bool is_calling;             /* not PHASE_CALLING: checks and scrapes do not count as load */
-    struct fleet_metrics *fleet; /* of a scrape that has begun; in the exchange's arena */
+    bool is_calling;       /* not PHASE_CALLING: checks and scrapes do not count as load */
+    struct scrape *scrape; /* once it has begun; in the exchange's arena */
 };
 
 static struct pages *pages_of(const struct exchange *ex)
@@ -122,7 +128,7 @@ static void add_hosts(struct exchange *ex, const struct kv *kvs, size_t n)
 {
     _cleanup_strbuf_ struct strbuf series = {0};
 
-    fleet_metrics_add(request_of(ex)->fleet, kvs, n, &series);
+    fleet_metrics_add(&request_of(ex)->scrape->fleet, kvs, n, &series);
     segq_append(&ex->out, series.data, series.len);
 }
 
@@ -140,7 +146,7 @@ static void on_all_hosts(struct store_call *call, int status, const struct store
 
     if (status == 0) {
         add_hosts(ex, reply->range.kvs, reply->range.n_kvs);
-        fleet_metrics_write(request_of(ex)->fleet, &text);
+        fleet_metrics_write(&request_of(ex)->scrape->fleet, &text);
     }
     segq_append(&ex->out, text.data, text.len);
     request_of(ex)->is_calling = false;
@@ -156,21 +162,35 @@ static void end_scrape(struct exchange *ex)
     exchange_page(ex, 200, "text/plain; version=0.0.4; charset=utf-8", strbuf_bytes(&text));
 }
 
-static void metrics(struct exchange *ex)
+static void on_site(struct store_call *call, int status, const struct store_reply *reply)
 {
-    struct fleet_metrics *x = arena_calloc(&ex->arena, 1, sizeof(*x));
+    struct exchange *ex = call->data;
+    _cleanup_strbuf_ struct strbuf text = {0};
 
-    if (x == NULL) {
-        page(ex, 431, text_type, "The request has too many headers.\n");
-        return;
+    if (status == 0) {
+        site_metrics_write(&reply->txn, &text);
     }
-    x->now_ms = clock_wall_ms();
-    request_of(ex)->fleet = x;
+    segq_append(&ex->out, text.data, text.len);
     submit(ex,
         &(struct store_call){.kind = STORE_RANGE,
             .range = fleet_metrics_range(),
             .cb = on_all_hosts,
             .part = on_hosts});
+}
+
+static void metrics(struct exchange *ex)
+{
+    struct scrape *x = arena_calloc(&ex->arena, 1, sizeof(*x));
+
+    if (x == NULL) {
+        page(ex, 431, text_type, "The request has too many headers.\n");
+        return;
+    }
+    x->fleet.now_ms = clock_wall_ms();
+    request_of(ex)->scrape = x;
+    submit(ex,
+        &(struct store_call){
+            .kind = STORE_TXN, .txn = site_metrics_request(x->site_ranges), .cb = on_site});
 }
 
 /* ---- health ---- */
@@ -302,7 +322,7 @@ static bool make_large(struct job *job)
     list_del(&ex->intake.link);
     job_defer(&ex->server->jobs, job);
     if (!ex->done) { /* its deadline or a budget may have ended it */
-        (request_of(ex)->fleet != NULL ? end_scrape : make)(ex);
+        (request_of(ex)->scrape != NULL ? end_scrape : make)(ex);
     }
     return false;
 }
@@ -339,6 +359,9 @@ static void gone(struct exchange *ex)
     ex->conn->n_pages--;
     if (request_of(ex)->is_calling) {
         store_cancel(api_store(ex), &request_of(ex)->call);
+    }
+    if (request_of(ex)->scrape != NULL) {
+        fleet_metrics_deinit(&request_of(ex)->scrape->fleet);
     }
 }
 

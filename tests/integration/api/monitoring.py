@@ -16,6 +16,7 @@ import urllib.request
 from cluster import TOP, Cluster, end_process, free_ports, until
 from relays_lab import add_relay
 from secure_lab import Agent, Lab, read
+from site_lab import REFUSED, SiteLab
 
 LIMIT_S = 60
 FILES = f"{TOP}/packaging/monitoring"
@@ -27,7 +28,8 @@ class Prometheus(contextlib.AbstractContextManager):
         config = re.search(r"(^    .*\n)+", read(TOP, "docs/operations/monitoring.md"), re.M).group()
         for i, member in enumerate(lab.members, 1):
             config = config.replace(f"10.0.0.{i}:2379", f"{member.host}:{member.client_port}")
-        (directory / "prometheus.yml").write_text(textwrap.dedent(config).replace("15s", "2s"))
+        config = re.sub(r', "10\.0\.0\.\d:2379"', "", config)
+        (directory / "prometheus.yml").write_text("global: {evaluation_interval: 1s}\n" + textwrap.dedent(config).replace("15s", "2s"))
         (directory / "decree-ca.crt").write_text(lab.members[0].root("ca", "show"))
         shutil.copy(f"{FILES}/rules.yml", directory)
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
@@ -84,6 +86,10 @@ class Monitoring(unittest.TestCase):
             with Prometheus(lab) as prometheus:
                 token = member.token("--agent", "--read", "/web/")
                 Agent(lab, "web1").start("--join", token).follows(member, "x")
+                gone = Agent(lab, "web2").start("--join", token)
+                gone.follows(member, "y")
+                prometheus.wait_for("decree_hosts == 2")
+                gone.stop()
                 member.root("del", "/web/a")  # some series exist only for a service in trouble
                 member.attempt("once", "a", "--every", "24h", "--", "false")
                 prometheus.wait_for("sum(up) == 3")
@@ -95,6 +101,26 @@ class Monitoring(unittest.TestCase):
                 for query in dashboard_queries() + [rule["query"] for rule in rules]:
                     for selector in selectors(query):
                         prometheus.wait_for(selector)
+
+    def test_the_alert_for_a_failed_apply_ends_with_a_good_one(self):
+        firing = 'ALERTS{alertname="DecreeApplyFailed",alertstate="firing"}'
+        with SiteLab() as lab, Prometheus(lab) as prometheus:
+            stopped = lab.join("a", "b", "c")[1]
+            lab.apply("-m", "a private remark")
+            lab.run("pause", "c", "-m", "a private remark")
+            stopped.stop()
+            prometheus.wait_for("decree_site_version == 1 and time() - decree_site_version_timestamp_seconds < 600")
+            prometheus.wait_for('decree_host_absent{host="b",state="silent"}')
+            prometheus.wait_for('decree_host_absent{host="c",state="paused"}')
+            prometheus.wait_for('absent(decree_host_absent{host="a"})')
+            self.assertEqual(prometheus.ask("query", query=firing)["result"], [])
+            lab.write({"values.yaml": "web: {a: bad}\n"})
+            lab.apply("-m", "a private remark", code=REFUSED)
+            prometheus.wait_for(firing)
+            self.assertNotRegex(lab.metrics(), "private remark|root")
+            lab.write({"values.yaml": "web: {a: two}\n"})
+            lab.apply()
+            prometheus.wait_for(f"absent({firing}) and on () decree_site_version == 2")
 
     def test_a_start_and_a_password_do_not_look_like_trouble(self):
         with Cluster() as cluster:

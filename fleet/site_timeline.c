@@ -1,0 +1,121 @@
+/* The clocks of operators differ, so revisions give the order of the entries. */
+#include "site_timeline.h"
+
+#include "plan_question.h"
+
+void site_timeline_add_record(struct site_timeline *t, struct timeline_key k)
+{
+    struct site_entry e = {.record = version_record_parse(&t->memory, k.value),
+        .report = apply_report_parse(&t->memory, BYTES_LITERAL("")),
+        .revision = k.create_revision};
+
+    if (e.record.revision != 0) { /* a public record that was made later */
+        e.revision = e.record.revision;
+    } else {
+        e.record.revision = k.mod_revision;
+    }
+    LIST_ADD(t->entries, t->n) = e;
+}
+
+void site_timeline_add_outcome(struct site_timeline *t, struct timeline_key k)
+{
+    const char *key = (const char *)arena_copy(&t->memory, k.key).data;
+    const int64_t number = strtoll(strrchr(key, '/') + 1, NULL, 10);
+    struct site_entry *e = (struct site_entry *)site_timeline_find(t, number);
+
+    if (e != NULL && k.mod_revision > e->record.revision) {
+        e->record.outcome =
+            version_outcome_find((const char *)arena_copy(&t->memory, k.value).data);
+    }
+}
+
+static int by_age(const void *left, const void *right)
+{
+    const struct site_entry *a = left, *b = right;
+
+    return (a->revision < b->revision) - (a->revision > b->revision);
+}
+
+/* An apply notes itself as interrupted before it calls a host, since it may be killed. */
+void site_timeline_finish(struct site_timeline *t, struct bytes open_plan)
+{
+    const struct plan_question plan = plan_question_parse(&t->memory, open_plan, 0);
+    bool has_ended = false;
+
+    if (t->n == 0) {
+        return;
+    }
+    qsort(t->entries, t->n, sizeof(*t->entries), by_age);
+    for (struct site_entry *e = t->entries; e < t->entries + t->n && t->live == NULL; e++) {
+        const struct version_record *v = &e->record;
+
+        if (v->number != 0) {
+            t->live = e;
+        } else if (plan.running.version != 0 && t->running == NULL &&
+            v->outcome == VERSION_INTERRUPTED) {
+            e->is_running = true;
+            t->running = e;
+        } else if (!has_ended) {
+            has_ended = true;
+            t->failed = v->outcome != VERSION_RESTARTED && !v->is_resolved ? e : NULL;
+        }
+    }
+}
+
+void site_timeline_deinit(struct site_timeline *t)
+{
+    free(t->entries);
+    arena_deinit(&t->memory);
+}
+
+/* ---- questions ---- */
+
+const struct site_entry *site_timeline_find(const struct site_timeline *t, int64_t number)
+{
+    for (size_t i = 0; i < t->n && number != 0; i++) {
+        if (t->entries[i].record.number == number) {
+            return &t->entries[i];
+        }
+    }
+    return NULL;
+}
+
+int64_t site_entry_number(const struct site_entry *e)
+{
+    if (e->record.restarted[0] != '\0') {
+        return 0;
+    }
+    return e->record.number != 0 ? e->record.number : e->record.after + 1;
+}
+
+const char *site_entry_fate(const struct site_timeline *t, const struct site_entry *e)
+{
+    const enum version_outcome outcome = e->record.outcome;
+
+    for (const struct site_entry *later = t->entries; later < e; later++) {
+        const bool is_written = later->record.number != 0 && e->record.number != 0;
+
+        if (is_written && version_record_undone(&later->record) == e->record.number) {
+            return "rolled back";
+        }
+    }
+    if (e->is_running) {
+        return "running";
+    }
+    /* The command notes the outcome only when the hosts have the version. */
+    if (e == t->live && (outcome == VERSION_ARRIVED || outcome == VERSION_UNKNOWN)) {
+        return "live";
+    }
+    if (outcome == VERSION_ARRIVED) {
+        return "was live";
+    }
+    return outcome == VERSION_REFUSED ? "failed" : version_outcome_names[outcome];
+}
+
+bool site_entry_hides_number(const struct site_timeline *t, const struct site_entry *e)
+{
+    if (e->record.number != 0 || t->live == NULL) {
+        return false;
+    }
+    return site_entry_number(e) <= t->live->record.number;
+}

@@ -1,0 +1,50 @@
+/* The applies of the site in their order: which version is live, whether an apply runs, and whether
+ * the last one has failed. Pure, so that the commands, the metrics and the status page agree.
+ *
+ * Add the keys of the lists in version_keys.h, or their public twins, and then finish. */
+#ifndef DECREE_FLEET_SITE_TIMELINE_H
+#define DECREE_FLEET_SITE_TIMELINE_H
+
+#include "apply_report.h"
+#include "version_record.h"
+
+/* A version, an apply without a write, or a restart. */
+struct site_entry {
+    struct version_record record;
+    struct apply_report report; /* empty until the caller reads it */
+    int64_t revision;           /* of its first record */
+    bool is_running;
+};
+
+/* Begin with {0}. All owned. */
+struct site_timeline {
+    struct site_entry *entries; /* the newest first */
+    size_t n;
+    const struct site_entry *live, *running; /* or NULL */
+    const struct site_entry *failed; /* the last apply or restart, if it has failed; or NULL */
+    struct arena memory;
+};
+
+/* A key of the store. All is borrowed. */
+struct timeline_key {
+    struct bytes key, value;
+    int64_t create_revision, mod_revision;
+};
+
+void site_timeline_add_record(struct site_timeline *t, struct timeline_key k);
+/* After all records. */
+void site_timeline_add_outcome(struct site_timeline *t, struct timeline_key k);
+/* open_plan is the value of PLAN_OPEN, and may be empty. */
+void site_timeline_finish(struct site_timeline *t, struct bytes open_plan);
+void site_timeline_deinit(struct site_timeline *t);
+
+/* The written version with this number, or NULL. */
+const struct site_entry *site_timeline_find(const struct site_timeline *t, int64_t number);
+/* The number that the entry has, or would have had. 0 for a restart. */
+int64_t site_entry_number(const struct site_entry *e);
+/* The outcome for people: also "live" and "rolled back". The entry belongs to t. */
+const char *site_entry_fate(const struct site_timeline *t, const struct site_entry *e);
+/* A failed apply has no number once a version has taken this number. */
+bool site_entry_hides_number(const struct site_timeline *t, const struct site_entry *e);
+
+#endif

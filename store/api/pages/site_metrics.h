@@ -1,0 +1,15 @@
+/* Figures about the applies of the site for /metrics. That page needs no login, so they have
+ * neither a user nor a message. */
+#ifndef DECREE_STORE_API_SITE_METRICS_H
+#define DECREE_STORE_API_SITE_METRICS_H
+
+#include "buf.h"
+#include "store.h"
+
+enum { SITE_METRICS_RANGES = 4 };
+
+/* The txn uses `ranges`, which must outlive it. */
+struct txn_request site_metrics_request(struct txn_op ranges[SITE_METRICS_RANGES]);
+void site_metrics_write(const struct txn_reply *reply, struct strbuf *out);
+
+#endif
