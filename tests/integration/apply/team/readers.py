@@ -58,7 +58,7 @@ class OnBothStores:
                 if "\0" in key:
                     continue
                 if key not in is_allowed:
-                    is_allowed[key] = decree("get", key, *reader, endpoints=self.lab.store.url).returncode != DENIED
+                    is_allowed[key] = decree("get", key, "--keys-only", *reader, endpoints=self.lab.store.url).returncode != DENIED
                 if is_allowed[key]:
                     seen[key, kv["mod_revision"]] = base64.b64decode(kv.get("value", "")).decode(errors="replace")
         return seen

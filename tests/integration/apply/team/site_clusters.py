@@ -70,8 +70,8 @@ class TwoClusters(Laptop):
     def test_the_workflow_of_the_guide_gives_each_cluster_its_values(self):
         def pull_request(code):
             mounts = "for d in /etc/nginx /var/lib/nginx /var/log/nginx; do mount -t tmpfs none $d; done\n"
-            self.sh("rm -rf rendered old; git worktree prune")
-            return self.sh(mounts + job("Check a pull request"), code, ("unshare", "--mount"))
+            self.sh("rm -rf rendered")
+            return self.sh(mounts + job("Run its checks"), code, ("unshare", "--mount"))
 
         nginx = ("pid /etc/nginx/pid; events {}\nhttp { server { listen unix:/etc/nginx/socket ssl;\n"
                  'ssl_certificate shop.pem; ssl_certificate_key shop.pem;\n%s {{value "/web/a"}};\n} }\n')
@@ -81,19 +81,22 @@ class TwoClusters(Laptop):
                     "lb/conf.d/nginx.conf": "[service]\n[file main]\nsrc = main\ndest = /etc/nginx/nginx.conf\nkeys = /web\n"
                                             "[file key]\nsrc = key\ndest = /etc/nginx/shop.pem\nkeys = /tls\n",
                     "lb/templates/key": '{{value "/tls/shop"}}', "lb/templates/main": nginx % "root"})
-        self.sh(f"git init -q; {COMMIT} first; git update-ref refs/remotes/origin/main HEAD; age-keygen -o ci.key; mkdir secrets")
+        self.sh(f"git init -q; {COMMIT} first; age-keygen -o ci.key; mkdir secrets")
         self.write({"lb/templates/main": nginx % "server_nmae"})
         self.assertIn("unknown directive", pull_request(1))
         self.write({"lb/templates/main": nginx % '{{value "/web/directive"}}'})
         self.assertRegex(pull_request(2), r"(?m)^\S+:\d+:")
         self.write({"lb/templates/main": nginx % "server_name"})
-        self.assertIn("-root real;\n+server_name real;", pull_request(0))
+        pull_request(0)
         self.sh(COMMIT + "second")
         for name, lab in self.labs.items():
             self.sh(f"echo 'tls: {{shop: key-of-{name}}}' | age -e -i ci.key -o secrets/{name}.yaml.age")
             login = self.sh(f"decree login {self.token(lab)} --print").split()[-1]
             self.assertIn(f"Cluster: {name}", self.sh(job("Deploy after the merge"), CLUSTER=name, DECREE_LOGIN=login))
         self.assertEqual(self.sh("cat s1/app; echo; cat p1/app"), "test key-of-staging\nreal key-of-production")
+        create, compare = re.findall(r"(?m)^    decree (.*)", GUIDE.read_text().partition("## Check a pull request")[2])[:2]
+        self.write({"web/templates/app": '{{value "/web/a"}}! {{value "/tls/shop"}}'})
+        self.assertIn("+real! (secret)", self.sh(f"decree {compare}", DECREE_LOGIN=self.production.root(*create.split()).strip()))
 
     def test_a_wrong_target_is_refused_before_any_host_runs_a_command(self):
         self.start_hosts()
