@@ -18,7 +18,7 @@ endfunction()
 cli_sources(calls
     etcd_lacks.c key_pages.c read_ahead.c rpc.c rpc_batch.c rpc_call.c store_kind.c)
 cli_sources(common
-    child.c cluster_name.c colour.c command_line.c commands.c hint.c log_walk.c progress.c put_batch.c secret_marks.c
+    child.c cluster_name.c colour.c command_line.c commands.c habits.c hint.c log_walk.c progress.c put_batch.c secret_marks.c
     selection.c site_place.c table.c table_layout.c this_host.c values_txn.c)
 cli_sources(login
     chosen_cluster.c host_login.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
@@ -34,7 +34,7 @@ cli_sources(jobs
     once_mask.c once_run.c once_section.c once_turn.c)
 cli_sources(fleet
     cluster_troubles.c fleet.c fleet_pages.c lag.c last_change.c lone_hosts.c overview.c reverts.c rollouts.c
-    site_history.c site_state.c site_words.c user_name.c why_ask.c why_inquiry.c why_jobs.c)
+    site_history.c site_state.c site_words.c stale_rosters.c user_name.c why_ask.c why_inquiry.c why_jobs.c)
 cli_sources(groups
     etcd_users.c grant.c group_overlap.c groups.c wide_grant.c)
 cli_sources(pauses
@@ -53,7 +53,7 @@ cli_sources(versions
     site_pack.c site_undo.c value_reads.c version_lookup.c versions.c)
 cli_sources(plans
     drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c
-    plan_rivals.c presence.c)
+    plan_files_view.c plan_rivals.c plan_summary.c presence.c short_diff.c)
 cli_sources(signing
     ignored_write.c signed_scopes.c signed_store.c signed_store_calls.c signing_key.c token_pin.c)
 cli_sources(origin
@@ -63,7 +63,7 @@ cli_sources(snapshot
 cli_sources(apply
     apply_calls.c apply_command.c apply_commit.c apply_compare.c apply_denied.c apply_drains.c apply_etcd_secrets.c apply_flags.c apply_follow.c
     apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_plan_verdict.c
-    apply_preview.c
+    apply_aftermath.c apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remark.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
     apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
     apply_stops.c apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c

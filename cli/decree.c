@@ -167,7 +167,8 @@ static int cli_prepare(
     r = r < 0 ? r : read_format(args, &cli->format, reterr);
     r = r < 0 ? r : args_duration(args, FLAG_TIMEOUT, &cli->timeout_ms, reterr);
     r = r < 0 ? r : open_given_tunnel(cli, args, reterr);
-    r = r != 0 ? r : login_find_credentials(cli, args, expected_cluster(cli, command, args), reterr);
+    r = r != 0 ? r
+               : login_find_credentials(cli, args, expected_cluster(cli, command, args), reterr);
     if (r != 0) {
         return r;
     }
@@ -228,6 +229,7 @@ int main(int argc, char **argv)
     log_open();
     (void)setlocale(LC_CTYPE, "");
     log_set_level(LOG_LEVEL_ERROR); /* a person reads the messages of the commands, not the log */
+    hint_set_arguments(argc, argv);
     if (argc < 2) {
         help_print(NULL);
         return EXIT_USAGE;

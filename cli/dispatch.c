@@ -12,6 +12,7 @@
 #include "command_table.h"
 #include "commands.h"
 #include "deploy_commands.h"
+#include "habits.h"
 #include "hint.h"
 #include "inspect_commands.h"
 #include "keys_commands.h"
@@ -34,9 +35,9 @@ static const char *other_name(const char *word)
         {"test", "check"}, {"preview", "plan"}, {"template", "render"}, {"history", "log"},
         {"versions", "log"}, {"freeze", "site freeze"}, {"unfreeze", "site unfreeze"},
         {"nodes", "hosts"}, {"inventory", "hosts"}, {"ping", "hosts"}, {"ps", "hosts"},
-        {"reload", "restart"}, {"cron", "jobs"}, {"web", "page"}, {"dashboard", "page"},
-        {"ui", "page"}, {"member-list", "member list"}, {"site check", "check"},
-        {"site render", "render"}, {"site init", "init"}, {"site revert", "rollback"}};
+        {"cron", "jobs"}, {"web", "page"}, {"dashboard", "page"}, {"ui", "page"},
+        {"member-list", "member list"}, {"site check", "check"}, {"site render", "render"},
+        {"site init", "init"}, {"site revert", "rollback"}};
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
         if (strcmp(word, names[i][0]) == 0) {
@@ -46,28 +47,10 @@ static const char *other_name(const char *word)
     return NULL;
 }
 
-/* These words are no commands, or commands for single keys. */
-static const char *advice_on(const char *word)
-{
-    static const char *const habits[][2] = {
-        {"logs", "decree why shows the output of a failure, and decree log lists the applies"},
-        {"logout", "To log out, remove ~/.config/decree"},
-        {"install", "decree install-hosts installs Decree over SSH"},
-        {"diff", "To see what a site would change: decree plan, or decree site diff DIRECTORY"},
-        {"revert", "To return to the previous version of the site: decree rollback"}};
-
-    for (size_t i = 0; i < ARRAY_SIZE(habits); i++) {
-        if (strcmp(word, habits[i][0]) == 0) {
-            return habits[i][1];
-        }
-    }
-    return NULL;
-}
-
 void command_advise(const struct command *command, int exit_code)
 {
-    if (command != NULL && exit_code == EXIT_USAGE && advice_on(command->name) != NULL) {
-        hint_printf(stderr, "%s\n", advice_on(command->name));
+    if (command != NULL && exit_code == EXIT_USAGE && habit_of_command(command->name) != NULL) {
+        hint_printf(stderr, "%s\n", habit_of_command(command->name));
     }
 }
 
@@ -93,9 +76,9 @@ static int command_unknown(int n, char *const *words, struct err *reterr)
         return err_set(
             reterr, -EINVAL, "\"%s\" is not a command; there is: %s", two, strbuf_cstr(&group));
     }
-    if (advice_on(words[0]) != NULL) {
+    if (habit_of_command(words[0]) != NULL) {
         return err_set(
-            reterr, -EINVAL, "\"%s\" is not a command. %s", words[0], advice_on(words[0]));
+            reterr, -EINVAL, "\"%s\" is not a command. %s", words[0], habit_of_command(words[0]));
     }
     if (other_name(words[0]) != NULL) {
         s.best = other_name(words[0]);
@@ -177,6 +160,14 @@ int command_line_parse(
     }
     if (row == NULL) {
         return command_unknown(argc - i, argv + i, reterr);
+    }
+    if (row->command == &cmd_hosts && argc - i > 2) {
+        _cleanup_free_ char *two = xasprintf("%s %s", argv[i], argv[i + 1]);
+
+        if (habit_of_command(two) != NULL && argv[i + 2][0] != '-') {
+            return err_set(
+                reterr, -EINVAL, "\"%s\" is not a command. %s", two, habit_of_command(two));
+        }
     }
     *ret_command = row->command;
     r = command_args_parse(*ret_command, argc - i - used, argv + i + used, ret, reterr);

@@ -8,6 +8,7 @@
 
 #include "alloc.h"
 #include "command_table.h"
+#include "escape.h"
 #include "site.h"
 #include "table.h"
 #include "table_layout.h"
@@ -267,7 +268,9 @@ int help_explain(int n, char *const *words)
     } else if (n > 1 || !print_topic(words[0])) {
         const char *page = page_about(words[0]);
 
-        (void)fprintf(stderr, "decree: there is no command \"%s\"; see %s\n", words[0],
+        _cleanup_free_ char *word = text_escaped(bytes_str(words[0]));
+
+        (void)fprintf(stderr, "decree: there is no command \"%s\"; see %s\n", word,
             page != NULL ? page : "decree help");
         return EXIT_USAGE;
     }

@@ -20,8 +20,8 @@ struct v3_client {
     struct v3_http *http;
     struct grpc_channels channels;
     struct v3_options options;
-    char *given; /* owned; the endpoints in the options */
-    char *token; /* owned; of the client's own login */
+    char *given;       /* owned; the endpoints in the options */
+    char *token;       /* owned; of the client's own login */
     bool doubts_token; /* no endpoint has answered the last request with the given token */
     enum v3_store store;
     struct fence fence;
@@ -57,7 +57,7 @@ struct v3_request {
     size_t untried;            /* endpoints that may be asked after it */
     struct strbuf why;         /* failed endpoints, each with its reason */
     bool answered, maybe_done, may_be_served;
-    bool has_token; /* at the last endpoint */
+    bool has_token;                                /* at the last endpoint */
     bool begun;                                    /* the first result of a stream has come */
     bool in_callback;                              /* of on_result */
     bool canceled;                                 /* in that callback */
@@ -532,7 +532,8 @@ static void take_error(struct v3_request *r, enum verdict verdict, int code, con
     r->answered = true;
     if (r->login == LOGIN_ASKING && strcmp(text, err_text(DECREE_EAUTH_NOT_ENABLED)) == 0) {
         end_login(r, NULL);
-    } else if (r->login == LOGIN_ASKING && verdict == REFUSED && r->client->options.is_login_optional) {
+    } else if (r->login == LOGIN_ASKING && verdict == REFUSED &&
+        r->client->options.is_login_optional) {
         r->client->options.user = NULL;
         end_login(r, NULL);
     } else if (r->login == LOGIN_UNTRIED && r->client->options.user != NULL &&
@@ -801,7 +802,8 @@ void v3_client_set_token(struct v3_client *c, const char *token)
     c->options.token = token;
 }
 
-void v3_client_set_login(struct v3_client *c, const char *user, const char *password, bool is_optional)
+void v3_client_set_login(
+    struct v3_client *c, const char *user, const char *password, bool is_optional)
 {
     c->options.user = user;
     c->options.password = password;
@@ -893,7 +895,7 @@ static void ask(struct v3_request *r)
     bool logs_in = r->login == LOGIN_ASKING, is_stream = r->on_result != NULL && !logs_in;
     const char *path = logs_in ? "/auth/authenticate" : r->path;
     const struct grpc_method *method = grpc_method_find(path);
-    const bool is_page = strcmp(path, V3_OVERVIEW) == 0;
+    const bool is_page = v3_is_page(path);
     json_auto_t *body = logs_in ? login_of(&c->options) : begin_attempt(r);
     _cleanup_free_ char *url = NULL, *text = NULL;
     struct v3_http_spec spec = {
@@ -924,7 +926,8 @@ static void ask(struct v3_request *r)
     }
     if (r->is_grpc) {
         r->call = grpc_channels_call(&c->channels,
-            &(struct grpc_spec){spec, method, body, is_stream ? on_message : NULL, on_call_done, NULL});
+            &(struct grpc_spec){
+                spec, method, body, is_stream ? on_message : NULL, on_call_done, NULL});
         return;
     }
     spec.body = text = write_body(body);

@@ -110,7 +110,7 @@ static nghttp2_nv header(const char *name, const char *value)
 
 static bool is_page(const struct grpc_call *call)
 {
-    return is_json(call) && strcmp(call->spec.json_path, V3_OVERVIEW) == 0;
+    return is_json(call) && v3_is_page(call->spec.json_path);
 }
 
 /* The caller's. */

@@ -9,7 +9,7 @@ static const char *const read_paths[] = {"/kv/range", "/watch", "/lease/keepaliv
     "/lease/timetolive", "/lease/leases", "/cluster/member/list", "/maintenance/status",
     "/maintenance/snapshot", "/auth/authenticate", "/auth/status", "/auth/ca", "/auth/member",
     "/auth/user/get", "/auth/user/list", "/auth/role/get", "/auth/role/list", "/auth/token/list",
-    "/journal/log", "/journal/audit", "/site/roles", "/site/unseal", V3_OVERVIEW};
+    "/journal/log", "/journal/audit", "/site/roles", "/site/unseal", V3_OVERVIEW, V3_APPLIES};
 
 static bool is_read_txn(const json_t *txn)
 {

@@ -75,14 +75,14 @@ struct v3_options {
     /* For daemons: all requests and watches share a connection. Commands prefer JSON, since members
      * add advice only to errors in JSON. */
     bool prefers_grpc;
-    /* With TLS, JSON travels on the HTTP/2 connection of gRPC, if the endpoint has HTTP/2. Else each
-     * further request under way needs a handshake. */
+    /* With TLS, JSON travels on the HTTP/2 connection of gRPC, if the endpoint has HTTP/2. Else
+     * each further request under way needs a handshake. */
     bool shares_connection;
     /* Only the cluster's own CA is trusted. So a member of a cluster with another id is a member of
      * the restored cluster. */
     bool has_own_ca;
     bool is_direct; /* ignores v3_use_proxy */
-    bool closes; /* keeps no connection for the next request: each costs the member memory */
+    bool closes;    /* keeps no connection for the next request: each costs the member memory */
     /* Instead of a token: the client logs in before its first request, before each stream, and when
      * its login has ended or no endpoint has answered it. The client keeps the pointers. */
     const char *user, *password;
@@ -119,7 +119,8 @@ const char *v3_client_token(const struct v3_client *c);
 /* Whether the endpoints have taken a request with the token, and have not answered. */
 bool v3_client_doubts_token(const struct v3_client *c);
 /* Replaces the options `user` and `password`. A given token serves until it has ended. */
-void v3_client_set_login(struct v3_client *c, const char *user, const char *password, bool is_optional);
+void v3_client_set_login(
+    struct v3_client *c, const char *user, const char *password, bool is_optional);
 /* Whether it has a user, which it has not given up. */
 bool v3_client_has_login(const struct v3_client *c);
 /* What callers have found out about the store. With has_own_ca it is Decree's. */
@@ -198,8 +199,16 @@ struct v3_reply {
 
 typedef void (*v3_reply_cb)(void *data, const struct v3_reply *reply);
 
-/* No call of etcd's protocol, but a page of Decree's members (status_page.h). It ignores the body. */
+/* No call of etcd's protocol, but a page of Decree's members (status_page.h). It ignores the body.
+ */
 #define V3_OVERVIEW "/overview"
+#define V3_APPLIES "/applies"
+
+/* The status page gets these paths without a version, and without a body. */
+static inline bool v3_is_page(const char *path)
+{
+    return strcmp(path, V3_OVERVIEW) == 0 || strcmp(path, V3_APPLIES) == 0;
+}
 
 /* Sends body to the path ("/kv/range"). The client keeps the pointer `path` until the request ends,
  * so pass a literal. on_reply runs once, later, unless the request is canceled before. The request
@@ -207,8 +216,8 @@ typedef void (*v3_reply_cb)(void *data, const struct v3_reply *reply);
 struct v3_request *v3_post(struct v3_client *c, enum v3_kind kind, const char *path,
     json_t *body_consume, v3_reply_cb on_reply, void *data);
 /* The same for a V3_FENCED txn behind another fence, which must outlive the request. */
-struct v3_request *v3_post_fenced(
-    struct v3_client *c, struct fence *fence, json_t *txn_consume, v3_reply_cb on_reply, void *data);
+struct v3_request *v3_post_fenced(struct v3_client *c, struct fence *fence, json_t *txn_consume,
+    v3_reply_cb on_reply, void *data);
 /* The same for a path with a stream of answers ("/watch", "/maintenance/snapshot"). The body may be
  * an array of messages. on_result runs for each result; the result belongs to the client. on_reply
  * runs at the end, and never with V3_OK. */

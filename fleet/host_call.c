@@ -123,6 +123,7 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .reason = reason_read(a, json, "note"),
         .is_unhealthy = field_flag(json, "unhealthy"),
         .works_again = field_flag(json, "works_again"),
+        .stays_down = field_flag(json, "stays_down"),
         .setups = field_texts(a, json, "setups"),
         .unproven = read_gaps(a, json, "unproven"),
         .undrained = read_gaps(a, json, "undrained"),
@@ -147,6 +148,7 @@ char *call_answer_format(const struct call_answer *answer)
         field_set_text(json, "parting", parting_names[answer->parting]);
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
         field_set_flag(json, "works_again", answer->works_again);
+        field_set_flag(json, "stays_down", answer->stays_down);
         field_set_texts(json, "recovered", answer->recovered);
         field_set_text(json, "service", answer->service);
         field_set_text(json, "state", service_state_name(answer->state));

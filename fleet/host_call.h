@@ -96,6 +96,7 @@ struct call_answer {
     struct reason reason;
     bool is_unhealthy;   /* CALL_UNFIT: the service fails its baseline, and may recover */
     bool works_again;    /* after CALL_PASSED: its previous files are back, and have passed */
+    bool stays_down;     /* a service fails with its previous files too */
     struct texts setups; /* the services whose setups have begun in this turn */
     struct texts recovered;
     struct call_gaps unproven;

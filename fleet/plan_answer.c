@@ -103,6 +103,14 @@ static void read_drift(struct arena *a, const json_t *json, struct plan_line *li
     }
 }
 
+bool plan_line_changes(const struct plan_line *line)
+{
+    if (line->result == PLAN_REFUSED || line->result == PLAN_BROKEN) {
+        return false;
+    }
+    return line->n_files > 0 || line->reload[0] != '\0';
+}
+
 bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind)
 {
     for (size_t i = 0; i < line->n_drift; i++) {

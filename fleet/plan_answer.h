@@ -136,6 +136,8 @@ struct plan_answer plan_answer_parse(struct bytes text);
 void plan_answer_deinit(struct plan_answer *a);
 
 struct plan_line plan_line_of_host(enum plan_result result, const char *cause);
+/* Whether the host would write a file or run a reload for this service. */
+bool plan_line_changes(const struct plan_line *line);
 bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind);
 /* The reason as a sentence, with the command that fetches the output. The caller's. */
 char *plan_line_note(const struct plan_line *line, const char *host);

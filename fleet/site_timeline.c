@@ -36,10 +36,20 @@ static int by_age(const void *left, const void *right)
     return (a->revision < b->revision) - (a->revision > b->revision);
 }
 
-/* An apply notes itself as interrupted before it calls a host, since it may be killed. */
-void site_timeline_finish(struct site_timeline *t, struct bytes open_plan)
+/* An apply notes itself as interrupted before it calls a host, since it may be killed. It still
+ * runs if the open plan has calls, or is older than this note. */
+static bool is_running(
+    const struct site_entry *e, const struct plan_question *plan, int64_t opened_at)
 {
-    const struct plan_question plan = plan_question_parse(&t->memory, open_plan, 0);
+    if (e->record.outcome != VERSION_INTERRUPTED) {
+        return false;
+    }
+    return plan->running.version != 0 || (opened_at != 0 && opened_at < e->revision);
+}
+
+void site_timeline_finish(struct site_timeline *t, struct timeline_key open_plan)
+{
+    const struct plan_question plan = plan_question_parse(&t->memory, open_plan.value, 0);
     bool has_ended = false;
 
     if (t->n == 0) {
@@ -51,8 +61,7 @@ void site_timeline_finish(struct site_timeline *t, struct bytes open_plan)
 
         if (v->number != 0) {
             t->live = e;
-        } else if (plan.running.version != 0 && t->running == NULL &&
-            v->outcome == VERSION_INTERRUPTED) {
+        } else if (t->running == NULL && is_running(e, &plan, open_plan.create_revision)) {
             e->is_running = true;
             t->running = e;
         } else if (!has_ended) {
@@ -80,6 +89,31 @@ const struct site_entry *site_timeline_find(const struct site_timeline *t, int64
     return NULL;
 }
 
+static bool is_rolled_back(const struct site_timeline *t, const struct site_entry *e)
+{
+    for (const struct site_entry *later = t->entries; later < e; later++) {
+        const bool is_written = later->record.number != 0 && e->record.number != 0;
+
+        if (is_written && version_record_undone(&later->record) == e->record.number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct site_entry *site_timeline_way_back(const struct site_timeline *t)
+{
+    if (t->live == NULL || version_record_undone(&t->live->record) != 0) {
+        return NULL;
+    }
+    for (const struct site_entry *e = t->live + 1; e < t->entries + t->n; e++) {
+        if (e->record.outcome == VERSION_ARRIVED && !is_rolled_back(t, e)) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
 int64_t site_entry_number(const struct site_entry *e)
 {
     if (e->record.restarted[0] != '\0') {
@@ -92,12 +126,8 @@ const char *site_entry_fate(const struct site_timeline *t, const struct site_ent
 {
     const enum version_outcome outcome = e->record.outcome;
 
-    for (const struct site_entry *later = t->entries; later < e; later++) {
-        const bool is_written = later->record.number != 0 && e->record.number != 0;
-
-        if (is_written && version_record_undone(&later->record) == e->record.number) {
-            return "rolled back";
-        }
+    if (is_rolled_back(t, e)) {
+        return "rolled back";
     }
     if (e->is_running) {
         return "running";

@@ -34,12 +34,15 @@ struct timeline_key {
 void site_timeline_add_record(struct site_timeline *t, struct timeline_key k);
 /* After all records. */
 void site_timeline_add_outcome(struct site_timeline *t, struct timeline_key k);
-/* open_plan is the value of PLAN_OPEN, and may be empty. */
-void site_timeline_finish(struct site_timeline *t, struct bytes open_plan);
+/* open_plan is the key PLAN_OPEN, or is all zero. */
+void site_timeline_finish(struct site_timeline *t, struct timeline_key open_plan);
 void site_timeline_deinit(struct site_timeline *t);
 
 /* The written version with this number, or NULL. */
 const struct site_entry *site_timeline_find(const struct site_timeline *t, int64_t number);
+/* The last version that has worked before the live one. NULL if there is none, or if the live
+ * version is a rollback, since the version before that is the mistake. */
+const struct site_entry *site_timeline_way_back(const struct site_timeline *t);
 /* The number that the entry has, or would have had. 0 for a restart. */
 int64_t site_entry_number(const struct site_entry *e);
 /* The outcome for people: also "live" and "rolled back". The entry belongs to t. */

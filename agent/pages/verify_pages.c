@@ -196,13 +196,11 @@ static bool may_be_meant(long status)
 
 static void append_advice(const struct page *p, const struct page *before, struct strbuf *text)
 {
-    strbuf_append_str(text, "; if this is meant, ");
     if (page_works(p) && has_lost_ipv4(p, before)) {
-        strbuf_append_str(text, "change verify too, as by a status after the URL");
+        strbuf_append_str(
+            text, "; if this is meant, change verify too, as by a status after the URL");
     } else if (!page_works(p) && may_be_meant(p->status)) {
-        strbuf_printf(text, "write %ld after the URL in verify", p->status);
-    } else {
-        strbuf_append_str(text, "remove the URL from verify");
+        strbuf_printf(text, "; if this is meant, write %ld after the URL in verify", p->status);
     }
 }
 

@@ -211,7 +211,8 @@ static void answer(struct turn_shell *t)
         .reason.cause = m->cause,
         .setups = {(char *const *)begun->items, t->now.is_read ? begun->n : 0},
         .recovered = t->now.recovered,
-        .works_again = !t->failure.has_aftermath && !t->is_stopping};
+        .works_again = !t->failure.has_aftermath && !t->is_stopping,
+        .stays_down = t->failure.has_aftermath};
 
     holds_list_undrained(&t->holds, &memory, &a.undrained);
     if (m->result == CALL_PASSED) {

@@ -278,6 +278,8 @@ static void show_sources(struct apply *a)
     const struct site_sources from = apply_sources(a, &a->change.site);
     json_auto_t *seen = json_object();
 
+    json_decref(a->answers.told_causes);
+    a->answers.told_causes = json_object();
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         for (size_t i = 0; i < h->answer.n_lines && json_object_size(seen) < SOURCES_MAX; i++) {
             const struct plan_line *line = &h->answer.lines[i];
@@ -291,6 +293,8 @@ static void show_sources(struct apply *a)
             message = site_message_make(&from, cause);
             if (field_count(message, "line") != 0) {
                 apply_result_tell(&a->result, &from, SITE_ERROR, bytes_str(line->reason.cause));
+                json_object_set_new_nocheck(
+                    a->answers.told_causes, line->reason.cause, json_true());
             }
         }
     }
@@ -304,9 +308,14 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
     a->result.plan = json_pack("{s:b, s:o*, s:o*}", "agreed", is_agreed, "hosts",
         a->result.is_json ? plan_answers_json(&a->answers) : NULL, "diff",
         diffs->len > 0 ? v3_from_bytes(strbuf_bytes(diffs)) : NULL);
+    show_sources(a);
     if (!a->result.is_json && a->answers.n > 0) {
         colour_print_diff(strbuf_bytes(diffs));
-        plan_answers_print(&a->answers, true, stdout);
+        if (is_agreed) {
+            apply_show_files(a);
+        }
+        plan_answers_print(
+            &a->answers, is_agreed ? PLAN_TABLE_TROUBLES : PLAN_TABLE_MERGED, stdout);
     }
     plan_answers_warnings(&a->answers, &warnings);
     for (struct bytes rest = bytes_str(strbuf_cstr(&warnings)); rest.len > 0;) {
@@ -316,7 +325,6 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
             apply_warn(a, line);
         }
     }
-    show_sources(a);
     (void)fflush(stdout);
 }
 
@@ -371,6 +379,8 @@ bool apply_judge_plan(struct apply *a, const struct strbuf *diffs)
 
     if (!has_passed || !a->options.skips_checks) {
         show(a, diffs, has_passed);
+    } else {
+        apply_show_files(a);
     }
     if (!has_passed) {
         show_failed_checks(a);

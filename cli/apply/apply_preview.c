@@ -1,86 +1,47 @@
-/* A plan counts lines, and people want to see them. A host's own diff costs a round trip, so the
- * command renders both versions itself, for the first host of each changed service. These lines
- * lack puts, the catalog and edits by hand, and so the heading names --diff. */
+/* Hands the state of an apply to the views of a plan in cli/plans. */
 #include "apply_state.h"
-#include "colour.h"
 #include "fleet_facts.h"
-#include "hint.h"
-#include "shell_word.h"
+#include "plan_files_view.h"
+#include "plan_summary.h"
 #include "site_place.h"
-#include "site_preview.h"
 
-enum { HOSTS_MAX = 3, LINES_MAX = 40 /* of each host */ };
-
-static bool has_drift(const struct plan_line *line, const char *dest)
+void apply_show_files(struct apply *a)
 {
-    for (size_t i = 0; i < line->n_drift; i++) {
-        if (strcmp(line->drift[i].path, dest) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Lists the changed files of the services that no earlier host has shown. The site knows nothing of
- * a file that was made by hand. */
-static void choose_files(
-    const struct plan_host *h, struct str_list *shown, struct str_list *ret_dests)
-{
-    for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
-         l++) {
-        const size_t n_before = ret_dests->n;
-
-        for (size_t i = 0; i < l->files.n && !str_list_has(shown, l->service); i++) {
-            if (!has_drift(l, l->files.items[i])) {
-                str_list_put(ret_dests, l->files.items[i]);
-            }
-        }
-        if (ret_dests->n > n_before) {
-            str_list_put(shown, l->service);
-        }
-    }
-}
-
-static void print_diff(const char *directory, const char *host, struct bytes diff)
-{
-    _cleanup_free_ char *word = shell_word(host), *site = site_place_word(directory);
-    struct bytes rest = diff;
-
-    for (int i = 0; i < LINES_MAX; i++) {
-        (void)bytes_cut(&rest, '\n');
-    }
-    hint_printf(stdout, "On %s, by the site alone. For its real files: decree plan%s --diff %s\n",
-        host, site, word);
-    colour_print_diff(bytes_make(diff.data, diff.len - rest.len));
-    (void)fputs(rest.len > 0 ? "…\n\n" : "\n", stdout);
-}
-
-void apply_preview_lines(struct apply *a)
-{
-    _cleanup_str_list_ struct str_list shown = {0};
     _cleanup_tree_ struct tree roster = {0};
-    size_t n_hosts = 0;
+    _cleanup_free_ char *site_word = NULL;
+    const struct preview_input sites = {.before = &a->store.last,
+        .after = &a->change.site,
+        .marks = strbuf_bytes(&a->change.marks),
+        .roster = &roster,
+        .stored = &a->store.keys.values,
+        .writes = &a->change.writes};
 
-    if (!a->policy.reads_directory || a->options.diff_host != NULL || a->result.is_json) {
+    if (a->result.is_json) {
         return;
     }
     roster_add_fleet(&roster, &a->store.fleet);
-    for (size_t i = 0; i < a->answers.n && n_hosts < HOSTS_MAX; i++) {
-        const struct host_record *record = fleet_find(&a->store.fleet, a->answers.hosts[i].name);
-        _cleanup_strbuf_ struct strbuf diff = {0};
-        _cleanup_str_list_ struct str_list dests = {0};
+    site_word = a->policy.reads_directory ? site_place_word(a->options.directory) : xstrdup("");
+    plan_files_view_append(
+        &(struct plan_files_view){.answers = &a->answers,
+            .fleet = &a->store.fleet,
+            .sites = &sites,
+            .shows_lines = a->policy.reads_directory && a->options.diff_host == NULL,
+            .printed = strbuf_cstr(&a->result.printed_rows),
+            .site_word = site_word},
+        &a->result.text);
+    apply_say(a, "%s", "");
+}
 
-        choose_files(&a->answers.hosts[i], &shown, &dests);
-        if (record == NULL || dests.n == 0) {
-            continue;
-        }
-        n_hosts++;
-        site_preview_diff(
-            &(struct site_preview){&a->store.last, &a->change.site, strbuf_bytes(&a->change.marks),
-                &roster, roster_facts_of(record), &dests},
-            &diff);
-        if (diff.len > 0) {
-            print_diff(a->options.directory, record->head.name, strbuf_bytes(&diff));
-        }
+void apply_show_summary(struct apply *a)
+{
+    _cleanup_free_ char *canaries = NULL;
+
+    if (a->result.is_json || a->answers.n == 0) {
+        return;
     }
+    canaries = apply_name_canaries(a);
+    plan_summary_append(
+        &(struct plan_summary){&a->answers, a->store.n_hosts, canaries, !a->policy.writes},
+        &a->result.text);
+    apply_say(a, "%s", "");
 }

@@ -100,6 +100,19 @@ static void add_foreseen_waves(const struct apply *a, struct results *all)
     }
 }
 
+/* `report_output = yes` makes the output of a failed command public. The host has masked it. */
+static const char *reason_of(
+    const struct apply *a, const struct turn_row *turn, struct arena *memory)
+{
+    const struct texts groups = snapshot_groups_of(&a->store, turn->host);
+    struct turn_row with_output = *turn;
+
+    if (turn->output[0] != '\0' && site_reports_output(&a->change.site, groups, turn->service)) {
+        with_output.reason = turn->output;
+    }
+    return turn_row_reason(memory, &with_output);
+}
+
 static void add_turns(const struct apply *a, struct results *all)
 {
     const struct turn_rows *turns = &a->result.turns;
@@ -124,7 +137,7 @@ static void add_turns(const struct apply *a, struct results *all)
 
         if ((state == TURN_FAILED || state == TURN_SKIPPED) && turn->shown < REPORT_WAITING) {
             set_result(row_of(all, turn->host, STEP_WAVE), turn->shown, turn->service,
-                turn_row_reason(&all->memory, turn));
+                reason_of(a, turn, &all->memory));
         }
     }
 }

@@ -9,6 +9,7 @@
 #include "secret_digest.h"
 #include "site_diff.h"
 #include "site_jobs.h"
+#include "site_place.h"
 #include "site_undecided.h"
 
 static void show_notices(struct apply *a, bool are_late)
@@ -204,13 +205,49 @@ static void summarize(struct apply *a)
     }
 }
 
+/* A signer must read all that the signature covers, and --no-plan serves for a mere comparison. */
+static bool may_cut_diffs(const struct apply *a)
+{
+    return a->policy.reads_directory && !a->change.signing.is_on && !a->options.skips_checks;
+}
+
+/* The commands of a service run as root, so its diff is never cut. */
+static void cut_diffs(const struct apply *a, struct bytes rows, struct strbuf *out)
+{
+    enum { LINES_MAX = 40 };
+    _cleanup_free_ char *site = site_place_word(a->options.directory);
+    bool is_service = false;
+    size_t n = 0;
+
+    while (rows.len > 0) {
+        const struct bytes line = bytes_cut(&rows, '\n');
+
+        n = bytes_starts_with(line, BYTES_LITERAL(" ")) ? n + 1 : 0;
+        if (n == 0) {
+            is_service = bytes_find(line, BYTES_LITERAL("/conf.d/"), 0) < line.len;
+        }
+        if (n <= LINES_MAX || is_service) {
+            strbuf_append_bytes(out, line);
+            strbuf_append_char(out, '\n');
+        } else if (!bytes_starts_with(rows, BYTES_LITERAL(" "))) {
+            strbuf_printf(
+                out, "    … %zu more lines; see decree plan%s --no-plan\n", n - LINES_MAX, site);
+        }
+    }
+}
+
 static void replace_stored_rows(struct apply *a)
 {
     _cleanup_(apply_result_deinit) struct apply_result rows = apply_result_make(false);
 
     change_rows_add(&a->change, ROWS_PRINTED, &rows);
     strbuf_clear(&a->result.text);
-    strbuf_append_bytes(&a->result.text, strbuf_bytes(&rows.text));
+    if (may_cut_diffs(a)) {
+        cut_diffs(a, strbuf_bytes(&rows.text), &a->result.text);
+    } else {
+        strbuf_append_bytes(&a->result.text, strbuf_bytes(&rows.text));
+    }
+    strbuf_append_bytes(&a->result.printed_rows, strbuf_bytes(&a->result.text));
 }
 
 void apply_report_changes(struct apply *a)

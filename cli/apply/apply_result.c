@@ -35,6 +35,7 @@ void apply_result_deinit(struct apply_result *r)
         json_decref(all[i]);
     }
     strbuf_deinit(&r->text);
+    strbuf_deinit(&r->printed_rows);
     turn_rows_deinit(&r->turns);
     free(r->error);
 }

@@ -9,7 +9,8 @@
 /* All owned. */
 struct apply_result {
     bool is_json;
-    struct strbuf text; /* until it is printed */
+    struct strbuf text;         /* until it is printed */
+    struct strbuf printed_rows; /* of the site's changes, so that no diff is printed twice */
 
     bool is_changed, is_written;
     int64_t version, revision; /* of the current version after the apply; 0: not known */

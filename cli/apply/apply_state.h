@@ -169,11 +169,6 @@ bool apply_proposes(const struct apply *a, const struct site_group *g);
 /* So long the command waits for a running host that does not answer. */
 uint64_t apply_silence_ms(const struct apply *a);
 
-/* ---- apply_preview.c ---- */
-
-/* At the end of a dry run. Without --diff, it prints the lines that would change. */
-void apply_preview_lines(struct apply *a);
-
 /* ---- apply_drains.c ---- */
 
 /* After apply_find_hosts, and before the first call. */
@@ -288,6 +283,16 @@ void apply_explain_leftovers(struct apply *a, const struct role_edits *edits);
 struct wave_rules apply_wave_rules(const struct apply *a);
 /* After apply_find_hosts: shows the waves and their time, if any of their options is set. */
 void apply_show_waves(struct apply *a);
+/* After apply_find_hosts: the names of the canaries, or "" if no host follows them; the caller's.
+ */
+char *apply_name_canaries(const struct apply *a);
+
+/* ---- apply_preview.c ---- */
+
+/* After a passed plan: prints the files and the lines that change on the hosts. */
+void apply_show_files(struct apply *a);
+/* After apply_find_hosts: sums them up. */
+void apply_show_summary(struct apply *a);
 
 /* ---- apply_plan_verdict.c ---- */
 
@@ -409,6 +414,11 @@ int apply_take_turns(struct apply *a);
 
 /* Says why turns.stop has stopped the version, and what to do. */
 void apply_explain_stop(struct apply *a);
+
+/* ---- apply_aftermath.c ---- */
+
+/* After the hosts have rolled back: says whether they work, and which version runs. */
+void apply_tell_aftermath(struct apply *a);
 
 /* ---- apply_follow.c ---- */
 

@@ -210,17 +210,6 @@ static int plan(struct apply *a)
 
 /* ---- the question ---- */
 
-static bool is_dry_run(const struct apply *a)
-{
-    return !a->policy.writes;
-}
-
-static int show_lines(struct apply *a)
-{
-    apply_preview_lines(a);
-    return 0;
-}
-
 static int preview(struct apply *a)
 {
     apply_make_remark(a);
@@ -230,6 +219,7 @@ static int preview(struct apply *a)
         apply_foresee_drains(a);
         apply_show_waves(a);
     }
+    apply_show_summary(a);
     return a->policy.writes ? 0 : STEPS_END;
 }
 
@@ -301,11 +291,16 @@ static int take_turns(struct apply *a)
 {
     const int r = apply_take_turns(a);
 
-    if (r != 0 || a->result.is_written) {
+    if (a->result.is_written || a->commit.is_unsure) {
         return r;
     }
-    apply_explain_stop(a);
-    return end_with(a, APPLY_IS_REFUSED);
+    if (r == 0) {
+        apply_explain_stop(a);
+    }
+    if (a->options.restarted == NULL && a->result.turns.n > 0) {
+        apply_tell_aftermath(a);
+    }
+    return r != 0 ? r : end_with(a, APPLY_IS_REFUSED);
 }
 
 /* The reads for the steps after the write travel with the end of the plan. */
@@ -336,7 +331,6 @@ static const struct step {
     {spare_secrets, NULL},
     {upload_pieces, has_plan},
     {plan, has_plan},
-    {show_lines, is_dry_run},
     {apply_heed_stops, NULL},
     {preview, NULL}, /* a dry run ends here */
     {apply_ask_about_stops, NULL},

@@ -55,6 +55,15 @@ static json_t *foresee(const struct apply *a, uint64_t *ret_ms)
     return waves;
 }
 
+char *apply_name_canaries(const struct apply *a)
+{
+    uint64_t unused;
+    json_auto_t *waves = a->turns.all.n > 1 ? foresee(a, &unused) : NULL;
+    const bool has_followers = json_array_size(waves) > 1;
+
+    return names_brief(has_followers ? json_object_get(json_array_get(waves, 0), "hosts") : NULL);
+}
+
 static void print_wave(struct apply *a, const json_t *wave, size_t number, const char *label)
 {
     _cleanup_free_ char *hosts = names_brief(json_object_get(wave, "hosts"));

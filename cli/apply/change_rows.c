@@ -60,7 +60,10 @@ static void add_given_up(const struct file_change *f, struct apply_result *to)
 
     json_array_append_new(to->given_up,
         json_pack("{s:s, s:s, s:s}", "action", action, "group", f->group, "dest", f->dest));
-    strbuf_printf(&to->text, "%-8s group %s: %s%s\n", action, f->group, f->dest, remarks[f->fate]);
+    if (!f->keeps_all_files) {
+        strbuf_printf(
+            &to->text, "%-8s group %s: %s%s\n", action, f->group, f->dest, remarks[f->fate]);
+    }
 }
 
 static void add_files(const struct changeset *c, struct apply_result *to)

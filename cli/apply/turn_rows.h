@@ -14,6 +14,8 @@ struct turn_row {
     enum turn_result result;
     enum report_result shown; /* to people */
     uint64_t took_ms;
+    enum call_parting parting;
+    bool works_again, stays_down; /* as in struct call_answer */
 
     /* Why it has not passed. Each text may be "". */
     const char *service, *reason;

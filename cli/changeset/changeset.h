@@ -61,6 +61,7 @@ struct value_change {
 struct file_change {
     enum file_fate { FILE_REMOVED, FILE_KEPT, FILE_KEPT_UNASKED, FILE_KEPT_AS_BEFORE } fate;
     const char *group, *dest;
+    bool keeps_all_files; /* it is a tree, and other sections have taken its files over */
 };
 
 /* The keys that a group may read. A prefix ends with a slash. */

@@ -254,12 +254,32 @@ static bool is_kept_in(const struct given_up *list, const char *dest)
     return removed == NULL || !removed->is_gone;
 }
 
+/* Other sections may take over each file of a tree, as when its only file becomes a template. */
+static bool keeps_all_files(const struct listing *l, const char *tree)
+{
+    const json_t *unused;
+    const char *dest;
+    bool has_file = false;
+
+    json_object_foreach(l->last->dests, dest, unused)
+    {
+        if (is_tree(dest) || !pattern_matches(tree, dest)) {
+            continue;
+        }
+        if (attrs_of(l->wanted, dest) == NULL) {
+            return false;
+        }
+        has_file = true;
+    }
+    return has_file;
+}
+
 static void note_file(const struct listing *l, enum file_fate fate, const char *dest)
 {
     struct changeset *c = l->c;
 
-    LIST_ADD(c->files, c->n_files) =
-        (struct file_change){fate, text_keep(&c->memory, l->group), text_keep(&c->memory, dest)};
+    LIST_ADD(c->files, c->n_files) = (struct file_change){fate, text_keep(&c->memory, l->group),
+        text_keep(&c->memory, dest), is_tree(dest) && keeps_all_files(l, dest)};
 }
 
 /* A partial rollback follows its target only for the dests leaving the site. */

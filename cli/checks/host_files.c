@@ -105,7 +105,7 @@ static const char *why_hidden(struct host_file v)
     return text.len > DIFF_INPUT_BYTES_MAX || has_zero_byte(text) ? "is large or binary" : NULL;
 }
 
-static void append_lines(struct host_file before, struct host_file after, struct strbuf *out)
+void host_file_hunks(struct host_file before, struct host_file after, struct strbuf *out)
 {
     const char *why = why_hidden(before) != NULL ? why_hidden(before) : why_hidden(after);
     _cleanup_strbuf_ struct strbuf diff = {0};
@@ -135,6 +135,6 @@ void host_file_diff(struct host_file before, struct host_file after, struct strb
         strbuf_printf(out, "# it was %s, and is %s\n", old_kind, new_kind);
     }
     if (after.f != NULL) {
-        append_lines(before, after, out);
+        host_file_hunks(before, after, out);
     }
 }

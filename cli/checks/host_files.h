@@ -26,8 +26,10 @@ void host_files_deinit(struct host_files *h);
 struct host_file host_files_find(const struct host_files *h, struct bytes dest);
 void host_files_fill_mask(const struct host_files *h, struct mask *mask);
 
-/* Appends the hunks of `diff -u`, and lines with # for other changes. It masks no secret, but shows
- * no private key from a file. */
+/* Appends the hunks of `diff -u`, or a line with # if it cannot show them. It masks no secret, but
+ * shows no private key from a file. */
+void host_file_hunks(struct host_file before, struct host_file after, struct strbuf *out);
+/* The same, with a line for a changed type or mode. */
 void host_file_diff(struct host_file before, struct host_file after, struct strbuf *out);
 
 #endif

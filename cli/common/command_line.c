@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "buf.h"
 #include "duration.h"
+#include "habits.h"
 #include "suggest.h"
 
 const struct flag_def flag_defs[FLAG_END_] = {
@@ -116,6 +117,10 @@ static int flag_unknown(
             "To change a single host, put its values into hosts/NAME.yaml.\n"
             "To keep a version from a host, run: decree pause HOST -m REASON",
             of, shown);
+    }
+    if (habit_of_flag(of, name) != NULL && !takes_secret(command)) {
+        return err_set(
+            reterr, -EINVAL, "%s does not know %s; %s", of, shown, habit_of_flag(of, name));
     }
     if (strcmp(of, "init") == 0 && strcmp(name, "from") == 0) {
         return err_set(reterr, -EINVAL,

@@ -36,7 +36,7 @@ bool cmd_has_failed(void)
 
 int cmd_fail(int outcome, const struct err *e)
 {
-    const char *text = e->text != NULL ? e->text : "failed";
+    _cleanup_free_ char *text = hint_quote_arguments(e->text != NULL ? e->text : "failed");
 
     has_failed = true;
     was_denied = e->cause == DECREE_EPERMISSION_DENIED;

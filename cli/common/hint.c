@@ -5,6 +5,8 @@
 #include <ctype.h>
 
 #include "escape.h"
+#include "fleet_json.h"
+#include "replace.h"
 
 #define PROGRAM "decree "
 
@@ -58,4 +60,32 @@ void hint_printf(FILE *to, const char *format, ...)
     va_end(ap);
     whole = hint_complete(strbuf_cstr(&message));
     text_printf(to, "%s", whole);
+}
+
+/* ---- arguments ---- */
+
+static struct texts arguments;
+
+void hint_set_arguments(int argc, char **argv)
+{
+    arguments = (struct texts){argv, (size_t)argc};
+}
+
+char *hint_quote_arguments(const char *message)
+{
+    char *ret = xstrdup(message);
+
+    for (size_t i = 0; i < arguments.n; i++) {
+        const char *word = arguments.items[i];
+        const char *value =
+            word[0] == '-' && strchr(word, '=') != NULL ? strchr(word, '=') + 1 : word;
+        const bool is_only_breaks = value[strspn(value, "\n")] == '\0';
+
+        if (strchr(value, '\n') != NULL && !is_only_breaks) {
+            _cleanup_free_ char *escaped = text_escaped(bytes_str(value)), *before = ret;
+
+            ret = text_replace(before, value, escaped);
+        }
+    }
+    return ret;
 }

@@ -9,6 +9,10 @@
 
 /* From now on, hints have --to. */
 void hint_set_cluster(const struct cluster_name *name);
+/* A message may quote an argument, and a line break in it could pose as a further message. From now
+ * on, hint_quote_arguments escapes these words, which it borrows. Its result is the caller's. */
+void hint_set_arguments(int argc, char **argv);
+char *hint_quote_arguments(const char *message);
 /* The caller's. Never pass a user's file or value. */
 char *hint_complete(const char *message);
 /* As text_printf, with hint_complete. */

@@ -42,6 +42,13 @@ static const json_t *part_of(const json_t *reply, enum part part)
     return json_object_get(json_object_get(response, "response_range"), "kvs");
 }
 
+static void finish(struct site_timeline *t, const json_t *open_plan)
+{
+    site_timeline_finish(t,
+        (struct timeline_key){.value = value_of(&t->memory, open_plan),
+            .create_revision = v3_int(open_plan, "create_revision")});
+}
+
 static void add_keys(struct site_state *s, const json_t *kvs,
     void (*add)(struct site_timeline *t, struct timeline_key k))
 {
@@ -153,7 +160,7 @@ int site_state_read(struct rpc *rpc, struct site_state *ret, struct err *reterr)
     ret->freeze = operator_hold_parse(&ret->timeline.memory,
         value_of(&ret->timeline.memory, json_array_get(part_of(reply, FREEZE), 0)));
     add_keys(ret, part_of(reply, OUTCOMES), site_timeline_add_outcome);
-    site_timeline_finish(t, value_of(&t->memory, json_array_get(part_of(reply, OPEN_PLAN), 0)));
+    finish(t, json_array_get(part_of(reply, OPEN_PLAN), 0));
     for (struct site_entry *e = t->entries; e < t->entries + t->n && r == 0; e++) {
         r = e == t->running || e == t->failed ? read_report(rpc, ret, e, reterr) : 0;
     }

@@ -152,17 +152,51 @@ bool install_find_builds(struct installer *x)
     return true;
 }
 
-/* The user has a command at each moment. */
-bool install_link(const struct installer *x)
+/* The user has a command at each moment. Returns whether the link is made. */
+static bool replace_link(const char *target, const char *link)
 {
-    _cleanup_free_ char *link = link_path(), *directory = parent_of(link),
-                        *next = xasprintf("%s.new", link);
+    _cleanup_free_ char *directory = parent_of(link), *next = xasprintf("%s.new", link);
 
     (void)dir_make(directory, NULL);
     (void)unlink(next);
-    if (symlink(x->program, next) < 0 || rename(next, link) < 0) {
+    return symlink(target, next) == 0 && rename(next, link) == 0;
+}
+
+/* bash and fish look for completions below ~/.local/share, and so does man with ~/.local/bin in the
+ * PATH. The user's own files stay, and the command works without these links. */
+static void link_manuals(const struct installer *x)
+{
+    static const char *const patterns[] = {"bash-completion/completions/decree",
+        "fish/vendor_completions.d/decree.fish", "zsh/site-functions/_decree", "man/man*/decree*",
+        "man/man5/site.conf.5"};
+    _cleanup_free_ char *bin = parent_of(x->program), *top = parent_of(bin);
+
+    for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
+        _cleanup_free_ char *pattern = xasprintf("%s/share/%s", top, patterns[i]);
+        glob_t found = {0};
+
+        (void)glob(pattern, 0, NULL, &found);
+        for (size_t k = 0; k < found.gl_pathc; k++) {
+            _cleanup_free_ char *link =
+                xasprintf("%s/.local%s", getenv("HOME"), found.gl_pathv[k] + strlen(top));
+            struct stat st;
+
+            if (lstat(link, &st) < 0 || S_ISLNK(st.st_mode)) {
+                (void)replace_link(found.gl_pathv[k], link);
+            }
+        }
+        globfree(&found);
+    }
+}
+
+bool install_link(const struct installer *x)
+{
+    _cleanup_free_ char *link = link_path();
+
+    if (!replace_link(x->program, link)) {
         return install_fail("cannot make the link %s: %s", link, strerror(errno));
     }
+    link_manuals(x);
     return true;
 }
 

@@ -76,7 +76,8 @@ static char *describe_step(const struct install_wish *w, const struct install_st
     case STEP_LOG_IN:
         return xasprintf("log you in to Decree as %s, with all permissions", w->user);
     case STEP_LINK:
-        return xstrdup("link the command to ~/.local/bin/decree");
+        return xstrdup(
+            "link the command to ~/.local/bin/decree, with its man pages and completion");
     case STEP_REVOKE_TOKENS:
         return xstrdup("revoke the tokens of an interrupted run");
     default:

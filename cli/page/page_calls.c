@@ -18,6 +18,7 @@ static const struct read {
     bool has_values;
 } reads[] = {
     {V3_OVERVIEW, V3_OVERVIEW, false},
+    {V3_APPLIES, V3_APPLIES, false},
     {"/v3/maintenance/status", "/maintenance/status", false},
     {"/v3/cluster/member/list", "/cluster/member/list", false},
     {"/v3/kv/range", "/kv/range", true},

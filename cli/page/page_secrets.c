@@ -4,6 +4,7 @@
 
 #include <fnmatch.h>
 
+#include "fleet_json.h"
 #include "secret_keys.h"
 #include "site_diff.h"
 #include "v3.h"
@@ -13,9 +14,8 @@
 
 static bool is_shown_record(const char *key)
 {
-    static const char *const patterns[] = {SITE_HOSTS "*", SITE_FREEZE,
-        SITE_GROUPS "*" SITE_CURRENT, VERSIONS_LOG "*", VERSIONS_OUTCOMES "*",
-        VERSIONS_UNWRITTEN "*", VERSIONS_RESTARTS "*", VERSIONS_REPORTS "*"};
+    static const char *const patterns[] = {
+        SITE_HOSTS "*", SITE_FREEZE, SITE_GROUPS "*" SITE_CURRENT, VERSIONS_REPORTS "*"};
 
     for (size_t i = 0; i < ARRAY_SIZE(patterns); i++) {
         if (fnmatch(patterns[i], key, 0) == 0) {
@@ -40,6 +40,7 @@ static void clean_pair(json_t *kv, struct bytes marks)
     if (!secret_is_hidden(marks, key)) {
         if (has_private_key(kv, "value")) {
             (void)json_object_del(kv, "value");
+            field_set_flag(kv, "has_private_key", true);
         }
         return;
     }
@@ -60,6 +61,7 @@ static void clean_change(json_t *record, struct bytes marks)
     const bool is_private = has_private_key(json_object_get(record, "value"), "data") ||
         has_private_key(json_object_get(record, "old_value"), "data");
 
+    field_set_flag(record, "has_private_key", is_private);
     if (is_private || secret_is_hidden(marks, v3_bytes(record, "key", &name)) ||
         v3_uint(record, "key_size") != 0) {
         (void)json_object_clear(json_object_get(record, "value"));

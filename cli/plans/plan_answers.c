@@ -13,6 +13,7 @@
 enum {
     CELL_WIDTH_MAX = 60, /* a long cell widens all rows */
     NOTE_BYTES_MAX = 1024,
+    TROUBLES_MAX = 50,
     UNCHANGED_ROWS_MAX = 3, /* of a host; more become a single row */
 };
 
@@ -211,6 +212,7 @@ void plan_answers_deinit(struct plan_answers *a)
     free(a->hosts);
     json_decref(a->positions);
     json_decref(a->scopes);
+    json_decref(a->told_causes);
 }
 
 /* ---- their answers ---- */
@@ -354,6 +356,12 @@ static const char *result_of_row(const struct plan_line *line)
     return result_name(line->result);
 }
 
+/* A failed plan reloads nothing. Its hosts share a row, even if their commands differ. */
+static const char *shown_reload(const struct plan_line *line)
+{
+    return line->result == PLAN_REFUSED ? "" : line->reload;
+}
+
 static void add_row(struct table *t, const char *host, const struct plan_line *line)
 {
     const char *file = line->files.n > 0 ? line->files.items[0] : "";
@@ -366,7 +374,7 @@ static void add_row(struct table *t, const char *host, const struct plan_line *l
     add_cell(t, result_of_row(line));
     add_cell(t, line->n_files > 0 ? lines : "");
     add_cell(t, line->n_files > 1 ? files : file);
-    add_cell(t, line->reload);
+    add_cell(t, shown_reload(line));
 }
 
 static bool is_unchanged(const struct plan_line *line)
@@ -425,6 +433,7 @@ static char *rows_id(const struct plan_host *h)
         struct plan_line line = h->answer.lines[i];
 
         line.canary.group = NULL;
+        line.reload = shown_reload(&line);
         line.diff_key.len = 0;
         line.n_drift = 0;
         line.n_unnamed_drift = 0;
@@ -459,7 +468,47 @@ static void print_drift(const struct plan_answers *a, FILE *out)
     drift_rows_print(rows, out);
 }
 
-void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
+static bool is_trouble(const struct plan_line *line)
+{
+    return !plan_result_agrees(line->result) || (line->is_edit && line->canary.group == NULL);
+}
+
+/* The files and the reloads of a passed plan are in plan_files_view.c. */
+static void print_troubles(const struct plan_answers *a, FILE *out)
+{
+    _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT");
+    _cleanup_strbuf_ struct strbuf notes = {0};
+    json_auto_t *merged = merge_hosts(a);
+    const json_t *hosts;
+    const char *unused;
+    size_t n_rows = 0;
+
+    json_object_foreach(merged, unused, hosts)
+    {
+        const struct plan_host *h =
+            plan_answers_find(a, json_string_value(json_array_get(hosts, 0)));
+        _cleanup_free_ char *names = names_brief(hosts);
+
+        for (const struct plan_line *l = h->answer.lines;
+             l < h->answer.lines + h->answer.n_lines && n_rows < TROUBLES_MAX; l++) {
+            if (is_trouble(l)) {
+                add_cell(t, names);
+                add_cell(t, l->service);
+                add_cell(t, result_of_row(l));
+                n_rows++;
+            }
+            add_note(&notes, h->name, names, l);
+        }
+    }
+    print_drift(a, out);
+    if (n_rows > 0) {
+        table_print(t, out);
+        (void)fputs(n_rows < TROUBLES_MAX ? "\n" : "-o json lists all hosts.\n\n", out);
+    }
+    hint_printf(out, "%s%s", strbuf_cstr(&notes), notes.len > 0 ? "\n" : "");
+}
+
+static void print_all(const struct plan_answers *a, bool merges, FILE *out)
 {
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD?");
     _cleanup_strbuf_ struct strbuf notes = {0};
@@ -479,11 +528,25 @@ void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out)
         }
         add_rows(t, names, &h->answer);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            add_note(&notes, h->name, merges ? names : NULL, &h->answer.lines[i]);
+            struct plan_line line = h->answer.lines[i];
+
+            if (line.result == PLAN_REFUSED && field_flag(a->told_causes, line.reason.cause)) {
+                line.reason.cause = "see the error above";
+            }
+            add_note(&notes, h->name, merges ? names : NULL, &line);
         }
     }
     overview_print(&o, t);
     (void)fputc('\n', out);
     print_drift(a, out);
     hint_printf(out, "%s", strbuf_cstr(&notes));
+}
+
+void plan_answers_print(const struct plan_answers *a, enum plan_table form, FILE *out)
+{
+    if (form == PLAN_TABLE_TROUBLES) {
+        print_troubles(a, out);
+    } else {
+        print_all(a, form == PLAN_TABLE_MERGED, out);
+    }
 }

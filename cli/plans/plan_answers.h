@@ -23,8 +23,9 @@ struct plan_host {
 struct plan_answers {
     struct plan_host *hosts;
     size_t n, n_awaited;
-    json_t *positions; /* in `hosts`, by name */
-    json_t *scopes;    /* for PLAN_OPEN; NULL: all services are asked */
+    json_t *positions;   /* in `hosts`, by name */
+    json_t *scopes;      /* for PLAN_OPEN; NULL: all services are asked */
+    json_t *told_causes; /* {CAUSE: true}: printed already, with its line of the site; or NULL */
 };
 
 /* It has not answered, is gone, or is paused. */
@@ -59,7 +60,14 @@ size_t plan_answers_count_against(const struct plan_answers *a);
 json_t *plan_answers_json(const struct plan_answers *a);
 /* Appends each warning once, as a line with its hosts. */
 void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out);
-/* A table that is safe for a terminal. merges: hosts with equal rows share them. */
-void plan_answers_print(const struct plan_answers *a, bool merges, FILE *out);
+
+enum plan_table {
+    PLAN_TABLE_EACH,     /* each host has its own rows */
+    PLAN_TABLE_MERGED,   /* hosts with equal rows share them */
+    PLAN_TABLE_TROUBLES, /* the same, but only for what was not checked, or was edited */
+};
+
+/* Prints a table that is safe for a terminal, the files that were made by hand, and the notes. */
+void plan_answers_print(const struct plan_answers *a, enum plan_table form, FILE *out);
 
 #endif

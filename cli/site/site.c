@@ -224,6 +224,20 @@ bool site_group_verifies(const struct site_group *g)
     return false;
 }
 
+bool site_reports_output(const struct site *site, struct texts groups, const char *service)
+{
+    for (size_t k = 0; k < groups.n; k++) {
+        const struct site_group *g = site_find_group(site, groups.items[k]);
+
+        for (size_t i = 0; g != NULL && g->config != NULL && i < g->config->n; i++) {
+            if (strcmp(g->config->services[i]->name, service) == 0) {
+                return g->config->services[i]->reports_output;
+            }
+        }
+    }
+    return false;
+}
+
 json_t *site_currents(const struct site *s)
 {
     json_t *ret = json_object();

@@ -143,6 +143,8 @@ bool site_dest_matches(const char *dest, const char *path);
 bool site_group_makes(const struct site_group *g, const char *path);
 /* Whether any service of the group has a verify command, or announces a check. */
 bool site_group_verifies(const struct site_group *g);
+/* Whether the service of this name in any of these groups has `report_output = yes`. */
+bool site_reports_output(const struct site *site, struct texts groups, const char *service);
 /* Adds the names under which its services are announced. */
 void site_group_list_announced(const struct site_group *g, struct str_list *names);
 /* The earliest `order` of all services; or NULL. */

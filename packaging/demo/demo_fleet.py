@@ -158,6 +158,7 @@ class Fleet:
             pathlib.Path(dest).write_text(pathlib.Path(source).read_text().replace("FOLDER", str(self.folder)))
 
         shutil.copytree(SITE, self.folder / "site", copy_function=copy)
+        shutil.copy(SITE.with_name("visit.py"), self.folder)
         (self.folder / "site/hosts").mkdir()
         for host in self.hosts:
             (self.folder / f"site/hosts/{host.name}.yaml").write_text(f"web:\n  address: {host.address}\n")

@@ -25,6 +25,7 @@
 #include "member.h"
 #include "progress.h"
 #include "site_words.h"
+#include "stale_rosters.h"
 #include "status_brief.h"
 #include "table.h"
 
@@ -248,7 +249,9 @@ static void warn_of_two_voters(const json_t *members)
         n += !member_is_learner(member);
     }
     if (n == 2) {
-        hint_printf(stdout, "The cluster has two voters, so it stops if either fails. Add a third: decree token create\n");
+        hint_printf(stdout,
+            "The cluster has two voters, so it stops if either fails. Add a third: decree token "
+            "create\n");
     }
 }
 
@@ -264,7 +267,9 @@ static void warn_of_two_clusters(const json_t *rows)
         first = first != NULL ? first : row;
         if (row_cluster_id(row) != row_cluster_id(first)) {
             (void)fflush(stdout);
-            text_printf(stderr, "decree: warning: %s and %s belong to different clusters, and a command may reach either. "
+            text_printf(stderr,
+                "decree: warning: %s and %s belong to different clusters, and a command may reach "
+                "either. "
                 "After a restore, stop the old members, and join their hosts with a new token\n",
                 v3_text(first, "endpoint"), v3_text(row, "endpoint"));
             return;
@@ -310,8 +315,9 @@ static int print_survey(const struct cli *cli, const struct survey *s, bool has_
     if (!any_up) {
         (void)fflush(stdout);
         if (cli->standing == CLI_OTHER) {
-            hint_printf(stderr, "decree: no decreed answers; is it running? Start decreed, name it with "
-                        "--endpoints, or run decree login\n");
+            hint_printf(stderr,
+                "decree: no decreed answers; is it running? Start decreed, name it with "
+                "--endpoints, or run decree login\n");
         }
         return EXIT_UNREACHABLE;
     }
@@ -333,9 +339,11 @@ static void print_held_hosts(const struct host_rows *all)
     }
     list = names_brief(names);
     hint_printf(stdout,
-        "The store has gone back to an older site, by a restore, a disk snapshot or force-new-cluster.\n"
+        "The store has gone back to an older site, by a restore, a disk snapshot or "
+        "force-new-cluster.\n"
         "These hosts keep their newer files: %s\n"
-        "Apply your newest site with decree apply%s\n", list,
+        "Apply your newest site with decree apply%s\n",
+        list,
         site_state_is_signed(&all->site) ? "" : ", or let them go back: decree backup accept");
 }
 
@@ -382,7 +390,8 @@ static void print_unknown_refusals(json_t *refusals)
     }
     if (json_array_size(addresses) > 0) {
         list = names_brief(addresses);
-        text_printf(stdout, "A client at %s refuses the cluster's CA, " HOST_ROWS_CA_REMEDY "\n", list);
+        text_printf(
+            stdout, "A client at %s refuses the cluster's CA, " HOST_ROWS_CA_REMEDY "\n", list);
     }
 }
 
@@ -392,8 +401,10 @@ static bool print_site(struct cli *cli, const struct survey *s)
 {
     enum { HOSTS_MAX = 10 };
     _cleanup_err_ struct err e = {0};
-    _cleanup_(host_rows_deinit) struct host_rows all = {
-        .states = UINT_MAX, .is_store_healthy = fleet_pages_all_healthy(s->rows)};
+    json_auto_t *members = json_object();
+    _cleanup_(host_rows_deinit) struct host_rows all = {.states = UINT_MAX,
+        .is_store_healthy = fleet_pages_all_healthy(s->rows),
+        .members = members};
     const int r = host_rows_read(&all, cli, &e);
     const size_t n_troubled = all.n - all.counts[HOST_OK];
 
@@ -407,6 +418,9 @@ static bool print_site(struct cli *cli, const struct survey *s)
         status_brief_print(cli, &all, MIN(n_troubled, (size_t)HOSTS_MAX));
     } else {
         hosts_table_print_first(&all, MIN(n_troubled, (size_t)HOSTS_MAX));
+    }
+    if (all.site.timeline.live != NULL && !all.site.is_public) {
+        stale_rosters_print(cli->rpc, members);
     }
     print_held_hosts(&all);
     print_gaps_of_signing(&all);
@@ -481,7 +495,8 @@ static void print_expiring_tokens(struct rpc_request *list)
 {
     json_auto_t *lines = json_array();
 
-    cluster_troubles_add_tokens(list != NULL && rpc_await(list, -1) ? rpc_reply(list) : NULL, lines);
+    cluster_troubles_add_tokens(
+        list != NULL && rpc_await(list, -1) ? rpc_reply(list) : NULL, lines);
     (void)fflush(stdout);
     v3_for_each (line, lines) {
         hint_printf(stderr, "note: %s\n", json_string_value(line));
@@ -491,7 +506,8 @@ static void print_expiring_tokens(struct rpc_request *list)
 
 static int run_status(struct cli *cli, const struct args *args _unused_)
 {
-    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL, *options = NULL;
+    json_auto_t *endpoints = cmd_split(cli->endpoints), *list = NULL, *backups = NULL,
+                *options = NULL;
     json_auto_t *rows = begin_survey(cli, endpoints);
     struct survey s = {.rows = rows};
     bool has_hosts = false;

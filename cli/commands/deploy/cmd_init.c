@@ -6,6 +6,7 @@
 
 #include "chosen_cluster.h"
 #include "deploy_commands.h"
+#include "escape.h"
 #include "file.h"
 #include "server_survey.h"
 #include "site.h"
@@ -73,13 +74,14 @@ static int write_example(struct cli *cli, const struct args *args)
     _cleanup_free_ char *line = args->n_words == 0 ? chosen_cluster_line(cli) : xstrdup("");
     _cleanup_err_ struct err e = {0};
     int r = write_site(directory, line, &e);
-    _cleanup_free_ char *word = site_place_word(directory);
+    _cleanup_free_ char *shown = text_escaped(bytes_str(directory));
+    _cleanup_free_ char *word = site_place_word(shown);
 
     return r != 0 ? cmd_fail(r, &e)
                   : cmd_say(cli, json_pack("{s:s}", "group", "web"),
                         "Wrote an example to the directory %s: a greeting on port 8080.\n"
                         "The hosts of the group web need nginx. Next:\n\n  decree apply%s\n",
-                        directory, word);
+                        shown, word);
 }
 
 static int answer_survey(const struct cli *cli)

@@ -12,6 +12,7 @@
 #include "inspect_commands.h"
 #include "job_record.h"
 #include "job_rows.h"
+#include "replace.h"
 #include "shell_word.h"
 #include "site_words.h"
 #include "table.h"
@@ -79,7 +80,9 @@ static void print_rows(const json_t *rows)
     const char *previous = NULL;
 
     v3_for_each (row, rows) {
-        const char *cause = v3_text(row, "cause"), *output = v3_text(row, "output");
+        /* With `report_output = yes`, the cause has the lines of a command. */
+        _cleanup_free_ char *cause = text_replace(v3_text(row, "cause"), "\n", "\n    ");
+        const char *output = v3_text(row, "output");
         const char *path = *output == '\0' ? v3_text(row, "output_path") : "";
 
         hint_printf(stdout, "%s%s, %s: %s%s%s%s%s%s\n", previous != NULL ? "\n" : "",

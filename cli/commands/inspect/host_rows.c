@@ -253,6 +253,9 @@ static void add_row(struct reading *r, const struct host_record *host)
     row.takes_site = host->head.takes_site && host->head.groups.n > 0;
     row.is_ahead = host->is_alive && host->head.held_serial != 0;
     add_ignored_keys(r->all, host);
+    for (size_t i = 0; i < host->head.groups.n && r->all->members != NULL; i++) {
+        names_add(r->all->members, host->head.groups.items[i], row.name);
+    }
     row.release = xstrdup(host->head.version);
     row.groups = texts_brief(host->head.groups);
     row.services = services_of(host);

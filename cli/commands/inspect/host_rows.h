@@ -36,6 +36,7 @@ struct host_rows {
     const char *pattern;   /* of names; NULL: all */
     unsigned states;       /* a bit for each wanted state */
     bool is_store_healthy; /* see fleet_pages_begin */
+    json_t *members;       /* borrowed; gets the names of the hosts by their groups. Or NULL */
 
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
     size_t n, counts[HOST_STATES];

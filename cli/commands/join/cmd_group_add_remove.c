@@ -266,7 +266,7 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
     }
     if (c->cli->format != OUTPUT_JSON) {
         colour_print_diff(strbuf_bytes(&diffs));
-        plan_answers_print(&answers, false, stdout);
+        plan_answers_print(&answers, PLAN_TABLE_EACH, stdout);
         plan_answers_warnings(&answers, &warnings);
         text_print(strbuf_bytes(&warnings), true);
     }

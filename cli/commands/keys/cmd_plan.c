@@ -287,7 +287,7 @@ static void print_text(struct cli *cli, const struct plan *p, size_t against, bo
         (void)printf("\n");
     }
     if (n > 0) {
-        plan_answers_print(&p->answers, false, stdout);
+        plan_answers_print(&p->answers, PLAN_TABLE_EACH, stdout);
         show_failed_checks(cli, p);
         (void)printf("%zu of %zu hosts agree.", n - against, n);
     } else {

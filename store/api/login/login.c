@@ -2,6 +2,7 @@
  * within BUDGET_PASSWORDS. Logins that look like guessing wait for each other (guesses.h). */
 #include "login.h"
 
+#include <sys/random.h>
 #include <sys/un.h>
 
 #include "clock.h"
@@ -10,6 +11,9 @@
 #include "token.h"
 #include "token_uses.h"
 #include "trust.h"
+
+/* A session has a random number below this time in the place of its end, so it is long past. */
+enum { SESSION_ENDS_MAX_S = 1000 * 1000 * 1000 };
 
 struct logins {
     struct http_server *server;
@@ -31,7 +35,8 @@ static struct auth *auth_of(const struct exchange *ex)
 
 /* ---- who makes a call ---- */
 
-/* A cluster without its own CA may have further sockets, behind a proxy with the store's account. */
+/* A cluster without its own CA may have further sockets, behind a proxy with the store's account.
+ */
 static bool admits_own_account(const struct conn *c)
 {
     const struct api_options *o = &api_env_of(c->server)->options;
@@ -87,7 +92,7 @@ static bool is_in_use(struct conn *c, struct bytes token, uint64_t end_s)
     struct api_env *env = api_env_of(c->server);
     uint64_t now = clock_wall_s(), ttl = env->options.token_ttl_s;
     bool is_same = c->login.token != NULL && bytes_eq(bytes_str(c->login.token), token);
-    uint64_t used_s = is_same ? c->login.token_used_s : 0;
+    uint64_t used_s = is_same && end_s >= SESSION_ENDS_MAX_S ? c->login.token_used_s : 0;
 
     if (now >= end_s && now >= used_s + ttl &&
         now >= token_uses_last_s(&env->logins->token_uses, token) + ttl) {
@@ -182,6 +187,41 @@ int login_check(struct exchange *ex, enum store_right right)
     }
     return right == RIGHT_USER || auth_is_root(auth_of(ex), by.user) ? 0
                                                                      : DECREE_EPERMISSION_DENIED;
+}
+
+/* ---- sessions ---- */
+
+static bool is_session(const struct exchange *ex)
+{
+    _cleanup_strbuf_ struct strbuf user = {0};
+    uint64_t end_s;
+
+    return token_read(auth_of(ex), ex->login.token, &user, &end_s) == 0 &&
+        end_s < SESSION_ENDS_MAX_S;
+}
+
+bool login_begin_session(struct exchange *ex, struct strbuf *out)
+{
+    const size_t start = out->len;
+    uint64_t number;
+
+    if (ex->login.token.len == 0 || is_session(ex) || identify_by_token(ex) != 0) {
+        return false;
+    }
+    if (getrandom(&number, sizeof(number), 0) != sizeof(number)) {
+        decree_fatal("there are no random numbers");
+    }
+    token_make(auth_of(ex), ex->login.user, number % SESSION_ENDS_MAX_S, out);
+    token_uses_note(
+        &logins_of(ex)->token_uses, bytes_skip(strbuf_bytes(out), start), clock_wall_s());
+    return true;
+}
+
+void login_end_session(struct exchange *ex)
+{
+    if (is_session(ex)) {
+        token_uses_note(&logins_of(ex)->token_uses, ex->login.token, 0);
+    }
 }
 
 /* ---- passwords ---- */

@@ -33,6 +33,12 @@ int login_may_read(struct exchange *ex, struct bytes key, struct bytes range_end
 /* Whether the user has this right. For RIGHT_RULE the answer is 0, since another check follows. */
 int login_check(struct exchange *ex, enum store_right right);
 
+/* A token is valid on each member until its time, so no logout could end it. The status page
+ * therefore trades it for a session: a token that only this member accepts, while it remembers it.
+ * The first function appends such a token, and returns false unless the call has a plain token. */
+bool login_begin_session(struct exchange *ex, struct strbuf *out);
+void login_end_session(struct exchange *ex);
+
 /* Has a worker compare a password, in PHASE_HASHING. cb gets ex, and must call login_compared
  * first. */
 void login_compare(struct exchange *ex, const char *name, const char *password, password_cb cb);

@@ -1,12 +1,13 @@
 decree_library(api_pages
-    SOURCES fleet_metrics.c job_metrics.c metrics.c pages.c probes.c site_metrics.c status_page.c
+    SOURCES applies_page.c fleet_metrics.c job_metrics.c metrics.c pages.c probes.c site_metrics.c status_page.c
+        stored_timeline.c
     LIBS decree_api_v3 decree_api_v2 decree_fleet PRIVATE_LIBS decree_page_html)
 decree_library(page_html SOURCES page_html.c LIBS decree_base PRIVATE_LIBS decree_cert)
 
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.
 set(browser ${CMAKE_CURRENT_SOURCE_DIR}/browser)
-set(scripts text store differences editor changes keys applies summaries hosts groups rollouts reverts site host catalog jobs members main)
+set(scripts text store differences editor changes keys applies summaries hosts readers groups rollouts reverts site host catalog jobs members main)
 list(TRANSFORM scripts REPLACE ".+" "${browser}/\\0.js")
 # The first script is the table of states: {"name": "HOST_COARSE and its traits", …}.
 set(states ${CMAKE_SOURCE_DIR}/fleet/service_state.h)

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "applies_page.h"
 #include "audit.h"
 #include "browser.h"
 #include "clock.h"
@@ -14,7 +15,9 @@
 #include "release.h"
 #include "site_metrics.h"
 #include "status_page.h"
+#include "stored_timeline.h"
 #include "v2.h"
+#include "version_keys.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";
 static const char json_mime[] = "application/json";
@@ -28,7 +31,7 @@ struct pages {
 
 struct scrape {
     struct fleet_metrics fleet;
-    struct txn_op site_ranges[SITE_METRICS_RANGES];
+    struct txn_op site_ranges[STORED_TIMELINE_RANGES];
 };
 
 /* exchange.state */
@@ -117,8 +120,43 @@ static void status_page(struct exchange *ex)
         not_found(ex);
     } else if (bytes_eq(ex->path, BYTES_LITERAL("/"))) {
         status_page_send(ex);
+    } else if (bytes_eq(ex->path, BYTES_LITERAL("/session"))) {
+        status_page_begin_session(ex);
+    } else if (bytes_eq(ex->path, BYTES_LITERAL("/logout"))) {
+        login_end_session(ex);
+        page(ex, 200, json_mime, "{}");
     } else {
         status_page_overview(ex);
+    }
+}
+
+static void on_applies(struct store_call *call, int status, const struct store_reply *reply)
+{
+    struct exchange *ex = call->data;
+
+    request_of(ex)->is_calling = false;
+    if (status != 0) {
+        page(ex, 503, text_type, err_text(status));
+        return;
+    }
+    applies_page_send(ex, &reply->txn);
+}
+
+static void applies(struct exchange *ex)
+{
+    struct txn_op *ranges = arena_calloc(&ex->arena, STORED_TIMELINE_RANGES, sizeof(*ranges));
+
+    if (ex->conn->port.is_for_monitors) {
+        not_found(ex);
+    } else if (ranges == NULL) {
+        page(ex, 431, text_type, "The request has too many headers.\n");
+    } else if (!applies_page_is_permitted(ex)) {
+        page(ex, 403, text_type, "This page needs the role " SITE_READ_ROLE ".\n");
+    } else {
+        submit(ex,
+            &(struct store_call){.kind = STORE_TXN,
+                .txn = stored_timeline_request(ranges, VERSIONS_KEPT),
+                .cb = on_applies});
     }
 }
 
@@ -189,8 +227,9 @@ static void metrics(struct exchange *ex)
     x->fleet.now_ms = clock_wall_ms();
     request_of(ex)->scrape = x;
     submit(ex,
-        &(struct store_call){
-            .kind = STORE_TXN, .txn = site_metrics_request(x->site_ranges), .cb = on_site});
+        &(struct store_call){.kind = STORE_TXN,
+            .txn = stored_timeline_request(x->site_ranges, SITE_METRICS_RECORDS),
+            .cb = on_site});
 }
 
 /* ---- health ---- */
@@ -279,6 +318,9 @@ static const struct page {
     {"/metrics", metrics, RIGHT_NONE, true, false},
     {"/", status_page, RIGHT_NONE, false, true}, /* other sites may link to it */
     {"/overview", status_page, RIGHT_RULE, false, false},
+    {"/applies", applies, RIGHT_USER, false, false},
+    {"/session", status_page, RIGHT_USER, true, false},
+    {"/logout", status_page, RIGHT_USER, true, false},
 };
 
 static const struct page *find_page(struct bytes path)
@@ -334,7 +376,7 @@ static void start(struct exchange *ex)
 
 static bool is_large(struct bytes path)
 {
-    return bytes_eq(path, BYTES_LITERAL("/")) || bytes_eq(path, BYTES_LITERAL("/metrics"));
+    return bytes_is(path, "/") || bytes_is(path, "/metrics") || bytes_is(path, "/applies");
 }
 
 /* The page is made when the request is complete. Its body is ignored. */

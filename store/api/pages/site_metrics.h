@@ -6,10 +6,9 @@
 #include "buf.h"
 #include "store.h"
 
-enum { SITE_METRICS_RANGES = 4 };
+enum { SITE_METRICS_RECORDS = 2 }; /* of each list */
 
-/* The txn uses `ranges`, which must outlive it. */
-struct txn_request site_metrics_request(struct txn_op ranges[SITE_METRICS_RANGES]);
+/* The reply answers stored_timeline_request. */
 void site_metrics_write(const struct txn_reply *reply, struct strbuf *out);
 
 #endif

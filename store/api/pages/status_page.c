@@ -137,3 +137,21 @@ void status_page_overview(struct exchange *ex)
     ex->n_headers = 1;
     exchange_page(ex, 200, "application/json", strbuf_bytes(&out));
 }
+
+/* ---- sessions ---- */
+
+void status_page_begin_session(struct exchange *ex)
+{
+    static const struct header no_store = {BYTES_INIT("Cache-Control"), BYTES_INIT("no-store")};
+    _cleanup_strbuf_ struct strbuf out = {0};
+
+    strbuf_append_str(&out, "{\"token\":\"");
+    if (!login_begin_session(ex, &out)) {
+        exchange_page(ex, 403, "text/plain", BYTES_LITERAL("A session needs a password.\n"));
+        return;
+    }
+    strbuf_append_str(&out, "\"}");
+    ex->headers = &no_store;
+    ex->n_headers = 1;
+    exchange_page(ex, 200, "application/json", strbuf_bytes(&out));
+}

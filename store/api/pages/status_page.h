@@ -9,5 +9,7 @@ void status_page_send(struct exchange *ex);
 /* GET /overview: the facts for the page which etcd's protocol lacks, as JSON: the caller's name and
  * rights, and the vitals of all members. A stranger learns only how to log in. */
 void status_page_overview(struct exchange *ex);
+/* Answers with the token of login_begin_session. */
+void status_page_begin_session(struct exchange *ex);
 
 #endif

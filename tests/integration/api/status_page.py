@@ -47,7 +47,7 @@ class Secured(PageTest):
         browser.open(self.member.url + "/version")
         browser.run("sessionStorage.clear()")
         browser.open(self.member.url)
-        browser.sees("decree ca show", "#login")
+        browser.sees("Never import", "#login")
 
     def root(self, *commands):
         for command in commands:

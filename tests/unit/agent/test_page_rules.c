@@ -83,12 +83,6 @@ static void expect(const char *before, const char *now, bool ok, const char *cau
         &answers, before != NULL ? &baseline : NULL);
 
     assert_int_equal(v.ok, ok);
-    if (!ok && before != NULL && strcmp(before, "ee") != 0) {
-        char *advice = strstr(v.cause, "; if this is meant, remove the URL from verify");
-
-        assert_non_null(advice);
-        *advice = '\0';
-    }
     assert_string_equal(v.cause != NULL ? v.cause : "", cause);
     free(v.cause);
 }

@@ -25,6 +25,8 @@ async function readJournal(range, wanted) {
 
 const isCut = value => Number(value?.size ?? 0) > unpack(value?.data).length;
 const startOf = value => value && unpack(value.data);
+// The journal may have cut a character apart.
+const shownStartOf = value => isCut(value) ? startOf(value).replace(/[\xc2-\xf4][\x80-\xbf]{0,3}$/, "") : startOf(value);
 
 // The journal has only the start of a long value. The store has the rest until a compaction.
 async function completeValue(key, value, atRevision) {
@@ -42,7 +44,8 @@ function changeRow(record, opened) {
   if (record.action === "gap") return h("p.quiet", `Changes may be missing here: ${clip(unpack(record.detail))}.`);
   const key = unpack(record.key), at = Number(record.revision), id = `${at} ${record.key}`;
   const isKeyCut = Boolean(record.key_size);
-  const isMasked = isSecret(key) || unpack(record.detail) === "secret"; // such a record has no values
+  const isMasked = isSecret(key) || unpack(record.detail) === "secret" || record.has_private_key ||
+    hasPrivateKey(startOf(record.value)) || hasPrivateKey(startOf(record.old_value));
   const verb = record.value ? (record.old_value ? "changed" : "created")
     : record.action === "delete" ? "deleted" : "ended with its lease";
   const before = () => completeValue(key, record.old_value, at - 1);
@@ -56,7 +59,7 @@ function changeRow(record, opened) {
     body.replaceChildren(opened.get(id).cloneNode(true));
   };
   const isLong = isCut(record.old_value) || isCut(record.value);
-  const old = startOf(record.old_value), now = startOf(record.value);
+  const old = shownStartOf(record.old_value), now = shownStartOf(record.value);
   const body = isMasked ? mask() : h("div.stack", opened.get(id)?.cloneNode(true) ?? [
     !(isLong && old === now) && difference(old, now),
     isLong && h("p.bar", h("small", "The journal has only the start of this long value."),
@@ -87,7 +90,7 @@ function changesPanel(title, range, wanted) {
 
 function prefixForm(view, prefix, ...more) {
   const input = set(h("input.mono.grow"), {id: "search", value: quoteKey(prefix), autocapitalize: "none",
-    spellcheck: false, placeholder: "Keys that begin with…", ariaLabel: "Prefix of keys"});
+    spellcheck: false, placeholder: view === "keys" ? "The beginning of a key, or a word in it" : "Keys that begin with…", ariaLabel: "Prefix of keys"});
   return set(h("form.bar", input, h("button", "Show"), more), {onsubmit(event) {
     event.preventDefault();
     location.hash = address(view, {prefix: unquote(input.value)});

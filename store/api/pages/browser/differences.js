@@ -36,12 +36,11 @@ function compareLines(before, after) {
 
 // Marks where a line differs from its other version, also far inside a long line.
 function markChange(line, other) {
-  const isInsideCharacter = at => (line.charCodeAt(at) & 0xc0) === 0x80;
   let [from, to] = equalEnds(line, other);
   to = line.length - to;
-  while (from > 0 && isInsideCharacter(from)) from--;
-  while (isInsideCharacter(to)) to++;
-  const skipped = Math.max(0, from - LINE_BYTES_MAX / 4);
+  from = startOfCharacter(line, from);
+  while (isInsideCharacter(line, to)) to++;
+  const skipped = startOfCharacter(line, Math.max(0, from - LINE_BYTES_MAX / 4));
   return [skipped && "… ", readable(line.slice(skipped, from)), h("mark", clip(line.slice(from, to))),
     clip(line.slice(to), LINE_BYTES_MAX / 4)];
 }
@@ -49,6 +48,7 @@ function markChange(line, other) {
 // before, after: bytes, or undefined where the key does not exist.
 function difference(before, after) {
   if (before === after) return h("small", "No difference.");
+  if (hasPrivateKey(before) || hasPrivateKey(after)) return mask();
   const values = [before, after].filter(value => value !== undefined);
   const linesOf = value => value === undefined ? []
     : values.some(isBinary) ? [value]

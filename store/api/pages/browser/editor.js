@@ -41,13 +41,15 @@ $("editor-key").oninput = ({target}) => {
 
 $("editor-value").oninput = ({target}) => {
   draft.value = draft.isQuoted ? unquote(target.value) : utf8(target.value);
+  $("editor-save").disabled = false;
   drawDraft();
 };
 
 $("editor-file").onchange = async ({target: {files: [file]}}) => {
-  if (file?.size > VALUE_BYTES_MAX) {
-    say($("editor-error"), `The file was not taken: a value has at most ${size(VALUE_BYTES_MAX)}.`);
-  } else if (file) {
+  const isTooLarge = file?.size > VALUE_BYTES_MAX;
+  $("editor-save").disabled = isTooLarge; // or it would write the earlier value
+  say($("editor-error"), isTooLarge ? `The file was not taken: a value has at most ${number(VALUE_BYTES_MAX / 1024)} KiB.` : "");
+  if (file && !isTooLarge) {
     draft.value = fromArray(new Uint8Array(await file.arrayBuffer()));
     fillEditor();
   }
@@ -57,9 +59,11 @@ $("editor-file").onchange = async ({target: {files: [file]}}) => {
 async function save(d) {
   try {
     if (await writeIfUnchanged(d.key, d.base, d.value)) return "";
+    const isTaken = d.isNew && !d.base;
     d.base = await readKey(d.key);
     await readMarks();
     if (d.base?.value === d.value) return "";
+    if (isTaken) return "Not written: this key exists already. The difference above starts from its value. Confirm again to overwrite it.";
     return `Not written: ${d.base ? `revision ${d.base.mod_revision} has changed` : "somebody has deleted"} ` +
       "this key. The difference above starts from its present state now. Confirm again to overwrite it.";
   } catch (error) {

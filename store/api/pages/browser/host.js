@@ -52,15 +52,17 @@ async function hostApplies(name) {
 
 function hostView({name = ""}) {
   if (!mayReadHosts()) return [notAllowed("Host", "the reports of hosts")];
-  return [new Panel(below(""), () => hostContent(name)).element, new Panel(below(VERSIONS), () => hostApplies(name)).element];
+  return [new Panel(below(""), () => hostContent(name)).element, new Panel(below(SITE), () => hostApplies(name)).element];
 }
 
-function hostsView() {
-  const input = set(h("input.grow"), {id: "search", autocapitalize: "none", spellcheck: false, required: true,
-    placeholder: "The name of a host", ariaLabel: "The name of a host"});
-  const form = set(h("form.bar", input, h("button", "Show")), {onsubmit(event) {
+function hostsView({word = ""}) {
+  const input = set(h("input.grow"), {id: "search", autocapitalize: "none", spellcheck: false, value: quoteKey(word),
+    placeholder: "The name of a host, or a part of it", ariaLabel: "The name of a host"});
+  const form = set(h("form.bar", input, h("button", "Show")), {async onsubmit(event) {
     event.preventDefault();
-    location.hash = address("host", {name: unquote(input.value.trim())});
+    const name = unquote(input.value.trim());
+    const isHost = await readKey(HOSTS + name, {keys_only: true}).catch(() => {});
+    location.hash = isHost ? address("host", {name}) : address("hosts", {word: name});
   }});
-  return [form, hostsPanel(ROWS)];
+  return [form, hostsPanel(ROWS, word)];
 }

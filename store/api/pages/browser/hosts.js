@@ -154,8 +154,8 @@ function hostRow(host, site) {
     !services.length && h("p.quiet", "no services")));
 }
 
-// It begins with so many rows, or with all troubled hosts.
-function hostsPanel(rowsMin) {
+// It begins with so many rows, or with all troubled hosts. It lists only the hosts with the word in their names.
+function hostsPanel(rowsMin, word = "") {
   if (!mayReadHosts()) return notAllowed("Hosts", "the reports of hosts");
   let hosts, rollouts, site, chosen = "all", wanted = rowsMin;
   const shown = () => Math.max(wanted, Math.min(ROWS, hosts.length - inState("ok").length));
@@ -171,11 +171,12 @@ function hostsPanel(rowsMin) {
     rollouts.length && h("div.bar", h("h2", "Rollouts")),
     rollouts.length && card(rollouts.slice(0, ROWS).map(rolloutRow)),
     h("div.bar", h("h2", "Hosts"), hosts.length && h("div.bar.end", ["all", ...STATES].map(filter))),
-    card(inState(chosen).slice(0, shown()).map(host => hostRow(host, site)), hosts.length ? "None." : "No agent has reported yet."),
+    card(inState(chosen).slice(0, shown()).map(host => hostRow(host, site)), hosts.length || word ? "None." : "No agent has reported yet."),
     inState(chosen).length > shown() && h("p", button("More hosts", () => choose(chosen, shown() + ROWS)))];
   const panel = new Panel(below(""), async () => { // any change may leave a host behind
     [hosts, site] = await Promise.all([readHosts(), readSiteWithGroups()]);
     rollouts = await readRollouts(hosts);
+    hosts = hosts.filter(host => host.name.includes(word));
     return content();
   });
   return panel.element;

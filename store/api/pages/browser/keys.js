@@ -11,13 +11,44 @@ async function listKeys(prefix, start) {
       for (const kv of reply.kvs) {
         if (kv.key < start) continue;
         const directory = kv.key.slice(0, kv.key.indexOf("/", prefix.length || 1) + 1);
+        // A directory may have other keys behind a hidden one.
+        const isSkipped = isHidden(kv.key, prefix) && !isHidden(directory, prefix);
         if (!isHidden(kv.key, prefix) && entries.push({...kv, directory}) > ROWS) return entries;
-        start = (directory ? below(directory) : only(kv.key)).to;
+        start = (directory && !isSkipped ? below(directory) : only(kv.key)).to;
       }
       more = reply.more;
     }
   }
   return entries;
+}
+
+// Up to SEARCHED_KEYS_MAX of the keys that the user may read below the prefix.
+async function* keysBelow(prefix) {
+  let n = 0;
+  for (const part of readableParts(below(prefix))) {
+    for await (const page of pagesOf(part, {keys_only: true})) {
+      yield* page;
+      if ((n += page.length) >= SEARCHED_KEYS_MAX) return;
+    }
+  }
+}
+
+async function searchKeys(word) {
+  const entries = [];
+  for await (const kv of keysBelow("/")) {
+    if (kv.key.includes(word) && !isHidden(kv.key, "") && entries.push(kv) === ROWS) break;
+  }
+  return entries;
+}
+
+async function countKeys(prefix) {
+  const countBelow = async top => (await Promise.all(readableParts(below(top)).map(part => read(part, {count_only: true}))))
+    .reduce((sum, reply) => sum + reply.count, 0);
+  let total = await countBelow(prefix) - (prefix ? 0 : await countBelow(OWN_KEYS));
+  for (const layer of ["/_group/", "/_host/"].filter(layer => layer.startsWith(prefix) || prefix.startsWith(layer))) {
+    for await (const {key} of keysBelow(prefix.length > layer.length ? prefix : layer)) total -= isHidden(key, prefix);
+  }
+  return total;
 }
 
 // A heading with a link to each directory above the key.
@@ -37,10 +68,9 @@ function listView({prefix = "", start = ""}) {
     : [h("code", link(name(key), address("keys", {key}))), h("small.end", `revision ${mod_revision}`)]);
   const list = new Panel(below(prefix), async () => {
     const entries = await listKeys(prefix, start);
-    let total = 0;
-    for (const part of readableParts(below(prefix))) total += (await read(part, {count_only: true})).count;
-    for (const part of prefix ? [] : readableParts(below(OWN_KEYS))) total -= (await read(part, {count_only: true})).count;
-    return [h("small", count(total, "key"), !may("read", below(prefix)) && " that you may read"),
+    const found = entries.length || prefix.startsWith("/") ? [] : await searchKeys(prefix);
+    if (found.length) return [h("small", "Keys with this word"), card(found.map(({key}) => h("code", link(keyText(key), address("keys", {key})))))];
+    return [h("small", count(await countKeys(prefix), "key"), !may("read", below(prefix)) && " that you may read"),
       card(entries.slice(0, ROWS).map(row), "Nothing here."),
       h("p.bar", start && link("First page", address("keys", {prefix})),
         !prefix && may("read", below(OWN_KEYS)) && h("small", link("Decree's own keys", address("keys", {prefix: OWN_KEYS}))),
@@ -63,16 +93,17 @@ function keyView({key}) {
     const base = await readKey(key);
     if (!base) return card([], "This key does not exist.");
     await readMarks();
-    const edit = isSecret(key)
+    const isMasked = hasSecret(base);
+    const edit = isMasked
       ? button("Replace", () => openEditor("Replace the secret", "Save", {key, base, value: "", isReplacement: true}))
       : button("Edit", () => openEditor("Edit the value", "Save", {key, base, value: base.value}));
     return card([
       h("div.bar",
-        h("small.grow", !isSecret(key) && `${size(base.value.length)} · `, `revision ${base.mod_revision}`,
+        h("small.grow", !isMasked && `${size(base.value.length)} · `, `revision ${base.mod_revision}`,
           base.lease && ` · ends with lease ${BigInt(base.lease).toString(16)}`),
-        !(isSecret(key) && cluster.overview.read_only) && button("Download", () => download(base)),
+        !isMasked && button("Download", () => download(base)),
         mayEdit(key) && [button("Delete", () => openEditor("Delete the key", "Delete", {key, base})), edit]),
-      isSecret(key) ? mask() : h("pre.scroll", clip(base.value, shownBytesMax(base.value)) || h("i.quiet", "empty"))]);
+      isMasked ? mask() : h("pre.scroll", clip(base.value, shownBytesMax(base.value)) || h("i.quiet", "empty"))]);
   });
-  return [pathHeading(key), value.element, changesPanel("History", only(key), 10)];
+  return [pathHeading(key), value.element, readersPanel(key), changesPanel("History", only(key), 10)];
 }

@@ -51,8 +51,10 @@ function linkState() {
   const notes = [...cluster.status.errors ?? []];
   if (cluster.status.isLearner) notes.push("This member is a learner and answers few calls. Open another member.");
   if (cluster.overview.more_rights) notes.push("You have more permissions than this page can show.");
-  if (cluster.overview.read_only) return ["good", "read-only", notes.join(" · ")];
-  return [...isLive() ? ["good", "live"] : ["warn", "polling"], notes.join(" · ")];
+  const lost = cluster.members.filter(m => m.name && !cluster.overview.vitals[m.ID]?.linked).map(m => m.name);
+  if (lost.length) notes.push(`Unreachable: the member ${lost.join(", ")}.`);
+  if (cluster.overview.read_only) return [lost.length ? "warn" : "good", "read-only", notes.join(" · ")];
+  return [...isLive() ? [lost.length ? "warn" : "good", "live"] : ["warn", "polling"], notes.join(" · ")];
 }
 
 function drawLink() {
@@ -129,7 +131,8 @@ $("login-form").onsubmit = async event => {
   event.preventDefault();
   try {
     const request = {name: $("login-user").value, password: $("login-password").value};
-    sessionStorage.token = (await call("v3/auth/authenticate", request)).token;
+    const {token} = await call("v3/auth/authenticate", request);
+    sessionStorage.token = (await call("session", {}, CALL_TIMEOUT_MS, token)).token; // a logout can end this one
     event.target.reset();
     wake();
   } catch (error) {
@@ -137,7 +140,8 @@ $("login-form").onsubmit = async event => {
   }
 };
 
-$("logout").onclick = () => {
+$("logout").onclick = async () => {
+  await call("logout", {}).catch(() => {}); // an unused session ends by itself
   sessionStorage.removeItem("token");
   location.reload();
 };
@@ -155,8 +159,20 @@ async function useLink() {
   await call("v3/auth/authenticate", {password}).then(({token}) => sessionStorage.setItem("token", token), () => {});
 }
 
+// Each tab has its own storage, so a new tab asks the other tabs of this page for their login.
+const tabs = new BroadcastChannel("login");
+tabs.onmessage = ({data: token}) => {
+  if (!token) {
+    if (sessionStorage.token) tabs.postMessage(sessionStorage.token);
+  } else if (!sessionStorage.token) {
+    sessionStorage.token = token;
+    wake?.();
+  }
+};
+
 (async () => {
   await useLink();
+  if (!sessionStorage.token) tabs.postMessage("");
   for (;;) {
     if (!document.hidden) await pulse();
     await new Promise(done => setTimeout(wake = done, PULSE_MS));

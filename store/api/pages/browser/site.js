@@ -3,8 +3,8 @@
 const RESULT_TONES = {live: "good", "rolled back": "warn", arrived: "good", passed: "good", restarted: "good",
   failed: "bad", held: "bad",
   broken: "bad", running: "warn", testing: "warn", back: "warn", silent: "warn", paused: "warn", partial: "warn",
-  timeout: "warn", interrupted: "warn"};
-const TROUBLES = ["failed", "held", "broken", "silent", "paused"]; // the worst first
+  timeout: "warn", interrupted: "warn", "called off": "warn"};
+const ABSENCES = ["held", "broken", "silent", "paused"]; // the worst first
 const STEP_NAMES = {plan: "Plan", canary: "Canaries", wave: "Wave", witness: "Witnesses", write: "After the write"};
 const SUMMARY_CHIPS_MAX = 12;
 const ACTION_COLUMNS = 9; // before the key in a line of cli/versions/site_diff.h
@@ -21,13 +21,20 @@ const originOf = ({user, author, signer, timeMs, commit, isUncommitted}) => h("s
     commit && `commit ${commit.slice(0, 8)}${isUncommitted ? " with changes" : ""}`]
     .filter(Boolean).join(" · "));
 
-function troubleOf({report}) {
-  const row = TROUBLES.map(result => report.rows.find(r => r.result === result)).find(Boolean);
-  if (report.error && row?.result !== "failed") return h("p.note.bad", report.error);
-  if (!row) return "";
-  const names = row.hosts.slice(0, 3).map((name, i) => [i > 0 && ", ", hostLink(name)]);
-  return h(`p.note.${toneOf(row.result)}`, row.result === "failed" ? "Failed on " : `${row.result}: `, names,
-    row.count > names.length && ` and ${number(row.count - names.length)} more`, row.reason && `: ${row.reason}`);
+function hostsWith(rows, result) {
+  const all = rows.filter(row => row.result === result), total = all.reduce((sum, row) => sum + row.count, 0);
+  const names = all.flatMap(row => row.hosts).slice(0, 3).map((name, i) => [i > 0 && ", ", hostLink(name)]);
+  return total > 0 && [names, total > names.length && ` and ${number(total - names.length)} more`];
+}
+
+// Absent hosts may have caught up since, so they are history, and no warning.
+function troubleOf({report: {rows, error}}) {
+  const failure = rows.find(row => row.result === "failed");
+  if (failure) return h("p.note.bad", "Failed on ", hostsWith(rows, "failed"), failure.reason && `: ${failure.reason}`);
+  if (error) return h("p.note.bad", error);
+  const absences = ABSENCES.filter(result => hostsWith(rows, result));
+  return absences.length > 0 && h("small", "During the apply, ",
+    absences.map((result, i) => [i > 0 && "; ", `${result}: `, hostsWith(rows, result)]));
 }
 
 function stepRow(rows, chipsMax) {
@@ -53,8 +60,9 @@ function stepRows(reportRows, chipsMax) {
   return firstOf([...steps.values()], ROWS, rows => stepRow(rows, chipsMax));
 }
 
-const progressOf = ({report, restarted}) => h("p", `Now: ${report.phase || "the canaries"}`,
-  report.bakeEndsMs && `, until ${time(report.bakeEndsMs)}`, ".", !restarted && " It is written only if its hosts pass.");
+const progressOf = ({report, restarted}) => h("p",
+  report.phase && [`Now: ${report.phase}`, report.bakeEndsMs && `, until ${time(report.bakeEndsMs)}`, ". "],
+  !restarted && "It is written only if its hosts pass.");
 
 function entryRow(entry, site, ...more) {
   const note = entry === site.live ? entry.outcome !== "live" && "live" : entry.number && !entry.isWritten && "not written";
@@ -64,7 +72,7 @@ function entryRow(entry, site, ...more) {
 }
 
 // Shows nothing in a cluster without a site.
-const summaryPanel = () => new Panel(below("_decree/"), async () => {
+const summaryPanel = () => !mayReadSite() ? notAllowed("Site", "the versions of the site") : new Panel(below("_decree/"), async () => {
   const site = await readSite(), {live, running, failed} = site, newest = running || failed;
   const waves = running ? running.report.rows.filter(row => row.step !== "plan") : [];
   const freeze = site.live && recordOf((await readKey(SITE + "freeze"))?.value);
@@ -110,8 +118,8 @@ function revertAdvice(entry, {live, running}) {
   if (entry === running && entry.number) return [h("p", "To stop it, and roll its hosts back:"), revertCommand("")];
   if (!entry.isWritten) return [];
   if (entry.outcome === "rolled back") return [h("p", "This version was rolled back. To deploy it again:"), revertCommand(entry.number)];
-  return entry === live ? [h("p", "To go back from it to the last version that worked:"), revertCommand("")]
-    : [h("p", "To go back to this version:"), revertCommand(entry.number)];
+  if (entry !== live) return entry.outcome === "was live" ? [h("p", "To go back to this version:"), revertCommand(entry.number)] : [];
+  return entry.wayBack ? [h("p", "To go back from it to the last version that worked:"), revertCommand(entry.wayBack)] : [];
 }
 
 function versionView({id = ""}) {
@@ -119,13 +127,14 @@ function versionView({id = ""}) {
   return [new Panel(below("_decree/"), async () => {
     const site = await readSite(), entry = site.entries.find(e => e.id === id);
     if (!entry) return card([], "The store no longer keeps this apply.");
-    const [diff] = await Promise.all([readKey(reportKey(entry, "diff")), readReport(entry)]);
+    const [diff] = await Promise.all([mayReadDiffs() ? readKey(reportKey(entry, "diff")) : undefined, readReport(entry)]);
     await readMarks();
     const hasFailure = entry === site.failed && entry.report.rows.some(row => row.result === "failed");
     return [h("h1", titleOf(entry)),
       card([entryRow(entry, site, revertAdvice(entry, site),
-        hasFailure && [h("p", "For the output of the failed command:"), h("pre.note", "decree why")])]),
+        hasFailure && mayReadDiffs() && [h("p", "For the output of the failed command:"), h("pre.note", "decree why")])]),
       h("div.bar", h("h2", "Hosts")), card(stepRows(entry.report.rows, CHIPS_MAX), "No results are stored."),
-      !entry.restarted && [h("div.bar", h("h2", "Changes")), diffOf(diff?.value ?? entry.changes.join("\n"))]];
+      !entry.restarted && [h("div.bar", h("h2", "Changes")), diffOf(diff?.value ?? entry.changes.join("\n")),
+        !mayReadDiffs() && h("small", "The lines of a change need the role _deploy.")]];
   }).element];
 }

@@ -1,6 +1,7 @@
 // ---- ranges of keys, and the user's rights ----
 
-const SITE = "_decree/site/", PLAN_SECRETS = "_decree/plan/secret/";
+const SITE = "_decree/site/", SITE_HISTORY = SITE + "history/";
+const PLAN_SECRETS = "_decree/plan/secret/", ETCD_SECRETS = "_proposed/";
 const OWN_KEYS = "_decree/";
 // Decree's own keys show only to those who ask for them.
 const isHidden = (key, prefix) => key !== prefix && !prefix.startsWith("_") && (key.startsWith(OWN_KEYS) || /^\/_(host|group)\/[^/]+\/\.(notice$|site\/)/.test(key));
@@ -52,9 +53,9 @@ const PAGE_KEYS = 500;
 let revision = 0; // of the last reply
 
 // Throws an Error, with gRPC's code if the store has answered.
-async function call(path, request, timeoutMs = CALL_TIMEOUT_MS) {
+async function call(path, request, timeoutMs = CALL_TIMEOUT_MS, token = sessionStorage.token) {
   const headers = {"Content-Type": "application/json"};
-  if (sessionStorage.token) headers.Authorization = sessionStorage.token;
+  if (token) headers.Authorization = token;
   let response, text;
   try {
     response = await fetch(path, {method: request ? "POST" : "GET", headers,
@@ -118,8 +119,12 @@ async function readMarks() {
 const settingOf = key => key.replace(/^\/_(host|group)\/[^/]+/, "");
 // The first and the last slash of a mark are optional.
 const hasMark = (key, mark) => `${mark.startsWith("/") ? key : key.replace(/^\//, "")}/`.startsWith(mark);
-const isSecret = key => key.startsWith(SITE) ? key !== SECRET_MARKS
-  : key.startsWith(PLAN_SECRETS) || marks.some(mark => hasMark(key, mark) || hasMark(settingOf(key), mark));
+const isSecret = key => key.startsWith(SITE) ? key !== SECRET_MARKS && !key.startsWith(SITE_HISTORY)
+  : key.startsWith(PLAN_SECRETS) || key.startsWith(ETCD_SECRETS) ||
+    marks.some(mark => hasMark(key, mark) || hasMark(settingOf(key), mark));
+// A private key is hidden, also if nobody has declared it. `decree page` removes it, and sets has_private_key.
+const hasPrivateKey = value => /PRIVATE KEY-----([\r\n]|\\n)|PRIVATE KEY BLOCK-----|AGE-SECRET-KEY-1/.test(value ?? "");
+const hasSecret = kv => isSecret(kv.key) || kv.has_private_key || hasPrivateKey(kv.value);
 const mask = () => h("p.quiet", "(secret)");
 
 // ---- panels and their watches ----

@@ -12,10 +12,11 @@ const PAUSE_MS = 500;                // between two reads of a panel, however bu
 const ROWS = 50;                     // of a list, before "more"
 const CHIPS_MAX = 200;               // hosts of a rollout or a group, the worst first
 const CHANGES_MAX = 1000;            // each change reads the list again
+const SEARCHED_KEYS_MAX = 50000;     // a search reads the names of the keys
 const SCOPES_MAX = 1000;             // of all services: each costs the store a walk through its keys
 const SCOPE_BYTES_MAX = 256;         // a txn with longer keys would be too large
 const TXN_OPERATIONS = 100;          // below the protocol's limit of 128
-const VALUE_BYTES_MAX = 1536 * 1024; // the store's limit for a request
+const VALUE_BYTES_MAX = 1532 * 1024; // the store's limit for a request, less room for the key
 const TEXT_BYTES_MAX = 128 * 1024;   // to show or edit: browsers lay out longer texts slowly
 const BINARY_BYTES_MAX = 4096;       // the same for binary values
 const LINE_BYTES_MAX = 1000;
@@ -38,6 +39,7 @@ const isBinary = bytes => bytes.includes("\0");
 const shownBytesMax = bytes => isBinary(bytes) ? BINARY_BYTES_MAX : TEXT_BYTES_MAX;
 
 const NOT_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^\t\n -~]/g;
+const JOINER_OF_EMOJI = /(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}]\ufe0f?)\\xe2\\x80\\x8d(?=\p{Extended_Pictographic})/gu;
 const decoder = new TextDecoder("utf-8", {ignoreBOM: true});
 
 // Decodes UTF-8. Other bytes, and characters which hide or reorder text, become \xNN.
@@ -46,7 +48,7 @@ function readable(bytes) {
   return bytes.replace(NOT_ASCII, sequence => {
     const character = decoder.decode(toArray(sequence));
     return /[\p{C}\p{Zl}\p{Zp}\ufffd]/u.test(character) ? hex(sequence) : character;
-  });
+  }).replace(JOINER_OF_EMOJI, "\u200d");
 }
 
 // unquote(quote(bytes)) gives the same bytes.
@@ -63,8 +65,13 @@ function size(bytes) {
   return power ? `${+(bytes / 1024 ** power).toFixed(1)} ${" KMGT"[power]}iB` : count(bytes, "byte");
 }
 
+const isInsideCharacter = (bytes, at) => (bytes.charCodeAt(at) & 0xc0) === 0x80;
+// A character of UTF-8 has up to four bytes.
+const startOfCharacter = (bytes, at) => [0, 1, 2, 3].map(n => at - n).find(i => i >= 0 && !isInsideCharacter(bytes, i)) ?? at;
+
 function clip(bytes, max = LINE_BYTES_MAX, show = readable) {
-  return show(bytes.slice(0, max)) + (bytes.length > max ? ` … ${size(bytes.length - max)} more` : "");
+  const end = startOfCharacter(bytes, max);
+  return show(bytes.slice(0, end)) + (bytes.length > end ? ` … ${size(bytes.length - end)} more` : "");
 }
 
 const keyText = key => clip(key, LINE_BYTES_MAX, quoteKey);
@@ -104,7 +111,7 @@ const card = (rows, ifEmpty) => h("div.card", rows.length ? rows : h("p.quiet", 
 const hostLink = name => link(keyText(name), address("host", {name}));
 const chip = (host, tone, state) => h(`span.chip.${tone}`, hostLink(host), " ", h("span.state", state));
 const notAllowed = (title, what) => h("section.stack", h("h2", title), card([],
-  [`You may not read ${what}. Root can allow it: `, h("code", "decree role grant-permission ROLE read --prefix _decree/")]));
+  [`You may not read ${what}. That needs the role _read: `, h("code", `decree user grant-role ${shellWord(unpack(cluster.overview.user))} _read`)]));
 
 // The first `max` items of a list as elements, and the number of the rest.
 const firstOf = (items, max, show) => [...items.slice(0, max).map(show),

@@ -1,0 +1,317 @@
+/* Rendering the files of 10,000 hosts would take longer than the plan. So the hosts with equal
+ * answers form a kind, and only the first hosts of each kind are rendered. Unless that proves that
+ * all hosts of the kind get the same lines, the row names the host whose lines it shows. */
+#include "plan_files_view.h"
+
+#include <inttypes.h>
+
+#include "escape.h"
+#include "fleet_facts.h"
+#include "progress.h"
+#include "replace.h"
+#include "shell_word.h"
+#include "short_diff.h"
+#include "v3.h"
+
+enum {
+    KINDS_MAX = 12,
+    SAMPLES_MAX = 8, /* hosts of a kind */
+    FILE_LINES_MAX = 30,
+    ALL_LINES_MAX = 100,
+};
+
+struct view {
+    const struct plan_files_view *given;
+    struct site_preview *preview;
+    json_t *rows; /* {TEXT: [HOST, …]} */
+    size_t n_lines_left;
+};
+
+/* The first hosts of a kind. */
+struct kind {
+    const json_t *names;
+    const char *first;
+    struct host_preview *samples[SAMPLES_MAX];
+    size_t n_samples;
+};
+
+/* ---- kinds ---- */
+
+/* Hosts that have failed, or have only an edit that stays, appear in the table. */
+static bool is_shown(const struct plan_line *line)
+{
+    const bool keeps_edit = line->is_edit && line->canary.group == NULL;
+
+    return plan_line_changes(line) && !keeps_edit;
+}
+
+/* The caller's. NULL if the host has nothing to show. */
+static char *describe_answer(const struct plan_host *h)
+{
+    _cleanup_free_ char *own = xasprintf("%" PRIu64, bytes_hash(bytes_str(h->name)));
+    struct strbuf id = {0};
+
+    for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
+         l++) {
+        if (!is_shown(l)) {
+            continue;
+        }
+        strbuf_printf(&id, "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %s\n", l->service,
+            l->canary.has_own_change ? own : "", l->canary.branches, l->n_files, l->n_added,
+            l->n_removed, l->reload);
+        for (size_t i = 0; i < l->files.n; i++) {
+            strbuf_printf(&id, "%s\n", l->files.items[i]);
+        }
+        for (size_t i = 0; i < l->n_drift; i++) {
+            strbuf_printf(&id, "%s\n", l->drift[i].kind != DRIFT_EXTRA ? l->drift[i].path : "");
+        }
+    }
+    return id.len > 0 ? strbuf_take_cstr(&id) : NULL;
+}
+
+/* Equal for the hosts of a kind, whose paths and commands may each have the name of their host. */
+static char *kind_id(const struct plan_host *h)
+{
+    _cleanup_free_ char *text = describe_answer(h);
+
+    return text != NULL ? text_replace(text, h->name, SITE_HOST_WORD) : NULL;
+}
+
+/* Whether this path or command is that of all hosts of the kind. */
+static bool is_shared(const struct kind *k, const char *text)
+{
+    return json_array_size(k->names) == 1 || strstr(text, k->first) == NULL;
+}
+
+static void render_samples(struct view *v, struct kind *k)
+{
+    const size_t n_hosts = json_array_size(k->names);
+    const size_t n = n_hosts <= SAMPLES_MAX && v->given->shows_lines ? n_hosts : 1;
+
+    for (; k->n_samples < n; k->n_samples++) {
+        const char *name = json_string_value(json_array_get(k->names, k->n_samples));
+        const struct host_record *record = fleet_find(v->given->fleet, name);
+
+        if (record == NULL) {
+            return;
+        }
+        k->samples[k->n_samples] = host_preview_new(v->preview, roster_facts_of(record));
+    }
+}
+
+static bool is_equal_on_all(const struct kind *k, const char *dest, struct bytes hunks)
+{
+    for (size_t i = 1; i < k->n_samples; i++) {
+        _cleanup_(file_preview_deinit) struct file_preview other =
+            host_preview_file(k->samples[i], dest);
+
+        if (!bytes_eq(strbuf_bytes(&other.hunks), hunks)) {
+            return false;
+        }
+    }
+    return k->n_samples == json_array_size(k->names);
+}
+
+/* ---- rows ---- */
+
+static void add_row(struct view *v, const struct kind *k, const char *text)
+{
+    v3_for_each (name, k->names) {
+        const json_t *hosts = json_object_get(v->rows, text);
+
+        if (json_array_get(hosts, json_array_size(hosts) - 1) != name) {
+            if (hosts == NULL) {
+                json_object_set_new_nocheck(v->rows, text, json_array());
+            }
+            json_array_append(json_object_get(v->rows, text), (json_t *)name);
+        }
+    }
+}
+
+/* The command that shows the host's own diff; the caller's. */
+static char *diff_command(const struct view *v, const struct kind *k)
+{
+    _cleanup_free_ char *host = shell_word(k->first);
+
+    return xasprintf("decree plan%s --diff %s", v->given->site_word, host);
+}
+
+static void append_lines(
+    struct view *v, const struct kind *k, const char *dest, struct bytes hunks, struct strbuf *row)
+{
+    _cleanup_free_ char *command = diff_command(v, k);
+    const size_t limit = MIN(v->n_lines_left, (size_t)FILE_LINES_MAX);
+
+    if (short_diff_is_within(hunks, bytes_str(v->given->printed))) {
+        strbuf_append_str(row, "  (the lines above)");
+        return;
+    }
+    if (is_shared(k, dest) && !is_equal_on_all(k, dest, hunks)) {
+        strbuf_printf(row, "  (as on %s)", k->first);
+    }
+    v->n_lines_left -= short_diff_append(hunks, limit, command, row);
+}
+
+/* Adds the lines that the command has found to `found`. */
+static void add_file(
+    struct view *v, const struct kind *k, const char *dest, struct line_counts *found)
+{
+    _cleanup_(file_preview_deinit) struct file_preview file = {.action = "change"};
+    _cleanup_strbuf_ struct strbuf row = {0};
+
+    if (k->n_samples > 0) {
+        file = host_preview_file(k->samples[0], dest);
+    }
+    strbuf_printf(&row, "%-8s ", file.action);
+    text_escape(&row, bytes_str(dest));
+    strbuf_append_bytes(&row, strbuf_bytes(&file.remark));
+    if (!is_shared(k, dest)) {
+        strbuf_printf(&row, "  (as on %s)", k->first);
+    }
+    if (v->given->shows_lines && file.hunks.len > 0) {
+        append_lines(v, k, dest, strbuf_bytes(&file.hunks), &row);
+    }
+    short_diff_count(strbuf_bytes(&file.hunks), found);
+    found->is_partial = found->is_partial || file.has_uncounted_lines;
+    add_row(v, k, strbuf_cstr(&row));
+}
+
+static bool has_drift(const struct plan_line *line, const char *dest)
+{
+    for (size_t i = 0; i < line->n_drift; i++) {
+        if (strcmp(line->drift[i].path, dest) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The host may count lines that the command cannot render, such as those from the catalog. */
+static void add_rest(
+    struct view *v, const struct kind *k, const struct plan_line *line, struct line_counts found)
+{
+    _cleanup_free_ char *command = diff_command(v, k), *row = NULL;
+    const bool lacks_lines = line->n_added > found.n_added || line->n_removed > found.n_removed;
+
+    if (line->n_files > (int64_t)line->files.n) {
+        row = xasprintf(
+            "and %" PRId64 " more files; see %s", line->n_files - (int64_t)line->files.n, command);
+    } else if (lacks_lines && !found.is_partial && v->given->shows_lines) {
+        row = xasprintf("    in all, +%" PRId64 " -%" PRId64 " lines; see %s", line->n_added,
+            line->n_removed, command);
+    } else {
+        return;
+    }
+    add_row(v, k, row);
+}
+
+static void add_reload(struct view *v, const struct kind *k, const struct plan_line *line)
+{
+    _cleanup_strbuf_ struct strbuf row = {0};
+
+    strbuf_printf(&row, "%-8s ", line->canary.restarts ? "restart" : "reload");
+    text_escape(&row, bytes_str(line->reload));
+    if (!is_shared(k, line->reload)) {
+        strbuf_printf(&row, "  (as on %s)", k->first);
+    }
+    add_row(v, k, strbuf_cstr(&row));
+}
+
+static void add_service(struct view *v, const struct kind *k, const struct plan_line *line)
+{
+    struct line_counts found = {0};
+
+    for (size_t i = 0; i < line->files.n; i++) {
+        /* A file that was made by hand has its row in drift_rows.c. */
+        if (has_drift(line, line->files.items[i])) {
+            found.is_partial = true;
+        } else {
+            add_file(v, k, line->files.items[i], &found);
+        }
+    }
+    add_rest(v, k, line, found);
+    if (line->reload[0] != '\0' && line->units[PLAN_UNIT_RESTART].n == 0) {
+        add_reload(v, k, line);
+    }
+}
+
+static void add_kind(struct view *v, const json_t *names)
+{
+    struct kind k = {.names = names, .first = json_string_value(json_array_get(names, 0))};
+    const struct plan_answer *answer = &plan_answers_find(v->given->answers, k.first)->answer;
+
+    render_samples(v, &k);
+    for (size_t i = 0; i < answer->n_lines; i++) {
+        if (is_shown(&answer->lines[i])) {
+            add_service(v, &k, &answer->lines[i]);
+        }
+    }
+    for (size_t i = 0; i < k.n_samples; i++) {
+        host_preview_free(k.samples[i]);
+    }
+}
+
+/* ---- blocks ---- */
+
+static void append_blocks(json_t *rows, struct strbuf *out)
+{
+    json_auto_t *blocks = json_object(); /* {all names: [their heading, ROW, …]} */
+    const json_t *hosts, *texts;
+    const char *row, *unused;
+
+    json_object_foreach(rows, row, hosts)
+    {
+        _cleanup_free_ char *id = json_dumps(hosts, JSON_COMPACT), *names = names_brief(hosts);
+        _cleanup_free_ char *heading = xasprintf("On %s:", names);
+
+        if (json_object_get(blocks, id) == NULL) {
+            json_object_set_new(blocks, id, json_pack("[o]", text_json(heading)));
+        }
+        json_array_append_new(json_object_get(blocks, id), json_string_nocheck(row));
+    }
+    json_object_foreach(blocks, unused, texts)
+    {
+        v3_for_each (text, texts) {
+            strbuf_printf(out, "%s\n", json_string_value(text));
+        }
+        strbuf_append_char(out, '\n');
+    }
+}
+
+void plan_files_view_append(const struct plan_files_view *given, struct strbuf *out)
+{
+    const struct plan_answers *answers = given->answers;
+    json_auto_t *kinds = json_object(), *rows = json_object(), *others = json_array();
+    struct view v = {given, .rows = rows, .n_lines_left = ALL_LINES_MAX};
+    size_t n_kinds = 0;
+    const char *unused;
+    json_t *names;
+
+    for (const struct plan_host *h = answers->hosts; h < answers->hosts + answers->n; h++) {
+        _cleanup_free_ char *id = kind_id(h);
+
+        if (id != NULL) {
+            names_add(kinds, id, h->name);
+        }
+    }
+    if (json_object_size(kinds) == 0) {
+        return;
+    }
+    v.preview = site_preview_new(given->sites);
+    json_object_foreach(kinds, unused, names)
+    {
+        if (n_kinds++ < KINDS_MAX) {
+            add_kind(&v, names);
+        } else {
+            json_array_extend(others, names);
+        }
+    }
+    site_preview_free(v.preview);
+    append_blocks(rows, out);
+    if (json_array_size(others) > 0) {
+        _cleanup_free_ char *hosts = names_brief(others);
+
+        strbuf_printf(out, "Files also change on %s; see decree plan%s --diff HOST\n\n", hosts,
+            given->site_word);
+    }
+}
