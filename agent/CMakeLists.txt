@@ -54,12 +54,12 @@ decree_library(agent
         drain/drain_ledger.c drain/drains.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
-        runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_hold.c runner/runner_status.c
+        runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_tryout.c runner/runner_status.c
         runner/runner_pages.c runner/runner_reloads.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_hazards.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
         plan/extra_files.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c
-        turn/call_link.c turn/held_service.c turn/hold.c turn/holds.c turn/key_view.c turn/late_gate.c
+        turn/call_link.c turn/tryout_service.c turn/tryout.c turn/tryouts.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c plan/proposal_rules.c turn/turn_shell.c
         agent_life.c readiness.c signals.c

@@ -165,7 +165,7 @@ static bool grow(struct renderer *r, const struct render_request *q)
 {
     const struct service_scopes *wanted = &r->reads.wanted;
 
-    if (r->feed->is_held) {
+    if (r->feed->is_in_tryout) {
         finding_setf(&r->failure, SERVICE_WAITING, NULL, "its templates name further keys");
         return false;
     }
@@ -229,7 +229,7 @@ static bool may_expose(const struct rendered_file *f)
  * apply, the plan has had that look. */
 static bool guards_need_marks(const struct renderer *r, const struct service *s)
 {
-    if (s->is_confd || r->feed->is_held || r->files.values_digest == r->marked_digest) {
+    if (s->is_confd || r->feed->is_in_tryout || r->files.values_digest == r->marked_digest) {
         return false;
     }
     for (size_t i = 0; i < r->files.n; i++) {

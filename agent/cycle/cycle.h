@@ -11,7 +11,7 @@
  * news during a cycle cause a single further cycle.
  *
  * An apply halts the cycle, puts its status and values aside, and lets it go on with other inputs
- * (agent/turn/hold.h). */
+ * (agent/turn/tryout.h). */
 #ifndef DECREE_AGENT_CYCLE_H
 #define DECREE_AGENT_CYCLE_H
 

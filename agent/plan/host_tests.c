@@ -125,7 +125,8 @@ enum health_state host_tests_step(struct host_tests *t)
 void host_tests_ask(struct host_tests *t, unsigned parts)
 {
     service_set_for_each_with_guests (e, t->env.set) {
-        const bool is_named = (parts & (e->feed->is_held ? TEST_CHANGED : TEST_UNCHANGED)) != 0;
+        const bool is_named =
+            (parts & (e->feed->is_in_tryout ? TEST_CHANGED : TEST_UNCHANGED)) != 0;
         const bool is_running = runner_monitor(e->runner)->run.is_asked;
 
         if (is_named && !(is_running && (parts & TEST_UNLESS_RUNNING) != 0)) {
@@ -177,7 +178,7 @@ static enum baseline baseline_of(const struct service_entry *e, const struct hos
     if (call != NULL && call->has_baseline) {
         return baseline_by_call(e, call);
     }
-    if (!e->feed->is_held) {
+    if (!e->feed->is_in_tryout) {
         if (has_verify && is_stuck(e)) {
             return BASELINE_FAILS;
         }

@@ -263,7 +263,7 @@ static bool has_journal(const struct question *q)
     }
     /* Only the running apply can mask the secrets of its version. */
     service_set_for_each (other, q->owner->set) {
-        if (other->feed->is_held && unit_journal_is_shared(e->feed->s, other->feed->s)) {
+        if (other->feed->is_in_tryout && unit_journal_is_shared(e->feed->s, other->feed->s)) {
             return false;
         }
     }
@@ -313,7 +313,7 @@ static bool may_have_new_secrets(const struct why *w, int64_t since_ms)
 {
     service_set_for_each (e, w->set) {
         const bool has_new_files =
-            e->feed->is_held || runner_status(e->runner).file_changed_ms > since_ms;
+            e->feed->is_in_tryout || runner_status(e->runner).file_changed_ms > since_ms;
 
         if (has_new_files && has_secrets(w, e)) {
             return true;
@@ -330,7 +330,8 @@ static void add_journal_of_run(struct question *q)
     _cleanup_free_ char *unit = job_unit_name(run->job, SERVICE_JOB_SERVICE);
     struct journal_span span = {.since_ms = (uint64_t)run->started_ms};
 
-    if (e == NULL || e->feed->is_held || runner_journal_span(e->runner).since_ms > span.since_ms) {
+    if (e == NULL || e->feed->is_in_tryout ||
+        runner_journal_span(e->runner).since_ms > span.since_ms) {
         answer(q,
             "its service has changed since, so secrets cannot be masked; run journalctl on the "
             "host");
@@ -353,7 +354,7 @@ static void add_journal_of_run(struct question *q)
 static const char *failed_unit(const struct service_entry *e)
 {
     service_set_for_each (other, e->set) {
-        if (other->feed->is_held) {
+        if (other->feed->is_in_tryout) {
             return NULL;
         }
     }

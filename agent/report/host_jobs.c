@@ -24,7 +24,7 @@ static bool is_settled(const struct service_entry *e)
 {
     const struct service_line line = runner_status(e->runner);
 
-    if (e->feed->is_held || service_set_awaits_version(e) != NULL) {
+    if (e->feed->is_in_tryout || service_set_awaits_version(e) != NULL) {
         return false;
     }
     return line.is_settled && !line.is_stale && line.state != SERVICE_PAUSED;

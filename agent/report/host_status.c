@@ -204,11 +204,11 @@ static void add_service(
     line.ignored = runner_ignored_keys(e->runner, &memory);
     line.has_journal = unit_journal_explains(s, line.state);
     line.has_run_setup = service_setup(s).len > 0 && !setups_lack(&e->set->setups, s);
-    if (e->is_dropped && !f->is_held && !f->feeds->is_paused) {
+    if (e->is_dropped && !f->is_in_tryout && !f->feeds->is_paused) {
         mark_removed(e, &line);
     }
     add_progress(e, &line);
-    if (f->is_held && line.state == SERVICE_OK) {
+    if (f->is_in_tryout && line.state == SERVICE_OK) {
         mark_held(e, &line);
     }
     if (waits_for_newer_site(f, line.state)) {
@@ -240,7 +240,7 @@ static struct str_list list_left_setups(const struct service_set *set)
     service_set_for_each (e, set) {
         const bool is_gone = e->is_leaving || e->is_retiring || e->is_dropped || e->feed->s->is_off;
 
-        if (!is_gone && !e->feed->is_held && setups_is_left(&set->setups, e->feed->s)) {
+        if (!is_gone && !e->feed->is_in_tryout && setups_is_left(&set->setups, e->feed->s)) {
             str_list_put(&names, e->name);
         }
     }

@@ -194,7 +194,7 @@ static void arm_timer(struct runner *r)
 
 static bool has_retired(const struct runner *r)
 {
-    if (!r->is_retired || r->next != NULL || r->feed.is_held) {
+    if (!r->is_retired || r->next != NULL || r->feed.is_in_tryout) {
         return false;
     }
     return !r->cycle.status.is_redefined && cycle_is_current(&r->cycle);
@@ -264,7 +264,7 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
 
 void runner_stop(struct runner *r)
 {
-    decree_assert(!r->feed.is_held);
+    decree_assert(!r->feed.is_in_tryout);
     if (r->cycle.stop == STOP_NONE) {
         runner_take_kind(r, EVENT_STOP);
     }

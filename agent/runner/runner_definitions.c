@@ -197,7 +197,7 @@ void runner_set_service(struct runner *r, struct service *s_consume)
     (void)service_free(r->next);
     r->feed.s = r->next = s_consume;
     r->will_retire = false;
-    if (!r->feed.is_held) {
+    if (!r->feed.is_in_tryout) {
         runner_expect_setup(r, s_consume);
     }
     r->renderer.n_passes = 0;

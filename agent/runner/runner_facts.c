@@ -12,7 +12,7 @@ const struct service *runner_judged(const struct runner *r)
     if (runner_has_terms(r)) {
         return r->s;
     }
-    return r->installed != NULL || r->feed.is_held ? r->installed : r->s;
+    return r->installed != NULL || r->feed.is_in_tryout ? r->installed : r->s;
 }
 
 /* A round that began before the removal of its service may have rendered it without its values. */

@@ -11,7 +11,7 @@
 #include "proxy_update.h"
 #include "reloads.h"
 #include "renderer.h"
-#include "runner_hold.h"
+#include "runner_tryout.h"
 #include "shrink_guard.h"
 #include "unit_judge.h"
 
@@ -168,7 +168,7 @@ struct runner {
     /* runner_units.c and runner_restarts.c */
     struct runner_units units;
 
-    /* runner_hold.c. It has a reference to the values. */
+    /* runner_tryout.c. It has a reference to the values. */
     struct runner_terms terms; /* {0}: the configuration and the feed are its inputs */
 };
 

@@ -185,7 +185,7 @@ void runner_expect_setup(struct runner *r, const struct service *s)
 /* In a turn, a failure ends the version. Elsewhere it must not stop the other services for good. */
 bool runner_has_due_setup(const struct runner *r)
 {
-    if (r->feed.is_held) {
+    if (r->feed.is_in_tryout) {
         return r->setup.state != SETUP_SETTLED;
     }
     if (r->setup.state != SETUP_DUE || feed_trouble(&r->feed) != NULL) {

@@ -157,7 +157,7 @@ static bool on_key(struct feed *feed, struct bytes key)
     }
     *(service_kind_of(r->stored, key) == INPUT_LIVE ? &r->changes.has_live_key
                                                     : &r->changes.has_other_key) = true;
-    if (r->rollout != NULL && !feed->is_held && has_current_files(c)) {
+    if (r->rollout != NULL && !feed->is_in_tryout && has_current_files(c)) {
         rollout_note_change(r->rollout, feed_revision(feed));
     }
     return true;
@@ -169,7 +169,7 @@ void runner_wake(struct runner *r, enum cycle_event_kind kind)
         .has_live = r->changes.has_live_key,
         .is_live = r->changes.has_live_key && !r->changes.has_other_key};
 
-    if (r->feed.is_held) { /* its release is a wake */
+    if (r->feed.is_in_tryout) { /* its release is a wake */
         return;
     }
     r->renderer.forgives = r->renderer.forgives || r->changes.has_other_key;
@@ -179,7 +179,8 @@ void runner_wake(struct runner *r, enum cycle_event_kind kind)
 
 static void touch(struct runner *r)
 {
-    if (r->feed.is_held || !cycle_is_current(&r->cycle) || !feed_values(&r->feed, &r->values)) {
+    if (r->feed.is_in_tryout || !cycle_is_current(&r->cycle) ||
+        !feed_values(&r->feed, &r->values)) {
         return;
     }
     if (r->cycle.lacks_values) { /* the last news have not reached the files */
@@ -207,7 +208,7 @@ static void on_news(struct feed *feed, enum feed_news news)
         runner_wake(r, news == FEED_WAKE ? EVENT_WAKE : EVENT_RETRY);
         break;
     case FEED_LOOK:
-        if (!feed->is_held) {
+        if (!feed->is_in_tryout) {
             runner_take_kind(r, EVENT_LOOK);
         }
         break;

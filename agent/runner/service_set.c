@@ -215,7 +215,7 @@ static void preview(void *data, const struct rendered *rendered)
 /* A single program reads the files of all services. The services of a version may share one too. */
 static bool may_share_program(const struct service_entry *e)
 {
-    return e->set->o->ct != NULL || e->set->o->program != NULL || e->feed->is_held;
+    return e->set->o->ct != NULL || e->set->o->program != NULL || e->feed->is_in_tryout;
 }
 
 /* A stop delays only services that may share its program, or need the port of its unit. */
@@ -283,7 +283,7 @@ static void on_step(void *data, bool has_written)
     if (runner_cycle(own->runner)->state == CYCLE_STAGING) { /* before any file has its values */
         job_mask_wake(&own->set->job_mask);
     }
-    if (own->feed->is_held && !others_stage(data)) {
+    if (own->feed->is_in_tryout && !others_stage(data)) {
         service_set_for_each_with_guests (e, own->set) {
             runner_check_step(e->runner);
         }
@@ -557,7 +557,7 @@ static bool forget_lost_services(const struct service_set *set)
 static void end_all_dropped(struct service_set *set)
 {
     service_set_for_each (e, set) {
-        if (e->is_dropped && !e->feed->is_held && !outlives_removal(e)) {
+        if (e->is_dropped && !e->feed->is_in_tryout && !outlives_removal(e)) {
             end_dropped(e);
         }
     }
@@ -593,7 +593,7 @@ static const struct service *announced(void *data)
 /* A version with only new values shares the definition, and so its condition. */
 static bool is_off(const struct service_entry *e, const struct service *s)
 {
-    return e->feed->is_held && e->announced == NULL ? e->was_off : s->is_off;
+    return e->feed->is_in_tryout && e->announced == NULL ? e->was_off : s->is_off;
 }
 
 void service_set_announce(const struct service_set *set)
@@ -615,7 +615,7 @@ static void on_condition(void *data)
 {
     const struct service_entry *e = data;
 
-    if (!e->feed->is_held) {
+    if (!e->feed->is_in_tryout) {
         service_set_announce(e->set);
     }
 }
@@ -639,7 +639,7 @@ void service_set_take_drain_news(void *set)
 
 /* ---- turns ---- */
 
-struct service_entry *service_set_hold(struct service_set *set, const struct service *s)
+struct service_entry *service_set_begin_tryout(struct service_set *set, const struct service *s)
 {
     struct service_entry *e = find_with_guests(set, s->name);
 
@@ -649,13 +649,13 @@ struct service_entry *service_set_hold(struct service_set *set, const struct ser
     }
     service_watches_add_units(set, s);
     e->was_off = e->feed->s->is_off;
-    runner_hold(e->runner);
+    runner_begin_tryout(e->runner);
     return e;
 }
 
 static void stop_entry(const struct service_entry *e)
 {
-    if (e->feed->is_held) { /* its turn ends first */
+    if (e->feed->is_in_tryout) { /* its turn ends first */
         return;
     }
     runner_stop(e->runner);

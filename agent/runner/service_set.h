@@ -6,7 +6,7 @@
 #include "crash_watch.h"
 #include "drift.h"
 #include "job_mask.h"
-#include "runner_hold.h"
+#include "runner_tryout.h"
 #include "source.h"
 
 struct service_set;
@@ -76,8 +76,8 @@ void service_set_init(struct service_set *set);
 void service_set_configure(struct service_set *set, struct services_config *c_consume);
 /* Renews the instances in the catalog. */
 void service_set_announce(const struct service_set *set);
-/* As runner_hold. If the host lacks the service, it gets a guest entry. */
-struct service_entry *service_set_hold(struct service_set *set, const struct service *s);
+/* As runner_begin_tryout. If the host lacks the service, it gets a guest entry. */
+struct service_entry *service_set_begin_tryout(struct service_set *set, const struct service *s);
 /* As runner_release. The entry may end. has_files: the files of the turn have stayed. */
 void service_set_release(struct service_entry *e, bool has_files);
 /* Ends stops_units, so that the reloads of other services go on. */

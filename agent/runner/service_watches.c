@@ -12,10 +12,10 @@ static bool is_in_circle(
     if (circle == SETUPS_ALL) {
         return true;
     }
-    if (e == own || e->feed->is_held != own->feed->is_held) {
+    if (e == own || e->feed->is_in_tryout != own->feed->is_in_tryout) {
         return false;
     }
-    if (!e->feed->is_held && e->set->runners.awaits_version(e) != NULL) {
+    if (!e->feed->is_in_tryout && e->set->runners.awaits_version(e) != NULL) {
         return false;
     }
     return circle == SETUPS_OF_OTHERS || strcmp(e->name, own->name) < 0;
@@ -179,7 +179,7 @@ static bool on_files_settled(void *data)
     bool all = true;
 
     service_set_for_each (e, (struct service_set *)data) {
-        e->is_touched = e->is_touched && !e->feed->is_held; /* a cycle follows the release */
+        e->is_touched = e->is_touched && !e->feed->is_in_tryout; /* a cycle follows the release */
         if (e->is_touched && cycle_is_at_rest(runner_cycle(e->runner))) {
             e->is_touched = false;
             runner_tell(e->runner, (struct cycle_event){.kind = EVENT_EDIT});

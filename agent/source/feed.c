@@ -50,7 +50,7 @@ bool feed_is_withheld(const struct feed *f)
     if (f->feeds->is_paused) {
         return true;
     }
-    return f->is_held || (feed_is_ahead(f) && f->blend == NULL) ||
+    return f->is_in_tryout || (feed_is_ahead(f) && f->blend == NULL) ||
         (f->s->group != NULL && !site_follower_fits(f->feeds->site, feed_revision(f)));
 }
 
@@ -103,7 +103,7 @@ bool feed_values(const struct feed *f, struct feed_values *ret)
         all->consul != NULL ? all->is_online : all->sync != NULL && sync_current(all->sync);
 
     *ret = (struct feed_values){f->blend != NULL ? f->blend : all->mirror, 1, false};
-    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || f->is_held ||
+    if ((all->consul != NULL && !add_consul_facts(f)) || all->n_leaving > 0 || f->is_in_tryout ||
         consul_is_asked_by(all->mirror, f->s->name)) {
         return false;
     }

@@ -187,30 +187,30 @@ bool late_host_step(struct late_host *l)
 
 /* ---- the turn ---- */
 
-static void hold_removed_services(const struct late_host *l, struct holds *holds)
+static void add_removed_services(const struct late_host *l, struct tryouts *tryouts)
 {
     service_set_for_each (e, l->gate.set) {
         if (e->is_dropped) {
-            struct held_service *x = holds_add(holds, e->feed->s, HOLD_CHANGES);
+            struct tryout_service *x = tryouts_add(tryouts, e->feed->s, TRYOUT_CHANGES);
 
-            held_service_set_version(x,
+            tryout_service_set_version(x,
                 &(struct service_version){
                     x->version.s, .is_retired = true, .paths = e->set->paths});
         }
     }
 }
 
-void late_host_begin(struct late_host *l, struct holds *holds)
+void late_host_begin(struct late_host *l, struct tryouts *tryouts)
 {
     l->seen_revision = l->version_revision;
     late_for_each (e, l) {
         _cleanup_inputs_ struct inputs *values = version_values(l, e);
-        struct held_service *x;
+        struct tryout_service *x;
 
         l->call = late_call(proof_of(l, e), l->gate.set->o->name);
         l->seen_revision = MAX(l->seen_revision, feed_revision(e->feed));
-        x = holds_add(holds, e->feed->s, HOLD_CHANGES);
-        held_service_set_version(x,
+        x = tryouts_add(tryouts, e->feed->s, TRYOUT_CHANGES);
+        tryout_service_set_version(x,
             &(struct service_version){.s = x->version.s,
                 .values = values,
                 .paths = e->set->paths,
@@ -218,7 +218,7 @@ void late_host_begin(struct late_host *l, struct holds *holds)
                 /* Nobody waits for a late host, but a forced rollback makes all hosts late. */
                 .leaves_setups = l->call.is_revert && l->call.is_forced});
     }
-    hold_removed_services(l, holds);
+    add_removed_services(l, tryouts);
     l->revision = l->takes_puts ? l->seen_revision : l->version_revision;
     key_view_stop(&l->written);
     key_view_stop(&l->slot.view);

@@ -31,10 +31,10 @@ void late_host_init(
 /* While the host has no turn: returns whether its own turn may begin. Call it after all news. */
 bool late_host_step(struct late_host *l);
 /* Right after that: holds the services, each with its version. */
-void late_host_begin(struct late_host *l, struct holds *holds);
+void late_host_begin(struct late_host *l, struct tryouts *tryouts);
 /* A newer version is written. */
 bool late_host_is_outdated(const struct late_host *l);
-/* After holds_finish. */
+/* After tryouts_finish. */
 void late_host_end(
     struct late_host *l, enum call_result result, const struct turn_failure *failure);
 /* Gives its place among the late hosts up, for now. */

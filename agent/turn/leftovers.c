@@ -14,14 +14,15 @@ enum { CLAIM_MS = 2000 };
 
 /* ---- the end of a turn ---- */
 
-static void remove_site(const struct holds *h)
+static void remove_site(const struct tryouts *h)
 {
     state_queue_replace(h->set->runners.dir, site_file, (struct bytes){0});
 }
 
-void leftovers_save_site(const struct holds *h, const struct host_site *proposed)
+void leftovers_save_site(const struct tryouts *h, const struct host_site *proposed)
 {
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (x->entry->is_guest || x->entry->is_retiring) {
             _cleanup_strbuf_ struct strbuf saved = {0};
 
@@ -32,22 +33,23 @@ void leftovers_save_site(const struct holds *h, const struct host_site *proposed
     }
 }
 
-static json_t *encode_values(const struct holds *h)
+static json_t *encode_values(const struct tryouts *h)
 {
     json_t *all = json_object();
 
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         _cleanup_strbuf_ struct strbuf encoded = {0};
 
-        if (held_service_values(x) != NULL) {
-            inputs_encode(held_service_values(x), &encoded);
+        if (tryout_service_values(x) != NULL) {
+            inputs_encode(tryout_service_values(x), &encoded);
         }
         (void)json_object_set_new(all, x->name, bytes_json(strbuf_bytes(&encoded)));
     }
     return all;
 }
 
-static void save_call(const struct holds *h, const struct host_call *call)
+static void save_call(const struct tryouts *h, const struct host_call *call)
 {
     const struct state_dir *dir = h->set->runners.dir;
     _cleanup_free_ char *call_text = host_call_format(&(struct host_call){.plan = call->plan,
@@ -65,7 +67,8 @@ static void save_call(const struct holds *h, const struct host_call *call)
     state_queue_replace(dir, call_file, bytes_str(text));
 }
 
-void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct host_call *call)
+void leftovers_note_end(
+    const struct tryouts *h, enum tryout_goal goal, const struct host_call *call)
 {
     if (goal == GOAL_COMMIT) {
         remove_site(h);
@@ -75,7 +78,7 @@ void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct
 }
 
 /* A stop may have left a change undecided. */
-void leftovers_note_finish(const struct holds *h)
+void leftovers_note_finish(const struct tryouts *h)
 {
     if (h->set->stop == STOP_NONE && !list_empty(&h->all)) {
         remove_site(h);
@@ -111,16 +114,16 @@ static void load_guests(const struct service_set *set, struct services_config *r
     }
 }
 
-static void reopen(const struct leftovers *l, struct holds *h, const struct service *s)
+static void reopen(const struct leftovers *l, struct tryouts *h, const struct service *s)
 {
     _cleanup_arena_ struct arena memory = {0};
     const struct bytes encoded = field_bytes(&memory, l->values, s->name);
 
-    held_service_reopen(
-        holds_add(h, s, HOLD_CHANGES), encoded.len > 0 ? inputs_decode(encoded) : NULL);
+    tryout_service_reopen(
+        tryouts_add(h, s, TRYOUT_CHANGES), encoded.len > 0 ? inputs_decode(encoded) : NULL);
 }
 
-void leftovers_recover(const struct leftovers *l, struct holds *h)
+void leftovers_recover(const struct leftovers *l, struct tryouts *h)
 {
     _cleanup_(services_config_deinit) struct services_config proposed = {0};
 
@@ -135,7 +138,7 @@ void leftovers_recover(const struct leftovers *l, struct holds *h)
         }
     }
     service_set_for_each (e, h->set) {
-        if (json_object_get(l->values, e->name) != NULL && !e->feed->is_held) {
+        if (json_object_get(l->values, e->name) != NULL && !e->feed->is_in_tryout) {
             reopen(l, h, e->feed->s);
         }
     }
@@ -144,7 +147,7 @@ void leftovers_recover(const struct leftovers *l, struct holds *h)
     }
 }
 
-enum hold_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f)
+enum tryout_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f)
 {
     if (l->given_up_ms == 0) {
         l->given_up_ms = f->now_ms + (uint64_t)turn_lease_s(&l->call) * 1000;

@@ -8,7 +8,7 @@
 #ifndef DECREE_AGENT_LEFTOVERS_H
 #define DECREE_AGENT_LEFTOVERS_H
 
-#include "holds.h"
+#include "tryouts.h"
 
 /* Begin with {0}. */
 struct leftovers {
@@ -25,18 +25,19 @@ struct leftover_facts {
 };
 
 /* Before the first file of a guest is written. */
-void leftovers_save_site(const struct holds *h, const struct host_site *proposed);
-/* Before holds_end. */
-void leftovers_note_end(const struct holds *h, enum hold_goal goal, const struct host_call *call);
-/* Before holds_finish. */
-void leftovers_note_finish(const struct holds *h);
+void leftovers_save_site(const struct tryouts *h, const struct host_site *proposed);
+/* Before tryouts_end. */
+void leftovers_note_end(
+    const struct tryouts *h, enum tryout_goal goal, const struct host_call *call);
+/* Before tryouts_finish. */
+void leftovers_note_finish(const struct tryouts *h);
 
 /* At the start. Removes the file, so that a crash leads to a rollback. */
 void leftovers_load(struct leftovers *l, const struct state_dir *dir);
 /* After the first configuration: holds the services of the call, and takes other guests back. */
-void leftovers_recover(const struct leftovers *l, struct holds *h);
+void leftovers_recover(const struct leftovers *l, struct tryouts *h);
 /* Pure. Returns GOAL_HALT as long as the files wait. */
-enum hold_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f);
+enum tryout_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f);
 uint64_t leftovers_deadline_ms(const struct leftovers *l);
 void leftovers_clear(struct leftovers *l);
 

@@ -10,8 +10,8 @@
 
 static const struct service *find_service(const struct turn_failure *t, const char *name)
 {
-    const struct held_service *x = holds_find(t->holds, name);
-    const struct service_entry *e = service_set_find(t->holds->set, name);
+    const struct tryout_service *x = tryouts_find(t->tryouts, name);
+    const struct service_entry *e = service_set_find(t->tryouts->set, name);
 
     if (x != NULL) {
         return x->version.s;
@@ -29,21 +29,22 @@ const struct service *turn_failure_service(const struct turn_failure *t)
 static void fill_mask(const struct turn_failure *t, struct mask *mask)
 {
     mask->marks = bytes_str(t->marks);
-    holds_for_each (x, t->holds) {
+    tryouts_for_each(x, t->tryouts)
+    {
         if (x->version.values != NULL) {
             struct mirror *values = service_mirror(x->version.s, x->version.values);
 
-            service_set_mask_proposed(t->holds->set, x->version.s, values, mask);
+            service_set_mask_proposed(t->tryouts->set, x->version.s, values, mask);
             (void)mirror_free(values);
         }
     }
-    service_set_fill_mask(t->holds->set, mask);
+    service_set_fill_mask(t->tryouts->set, mask);
 }
 
 static void on_journal(struct unit_journal *journal, struct bytes lines)
 {
     struct turn_failure *t = container_of(journal, struct turn_failure, journal);
-    const struct service_set_listener *listener = &t->holds->set->listener;
+    const struct service_set_listener *listener = &t->tryouts->set->listener;
     _cleanup_mask_ struct mask mask = {0};
 
     fill_mask(t, &mask);
@@ -74,14 +75,14 @@ static void read_details(struct turn_failure *t, const struct finding *f, const 
         strbuf_append_str(&raw, f->reason.cause);
     } else if (has_output(f)) {
         (void)file_read_at(
-            t->holds->set->runners.dir->output_fd, s->name, WHY_OUTPUT_BYTES_MAX, &raw, NULL);
+            t->tryouts->set->runners.dir->output_fd, s->name, WHY_OUTPUT_BYTES_MAX, &raw, NULL);
     }
     fill_mask(t, &mask);
     mask_apply(&mask, strbuf_bytes(&raw), &t->output);
     t->output.len = MIN(t->output.len, (size_t)WHY_OUTPUT_BYTES_MAX);
     finding_setf(
         &t->finding, f->state, NULL, "%s", s->reports_output ? "see its output" : f->reason.cause);
-    if (has_words_of_program(f, s) || t->holds->set->stop != STOP_NONE) {
+    if (has_words_of_program(f, s) || t->tryouts->set->stop != STOP_NONE) {
         return;
     }
     if (unit_journal_explains(s, f->state) || f->reason.unit != NULL) {
@@ -93,7 +94,7 @@ static void read_details(struct turn_failure *t, const struct finding *f, const 
 
 static void keep_first(struct turn_failure *t, const char *service, const struct finding *f)
 {
-    const struct held_service *x = holds_find(t->holds, service);
+    const struct tryout_service *x = tryouts_find(t->tryouts, service);
     const struct service *s = find_service(t, service);
     const bool is_of_command = f->state != SERVICE_CONFIG_ERROR && f->state != SERVICE_UNKNOWN;
 
@@ -113,7 +114,7 @@ void turn_failure_note(struct turn_failure *t, const char *service, const struct
         keep_first(t, service, f);
     }
     if (t->marks != NULL && has_output(f)) {
-        (void)unlinkat(t->holds->set->runners.dir->output_fd, service, 0);
+        (void)unlinkat(t->tryouts->set->runners.dir->output_fd, service, 0);
     }
 }
 
@@ -132,7 +133,8 @@ static void note_aftermath(struct turn_failure *t, const char *service, const ch
 
 void turn_failure_look(struct turn_failure *t)
 {
-    holds_for_each (x, t->holds) {
+    tryouts_for_each(x, t->tryouts)
+    {
         if (x->machine.verdict != CHANGES_NONE && !x->is_told) {
             x->is_told = true;
             turn_failure_note(t, x->name, &x->machine.failure);
@@ -150,12 +152,12 @@ bool turn_failure_is_reading(const struct turn_failure *t)
 
 /* ---- life ---- */
 
-void turn_failure_begin(struct turn_failure *t, const struct holds *holds, const char *marks)
+void turn_failure_begin(struct turn_failure *t, const struct tryouts *tryouts, const char *marks)
 {
-    *t = (struct turn_failure){.holds = holds,
+    *t = (struct turn_failure){.tryouts = tryouts,
         .marks = marks,
         .began_ms = clock_wall_ms(),
-        .journal = {holds->set->runners.command.loop, .done = on_journal}};
+        .journal = {tryouts->set->runners.command.loop, .done = on_journal}};
 }
 
 void turn_failure_end(struct turn_failure *t)

@@ -3,7 +3,7 @@
 #ifndef DECREE_AGENT_TURN_FAILURE_H
 #define DECREE_AGENT_TURN_FAILURE_H
 
-#include "holds.h"
+#include "tryouts.h"
 
 /* Begin with {0}, and call turn_failure_begin. */
 struct turn_failure {
@@ -15,7 +15,7 @@ struct turn_failure {
     struct strbuf output;
 
     /* Private. */
-    const struct holds *holds;
+    const struct tryouts *tryouts;
     const char *marks;
     uint64_t began_ms; /* since 1970 */
     struct unit_journal journal;
@@ -23,7 +23,7 @@ struct turn_failure {
 
 /* marks: of the secret keys of a proposed version. NULL for a stored version, whose output stays on
  * the disk for `decree why`. Both are borrowed until turn_failure_end. */
-void turn_failure_begin(struct turn_failure *t, const struct holds *holds, const char *marks);
+void turn_failure_begin(struct turn_failure *t, const struct tryouts *tryouts, const char *marks);
 /* Only the first failure counts. */
 void turn_failure_note(struct turn_failure *t, const char *service, const struct finding *f);
 /* Notes the failures of the held services, and what their rollbacks have left behind. */

@@ -5,7 +5,7 @@
 #include "service_inputs.h"
 
 /* A mirror does not know when a key was deleted, but the runner has seen it. */
-static int64_t put_revision_of(const struct held_service *x, int64_t revision)
+static int64_t put_revision_of(const struct tryout_service *x, int64_t revision)
 {
     const struct inputs *all = x->version.values;
     int64_t newest = MIN(runner_put_revision(x->entry->runner), revision);
@@ -18,10 +18,10 @@ static int64_t put_revision_of(const struct held_service *x, int64_t revision)
     return newest;
 }
 
-static int64_t hold_service(struct holds *h, const struct proposal *p,
+static int64_t add_tryout(struct tryouts *h, const struct proposal *p,
     const struct proposed_service *y, enum rollback_kind rollback)
 {
-    struct held_service *x = holds_add(h, y->s, HOLD_CHANGES);
+    struct tryout_service *x = tryouts_add(h, y->s, TRYOUT_CHANGES);
     _cleanup_inputs_ struct inputs *values =
         y->is_retired ? NULL : service_inputs(y->s, p->values, p->revision);
 
@@ -30,13 +30,14 @@ static int64_t hold_service(struct holds *h, const struct proposal *p,
 
         inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));
     }
-    held_service_set_version(x,
+    tryout_service_set_version(x,
         &(struct service_version){y->s, values, y->is_retired, p->paths, rollback,
             .leaves_setups = rollback != ROLLBACK_NONE});
     return values != NULL && x->left == NULL ? put_revision_of(x, p->revision) : 0;
 }
 
-int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct host_call *call)
+int64_t turn_proposal_add_tryouts(
+    struct tryouts *h, struct proposal *p, const struct host_call *call)
 {
     int64_t newest = 0;
 
@@ -45,7 +46,7 @@ int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct hos
 
         if (y->s->group != NULL && texts_have(call->services, y->s->name)) {
             const int64_t put_revision =
-                hold_service(h, p, y, rollback_kind_of(call->is_revert, call->is_forced));
+                add_tryout(h, p, y, rollback_kind_of(call->is_revert, call->is_forced));
 
             newest = MAX(newest, put_revision);
         }
@@ -54,14 +55,14 @@ int64_t turn_proposal_hold(struct holds *h, struct proposal *p, const struct hos
         const struct service_entry *e = service_set_find(h->set, p->leaving[i]);
 
         if (e != NULL) {
-            (void)holds_add(h, e->feed->s, HOLD_RESTS);
+            (void)tryouts_add(h, e->feed->s, TRYOUT_RESTS);
         }
     }
     p->values = mirror_free(p->values);
     return newest;
 }
 
-bool turn_proposal_hold_for_restart(struct holds *h, const char *service)
+bool turn_proposal_add_restart(struct tryouts *h, const char *service)
 {
     const struct service_entry *e = service_set_find(h->set, service);
 
@@ -71,6 +72,6 @@ bool turn_proposal_hold_for_restart(struct holds *h, const char *service)
     if (e->feed->s->restart.argv == NULL || e->feed->s->is_off) {
         return false;
     }
-    (void)holds_add(h, e->feed->s, HOLD_RESTARTS);
+    (void)tryouts_add(h, e->feed->s, TRYOUT_RESTARTS);
     return true;
 }

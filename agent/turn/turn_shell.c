@@ -32,7 +32,7 @@ struct turn_shell {
     struct call_link link;
     struct late_host late;
     struct leftovers leftovers;
-    struct holds holds;
+    struct tryouts tryouts;
     struct current_turn now;
     struct turn_failure failure;
     uv_timer_t timer;
@@ -111,7 +111,7 @@ static void read_proposal(struct turn_shell *t)
 {
     const struct host_call *call = t->now.call;
 
-    turn_failure_begin(&t->failure, &t->holds, call->marks);
+    turn_failure_begin(&t->failure, &t->tryouts, call->marks);
     setups_forget_begun(&t->env.set->setups);
     if (call->role == CALL_WITNESS || call->is_restart || is_late(t)) {
         t->now.is_read = true;
@@ -143,8 +143,8 @@ static void borrow(struct turn_shell *t)
             "this version is signed only for a plan, or the host has a newer version");
     } else if (t->now.proposal != NULL) {
         t->now.revision = t->now.proposal->revision;
-        t->now.put_revision = turn_proposal_hold(&t->holds, t->now.proposal, call);
-    } else if (restarted != NULL && !turn_proposal_hold_for_restart(&t->holds, restarted)) {
+        t->now.put_revision = turn_proposal_add_tryouts(&t->tryouts, t->now.proposal, call);
+    } else if (restarted != NULL && !turn_proposal_add_restart(&t->tryouts, restarted)) {
         note_trouble(t, CHANGES_UNFIT, restarted, "the host has no restart command for it");
     }
 }
@@ -157,24 +157,24 @@ static void prepare(struct turn_shell *t)
     if (!call->is_restart) {
         log_info("takes a %s version%s plan=%" PRId64 " services=%zu",
             is_late(t) ? "missed" : "proposed", call->role == CALL_CANARY ? " as its canary" : "",
-            call->plan, list_count(&t->holds.all));
+            call->plan, list_count(&t->tryouts.all));
     }
     if (p != NULL) {
-        leftovers_save_site(&t->holds, &p->site);
+        leftovers_save_site(&t->tryouts, &p->site);
     }
-    holds_prepare(&t->holds, call, p != NULL ? &p->changed : NULL);
+    tryouts_prepare(&t->tryouts, call, p != NULL ? &p->changed : NULL);
 }
 
 /* Without a pause, the changed services have only just verified. */
 static void test(struct turn_shell *t, bool is_first)
 {
-    const bool is_fresh = is_first && holds_settle_ms(&t->holds) == 0;
+    const bool is_fresh = is_first && tryouts_settle_ms(&t->tryouts) == 0;
     const unsigned parts = is_fresh ? TEST_UNCHANGED | TEST_CONNECTION : TEST_ALL;
 
     host_tests_judge(t->now.tests);
     host_tests_ask(t->now.tests, is_first ? parts : parts | TEST_UNLESS_RUNNING);
     if (is_first) {
-        holds_announce(&t->holds);
+        tryouts_announce(&t->tryouts);
     }
     if (is_first && t->now.proposal != NULL) {
         site_follower_offer(feeds_of(t)->site, &t->now.proposal->site);
@@ -214,9 +214,9 @@ static void answer(struct turn_shell *t)
         .works_again = !t->failure.has_aftermath && !t->is_stopping,
         .stays_down = t->failure.has_aftermath};
 
-    holds_list_undrained(&t->holds, &memory, &a.undrained);
+    tryouts_list_undrained(&t->tryouts, &memory, &a.undrained);
     if (m->result == CALL_PASSED) {
-        holds_end_drains(&t->holds);
+        tryouts_end_drains(&t->tryouts);
     }
     if (is_late(t)) {
         return;
@@ -226,12 +226,12 @@ static void answer(struct turn_shell *t)
         add_failure(t, &a, &sealed);
     }
     if (m->result == CALL_PASSED) {
-        holds_list_gaps(&t->holds, &memory, &a.unproven);
+        tryouts_list_gaps(&t->tryouts, &memory, &a.unproven);
     }
     call_link_answer(&t->link, a);
 }
 
-static void begin_end(struct turn_shell *t, enum hold_goal goal)
+static void begin_end(struct turn_shell *t, enum tryout_goal goal)
 {
     const char *service = NULL;
     const struct finding *f =
@@ -243,15 +243,15 @@ static void begin_end(struct turn_shell *t, enum hold_goal goal)
     t->now.result = t->machine.result;
     t->now.trouble = CHANGES_NONE;
     t->now.tests = host_tests_free(t->now.tests);
-    leftovers_note_end(&t->holds, goal, t->now.call);
-    holds_end(&t->holds, goal, is_late(t) ? t->late.revision : t->link.written_revision);
+    leftovers_note_end(&t->tryouts, goal, t->now.call);
+    tryouts_end(&t->tryouts, goal, is_late(t) ? t->late.revision : t->link.written_revision);
     t->now.proposal = proposal_free(t->now.proposal);
 }
 
-static void finish_holds(struct turn_shell *t)
+static void finish_tryouts(struct turn_shell *t)
 {
-    leftovers_note_finish(&t->holds);
-    holds_finish(&t->holds);
+    leftovers_note_finish(&t->tryouts);
+    tryouts_finish(&t->tryouts);
     t->env.set->on_status(t->env.set->data, true);
     wake(t);
 }
@@ -259,7 +259,7 @@ static void finish_holds(struct turn_shell *t)
 static void finish(struct turn_shell *t)
 {
     const struct host_call *call = t->now.call;
-    const enum hold_goal goal = t->holds.orders.goal;
+    const enum tryout_goal goal = t->tryouts.orders.goal;
 
     if (call->role != CALL_WITNESS && !call->is_restart && goal < GOAL_LEAVE) {
         log_info("its turn has ended: %s plan=%" PRId64,
@@ -267,7 +267,7 @@ static void finish(struct turn_shell *t)
             call->plan);
         site_follower_offer(feeds_of(t)->site, &(struct host_site){0});
     }
-    finish_holds(t);
+    finish_tryouts(t);
     if (is_late(t)) {
         late_host_end(&t->late, t->now.result, &t->failure);
     } else {
@@ -293,7 +293,7 @@ static void work(struct turn_shell *t, enum participant_work what, enum particip
         prepare(t);
         break;
     case PARTICIPANT_SWAP:
-        holds_swap(&t->holds);
+        tryouts_swap(&t->tryouts);
         break;
     case PARTICIPANT_JUDGE:
         host_tests_judge(t->now.tests);
@@ -338,17 +338,17 @@ static void look_at_baselines(struct turn_shell *t)
 
 static enum changes_state look_at_changes(struct turn_shell *t)
 {
-    enum changes_state state = holds_step(&t->holds);
+    enum changes_state state = tryouts_step(&t->tryouts);
 
     if (t->machine.state == PARTICIPANT_IDLE) {
         return state;
     }
     turn_failure_look(&t->failure);
-    if (t->machine.state == PARTICIPANT_BORROWING && holds_are_at_rest(&t->holds)) {
+    if (t->machine.state == PARTICIPANT_BORROWING && tryouts_are_at_rest(&t->tryouts)) {
         look_at_baselines(t);
     }
     if (t->machine.state == PARTICIPANT_PREPARING && state == CHANGES_READY &&
-        holds_drain(&t->holds)) {
+        tryouts_drain(&t->tryouts)) {
         state = CHANGES_PREPARING;
     }
     if (turn_failure_is_reading(&t->failure) && !t->is_stopping) { /* the answer waits for it */
@@ -385,7 +385,7 @@ static struct participant_facts facts_of(struct turn_shell *t)
         .changes = changes,
         .health = host_tests_step(t->now.tests),
         .has_recovered = t->now.recovered.n > 0,
-        .settle_ms = holds_settle_ms(&t->holds),
+        .settle_ms = tryouts_settle_ms(&t->tryouts),
         .has_version =
             site_follower_site(feeds_of(t)->site)->read_revision >= t->link.written_revision};
 
@@ -403,7 +403,7 @@ static void decide_leftovers(struct turn_shell *t)
 {
     const struct site_follower *site = feeds_of(t)->site;
     const int64_t written = host_site_written_at(site_follower_site(site), t->leftovers.call.plan);
-    const enum hold_goal goal = leftovers_goal(&t->leftovers,
+    const enum tryout_goal goal = leftovers_goal(&t->leftovers,
         &(struct leftover_facts){.now_ms = clock_boot_ms(),
             .is_written = written != 0,
             .is_paused = feeds_of(t)->is_paused,
@@ -415,19 +415,19 @@ static void decide_leftovers(struct turn_shell *t)
         return;
     }
     t->env.set->runners.turn_drain = t->leftovers.call.drain;
-    leftovers_note_end(&t->holds, goal, &t->leftovers.call);
-    holds_end(&t->holds, goal, written);
+    leftovers_note_end(&t->tryouts, goal, &t->leftovers.call);
+    tryouts_end(&t->tryouts, goal, written);
     wake(t);
 }
 
 static void step_leftovers(struct turn_shell *t)
 {
-    const enum changes_state changes = holds_step(&t->holds);
+    const enum changes_state changes = tryouts_step(&t->tryouts);
 
-    if (t->holds.orders.goal != GOAL_HALT) {
+    if (t->tryouts.orders.goal != GOAL_HALT) {
         if (changes == CHANGES_NONE) {
             leftovers_clear(&t->leftovers);
-            finish_holds(t);
+            finish_tryouts(t);
         }
     } else if (t->link.state == LINK_CLAIMED && t->link.call.plan == t->leftovers.call.plan) {
         leftovers_clear(&t->leftovers); /* this turn takes the held services over */
@@ -447,7 +447,7 @@ static void look_for_turn(struct turn_shell *t)
     } else if (t->is_stopping || feeds_of(t)->is_paused) {
         late_host_stand_back(&t->late);
     } else if (late_host_step(&t->late) && !is_wanted_by_command(t)) {
-        late_host_begin(&t->late, &t->holds);
+        late_host_begin(&t->late, &t->tryouts);
         t->now.call = &t->late.call;
     }
 }
@@ -494,7 +494,7 @@ struct turn_shell *turn_shell_new(const struct turn_env *env)
         .env = *env, .link = {env->set, env->reporter, env->watch, env->lease, .on_news = on_link}};
     call_link_init(&t->link);
     late_host_init(&t->late, env->set, wake, t);
-    holds_init(&t->holds, env->set);
+    tryouts_init(&t->tryouts, env->set);
     (void)uv_timer_init(env->set->runners.command.loop, &t->timer);
     t->timer.data = t;
     return t;
@@ -505,7 +505,7 @@ void turn_shell_recover(struct turn_shell *t, struct leftovers *leftovers)
     t->leftovers = *leftovers;
     *leftovers = (struct leftovers){0};
     late_gate_load(&t->late.gate);
-    leftovers_recover(&t->leftovers, &t->holds);
+    leftovers_recover(&t->leftovers, &t->tryouts);
     wake(t);
 }
 
@@ -544,8 +544,8 @@ void turn_shell_stop(struct turn_shell *t)
 
 void turn_shell_abandon(struct turn_shell *t)
 {
-    if (!list_empty(&t->holds.all)) {
-        holds_end(&t->holds, GOAL_ABANDON, 0);
+    if (!list_empty(&t->tryouts.all)) {
+        tryouts_end(&t->tryouts, GOAL_ABANDON, 0);
         wake(t);
     }
 }

@@ -1,6 +1,6 @@
 # The simulator for fleets (fleet.h and apply_sim.h).
 decree_library(fleet_model
-    SOURCES apply_sim_command.c apply_sim_hold.c apply_sim_host.c apply_sim_jobs.c apply_sim_judge.c
+    SOURCES apply_sim_command.c apply_sim_tryout.c apply_sim_host.c apply_sim_jobs.c apply_sim_judge.c
         apply_sim_service.c apply_sim_store.c apply_sim_verdict.c
         apply_sim_world.c fleet_agent.c fleet_machine.c fleet_main.c fleet_store.c fleet_turns.c
         fleet_world.c late_writer.c
@@ -54,13 +54,13 @@ planted_bug(recheck_runs_once truth agent/health/monitor.c "s/FAILING_MS : 2 . m
 
 planted_bug(proof_covers_later_puts harm agent/cycle/cycle_values.c "s/kind == INPUT_SHARED &&$/kind == INPUT_SHARED \\&\\& false \\&\\&/")
 
-planted_bug(rollback_commits whole agent/turn/hold.c "s/f->goal == GOAL_COMMIT/f->goal >= GOAL_COMMIT/" 10)
-planted_bug(rollback_forgets_its_reload whole agent/turn/hold.c "s/h->cycle->memory.last_reload = LAST_RELOAD_NONE;//")
-planted_bug(rollback_keeps_old_backends live agent/turn/hold.c "s/f->has_moved ?/false ?/")
-planted_bug(held_service_takes_one_live_key live agent/turn/hold.c "s/is_single = !is_holding/is_single = true/" 73)
-planted_bug(rollback_does_not_drain drain agent/turn/hold.c "s/is_live_only = is_holding/is_live_only = h->state >= HOLD_HOLDING/")
-planted_bug(bake_ignores_the_instance "(write|verdict)" agent/turn/hold.c "s/|| !needs_instance(h)/|| true/")
-planted_bug(rollback_waits_for_a_stop "(units|live)" agent/turn/hold.c "s/h->state == HOLD_STOPPING_UNITS ?/false ?/")
+planted_bug(rollback_commits whole agent/turn/tryout.c "s/f->goal == GOAL_COMMIT/f->goal >= GOAL_COMMIT/" 10)
+planted_bug(rollback_forgets_its_reload whole agent/turn/tryout.c "s/h->cycle->memory.last_reload = LAST_RELOAD_NONE;//")
+planted_bug(rollback_keeps_old_backends live agent/turn/tryout.c "s/f->has_moved ?/false ?/")
+planted_bug(held_service_takes_one_live_key live agent/turn/tryout.c "s/is_single = !is_serving/is_single = true/" 73)
+planted_bug(rollback_does_not_drain drain agent/turn/tryout.c "s/is_live_only = is_serving/is_live_only = h->state >= TRYOUT_SERVING/")
+planted_bug(bake_ignores_the_instance "(write|verdict)" agent/turn/tryout.c "s/|| !needs_instance(h)/|| true/")
+planted_bug(rollback_waits_for_a_stop "(units|live)" agent/turn/tryout.c "s/h->state == TRYOUT_STOPPING_UNITS ?/false ?/")
 planted_bug(failed_write_starts_nothing units agent/cycle/attempt_moves.c "s/if (a->must_start_units/if (false/")
 planted_bug(crashes_do_not_count write agent/health/judge.c "s/n >= q->crashes/false/")
 planted_bug(late_host_commits_untested late agent/turn/late_rules.c "s/== PARTICIPANT_HOLDING/>= PARTICIPANT_TESTING/")

@@ -1,11 +1,11 @@
 /* A simulator for `decree apply` and `decree restart`. The real coordinator calls up to 12 hosts.
- * Each host runs the real participant, and for each service the real cycle, judge and hold. The
+ * Each host runs the real participant, and for each service the real cycle, judge and tryout. The
  * store, the links and the services are models, and time is virtual. A seed chooses the fleet, the
  * fault of the version, the troubles, and the jobs: plans and applies that compete for the lock.
  * apply_sim_judge.c has the promises, and apply_sim_verdict.c the promise about a stored version.
  *
- * apply_sim_service.c has the services and the shell of their cycles, apply_sim_hold.c the shell of
- * their holds, apply_sim_host.c that of the participant, apply_sim_command.c that of the
+ * apply_sim_service.c has the services and the shell of their cycles, apply_sim_tryout.c the shell
+ * of their tryouts, apply_sim_host.c that of the participant, apply_sim_command.c that of the
  * coordinator, apply_sim_jobs.c all steps before and after it, apply_sim_store.c the store's
  * troubles, and apply_sim_world.c the seed. */
 #ifndef DECREE_TESTS_APPLY_SIM_H
@@ -64,10 +64,10 @@ struct sim_runner {
     struct sim_files rendered;
     unsigned told_backend; /* by the last wake */
 
-    bool is_held, has_undone;
-    struct hold hold;
+    bool is_in_tryout, has_undone;
+    struct tryout tryout;
     struct attempt_policy policy;
-    enum hold_work job;
+    enum tryout_work job;
     uint64_t job_done_ms;
 };
 
@@ -119,7 +119,7 @@ struct sim_agent {
     uint64_t read_at_ms;
     enum changes_state trouble; /* after it has given the read up */
     unsigned backend;           /* as far as it knows */
-    enum hold_goal goal;
+    enum tryout_goal goal;
     const char *failed_service;
     enum service_state failed_state;
     struct monitor connection;
@@ -300,12 +300,12 @@ bool sim_has_units(const struct sim *sim, unsigned service);
 /* Returns when the stop ends. */
 uint64_t sim_stop_units(const struct sim *sim, struct sim_service *s);
 
-/* ---- apply_sim_hold.c ---- */
+/* ---- apply_sim_tryout.c ---- */
 
-void sim_holds_begin(struct sim *sim, struct sim_host *h, const struct host_call *call);
-enum changes_state sim_holds_step(struct sim *sim, struct sim_host *h);
-enum hold_state sim_holds_slowest(const struct sim_host *h);
-void sim_holds_finish(struct sim *sim, struct sim_host *h);
+void sim_tryouts_begin(struct sim *sim, struct sim_host *h, const struct host_call *call);
+enum changes_state sim_tryouts_step(struct sim *sim, struct sim_host *h);
+enum tryout_state sim_tryouts_slowest(const struct sim_host *h);
+void sim_tryouts_finish(struct sim *sim, struct sim_host *h);
 
 /* ---- apply_sim_judge.c ---- */
 

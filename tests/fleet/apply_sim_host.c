@@ -235,7 +235,7 @@ static enum health_state run_tests(struct sim *sim, struct sim_host *h)
     enum health_state state;
 
     if (a->machine.state == PARTICIPANT_BORROWING && !a->is_watching &&
-        sim_holds_slowest(h) > HOLD_HALTING && sim->now_ms >= h->busy_until_ms) {
+        sim_tryouts_slowest(h) > TRYOUT_HALTING && sim->now_ms >= h->busy_until_ms) {
         watch(sim, h);
     }
     if (monitor_begin_run(&a->connection, &connection)) {
@@ -273,7 +273,7 @@ static void answer(struct sim *sim, struct sim_host *h)
             names_service ? a->failed_state : (h->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN)};
 }
 
-static void begin_end(struct sim *sim, struct sim_host *h, enum hold_goal goal)
+static void begin_end(struct sim *sim, struct sim_host *h, enum tryout_goal goal)
 {
     struct sim_agent *a = &h->agent;
 
@@ -313,7 +313,7 @@ static void work(struct sim *sim, struct sim_host *h, enum participant_work what
         a->is_reading = true;
         break;
     case PARTICIPANT_BORROW:
-        sim_holds_begin(sim, h, &a->call);
+        sim_tryouts_begin(sim, h, &a->call);
         break;
     case PARTICIPANT_PREPARE:
         a->goal = GOAL_PREPARE;
@@ -345,7 +345,7 @@ static void work(struct sim *sim, struct sim_host *h, enum participant_work what
         begin_end(sim, h, GOAL_LEAVE);
         break;
     case PARTICIPANT_FINISH:
-        sim_holds_finish(sim, h);
+        sim_tryouts_finish(sim, h);
         a->has_call = a->is_late = false;
         break;
     }
@@ -354,7 +354,7 @@ static void work(struct sim *sim, struct sim_host *h, enum participant_work what
 static enum participant_work step(struct sim *sim, struct sim_host *h)
 {
     struct sim_agent *a = &h->agent;
-    const enum changes_state changes = sim_holds_step(sim, h);
+    const enum changes_state changes = sim_tryouts_step(sim, h);
     const enum health_state health = run_tests(sim, h);
     const struct participant_facts f = {.now_ms = sim->now_ms,
         .call = &a->call,
@@ -387,8 +387,8 @@ static void step_leftovers(struct sim *sim, struct sim_host *h)
     if (a->goal == GOAL_LEAVE) {
         h->left_call = a->leftovers.call;
     }
-    if (sim_holds_step(sim, h) == CHANGES_NONE && a->goal != GOAL_HALT) {
-        sim_holds_finish(sim, h);
+    if (sim_tryouts_step(sim, h) == CHANGES_NONE && a->goal != GOAL_HALT) {
+        sim_tryouts_finish(sim, h);
         leftovers_clear(&a->leftovers);
     }
 }
@@ -403,7 +403,7 @@ void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms)
         struct sim_runner *r = &h->services[i].runner;
 
         cycle_deinit(&r->cycle);
-        finding_clear(&r->hold.failure);
+        finding_clear(&r->tryout.failure);
         *r = (struct sim_runner){0};
     }
     monitor_deinit(&h->agent.connection);
@@ -426,7 +426,7 @@ static void start_agent(struct sim *sim, struct sim_host *h)
             sim_cycle_tell(sim, h, i, EVENT_WAKE);
         }
     }
-    sim_holds_begin(sim, h, &left);
+    sim_tryouts_begin(sim, h, &left);
 }
 
 void sim_host_tick(struct sim *sim, struct sim_host *h)

@@ -179,7 +179,7 @@ static void judge_pause(struct sim *sim, struct sim_host *h)
     if (h->has_rested && h->services[0].has_checkpoint) {
         sim_violate(sim, "pause: %s changes its files", h->name);
     }
-    if (h->is_paused && !h->services[0].runner.is_held && h->away_until_ms == 0) {
+    if (h->is_paused && !h->services[0].runner.is_in_tryout && h->away_until_ms == 0) {
         h->has_rested = true;
     }
 }
@@ -188,12 +188,13 @@ static void judge_units(struct sim *sim, struct sim_host *h)
 {
     struct sim_service *first = &h->services[0];
     const struct sim_runner *second = &h->services[1].runner;
-    const bool awaits_rollback = second->is_held && second->hold.state > HOLD_HOLDING;
+    const bool awaits_rollback = second->is_in_tryout && second->tryout.state > TRYOUT_SERVING;
     const bool has_failed_write = second->cycle.status.whole.state == SERVICE_WRITE_FAILED;
     const bool rests =
         (!awaits_rollback || has_failed_write) && second->cycle.state <= CYCLE_BACKOFF;
 
-    if (!first->runner.is_held || first->runner.hold.state != HOLD_RESTORED || h->has_trouble) {
+    if (!first->runner.is_in_tryout || first->runner.tryout.state != TRYOUT_RESTORED ||
+        h->has_trouble) {
         first->unhindered_ms = sim->now_ms;
     }
     if (sim->now_ms - first->unhindered_ms > LIVE_MS) {

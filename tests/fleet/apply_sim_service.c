@@ -204,7 +204,7 @@ static void begin_work(
         action.work == WORK_CHECK || action.work == WORK_SWAP || action.work == WORK_DRAIN;
     struct sim_runner *r = &s->runner;
 
-    decree_assert(r->done_ms == 0 && r->job == HOLD_WAIT);
+    decree_assert(r->done_ms == 0 && r->job == TRYOUT_WAIT);
     r->work = action;
     r->is_canceled = false;
     r->done_ms = sim->now_ms + 1 + chance_exp(&sim->chance, is_slow ? SLOW_WORK_MS : WORK_MS);
@@ -294,7 +294,7 @@ static void tell_news(struct sim *sim, struct sim_host *h, unsigned service)
 {
     struct sim_service *s = &h->services[service];
     struct sim_runner *r = &s->runner;
-    const bool follows = service == 0 && (!r->is_held || r->hold.state == HOLD_HOLDING);
+    const bool follows = service == 0 && (!r->is_in_tryout || r->tryout.state == TRYOUT_SERVING);
 
     if (follows && r->told_backend != h->agent.backend) {
         r->told_backend = h->agent.backend;
@@ -313,7 +313,7 @@ void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service)
     const struct cycle_facts f = facts_of(sim, h, service);
     uint64_t deadline_ms;
 
-    if (!r->is_held && !h->services[service].running.is_new && sim_serves(sim, h, service)) {
+    if (!r->is_in_tryout && !h->services[service].running.is_new && sim_serves(sim, h, service)) {
         h->services[service].is_left_down = false;
     }
     tell_news(sim, h, service);

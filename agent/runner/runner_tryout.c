@@ -5,16 +5,16 @@
 #include "saved_values.h"
 #include "service_inputs.h"
 
-void runner_hold(struct runner *r)
+void runner_begin_tryout(struct runner *r)
 {
-    r->feed.is_held = true;
+    r->feed.is_in_tryout = true;
     runner_expect_setup(r, NULL);
     runner_take_kind(r, EVENT_HALT);
 }
 
-struct cycle *runner_held_cycle(struct runner *r)
+struct cycle *runner_tryout_cycle(struct runner *r)
 {
-    decree_assert(r->feed.is_held);
+    decree_assert(r->feed.is_in_tryout);
     return &r->cycle;
 }
 
@@ -41,7 +41,7 @@ void runner_set_terms(struct runner *r, const struct runner_terms *terms)
 {
     const struct inputs *kept = cycle_own_values(&r->cycle)->kept;
 
-    decree_assert(r->feed.is_held && terms->s != NULL);
+    decree_assert(r->feed.is_in_tryout && terms->s != NULL);
     cycle_put_aside(&r->cycle);
     if (terms->policy.is_single) {
         runner_clear_evidence(r);
@@ -87,7 +87,7 @@ void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision
 
 void runner_release(struct runner *r)
 {
-    decree_assert(r->feed.is_held);
+    decree_assert(r->feed.is_in_tryout);
     decree_assert(!runner_has_terms(r) || cycle_is_halted(&r->cycle));
     inputs_replace(&r->terms.values, NULL);
     r->terms = (struct runner_terms){0};
@@ -96,7 +96,7 @@ void runner_release(struct runner *r)
     runner_set_off(r, r->installed != NULL ? r->installed->is_off : r->s->when != NULL);
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);
-    r->feed.is_held = false;
+    r->feed.is_in_tryout = false;
     runner_expect_setup(r, r->feed.s);
     r->feed.is_dirty = r->changes.has_other_key = true;
     runner_wake_monitor(r);

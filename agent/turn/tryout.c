@@ -1,8 +1,8 @@
 /* The transitions of a held service. Until a service has ended its halting, the running round is
  * its own, so the turn neither interrupts it nor waits for it at its end. */
-#include "hold.h"
+#include "tryout.h"
 
-static enum hold_work move(struct hold *h, enum hold_state to, enum hold_work work)
+static enum tryout_work move(struct tryout *h, enum tryout_state to, enum tryout_work work)
 {
     decree_assert(to > h->state);
     h->state = to;
@@ -10,35 +10,35 @@ static enum hold_work move(struct hold *h, enum hold_state to, enum hold_work wo
 }
 
 /* A new instance must pass too. In a rollback, only the previous instance counts. */
-static bool needs_instance(const struct hold *h)
+static bool needs_instance(const struct tryout *h)
 {
-    if (h->state > HOLD_HOLDING) {
+    if (h->state > TRYOUT_SERVING) {
         return h->instance == BASELINE_PASSES;
     }
-    return h->instance != BASELINE_FAILS || h->role == HOLD_RESTARTS;
+    return h->instance != BASELINE_FAILS || h->role == TRYOUT_RESTARTS;
 }
 
-struct attempt_policy hold_policy(const struct hold *h)
+struct attempt_policy tryout_policy(const struct tryout *h)
 {
-    const bool is_holding = h->state == HOLD_HOLDING, is_restart = h->role == HOLD_RESTARTS;
+    const bool is_serving = h->state == TRYOUT_SERVING, is_restart = h->role == TRYOUT_RESTARTS;
 
     return (struct attempt_policy){.knows_health = true,
         .is_up = h->was_up && !is_restart,
         .needs_instance = needs_instance(h),
-        .waits_before_swap = h->state == HOLD_INSTALLING,
-        .leaves_failure = h->state <= HOLD_HOLDING,
-        .is_single = !is_holding,
-        .is_canary = h->is_canary && h->state == HOLD_INSTALLING,
-        .is_live_only = is_holding,
+        .waits_before_swap = h->state == TRYOUT_INSTALLING,
+        .leaves_failure = h->state <= TRYOUT_SERVING,
+        .is_single = !is_serving,
+        .is_canary = h->is_canary && h->state == TRYOUT_INSTALLING,
+        .is_live_only = is_serving,
         /* They have not failed the version, and the previous backends may be long gone. */
         .trusts_live_keys =
-            h->state == HOLD_REFRESHING && h->must_settle && h->verdict == CHANGES_NONE,
+            h->state == TRYOUT_REFRESHING && h->must_settle && h->verdict == CHANGES_NONE,
         .is_restart = is_restart};
 }
 
 /* ---- the way forward ---- */
 
-static enum hold_work prepare(struct hold *h, const struct hold_facts *f)
+static enum tryout_work prepare(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
     /* A later host may fail only because its neighbours have changed by now. */
@@ -49,19 +49,19 @@ static enum hold_work prepare(struct hold *h, const struct hold_facts *f)
     h->instance = m->watch.signs[SIGN_INSTANCE].baseline;
     h->is_canary = f->call->role == CALL_CANARY;
     monitor_unwatch(m);
-    if (h->role == HOLD_RESTS) {
-        return move(h, HOLD_HOLDING, HOLD_GO_ON);
+    if (h->role == TRYOUT_RESTS) {
+        return move(h, TRYOUT_SERVING, TRYOUT_GO_ON);
     }
-    if (h->role == HOLD_RESTARTS) {
-        return move(h, HOLD_INSTALLING, HOLD_RELOAD);
+    if (h->role == TRYOUT_RESTARTS) {
+        return move(h, TRYOUT_INSTALLING, TRYOUT_RELOAD);
     }
     if (h->was_broken && must_work && !h->has_checkpoint) {
         h->verdict = CHANGES_UNFIT;
         finding_setf(&h->failure, SERVICE_BROKEN, NULL, "the service fails already");
-        return HOLD_GO_ON;
+        return TRYOUT_GO_ON;
     }
     h->has_checkpoint = true;
-    return move(h, HOLD_INSTALLING, HOLD_INSTALL);
+    return move(h, TRYOUT_INSTALLING, TRYOUT_INSTALL);
 }
 
 static enum changes_state verdict_of(const struct finding *outcome, const struct host_call *call)
@@ -77,20 +77,20 @@ static enum changes_state verdict_of(const struct finding *outcome, const struct
     return CHANGES_FAILED;
 }
 
-static enum hold_work fail(struct hold *h, const struct hold_facts *f)
+static enum tryout_work fail(struct tryout *h, const struct tryout_facts *f)
 {
     const struct finding *outcome = &h->cycle->status.whole;
     const struct reason *why = &outcome->reason;
 
     h->verdict = verdict_of(outcome, f->call);
-    if (h->role != HOLD_RESTARTS) {
+    if (h->role != TRYOUT_RESTARTS) {
         finding_set(&h->failure, outcome->state, why);
     } else if (outcome->state == SERVICE_RELOAD_FAILED) {
         finding_setf(&h->failure, SERVICE_DOWN, why, "the restart has failed: %s", why->cause);
     } else {
         finding_setf(&h->failure, outcome->state, why, "after the restart: %s", why->cause);
     }
-    return HOLD_GO_ON;
+    return TRYOUT_GO_ON;
 }
 
 static enum baseline baseline_unless(bool is_excused)
@@ -99,7 +99,7 @@ static enum baseline baseline_unless(bool is_excused)
 }
 
 /* A stopped unit has not read the files, and stays stopped. */
-static void watch(struct hold *h, const struct hold_facts *f)
+static void watch(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
 
@@ -116,46 +116,46 @@ static void watch(struct hold *h, const struct hold_facts *f)
     monitor_judge(m, &f->signs, h->is_canary ? JUDGE_CRASHES_OF_CANARY : JUDGE_CRASHES);
 }
 
-static enum hold_work step_installing(struct hold *h, const struct hold_facts *f)
+static enum tryout_work step_installing(struct tryout *h, const struct tryout_facts *f)
 {
     const enum service_state state = h->cycle->status.whole.state;
 
     if (h->cycle->attempt.state == ATTEMPT_READY && f->goal == GOAL_SWAP) {
         h->may_be_left_down = h->was_up && f->call->turn != 0; /* a late host has no turn number */
-        return HOLD_SWAP;
+        return TRYOUT_SWAP;
     }
     if (!cycle_is_halted(h->cycle)) {
-        return HOLD_WAIT;
+        return TRYOUT_WAIT;
     }
     if (state != SERVICE_OK && state != SERVICE_PARTIAL) {
         return fail(h, f);
     }
     watch(h, f);
-    return h->role == HOLD_RESTARTS ? move(h, HOLD_ENDED, HOLD_GO_ON)
-                                    : move(h, HOLD_HOLDING, HOLD_FOLLOW);
+    return h->role == TRYOUT_RESTARTS ? move(h, TRYOUT_ENDED, TRYOUT_GO_ON)
+                                      : move(h, TRYOUT_SERVING, TRYOUT_FOLLOW);
 }
 
 /* Too few backends leave the files as they are, with any version. */
-static bool keeps_holding(enum service_state state)
+static bool keeps_serving(enum service_state state)
 {
     return service_state_has(state, TRAIT_WORKS | TRAIT_PENDING) || state == SERVICE_TOO_FEW;
 }
 
-static enum hold_work go_forward(struct hold *h, const struct hold_facts *f)
+static enum tryout_work go_forward(struct tryout *h, const struct tryout_facts *f)
 {
     if (h->verdict != CHANGES_NONE) {
-        return HOLD_WAIT;
+        return TRYOUT_WAIT;
     }
     switch (h->state) {
-    case HOLD_HALTING:
-        return cycle_is_halted(h->cycle) ? move(h, HOLD_HALTED, HOLD_RECALL) : HOLD_WAIT;
-    case HOLD_HALTED:
-        return f->goal != GOAL_HALT ? prepare(h, f) : HOLD_WAIT;
-    case HOLD_INSTALLING:
+    case TRYOUT_HALTING:
+        return cycle_is_halted(h->cycle) ? move(h, TRYOUT_HALTED, TRYOUT_RECALL) : TRYOUT_WAIT;
+    case TRYOUT_HALTED:
+        return f->goal != GOAL_HALT ? prepare(h, f) : TRYOUT_WAIT;
+    case TRYOUT_INSTALLING:
         return step_installing(h, f);
     default:
-        if (h->role == HOLD_RESTS || keeps_holding(h->cycle->status.whole.state)) {
-            return HOLD_WAIT;
+        if (h->role == TRYOUT_RESTS || keeps_serving(h->cycle->status.whole.state)) {
+            return TRYOUT_WAIT;
         }
         return fail(h, f);
     }
@@ -163,127 +163,128 @@ static enum hold_work go_forward(struct hold *h, const struct hold_facts *f)
 
 /* ---- the ends ---- */
 
-static enum hold_work begin_end(struct hold *h, const struct hold_facts *f)
+static enum tryout_work begin_end(struct tryout *h, const struct tryout_facts *f)
 {
-    if (!h->has_checkpoint && h->state != HOLD_INSTALLING) {
-        return move(h, HOLD_ENDED, HOLD_GO_ON);
+    if (!h->has_checkpoint && h->state != TRYOUT_INSTALLING) {
+        return move(h, TRYOUT_ENDED, TRYOUT_GO_ON);
     }
-    return move(h, HOLD_ENDING, f->goal == GOAL_ROLL_BACK ? HOLD_INTERRUPT : HOLD_HALT);
+    return move(h, TRYOUT_ENDING, f->goal == GOAL_ROLL_BACK ? TRYOUT_INTERRUPT : TRYOUT_HALT);
 }
 
-static enum hold_work step_ending(struct hold *h, const struct hold_facts *f)
+static enum tryout_work step_ending(struct tryout *h, const struct tryout_facts *f)
 {
     if (!h->has_checkpoint || f->goal == GOAL_LEAVE) {
-        return move(h, HOLD_ENDED, HOLD_GO_ON);
+        return move(h, TRYOUT_ENDED, TRYOUT_GO_ON);
     }
     if (f->goal == GOAL_COMMIT) {
-        return move(h, HOLD_COMMITTING, HOLD_COMMIT);
+        return move(h, TRYOUT_COMMITTING, TRYOUT_COMMIT);
     }
     /* No command shall see the files half restored. */
     if (h->cycle->monitor.run.is_running || f->awaits_drain) {
-        return HOLD_WAIT;
+        return TRYOUT_WAIT;
     }
-    return move(h, HOLD_NOTING_UNITS, HOLD_NOTE_UNITS);
+    return move(h, TRYOUT_NOTING_UNITS, TRYOUT_NOTE_UNITS);
 }
 
 /* Services may share a program. So no check runs before all files are back, and no reload begins
  * before each service has begun to renew its files. */
-static enum hold_work step_restored(struct hold *h, const struct hold_facts *f)
+static enum tryout_work step_restored(struct tryout *h, const struct tryout_facts *f)
 {
     if (!f->has_undone) {
         h->may_be_left_down = false;
-        return move(h, HOLD_ENDED, HOLD_GO_ON);
+        return move(h, TRYOUT_ENDED, TRYOUT_GO_ON);
     }
-    if (f->slowest < HOLD_RESTORED) {
-        return HOLD_WAIT;
+    if (f->slowest < TRYOUT_RESTORED) {
+        return TRYOUT_WAIT;
     }
-    h->has_overtaken = f->n_delayed > (hold_is_delayed(h) ? 1 : 0);
+    h->has_overtaken = f->n_delayed > (tryout_is_delayed(h) ? 1 : 0);
     h->cycle->memory.last_reload = LAST_RELOAD_NONE;
-    return move(h, HOLD_REFRESHING, f->has_moved ? HOLD_REFRESH : HOLD_GO_ON);
+    return move(h, TRYOUT_REFRESHING, f->has_moved ? TRYOUT_REFRESH : TRYOUT_GO_ON);
 }
 
-static enum hold_work conclude_rollback(struct hold *h)
+static enum tryout_work conclude_rollback(struct tryout *h)
 {
     if (h->has_overtaken && h->cycle->memory.last_reload >= LAST_RELOAD_FAILED) {
         h->has_overtaken = false;
-        return move(h, HOLD_AWAITING_OTHERS, HOLD_GO_ON);
+        return move(h, TRYOUT_AWAITING_OTHERS, TRYOUT_GO_ON);
     }
     h->may_be_left_down = h->may_be_left_down && h->cycle->memory.last_reload == LAST_RELOAD_DOWN;
     switch (h->cycle->memory.last_reload) {
     case LAST_RELOAD_FAILED:
         h->aftermath = "the reload with the previous files fails too";
-        return move(h, HOLD_ENDED, HOLD_GO_ON);
+        return move(h, TRYOUT_ENDED, TRYOUT_GO_ON);
     case LAST_RELOAD_DOWN:
         h->aftermath = h->was_up ? "the service is still down with its previous files: start it"
                                  : "the service fails with its previous files too";
-        return move(h, HOLD_ENDED, HOLD_GO_ON);
+        return move(h, TRYOUT_ENDED, TRYOUT_GO_ON);
     default:
-        return move(h, HOLD_CLOSING, HOLD_CLOSE);
+        return move(h, TRYOUT_CLOSING, TRYOUT_CLOSE);
     }
 }
 
-static enum hold_work go_to_end(struct hold *h, const struct hold_facts *f)
+static enum tryout_work go_to_end(struct tryout *h, const struct tryout_facts *f)
 {
     switch (h->state) {
-    case HOLD_ENDING:
+    case TRYOUT_ENDING:
         return step_ending(h, f);
-    case HOLD_NOTING_UNITS:
+    case TRYOUT_NOTING_UNITS:
         h->has_stopped_units = f->must_stop_units;
-        return f->must_stop_units ? move(h, HOLD_STOPPING_UNITS, HOLD_STOP_UNITS)
-                                  : move(h, HOLD_RESTORING, HOLD_RESTORE);
-    case HOLD_STOPPING_UNITS:
-        return move(h, HOLD_RESTORING, HOLD_RESTORE);
-    case HOLD_RESTORING:
-        return move(h, HOLD_RESTORED, HOLD_RECALL);
-    case HOLD_RESTORED:
+        return f->must_stop_units ? move(h, TRYOUT_STOPPING_UNITS, TRYOUT_STOP_UNITS)
+                                  : move(h, TRYOUT_RESTORING, TRYOUT_RESTORE);
+    case TRYOUT_STOPPING_UNITS:
+        return move(h, TRYOUT_RESTORING, TRYOUT_RESTORE);
+    case TRYOUT_RESTORING:
+        return move(h, TRYOUT_RESTORED, TRYOUT_RECALL);
+    case TRYOUT_RESTORED:
         return step_restored(h, f);
-    case HOLD_REFRESHING:
+    case TRYOUT_REFRESHING:
         if (h->cycle->memory.last_reload != LAST_RELOAD_NONE) {
             return conclude_rollback(h);
         }
-        return f->slowest < HOLD_REFRESHING ? HOLD_WAIT : move(h, HOLD_RELOADING, HOLD_RELOAD);
-    case HOLD_AWAITING_OTHERS:
-        return f->n_delayed > 0 ? HOLD_WAIT : move(h, HOLD_RELOADING_AGAIN, HOLD_RELOAD);
-    case HOLD_RELOADING:
-    case HOLD_RELOADING_AGAIN:
+        return f->slowest < TRYOUT_REFRESHING ? TRYOUT_WAIT
+                                              : move(h, TRYOUT_RELOADING, TRYOUT_RELOAD);
+    case TRYOUT_AWAITING_OTHERS:
+        return f->n_delayed > 0 ? TRYOUT_WAIT : move(h, TRYOUT_RELOADING_AGAIN, TRYOUT_RELOAD);
+    case TRYOUT_RELOADING:
+    case TRYOUT_RELOADING_AGAIN:
         return conclude_rollback(h);
     default:
-        return move(h, HOLD_ENDED, HOLD_GO_ON);
+        return move(h, TRYOUT_ENDED, TRYOUT_GO_ON);
     }
 }
 
-enum hold_work hold_step(struct hold *h, const struct hold_facts *f)
+enum tryout_work tryout_step(struct tryout *h, const struct tryout_facts *f)
 {
-    if (h->state == HOLD_ENDED) {
-        return HOLD_WAIT;
+    if (h->state == TRYOUT_ENDED) {
+        return TRYOUT_WAIT;
     }
-    if (h->state <= HOLD_HOLDING) {
+    if (h->state <= TRYOUT_SERVING) {
         return f->goal <= GOAL_SWAP ? go_forward(h, f) : begin_end(h, f);
     }
     if (f->goal == GOAL_ABANDON && !h->is_abandoned) {
         h->is_abandoned = true;
-        return HOLD_INTERRUPT;
+        return TRYOUT_INTERRUPT;
     }
     if (!cycle_is_halted(h->cycle)) {
-        return HOLD_WAIT;
+        return TRYOUT_WAIT;
     }
-    return h->is_abandoned ? move(h, HOLD_ENDED, HOLD_GO_ON) : go_to_end(h, f);
+    return h->is_abandoned ? move(h, TRYOUT_ENDED, TRYOUT_GO_ON) : go_to_end(h, f);
 }
 
-bool hold_is_delayed(const struct hold *h)
+bool tryout_is_delayed(const struct tryout *h)
 {
-    return h->has_stopped_units && h->state <= HOLD_RELOADING;
+    return h->has_stopped_units && h->state <= TRYOUT_RELOADING;
 }
 
 /* A stop may take minutes. */
-enum hold_state hold_progress(const struct hold *h)
+enum tryout_state tryout_progress(const struct tryout *h)
 {
-    return h->state == HOLD_STOPPING_UNITS ? HOLD_ENDED : h->state;
+    return h->state == TRYOUT_STOPPING_UNITS ? TRYOUT_ENDED : h->state;
 }
 
-enum changes_state hold_changes(const struct hold *h, enum hold_goal goal)
+enum changes_state tryout_changes(const struct tryout *h, enum tryout_goal goal)
 {
-    if (h->state == HOLD_ENDED || goal == GOAL_HALT) {
+    if (h->state == TRYOUT_ENDED || goal == GOAL_HALT) {
         return CHANGES_NONE;
     }
     if (goal > GOAL_SWAP) {
@@ -292,7 +293,7 @@ enum changes_state hold_changes(const struct hold *h, enum hold_goal goal)
     if (h->verdict != CHANGES_NONE) {
         return h->verdict;
     }
-    if (h->state == HOLD_HOLDING) {
+    if (h->state == TRYOUT_SERVING) {
         return CHANGES_HOLDING;
     }
     if (h->cycle->attempt.state < ATTEMPT_READY) {

@@ -1,7 +1,7 @@
 /* Steps the held services together, and gives each back to its feed when it has ended.
  *
  * A version may read live keys outside the agent's mirror, so the turn follows them itself. */
-#include "holds.h"
+#include "tryouts.h"
 
 #include "clock.h"
 #include "service_facts.h"
@@ -10,40 +10,41 @@
 
 /* ---- live keys ---- */
 
-static bool follows_live_keys(const struct held_service *x)
+static bool follows_live_keys(const struct tryout_service *x)
 {
     return x->version.values != NULL && x->version.s->live.n > 0 && x->version.s->n_scopes > 0;
 }
 
-static bool is_followed(const struct holds *h, const struct input *input)
+static bool is_followed(const struct tryouts *h, const struct input *input)
 {
     return input->kind == INPUT_LIVE &&
         (h->fixed_keys == NULL || tree_find(h->fixed_keys, input->key) == NULL);
 }
 
-static void renew(const struct holds *h, struct held_service *x)
+static void renew(const struct tryouts *h, struct tryout_service *x)
 {
-    const struct inputs *held = x->version.values;
+    const struct inputs *own = x->version.values;
     _cleanup_inputs_ struct inputs *stored = service_inputs(x->version.s, h->live.mirror, 0);
-    _cleanup_inputs_ struct inputs *both = inputs_new(held);
+    _cleanup_inputs_ struct inputs *both = inputs_new(own);
 
-    for (struct input_pair p = {0}; inputs_next(held, stored, &p);) {
+    for (struct input_pair p = {0}; inputs_next(own, stored, &p);) {
         const struct input *input = is_followed(h, input_of(&p)) ? p.after : p.before;
 
         if (input != NULL) {
             inputs_add(both, *input);
         }
     }
-    if (inputs_differ(held, both) != 0) {
-        held_service_set_values(x, TAKE_PTR(both));
+    if (inputs_differ(own, both) != 0) {
+        tryout_service_set_values(x, TAKE_PTR(both));
     }
 }
 
 static void on_live_keys(void *data)
 {
-    const struct holds *h = data;
+    const struct tryouts *h = data;
 
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (h->live.is_loaded && follows_live_keys(x)) {
             renew(h, x);
         }
@@ -52,15 +53,16 @@ static void on_live_keys(void *data)
 
 /* ---- goals ---- */
 
-void holds_init(struct holds *h, struct service_set *set)
+void tryouts_init(struct tryouts *h, struct service_set *set)
 {
-    *h = (struct holds){.set = set, .live = {set->source, on_live_keys, .data = h}};
+    *h = (struct tryouts){.set = set, .live = {set->source, on_live_keys, .data = h}};
     list_init(&h->all);
 }
 
-struct held_service *holds_find(const struct holds *h, const char *name)
+struct tryout_service *tryouts_find(const struct tryouts *h, const char *name)
 {
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (strcmp(x->name, name) == 0) {
             return x;
         }
@@ -68,27 +70,29 @@ struct held_service *holds_find(const struct holds *h, const char *name)
     return NULL;
 }
 
-struct held_service *holds_add(struct holds *h, const struct service *s, enum hold_role role)
+struct tryout_service *tryouts_add(
+    struct tryouts *h, const struct service *s, enum tryout_role role)
 {
-    struct held_service *x = holds_find(h, s->name);
+    struct tryout_service *x = tryouts_find(h, s->name);
 
     decree_assert(h->orders.goal == GOAL_HALT);
     h->began_ms = clock_wall_ms();
     if (x == NULL) {
-        x = held_service_new(h->set, s, role);
+        x = tryout_service_new(h->set, s, role);
         list_add_tail(&h->all, &x->link);
     }
     return x;
 }
 
-void holds_prepare(struct holds *h, const struct host_call *call, const struct tree *fixed_keys)
+void tryouts_prepare(struct tryouts *h, const struct host_call *call, const struct tree *fixed_keys)
 {
-    h->orders = (struct hold_orders){.goal = GOAL_PREPARE, .call = call};
+    h->orders = (struct tryout_orders){.goal = GOAL_PREPARE, .call = call};
     h->fixed_keys = fixed_keys;
-    holds_for_each (x, h) {
-        if (x->machine.role == HOLD_CHANGES && x->version.values == NULL &&
+    tryouts_for_each(x, h)
+    {
+        if (x->machine.role == TRYOUT_CHANGES && x->version.values == NULL &&
             !x->version.is_retired) {
-            x->machine.role = HOLD_RESTS; /* only the last agent's call had this service */
+            x->machine.role = TRYOUT_RESTS; /* only the last agent's call had this service */
         }
         if (follows_live_keys(x)) {
             (void)key_view_add(&h->live, x->version.s->n_scopes, x->version.s->scopes);
@@ -101,9 +105,10 @@ void holds_prepare(struct holds *h, const struct host_call *call, const struct t
 
 static const struct drain_claimant whole_turn = {.is_of_turn = true};
 
-bool holds_drain(struct holds *h)
+bool tryouts_drain(struct tryouts *h)
 {
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (x->entry != NULL && x->machine.cycle->attempt.state == ATTEMPT_READY) {
             runner_claim_drain(x->entry->runner);
         }
@@ -111,15 +116,16 @@ bool holds_drain(struct holds *h)
     return drains_wait(h->set->runners.drains, whole_turn);
 }
 
-void holds_end_drains(struct holds *h)
+void tryouts_end_drains(struct tryouts *h)
 {
     drains_end(h->set->runners.drains, whole_turn);
 }
 
 /* A program that has never got the new files needs no drain for its way back. */
-static void drain_for_rollback(struct holds *h)
+static void drain_for_rollback(struct tryouts *h)
 {
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (x->entry != NULL && x->machine.must_settle && x->machine.has_checkpoint) {
             runner_claim_drain(x->entry->runner);
             h->drains_back = true;
@@ -127,32 +133,33 @@ static void drain_for_rollback(struct holds *h)
     }
 }
 
-void holds_swap(struct holds *h)
+void tryouts_swap(struct tryouts *h)
 {
     h->orders.goal = GOAL_SWAP;
 }
 
-static void announce(const struct holds *h, bool has_version)
+static void announce(const struct tryouts *h, bool has_version)
 {
-    holds_for_each (x, h) {
-        if (x->entry != NULL && x->machine.role == HOLD_CHANGES) {
+    tryouts_for_each(x, h)
+    {
+        if (x->entry != NULL && x->machine.role == TRYOUT_CHANGES) {
             x->entry->announced = has_version ? x->version.s : NULL;
         }
     }
     service_set_announce(h->set);
 }
 
-void holds_announce(struct holds *h)
+void tryouts_announce(struct tryouts *h)
 {
     announce(h, true);
 }
 
-void holds_end(struct holds *h, enum hold_goal goal, int64_t written_revision)
+void tryouts_end(struct tryouts *h, enum tryout_goal goal, int64_t written_revision)
 {
     decree_assert(goal > GOAL_SWAP);
     key_view_stop(&h->live);
     if (h->orders.goal != GOAL_ABANDON) {
-        h->orders = (struct hold_orders){.goal = goal, .written_revision = written_revision};
+        h->orders = (struct tryout_orders){.goal = goal, .written_revision = written_revision};
     }
     if (goal == GOAL_ROLL_BACK) {
         announce(h, false);
@@ -164,7 +171,7 @@ void holds_end(struct holds *h, enum hold_goal goal, int64_t written_revision)
 
 /* The lines of an unwritten version may quote secrets, which no mask knows after the turn.
  * Several services may have the same unit. */
-static void skip_journals(const struct holds *h, const struct held_service *x)
+static void skip_journals(const struct tryouts *h, const struct tryout_service *x)
 {
     const uint64_t since_ms = h->orders.goal == GOAL_COMMIT ? h->began_ms : clock_wall_ms();
 
@@ -175,12 +182,13 @@ static void skip_journals(const struct holds *h, const struct held_service *x)
     }
 }
 
-static void release_ended(const struct holds *h)
+static void release_ended(const struct tryouts *h)
 {
     bool has_news = false;
 
-    holds_for_each (x, h) {
-        if (x->entry == NULL || x->machine.state != HOLD_ENDED) {
+    tryouts_for_each(x, h)
+    {
+        if (x->entry == NULL || x->machine.state != TRYOUT_ENDED) {
             continue;
         }
         if (x->machine.has_checkpoint) {
@@ -195,70 +203,73 @@ static void release_ended(const struct holds *h)
     }
 }
 
-static bool step_all(struct holds *h)
+static bool step_all(struct tryouts *h)
 {
     bool has_moved = false;
 
-    h->orders.slowest = HOLD_ENDED;
+    h->orders.slowest = TRYOUT_ENDED;
     h->orders.n_delayed = 0;
     h->orders.awaits_drain = h->drains_back && drains_wait(h->set->runners.drains, whole_turn);
-    holds_for_each (x, h) {
-        h->orders.slowest = MIN(h->orders.slowest, hold_progress(&x->machine));
-        h->orders.n_delayed += hold_is_delayed(&x->machine);
+    tryouts_for_each(x, h)
+    {
+        h->orders.slowest = MIN(h->orders.slowest, tryout_progress(&x->machine));
+        h->orders.n_delayed += tryout_is_delayed(&x->machine);
     }
-    holds_for_each (x, h) {
-        has_moved = held_service_step(x, &h->orders) || has_moved;
+    tryouts_for_each(x, h)
+    {
+        has_moved = tryout_service_step(x, &h->orders) || has_moved;
     }
     return has_moved;
 }
 
-enum changes_state holds_step(struct holds *h)
+enum changes_state tryouts_step(struct tryouts *h)
 {
     enum changes_state all = CHANGES_NONE;
 
     while (step_all(h)) {}
     /* After a commit the feeds may still have the previous version, so that waits for the finish.
      */
-    if (h->orders.goal != GOAL_COMMIT && h->orders.slowest > HOLD_RESTORED) {
+    if (h->orders.goal != GOAL_COMMIT && h->orders.slowest > TRYOUT_RESTORED) {
         release_ended(h);
     }
-    holds_for_each (x, h) {
-        all = MAX(all, hold_changes(&x->machine, h->orders.goal));
+    tryouts_for_each(x, h)
+    {
+        all = MAX(all, tryout_changes(&x->machine, h->orders.goal));
     }
     return all;
 }
 
-void holds_finish(struct holds *h)
+void tryouts_finish(struct tryouts *h)
 {
     bool was_undone = false;
 
-    holds_end_drains(h);
+    tryouts_end_drains(h);
     release_ended(h);
     list_for_each_safe (link, &h->all) {
-        struct held_service *x = list_entry(link, struct held_service, link);
+        struct tryout_service *x = list_entry(link, struct tryout_service, link);
 
         was_undone = was_undone || x->undone.n > 0;
-        held_service_free(x);
+        tryout_service_free(x);
     }
     if (was_undone) { /* the version may have harmed any service */
         service_set_for_each (e, h->set) {
             runner_forgive(e->runner);
         }
     }
-    holds_init(h, h->set);
+    tryouts_init(h, h->set);
 }
 
 /* ---- questions ---- */
 
 /* The files of a leaving service may belong to the version. */
-bool holds_are_at_rest(const struct holds *h)
+bool tryouts_are_at_rest(const struct tryouts *h)
 {
-    return h->orders.slowest > HOLD_HALTING && h->set->runners.feeds->n_leaving == 0;
+    return h->orders.slowest > TRYOUT_HALTING && h->set->runners.feeds->n_leaving == 0;
 }
 
 /* The second verify guards against an answer of the old process. The stamp excludes this, and so
  * does the proof of a reload. */
-static uint64_t settle_ms(const struct held_service *x, const struct host_call *call)
+static uint64_t settle_ms(const struct tryout_service *x, const struct host_call *call)
 {
     const struct service *s = x->version.s;
     const bool is_proven = x->entry != NULL && runner_evidence(x->entry->runner)->is_proven;
@@ -281,11 +292,12 @@ static uint64_t settle_ms(const struct held_service *x, const struct host_call *
     return signs.has_verify || signs.has_instance ? s->delays.second_verify_ms : 0;
 }
 
-uint64_t holds_settle_ms(const struct holds *h)
+uint64_t tryouts_settle_ms(const struct tryouts *h)
 {
     uint64_t ms = 0;
 
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (h->orders.goal == GOAL_SWAP && x->machine.must_settle && !x->version.is_retired) {
             ms = MAX(ms, settle_ms(x, h->orders.call));
         }
@@ -294,7 +306,8 @@ uint64_t holds_settle_ms(const struct holds *h)
 }
 
 /* Somebody may have stopped a crashing unit, and expects the rollback to bring it back. */
-static void list_stopped_units(const struct held_service *x, struct arena *a, struct call_gaps *ret)
+static void list_stopped_units(
+    const struct tryout_service *x, struct arena *a, struct call_gaps *ret)
 {
     _cleanup_str_list_ struct str_list units = service_units(x->version.s, UNIT_ANY_VERB);
 
@@ -307,9 +320,10 @@ static void list_stopped_units(const struct held_service *x, struct arena *a, st
 }
 
 /* A service that was not working has no visitors to lose. */
-void holds_list_undrained(const struct holds *h, struct arena *a, struct call_gaps *ret)
+void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret)
 {
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         const char *why = drains_why_skipped(
             h->set->runners.drains, (struct drain_claimant){x->name, .is_of_turn = true});
 
@@ -320,9 +334,10 @@ void holds_list_undrained(const struct holds *h, struct arena *a, struct call_ga
     }
 }
 
-void holds_list_gaps(const struct holds *h, struct arena *a, struct call_gaps *ret)
+void tryouts_list_gaps(const struct tryouts *h, struct arena *a, struct call_gaps *ret)
 {
-    holds_for_each (x, h) {
+    tryouts_for_each(x, h)
+    {
         if (x->entry == NULL || !x->machine.has_checkpoint) {
             continue;
         }

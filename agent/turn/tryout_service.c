@@ -2,7 +2,7 @@
  * thread. The runner is halted during a job, so only one thread uses the checkpoint at a time.
  *
  * A failed job leaves an undecided change on the disk, which the next ordinary round rolls back. */
-#include "held_service.h"
+#include "tryout_service.h"
 
 #include "change_undo.h"
 #include "log.h"
@@ -14,45 +14,45 @@
 
 static void run_job(uv_work_t *request)
 {
-    struct held_service *x = container_of(request, struct held_service, job.request);
+    struct tryout_service *x = container_of(request, struct tryout_service, job.request);
 
     state_queue_flush(x->checkpoint.dir);
-    if (x->job.work == HOLD_COMMIT) {
+    if (x->job.work == TRYOUT_COMMIT) {
         (void)checkpoint_commit(&x->checkpoint, x->job.revision, &x->job.error);
-    } else if (x->job.work == HOLD_NOTE_UNITS) {
+    } else if (x->job.work == TRYOUT_NOTE_UNITS) {
         x->job.must_stop_units = change_undo_prepare(&x->undone);
-    } else if (x->job.work == HOLD_RESTORE) {
+    } else if (x->job.work == TRYOUT_RESTORE) {
         checkpoint_close(&x->checkpoint);
         (void)change_undo(&x->undone, &x->job.error);
     } else {
         (void)change_undo_finish(&x->undone, &x->job.error);
     }
-    if (x->job.work == HOLD_COMMIT || x->job.work == HOLD_CLOSE) {
+    if (x->job.work == TRYOUT_COMMIT || x->job.work == TRYOUT_CLOSE) {
         unit_notes_end(x->checkpoint.dir->fd, x->name);
     }
 }
 
 static void on_job(uv_work_t *request, int status _unused_)
 {
-    struct held_service *x = container_of(request, struct held_service, job.request);
+    struct tryout_service *x = container_of(request, struct tryout_service, job.request);
     const struct service_set_listener *listener = &x->entry->set->listener;
 
     if (x->job.error.text != NULL) {
         log_warn("cannot %s, and tries again: %s service=%s",
-            x->job.work == HOLD_COMMIT ? "record the new files" : "put the previous files back",
+            x->job.work == TRYOUT_COMMIT ? "record the new files" : "put the previous files back",
             x->job.error.text, x->name);
-    } else if (x->job.work == HOLD_COMMIT) {
-        runner_keep_files(x->entry->runner, held_service_values(x), x->job.revision);
+    } else if (x->job.work == TRYOUT_COMMIT) {
+        runner_keep_files(x->entry->runner, tryout_service_values(x), x->job.revision);
     }
-    if (x->job.error.text != NULL && x->job.work == HOLD_RESTORE) {
+    if (x->job.error.text != NULL && x->job.work == TRYOUT_RESTORE) {
         x->machine.aftermath = "it cannot put the previous files back yet";
     }
     service_set_end_stop(x->entry);
-    x->job.work = HOLD_WAIT;
+    x->job.work = TRYOUT_WAIT;
     listener->on_step(listener->data);
 }
 
-static void start_job(struct held_service *x, enum hold_work work, int64_t revision)
+static void start_job(struct tryout_service *x, enum tryout_work work, int64_t revision)
 {
     int rc;
 
@@ -65,16 +65,16 @@ static void start_job(struct held_service *x, enum hold_work work, int64_t revis
 
 static void on_stop(struct service_command *c)
 {
-    struct held_service *x = container_of(c, struct held_service, stop);
+    struct tryout_service *x = container_of(c, struct tryout_service, stop);
     const struct service_set_listener *listener = &x->entry->set->listener;
 
-    x->job.work = HOLD_WAIT;
+    x->job.work = TRYOUT_WAIT;
     listener->on_step(listener->data);
 }
 
-static void stop_units(struct held_service *x)
+static void stop_units(struct tryout_service *x)
 {
-    x->job.work = HOLD_STOP_UNITS;
+    x->job.work = TRYOUT_STOP_UNITS;
     x->entry->stops_units = true;
     service_command_start_helper(&x->stop, x->version.s, UNITS_STOP, 0, on_stop);
 }
@@ -82,24 +82,24 @@ static void stop_units(struct held_service *x)
 /* ---- terms ---- */
 
 /* Where the service was off, it is as new: its verify cannot judge the previous state. */
-static const struct service *previous_of(const struct held_service *x)
+static const struct service *previous_of(const struct tryout_service *x)
 {
     const struct service *s = runner_installed(x->entry->runner);
 
     return s != NULL && !s->is_off ? s : NULL;
 }
 
-static void tell(const struct held_service *x, enum cycle_event_kind kind)
+static void tell(const struct tryout_service *x, enum cycle_event_kind kind)
 {
     runner_tell(
         x->entry->runner, (struct cycle_event){.kind = kind, .abandons = x->machine.is_abandoned});
 }
 
-static struct runner_terms terms_of_version(struct held_service *x)
+static struct runner_terms terms_of_version(struct tryout_service *x)
 {
     return (struct runner_terms){.s = x->version.s,
         .values = x->version.values,
-        .policy = hold_policy(&x->machine),
+        .policy = tryout_policy(&x->machine),
         .checkpoint = &x->checkpoint,
         .is_retired = x->version.is_retired,
         .paths = x->version.paths,
@@ -109,25 +109,25 @@ static struct runner_terms terms_of_version(struct held_service *x)
 }
 
 /* A new service gets only a reload without its files, which may well fail. */
-static struct runner_terms terms_of_rollback(struct held_service *x)
+static struct runner_terms terms_of_rollback(struct tryout_service *x)
 {
     const struct service *previous = previous_of(x);
 
     return (struct runner_terms){.s = previous != NULL ? previous : x->version.s,
         .values = x->moved,
-        .policy = hold_policy(&x->machine),
+        .policy = tryout_policy(&x->machine),
         .undone = &x->undone,
         .is_retired = previous == NULL};
 }
 
-static void start(struct held_service *x, struct runner_terms terms, enum cycle_event_kind kind)
+static void start(struct tryout_service *x, struct runner_terms terms, enum cycle_event_kind kind)
 {
     runner_set_terms(x->entry->runner, &terms);
     tell(x, kind);
 }
 
 /* Such a setup counts as a changed command, so a reload and a verify follow it. */
-static bool runs_left_setup(const struct held_service *x, const struct host_call *call)
+static bool runs_left_setup(const struct tryout_service *x, const struct host_call *call)
 {
     if (!call->runs_left_setups || x->version.is_retired) {
         return false;
@@ -135,7 +135,7 @@ static bool runs_left_setup(const struct held_service *x, const struct host_call
     return setups_is_left(&x->entry->set->setups, x->version.s);
 }
 
-static void install(struct held_service *x, const struct host_call *call)
+static void install(struct tryout_service *x, const struct host_call *call)
 {
     const struct service *previous = previous_of(x);
     struct runner_terms terms = terms_of_version(x);
@@ -156,7 +156,7 @@ static void install(struct held_service *x, const struct host_call *call)
 }
 
 /* Live keys may have moved during the installation. */
-static void follow(struct held_service *x, const struct host_call *call)
+static void follow(struct tryout_service *x, const struct host_call *call)
 {
     struct runner_terms terms = terms_of_version(x);
     const struct cycle *c = x->machine.cycle;
@@ -168,72 +168,73 @@ static void follow(struct held_service *x, const struct host_call *call)
     }
 }
 
-static void work(struct held_service *x, enum hold_work what, const struct hold_orders *orders)
+static void work(
+    struct tryout_service *x, enum tryout_work what, const struct tryout_orders *orders)
 {
     switch (what) {
-    case HOLD_WAIT:
-    case HOLD_GO_ON:
+    case TRYOUT_WAIT:
+    case TRYOUT_GO_ON:
         break;
-    case HOLD_RECALL:
+    case TRYOUT_RECALL:
         runner_recall_files(x->entry->runner, x->entry->is_guest || x->entry->is_retiring);
         break;
-    case HOLD_INSTALL:
+    case TRYOUT_INSTALL:
         install(x, orders->call);
         break;
-    case HOLD_FOLLOW:
+    case TRYOUT_FOLLOW:
         follow(x, orders->call);
         break;
-    case HOLD_REFRESH:
+    case TRYOUT_REFRESH:
         start(x, terms_of_rollback(x), EVENT_WAKE);
         break;
-    case HOLD_RELOAD:
-        start(x, x->machine.role == HOLD_RESTARTS ? terms_of_version(x) : terms_of_rollback(x),
+    case TRYOUT_RELOAD:
+        start(x, x->machine.role == TRYOUT_RESTARTS ? terms_of_version(x) : terms_of_rollback(x),
             EVENT_RELOAD);
         break;
-    case HOLD_SWAP:
+    case TRYOUT_SWAP:
         tell(x, EVENT_SWAP);
         break;
-    case HOLD_HALT:
+    case TRYOUT_HALT:
         tell(x, EVENT_HALT);
         break;
-    case HOLD_INTERRUPT:
+    case TRYOUT_INTERRUPT:
         tell(x, EVENT_INTERRUPT);
         break;
-    case HOLD_STOP_UNITS:
+    case TRYOUT_STOP_UNITS:
         stop_units(x);
         break;
-    case HOLD_COMMIT:
-    case HOLD_NOTE_UNITS:
-    case HOLD_RESTORE:
-    case HOLD_CLOSE:
+    case TRYOUT_COMMIT:
+    case TRYOUT_NOTE_UNITS:
+    case TRYOUT_RESTORE:
+    case TRYOUT_CLOSE:
         start_job(x, what, orders->written_revision);
         break;
     }
 }
 
-static bool has_undone(const struct held_service *x)
+static bool has_undone(const struct tryout_service *x)
 {
     return x->job.error.text == NULL &&
         (x->undone.n > 0 || runner_has_unit_tasks(x->entry->runner));
 }
 
-bool held_service_step(struct held_service *x, const struct hold_orders *orders)
+bool tryout_service_step(struct tryout_service *x, const struct tryout_orders *orders)
 {
-    const enum hold_state before = x->machine.state;
+    const enum tryout_state before = x->machine.state;
     const bool was_at_risk = x->machine.may_be_left_down;
-    enum hold_work what;
+    enum tryout_work what;
 
     if (orders->goal == GOAL_ABANDON) {
         service_command_cancel(&x->stop);
     }
-    if (before == HOLD_ENDED || x->job.work != HOLD_WAIT) {
+    if (before == TRYOUT_ENDED || x->job.work != TRYOUT_WAIT) {
         return false;
     }
-    if (before == HOLD_RESTORED && previous_of(x) != NULL) {
+    if (before == TRYOUT_RESTORED && previous_of(x) != NULL) {
         inputs_replace(&x->moved, runner_moved_values(x->entry->runner));
     }
-    what = hold_step(&x->machine,
-        &(struct hold_facts){.goal = orders->goal,
+    what = tryout_step(&x->machine,
+        &(struct tryout_facts){.goal = orders->goal,
             .call = orders->call,
             .slowest = orders->slowest,
             .n_delayed = orders->n_delayed,
@@ -244,49 +245,49 @@ bool held_service_step(struct held_service *x, const struct hold_orders *orders)
             .must_stop_units = x->job.must_stop_units,
             .has_undone = has_undone(x),
             .has_moved = x->moved != NULL});
-    if (before == HOLD_REFRESHING && x->machine.state != before && x->moved != NULL) {
-        runner_keep_files(x->entry->runner, held_service_values(x), 0);
+    if (before == TRYOUT_REFRESHING && x->machine.state != before && x->moved != NULL) {
+        runner_keep_files(x->entry->runner, tryout_service_values(x), 0);
     }
     if (x->machine.may_be_left_down != was_at_risk) {
         runner_set_left_down(x->entry->runner, x->machine.may_be_left_down);
     }
     work(x, what, orders);
-    return what != HOLD_WAIT;
+    return what != TRYOUT_WAIT;
 }
 
 /* ---- life ---- */
 
-struct held_service *held_service_new(
-    struct service_set *set, const struct service *s, enum hold_role role)
+struct tryout_service *tryout_service_new(
+    struct service_set *set, const struct service *s, enum tryout_role role)
 {
-    struct held_service *x = xcalloc(1, sizeof(*x));
+    struct tryout_service *x = xcalloc(1, sizeof(*x));
 
     x->name = xstrdup(s->name);
     x->version.s = service_ref(s);
-    x->entry = service_set_hold(set, s);
-    x->machine = (struct hold){.cycle = runner_held_cycle(x->entry->runner), .role = role};
+    x->entry = service_set_begin_tryout(set, s);
+    x->machine = (struct tryout){.cycle = runner_tryout_cycle(x->entry->runner), .role = role};
     x->checkpoint = (struct checkpoint){.dir = set->runners.dir, .service = x->name};
     x->stop = set->runners.command;
     x->undone.dir = set->runners.dir;
     return x;
 }
 
-void held_service_reopen(struct held_service *x, struct inputs *left_consume)
+void tryout_service_reopen(struct tryout_service *x, struct inputs *left_consume)
 {
     x->left = left_consume;
     x->machine.has_checkpoint = checkpoint_reopen(&x->checkpoint) == 0;
 }
 
-struct inputs *held_service_values(const struct held_service *x)
+struct inputs *tryout_service_values(const struct tryout_service *x)
 {
     const struct cycle *c = x->machine.cycle;
 
     return x->entry != NULL && c->aside.is_set ? c->values.kept : x->left;
 }
 
-void held_service_set_version(struct held_service *x, const struct service_version *version)
+void tryout_service_set_version(struct tryout_service *x, const struct service_version *version)
 {
-    decree_assert(x->machine.state <= HOLD_HALTED);
+    decree_assert(x->machine.state <= TRYOUT_HALTED);
     service_replace(&x->version.s, version->s);
     inputs_replace(&x->version.values, inputs_ref(version->values));
     runner_expect_setup(x->entry->runner, version->is_retired ? NULL : version->s);
@@ -296,15 +297,15 @@ void held_service_set_version(struct held_service *x, const struct service_versi
     wanted_paths_replace(&x->version.paths, version->paths);
 }
 
-void held_service_set_values(struct held_service *x, struct inputs *values_consume)
+void tryout_service_set_values(struct tryout_service *x, struct inputs *values_consume)
 {
     inputs_replace(&x->version.values, values_consume);
-    if (x->machine.state == HOLD_HOLDING) {
+    if (x->machine.state == TRYOUT_SERVING) {
         runner_set_values(x->entry->runner, x->version.values);
     }
 }
 
-void held_service_free(struct held_service *x)
+void tryout_service_free(struct tryout_service *x)
 {
     decree_assert(x->entry == NULL);
     checkpoint_close(&x->checkpoint);

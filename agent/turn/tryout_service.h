@@ -1,9 +1,9 @@
-/* Does the work of hold.h, with the service's own runner and its checkpoint. */
-#ifndef DECREE_AGENT_HELD_SERVICE_H
-#define DECREE_AGENT_HELD_SERVICE_H
+/* Does the work of tryout.h, with the service's own runner and its checkpoint. */
+#ifndef DECREE_AGENT_TRYOUT_SERVICE_H
+#define DECREE_AGENT_TRYOUT_SERVICE_H
 
-#include "hold.h"
 #include "service_set.h"
+#include "tryout.h"
 
 /* A service's part of a version. All are references. */
 struct service_version {
@@ -16,30 +16,30 @@ struct service_version {
 };
 
 /* The same for all services of a turn. */
-struct hold_orders {
-    enum hold_goal goal;
+struct tryout_orders {
+    enum tryout_goal goal;
     const struct host_call *call;
     int64_t written_revision; /* for GOAL_COMMIT */
-    enum hold_state slowest;
+    enum tryout_state slowest;
     size_t n_delayed;
     bool awaits_drain;
 };
 
 struct checkpoint_job {
     uv_work_t request;
-    enum hold_work work; /* HOLD_WAIT: none is under way */
+    enum tryout_work work; /* TRYOUT_WAIT: none is under way */
     int64_t revision;
     bool must_stop_units;
     struct err error;
 };
 
-struct held_service {
+struct tryout_service {
     /* For its owner. */
     struct list link;
     bool is_told; /* of its failure */
 
     struct service_entry *entry; /* NULL after the release */
-    struct hold machine;
+    struct tryout machine;
     struct service_version version;
     struct inputs *left; /* the values in the last agent's files; or NULL */
 
@@ -53,19 +53,19 @@ struct held_service {
 };
 
 /* Halts the service. The set's listener hears of all its news. */
-struct held_service *held_service_new(
-    struct service_set *set, const struct service *s, enum hold_role role);
+struct tryout_service *tryout_service_new(
+    struct service_set *set, const struct service *s, enum tryout_role role);
 /* Takes over the last agent's checkpoint. */
-void held_service_reopen(struct held_service *x, struct inputs *left_consume);
+void tryout_service_reopen(struct tryout_service *x, struct inputs *left_consume);
 /* The values in its present files, borrowed; NULL if they are unknown. */
-struct inputs *held_service_values(const struct held_service *x);
+struct inputs *tryout_service_values(const struct tryout_service *x);
 /* Before the installation. Takes references. */
-void held_service_set_version(struct held_service *x, const struct service_version *version);
+void tryout_service_set_version(struct tryout_service *x, const struct service_version *version);
 /* The version's values have newer live keys. */
-void held_service_set_values(struct held_service *x, struct inputs *values_consume);
+void tryout_service_set_values(struct tryout_service *x, struct inputs *values_consume);
 /* Returns whether it has made a step. */
-bool held_service_step(struct held_service *x, const struct hold_orders *orders);
+bool tryout_service_step(struct tryout_service *x, const struct tryout_orders *orders);
 /* After the release. */
-void held_service_free(struct held_service *x);
+void tryout_service_free(struct tryout_service *x);
 
 #endif

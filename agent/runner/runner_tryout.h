@@ -1,7 +1,7 @@
 /* How a turn (agent/turn) gives a runner other inputs than the stored definition and values. The
  * runner goes on with ordinary cycles, but its status and its rollout stay as they were. */
-#ifndef DECREE_AGENT_RUNNER_HOLD_H
-#define DECREE_AGENT_RUNNER_HOLD_H
+#ifndef DECREE_AGENT_RUNNER_TRYOUT_H
+#define DECREE_AGENT_RUNNER_TRYOUT_H
 
 #include "change.h"
 #include "runner.h"
@@ -27,9 +27,9 @@ struct runner_terms {
 };
 
 /* It ends its round, and halts. Until the release it takes no new definition, and must not stop. */
-void runner_hold(struct runner *r);
+void runner_begin_tryout(struct runner *r);
 /* For the machine of its hold. */
-struct cycle *runner_held_cycle(struct runner *r);
+struct cycle *runner_tryout_cycle(struct runner *r);
 /* It has the stored inputs again. source_settle wakes it. Under terms it must be halted. */
 void runner_release(struct runner *r);
 /* Under terms: the live keys have moved. */
