@@ -40,7 +40,7 @@ decree_library(agent
         cycle/attempt_baseline.c cycle/attempt_check.c cycle/attempt_events.c cycle/attempt_moves.c
         cycle/attempt_reload.c cycle/attempt_verdict.c cycle/attempt_verify.c
         cycle/round_attempt.c cycle/round_begin.c cycle/round_end.c cycle/round_render.c cycle/round_turn.c
-        cycle/cycle_events.c cycle/cycle_status.c cycle/cycle_values.c cycle/turn.c
+        cycle/cycle_events.c cycle/cycle_status.c cycle/cycle_values.c cycle/round_verdict.c
         render/local_values.c render/marks.c
         render/preview.c
         site/host_site.c site/older_store.c site/site_gate.c site/site_read.c

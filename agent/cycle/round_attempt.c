@@ -3,7 +3,7 @@
 
 #include "log.h"
 #include "round_phases.h"
-#include "turn.h"
+#include "round_verdict.h"
 
 static struct attempt_step attempt_step_of(struct round_step *s)
 {
@@ -36,7 +36,7 @@ static void after_attempt_step(struct round_step *s)
         round_succeed(s);
         break;
     case END_REFUSED:
-        s->action.notices |= turn_end(c, s->facts, &a->failure);
+        s->action.notices |= round_conclude(c, s->facts, &a->failure);
         round_rest(s, &a->failure);
         break;
     case END_FAILED:
@@ -77,7 +77,7 @@ static void leave_files(struct round_step *s, enum service_state state)
         log_warn("left the files as they are: %s service=%s rev=%" PRId64, outcome.reason.cause,
             s->facts->service, s->c->revision);
     }
-    s->action.notices |= turn_end(s->c, s->facts, &outcome);
+    s->action.notices |= round_conclude(s->c, s->facts, &outcome);
     if (state == SERVICE_EDITED && s->c->round.omits == 0) { /* it has all but the edited files */
         s->c->status.is_redefined = s->facts->is_redefined;
     }

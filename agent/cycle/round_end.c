@@ -3,7 +3,7 @@
 
 #include "log.h"
 #include "round_phases.h"
-#include "turn.h"
+#include "round_verdict.h"
 
 enum { LOOKUPS_MS = 30 * 1000 }; /* between two lookups of the host names in templates */
 
@@ -101,7 +101,7 @@ void round_fail(struct round_step *s, const struct finding *outcome, const char 
     c->failures++;
     log_warn("%s: %s service=%s rev=%" PRId64 " retry_ms=%" PRIu64, summary, sentence,
         s->facts->service, c->revision, round_again_ms(s));
-    s->action.notices |= turn_end(c, s->facts, outcome);
+    s->action.notices |= round_conclude(c, s->facts, outcome);
     end_round(s, outcome);
 }
 
@@ -110,7 +110,7 @@ void round_succeed(struct round_step *s)
     struct cycle *c = s->c;
     const struct finding *leftover = s->facts->leftover;
 
-    s->action.notices |= turn_end(c, s->facts, &(struct finding){.state = SERVICE_OK});
+    s->action.notices |= round_conclude(c, s->facts, &(struct finding){.state = SERVICE_OK});
     if (c->round.omits == 0) {
         c->status.rendered_revision = c->revision;
         c->status.is_redefined = s->facts->is_redefined;

@@ -1,6 +1,6 @@
 /* A round reads its values, renders them, and has the files compared with those on the host. */
 #include "round_phases.h"
-#include "turn.h"
+#include "round_verdict.h"
 
 void round_render(struct round_step *s)
 {
@@ -20,7 +20,7 @@ static void wait_for_values(struct round_step *s)
     struct cycle *c = s->c;
 
     round_release(s);
-    s->action.notices |= turn_end(c, s->facts, &(struct finding){.state = SERVICE_WAITING});
+    s->action.notices |= round_conclude(c, s->facts, &(struct finding){.state = SERVICE_WAITING});
     round_move(s, CYCLE_IDLE, WORK_NONE);
     round_set_timer(s, s->event->read.again_ms);
 }

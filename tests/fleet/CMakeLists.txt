@@ -48,7 +48,7 @@ planted_bug(instance_is_not_heeded harm agent/cycle/attempt_baseline.c "s/a->nee
 planted_bug(cut_turn_is_forgotten harm agent/cycle/attempt_baseline.c "s/s->memory->was_turn_cut/false/" 8000)
 planted_bug(newcomer_verifies_early harm agent/cycle/attempt_events.c "s/!a->is_newcomer/true/" 6000)
 planted_bug(lost_claim_goes_on progress agent/cycle/round_attempt.c "s/c->attempt.turn = TURN_LOST/c->attempt.turn = TURN_GIVEN/")
-planted_bug(refusal_is_not_told harm agent/cycle/turn.c "s/v.outcome = ROLLOUT_REFUSED/v.outcome = ROLLOUT_NO_VERDICT/")
+planted_bug(refusal_is_not_told harm agent/cycle/round_verdict.c "s/v.outcome = ROLLOUT_REFUSED/v.outcome = ROLLOUT_NO_VERDICT/")
 planted_bug(live_keys_wait_in_a_hold progress agent/cycle/cycle_values.c "s/? kinds & ~v->tried : 0/? kinds \\& ~v->tried \\& INPUT_SHARED : 0/")
 planted_bug(recheck_runs_once truth agent/health/monitor.c "s/FAILING_MS : 2 . m->interval_ms);/FAILING_MS : 0); m->due_ms = 0;/")
 

@@ -1,7 +1,7 @@
 /* A round tells its rollout three things: whether this host can judge changes, its verdict if it
  * had a turn, and that it wants no turn now. A failed round with several kinds of keys says nothing
  * yet: each kind gets a round of its own first. */
-#include "turn.h"
+#include "round_verdict.h"
 
 static bool is_refusal(enum service_state state)
 {
@@ -152,7 +152,7 @@ static bool keeps_new_files(const struct attempt *a, enum service_state state)
     return state == SERVICE_OK || state == SERVICE_EDITED;
 }
 
-unsigned turn_end(struct cycle *c, const struct cycle_facts *f, const struct finding *outcome)
+unsigned round_conclude(struct cycle *c, const struct cycle_facts *f, const struct finding *outcome)
 {
     const struct cycle_round *r = &c->round;
     struct cycle_values *v = &c->values;
