@@ -286,7 +286,7 @@ static void on_plan(void *data, const struct v3_event *event)
     plan_desk_take_event(((struct agent *)data)->plans, event);
 }
 
-static const struct inputs *kept_values(void *data, const struct service *s)
+static const struct inputs *installed_values(void *data, const struct service *s)
 {
     const struct service_entry *e = service_set_find(&((struct agent *)data)->services, s->name);
 
@@ -365,7 +365,7 @@ static void init_handles(struct agent *a)
 {
     static const struct program_handler program_handler = {is_changing, on_program_end};
     static const struct source_handler source_handler = {
-        on_config, is_rare, on_settled, on_loaded, on_plan, on_pause_order, kept_values};
+        on_config, is_rare, on_settled, on_loaded, on_plan, on_pause_order, installed_values};
 
     if (uv_loop_init(&a->loop) < 0) {
         decree_fatal("no event loop can be made");

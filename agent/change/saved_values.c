@@ -17,14 +17,15 @@ static bool load(
         state_queue_read(dir, directory, service, out);
 }
 
-struct inputs *kept_values_load(const struct state_dir *dir, const char *service)
+struct inputs *saved_values_load(const struct state_dir *dir, const char *service)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
 
     return load(dir, STATE_VALUES, service, &bytes) ? inputs_decode(strbuf_bytes(&bytes)) : NULL;
 }
 
-void kept_values_save(const struct state_dir *dir, const char *service, const struct inputs *values)
+void saved_values_save(
+    const struct state_dir *dir, const char *service, const struct inputs *values)
 {
     _cleanup_strbuf_ struct strbuf bytes = {0};
 

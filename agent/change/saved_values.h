@@ -9,9 +9,9 @@
 #include "state_dir.h"
 
 /* NULL if they are unknown. */
-struct inputs *kept_values_load(const struct state_dir *dir, const char *service);
+struct inputs *saved_values_load(const struct state_dir *dir, const char *service);
 /* values NULL: removes them. */
-void kept_values_save(
+void saved_values_save(
     const struct state_dir *dir, const char *service, const struct inputs *values);
 /* The same for the service's memory of the catalog. */
 void kept_recall_load(const struct state_dir *dir, const char *service, struct recall *ret);

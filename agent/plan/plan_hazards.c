@@ -22,7 +22,7 @@ static bool replaces_edit(const struct change *c, const struct change_file *f)
 static bool keeps_lines_of_edit(const struct change *c, const struct change_file *f,
     const struct service *present, struct edit_context x)
 {
-    _cleanup_inputs_ struct inputs *kept = kept_values_load(c->dir, c->s->name);
+    _cleanup_inputs_ struct inputs *kept = saved_values_load(c->dir, c->s->name);
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
     _cleanup_strbuf_ struct strbuf written = {0}, edited = {0};
     struct place_look look;

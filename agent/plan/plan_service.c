@@ -515,7 +515,7 @@ static bool is_shrunk(struct plan_service *t)
     if (t->question.is_revert || is_live(t) || !change_is_shrunk(&t->change, &t->rendered, NULL)) {
         return false;
     }
-    kept = kept_values_load(t->env.dir, t->s->name);
+    kept = saved_values_load(t->env.dir, t->s->name);
     wanted = service_inputs(t->s, t->env.values, 1);
     template_edits_measure(t->s, t->present, &t->rendered, kept, wanted, context_of(t));
     return change_is_shrunk(&t->change, &t->rendered, &t->error);

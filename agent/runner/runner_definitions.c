@@ -100,7 +100,7 @@ static void adopt_values(struct runner *r)
 {
     struct inputs *known = r->cycle.values.kept;
     _cleanup_inputs_ struct inputs *before =
-        known != NULL ? inputs_ref(known) : kept_values_load(r->env->dir, r->s->name);
+        known != NULL ? inputs_ref(known) : saved_values_load(r->env->dir, r->s->name);
     struct inputs *kept = before != NULL ? service_adopt_inputs(r->s, before) : NULL;
 
     /* For a service from the store, its record still knows the refused files. */
@@ -133,7 +133,7 @@ void runner_configure(struct runner *r)
     cycle_drop_values(&r->cycle);
     service_replace(&r->kept, NULL);
     if (r->env->rollouts != NULL) {
-        kept_values_save(r->env->dir, r->s->name, NULL);
+        saved_values_save(r->env->dir, r->s->name, NULL);
     }
 }
 
@@ -172,7 +172,7 @@ void runner_note_stored(struct runner *r, unsigned notices)
         r->former = service_free(r->former);
     }
     if ((notices & NOTICE_SAVE) != 0) {
-        kept_values_save(r->env->dir, r->s->name, r->cycle.values.kept);
+        saved_values_save(r->env->dir, r->s->name, r->cycle.values.kept);
     }
     if ((notices & NOTICE_KEEP) != 0) {
         service_replace(&r->kept, r->s);

@@ -76,7 +76,7 @@ void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision
             &r->cycle, values != NULL ? service_adopt_inputs(s, values) : NULL, true);
     }
     cycle_keep_values(&r->cycle, revision);
-    kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
+    saved_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
     if (revision != 0) {
         runner_set_left_down(r, false);
         service_replace(&r->installed, s);

@@ -218,7 +218,7 @@ static void on_news(struct feed *feed, enum feed_news news)
     case FEED_OTHER_STORE:
         cycle_forget_store(&r->cycle);
         if (cycle_own_values(&r->cycle)->kept != NULL) {
-            kept_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
+            saved_values_save(r->env->dir, r->s->name, cycle_own_values(&r->cycle)->kept);
         }
         shrink_guard_end(&r->guards.shrink);
         r->guards.shrink.used_revision = r->changes.put_revision = 0;

@@ -83,7 +83,7 @@ static bool is_mirrored(const struct mirror *m, struct bytes key)
 static void blend_values(const struct source *s, struct feed *f)
 {
     bool is_ahead = feed_is_ahead(f) && f->s->live.n > 0 && feed_revision(f) != 0;
-    const struct inputs *kept = is_ahead ? s->handler->kept_values(s->data, f->s) : NULL;
+    const struct inputs *kept = is_ahead ? s->handler->installed_values(s->data, f->s) : NULL;
 
     if (kept == NULL || kept->definition != service_definition(f->s)) {
         f->blend = mirror_free(f->blend);
@@ -411,7 +411,7 @@ int source_load_config(const struct source *s, const struct host_site *site,
     rc =
         host_site_load(site != NULL ? site : site_follower_site(s->feeds.site), local, ret, reterr);
     if (rc >= 0) {
-        signed_values_set_taken(ret, (struct taken_values){s->handler->kept_values, s->data});
+        signed_values_set_taken(ret, (struct taken_values){s->handler->installed_values, s->data});
     }
     return rc;
 }
@@ -430,7 +430,7 @@ static void gate_services(const struct source *s)
     feeds_for_each (f, &s->feeds) {
         if (f->s->group != NULL) {
             value_gate_follow_pin(
-                f->s, is_pinned, is_pinned ? s->handler->kept_values(s->data, f->s) : NULL);
+                f->s, is_pinned, is_pinned ? s->handler->installed_values(s->data, f->s) : NULL);
         }
     }
 }

@@ -23,7 +23,7 @@ struct source_handler {
     /* The store has an order to pause this host, or to end its pause. It may be old. */
     void (*on_pause)(void *data, const struct operator_hold *order);
     /* The values of this service's files, borrowed; NULL if they are unknown. */
-    const struct inputs *(*kept_values)(void *data, const struct service *s);
+    const struct inputs *(*installed_values)(void *data, const struct service *s);
 };
 
 /* All arguments must outlive the source. */
