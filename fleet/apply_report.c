@@ -166,7 +166,10 @@ static int by_all(const void *left, const void *right)
     const struct report_row *a = left, *b = right;
     const int order = by_place(a, b) != 0 ? by_place(a, b) : by_reason(a, b);
 
-    return order != 0 ? order : strcmp(a->hosts, b->hosts);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(a->hosts, b->hosts);
 }
 
 /* Takes the rows that share a row with the first of them. */

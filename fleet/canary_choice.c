@@ -17,14 +17,20 @@ static int compare_stages(const struct candidate *a, const struct candidate *b)
 {
     int order = candidate_compare_order(a, b);
 
-    return order != 0 ? order : strcmp(a->groups, b->groups);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(a->groups, b->groups);
 }
 
 static int compare_kinds(const struct candidate *a, const struct candidate *b)
 {
     int order = compare_stages(a, b);
 
-    return order != 0 ? order : (a->kind > b->kind) - (a->kind < b->kind);
+    if (order != 0) {
+        return order;
+    }
+    return (a->kind > b->kind) - (a->kind < b->kind);
 }
 
 static int by_kind(const void *a, const void *b)
@@ -32,7 +38,10 @@ static int by_kind(const void *a, const void *b)
     const struct candidate *x = *(struct candidate *const *)a, *y = *(struct candidate *const *)b;
     int order = compare_kinds(x, y);
 
-    return order != 0 ? order : strcmp(x->host, y->host);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(x->host, y->host);
 }
 
 /* Within a stage, the kind with the most hosts is the most telling. */
@@ -41,9 +50,18 @@ static int by_turn(const void *a, const void *b)
     const struct host_kind *x = a, *y = b;
     int order = compare_stages(x->hosts[0], y->hosts[0]);
 
-    order = order != 0 ? order : y->has_marked_host - x->has_marked_host;
-    order = order != 0 ? order : (x->n < y->n) - (x->n > y->n);
-    return order != 0 ? order : strcmp(x->hosts[0]->host, y->hosts[0]->host);
+    if (order != 0) {
+        return order;
+    }
+    order = y->has_marked_host - x->has_marked_host;
+    if (order != 0) {
+        return order;
+    }
+    order = (x->n < y->n) - (x->n > y->n);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(x->hosts[0]->host, y->hosts[0]->host);
 }
 
 static bool is_marked(const struct candidate *host)

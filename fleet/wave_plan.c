@@ -79,9 +79,18 @@ static int by_turn(const void *left, const void *right)
     const struct apply_host *b = *(struct apply_host *const *)right;
     int order = wave_compare_waiting(a, b);
 
-    order = order != 0 ? order : (a->zone[0] == '\0') - (b->zone[0] == '\0');
-    order = order != 0 ? order : strcmp(a->zone, b->zone);
-    return order != 0 ? order : strcmp(a->candidate.host, b->candidate.host);
+    if (order != 0) {
+        return order;
+    }
+    order = (a->zone[0] == '\0') - (b->zone[0] == '\0');
+    if (order != 0) {
+        return order;
+    }
+    order = strcmp(a->zone, b->zone);
+    if (order != 0) {
+        return order;
+    }
+    return strcmp(a->candidate.host, b->candidate.host);
 }
 
 /* A zone is completed before the next zone begins, as far as `order` allows it. */

@@ -59,7 +59,10 @@ int wave_compare_waiting(const struct apply_host *a, const struct apply_host *b)
 {
     const int order = candidate_compare_order(&a->candidate, &b->candidate);
 
-    return order != 0 ? order : b->has_failed_before - a->has_failed_before;
+    if (order != 0) {
+        return order;
+    }
+    return b->has_failed_before - a->has_failed_before;
 }
 
 static int compare_waiting(const struct apply_host *a, const struct apply_host *b)

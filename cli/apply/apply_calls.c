@@ -106,7 +106,10 @@ int apply_calls_write(struct apply_calls *c, struct host_list hosts)
     bool is_done;
     const int r = send_all(c, hosts, false, NULL, &is_done);
 
-    return r != 0 || is_done ? r : open_plan_say_ended(&c->a->plan, &c->a->error);
+    if (r != 0) {
+        return r;
+    }
+    return is_done ? 0 : open_plan_say_ended(&c->a->plan, &c->a->error);
 }
 
 int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts)
@@ -123,11 +126,17 @@ int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list ho
         return r;
     }
     r = apply_check_incident(c->a);
-    if (r == 0 && open_plan_defers_write(&c->a->plan)) {
+    if (r != 0) {
+        return r;
+    }
+    if (open_plan_defers_write(&c->a->plan)) {
         return err_set(&c->a->error, V3_UNREACHABLE, "the link to the store was lost");
     }
-    r = r != 0 ? r : send_all(c, hosts, false, no_guards, &is_done);
-    return r != 0 || is_done ? r : open_plan_say_ended(&c->a->plan, &c->a->error);
+    r = send_all(c, hosts, false, no_guards, &is_done);
+    if (r != 0) {
+        return r;
+    }
+    return is_done ? 0 : open_plan_say_ended(&c->a->plan, &c->a->error);
 }
 
 int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done)

@@ -176,7 +176,10 @@ static int check_plan(struct apply *a)
     int r = rpc_call(a->cli->rpc, V3_READ, "/kv/txn",
         json_pack("{s:[o]}", "compare", open_plan_guard(&a->plan)), &reply, &a->error);
 
-    return r != 0 || v3_bool(reply, "succeeded") ? r : open_plan_say_ended(&a->plan, &a->error);
+    if (r != 0) {
+        return r;
+    }
+    return v3_bool(reply, "succeeded") ? 0 : open_plan_say_ended(&a->plan, &a->error);
 }
 
 static void set_written(struct apply *a, int64_t revision)
@@ -234,9 +237,16 @@ int apply_check_incident(struct apply *a)
     rpc_read_ahead(a->cli->rpc, &reads);
     values_read_ahead(a->cli->rpc, &a->change.writes);
     r = check_freeze(a);
-    r = r != 0 ? r : values_read(a->cli->rpc, &a->change.writes, &now, &a->error);
+    if (r != 0) {
+        rpc_drop_ahead(a->cli->rpc);
+        return r;
+    }
+    r = values_read(a->cli->rpc, &a->change.writes, &now, &a->error);
     rpc_drop_ahead(a->cli->rpc);
-    return r != 0 ? r : check_revisions(a, &now);
+    if (r != 0) {
+        return r;
+    }
+    return check_revisions(a, &now);
 }
 
 /* The command has heeded an older freeze at its start. */
@@ -270,7 +280,10 @@ static int check_unchanged(struct apply *a, int64_t *ret_revision)
     bool is_overtaken = false;
     int r = values_read(a->cli->rpc, &a->change.writes, &now, &a->error);
 
-    r = r != 0 ? r : apply_is_overtaken(a, &is_overtaken);
+    if (r != 0) {
+        return r;
+    }
+    r = apply_is_overtaken(a, &is_overtaken);
     if (r != 0 || a->result.is_written) {
         return r;
     }
@@ -281,7 +294,10 @@ static int check_unchanged(struct apply *a, int64_t *ret_revision)
     }
     r = check_revisions(a, &now);
     *ret_revision = now.revision;
-    return r == 0 && a->plan.number != 0 && a->commit.n_tries > 0 ? check_plan(a) : r;
+    if (r != 0) {
+        return r;
+    }
+    return a->plan.number != 0 && a->commit.n_tries > 0 ? check_plan(a) : 0;
 }
 
 int apply_check_unchanged(struct apply *a)
@@ -456,6 +472,38 @@ int apply_upload_ahead(struct apply *a, bool *ret_has_worked)
     return apply_write_parts(a, unused);
 }
 
+/* Runs the last checks, and stores the permissions and the parts that the version needs. Adds the
+ * small parts to `operations`. *ret_revision is the revision at which the values were unchanged. */
+static int prepare_write(struct apply *a, json_t *operations, int64_t *ret_revision)
+{
+    int r = check_freeze(a);
+
+    if (r != 0) {
+        return r;
+    }
+    r = a->commit.is_unsure ? 0 : check_proposal(a);
+    if (r != 0) {
+        return r;
+    }
+    r = apply_grant(a);
+    if (r != 0) {
+        return r;
+    }
+    r = apply_write_parts(a, operations);
+    if (r != 0) {
+        return r;
+    }
+    r = signed_store_copy_history(&a->change.signing.store, a->cli->rpc, &a->error);
+    if (r != 0) {
+        return r;
+    }
+    r = check_unchanged(a, ret_revision);
+    if (r != 0) {
+        return r;
+    }
+    return apply_check_token_hold(a);
+}
+
 int apply_commit(struct apply *a)
 {
     const struct digest_id digest = site_digest(strbuf_bytes(&a->change.packed));
@@ -480,7 +528,10 @@ int apply_commit(struct apply *a)
     record.has_pieces = a->change.site.has_large_files;
     read_before_write(a);
     r = a->commit.is_unsure ? apply_check_unchanged(a) : 0;
-    r = r == 0 && must_seal(a) ? seal_replaced(a) : r;
+    if (r != 0) {
+        return r;
+    }
+    r = must_seal(a) ? seal_replaced(a) : 0;
     if (r != 0 || a->result.is_written) {
         return r;
     }
@@ -489,14 +540,11 @@ int apply_commit(struct apply *a)
     add_findings(a, further);
     add_notices(a, further);
     signed_scopes_write(&a->change.site, a->change.signing.is_on, further);
-    r = check_freeze(a);
-    r = r != 0 || a->commit.is_unsure ? r : check_proposal(a);
-    r = r != 0 ? r : apply_grant(a);
-    r = r != 0 ? r : apply_write_parts(a, further);
-    r = r != 0 ? r : signed_store_copy_history(&a->change.signing.store, a->cli->rpc, &a->error);
-    r = r != 0 ? r : check_unchanged(a, &v.values_revision);
-    r = r != 0 ? r : apply_check_token_hold(a);
-    if (r == 0 && !a->result.is_written && !open_plan_defers_write(&a->plan)) {
+    r = prepare_write(a, further, &v.values_revision);
+    if (r != 0) {
+        return r;
+    }
+    if (!a->result.is_written && !open_plan_defers_write(&a->plan)) {
         r = send_version(a, &v, further, &reply);
         a->commit.n_tries++;
         a->commit.is_unsure = a->commit.is_unsure || r == V3_UNREACHABLE;

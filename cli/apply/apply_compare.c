@@ -27,7 +27,10 @@ static int heed_stored_marks(struct apply *a, struct site *site)
         return 0;
     }
     r = read_first_round(a);
-    return r != 0 || a->store.marks.len == 0 ? r : site_infer_keys(site, a->store.marks, &a->error);
+    if (r != 0) {
+        return r;
+    }
+    return a->store.marks.len > 0 ? site_infer_keys(site, a->store.marks, &a->error) : 0;
 }
 
 /* A source line may have a secret that only the store marks. Without the store, no line of values
@@ -48,12 +51,24 @@ static void tell_findings(struct apply *a, const struct site *site)
     apply_result_tell(&a->result, &from, SITE_ERROR, strbuf_bytes(&site->faults));
 }
 
+static int load_site(struct apply *a, struct site *site)
+{
+    int r = site_load(site, a->options.directory, a->cli->cluster, &a->error);
+
+    if (r != 0) {
+        return r;
+    }
+    r = heed_stored_marks(a, site);
+    if (r != 0) {
+        return r;
+    }
+    return site_check_sizes(site, &a->error);
+}
+
 static int read_directory(struct apply *a, struct wanted *w)
 {
-    int r = site_load(&w->site, a->options.directory, a->cli->cluster, &a->error);
+    int r = load_site(a, &w->site);
 
-    r = r != 0 ? r : heed_stored_marks(a, &w->site);
-    r = r != 0 ? r : site_check_sizes(&w->site, &a->error);
     if (r == 0) {
         site_lint(&w->site);
         w->checkout = checkout_read(&a->memory, a->options.directory, &w->site.files);
@@ -102,7 +117,9 @@ static int read_wanted(struct apply *a)
     }
     if (a->policy.reads_directory) {
         r = read_directory(a, &w);
-        r = r != 0 ? r : read_secrets(a, &w);
+        if (r == 0) {
+            r = read_secrets(a, &w);
+        }
     }
     changeset_begin(&a->change, &w, &a->store);
     return r;

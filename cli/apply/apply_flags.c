@@ -97,8 +97,14 @@ int apply_options_read(
             reterr, -EINVAL, "--max-failures takes a number of hosts, or a share such as 5%%");
     }
     r = read_waves(args, ret, reterr);
-    r = r != 0 ? r : check(ret, reterr);
-    return r != 0 ? r : arrival_read_timeout(args, &ret->timeout_ms, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = check(ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return arrival_read_timeout(args, &ret->timeout_ms, reterr);
 }
 
 /* A gate or a silent host must not keep a refused version in the store. */

@@ -89,7 +89,9 @@ static int prepare_roles(struct apply *a, struct role_changes changes, bool is_e
     for (const struct role_change *c = changes.all; c < changes.all + changes.n && r == 0; c++) {
         role_edits_add(edits, c->group, c->leaks, true);
     }
-    r = r != 0 ? r : send_edits(a, edits, ANY_VERSION);
+    if (r == 0) {
+        r = send_edits(a, edits, ANY_VERSION);
+    }
     if (r == V3_REFUSED && a->error.cause == DECREE_EPERMISSION_DENIED) {
         a->grants.needs_root = true;
         return err_set(&a->error, r,
@@ -263,7 +265,10 @@ static int renew_roles(struct apply *a, struct role_changes *ret)
 {
     int r = read_changed_roles(a);
 
-    r = r != 0 ? r : apply_compare_roles(a, ret);
+    if (r != 0) {
+        return r;
+    }
+    r = apply_compare_roles(a, ret);
     a->grants.needs_root |= ret->needs_root;
     return r;
 }
@@ -273,11 +278,20 @@ int apply_grant(struct apply *a)
     struct role_changes changes = {0};
     int r = renew_roles(a, &changes);
 
-    for (size_t i = 0; i < a->change.site.n_groups && r == 0; i++) {
-        r = ensure_group(a, a->change.site.groups[i].name);
+    if (r != 0) {
+        return r;
     }
-    r = r != 0 ? r : apply_mark_secrets(a);
-    return r != 0 ? r : prepare_roles(a, changes, false);
+    for (size_t i = 0; i < a->change.site.n_groups; i++) {
+        r = ensure_group(a, a->change.site.groups[i].name);
+        if (r != 0) {
+            return r;
+        }
+    }
+    r = apply_mark_secrets(a);
+    if (r != 0) {
+        return r;
+    }
+    return prepare_roles(a, changes, false);
 }
 
 /* ---- afterwards ---- */

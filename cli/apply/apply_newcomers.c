@@ -156,14 +156,20 @@ int apply_admit_newcomers(struct apply *a)
             (void)json_object_set(absent, name, groups);
         }
     }
-    if (r == 0 && json_object_size(absent) > SINGLE_READS_MAX) {
+    if (r != 0) {
+        return r;
+    }
+    if (json_object_size(absent) > SINGLE_READS_MAX) {
         return admit_running(a, NULL, absent);
     }
     json_object_foreach(absent, name, groups)
     {
-        r = r != 0 ? r : admit_running(a, name, absent);
+        r = admit_running(a, name, absent);
+        if (r != 0) {
+            return r;
+        }
     }
-    return r;
+    return 0;
 }
 
 json_t *apply_settle_newcomers(struct apply *a)

@@ -94,7 +94,10 @@ int apply_order_begin(struct apply *a)
         return 0;
     }
     r = plan_lease_grant(a->cli->rpc, LEASE_S, &a->order.lease, &a->error);
-    return r != 0 ? r : release(a, first);
+    if (r != 0) {
+        return r;
+    }
+    return release(a, first);
 }
 
 /* Returns the next label, once the released hosts are through; NULL if no host waits. */

@@ -168,14 +168,19 @@ static int heed_untold_stops(struct apply *a, int r)
         return r;
     }
     r = apply_heed_stops(a);
-    return r != 0 ? r : apply_ask_about_stops(a);
+    if (r != 0) {
+        return r;
+    }
+    return apply_ask_about_stops(a);
 }
 
 static struct followed run_steps(struct apply *a)
 {
     int r = apply_read(a);
 
-    r = r != 0 ? r : apply_decide(a);
+    if (r == 0) {
+        r = apply_decide(a);
+    }
     if (r == ROLLBACK_STAYS) {
         return (struct followed){.code = EXIT_DONE};
     }

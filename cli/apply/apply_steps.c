@@ -168,7 +168,10 @@ static int grant_for_plan(struct apply *a)
     if (a->policy.writes ? !apply_has_consent(a) : !a->options.has_consent) {
         r = confirm_grants(a);
     }
-    return r != 0 ? r : apply_grant_early(a);
+    if (r != 0) {
+        return r;
+    }
+    return apply_grant_early(a);
 }
 
 static int upload_pieces(struct apply *a)
@@ -277,7 +280,10 @@ static int write_first(struct apply *a)
         }
     }
     apply_order_finish(a);
-    return r != 0 ? r : STEPS_END;
+    if (r != 0) {
+        return r;
+    }
+    return STEPS_END;
 }
 
 /* Until the write, since this command may be killed. */
@@ -300,7 +306,10 @@ static int take_turns(struct apply *a)
     if (a->options.restarted == NULL && a->result.turns.n > 0) {
         apply_tell_aftermath(a);
     }
-    return r != 0 ? r : end_with(a, APPLY_IS_REFUSED);
+    if (r != 0) {
+        return r;
+    }
+    return end_with(a, APPLY_IS_REFUSED);
 }
 
 /* The reads for the steps after the write travel with the end of the plan. */

@@ -403,8 +403,11 @@ static int catch_up(struct shell *s)
     int64_t newest;
     int r = open_plan_find_newest(&a->plan, &newest, &a->error);
 
+    if (r != 0) {
+        return r;
+    }
     do {
-        r = r != 0 ? r : take_news(s);
+        r = take_news(s);
     } while (r == 0 && !open_plan_has_read(&a->plan, newest));
     return r;
 }
@@ -490,7 +493,10 @@ static int await_news(struct shell *s)
         s->look_ms = 0; /* first find out whether the plan has outlasted the lost link */
         return 0;
     }
-    return r != 0 && r != V3_UNREACHABLE ? r : take_news(s);
+    if (r != 0 && r != V3_UNREACHABLE) {
+        return r;
+    }
+    return take_news(s);
 }
 
 static bool brings_files(struct host_list hosts)
@@ -544,8 +550,11 @@ static int withdraw(struct shell *s, struct host_list hosts)
     bool is_done;
     const int r = apply_calls_withdraw(&s->calls, hosts, &is_done);
 
-    if (r != 0 || !is_done) {
-        return r != 0 ? r : catch_up(s);
+    if (r != 0) {
+        return r;
+    }
+    if (!is_done) {
+        return catch_up(s);
     }
     coordinator_withdrawn(&s->a->turns);
     show_news(s);
@@ -564,8 +573,11 @@ static int write_version(struct shell *s)
     }
     lockout_give_up(&s->lockout);
     r = apply_commit(a);
-    if (r != 0 || !a->result.is_written) {
-        return r != 0 || a->plan.number == 0 ? r : catch_up(s);
+    if (r != 0) {
+        return r;
+    }
+    if (!a->result.is_written) {
+        return a->plan.number != 0 ? catch_up(s) : 0;
     }
     coordinator_written(&a->turns);
     return 0;

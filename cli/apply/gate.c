@@ -78,8 +78,14 @@ static int pass_hosts(struct gate *g, struct host_table all, struct err *reterr)
     int r = g->directory == NULL ? make_directory(g, reterr) : 0;
 
     list_hosts(all, &changed, &unchanged);
-    r = r != 0 ? r : pass_list(g, "DECREE_CHANGED_HOSTS", &changed, reterr);
-    return r != 0 ? r : pass_list(g, "DECREE_UNCHANGED_HOSTS", &unchanged, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = pass_list(g, "DECREE_CHANGED_HOSTS", &changed, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return pass_list(g, "DECREE_UNCHANGED_HOSTS", &unchanged, reterr);
 }
 
 static void pass_number(const char *variable, int64_t number)
@@ -135,7 +141,10 @@ int gate_start(
     pass_number("DECREE_VERSION", g->version);
     pass_number("DECREE_WAVE", c->wave);
     pass_canaries(canaries);
-    return r != 0 ? r : spawn(g, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return spawn(g, reterr);
 }
 
 int gate_look(struct gate *g)

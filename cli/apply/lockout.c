@@ -189,7 +189,10 @@ int lockout_begin(struct lockout *l)
     r = try_next_host(l);
     while (r == 0 && l->state == LOCKOUT_BASELINE) {
         r = rpc_idle(l->a->cli->rpc, LOOK_MS);
-        r = r != 0 ? r : look_at_baseline(l);
+        if (r != 0) {
+            break;
+        }
+        r = look_at_baseline(l);
     }
     if (r != 0) {
         lockout_end(l);

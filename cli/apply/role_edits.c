@@ -87,7 +87,9 @@ static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
     _cleanup_free_ char *twin = grant_twin_of(rpc, edit->key);
     int r = twin != NULL ? send_for_key(*edit, twin, rpc, reterr) : 0;
 
-    r = r != 0 ? r : send_for_key(*edit, edit->key, rpc, reterr);
+    if (r == 0) {
+        r = send_for_key(*edit, edit->key, rpc, reterr);
+    }
     if (r == 0) {
         edit->state = EDIT_DONE;
         return 0;
@@ -146,8 +148,11 @@ int role_edits_send(
         if (edit->state == EDIT_OPEN) {
             r = send_one(edit, rpc, &err);
         }
-        outcome = r != 0 ? err_copy(reterr, &err) : outcome;
-        if (r != 0 && r != V3_REFUSED) {
+        if (r == 0) {
+            continue;
+        }
+        outcome = err_copy(reterr, &err);
+        if (r != V3_REFUSED) {
             return r;
         }
     }

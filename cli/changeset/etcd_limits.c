@@ -28,15 +28,18 @@ static int check_keys(struct changeset *c, const struct site_group *g)
 {
     const char *service;
     json_t *keys;
-    int r = 0;
 
     json_object_foreach(g->keys, service, keys)
     {
         v3_for_each (key, keys) {
-            r = r != 0 ? r : check_key(c, g->name, service, json_string_value(key));
+            const int r = check_key(c, g->name, service, json_string_value(key));
+
+            if (r != 0) {
+                return r;
+            }
         }
     }
-    return r;
+    return 0;
 }
 
 static int check_size(struct changeset *c)
@@ -55,13 +58,15 @@ static int check_size(struct changeset *c)
 
 int etcd_limits_check(struct changeset *c)
 {
-    int r = 0;
-
     if (!c->store->is_on_etcd) {
         return 0;
     }
-    for (size_t i = 0; i < c->site.n_groups && r == 0; i++) {
-        r = check_keys(c, &c->site.groups[i]);
+    for (size_t i = 0; i < c->site.n_groups; i++) {
+        const int r = check_keys(c, &c->site.groups[i]);
+
+        if (r != 0) {
+            return r;
+        }
     }
-    return r != 0 ? r : check_size(c);
+    return check_size(c);
 }

@@ -49,10 +49,15 @@ int secrets_check_supplied(struct changeset *c)
         return 0;
     }
     r = site_check_secrets(&c->site, supplied, strbuf_bytes(&c->marks), &c->refusal);
-    r = r != 0 ? r
-               : site_check_marks(
-                     &c->site, &supplied->values, bytes_make(c->marks.data, n_known), &c->refusal);
-    return r != 0 ? r : site_check_blanks(&c->site.values, strbuf_bytes(&c->marks), &c->refusal);
+    if (r != 0) {
+        return r;
+    }
+    r = site_check_marks(
+        &c->site, &supplied->values, bytes_make(c->marks.data, n_known), &c->refusal);
+    if (r != 0) {
+        return r;
+    }
+    return site_check_blanks(&c->site.values, strbuf_bytes(&c->marks), &c->refusal);
 }
 
 bool secrets_replace_list(const struct changeset *c, struct bytes key)

@@ -206,10 +206,16 @@ int signers_check(struct changeset *c)
     if (guards_signers(c)) {
         r = check_checkout(c);
     }
-    if (r == 0 && !is_forced(c)) {
+    if (r != 0) {
+        return r;
+    }
+    if (!is_forced(c)) {
         r = check_removed_keys(c, &now);
     }
-    return r != 0 ? r : choose_keys(c, &now);
+    if (r != 0) {
+        return r;
+    }
+    return choose_keys(c, &now);
 }
 
 /* ---- questions ---- */

@@ -374,10 +374,16 @@ static int take_sources(struct changeset *c)
     const struct way_back *back = &c->back;
     int r = take_source(c, c->store->head, &c->store->last);
 
-    if (r == 0 && back->undone != c->store->head) {
-        r = take_source(c, back->undone, &back->after);
+    if (r != 0) {
+        return r;
     }
-    return r != 0 || back->target->number == 0 ? r : take_source(c, back->target, &back->before);
+    if (back->undone != c->store->head) {
+        r = take_source(c, back->undone, &back->after);
+        if (r != 0) {
+            return r;
+        }
+    }
+    return back->target->number != 0 ? take_source(c, back->target, &back->before) : 0;
 }
 
 /* The secrets of the three versions of a merge. */

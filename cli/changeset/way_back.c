@@ -259,7 +259,10 @@ static int merge(struct changeset *c)
     _cleanup_shaped_ struct shaped secrets = {0};
     int r = snapshot_load_site(c->store, back->undone, &back->after, &c->refusal);
 
-    r = r != 0 ? r : load_target(c, &back->after, &back->before);
+    if (r != 0) {
+        return r;
+    }
+    r = load_target(c, &back->after, &back->before);
     if (r != 0) {
         return r;
     }
