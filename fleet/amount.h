@@ -1,4 +1,5 @@
-/* A number of hosts, or a share of some hosts: "3" or "25%". */
+/* Options such as max_failures take a number of hosts or a percentage, so that a site fits
+ * fleets of any size. For example, "3" is always 3 hosts, and "25%" of 10 hosts is 2 hosts. */
 #ifndef DECREE_FLEET_AMOUNT_H
 #define DECREE_FLEET_AMOUNT_H
 
@@ -12,9 +13,10 @@ struct amount {
     bool is_share; /* n is in percent */
 };
 
-/* Returns false for any other text, and for more than AMOUNT_MAX or 100%. */
+/* Parses a text such as "3" or "25%". Returns false for any other text, and for more than
+ * AMOUNT_MAX or 100%. */
 bool amount_parse(const char *text, struct amount *ret);
-/* A share is rounded down. */
+/* Returns how many of n_hosts the amount means. A percentage is rounded down. */
 size_t amount_of(struct amount amount, size_t n_hosts);
 
 #endif

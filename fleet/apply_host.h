@@ -1,4 +1,9 @@
-/* A host in an apply, as the command sees it (coordinator.h). All texts are borrowed. */
+/* All that the command knows about one host during an apply: what the version changes there, how
+ * healthy the host was before, and how far its turn has come. The coordinator (coordinator.h)
+ * decides by these facts alone. All texts are borrowed.
+ *
+ * For example, the plan says that nginx changes on web1. The host begins in TURN_WAITING, gets a
+ * call, claims it, passes its tests, and stays in TURN_HOLDING until the version is written. */
 #ifndef DECREE_FLEET_APPLY_HOST_H
 #define DECREE_FLEET_APPLY_HOST_H
 
@@ -6,11 +11,11 @@
 #include "host_call.h"
 
 enum turn_state {
-    TURN_WAITING, /* it is not called */
+    TURN_WAITING, /* the host has no call yet, or waits for another call */
     TURN_CALLED,
     TURN_WORKING, /* it has claimed the call, or has taken its pass back */
     TURN_HOLDING,
-    TURN_RETURNING, /* it is called off */
+    TURN_RETURNING, /* the command has told the host to roll back */
     TURN_BACK,
     TURN_FAILED,
     TURN_SKIPPED, /* it has left or has an excuse, and takes the version after the write */
@@ -28,50 +33,57 @@ enum departure {
 struct host_turn {
     enum turn_state state;
     struct host_call call; /* without the members common to all hosts */
-    unsigned batch;        /* counts all calls of canaries and waves */
+    unsigned batch;        /* the number of the batch in which the host was called */
     bool needs_call;       /* `call` has changed since it was sent */
     bool has_claimed, has_passed, has_stopped;
-    bool has_vanished;    /* its pass has ended with its lease */
-    int64_t passed_round; /* of its newest pass */
+    bool has_vanished;    /* the host had passed, and then the lease of its answer expired */
+    int64_t passed_round; /* the round of verification in which the host last passed */
     enum departure departure;
-    enum call_parting parting; /* what it had when it was last heard of */
-    bool works_again;          /* as in its last answer */
+    enum call_parting parting; /* which files the host had when it last answered */
+    bool works_again;          /* the host has rolled back, and its previous files have passed */
     bool has_baked;            /* it has held the version for a whole bake */
     bool is_confirming;        /* its answer to the newest round is missing */
     uint64_t called_ms, claimed_ms;
-    uint64_t patience_ms; /* from called_ms; for the claim, or for the next result */
-    uint64_t took_ms;     /* from the claim to the first pass */
+    /* How long after called_ms the command waits for the claim or the next result. */
+    uint64_t patience_ms;
+    uint64_t took_ms; /* from the claim to the first pass */
 };
 
-/* For batch_drains.h. Each name is GROUP/SERVICE. */
+/* The facts by which batch_drains.h decides whether the host may leave its balancers. Each name
+ * is GROUP/SERVICE. */
 struct host_drains {
     struct texts services; /* its changed services that take the whole host out */
-    struct texts working;  /* such services of any host that have worked here at the beginning */
+    /* The services that drain on any host, and worked on this host when the apply began. */
+    struct texts working;
     bool was_in_last_batch;
 };
 
 struct apply_host {
-    /* Given. A host without changed services can only be a witness. */
+    /* The caller fills the members from here to has_failed_before. A host without changed
+     * services can only be a witness. */
     struct candidate candidate;
     struct texts groups;
     struct texts services;      /* the names of the changed services, as in `candidate` */
-    const struct amount *paces; /* of each; 0: it has none */
-    bool restarts;              /* a changed service */
-    bool runs_setup;            /* by its plan */
+    const struct amount *paces; /* the pace of each service in `services`; 0 means no limit */
+    bool restarts;              /* the reload of some changed service restarts its program */
+    bool runs_setup;            /* the plan says that a setup is due on this host */
     uint64_t settle_ms, drain_ms;
     struct host_drains drains;
     const char *zone;          /* "": it has none */
     struct host_health health; /* when the apply began */
-    struct texts excused;      /* the live version has not worked for these services either */
-    struct texts doubted;      /* failing services that have no other excuse than their health */
-    bool is_down;              /* no changed service works, so no pace protects anybody */
-    bool is_beside_member;     /* its connection to the store proves nothing about the network */
-    bool has_failed_before;    /* in the last apply */
+    struct texts excused; /* the changed services that did not work with the live version either */
+    /* Failing services that lose their excuse if the host finds them working again. */
+    struct texts doubted;
+    bool is_down; /* no changed service works here, so the host need not keep to a pace */
+    /* The host runs a member, so reaching the store says nothing about its network. */
+    bool is_beside_member;
+    bool has_failed_before; /* the host has failed in the last apply */
 
-    /* Found. */
-    unsigned wave_number;   /* from 1; see wave_plan.h */
-    bool has_dropped_out;   /* it has left the apply, and has not passed since */
-    bool has_missed_plan;   /* so its call is the first question about its health */
+    /* The coordinator fills the remaining members. */
+    unsigned wave_number; /* from 1; see wave_plan.h */
+    bool has_dropped_out; /* it has left the apply, and has not passed since */
+    /* The host has missed the plan, so its health was unknown before its call. */
+    bool has_missed_plan;
     struct texts set_aside; /* excused services that have failed again; no call names them now */
     bool is_newcomer;       /* it has joined or returned, and goes in the last wave */
     struct host_turn turn;
@@ -82,7 +94,7 @@ static inline bool apply_host_changes(const struct apply_host *h)
     return h->services.n > 0;
 }
 
-/* It has a call, and may have the files of the version. */
+/* Returns whether the host has a call, and so may have the files of the version. */
 static inline bool apply_host_is_active(const struct apply_host *h)
 {
     return h->turn.state >= TURN_CALLED && h->turn.state <= TURN_RETURNING;

@@ -142,7 +142,7 @@ json_t *apply_report_json(const struct apply_report *r)
     return report_json(r, rows);
 }
 
-/* 0 for rows that differ only in their reasons. */
+/* Orders rows by step, wave and result. Returns 0 if all three are equal. */
 static int by_place(const struct report_row *a, const struct report_row *b)
 {
     if (a->step != b->step) {
@@ -172,7 +172,8 @@ static int by_all(const void *left, const void *right)
     return strcmp(a->hosts, b->hosts);
 }
 
-/* Takes the rows that share a row with the first of them. */
+/* Merges the row at *next with the equal rows after it, and moves *next past them. *room is the
+ * number of bytes left for names. */
 static json_t *merge_rows(
     const struct report_row **next, const struct report_row *end, bool keeps_reasons, size_t *room)
 {

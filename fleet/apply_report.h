@@ -1,6 +1,8 @@
-/* What has become of each host in an apply. The command rewrites it while the apply runs, and it
- * stays as long as the record of the apply. It only informs people: nothing decides by it. It has
- * no output of a command, since only `decree why` may show that.
+/* Records what has become of each host in an apply, so that other people can follow it. For
+ * example, one row says that web2 and web3 have passed in wave 1, and another that nginx has
+ * failed on web4. The command rewrites the report while the apply runs, and it stays as long as
+ * the record of the apply. Nothing decides by it. It has no output of a command unless the
+ * service sets report_output.
  *
  * The texts of a reader lie in its arena, and an absent text is "". A writer may also give NULL. */
 #ifndef DECREE_FLEET_APPLY_REPORT_H
@@ -30,7 +32,7 @@ extern const char *const report_step_names[REPORT_STEPS];
 /* Hosts with the same result share a row. */
 struct report_row {
     enum report_step step;
-    int64_t wave; /* of STEP_WAVE; 0: not yet known */
+    int64_t wave; /* the number of the wave for STEP_WAVE; 0 if it is not known yet */
     const char *zone;
     enum report_result result;
     const char *service, *reason;
@@ -39,8 +41,8 @@ struct report_row {
 };
 
 struct apply_report {
-    int64_t plan;         /* its number, by which hosts know their outputs */
-    const char *phase;    /* of a running apply, in words */
+    int64_t plan; /* the number of the plan, by which hosts find the output of their commands */
+    const char *phase;    /* the phase of a running apply, in words */
     int64_t bake_ends_ms; /* since 1970; 0: there is no bake now */
     const char *error;    /* why the apply has ended, unless a row says it */
     bool is_error_public; /* it is a fixed text, and so quotes no file */
@@ -48,20 +50,23 @@ struct apply_report {
     size_t n_rows;
 };
 
-/* Takes any text. */
+/* Returns the report in a stored text. An invalid text gives an empty report. */
 struct apply_report apply_report_parse(struct arena *a, struct bytes text);
-/* Takes a row for each host, and merges them. The caller's. */
+/* Returns the text to store, which the caller frees. `r` has a row for each host; hosts with the
+ * same result are merged into one row. */
 char *apply_report_format(const struct apply_report *r);
-/* The stored text, with a fixed error in the place of any other error. The caller's. */
+/* Returns a copy of the stored text for readers who may not see the site. An error that may
+ * quote a file is replaced by a fixed sentence. The caller frees the result. */
 char *apply_report_make_public(struct bytes text);
-/* For `decree site log`. */
+/* Returns the report as `decree site log` prints it in JSON. The caller owns the result. */
 json_t *apply_report_json(const struct apply_report *r);
 
-/* The first row with the worst result, unless that result is no trouble; else NULL. */
+/* Returns the first row with the worst result. Returns NULL if no host is failed, held, broken,
+ * silent or paused. */
 const struct report_row *apply_report_trouble(const struct apply_report *r);
-/* NULL if the report does not name the host. */
+/* Returns the row of this host, or NULL if the report does not name it. */
 const struct report_row *apply_report_find(const struct apply_report *r, const char *host);
-/* The caller's. */
+/* Returns the names of the row's hosts as a JSON array, which the caller owns. */
 json_t *report_row_hosts(const struct report_row *row);
 
 #endif

@@ -3,9 +3,11 @@
 #include "arrivals.h"
 
 enum {
-    /* Records come in any order: the host that ends a hold may report before the held hosts. */
+    /* Records come in any order, so a host may still say "held" after the cause has ended.
+     * OUTCOME_HELD therefore needs verdicts that have not changed for this time. */
     HOLD_CONFIRM_MS = 500,
-    /* The same while other hosts have the change: longer than the pace of an agent's records. */
+    /* The wait is longer if some hosts have the change. It must exceed the interval at which an
+     * agent writes its record. */
     HOLD_CONFIRM_MIXED_MS = 7000,
 };
 
@@ -176,7 +178,8 @@ static bool is_unhealthy(const struct arrival_host *h)
     return h->record != NULL && host_count_in(&h->record->head, SERVICE_UNHEALTHY) > 0;
 }
 
-/* A verdict on an arrived host names a service only if this service fails. */
+/* Returns whether the verdict blames a service that has failed without the version too. The
+ * verdict on an arrived host names a service only if this service fails. */
 static bool was_broken(const struct arrival_host *h, const struct verdict *v)
 {
     const bool is_final = v->state == ARRIVAL_REFUSED || v->state == ARRIVAL_ARRIVED;
@@ -184,7 +187,8 @@ static bool was_broken(const struct arrival_host *h, const struct verdict *v)
     return is_final && v->service != NULL && texts_have(h->broken, v->service);
 }
 
-/* It has joined too late for a test, so the apply only names it. */
+/* Returns whether the host has joined the site too late for a test. The apply names such a host,
+ * and does not judge it. */
 static bool is_newcomer(const struct arrivals *a, const struct arrival_host *h)
 {
     if (!a->has_site_hosts || h->site_revision != 0) {
@@ -204,7 +208,9 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
     bool had_arrived = has_arrived(h);
     struct verdict verdict;
 
-    /* Later news are about later changes. But a service may die while other hosts still follow. */
+    /* A host keeps its verdict once the change has arrived, since later records describe later
+     * changes. Only an unhealthy service reopens it: a program may die while other hosts still
+     * follow. */
     if (h->has_failed || (had_arrived && !is_unhealthy(h))) {
         return;
     }
@@ -250,7 +256,8 @@ static void add_working(struct arrivals *a, const struct arrival_host *h, json_t
     }
 }
 
-/* Beside a change, an unchanged service is lost only if it has worked at the write. */
+/* Returns a broken service of this host that works on no host, or NULL. If the change is about
+ * other services, this service counts only if it was working at the write. */
 static const struct service_line *find_lost(
     struct arrivals *a, const struct arrival_host *h, const json_t *working)
 {
@@ -274,7 +281,9 @@ static const struct service_line *find_lost(
     return NULL;
 }
 
-/* A host with a defect stays broken: a revert would not help it. */
+/* A change fails if a service then works nowhere, so the hosts of that service count as
+ * refusing. A host with a defect such as a full disk stays broken, since a rollback would not
+ * help it. */
 static void refuse_lost_services(struct arrivals *a)
 {
     json_auto_t *working = json_object();
@@ -296,7 +305,8 @@ static void refuse_lost_services(struct arrivals *a)
     }
 }
 
-/* A single odd pin stops no apply. But a version is held unless some pinned host accepts it. */
+/* A host whose pin rejects the signature counts as broken, and stops no apply. But if no pinned
+ * host accepts the version, the signature is at fault, and these hosts count as held. */
 static void hold_unsigned_version(struct arrivals *a)
 {
     for (size_t i = 0; i < a->n_hosts; i++) {
@@ -348,7 +358,8 @@ static bool runs_version(struct arrivals *a, const struct arrival_host *h)
     return true;
 }
 
-/* An apply passes broken and stalled hosts over. A rollback must reach at least one host. */
+/* An apply succeeds without its broken hosts, but a rollback must reach at least one host.
+ * Returns whether some host needs the rollback, and none of these hosts runs it. */
 static bool misses_all_hosts(struct arrivals *a)
 {
     bool is_needed = false;
@@ -388,7 +399,8 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
     const size_t *n = a->counts;
     bool is_complete;
 
-    if (!a->is_reading) { /* else a host whose sign of life is still unread would count as silent */
+    /* During a read, a host whose sign of life is still unread would count as silent. */
+    if (!a->is_reading) {
         judge_news(a, now_ms);
     }
     is_complete = a->is_read && n[ARRIVAL_WAITING] == 0;

@@ -1,5 +1,14 @@
-/* The verdicts on all hosts for a written change, and the outcome that follows from them. The exit
- * codes of `decree apply` and of --wait are this outcome. The caller has the clock. */
+/* After a change is written, the command must say whether it has reached the hosts. This module
+ * judges each host (verdict.h), and sums the verdicts up into an outcome, which gives the exit
+ * code of `decree apply` and of --wait. The caller supplies the records and the time.
+ *
+ * The change has arrived once no host is waiting or held. Silent, paused and broken hosts do not
+ * prevent that, unless is_strict is set. One refusal fails the change at once, and so does a
+ * service that now works on none of its running hosts. A rollback first waits for all hosts, and
+ * fails if it reaches none.
+ *
+ * For example, web1 has the change and the agent of web2 is stopped. The outcome is
+ * OUTCOME_ARRIVED. With is_strict it stays OUTCOME_OPEN, and at last becomes OUTCOME_TIMEOUT. */
 #ifndef DECREE_FLEET_ARRIVALS_H
 #define DECREE_FLEET_ARRIVALS_H
 
@@ -11,10 +20,11 @@ enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, 
 /* A host in a group of the site. */
 struct site_host {
     const char *name;
-    int64_t revision;  /* of the last version for any of its groups */
+    int64_t revision;  /* the revision of the last version for any group of the host */
     bool is_excused;   /* nobody waits for it: it was mute, or the version leaves it alone */
     bool is_unchanged; /* the plan has found nothing to do there */
-    /* Not NULL: it has failed before the write, in this service, and keeps its previous files. */
+    /* If `failure` is not NULL, the host has failed in `service` before the write, and keeps its
+     * previous files. */
     const char *failure, *service;
     struct texts broken; /* borrowed; these services have failed without the version too */
 };
@@ -27,27 +37,30 @@ struct arrival_host {
     int64_t site_revision;      /* as in struct verdict_host */
     struct texts broken;
     bool is_alive, is_excused, is_unchanged, has_failed, has_news;
-    bool has_old_record, has_old_sign; /* the present read has not brought them yet */
+    /* The read in progress has not yet brought the record, or the sign of life. */
+    bool has_old_record, has_old_sign;
     struct verdict verdict;
 };
 
 struct arrivals {
-    /* Given. */
+    /* The caller fills these members. */
     struct written_change *change; /* borrowed */
     bool is_strict;                /* silent, paused and broken hosts are waited for */
-    /* Appends the text of a host's record at the write, if there was any. False: it is unknown. */
+    /* Appends the text that the host's record had at the write, if there was any. Returns false
+     * if that text is unknown. */
     bool (*read_before)(void *data, const char *name, struct strbuf *ret);
     /* A host has got the change. May be NULL. */
     void (*on_arrived)(void *data, const struct arrival_host *host);
     void *data;
 
-    /* Found. */
+    /* The functions below fill these members, and the caller reads them. */
     struct arrival_host **hosts; /* owned; also the hosts that the change does not concern */
     size_t n_hosts;
     size_t n_concerned, counts[ARRIVAL_STATES];
     size_t n_failed; /* refused hosts with a failure before the write */
     bool is_read;
-    char *lost_service; /* owned; works on none of its running hosts; or NULL */
+    /* The name of a service that works on none of its running hosts, or NULL; owned. */
+    char *lost_service;
 
     /* Private. */
     struct hmap by_name;
@@ -61,17 +74,19 @@ struct arrivals {
 void arrivals_deinit(struct arrivals *a);
 
 void arrivals_expect(struct arrivals *a, const struct site_host *host);
-/* All records and signs of life follow anew. The verdicts stay as they are until the read ends; a
- * read that breaks off must begin again. */
+/* Call these before and after a read of all records and signs of life. Whatever the read does
+ * not bring counts as gone. The verdicts stay as they are until the read ends; a read that
+ * breaks off must begin again. */
 void arrivals_begin_read(struct arrivals *a);
 void arrivals_end_read(struct arrivals *a);
-/* An empty text: the record is gone. */
+/* Replaces the record of a host. An empty text means that the record was deleted. */
 void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text);
 /* Sets the record and the sign of life. */
 void arrivals_take_host(struct arrivals *a, struct host_record *record_consume);
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive);
 
-/* Judges the hosts with news. is_over: the time to wait has passed. */
+/* Judges each host whose record has changed, and returns the outcome. OUTCOME_OPEN means that
+ * the caller must go on waiting. is_over says that the timeout has passed. */
 enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over);
 /* Sorts `hosts` by name. */
 void arrivals_sort(struct arrivals *a);

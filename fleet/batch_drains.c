@@ -1,5 +1,6 @@
-/* Only evidence counts. A host stays in for a service if the service has worked there when the
- * apply began, or has passed since, and if the host is at rest and has not failed for good. */
+/* A host may leave only if another host is known to serve the requests. That other host must
+ * have worked when the apply began, or have passed since. It must also not be changing its files
+ * now, and must work again if it has rolled back. */
 #include "batch_drains.h"
 
 static bool is_at_rest(const struct apply_host *h)

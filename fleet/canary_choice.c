@@ -44,7 +44,8 @@ static int by_kind(const void *a, const void *b)
     return strcmp(x->host, y->host);
 }
 
-/* Within a stage, the kind with the most hosts is the most telling. */
+/* Orders the kinds for their canaries. Within a stage, a kind that a failed apply has touched
+ * goes first. Then larger kinds go first, since their canary speaks for more hosts. */
 static int by_turn(const void *a, const void *b)
 {
     const struct host_kind *x = a, *y = b;

@@ -1,8 +1,14 @@
-/* Which hosts take a proposed version before it is written, and in which order.
+/* A bad version should harm as few hosts as possible. This module chooses the canaries, which
+ * test a version before the other hosts get it, and their order.
  *
- * Hosts of a kind get the same change, so a single healthy host proves it for all of them. Kinds go
- * one after the other. A kind without a healthy host comes last, and needs a canary only for a
- * service that has passed nowhere. */
+ * Hosts of a kind get the same change, so one healthy host tests it for all of them. Kinds go
+ * one after the other, sorted by stage: the group `first`, then the label `order`, then the
+ * groups. Within a stage, a kind that a failed apply has touched goes first, and then the
+ * largest kind. A kind without a healthy host comes last, and needs a canary only for a service
+ * that has passed nowhere.
+ *
+ * For example, web1 to web9 get the same change, and web1 is failing. Then web2 is their only
+ * canary. */
 #ifndef DECREE_FLEET_CANARY_CHOICE_H
 #define DECREE_FLEET_CANARY_CHOICE_H
 
@@ -14,8 +20,9 @@ enum {
 };
 
 enum candidate_state {
-    CANDIDATE_LEFT_DOWN, /* by a failed apply, whose repetition must not cost a second host */
-    CANDIDATE_VICTIM,    /* it has refused a held put, which the proposal would repeat */
+    /* A failed apply has left a program down here; a retry must not cost a second host. */
+    CANDIDATE_LEFT_DOWN,
+    CANDIDATE_VICTIM, /* it has refused a held put, which the proposal would repeat */
     CANDIDATE_HEALTHY,
     CANDIDATE_FAILING,
     CANDIDATE_GONE, /* it has left, or cannot take its turn */
@@ -24,17 +31,17 @@ enum candidate_state {
 /* All is borrowed. */
 struct candidate {
     const char *host;
-    bool is_first;         /* in the group `first` of site.conf */
-    const char *order;     /* its label, or "" */
-    const char *groups;    /* with `is_first` and `order`, its stage */
-    uint64_t kind;         /* within the stage */
+    bool is_first;      /* the host is in the group that `first` names in site.conf */
+    const char *order;  /* the label `order` of its changed services, or "" */
+    const char *groups; /* its groups as one text; with is_first and `order`, they make its stage */
+    uint64_t kind;      /* hosts of a stage with the same number get the same change */
     struct texts services; /* "GROUP/NAME" */
     enum candidate_state state;
     bool serves; /* a URL of a changed service works, so a failing host has something to lose */
     /* A failed apply has run a setup there. Nothing undoes a setup, so the retry begins there. */
     bool is_prepared;
     unsigned drawback; /* among hosts in the same state, the lowest number is the canary */
-    size_t kind_index; /* found */
+    size_t kind_index; /* the position of its kind; canary_choice_sort sets it */
 };
 
 struct host_kind {
@@ -48,9 +55,10 @@ struct host_kind {
 struct canary_choice {
     struct candidate **hosts; /* the list is owned, the hosts are borrowed */
     size_t n;
-    bool spares_failing; /* for a revert: failing hosts need no canary, unless they serve */
+    /* In a rollback, a failing host becomes a canary only if it still serves a URL. */
+    bool spares_failing;
 
-    struct host_kind *kinds; /* owned; an empty kind follows them, for hosts that come later */
+    struct host_kind *kinds; /* owned; one more, empty kind follows for hosts that join later */
     size_t n_kinds;
     json_t *passed; /* owned; each service with a passed canary */
 };
@@ -61,11 +69,13 @@ int candidate_compare_order(const struct candidate *a, const struct candidate *b
 void canary_choice_sort(struct canary_choice *c);
 void canary_choice_deinit(struct canary_choice *c);
 
-/* The next hosts; they go all at once. Returns their number; 0: no further canary. A failing host
- * among them shall take the proposal all the same. Each needs a pass or a skip. */
+/* Fills `ret` with the next canaries, which go at the same time. Returns their number, or 0 if
+ * no kind needs another canary. Report the result of each with canary_choice_pass or
+ * canary_choice_skip before the next call. */
 size_t canary_choice_next(struct canary_choice *c, struct candidate *ret[CANARY_BATCH_MAX]);
 void canary_choice_pass(struct canary_choice *c, const struct candidate *host);
-/* The host has given no verdict. state: CANDIDATE_FAILING or CANDIDATE_GONE. */
+/* Records that this canary could not test the version, so its kind needs another. `state` is
+ * CANDIDATE_FAILING or CANDIDATE_GONE. */
 void canary_choice_skip(
     struct canary_choice *c, struct candidate *host, enum candidate_state state);
 /* The host has passed, and has given the version up. Its kind needs another canary. */

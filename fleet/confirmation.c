@@ -47,7 +47,8 @@ enum confirmation confirmation_of(const struct apply_host *h, int64_t last_round
 
 bool confirmation_excuses_service(const struct apply_host *h, const char *service)
 {
-    /* A failing host is a canary only if no healthy host can test its service. */
+    /* A canary gets no excuse: a failing host is a canary only if no healthy host can test its
+     * service, so its result is the only test. */
     if (h->turn.call.role != CALL_FOLLOWER) {
         return false;
     }

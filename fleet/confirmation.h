@@ -23,10 +23,12 @@ enum confirmation {
     CONFIRMATION_MISSING,
 };
 
-/* last_round: the number of the newest round in which all hosts were asked to verify again. */
+/* Returns how the host stands to the version. Only CONFIRMATION_MISSING counts as a failure.
+ * last_round is the number of the newest round in which all hosts were asked to verify again. */
 enum confirmation confirmation_of(const struct apply_host *h, int64_t last_round);
-/* Whether the failure of this service in the present call of the host says nothing of the version.
- */
+/* Returns whether a failure of this service in the host's current call is excused. That needs a
+ * host of a wave on which the service did not work with the live version. A canary has no
+ * excuse. */
 bool confirmation_excuses_service(const struct apply_host *h, const char *service);
 
 #endif

@@ -7,8 +7,9 @@
 #include "witnesses.h"
 
 enum {
-    WITNESS_BATCHES_MAX = 3, /* each mute witness costs seconds */
-    RECOUNTS_MAX = 5,        /* an apply must end, even if hosts join all the time */
+    /* Each witness that does not answer costs seconds, and is then replaced. */
+    WITNESS_BATCHES_MAX = 3,
+    RECOUNTS_MAX = 5, /* an apply must end, even if hosts join all the time */
 };
 
 const char *const apply_phase_names[APPLY_PHASES] = {"baseline", "canaries", "gate", "baking",
@@ -68,7 +69,8 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
     return true;
 }
 
-/* Returns whether the gate must judge the canaries in c->due. */
+/* Ends the batch, and collects its passed canaries in c->due. Returns whether the gate must
+ * judge them now. */
 static bool end_batch(struct coordinator *c)
 {
     uint64_t restart_ms = 0;
@@ -138,7 +140,7 @@ static bool call_canaries(struct coordinator *c)
     return call_batch(c, PHASE_CANARIES, CALL_CANARY);
 }
 
-/* A healthy host of the next wave, if its kind has an untested put. */
+/* Returns a healthy host of the batch whose kind has a put that no canary has tested, or NULL. */
 static struct apply_host *canary_for_put(const struct coordinator *c)
 {
     for (size_t i = 0; i < c->batch.n; i++) {
@@ -151,7 +153,8 @@ static struct apply_host *canary_for_put(const struct coordinator *c)
     return NULL;
 }
 
-/* Broken hosts have nothing to lose by an untested put. */
+/* If a kind still needs a canary for a put here, only its broken hosts are in the batch. They
+ * have nothing to lose, so their calls let them take the untested put. */
 static void excuse_kinds(struct coordinator *c)
 {
     for (size_t i = 0; i < c->batch.n; i++) {
@@ -221,7 +224,7 @@ static void begin_watch(struct coordinator *c, uint64_t now_ms)
     c->watch.began_ms = now_ms;
     c->watch.ends_ms = now_ms + c->watch.bake_ms;
     c->watch.gate_at_ms = c->rules.has_gate ? now_ms : 0;
-    if (c->rules.has_gate && c->wave == 0) { /* it has just judged the last canary */
+    if (c->rules.has_gate && c->wave == 0) { /* the gate has just run for the last canary */
         plan_next_gate(c, now_ms);
     }
 }
@@ -237,7 +240,8 @@ static void end_watch(struct coordinator *c, uint64_t now_ms)
     c->watch = (struct wave_watch){0};
 }
 
-/* Returns as go_on. */
+/* Takes the next step of the gate and the bake. The result has the same meaning as that of
+ * go_on. */
 static enum coordinator_work watch(struct coordinator *c, uint64_t now_ms)
 {
     struct wave_watch *w = &c->watch;
@@ -304,7 +308,8 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
     return COORDINATOR_WRITE;
 }
 
-/* As go_on. */
+/* Takes the next step of rolling the hosts back. The result has the same meaning as that of
+ * go_on. */
 static enum coordinator_work go_back(struct coordinator *c, uint64_t now_ms)
 {
     if (c->phase != PHASE_ROLLING_BACK) {
@@ -400,8 +405,8 @@ void coordinator_gate_ended(struct coordinator *c, bool ok)
     }
 }
 
-/* If a program that a failed apply has left down were an excuse, the second run of the same job
- * would store its version. */
+/* A service that was failing before is usually excused. But a program that a failed apply has
+ * left down gets no excuse. Otherwise a second run of that apply would store its bad version. */
 static void heed_left_down(struct coordinator *c, struct apply_host *h)
 {
     if (!turn_needs_confirmations(c)) {
@@ -511,15 +516,17 @@ uint64_t coordinator_foresee(struct coordinator *c)
 
 /* ---- life ---- */
 
-/* A URL that fails already cannot show the harm of a version. After a failure in the last apply,
- * the host itself may be at fault, and must not keep a veto. The host of a member tests no
- * network. */
+/* Ranks the hosts of a kind as canaries; the lowest number wins. Failing URLs weigh most, since
+ * they cannot show the harm of a version. Next comes a failure in the last apply: the host
+ * itself may be at fault, and must not block each retry. Last, a host beside a member does not
+ * test the network. */
 static unsigned drawback_of(const struct apply_host *h)
 {
     const bool is_dead = h->candidate.state == CANDIDATE_FAILING && !h->candidate.serves;
     const unsigned n_failing_pages =
         is_dead ? UINT16_MAX : (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX - 1);
-    /* A rollback leaves all hosts prepared, but the failed host has the newest setup. */
+    /* Among hosts with a setup from a failed apply, the rule is reversed. All of them may be
+     * prepared, but the host that has failed has run the newest setup, so it is preferred. */
     const bool is_avoided = h->has_failed_before != h->candidate.is_prepared;
 
     return 4U * n_failing_pages + 2U * is_avoided + h->is_beside_member;

@@ -64,31 +64,32 @@ enum turn_result {
     RESULT_REFUSED,
     RESULT_LOST,
     RESULT_BACK,
-    RESULT_GOING_BACK, /* the command waits no longer */
+    RESULT_GOING_BACK, /* the host was told to roll back, and the command waits no longer */
     TURN_RESULTS
 };
 extern const char *const turn_result_names[TURN_RESULTS];
 
 struct coordinator_rules {
-    bool is_revert;   /* it has no witnesses, and only its canaries can stop it */
-    bool undoes_many; /* such a revert has canaries among failing hosts too */
+    bool is_revert;   /* a rollback has no witnesses, and only its canaries can stop it */
+    bool undoes_many; /* a rollback of several versions also takes failing hosts as canaries */
     bool is_restart;
     bool is_strict;
     bool has_gate;
-    uint64_t gate_interval_ms; /* during a bake */
+    uint64_t gate_interval_ms; /* the time between two runs of the gate during a bake */
     struct wave_rules waves;
-    struct amount max_failures; /* of the changed hosts */
-    uint64_t result_ms;         /* for the result of a host, after its `settle` */
-    uint64_t silence_ms;        /* for the claim of a running host */
-    uint64_t waves_ms;          /* no host is called later than this after the canaries; 0: none */
+    /* How many changed hosts may fail; a percentage counts all changed hosts. */
+    struct amount max_failures;
+    uint64_t result_ms;  /* how long to wait for the result of a host, after its `settle` */
+    uint64_t silence_ms; /* how long to wait until a running host claims its call */
+    uint64_t waves_ms;   /* no host is called later than this after the canaries; 0: none */
     struct texts verified_groups; /* their services have verify commands */
 };
 
 struct kind_state {
     int64_t tested_revision; /* see struct host_call */
-    bool has_stopped;        /* the agent of a canary, before its result */
-    bool has_lost_canary;    /* it has dropped out with the version */
-    bool needs_canary;       /* for a put */
+    bool has_stopped;        /* the agent of a canary has stopped once before its result */
+    bool has_lost_canary;    /* a canary of this kind has dropped out while it had the version */
+    bool needs_canary; /* a put has come since the last canary, so one host must test it first */
 };
 
 /* The gate and the bake after the canaries, or after a wave. */
@@ -96,46 +97,49 @@ struct wave_watch {
     bool is_due;       /* hosts have passed since the last watch */
     uint64_t began_ms; /* 0: it has not begun */
     uint64_t bake_ms, ends_ms;
-    uint64_t gate_at_ms; /* 0: the gate has run for the last time */
+    uint64_t gate_at_ms; /* the time of the next run of the gate; 0 if there is none */
 };
 
 struct coordinator {
-    /* Given. */
+    /* The caller fills these members before coordinator_init. */
     struct coordinator_rules rules;
     struct host_table all;
-    struct turnout turnout; /* with the hosts of the plan; the coordinator frees it */
-    /* The answer is borrowed. */
+    struct turnout turnout; /* the caller adds the hosts of the plan; the coordinator frees it */
+    /* Is called with each result of a host, for the output. The answer is borrowed. */
     void (*on_result)(void *data, const struct apply_host *h, enum turn_result result,
         const struct call_answer *answer);
     void *data;
 
-    /* Found. */
+    /* The coordinator fills these members, and the caller reads them. */
     enum apply_phase phase;
     enum apply_stop stop;
     struct canary_choice choice;
     struct host_list batch; /* the hosts of the last call or call-off */
     size_t counts[TURN_STATES];
     size_t n_confirming;
-    unsigned wave;           /* the number of the present wave; 0: the canaries */
-    uint64_t waves_began_ms; /* moved on by each watch; 0: the canaries have not ended */
+    unsigned wave; /* the number of the present wave; 0: the canaries */
+    /* When the waves began, shifted so that gates and bakes do not count; 0 before that. */
+    uint64_t waves_began_ms;
     struct wave_watch watch;
     bool lacks_first;    /* no host of the group `first` has been a canary */
     bool is_out_of_time; /* waves_ms has left hosts uncalled */
 
     /* Private. */
-    struct host_list due; /* of the last work */
+    struct host_list due; /* the hosts of the last action */
     struct kind_state *kinds;
     struct back_delay back;
     int64_t n_turns, round;
     unsigned n_batches, n_witness_batches;
-    uint64_t claimed_ms;  /* of the last claim of any host */
-    uint64_t restart_ms;  /* until then a lost host may be restarting */
-    bool is_batch_open;   /* end_batch has not seen it */
-    bool is_confirmed;    /* no host has changed a file since the last round */
-    bool has_wave_passed; /* so the canaries are ordinary hosts */
-    bool must_recount;    /* hosts have had their turns since the last recount */
+    uint64_t claimed_ms; /* when any host last claimed its call */
+    /* A lost host may be restarting until then, so the rollback of other hosts waits. */
+    uint64_t restart_ms;
+    bool is_batch_open; /* end_batch has not yet run for this batch */
+    bool is_confirmed;  /* no host has changed a file since the last round */
+    /* A wave has passed, so a canary that fails now counts as any other host. */
+    bool has_wave_passed;
+    bool must_recount; /* hosts have had their turns since the last recount */
     unsigned n_recounts;
-    size_t n_vanished; /* after their pass */
+    size_t n_vanished; /* how many hosts have lost their lease after they had passed */
     struct arena memory;
 };
 
@@ -143,42 +147,50 @@ enum coordinator_work {
     COORDINATOR_WAIT,     /* for answers, the gate or the deadline */
     COORDINATOR_CALL,     /* write turn.call of these hosts; then coordinator_called */
     COORDINATOR_WITHDRAW, /* delete their calls; then coordinator_withdrawn */
-    COORDINATOR_GATE,     /* for these canaries, or none; later coordinator_gate_ended */
-    COORDINATOR_RECOUNT,  /* hand in new and returned hosts; then coordinator_recounted */
-    COORDINATOR_WRITE,    /* then coordinator_written */
+    /* Run the gate for these canaries, if any; later call coordinator_gate_ended. */
+    COORDINATOR_GATE,
+    COORDINATOR_RECOUNT, /* hand in new and returned hosts; then coordinator_recounted */
+    COORDINATOR_WRITE,   /* write the version; then call coordinator_written */
     COORDINATOR_END,
 };
 
-/* WITHDRAW and WRITE must hold only if the machine has seen all answers in the store. If
- * they do not hold, the shell hands in the new answers and asks again. */
+/* The next thing to do. A host may answer at any moment, so the txns for WITHDRAW and WRITE must
+ * succeed only if the coordinator has seen all answers in the store. If such a txn fails, the
+ * caller hands in the new answers, and calls coordinator_next again. */
 struct coordinator_action {
     enum coordinator_work work;
     struct host_list hosts; /* borrowed until the next action */
 };
 
-/* After the given members. Only coordinator_take_newcomer may move the hosts. */
+/* Call this once `rules`, `all`, `turnout` and on_result are set. Afterwards, only
+ * coordinator_take_newcomer may move the hosts in memory. */
 void coordinator_init(struct coordinator *c);
 void coordinator_deinit(struct coordinator *c);
 
-/* In place of all steps: assumes that each canary passes, and puts it into TURN_HOLDING. Gives the
- * other hosts their waves. Returns the least time until the write. */
+/* Simulates an apply for a preview, in place of coordinator_next. It assumes that each canary
+ * passes, puts it into TURN_HOLDING, and gives the other hosts their waves. Returns the least
+ * time until the write, in milliseconds. */
 uint64_t coordinator_foresee(struct coordinator *c);
 
+/* Returns what the caller must do next. Call it after each action, answer and timer, until it
+ * returns COORDINATOR_END. `phase` and `stop` then say how the apply has ended. */
 struct coordinator_action coordinator_next(struct coordinator *c, uint64_t now_ms);
 void coordinator_called(struct coordinator *c, uint64_t now_ms);
 void coordinator_withdrawn(struct coordinator *c);
 void coordinator_gate_ended(struct coordinator *c, bool ok);
-/* `all` begins with a copy of c->all, which is still readable, and ends with the newcomer. */
+/* Adds a host that has joined during the apply. `all` begins with a copy of c->all, which must
+ * still be readable, and ends with the new host. */
 void coordinator_take_newcomer(struct coordinator *c, struct host_table all);
 void coordinator_recounted(struct coordinator *c);
-/* The command has spent some time, so it needs newer confirmations. */
+/* Asks for another round of verification, since slow work has made the last round stale. */
 void coordinator_confirm_again(struct coordinator *c);
 void coordinator_written(struct coordinator *c);
-/* The version locks the operator out of SSH. */
+/* Stops the apply, because the version locks the operator out of SSH. */
 void coordinator_login_failed(struct coordinator *c);
-/* The command cannot go on. */
+/* Stops the apply, because the command has an error. The hosts are called off. */
 void coordinator_fail(struct coordinator *c);
-/* It cannot even call the hosts off. They roll back by themselves when the plan ends. */
+/* Ends the apply at once, when the command cannot even call the hosts off. They roll back by
+ * themselves when the plan ends. */
 void coordinator_abandon(struct coordinator *c);
 
 /* Whether a changed host needs no further canary after the write. */
@@ -186,16 +198,17 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
 
 /* ---- coordinator_hosts.c ---- */
 
-/* Takes any answer of this plan. */
+/* Hands in an answer of the host to this plan. An answer to an earlier call is ignored. */
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
 /* Whether the command must look if this silent host still runs, and whether it is paused. */
 bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
-/* The result of that look. DEPARTURE_NONE: the host runs. */
+/* Hands in what the command has found out about a silent host. DEPARTURE_NONE means that it
+ * runs. */
 void coordinator_take_presence(struct apply_host *h, enum departure departure);
-/* A host that has left runs again. */
+/* Reports that a host runs again after it has left. It gets a call in a further wave. */
 void coordinator_take_return(struct coordinator *c, struct apply_host *h);
-/* The answer of the host is gone with its lease. */
+/* Reports that the lease of the host's answer has expired. */
 void coordinator_take_loss(struct coordinator *c, struct apply_host *h, uint64_t now_ms);
 
 #endif

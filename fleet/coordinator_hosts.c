@@ -11,17 +11,20 @@
 #include "waves.h"
 
 enum {
-    /* These two limits hold only for hosts that need not confirm. */
+    /* The next two limits say how long to wait for a claim. They apply to hosts whose
+     * confirmation the apply does not need. */
     CLAIM_MS = 2000,           /* another host can stand in for a witness, or for a canary */
-    LAST_CLAIM_MS = 10 * 1000, /* this host would go untested */
+    LAST_CLAIM_MS = 10 * 1000, /* no other host can stand in, so this host would go untested */
     RESTART_CLAIM_MS = 5000,   /* an agent that has stopped may only be restarting */
     LATE_CLAIM_MS = 500,       /* a claim may be on its way while the host is called off */
     BROKEN_MS = 30 * 1000,     /* the result of a broken host decides nothing */
     BACK_MS = 30 * 1000,
-    /* By then its sign of life has ended, or the host is back and has given the version up. */
+    /* The wait for a host whose answer has expired. By then its sign of life has ended too, or
+     * the host is back and has given the version up. */
     VANISHED_MS = 70 * 1000,
     RESTART_MARGIN_MS = 1000,
-    VANISHED_PERCENT = 2, /* of the hosts with the version */
+    /* This percentage of the passed hosts, but at least one host, may vanish. */
+    VANISHED_PERCENT = 2,
 };
 
 #define LOST_TEXT                                                                                  \
@@ -57,7 +60,8 @@ static void move(struct coordinator *c, struct apply_host *h, enum turn_state to
     c->counts[h->turn.state]--;
     c->counts[to]++;
     h->turn.state = to;
-    /* Else the agent could claim the call again after a restart. */
+    /* Call the host off when its turn ends. Otherwise its agent could claim the same call again
+     * after a restart. */
     if (!is_wanted && h->turn.call.turn != 0 && !h->turn.call.is_called_off) {
         h->turn.call.is_called_off = h->turn.needs_call = true;
     }
@@ -138,8 +142,9 @@ static bool is_failing(const struct apply_host *h)
     return apply_host_is_broken(h) || h->candidate.state == CANDIDATE_LEFT_DOWN;
 }
 
-/* Once a host holds the version, a service may fail only because its neighbours have moved. So the
- * health at the beginning counts. */
+/* Returns whether the call must carry the host's health from the start of the apply. Once any
+ * host has the version, a service may fail only because its neighbours have changed, so a fresh
+ * test would wrongly excuse it. */
 static bool needs_baseline(const struct coordinator *c, enum call_role role)
 {
     return role == CALL_FOLLOWER || (role == CALL_CANARY && json_object_size(c->choice.passed) > 0);
@@ -204,7 +209,8 @@ static bool is_canary(const struct coordinator *c, const struct apply_host *h)
     return h->turn.call.role == CALL_CANARY && !(h->turn.has_passed && c->has_wave_passed);
 }
 
-/* A newcomer need not have working files, even with --strict. */
+/* Reports a skipped host. With --strict, a skipped changed host stops the apply, unless it is a
+ * newcomer without working files. */
 static void report_skip(
     struct coordinator *c, struct apply_host *h, enum turn_result result, struct call_answer answer)
 {
@@ -227,7 +233,8 @@ static void skip(
     if (is_awaited_canary(c, h)) {
         canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_GONE);
     } else if (h->turn.call.role == CALL_CANARY && h->turn.has_passed && c->wave == 0) {
-        canary_choice_retract(&c->choice, &h->candidate); /* a bake without it proves nothing */
+        /* A bake without the canary proves nothing. */
+        canary_choice_retract(&c->choice, &h->candidate);
     }
     move(c, h, TURN_SKIPPED);
     report_skip(c, h, result, answer);
@@ -240,7 +247,8 @@ void turn_heed_turnout(struct coordinator *c)
     }
 }
 
-/* An autoscaler may shut down each host that has the version. */
+/* Stops the apply when a second canary of a kind drops out with the version. The version may be
+ * the cause: an autoscaler shuts down each host that fails. */
 static void count_dropped_canary(struct coordinator *c, const struct apply_host *h)
 {
     struct kind_state *kind = &c->kinds[h->candidate.kind_index];
@@ -432,7 +440,8 @@ static void take_unfit(
 
 /* ---- departures ---- */
 
-/* An agent of 0.8.0 does not say whether it has swapped its files. */
+/* Keeps the worst state in which the host has given its turn up. If the agent does not say
+ * whether it had swapped its files, assume that it had. */
 static void note_parting(struct apply_host *h, enum call_parting parting)
 {
     if (parting == PARTING_UNKNOWN) {
@@ -465,7 +474,8 @@ static const char *cause_of_silence(const struct apply_host *h)
     if (h->turn.has_vanished) {
         return LOST_TEXT;
     }
-    if (h->turn.has_passed && h->turn.call.back.wave > 1) { /* see PARTICIPANT_LEAVE */
+    /* Such a host leaves the files to its next agent; see PARTICIPANT_LEAVE. */
+    if (h->turn.has_passed && h->turn.call.back.wave > 1) {
         return "its agent has stopped, and the new files stay until it starts again";
     }
     if (h->turn.departure != DEPARTURE_NONE) {
@@ -531,7 +541,8 @@ static void take_first_pass(
         kind->tested_revision = MAX(answer->revision, answer->plan);
         kind->needs_canary = false;
     }
-    if (c->rules.is_restart) { /* the next agent of this host may claim the same call */
+    /* Empty the call, or the next agent of this host would restart the services again. */
+    if (c->rules.is_restart) {
         h->turn.call.services = (struct texts){0};
         h->turn.needs_call = true;
     }
@@ -582,7 +593,8 @@ static void take_stop(
 static void take_outdated(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
-    if (h->turn.call.tested_revision == 0) { /* no honest agent says this */
+    /* This call has asked for no such check, so the answer is invalid. */
+    if (h->turn.call.tested_revision == 0) {
         fail(c, h, RESULT_REFUSED, *answer);
         return;
     }
@@ -590,15 +602,15 @@ static void take_outdated(
     move(c, h, TURN_WAITING);
 }
 
-/* The host has touched no file. Its next call has no excuse for these services, and keeps the pace.
- */
+/* Handles CALL_RECOVERED: services that counted as failing work again. The host has touched no
+ * file, so it waits for another call, in which these services have no excuse. */
 static void take_recovery(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
     const struct texts doubted = texts_without(&c->memory, h->doubted, answer->recovered);
     size_t n_working;
 
-    if (doubted.n == h->doubted.n) { /* no honest agent says this */
+    if (doubted.n == h->doubted.n) { /* the answer names no doubted service, so it is invalid */
         fail(c, h, RESULT_REFUSED, *answer);
         return;
     }
@@ -670,7 +682,8 @@ void coordinator_take_answer(
     }
 }
 
-/* One power cut is no verdict on a version that the canaries have proven. */
+/* Returns whether the apply may go on although this passed host has lost its lease. After the
+ * canaries, a single power cut is no evidence against the version. */
 static bool may_vanish(const struct coordinator *c, const struct apply_host *h)
 {
     size_t n_passed = 0;

@@ -1,4 +1,7 @@
-/* The turn of each single host. For coordinator.c, which chooses the hosts. */
+/* coordinator.c chooses which hosts go next. These functions follow each single host through its
+ * turn, and decide what its silence or failure means. For example, turn_call calls web1. If web1
+ * never claims the call, turn_must_withdraw becomes true, and turn_end_unclaimed fails or skips
+ * the host. */
 #ifndef DECREE_FLEET_COORDINATOR_HOSTS_H
 #define DECREE_FLEET_COORDINATOR_HOSTS_H
 
@@ -8,9 +11,9 @@ void turn_call(struct coordinator *c, struct apply_host *h, enum call_role role)
 /* Asks a host in TURN_HOLDING to verify again. */
 void turn_confirm(struct coordinator *c, struct apply_host *h);
 void turn_call_off(struct coordinator *c, struct apply_host *h);
-/* Its unclaimed call is deleted. */
+/* Ends the turn of a host after the command has deleted its unclaimed call. */
 void turn_end_unclaimed(struct coordinator *c, struct apply_host *h);
-/* The command waits no longer for its rollback. */
+/* Stops waiting for the rollback of this host, and counts it as back. */
 void turn_leave(struct coordinator *c, struct apply_host *h);
 
 /* Stops the apply if too few hosts of a group are left. */
@@ -25,7 +28,7 @@ bool turn_needs_confirmations(const struct coordinator *c);
 bool turn_must_withdraw(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
 /* Ends the turn of a host if its result or rollback is overdue. */
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms);
-/* An estimate of the longest time for its restart. */
+/* Returns an estimate of how long a restart of the host's services takes at most. */
 uint64_t turn_restart_ms(const struct apply_host *h);
 
 #endif

@@ -21,7 +21,7 @@ struct hazard {
     bool is_old; /* the change leaves the contents of this file as they are */
 };
 
-enum { HAZARDS_MAX = 20 }; /* of each kind and age in a list; the rest is left out */
+enum { HAZARDS_MAX = 20 }; /* a list keeps so many old and so many new hazards of each kind */
 
 /* Begin with {0}. The list and its texts lie in an arena. */
 struct hazards {
@@ -31,13 +31,13 @@ struct hazards {
 
 /* Copies the texts. */
 void hazards_add(struct arena *a, struct hazards *list, struct hazard h);
-/* Takes the field "hazards" of any JSON. */
+/* Returns the list in the field "hazards" of the object. Unknown kinds are skipped. */
 struct hazards hazards_read(struct arena *a, const json_t *object);
 void hazards_write(struct hazards list, json_t *object);
 
 /* Names the file and the harm. The caller frees the text. */
 char *hazard_describe(const struct hazard *h);
-/* A sentence with the way to go on, without its full stop. */
+/* Returns a static sentence that tells the operator how to go on, without its full stop. */
 const char *hazard_remedy(enum hazard_kind kind);
 
 #endif

@@ -66,7 +66,8 @@ char *host_call_format(const struct host_call *call)
 
     field_set_flag(json, "site", call->has_site);
     field_set_flag(json, "revert", call->is_revert);
-    field_set_flag(json, "keeps_edits", true); /* or an agent of 0.8.0 overwrites edits by hand */
+    /* Without this field, older agents overwrite edits by hand. */
+    field_set_flag(json, "keeps_edits", true);
     field_set_count(json, "reverts_to", call->reverts_to);
     field_set_count(json, "reverts_until", call->reverts_until);
     field_set_flag(json, "setups", call->runs_left_setups);

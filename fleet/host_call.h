@@ -1,5 +1,9 @@
-/* The messages between `decree apply` and a host while the host takes a proposed version: the call
- * and its answers. plan_keys.h has their keys. The texts of a reader lie in its arena. */
+/* The messages between `decree apply` and a host that tests a proposed version. The command
+ * writes a call, and the host writes answers; plan_keys.h has their keys. For example, web1 is
+ * called as a canary for nginx. It answers CALL_CLAIMED, installs the files, and answers
+ * CALL_PASSED. The command then raises `round` in the call, and web1 verifies again.
+ *
+ * The parsers accept any text, and keep their strings in the arena. */
 #ifndef DECREE_FLEET_HOST_CALL_H
 #define DECREE_FLEET_HOST_CALL_H
 
@@ -21,19 +25,21 @@ struct back_delay {
 };
 
 struct host_call {
-    int64_t plan; /* its number */
+    int64_t plan; /* the number of the plan */
     const char *host;
     bool has_site;         /* there are proposed bundles */
-    bool is_revert;        /* no long `settle`, and fewer tests count */
+    bool is_revert;        /* the version is a rollback: `settle` is short, and fewer tests count */
     bool is_forced;        /* as in struct version_proof; only a late host has such a call */
     int64_t reverts_to;    /* as in struct version_place */
-    int64_t reverts_until; /* likewise */
-    bool runs_left_setups; /* the site is unchanged */
-    bool repairs;          /* edited files are written again */
-    bool is_restart;       /* the host restarts `services`, and changes no file */
-    bool has_bakes;        /* the leases are long */
+    int64_t reverts_until; /* as in struct version_place */
+    /* The site is unchanged, and the host runs the setups that were left for later. */
+    bool runs_left_setups;
+    bool repairs;    /* edited files are written again */
+    bool is_restart; /* the host restarts `services`, and changes no file */
+    bool has_bakes;  /* the apply has bakes, so the host takes a longer lease */
     const char *marks;
-    struct bytes seal_key; /* for the output of a failed command */
+    /* The host encrypts the output of a failed command with this public key. */
+    struct bytes seal_key;
 
     enum call_role role;
     int64_t turn; /* counts the calls of a plan */
@@ -51,14 +57,16 @@ struct host_call {
     enum drain_order drain;
 };
 
-/* Keys and texts are the caller's, here and below. */
+/* Returns the key of the host's call. The caller frees it, as it does the results of the format
+ * functions below. */
 char *host_call_key(struct texts groups, const char *host);
 struct host_call host_call_parse(struct arena *a, struct bytes text);
 char *host_call_format(const struct host_call *call);
 
 /* With any result after CALL_PASSED, the host has its previous files. */
 enum call_result {
-    CALL_CLAIMED, /* also after CALL_PASSED, while a test fails and is repeated */
+    /* The host is at work; it also withdraws a pass with this while a test is repeated. */
+    CALL_CLAIMED,
     CALL_PASSED,
     CALL_REFUSED,
     CALL_UNFIT,     /* it could not try the version, or is paused */
@@ -80,9 +88,10 @@ enum call_parting {
 
 enum { CALL_GAPS_MAX = 20 };
 
-/* Files that have passed, but may not be in effect. */
+/* Lists services with a reason for each, such as files that have passed but may not be in
+ * effect. */
 struct call_gaps {
-    struct texts services, reasons; /* of the same length */
+    struct texts services, reasons; /* reasons.items[i] belongs to services.items[i] */
     struct texts closed; /* reasons that no longer count on any host: a job needs a single run */
 };
 
@@ -90,18 +99,20 @@ struct call_answer {
     int64_t plan, turn, round;
     enum call_result result; /* an unknown result is a refusal */
     enum call_parting parting;
-    int64_t revision;    /* of the values in its new files */
-    const char *service; /* "": the next three members say nothing, or concern the host */
+    int64_t revision; /* the revision of the values in the new files */
+    /* The failed service; if it is "", the next three members are empty or concern the host. */
+    const char *service;
     enum service_state state;
     struct reason reason;
-    bool is_unhealthy;   /* CALL_UNFIT: the service fails its baseline, and may recover */
-    bool works_again;    /* after CALL_PASSED: its previous files are back, and have passed */
+    bool is_unhealthy; /* CALL_UNFIT: the service fails its baseline, and may recover */
+    /* With a result beyond CALL_PASSED: the previous files are back, and have passed. */
+    bool works_again;
     bool stays_down;     /* a service fails with its previous files too */
     struct texts setups; /* the services whose setups have begun in this turn */
     struct texts recovered;
     struct call_gaps unproven;
     struct call_gaps undrained; /* services that have changed while they got requests */
-    struct bytes output;        /* sealed; may be empty */
+    struct bytes output;        /* the encrypted output of the failed command; may be empty */
 };
 
 struct call_answer call_answer_parse(struct arena *a, struct bytes text);

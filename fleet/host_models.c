@@ -92,7 +92,7 @@ static struct service_lines make_lines(const struct host_record *r, struct arena
     return lines;
 }
 
-/* NULL unless the list has n revisions. */
+/* Returns the numbers of a summary's list of revisions, or NULL unless it has exactly n. */
 static int64_t *parse_revisions(struct arena *a, const char *list, size_t n)
 {
     enum { DIGITS_MAX = 18 };
@@ -148,7 +148,7 @@ static void add(struct host_models *m, const char *pattern, struct host_record *
 {
     struct model *model = xmalloc(sizeof(*model));
 
-    decree_assert(record_consume != NULL); /* it has a summary */
+    decree_assert(record_consume != NULL); /* a record with a summary always parses */
     *model = (struct model){.source = {make_lines, unref},
         .n_refs = 1,
         .pattern = text_keep(&record_consume->memory, pattern),

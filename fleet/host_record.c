@@ -26,7 +26,8 @@ static struct tally *read_tallies(struct arena *a, json_t *object, size_t n_more
     return items;
 }
 
-/* An agent of 0.8.0 reports two states under these names, and the true state as a "detail". */
+/* Older agents count a paused service as edited, and an unhealthy service as down. They give the
+ * true state as a "detail". Returns the state under which they count it. */
 static enum service_state stand_in_for(enum service_state state)
 {
     if (state == SERVICE_PAUSED) {
@@ -204,7 +205,7 @@ struct service_lines host_record_lines(const struct host_record *r)
     if (r == NULL || (r->text.len == 0 && r->source == NULL)) {
         return (struct service_lines){0};
     }
-    if (r->parsed == NULL) { /* a record with lines lies on the heap */
+    if (r->parsed == NULL) { /* the cast is safe, since a record with lines is always allocated */
         ((struct host_record *)r)->parsed = parse_lines(r);
     }
     return r->parsed->lines;

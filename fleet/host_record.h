@@ -1,6 +1,8 @@
-/* The record that an agent keeps of its host below FLEET_HOSTS. It consists of lines of JSON: the
- * head, then a line for each service. Services that are not ok come first, so a reader in a hurry
- * can skip the rest. It has no value of any key.
+/* Commands cannot look into a host, so each agent reports its state in a record below
+ * FLEET_HOSTS. The record consists of lines of JSON: the head, then a line for each service. For
+ * example, the head of web1 counts one service as ok and one as check-failed, and the next line
+ * has the reason. Services that are not ok come first, so a reader in a hurry can skip the rest.
+ * A record has no value of any key.
  *
  * A reader gets "" for an absent text. A writer may also give NULL. */
 #ifndef DECREE_FLEET_HOST_RECORD_H
@@ -14,7 +16,7 @@
 #include "service_state.h"
 #include "update_counts.h"
 
-/* A number by its name. */
+/* A count with a name, such as the number of services in the state "ok". */
 struct tally {
     const char *name;
     int64_t n;
@@ -25,35 +27,39 @@ struct tallies {
     size_t n;
 };
 
-enum { IGNORED_KEYS_MAX = 16 }; /* in a line */
+enum { IGNORED_KEYS_MAX = 16 }; /* a line lists at most so many ignored keys */
 #define IGNORED_KEY_FORMAT                                                                         \
     "%s is ignored, since the site is signed; apply it, or declare it unsigned"
 
 struct service_line {
     const char *name;
-    const char *dest;             /* of its first file; "" if it was never configured correctly */
-    struct texts more_dests;      /* of its next files ... */
-    int64_t n_unlisted_dests;     /* ... and the number of the rest */
-    const char *from;             /* the group of a service from the store */
-    const char *overrides;        /* services from the store that lose against this local service */
-    struct texts keys, live, own; /* the scopes that it follows, and two parts of them */
-    struct texts ignored;         /* keys that differ from the signed site */
+    const char *dest; /* the path of its first file; "" if it was never configured correctly */
+    struct texts more_dests;  /* the paths of its next files */
+    int64_t n_unlisted_dests; /* the number of files that more_dests has no room for */
+    const char *from;         /* the group of a service from the store */
+    const char *overrides;    /* services from the store that lose against this local service */
+    /* All scopes that it follows, and the live and the host's own scopes among them. */
+    struct texts keys, live, own;
+    struct texts ignored; /* keys that differ from the signed site */
 
     enum service_state state;
-    const char *state_name; /* from a reader: also of an unknown state */
+    /* The state as the agent has named it, even if this reader does not know it. */
+    const char *state_name;
     struct reason reason;
-    const char *cohort;    /* of its rollout; see fleet_keys.h */
-    const char *waits_for; /* a host in this rollout */
+    const char *cohort;    /* the cohort of its rollout; see fleet_keys.h */
+    const char *waits_for; /* the host for which it waits in this rollout */
 
-    int64_t revision;          /* up to which the values are known */
-    int64_t rendered_revision; /* of the values in the files; 0: unknown */
-    int64_t tried_revision;    /* unless it is ok: of the values in the last cycle */
-    bool is_settled;           /* the state is the outcome of `revision`, not a step on the way */
-    bool is_redefined;         /* the files are not yet those of the newest definition */
-    bool is_stale;             /* rendered from saved values, without the store */
-    bool has_journal;          /* `decree why` gets the journal of its unit */
-    bool has_run_setup;        /* the `setup` of its newest definition has succeeded */
-    bool has_live, has_own;    /* it is not ok, but the files have these keys as of `revision` */
+    int64_t revision;          /* the agent knows the values up to this revision */
+    int64_t rendered_revision; /* the revision of the values in the files; 0 if it is unknown */
+    /* If the service is not ok, the revision of the values that it last tried. */
+    int64_t tried_revision;
+    bool is_settled;    /* the state is the outcome of `revision`, not a step on the way */
+    bool is_redefined;  /* the files are not yet those of the newest definition */
+    bool is_stale;      /* rendered from saved values, without the store */
+    bool has_journal;   /* `decree why` gets the journal of its unit */
+    bool has_run_setup; /* the `setup` of its newest definition has succeeded */
+    /* The service is not ok, but its files have the live keys, or the own keys, of `revision`. */
+    bool has_live, has_own;
 
     /* A service that is ok with all known changes counts the keys below each prefix, such as
      * "/web/", and each single key that it may read. Without counts, `items` is NULL. */
@@ -62,9 +68,9 @@ struct service_line {
     /* Milliseconds since 1970; 0: unknown. success_ms: when it was last ok, unless it is now. */
     int64_t since_ms, success_ms, file_changed_ms, reloaded_ms;
     struct update_counts updates;
-    const char *why_reloaded; /* of the last update that has become a reload */
+    const char *why_reloaded; /* why the last update was replaced by a reload */
 
-    /* Found by commands, not by the agent. */
+    /* Commands fill these members, and the agent never does. */
     bool is_behind;         /* it is ok, but the store has newer keys */
     const char *apart_from; /* a host with this service in another cohort */
 };
@@ -77,25 +83,27 @@ struct service_line {
 struct host_setup {
     const char *service, *log_path;
     int64_t since_ms;
-    int64_t group; /* of its processes; 0: no setup runs */
+    int64_t group; /* the process group of the setup; 0 if no setup runs */
 };
 
 struct host_head {
     const char *name, *version;
     const char *address, *labels; /* as its templates see them; may be empty */
-    const char *user;             /* of a host without a token, while it lacks a permission */
+    const char *user; /* the user of a host without a token, while that user lacks a permission */
     struct tallies states; /* the services by the names of their states; a writer ignores it */
-    struct update_counts updates; /* of all services; likewise */
+    struct update_counts updates; /* the sums over all services; a writer ignores this member */
     bool takes_site;
     bool is_beside_member; /* it reaches the store without the network */
     struct texts groups;
-    int64_t site_revision;      /* at which the agent has last read the site */
-    int64_t held_serial;        /* of its site, while the store has an older site; else 0 */
-    enum pin_result pin;        /* its verdict on the site in the store */
-    bool has_unpinned_groups;   /* the store gives it further groups, which it leaves out */
-    bool has_failed_version;    /* it keeps its previous files until it is asked to try again */
-    struct operator_hold pause; /* the last order. After its time it is no longer set */
-    bool is_pausing;            /* a reload or a rollback is still under way */
+    int64_t site_revision; /* the revision at which the agent has last read the site */
+    /* The serial of the host's site while the store has an older site; else 0. */
+    int64_t held_serial;
+    enum pin_result pin;      /* its verdict on the site in the store */
+    bool has_unpinned_groups; /* the store gives it further groups, which it leaves out */
+    bool has_failed_version;  /* it keeps its previous files until it is asked to try again */
+    /* The last order to pause or unpause; is_set is false once the pause has expired. */
+    struct operator_hold pause;
+    bool is_pausing; /* the host is paused, but a reload or a rollback is still under way */
     struct host_setup setup;
     struct texts left_setups; /* services whose setups a rollback or a failed apply has left */
     struct hazards hazards;   /* the exposed secrets in the files of its site */
@@ -123,9 +131,9 @@ struct host_record {
     struct arena memory; /* of the head */
 
     /* Private. */
-    struct bytes text;           /* of the lines; owned */
-    struct line_source *source;  /* a reference, in the place of the text; or NULL */
-    const int64_t *revisions;    /* for the source */
+    struct bytes text;           /* the unparsed lines; owned */
+    struct line_source *source;  /* makes the lines if there is no text; a reference, or NULL */
+    const int64_t *revisions;    /* the revisions that `source` puts into the lines */
     struct parsed_lines *parsed; /* owned; NULL until the lines are needed */
 };
 
@@ -137,7 +145,7 @@ struct host_record {
 
 /* ---- reading ---- */
 
-/* NULL if the text is no record. */
+/* Returns the record, which the caller frees, or NULL if the text is no record. */
 struct host_record *host_record_parse(struct bytes text);
 /* NULL is accepted; returns NULL. */
 struct host_record *host_record_free(struct host_record *r);
@@ -146,13 +154,14 @@ struct service_lines host_record_lines(const struct host_record *r);
 /* Frees the parsed lines, with the marks of commands in them. They take more room than their text.
  * NULL is accepted. */
 void host_record_drop_lines(struct host_record *r);
-/* Single lines, for a reader that limits its work. False unless the line is a JSON object. */
+/* These parse a single line, for a reader that limits its work. They return false unless the
+ * line is a JSON object. */
 bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret);
 bool service_line_parse(struct arena *a, struct bytes line, struct service_line *ret);
 
-/* r may be NULL. NULL if the record has no such line. */
+/* Returns the line of this service, or NULL if there is none. r may be NULL. */
 const struct service_line *host_record_service(const struct host_record *r, const char *name);
-/* By the head alone: all services are ok. False for NULL. */
+/* Returns whether the host has services, and all are ok. It reads only the head. r may be NULL. */
 bool host_record_is_ok(const struct host_record *r);
 /* As host_record_service, but NULL if all services of the host are ok. That parses no line. */
 const struct service_line *host_record_service_if_troubled(
@@ -162,7 +171,8 @@ const struct tally *tallies_find(struct tallies all, const char *name);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);
 enum host_state service_line_coarse(const struct service_line *s);
-/* A service that is down or edited has still taken its newest files. */
+/* Returns whether the service has installed its newest files. That is also true if it is down or
+ * edited. */
 bool service_line_has_newest_files(const struct service_line *s);
 /* The first service with the worst coarse state, which is the state of a living host. NULL if all
  * services are ok. */
@@ -171,7 +181,7 @@ const struct service_line *host_record_worst(const struct host_record *r);
 /* ---- for -o json ---- */
 
 json_t *service_line_json(const struct service_line *s);
-/* The head with "services" and "alive". */
+/* Returns the head as a new JSON object, with the further fields "services" and "alive". */
 json_t *host_record_json(const struct host_record *r);
 
 /* ---- writing ---- */
@@ -182,20 +192,21 @@ enum { HOST_RECORD_BYTES_MAX = 512 * 1024 };
 
 /* Start with {0}, add the services, then take the text. */
 struct host_record_writer {
-    struct strbuf troubled, ok; /* lines */
+    struct strbuf troubled, ok; /* the finished lines of the services */
     int64_t counts[SERVICE_STATE_COUNT];
     struct update_counts updates;
 };
 
-/* The last line of a service. Most lines do not change between two records. Start with {0}. */
+/* Caches the last line of a service, since most lines do not change between two records. Start
+ * with {0}. */
 struct service_line_memo {
     struct strbuf facts, line;
 };
 
-/* memo may be NULL. */
+/* Adds the line of a service to the record. memo may be NULL. */
 void host_record_add(
     struct host_record_writer *w, const struct service_line *s, struct service_line_memo *memo);
-/* Returns the record, the caller's, and frees the lines of the writer. */
+/* Returns the text of the record, which the caller frees, and frees the lines of the writer. */
 char *host_record_take(struct host_record_writer *w, const struct host_head *head);
 void service_line_memo_deinit(struct service_line_memo *memo);
 

@@ -11,7 +11,8 @@ static json_t *tallies_json(struct tallies all)
     return object;
 }
 
-/* list_facts must have each field of an agent too. */
+/* When you add a field that agents write, add it to list_facts too. Otherwise the memo hides its
+ * changes. */
 json_t *service_line_json(const struct service_line *s)
 {
     json_t *line = json_pack(
@@ -105,7 +106,8 @@ static void list_texts(struct strbuf *out, struct texts texts)
     }
 }
 
-/* Equal facts give equal lines, and are much cheaper than JSON. */
+/* Appends all members from which the line is made. Comparing these bytes with the memo is much
+ * cheaper than making the JSON again. */
 static void list_facts(struct strbuf *out, const struct service_line *s)
 {
     const int64_t numbers[] = {s->state, s->revision, s->rendered_revision, s->tried_revision,

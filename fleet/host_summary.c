@@ -37,7 +37,7 @@ bool host_name_begins(struct bytes text, struct bytes host)
     return text.len == 0 || text.data[0] == '/' || text.data[0] == '"';
 }
 
-/* Of the field with its name and its colon at the end of the text. */
+/* Returns the kind of the field whose name and colon end the text. */
 static enum field_kind kind_of(struct bytes text)
 {
 #define FIELD(name, kind)                                                                          \
@@ -83,7 +83,8 @@ static struct bytes take_digits(struct scan *s)
     return take(s, n);
 }
 
-/* Stops at an escape, so no text can hide the fields behind it. */
+/* Leaves the contents of a JSON string out of the pattern. It stops at a backslash, so that no
+ * string can hide the fields behind it. */
 static void skip_text(struct scan *s)
 {
     if (!bytes_starts_with(s->rest, BYTES_LITERAL("\""))) {

@@ -1,5 +1,6 @@
-/* The record of a host for a job with hosts = all: the fields of a schedule, with "runs", and with
- * "holder": the token of the run that goes on.
+/* A job with hosts = all runs on each host, so each host needs a record of its own. It has the
+ * fields of a schedule, the last runs in "runs", and in "holder" the token of the run in
+ * progress. For example, a nightly cleanup can be ok on web1 and failed on web2.
  *
  * The key has a lease of the host's agent, so it ends however the host leaves. The shared schedule
  * of such a job is suspended, and readers skip it while the job has a record of any host. */
@@ -16,12 +17,13 @@ struct job_host {
     int64_t holder; /* as for job_status_now */
 };
 
-/* Takes any text. */
+/* Returns the record in a stored text. An invalid text gives a record without a schedule. */
 struct job_host job_host_parse(struct bytes text);
-/* The caller's. */
+/* Returns the text to store, which the caller frees. */
 char *job_host_format(const struct job_host *h);
 void job_host_deinit(struct job_host *h);
-/* The host in the rest of a key, as from job_key_split. Empty for any other key. */
+/* Returns the host's name in `rest`, which comes from job_key_split. It is empty for any other
+ * key. */
 struct bytes job_host_of_key(struct bytes rest);
 
 #endif

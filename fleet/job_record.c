@@ -33,7 +33,8 @@ struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_m
     return s;
 }
 
-/* A job can go back to --every, which leaves the schedule behind. */
+/* Returns whether the schedule still applies. A job that changes from a calendar to --every
+ * leaves its schedule in the store, so a later run without "on" overrules it. */
 static bool has_calendar(const struct job_schedule *schedule, const json_t *run)
 {
     if (schedule->mode == JOB_MODE_NONE) {

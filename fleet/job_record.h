@@ -33,7 +33,8 @@
 enum {
     JOB_RUNS_MAX = 20, /* kept for each job: about 4 KiB */
     JOB_RETRIES_MAX = 100,
-    JOB_MISSED_MAX = 5, /* by default: a daily job may skip a long weekend */
+    /* The default limit of missed slots; it lets a daily job skip a long weekend. */
+    JOB_MISSED_MAX = 5,
 };
 
 enum job_state {
@@ -59,8 +60,9 @@ struct job_status {
     bool is_well;
 };
 
-/* holder: the lowest create revision in the job's queue, or 0. now_ms: since 1970; or 0 for an
- * earlier run of the job. */
+/* Returns the state of a single run. `holder` is the lowest create revision in the job's queue,
+ * or 0; a run without an exit code is lost unless this is its token. now_ms counts from 1970;
+ * pass 0 for a run that is not the newest. */
 struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_ms);
 /* The status of a whole job, by its schedule and its newest run. Either may be absent. */
 struct job_status job_status_now(

@@ -7,7 +7,8 @@
 
 enum {
     SUSPEND_DELAY_MS = JOB_REVIEW_MS * 3 / 2,
-    FUTURE_MS = 60 * 60 * 1000, /* no difference of sane clocks explains more */
+    /* A schedule from further in the future was written with a wrong clock. */
+    FUTURE_MS = 60 * 60 * 1000,
 };
 
 static const char *const mode_names[JOB_MODES] = {"", "active", "suspended", "removed"};
@@ -86,7 +87,8 @@ bool job_schedule_is_due(const struct job_schedule *s, const json_t *run, int64_
 
 void job_schedule_advance(struct job_schedule *s, int64_t now_ms, int64_t next_ms)
 {
-    /* A substitute with a slower clock must not make the same time due again. */
+    /* A host may repeat a lost run while its own clock is still before the due time. It must not
+     * move the due time back. */
     if (!has_come(s, now_ms)) {
         return;
     }

@@ -10,7 +10,8 @@
 
 enum {
     JOB_CALENDAR_SIZE = 256,
-    JOB_LATE_MS = 60 * 1000,   /* after a due time, until a job without a run is missed */
+    /* A job counts as missed if no run has begun this long after its due time. */
+    JOB_LATE_MS = 60 * 1000,
     JOB_REVIEW_MS = 60 * 1000, /* each host with the timer reads the schedule at least so often */
 };
 
@@ -19,25 +20,27 @@ enum job_mode { JOB_MODE_NONE, JOB_MODE_ACTIVE, JOB_MODE_SUSPENDED, JOB_MODE_REM
 struct job_schedule {
     enum job_mode mode; /* JOB_MODE_NONE: the job has no schedule */
     char on[JOB_CALENDAR_SIZE];
-    int64_t next_ms;    /* 0: never */
-    int64_t since_ms;   /* when the job was new, resumed or rescheduled */
-    int64_t written_ms; /* unless it is active: when it got its mode */
+    int64_t next_ms;  /* 0: never */
+    int64_t since_ms; /* when the job was new, resumed or rescheduled */
+    /* When the schedule got its mode; while it is active, each due run renews this time. */
+    int64_t written_ms;
 };
 
-/* Takes any text. */
+/* Returns the schedule in a stored text. An invalid text gives JOB_MODE_NONE. */
 struct job_schedule job_schedule_parse(struct bytes text);
 struct job_schedule job_schedule_of_json(const json_t *json);
-/* Both are the caller's. */
+/* These return the schedule as JSON and as text. The caller frees the results. */
 json_t *job_schedule_json(const struct job_schedule *s);
 char *job_schedule_format(const struct job_schedule *s);
-/* An active schedule. */
+/* Returns a new, active schedule with the calendar `on`. */
 struct job_schedule job_schedule_begin(const char *on, int64_t now_ms, int64_t next_ms);
 
 /* ---- for `decree once` ---- */
 
-/* Whether the holder of the job's lock runs the command. run: the newest run, or NULL. */
+/* Returns whether the holder of the job's lock must run the command: the due time has come, or
+ * the newest run was cut short. `run` is that run, or NULL. */
 bool job_schedule_is_due(const struct job_schedule *s, const json_t *run, int64_t now_ms);
-/* A run starts. next_ms: the first due time after now_ms. */
+/* Moves the due time on when a run starts. next_ms is the first due time after now_ms. */
 void job_schedule_advance(struct job_schedule *s, int64_t now_ms, int64_t next_ms);
 
 /* ---- for agents ---- */
@@ -46,9 +49,9 @@ void job_schedule_advance(struct job_schedule *s, int64_t now_ms, int64_t next_m
 struct job_timer {
     enum job_mode mode;
     char on[JOB_CALENDAR_SIZE]; /* empty unless it is active */
-    bool was_active;            /* at any time since the last settled review */
-    bool is_changed;            /* since then: its mode or its calendar */
-    bool is_settled;            /* the host knows the live version, and is not testing a change */
+    bool was_active; /* the timer was active at some time since the last settled review */
+    bool is_changed; /* its mode or its calendar has changed since that review */
+    bool is_settled; /* the host knows the live version, and is not testing a change */
 };
 
 enum job_review {
@@ -57,6 +60,7 @@ enum job_review {
     JOB_BEGIN,    /* job_schedule_begin replaces it */
 };
 
+/* Returns how the agent must change the stored schedule so that it agrees with the host's timer. */
 enum job_review job_schedule_review(const struct job_schedule *s, const struct job_timer *timer);
 
 #endif

@@ -1,5 +1,6 @@
-/* Lines of the form "NAME VALUE" in a fixed order: the text of statements and pins. The texts of a
- * reader lie in its arena. */
+/* Signed statements and pins need a text form that people can read, with a single text for each
+ * meaning. They consist of lines "NAME VALUE" in a fixed order, such as "cluster production".
+ * These functions read and write such lines. Readers return copies in the arena. */
 #ifndef DECREE_FLEET_NAMED_LINES_H
 #define DECREE_FLEET_NAMED_LINES_H
 
@@ -20,9 +21,10 @@ bool pairs_have_same_keys(struct pairs a, struct pairs b);
 const char *lines_take(struct arena *a, struct bytes *rest, const char *name);
 struct texts lines_take_all(struct arena *a, struct bytes *rest, const char *name);
 struct pairs lines_take_pairs(struct arena *a, struct bytes *rest, const char *name);
-/* 0 unless the line has a number to which a caller may add. */
+/* Takes a line as lines_take does, and returns its number. Returns 0 unless the number is
+ * positive and so small that adding to it cannot overflow. */
 int64_t lines_take_serial(struct arena *a, struct bytes *rest, const char *name);
-/* Leaves out an empty value. */
+/* Appends the line "NAME VALUE", or nothing if the value is empty. */
 void lines_append(struct strbuf *out, const char *name, const char *value);
 void lines_append_all(struct strbuf *out, const char *name, struct texts values);
 void lines_append_pairs(struct strbuf *out, const char *name, struct pairs pairs);

@@ -2,7 +2,7 @@
 #include "participant.h"
 
 enum {
-    BORROW_MS = 30 * 1000, /* for a running change on this host */
+    BORROW_MS = 30 * 1000, /* how long to wait for another change on this host to end */
     /* Most late failures come soon, so the pauses between two sweeps begin short, and double. */
     SWEEP_FIRST_MS = 1000,
     SWEEP_MAX_MS = 5000,
@@ -70,7 +70,9 @@ static enum call_parting parting_of(const struct participant *p, const struct pa
     return PARTING_PASSED;
 }
 
-/* The host's own time for a restart stands for a wave in progress. */
+/* Returns how long a host without the command waits before it rolls back, so that the waves do
+ * not restart together. It waits for the earlier waves, and once more for the duration of its
+ * own installation, since a wave may be in progress. */
 static uint64_t back_delay_ms(const struct participant *p, const struct participant_facts *f)
 {
     const struct back_delay back = f->call->back;
@@ -103,13 +105,16 @@ static bool has_untested_put(const struct participant_facts *f)
         f->put_revision > f->call->tested_revision;
 }
 
-/* A baseline has its own time limits, and so has the read of the proposal. */
+/* Returns whether the turn waits for another change on this host. BORROW_MS limits only this
+ * wait, since the baseline and the read of the proposal have their own timeouts. */
 static bool awaits_rest(const struct participant *p, const struct participant_facts *f)
 {
     return p->state == PARTICIPANT_BORROWING && !f->is_at_rest;
 }
 
-/* All agents may stop together, as in an upgrade. Only the first wave can then restart at once. */
+/* Returns whether a stopping agent leaves the new files to its successor. All agents may stop
+ * together, as in an upgrade, and must not restart all services at once. So only the first wave
+ * rolls back then. */
 static bool must_leave_files(const struct participant *p, const struct participant_facts *f)
 {
     if (!f->is_stopping || f->call->back.wave <= 1 || p->state < PARTICIPANT_SETTLING) {
@@ -140,7 +145,7 @@ static bool must_return(struct participant *p, const struct participant_facts *f
         return give_up(p, CALL_BACK, "its agent stops");
     }
     if (is_left_alone(p, f)) {
-        /* The version may have cut the host off. */
+        /* A lost store counts as a refusal, since the version may have cut the host off. */
         return f->fate == FATE_UNKNOWN
             ? give_up(p, CALL_REFUSED, "it has lost the store while it held the version")
             : give_up(p, CALL_BACK, "the apply has ended");
@@ -167,8 +172,8 @@ static enum participant_work finish(struct participant *p)
     return PARTICIPANT_FINISH;
 }
 
-/* After this answer, the command rolls the next wave back. But a stopping agent may lose
- * the network before its services are back, so it answers first. */
+/* A host answers only when its previous files are back, since the command then rolls the next
+ * wave back. But a stopping agent may lose the network before that, so it answers first. */
 static enum participant_work step_returning(
     struct participant *p, const struct participant_facts *f)
 {

@@ -24,8 +24,9 @@
 #include "host_call.h"
 
 enum {
-    TURN_LEASE_S = 20,    /* without the store for so long, a host gives the version up */
-    TURN_RENEW_MS = 4000, /* so hosts notice a loss of the store up to this time apart */
+    TURN_LEASE_S = 20, /* without the store for so long, a host gives the version up */
+    /* The lease is renewed so often, so hosts notice a lost store up to this time apart. */
+    TURN_RENEW_MS = 4000,
     /* With bakes, an apply outlasts two minutes without the command or the store. */
     BAKE_LEASE_S = 150,
     BAKE_RENEW_MS = 25 * 1000,
@@ -89,9 +90,10 @@ struct participant_facts {
     const struct host_call *call; /* as it is now; NULL until the host has claimed a call */
     enum apply_fate fate;
     bool is_stopping, is_paused;
-    bool is_read;         /* the proposal */
-    int64_t put_revision; /* of the newest change of a shared key of the changed services */
-    bool is_at_rest;      /* the borrowed services have no work of their own */
+    bool is_read; /* the host has read the proposal */
+    /* The revision of the newest change of a shared key of the changed services. */
+    int64_t put_revision;
+    bool is_at_rest; /* the borrowed services have no work of their own */
     enum changes_state changes;
     enum health_state health;
     bool has_recovered; /* a doubted service of the call has a passing baseline */
@@ -102,14 +104,16 @@ struct participant_facts {
 enum participant_work {
     PARTICIPANT_WAIT,
     PARTICIPANT_READ,
-    PARTICIPANT_BORROW, /* and take a baseline, unless the call brings it */
+    /* Halt the changed services, and test the health unless the call has a baseline. */
+    PARTICIPANT_BORROW,
     PARTICIPANT_PREPARE,
     PARTICIPANT_SWAP,
     PARTICIPANT_JUDGE,  /* from now on, a failing service fails the version */
-    PARTICIPANT_TEST,   /* all services and the connection */
-    PARTICIPANT_SWEEP,  /* all services */
-    PARTICIPANT_ANSWER, /* with `result` and `round` */
-    PARTICIPANT_COMMIT, /* this work and the next two lead to CHANGES_NONE */
+    PARTICIPANT_TEST,   /* test all services, and a new connection to the store */
+    PARTICIPANT_SWEEP,  /* test all services again while the host holds the version */
+    PARTICIPANT_ANSWER, /* send `result` and `round` to the command */
+    /* Keep the new files; this work and the next two must end in CHANGES_NONE. */
+    PARTICIPANT_COMMIT,
     PARTICIPANT_ROLL_BACK,
     PARTICIPANT_LEAVE,  /* the files and their checkpoints stay for the next agent */
     PARTICIPANT_FINISH, /* give the services back, and forget the call */
@@ -118,24 +122,25 @@ enum participant_work {
 /* Begin with {0}. The shell reads the members. */
 struct participant {
     enum participant_state state;
-    enum call_result result; /* of the last answer, or of the next */
+    enum call_result result; /* the result in the last answer, or in the next */
     int64_t round;
     enum call_parting parting;
-    const char *cause; /* static; NULL: the shell knows the failed service */
-    bool is_answered;  /* after a result beyond CALL_PASSED */
+    const char *cause; /* why the turn has ended, as a static text; NULL if a service has failed */
+    bool is_answered;  /* the host has sent its final answer, with a result beyond CALL_PASSED */
 
-    uint64_t began_ms;   /* of the borrowing; from the swap on, of the swap */
+    uint64_t began_ms;   /* when the borrowing began; after the swap, when the swap began */
     uint64_t install_ms; /* from the swap until the changed services had passed */
     uint64_t test_at_ms; /* the end of the settling, or the next sweep; 0: none */
     uint64_t sweep_interval_ms;
     uint64_t back_at_ms; /* 0: no rollback is planned */
 };
 
-/* Call it after all news and at the deadline, and each time until it returns PARTICIPANT_WAIT. */
+/* Returns the next work. Call it whenever a fact changes and at the deadline, and each time
+ * again until it returns PARTICIPANT_WAIT. */
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f);
 /* Whether the host has the new files, and has yet to pass with them for the first time. */
 bool participant_awaits_pass(const struct participant *p);
-/* 0: none. */
+/* Returns the time at which participant_step must run even without news, or 0 if there is none. */
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f);
 
 #endif

@@ -52,7 +52,8 @@ void pin_format(const struct pin *p, struct strbuf *out)
         strbuf_printf(out, "token %" PRId64 "\n", p->token_serial);
     }
     lines_append(out, "statement", p->statement);
-    strbuf_printf(out, "serial %" PRId64 "\n", p->serial); /* last, so no cut file is valid */
+    /* This line comes last, so that a truncated file is invalid. */
+    strbuf_printf(out, "serial %" PRId64 "\n", p->serial);
 }
 
 struct pin pin_parse(struct arena *a, struct bytes text)
@@ -145,7 +146,8 @@ struct pin pin_offered(const struct statement *s, const struct statements *histo
 
 /* ---- the verdict ---- */
 
-/* Without a group, a host would read no history of signers. */
+/* A host that is pinned to no group never ignores new groups, since it would then read no
+ * history of signers. */
 bool pin_lacks_groups(struct texts pinned, struct texts stored)
 {
     size_t n_found = 0;

@@ -1,6 +1,9 @@
-/* A pin names the signers of a host's site. These are the rules by which the host takes or refuses
- * the bundles of a store that may lie about everything (docs/guides/signing.md). A pin borrows
- * its texts. */
+/* Whoever controls the store could give the hosts any site. A pin is a host's own list of the
+ * signers whom it trusts, and these rules decide whether the host takes the bundles on offer
+ * (docs/guides/signing.md). For example, a host pinned to Ann's key refuses a site from Bob with
+ * PIN_OTHER_SIGNER, until a statement from Ann adds Bob. It refuses an earlier site from Ann
+ * with PIN_OLDER. A host without a pin takes any site, and pins itself at the first signed
+ * version. A pin borrows its texts. */
 #ifndef DECREE_FLEET_PIN_H
 #define DECREE_FLEET_PIN_H
 
@@ -14,22 +17,23 @@ struct pin {
     struct texts groups;
     struct pairs signers;
     int64_t token_serial;  /* the time of its token, or 0; earlier statements change no signer */
-    int64_t serial;        /* of the newest statement that the host has taken ... */
-    const char *statement; /* ... and its digest; may be "" */
+    int64_t serial;        /* the serial of the newest statement that the host has taken */
+    const char *statement; /* the digest of that statement; may be "" */
 };
 
-/* Appends nothing unless it is PIN_SET. */
+/* Appends the text of the pin, or nothing unless its state is PIN_SET. */
 void pin_format(const struct pin *p, struct strbuf *out);
-/* Takes any bytes. Gives PIN_SET or PIN_CORRUPT. */
+/* Returns the pin in the text. Its state is PIN_CORRUPT unless pin_format has written these
+ * bytes. */
 struct pin pin_parse(struct arena *a, struct bytes text);
 
 /* A pin with the signers of this statement, and without host and groups. PIN_NONE for a statement
  * without signers. */
 struct pin pin_of_statement(const struct statement *s);
-/* Takes the changes of signers that the history proves. */
+/* Returns the pin after each change of signers in the history that a trusted signer has signed. */
 struct pin pin_follow(struct pin p, const struct statements *history);
-/* The same as pin_of_statement, but a revert has the signers of the history before it. Nothing
- * proves them. */
+/* Like pin_of_statement, but the statement of a rollback names no signers, so it gets them from
+ * the history before it. These signers rest on the store's word alone. */
 struct pin pin_offered(const struct statement *s, const struct statements *history);
 
 /* Whether the store has only added groups. The host then goes on with the pinned groups. */
@@ -51,7 +55,7 @@ enum pin_result {
     PIN_OTHER_SIGNER,
     PIN_OLDER,
     PIN_AHEAD,
-    /* These need `decree pin`, unless the store is at fault. */
+    /* These refusals need `decree pin` on the host, unless the store is at fault. */
     PIN_OTHER_CLUSTER,
     PIN_OTHER_HOST,
     PIN_UNREADABLE,
@@ -65,16 +69,19 @@ static inline bool pin_refuses(enum pin_result result)
     return result > PIN_PASSED;
 }
 
-/* Cause and remedy of a refusal. */
+/* Returns a static text with the cause and the remedy of a refusal. */
 const char *pin_refusal_text(enum pin_result result);
 
 struct pin_verdict {
     enum pin_result result;
     bool is_for_plan; /* the host may check the bundles, but not install them */
-    int64_t serial;   /* in a plan: of its statement */
-    struct pin pin;   /* to save before any use of the bundles; also after a refusal */
+    int64_t serial;   /* in a plan, the serial of the judged statement */
+    /* The new pin, which the caller saves before it uses the bundles, and after a refusal too. */
+    struct pin pin;
 };
 
+/* Returns whether the host may take the offer, and its pin afterwards. A plan never changes the
+ * pin. */
 struct pin_verdict pin_judge(struct pin p, const struct pin_offer *offer);
 
 #endif

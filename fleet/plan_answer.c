@@ -6,8 +6,9 @@
 
 enum {
     ANSWER_BYTES_MAX = 256 * 1024, /* with its diffs, an answer fits into a request */
-    LINES_MAX = 5000,              /* more than these bytes have room for */
-    DRIFT_BYTES_MAX = 64 * 1024,   /* a larger answer only counts further drift, to leave room */
+    /* ANSWER_BYTES_MAX has no room for so many lines, so no valid answer has more. */
+    LINES_MAX = 5000,
+    DRIFT_BYTES_MAX = 64 * 1024, /* a larger answer only counts further drift, to leave room */
 };
 
 const char *const plan_result_names[PLAN_RESULTS] = {

@@ -1,4 +1,9 @@
-/* The answer of a host to a plan or to `decree why`, below PLAN_ANSWERS. It has no values. */
+/* Before a change is written, each host renders it and runs its checks. This is the host's
+ * answer, below PLAN_ANSWERS, with a line for each service that would change. For example, web1
+ * answers that nginx would get one new file, and that its check has passed. An answer to `decree
+ * why` has the same place. No answer contains values.
+ *
+ * Parsers accept any text, and the caller frees each returned text or JSON. */
 #ifndef DECREE_FLEET_PLAN_ANSWER_H
 #define DECREE_FLEET_PLAN_ANSWER_H
 
@@ -25,14 +30,15 @@ static inline bool plan_result_agrees(enum plan_result result)
     return result >= PLAN_NO_CHECK;
 }
 
-/* The failed check has run again with the present files. */
+/* After a failed check, the host runs it again with its current files. If it fails then too, the
+ * change may not be at fault. */
 enum plan_control { PLAN_CONTROL_NONE, PLAN_CONTROL_PASSED, PLAN_CONTROL_FAILED };
 
 /* What an apply needs to know of a service from the store. */
 struct plan_canary {
     const char *group; /* NULL: the service cannot be a canary, or its agent knows none */
-    const char *order; /* the label */
-    int64_t branches;  /* a digest of the way through its templates, never of values */
+    const char *order; /* the label `order` of the service on this host */
+    int64_t branches;  /* a digest of the branches taken in its templates, never of values */
     int64_t settle_ms, drain_ms;
     const char *instance; /* the announced name that it drains; or "" */
     bool drains_host;     /* it has `drain` without `announce` */
@@ -41,7 +47,7 @@ struct plan_canary {
     bool is_unstarted;    /* the host has the service, but has never had working files */
     bool has_own_change;  /* it reads a changed key that no other host has */
     bool is_prepared;     /* a failed apply has run a setup of the service on this host */
-    bool is_exempt;       /* rollout = all */
+    bool is_exempt;       /* the service has rollout = all, and so needs no canary */
     bool is_shrunk;
 };
 
@@ -56,12 +62,13 @@ enum drift_kind {
 };
 extern const char *const drift_kind_names[DRIFT_KINDS];
 
-enum { PLAN_DRIFT_MAX = 200 }; /* files in a line; the rest is counted */
+enum { PLAN_DRIFT_MAX = 200 }; /* a line names so many files, and only counts the rest */
 
 struct plan_drift {
     enum drift_kind kind;
     const char *path;
-    int64_t n_added, n_removed; /* lines, from the host's file to the wanted file */
+    /* The numbers of lines that differ between the host's file and the wanted file. */
+    int64_t n_added, n_removed;
 };
 
 enum plan_unit_verb {
@@ -73,12 +80,13 @@ enum plan_unit_verb {
 };
 extern const char *const plan_unit_verb_names[PLAN_UNIT_VERBS];
 
-enum { PLAN_UNITS_MAX = 200 }; /* for each verb in a line */
+enum { PLAN_UNITS_MAX = 200 }; /* a line names so many units for each verb */
 
 enum plan_setup {
     PLAN_SETUP_NONE,
-    PLAN_SETUP_AWAITED, /* of another service: owners, directories and checks are untested */
-    PLAN_SETUP_DUE,     /* the same for its own setup */
+    /* Another service has a due setup, so owners, directories and checks are untested. */
+    PLAN_SETUP_AWAITED,
+    PLAN_SETUP_DUE, /* the service's own setup is due, which leaves the same things untested */
     PLAN_SETUPS
 };
 
@@ -93,7 +101,7 @@ struct plan_line {
     bool is_compared;   /* the next four members are known */
     struct texts files; /* the first of the changed files */
     int64_t n_files, n_added, n_removed;
-    struct bytes diff_key; /* below PLAN_DIFFS; may be empty */
+    struct bytes diff_key; /* the key of the diff below PLAN_DIFFS; may be empty */
     bool is_diff_sealed;   /* see SITE_PROPOSED_READER */
     bool is_undecided;     /* its check reads no changed file, and fails with the present files */
     bool is_edit;          /* the files differ only because somebody has edited them */
@@ -112,14 +120,14 @@ struct host_health {
     struct texts left_down;  /* the services that have not worked since a failed apply */
     struct texts serving;    /* the services with a working URL in verify, also if they fail */
     bool cannot_connect;     /* no new connection reaches the store */
-    int64_t n_failing_pages; /* URLs of verify */
+    int64_t n_failing_pages; /* how many URLs of `verify` fail */
 };
 
 struct host_health host_health_read(struct arena *a, const json_t *record);
 void host_health_write(const struct host_health *health, json_t *record);
 
 struct plan_answer {
-    int64_t number; /* of the plan, or of the question */
+    int64_t number; /* the number of the plan, or of the question */
     struct plan_line *lines;
     size_t n_lines;
     bool is_working;   /* its checks still run, and the real answer follows */
@@ -139,9 +147,9 @@ struct plan_line plan_line_of_host(enum plan_result result, const char *cause);
 /* Whether the host would write a file or run a reload for this service. */
 bool plan_line_changes(const struct plan_line *line);
 bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind);
-/* The reason as a sentence, with the command that fetches the output. The caller's. */
+/* Returns the reason as a sentence, with the command that fetches the output. */
 char *plan_line_note(const struct plan_line *line, const char *host);
-/* Also for -o json. */
+/* Returns the line as it is stored, and as -o json prints it. */
 json_t *plan_line_json(const struct plan_line *line, const char *host);
 
 /* Start with {0}. */
@@ -151,9 +159,10 @@ struct plan_answer_writer {
     struct host_health health;
 };
 
-/* A full answer ends with a line that does not agree. */
+/* Adds a line. If the answer becomes too large, it ends with a line PLAN_NOT_CHECKED, so that it
+ * cannot pass for complete. */
 void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host);
-/* These return the text, the caller's. */
+/* These return the text to store: for checks that still run, for a plan, and for `decree why`. */
 char *plan_answer_format_working(int64_t number, bool is_returning);
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number);
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note);

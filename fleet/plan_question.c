@@ -87,8 +87,8 @@ static void write_why(const struct why_request *why, json_t *json)
     (void)json_object_set_new(json, "why", fields);
 }
 
-/* Without these fields, an agent of 0.8.0 overwrites edits by hand, `decree why` of 0.8.0 waits for
- * the end of the plan, and both take a running apply for a mere plan. */
+/* Older programs need these fields. Without them, their agents overwrite edits by hand, their
+ * `decree why` waits for the end of the plan, and both take a running apply for a mere plan. */
 static void add_fields_for_previous_release(const struct plan_question *q, json_t *json)
 {
     field_set_flag(json, "keeps_edits", true);

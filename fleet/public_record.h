@@ -14,11 +14,11 @@
 
 #include "bytes.h"
 
-/* For a key or a prefix below SITE_KEYS. The caller's. */
+/* Returns the twin of a key or a prefix below SITE_KEYS. The caller frees it. */
 char *public_record_key(struct bytes key);
 bool public_record_has_twin(struct bytes key);
-/* The value for the twin of this key, the caller's. The revision of the original is needed only for
- * a twin that is written later; else it is 0. */
+/* Returns the value for the twin of this key, which the caller frees. Pass the revision of the
+ * original only for a twin that is written later than the original, and else 0. */
 char *public_record_value(struct bytes key, struct bytes value, int64_t revision);
 
 #endif

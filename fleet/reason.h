@@ -1,30 +1,35 @@
-/* Why a service has failed: a sentence for people, and the facts that programs need. */
+/* Why a service has failed. People need a sentence, and programs must not parse sentences, so a
+ * reason also has its facts as fields. For example, after a write to a full disk, `cause` has
+ * the text, and is_host_defect tells an apply that the version is not at fault. */
 #ifndef DECREE_FLEET_REASON_H
 #define DECREE_FLEET_REASON_H
 
 #include "fleet_json.h"
 
-enum { REASON_NAMES_MAX = 256 }; /* a member parses no line with more than 500 values */
+/* Limits left_out, since a member parses no line with more than 500 values. */
+enum { REASON_NAMES_MAX = 256 };
 
 /* All texts are borrowed. A reader gets "" for an absent text; a writer may also give NULL. */
 struct reason {
     const char *cause;
     const char *output_path; /* on the host: the output of the failed command, for `decree why` */
     struct texts left_out;   /* the names of a set with on_error = skip that have failed */
-    bool is_cut;             /* further names may be left out */
+    bool is_cut;             /* left_out may be incomplete */
     bool is_host_defect;     /* such as a full disk: other files would fail too */
     bool is_left_down;       /* the program has not worked since a failed apply */
     bool is_kept_edit;       /* a change has spared or restored exactly these edits */
     const char *unit; /* the unit of systemd that has failed, or NULL; it stays on the host */
 };
 
-/* The cause, and where the output is. host: NULL for "this host". The caller's. */
+/* Returns the cause with the place of the command's output, which the caller frees. If `host` is
+ * NULL, the sentence says "this host". */
 char *reason_sentence(const struct reason *r, const char *host);
 /* Finds the facts in a sentence, which is all that a host stores of a refusal. The texts lie in the
  * arena. */
 struct reason reason_of_sentence(struct arena *a, const char *sentence);
 
-/* The field `name` has the sentence. */
+/* These read and write a reason in the JSON object `line`. The sentence is in the field `name`,
+ * and each fact has a field of its own. */
 struct reason reason_read(struct arena *a, const json_t *line, const char *name);
 void reason_write(const struct reason *r, json_t *line, const char *name);
 

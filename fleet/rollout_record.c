@@ -1,7 +1,7 @@
 /* A record is a JSON object. A version is an array of its three numbers.
  *
  * "state", "change", "base", "host" and "reason" sum the record up for the command line and the
- * page. They are all that release 74807ed4 knows, so a record with nothing else is valid too. */
+ * page. A record with only these fields is valid too. */
 #include "rollout_record.h"
 
 const char *const rollout_state_names[ROLLOUT_STATES] = {
@@ -65,7 +65,7 @@ void rollout_proofs_add(struct rollout_proofs *p, int64_t digest)
     p->list[p->n++] = digest;
 }
 
-/* A hold of the last version, whose keys are unknown. */
+/* Returns a refusal of the last version for a record that names no keys. It holds back each key. */
 static struct rollout_turn hold_all(const struct rollout_record *r)
 {
     return (struct rollout_turn){r->host, {.version = r->last, .has_more = true}};

@@ -1,5 +1,7 @@
-/* The record of a rollout in the store (fleet_keys.h). Any host of the service may have written
- * it, so it is hostile input. */
+/* After a put, the hosts of a cohort must agree on who tests it first, and on the result. They
+ * share this record in the store (fleet_keys.h). For example, web1 enters itself as `trial`. If
+ * its check fails, the change moves to `hold`, and the other hosts keep their files. Any host of
+ * the service may have written the record, so it is hostile input. */
 #ifndef DECREE_FLEET_ROLLOUT_RECORD_H
 #define DECREE_FLEET_ROLLOUT_RECORD_H
 
@@ -17,7 +19,8 @@ struct rollout_version {
 
 enum {
     ROLLOUT_TEXT_MAX = 256, /* a full host name fits */
-    ROLLOUT_KEYS_MAX = 64,  /* of a change in a record, which each waiting host reads */
+    /* A record lists so many keys of a change, since each waiting host reads it. */
+    ROLLOUT_KEYS_MAX = 64,
 };
 
 /* Printable ASCII. */
@@ -26,8 +29,8 @@ struct rollout_text {
 };
 
 struct rollout_key {
-    int64_t id;           /* rollout_key_id */
-    int64_t mod_revision; /* of a deleted key: minus its last mod_revision */
+    int64_t id;           /* the result of rollout_key_id */
+    int64_t mod_revision; /* for a deleted key, this is minus its last mod_revision */
     bool is_blind;        /* as in struct input: the host does not prove this key */
 };
 
@@ -41,11 +44,12 @@ struct rollout_change {
     int64_t extras; /* as in struct inputs if the change has an extra key; else 0 */
     struct rollout_key keys[ROLLOUT_KEYS_MAX];
     size_t n_keys;
-    bool has_more;             /* keys than the list takes */
-    bool has_new_templates;    /* or new scopes; or the values of the files are unknown */
+    bool has_more; /* the change has more keys than `keys` has room for */
+    /* The templates or the scopes are new, or the values of the files are unknown. */
+    bool has_new_templates;
     bool is_personal;          /* as in struct rollout_render */
     bool is_vague;             /* some keys may have no effect on this host, so it proves nothing */
-    struct rollout_text names; /* of the first keys, for people */
+    struct rollout_text names; /* the names of the first keys, for people */
 };
 
 enum { ROLLOUT_RECORD_BYTES_MAX = 32 * 1024 }; /* twice the longest record of an agent */
@@ -56,7 +60,8 @@ struct rollout_turn {
     struct rollout_change change;
 };
 
-/* Digests. The oldest gives way, which costs a further canary at worst. */
+/* A list of digests that canaries have tested. When it is full, the oldest is dropped, which
+ * costs a further canary at worst. */
 struct rollout_proofs {
     int64_t list[ROLLOUT_KEYS_MAX];
     size_t n;
@@ -64,14 +69,14 @@ struct rollout_proofs {
 
 /* Why a change is held. This decides whether its canary tries it again unasked. */
 enum rollout_cause {
-    ROLLOUT_BY_HARM,   /* never */
-    ROLLOUT_BY_DEATH,  /* never: the service stays down with its previous files */
-    ROLLOUT_BY_RELOAD, /* once: the service works with its previous files */
-    ROLLOUT_BY_CHECK,  /* again and again: nothing was touched */
+    ROLLOUT_BY_HARM,   /* the canary never retries */
+    ROLLOUT_BY_DEATH,  /* it never retries; the service stays down with its previous files */
+    ROLLOUT_BY_RELOAD, /* it retries once; the service works with its previous files */
+    ROLLOUT_BY_CHECK,  /* it retries again and again, since no file was touched */
     ROLLOUT_CAUSE_END
 };
 
-/* The last word of `decree rollout`. */
+/* The last order that an operator has given with `decree rollout`. */
 enum rollout_order { ROLLOUT_NO_ORDER, ROLLOUT_RESUMED, ROLLOUT_RETRIED, ROLLOUT_ABORTED };
 
 /* Sums a record up for people. */
@@ -88,21 +93,21 @@ extern const char *const rollout_state_names[ROLLOUT_STATES];
 
 struct rollout_record {
     struct rollout_version last;     /* the newest version that a host has begun with */
-    struct rollout_version accepted; /* the newest version that a canary has proven ... */
-    struct rollout_proofs stamps;    /* ... with the stamps of its canaries */
+    struct rollout_version accepted; /* the newest version that a canary has proven */
+    struct rollout_proofs stamps;    /* the stamps of the canaries of `accepted` */
     struct rollout_proofs keys;      /* the changed keys of all recent canaries */
-    struct rollout_version base;     /* with which the last canary worked before its turn */
+    struct rollout_version base; /* the version with which the last canary worked before its turn */
 
     struct rollout_turn trial; /* the canary at work */
     struct rollout_turn lost;  /* this canary has vanished before its verdict */
     struct rollout_turn hold;  /* the refusal; after an abort, the aborted change */
     enum rollout_cause cause;
-    int64_t n_refusals;         /* of the same keys */
+    int64_t n_refusals;         /* how often canaries have refused the same keys */
     struct rollout_text reason; /* see rollout_reason_make */
 
     enum rollout_order order;
     struct rollout_text host; /* the last writer */
-    int64_t mod_revision;     /* of its key */
+    int64_t mod_revision;     /* the mod_revision of the record's key */
 };
 
 static inline bool rollout_turn_exists(const struct rollout_turn *t)
@@ -128,16 +133,16 @@ struct rollout_entry {
 
 /* A text that is no record, or that names revisions after mod_revision, gives {0}. */
 struct rollout_entry rollout_entry_parse(struct bytes text, int64_t mod_revision);
-/* Also for -o json. */
+/* Returns the entry as new JSON, as it is stored and as -o json prints it. */
 json_t *rollout_entry_json(const struct rollout_entry *e);
 /* For `decree rollout`, which changes only the state. */
 void rollout_entry_order(struct rollout_entry *e, enum rollout_order order);
 
-/* The effect of an order. */
+/* Changes the record as the order demands. */
 void rollout_record_obey(struct rollout_record *r, enum rollout_order order);
 /* For agents: reads an entry, and obeys its order. */
 struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revision);
-/* The caller's. */
+/* Returns the text to store, which the caller frees. */
 char *rollout_record_format(const struct rollout_record *r, const char *service);
 
 /* The reason of a refusal is "STATE: sentence". The second function gives SERVICE_UNKNOWN for any

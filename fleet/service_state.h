@@ -1,11 +1,13 @@
-/* The states of a service on a host, and the coarse states of hosts. The build copies the table
- * into the page, so each row must stay on a single line. */
+/* The agent, the commands and the status page must agree on what each state of a service means,
+ * so a single table defines them. For example, a service in "check-failed" has its previous
+ * files, and makes its host count as "refused". The build copies the table into the page, so
+ * each row must stay on a single line. */
 #ifndef DECREE_FLEET_SERVICE_STATE_H
 #define DECREE_FLEET_SERVICE_STATE_H
 
 #include <stdbool.h>
 
-/* A host has the last of the coarse states of its services. */
+/* The state of a host is the highest coarse state of its services, in this order. */
 enum host_state {
     HOST_OK,
     HOST_BEHIND,
@@ -60,7 +62,7 @@ enum service_state {
 enum { SERVICE_STATE_COUNT = SERVICE_UNKNOWN + 1 };
 
 const char *service_state_name(enum service_state state);
-/* SERVICE_UNKNOWN for the name of a later release, and for any other text. */
+/* Returns the state with this name, or SERVICE_UNKNOWN for any other text. */
 enum service_state service_state_find(const char *name);
 enum host_state service_state_coarse(enum service_state state);
 bool service_state_has(enum service_state state, enum service_trait trait);

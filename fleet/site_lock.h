@@ -14,7 +14,7 @@
 
 /* How a command behaves while another command is at work. */
 enum lock_manner {
-    LOCK_WAITS_BRIEFLY, /* a plan */
+    LOCK_WAITS_BRIEFLY, /* a plan or a dry run gives up after 40 s */
     LOCK_QUEUES,        /* an apply waits as long as it takes, in the order of the tickets */
     LOCK_OVERTAKES,     /* a rollback ends the running apply, and passes the queue */
 };
@@ -22,9 +22,9 @@ enum lock_manner {
 struct lock_facts {
     enum lock_manner manner;
     bool has_ticket;
-    bool is_locked;  /* by another command */
+    bool is_locked;  /* another command holds the lock */
     bool runs_apply; /* the plan of an apply is open. It may outlive the lock of a killed apply */
-    size_t n_ahead;  /* the tickets that go first */
+    size_t n_ahead;  /* the number of tickets ahead of this command in the queue */
     uint64_t waited_ms; /* since the command has arrived, or has last ended an apply */
 };
 
@@ -37,6 +37,8 @@ enum lock_step {
     LOCK_GIVE_UP,
 };
 
+/* Returns the next step. Without a rival, that is LOCK_TAKE. A rollback takes a ticket, ends a
+ * running apply, and breaks the lock if it is still held after 3 s. */
 enum lock_step site_lock_next(const struct lock_facts *f);
 
 #endif

@@ -2,7 +2,8 @@
  * hosts. A slow clock does no harm to running hosts, which report their serials. */
 #include "site_serial.h"
 
-/* No clock reaches it. A host may report anything, and must not use up the numbers. */
+/* A host may report any serial, and must not use up the numbers. So a reported serial is cut to
+ * this limit, which no clock reaches. */
 #define HELD_NUMBER_MAX (INT64_C(1) << 52)
 
 struct site_serial site_serial_read(const json_t *json)

@@ -1,5 +1,7 @@
-/* The value of SITE_SERIAL: the place in time of a group's last version. Revisions and version
- * numbers go back with their store, so only the serial tells a host that a site is older. */
+/* After a restore from a backup, the store has an older site than the hosts, and they must not
+ * go back unasked. Revisions and version numbers go back with the store, so they cannot show
+ * this. Each version therefore also has a serial from the clock, in SITE_SERIAL. For example, a
+ * host with Tuesday's serial keeps its site when the restored store has Monday's. */
 #ifndef DECREE_FLEET_SITE_SERIAL_H
 #define DECREE_FLEET_SITE_SERIAL_H
 
@@ -14,7 +16,8 @@ struct site_serial {
 /* json may be NULL. */
 struct site_serial site_serial_read(const json_t *json);
 json_t *site_serial_json(struct site_serial serial);
-/* False for the serials of two clusters, since an operator may move a host between them. */
+/* Returns whether the stored site is older than the host's own. Serials of two clusters never
+ * are, since an operator may move a host between them. */
 bool site_serial_is_older(struct site_serial stored, struct site_serial own);
 /* The serial of the next version. held_number: the highest serial that a host has reported. */
 struct site_serial site_serial_next(struct site_serial stored, int64_t held_number, int64_t now_ms);

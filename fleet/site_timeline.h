@@ -11,8 +11,9 @@
 /* A version, an apply without a write, or a restart. */
 struct site_entry {
     struct version_record record;
-    struct apply_report report; /* empty until the caller reads it */
-    int64_t revision;           /* of its first record */
+    /* The report stays empty unless the caller reads it from the store. */
+    struct apply_report report;
+    int64_t revision; /* the revision at which its record was first written */
     bool is_running;
 };
 
@@ -32,9 +33,10 @@ struct timeline_key {
 };
 
 void site_timeline_add_record(struct site_timeline *t, struct timeline_key k);
-/* After all records. */
+/* Adds the outcome of a version. Call it after all records are added. */
 void site_timeline_add_outcome(struct site_timeline *t, struct timeline_key k);
-/* open_plan is the key PLAN_OPEN, or is all zero. */
+/* Sorts the entries, and sets `live`, `running` and `failed`. open_plan is the key PLAN_OPEN, or
+ * all zero if no plan is open. */
 void site_timeline_finish(struct site_timeline *t, struct timeline_key open_plan);
 void site_timeline_deinit(struct site_timeline *t);
 

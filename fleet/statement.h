@@ -15,7 +15,8 @@
 
 #include "named_lines.h"
 
-#define STATEMENT_NAMESPACE "decree" /* so a key's signatures for git or SSH mean nothing here */
+/* Keeps a key's signatures for git or SSH from being valid here. */
+#define STATEMENT_NAMESPACE "decree"
 
 enum {
     STATEMENT_BYTES_MAX = 64 * 1024, /* room for the most groups and signers */
@@ -29,13 +30,14 @@ struct statement {
     int64_t serial; /* 0: there is no statement */
     enum statement_purpose purpose;
     const char *site;     /* the digest of all its files; "" for STATEMENT_FOR_OFF */
-    struct pairs bundles; /* their digests, by the groups */
-    struct pairs signers; /* their names, by the fingerprints; a revert has none */
-    struct texts from;    /* of a revert: the keys behind its sources */
+    struct pairs bundles; /* the digest of each group's bundle */
+    struct pairs signers; /* the name of each signer by its fingerprint; empty in a rollback */
+    /* In a rollback, the keys that have signed the versions from which it is made. */
+    struct texts from;
 
-    /* Found by the reader. */
+    /* statement_read fills these members. */
     const char *key;    /* the fingerprint of its signer */
-    const char *digest; /* of its text without the signature */
+    const char *digest; /* the digest of the text without the signature */
     struct bytes stored;
 };
 
@@ -51,15 +53,15 @@ const char *statement_digest(struct arena *a, struct bytes bytes);
 void statement_format(const struct statement *s, struct strbuf *out);
 /* Takes any bytes. False unless they are a result of statement_format. */
 bool statement_parse(struct arena *a, struct bytes text, struct statement *ret);
-/* Takes any bytes. The serial is 0 unless they are a statement with a valid signature of any key.
- */
+/* Returns the statement in the stored bytes. Its serial is 0 unless the signature is valid. The
+ * key may be anybody's, so check it with statement_is_by. */
 struct statement statement_read(struct arena *a, struct bytes stored);
 /* Whether its key and each key in `from` are among these signers. */
 bool statement_is_by(const struct statement *s, struct pairs signers);
 
-/* Skips invalid and repeated statements. */
+/* Adds a stored statement to the list, unless it is invalid or is there already. */
 void statements_add(struct arena *a, struct statements *all, struct bytes stored);
-/* Its serial is 0 if the list is empty. */
+/* Returns the statement with the highest serial. For an empty list, its serial is 0. */
 const struct statement *statements_newest(const struct statements *all);
 void statements_deinit(struct statements *all);
 

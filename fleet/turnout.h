@@ -1,5 +1,8 @@
 /* Counts the hosts of each group that have dropped out of an apply. Their silence is no consent, so
- * a version needs at least half of the hosts that were running at the beginning. */
+ * a version needs at least half of the hosts that were running at the beginning.
+ *
+ * For example, a version changes the 4 hosts of a group. It may be written after 2 of them have
+ * stopped, but not after 3. */
 #ifndef DECREE_FLEET_TURNOUT_H
 #define DECREE_FLEET_TURNOUT_H
 
@@ -7,8 +10,10 @@
 
 struct group_turnout {
     char *name;
-    size_t n_asked, n_mute;      /* in the plan */
-    size_t n_changed, n_dropped; /* of the hosts that have answered it */
+    /* The hosts that the plan has asked, and how many of them have not answered. */
+    size_t n_asked, n_mute;
+    /* The hosts that the version changes, and how many of them have dropped out. */
+    size_t n_changed, n_dropped;
 };
 
 /* Begin with {0}. All owned. */
@@ -17,9 +22,10 @@ struct turnout {
     size_t n;
 };
 
-/* The plan has asked a running host of a group whose files or values change. */
+/* Counts a running host that the plan has asked, in a group whose files or values change. */
 void turnout_add_asked(struct turnout *t, const char *group, bool is_mute);
-/* These count a host in the groups of its changed services. */
+/* These count a host as changed, or as dropped out, in each group in which a service of it
+ * changes. */
 void turnout_add_changed(struct turnout *t, const struct apply_host *h);
 void turnout_drop(struct turnout *t, const struct apply_host *h);
 /* A group that has lost more than half of its hosts, or NULL. */

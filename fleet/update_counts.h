@@ -1,4 +1,6 @@
-/* How the changes of a service with `update` have reached its program, since the agent's start. */
+/* A service with `update` should take changes without a reload. These counts show how often that
+ * has worked since the agent's start, and why not. For example, a new backend counts as
+ * UPDATE_DONE, and a new version as UPDATE_NOT_LIVE. */
 #ifndef DECREE_FLEET_UPDATE_COUNTS_H
 #define DECREE_FLEET_UPDATE_COUNTS_H
 
@@ -6,10 +8,10 @@
 
 struct json_t;
 
-/* All but the first are reloads. */
+/* Each outcome but UPDATE_DONE is a reason for a reload in place of an update. */
 enum update_outcome {
     UPDATE_DONE,
-    UPDATE_NOT_LIVE, /* a version, another key, or a rollback */
+    UPDATE_NOT_LIVE, /* the change is a version, a key that is not live, or a rollback */
     UPDATE_UNSURE,   /* the program may lack its previous files */
     UPDATE_DIFFERENCE,
     UPDATE_SETTING,
@@ -23,7 +25,7 @@ struct update_counts {
 };
 
 struct update_counts update_counts_read(const struct json_t *record);
-/* Writes nothing if all are 0. */
+/* Adds the field "updates" to the record, unless all counts are 0. */
 void update_counts_write(const struct update_counts *c, struct json_t *record);
 void update_counts_add(struct update_counts *sum, const struct update_counts *more);
 int64_t update_counts_reloads(const struct update_counts *c);

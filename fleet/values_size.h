@@ -1,16 +1,19 @@
-/* The limits of the txn with the changed values of a version (cli/common/values_txn.h). */
+/* All changed values of a version are written in a single txn (cli/common/values_txn.h), so they
+ * must fit into one request. These limits let a command reject a version that is too large
+ * before any host tests it. */
 #ifndef DECREE_FLEET_VALUES_SIZE_H
 #define DECREE_FLEET_VALUES_SIZE_H
 
 #include "tree.h"
 
 enum {
-    /* In a plan, a value has five of the 16,384 fields of a usual request. */
+    /* A usual request has at most 16,384 fields, and in a plan each value takes five of them. */
     VALUES_TXN_USUAL_MAX = 3100,
     VALUES_TXN_USUAL_BYTES_MAX = 1280 * 1024, /* a request has 1.5 MiB, also on etcd */
     /* etcd counts no fields. Its limit of 128 operations leaves about 19,000 to nested txns. */
     VALUES_TXN_ETCD_MAX = 10000,
-    VALUES_TXN_FRAME_BYTES = 48, /* of a value, beside its key and its bytes */
+    /* The bytes that each value needs beside its key and its contents. */
+    VALUES_TXN_FRAME_BYTES = 48,
     /* An entry of the log has 10 MiB, and the version's other writes need room too. */
     VALUES_TXN_BYTES_MAX = 9728 * 1024,
 };

@@ -25,7 +25,7 @@ enum { KIND_SHARED = 1, KIND_LIVE = 2, KIND_OWN = 4 };
 
 struct goal {
     json_int_t revision;
-    int kinds; /* of the keys; 0: the change does not concern the service */
+    int kinds; /* the KIND_ bits of the keys; 0 if the change does not concern the service */
     int is_changed;
     bool is_of_site;
 };
@@ -46,7 +46,9 @@ static bool follows(const struct service_line *s, struct bytes key)
     return covers(s->keys, key) && covers(s->keys, setting_of(s, key));
 }
 
-/* A record does not tell the order of the groups, so no group hides the key of another group. */
+/* Returns the key of a host or a group that this service reads in place of `key`, or empty
+ * bytes. A record does not tell the order of the groups, so no group hides the key of another
+ * group. */
 static struct bytes hider_of(
     const struct written_change *c, const struct service_line *s, struct bytes key)
 {
@@ -148,8 +150,9 @@ static struct goal find_goal(const struct written_change *c, const struct servic
     return g;
 }
 
-/* Many hosts have the same scopes, and a change may have many keys. But a service of a site has its
- * host's own layer among its scopes, so no other host could use its goal. */
+/* Finding a goal is slow for a change with many keys, so services with the same scopes share it
+ * through a cache. A service of a site is not cached: its scopes include its host's own layer,
+ * so no other host has them. */
 static struct goal goal_of_keys(struct written_change *c, const struct service_line *s)
 {
     _cleanup_free_ char *id = NULL;
@@ -256,7 +259,8 @@ static bool has_arrived(const struct service_line *s, struct goal g)
         !(has_some_files && s->rendered_revision == s->revision);
 }
 
-/* No other host can prove a host's own value. */
+/* Returns whether the change sets a value for this host alone. No canary on another host can
+ * have tested it. */
 static bool has_new_own_value(
     const struct written_change *c, const struct verdict_host *host, const struct service_line *s)
 {
@@ -270,7 +274,8 @@ static bool has_new_own_value(
     return false;
 }
 
-/* These failures may be older than the change. */
+/* A service may have been failing before the change. Returns whether this failure is new, by the
+ * host's record from the time of the write. */
 static bool has_begun_with_change(
     const struct written_change *c, const struct verdict_host *host, const struct service_line *s)
 {
@@ -294,7 +299,8 @@ static bool has_begun_with_change(
     return s->state == SERVICE_WRITE_FAILED || has_new_own_value(c, host, s);
 }
 
-/* The failure is the outcome of the goal. has_tried: the service has had a cycle for the goal. */
+/* Returns what the failure of a service means for the change, once the service knows the goal.
+ * has_tried says that it has tried the values of the goal. */
 static enum arrival_state blame(const struct written_change *c, const struct verdict_host *host,
     const struct service_line *s, bool has_tried)
 {
@@ -332,7 +338,8 @@ static enum arrival_state blame(const struct written_change *c, const struct ver
     return ARRIVAL_WAITING;
 }
 
-/* An edit fails no command once a change of its service has left it alone. */
+/* Returns whether the service differs only by edits that a change has deliberately left alone.
+ * Such edits fail no command. */
 static bool keeps_only_edits(const struct service_line *s, struct goal g)
 {
     if (s->state != SERVICE_EDITED) {
@@ -372,7 +379,8 @@ static enum arrival_state judge(const struct written_change *c, const struct ver
     if ((has_tried || s->is_settled) && keeps_only_edits(s, g)) {
         return ARRIVAL_ARRIVED;
     }
-    /* After a failure, live and own keys get a cycle of their own. */
+    /* Wait for a settled state, since after a failure the agent still tries live and own keys
+     * separately. A failed try with a shared key is final already. */
     return s->is_settled || (has_tried && (g.kinds & KIND_SHARED) != 0 && s->state != SERVICE_HELD)
         ? blame(c, host, s, has_tried)
         : ARRIVAL_WAITING;
@@ -390,7 +398,8 @@ struct service_verdict verdict_on_service(
         return (struct service_verdict){
             g.is_changed ? CONCERN_CHANGED : CONCERN_UNCHANGED, judge(c, host, line, g)};
     }
-    /* These two states catch up at once. Without the wait, `decree hosts` could fail afterwards. */
+    /* An unchanged service does not decide. But wait for it while it is ok or denied, since it
+     * catches up at once, and `decree hosts` could otherwise fail right after the apply. */
     return (struct service_verdict){CONCERN_BYSTANDER,
         line->state == SERVICE_OK || line->state == SERVICE_DENIED ? judge(c, host, line, g)
                                                                    : ARRIVAL_ARRIVED};
@@ -471,7 +480,8 @@ static struct verdict judge_site(const struct host_record *r, int64_t revision)
     return by_host(ARRIVAL_ARRIVED, NULL);
 }
 
-/* A key of a put that the signed service has seen, and ignores; or NULL. */
+/* Returns a written key that the service has seen and ignores, because the site is signed; or
+ * NULL. */
 static const char *find_ignored(const struct written_change *c, const struct service_line *s)
 {
     for (size_t i = 0; i < s->ignored.n; i++) {

@@ -1,4 +1,11 @@
-/* Decides from the record of a host whether a written change has arrived there. */
+/* Decides from the record of a host whether a written change has arrived there, and if not,
+ * whether the change is at fault. Only the services that follow a changed key count, and only
+ * once their state rests on the revision of the change.
+ *
+ * For example, /web/port is put at revision 7. If nginx has files of revision 7, the change has
+ * arrived. If its check has failed with revision 7, the host refuses. If its record is still at
+ * revision 6, the host is waiting. If nginx was down before the put and still is, the host is
+ * broken. A host without a running agent is silent. */
 #ifndef DECREE_FLEET_VERDICT_H
 #define DECREE_FLEET_VERDICT_H
 
@@ -7,17 +14,19 @@
 
 /* Begin with {0}. */
 struct written_change {
-    int64_t revision; /* of the write */
+    int64_t revision; /* the revision of the write */
     /* Keys that have come, changed or gone, each with its revision. */
     struct tree changed;
     /* Keys that had the wanted value already, each with its mod_revision. A repeated command must
      * not succeed while the hosts still refuse the value. */
     struct tree unchanged;
-    /* The keys of hosts and groups, without values: they may hide the keys above. Sorted. */
+    /* The sorted keys of hosts and groups, without values. Such a key may override a written
+     * key, which then does not concern the host. */
     struct tree layers;
-    /* Of a site: "GROUP/SERVICE" of each service with a new definition or template. Sorted. */
+    /* For a version of the site: "GROUP/SERVICE" of each service with a new definition or
+     * template, sorted. */
     struct tree redefined;
-    /* Of a site: all services decide, not only the changed services. */
+    /* For a version of the site: all services count, and not only the changed services. */
     bool needs_all_services;
     /* A rollback has arrived with its files, even if a service still fails its tests. */
     bool is_rollback;
@@ -26,12 +35,12 @@ struct written_change {
 
 void written_change_deinit(struct written_change *c);
 
-/* A host has the last of the states of its services. */
+/* The state of a host is the highest state of its services, in this order. */
 enum arrival_state {
     ARRIVAL_ARRIVED,
     ARRIVAL_SILENT,
     ARRIVAL_PAUSED,
-    ARRIVAL_BROKEN, /* for a reason other than the change */
+    ARRIVAL_BROKEN, /* the service fails for a reason other than the change */
     ARRIVAL_HELD,   /* behind a refusal of another host, or of an earlier change */
     ARRIVAL_WAITING,
     ARRIVAL_REFUSED,
@@ -43,7 +52,7 @@ struct verdict_host {
     const char *name;
     const struct host_record *record; /* NULL: there is none */
     bool is_alive;
-    /* Of a host in the site: it must have read the site at this revision. Else 0. */
+    /* A host in the site must have read the site at this revision. It is 0 for any other host. */
     int64_t site_revision;
     /* Returns the record as it was at the write, borrowed: without services if there was none, NULL
      * if it is unknown. Only failures need it. */
@@ -54,7 +63,8 @@ struct verdict_host {
 enum concern {
     CONCERN_NONE,
     CONCERN_BYSTANDER, /* an unchanged service of the site: its failure is named, and no more */
-    CONCERN_UNCHANGED, /* it decides, although the change brings it nothing new */
+    /* The service counts for the verdict, although the change brings it nothing new. */
+    CONCERN_UNCHANGED,
     CONCERN_CHANGED,
 };
 
@@ -69,8 +79,11 @@ struct verdict {
     char *service, *reason; /* owned; NULL if all is well */
 };
 
+/* Returns how the change concerns this service, and whether it has arrived there. */
 struct service_verdict verdict_on_service(
     struct written_change *c, const struct verdict_host *host, const struct service_line *line);
+/* Returns the verdict on the host, with the service that decides it. Free it with
+ * verdict_deinit. */
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host);
 /* Whether the service follows a key of the change. */
 bool verdict_concerns_service(struct written_change *c, const struct service_line *line);

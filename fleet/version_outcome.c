@@ -12,7 +12,8 @@ enum version_outcome version_outcome_find(const char *name)
     return i >= 0 ? (enum version_outcome)i : VERSION_UNKNOWN;
 }
 
-/* A version stays unsettled only if a command of 0.2.0 or earlier has replaced it. */
+/* VERSION_UNKNOWN counts as working. A version keeps this outcome only if an older command has
+ * replaced it without settling it. */
 bool version_outcome_has_worked(enum version_outcome outcome)
 {
     return outcome <= VERSION_TIMEOUT;
@@ -65,11 +66,13 @@ enum version_outcome outcome_settle(
 {
     const enum version_outcome noted = outcomes[0];
 
-    /* A put may have corrected the hosts, but not the version. */
+    /* A noted failure is final. A put may have fixed the hosts since, but the version still has
+     * its fault. */
     if (is_refusal(noted) || noted == VERSION_PARTIAL) {
         return noted;
     }
-    /* Its own change has arrived. But it may still contain the refused change before it. */
+    /* The version's own change has arrived. But if hosts still refuse and the version before was
+     * refused, this version still contains that fault. */
     if (noted == VERSION_ARRIVED) {
         return is_refusal(outcomes[1]) && t->n_refusing > 0 ? VERSION_REFUSED : noted;
     }

@@ -1,5 +1,8 @@
 /* The outcome of an apply. The command notes an outcome when it ends. But it may be killed, or
- * end before the hosts do. So the next apply settles the outcome from the records of the hosts. */
+ * end before the hosts do. So the next apply settles the outcome from the records of the hosts.
+ *
+ * For example, the command is killed after it has written version 5. If a host still refuses
+ * that version, the next apply records it as refused, and a rollback without a number skips it. */
 #ifndef DECREE_FLEET_VERSION_OUTCOME_H
 #define DECREE_FLEET_VERSION_OUTCOME_H
 
@@ -8,7 +11,7 @@
 enum version_outcome {
     VERSION_UNKNOWN,
     VERSION_ARRIVED,
-    VERSION_PARTIAL, /* max_failures has let it pass some failures */
+    VERSION_PARTIAL, /* some hosts have failed, and max_failures has allowed that */
     VERSION_TIMEOUT,
     VERSION_UNUSED, /* none of its hosts has got it */
     VERSION_HELD,
@@ -22,21 +25,22 @@ extern const char *const version_outcome_names[VERSION_OUTCOMES];
 
 /* VERSION_UNKNOWN for any other text. */
 enum version_outcome version_outcome_find(const char *name);
-/* Whether a bare revert may go to such a version. */
+/* Returns whether a rollback without a number may choose a version with this outcome. */
 bool version_outcome_has_worked(enum version_outcome outcome);
 
-/* The reports of the hosts on the current version. Begin with the first member. */
+/* Counts what the hosts report about the current version. Set `revision`, and leave the rest 0. */
 struct outcome_tally {
-    int64_t revision; /* of the version */
+    int64_t revision; /* the revision at which the version was written */
     size_t n_concerned, n_refusing;
     bool is_used; /* a concerned host has the version */
 };
 
-/* record may be NULL. changed_at: the revision of the last version for its groups. */
+/* Counts a host. Its record may be NULL. changed_at is the revision of the last version for its
+ * groups. */
 void outcome_tally_add(
     struct outcome_tally *t, const struct host_record *record, int64_t changed_at);
-/* outcomes[0] is the noted outcome of the version, and outcomes[1] the outcome of the version
- * before. */
+/* Returns the final outcome of the version. outcomes[0] is its noted outcome, and outcomes[1]
+ * that of the version before it. */
 enum version_outcome outcome_settle(
     const struct outcome_tally *t, const enum version_outcome outcomes[2]);
 

@@ -1,5 +1,6 @@
-/* The place of a version in the history of its site, in revisions of the store. A host needs it to
- * find the edits that a revert brings back. */
+/* A rollback brings back the edits by hand that the undone versions have overwritten. So a host
+ * must know which versions these are, and it compares revisions of the store. For example, a
+ * rollback to the version written at 40, planned at 90, undoes a version planned at 60. */
 #ifndef DECREE_FLEET_VERSION_PLACE_H
 #define DECREE_FLEET_VERSION_PLACE_H
 
@@ -7,9 +8,12 @@
 #include <stdint.h>
 
 struct version_place {
-    int64_t planned_at;    /* before its write, and not before the previous version's; 0: unknown */
-    int64_t reverts_to;    /* the write of the target; 0: the version is no revert */
-    int64_t reverts_until; /* the write of the only undone version; 0: all later ones are undone */
+    /* A revision before its write, and not before the previous version's write; 0 if unknown. */
+    int64_t planned_at;
+    /* The revision at which the target was written; 0 unless this is a rollback. */
+    int64_t reverts_to;
+    /* The revision of the only undone version; 0 if all later versions are undone. */
+    int64_t reverts_until;
 };
 
 /* Whether this revert undoes the version with that `planned_at`. */

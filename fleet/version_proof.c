@@ -31,7 +31,8 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
         .repairs = field_flag(json, "repair"),
         .services = field_texts(a, json, "services"),
         .except = field_texts(a, json, "except"),
-        /* A command of 0.3.0 does not tell absent hosts from the others. */
+        /* A record without "hosts" does not tell absent hosts from unfit hosts, so all hosts of
+         * "except" count as unfit. */
         .unfit = field_texts(a, json, field_count(json, "hosts") != 0 ? "unfit" : "except"),
         .settled = field_texts(a, json, "settled"),
         .n_hosts = field_count(json, "hosts"),

@@ -1,25 +1,30 @@
-/* The value of SITE_PROOF: the tests of a group's hosts before its last version was
- * written. A host may keep the version when it sees this proof. A later host learns from it
- * whether it needs a canary. The texts of a reader lie in its arena. */
+/* A host that sees a new version must know whether canaries have tested it. So the txn of a
+ * version also writes this record of tests for each touched group, in SITE_PROOF. A host that is
+ * testing the version may keep it then. A host that was away learns whether it needs a canary:
+ * if `services` has nginx, for example, it installs nginx without one. The texts of a reader lie
+ * in its arena. */
 #ifndef DECREE_FLEET_VERSION_PROOF_H
 #define DECREE_FLEET_VERSION_PROOF_H
 
 #include "fleet_json.h"
 
 struct version_proof {
-    int64_t revision; /* of the version; found by the reader */
+    int64_t revision; /* the revision of the version; the reader fills it */
     int64_t plan;     /* its canaries have seen all keys up to this revision; 0: there were none */
     bool is_revert;
     bool is_forced; /* a revert with --write-first: all hosts take it untested, as late hosts */
-    struct texts versions; /* if forced: the revisions of the earlier versions */
+    struct texts versions; /* in a forced rollback, the revisions of the earlier versions */
     int64_t reverts_to;    /* as in struct version_place */
-    int64_t reverts_until; /* likewise */
+    int64_t reverts_until; /* as in struct version_place */
     bool repairs;          /* hosts write the files again that were edited before this version */
-    struct texts services; /* they need no further canary ... */
-    struct texts except;   /* ... but on these hosts */
-    struct texts unfit; /* hosts of `except` that have answered the plan, and must not come late */
-    struct texts settled;   /* the version has not changed them, and they work on running hosts */
-    int64_t n_hosts;        /* of the group, for the pace of late hosts; 0: unknown */
+    struct texts services; /* these services need no further canary */
+    struct texts except;   /* on these hosts, `services` does not count as tested */
+    /* The hosts of `except` that have answered the plan; they may not act as late hosts. */
+    struct texts unfit;
+    /* The services that the version has not changed, and that work on running hosts. */
+    struct texts settled;
+    /* The number of hosts in the group, for the pace of late hosts; 0 if unknown. */
+    int64_t n_hosts;
     bool is_newcomer;       /* found by the reader: this host has got its groups since the plan */
     struct texts failed;    /* these hosts have failed the version, and keep their previous files */
     const int64_t *deleted; /* the deleted keys of the version, by version_proof_id */
@@ -28,12 +33,14 @@ struct version_proof {
 
 int64_t version_proof_id(struct bytes key);
 struct version_proof version_proof_parse(struct arena *a, struct bytes text, int64_t mod_revision);
-/* The caller's. */
+/* Returns the text to store, which the caller frees. */
 char *version_proof_format(const struct version_proof *p);
+/* Returns whether the service counts as tested for this host. */
 bool version_proof_names(const struct version_proof *p, const char *service, const char *host);
-/* A late host may take this service as it is in the version, also if it has missed earlier ones. */
+/* Returns whether a late host may take this service as it is in the version, even if the host
+ * has missed earlier versions. */
 bool version_proof_vouches(const struct version_proof *p, const char *service, const char *host);
-/* Have the canaries seen the key in this state? mod_revision 0: it is deleted. */
+/* Returns whether the canaries have seen the key at this mod_revision. Pass 0 for a deleted key. */
 bool version_proof_covers(const struct version_proof *p, struct bytes key, int64_t mod_revision);
 
 #endif

@@ -1,6 +1,9 @@
-/* The record of an apply: of a written version, or of an apply without a write. It is a
- * JSON object without any value of the site. cli/versions/versions.h has the keys. The texts of a
- * reader lie in its arena, and an absent text is "". A writer may also give NULL. */
+/* The log and each rollback need to know who has applied what, and with which result. So each
+ * apply leaves this record, whether or not it has written a version. For example, it says that
+ * Ann has applied version 7 from a certain commit, which has changed web/nginx. It is a JSON
+ * object without any value of the site; cli/versions/versions.h has the keys.
+ *
+ * The texts of a reader lie in its arena, and an absent text is "". A writer may also give NULL. */
 #ifndef DECREE_FLEET_VERSION_RECORD_H
 #define DECREE_FLEET_VERSION_RECORD_H
 
@@ -9,63 +12,68 @@
 /* A value from --secrets, without its text. */
 struct version_secret {
     struct bytes key;
-    int64_t revision;   /* 0: the revision of the version */
-    bool has_left;      /* the site has had the value before, and no longer gives it */
-    const char *digest; /* of the supplied value (cli/changeset/secret_digest.h); "" before 0.3.0 */
+    /* The revision at which the store got the value; 0 if this version has written it. */
+    int64_t revision;
+    bool has_left; /* the site has had the value before, and no longer gives it */
+    /* The digest of the supplied value (cli/changeset/secret_digest.h); may be "". */
+    const char *digest;
 };
 
 /* The commit of git from which a site is applied. */
 struct checkout {
     const char *commit;
-    const char *ancestors; /* their first digits, each after a blank */
+    const char *ancestors; /* the first digits of each earlier commit, each after a space */
     bool has_changes;      /* the site differs from the commit */
-    int64_t time_s;        /* of the commit, since 1970; 0: unknown */
-    const char *subject;   /* of the commit; not stored, and may be NULL */
+    int64_t time_s;        /* the time of the commit, since 1970; 0 if it is unknown */
+    const char *subject;   /* the subject of the commit; it is not stored, and may be NULL */
     const char *tree; /* the id that git has for the directory of the site; may be "" or NULL */
 };
 
 struct version_record {
     int64_t time_ms;
     const char *author, *message;
-    const char *user;     /* as whom the store has authenticated the author; "" before 0.3.0 */
-    const char *release;  /* of the command; "" before 0.3.0 */
-    struct texts changes; /* for people */
+    const char *user; /* the name under which the store has authenticated the author; may be "" */
+    const char *release;  /* the release of the command; may be "" */
+    struct texts changes; /* a summary of the changes, for people */
     const char *remark;   /* for people: what a version without changes of the directory does */
     struct texts failed;  /* these hosts have failed it before the write */
     enum version_outcome outcome;
     struct checkout checkout;
 
-    /* Of a written version. */
+    /* Only a written version has the members from here to undone_alone. */
     int64_t number;
-    int64_t revision; /* found by the reader; a public record that was made later has it */
+    /* The revision of the write; only a public record that was made later stores it. */
+    int64_t revision;
     const char *digest;
-    bool has_pieces;            /* it has large_files */
-    bool has_replaced;          /* it has VERSIONS_REPLACED */
-    struct texts services;      /* the changed services as GROUP/NAME, or "*" */
-    struct texts kept_services; /* its directory has lacked them, since before 0.9.0 */
-    bool names_services;        /* found by the reader: false before 0.7.0 */
+    bool has_pieces;   /* it has large_files */
+    bool has_replaced; /* the version keeps the values that it has replaced, in VERSIONS_REPLACED */
+    struct texts services; /* the changed services as GROUP/NAME, or "*" */
+    /* Services that stay, and that the directory of an earlier version already lacked. */
+    struct texts kept_services;
+    bool names_services; /* the stored record has the field "services"; the reader fills this */
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
-    const char *statement;      /* of a signed site, with its signature */
-    const char *signer;         /* its name, for people; nothing proves it */
-    int64_t left;               /* of a revert: the version before it; else 0 */
-    int64_t undone_alone;       /* of `rollback --only`: the undone version; else 0 */
+    const char *statement;      /* the statement of a signed site, with its signature */
+    const char *signer;         /* the name of the signer, for people; nothing proves it */
+    int64_t left;               /* for a rollback, the version that was live before it; else 0 */
+    int64_t undone_alone;       /* for `rollback --only`, the undone version; else 0 */
 
-    /* Of an apply without a write. */
+    /* Only an apply that has written nothing has the remaining members. */
     int64_t after;         /* the current version at this time */
     bool is_spent;         /* it is no failed apply, but a rollback or a restart */
     bool is_resolved;      /* the current version has been applied since, with success */
     const char *restarted; /* the service of `decree restart` */
 };
 
-/* Takes any text. */
+/* Returns the record in a stored text. An invalid text gives an empty record. */
 struct version_record version_record_parse(struct arena *a, struct bytes text);
-/* As it is stored. A written version has a number, and its outcome has a key of its own. The
- * caller's. */
+/* Returns the text to store, which the caller frees. The text of a written version lacks the
+ * outcome, which has a key of its own. */
 char *version_record_format(const struct version_record *v);
-/* Without any digest, and with the first facts for the audit log, which cuts long values. If
- * `revision` is not 0, the record names it. The caller's. */
+/* Returns the text of the public record, which has no digests. The main facts come first, since
+ * the audit log cuts long values. If `revision` is not 0, the text names it. The caller frees
+ * it. */
 char *version_record_format_public(const struct version_record *v);
 /* The revision at which the store got this secret of the version. */
 int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s);
@@ -74,12 +82,12 @@ static inline const char *version_record_user(const struct version_record *v)
 {
     return v->user[0] != '\0' ? v->user : v->author;
 }
-/* Of a revert: the newest version whose changes it has undone. */
+/* Returns the newest version whose changes this rollback has undone, or 0 if it is no rollback. */
 static inline int64_t version_record_undone(const struct version_record *v)
 {
     return v->undone_alone != 0 ? v->undone_alone : v->left;
 }
-/* For `decree site log`. */
+/* Returns the record as new JSON, for `decree site log`. */
 json_t *version_record_json(const struct version_record *v);
 
 /* The kept versions, the newest first. */
@@ -95,7 +103,9 @@ void versions_deinit(struct versions *v);
 const struct version_record *versions_get(const struct versions *v, int64_t number);
 /* The newest good version from this position on; or NULL. */
 const struct version_record *versions_last_good(const struct versions *v, size_t from);
-/* The newest good version before the current contents; or NULL. */
+/* Returns the target of a rollback without a number: the newest version that has worked before
+ * the current one, not counting repetitions of the current contents. Returns NULL if there is
+ * none. */
 const struct version_record *versions_revert_target(const struct versions *v);
 
 #endif

@@ -7,10 +7,11 @@
 
 struct group_progress {
     const char *name;
-    size_t n_hosts, n_done; /* of its changed hosts */
-    size_t step;            /* a position in the sizes */
-    size_t limit;           /* for n_done, in the present wave */
-    bool has_grown;         /* in the present wave */
+    /* The changed hosts of the group, and how many of them are canaries or have a wave. */
+    size_t n_hosts, n_done;
+    size_t step;    /* a position in the sizes */
+    size_t limit;   /* n_done may grow up to this number in the current wave */
+    bool has_grown; /* the current wave has a host of this group */
 };
 
 struct planning {
@@ -18,7 +19,7 @@ struct planning {
     struct group_progress *groups;
     size_t n_groups;
     struct host_list waiting;
-    const char *zone; /* of the last wave, or of a canary */
+    const char *zone; /* the zone of the last wave, or else of a canary */
 };
 
 /* ---- groups ---- */

@@ -1,4 +1,7 @@
-/* The options `waves`, `bake` and `spread` of site.conf, and the flags of the same names. */
+/* Parses the options `waves`, `bake` and `spread` of site.conf, and the flags of the same names.
+ * For example, `waves = 10%, 50%` with `bake = 5m` gives the version to a tenth of each group,
+ * then to half, and then to the rest, with five minutes after each step. Sizes are totals, so
+ * they must grow. */
 #ifndef DECREE_FLEET_WAVE_RULES_H
 #define DECREE_FLEET_WAVE_RULES_H
 

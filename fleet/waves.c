@@ -36,7 +36,7 @@ static void count_services(json_t *counts, const struct apply_host *h)
     }
 }
 
-/* Both objects count hosts by their services. */
+/* For each service with a pace, these count all its changed hosts, and its hosts in the batch. */
 struct pace_counts {
     json_t *all, *in_batch;
 };
@@ -104,7 +104,8 @@ static bool holds_files(const struct apply_host *h)
     return h->turn.state == TURN_HOLDING && apply_host_changes(h);
 }
 
-/* The first batch with a pace among the holders with the order of this host; 0: none. */
+/* Returns the number of the earliest batch with a paced host that has the version and the same
+ * `order` as `first`, or 0 if there is none. */
 static unsigned first_paced_batch(struct host_table all, const struct apply_host *first)
 {
     unsigned batch = 0;
