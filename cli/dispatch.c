@@ -171,5 +171,8 @@ int command_line_parse(
     }
     *ret_command = row->command;
     r = command_args_parse(*ret_command, argc - i - used, argv + i + used, ret, reterr);
-    return r < 0 ? r : choose_subject(ret_command, ret, reterr);
+    if (r < 0) {
+        return r;
+    }
+    return choose_subject(ret_command, ret, reterr);
 }

@@ -131,7 +131,10 @@ int init_check_is_new(struct init *x, const struct adoption *a)
             rc = check_is_absent(x, (const char *)a->files.entries[i].key.data);
         }
     }
-    return rc != 0 ? rc : check_is_absent(x, a->source_path);
+    if (rc != 0) {
+        return rc;
+    }
+    return check_is_absent(x, a->source_path);
 }
 
 static struct bytes old_conf(const struct init *x)

@@ -13,7 +13,10 @@ int live_version_read(struct snapshot *ret, struct rpc *rpc, struct err *reterr)
     if (r == 0 && (first.unfit.code != 0 || first.denial.code != 0)) {
         return err_copy(reterr, first.unfit.code != 0 ? &first.unfit : &first.denial);
     }
-    return r != 0 ? r : snapshot_read_groups(ret, rpc, &first, NULL, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return snapshot_read_groups(ret, rpc, &first, NULL, reterr);
 }
 
 bool live_version_has(const struct snapshot *s, const char *group, const char *service)

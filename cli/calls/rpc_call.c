@@ -284,7 +284,10 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
         return read_call(c, kind, path, request, ret, reterr);
     }
     r = find_member(c, kind, path, reterr);
-    return r != 0 ? r : send_and_wait(c, kind, path, json_incref(request), ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return send_and_wait(c, kind, path, json_incref(request), ret, reterr);
 }
 
 int rpc_tidy_up(

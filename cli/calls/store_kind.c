@@ -107,7 +107,10 @@ int store_kind_read(struct rpc *rpc, struct store_kind *ret, struct err *reterr)
     const int r = rpc_batch_run(&b, rpc, reterr);
 
     *ret = (struct store_kind){0};
-    return r != 0 ? r : store_kind_take(rpc, &b, q, ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return store_kind_take(rpc, &b, q, ret, reterr);
 }
 
 int store_kind_check_etcd(struct store_kind kind, struct err *reterr)

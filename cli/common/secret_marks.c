@@ -131,7 +131,10 @@ int secret_marks_add(struct rpc *rpc, const char *prefix, struct err *reterr)
 {
     int r = secret_marks_check(prefix, reterr);
 
-    return r != 0 ? r : change(rpc, prefix, true, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return change(rpc, prefix, true, reterr);
 }
 
 int secret_marks_remove(struct rpc *rpc, const char *prefix, struct err *reterr)

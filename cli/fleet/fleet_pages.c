@@ -183,9 +183,12 @@ static int read_whole(struct fleet_pages *p, struct key_pages *records, struct e
     v3_for_each (kv, kvs) {
         add_pair(p, kv);
     }
-    return r != 0 || to->n == first
-        ? r
-        : mark_living(p, &(struct fleet){.hosts = to->hosts + first, .n = to->n - first}, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return to->n != first
+        ? mark_living(p, &(struct fleet){.hosts = to->hosts + first, .n = to->n - first}, reterr)
+        : 0;
 }
 
 static int read_single(struct fleet_pages *p, struct err *reterr)

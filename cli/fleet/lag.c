@@ -267,7 +267,9 @@ int lag_mark(struct rpc *rpc, const struct fleet *f, struct err *reterr)
 
     for (size_t i = 0; i < f->n; i++) {
         host_record_for_each (service, f->hosts[i]) {
-            r = r == 0 ? mark_service(&lag, service, reterr) : r;
+            if (r == 0) {
+                r = mark_service(&lag, service, reterr);
+            }
         }
     }
     if (r != 0) {

@@ -161,7 +161,9 @@ static int add_record(struct cli *cli, struct open_rollouts *all, const char *na
     r.slots = json_array();
     r.queue = json_array();
     rc = read_names(cli, rollout_turns(&r, "slots"), r.slots, reterr);
-    rc = rc == 0 ? read_names(cli, rollout_turns(&r, "queue"), r.queue, reterr) : rc;
+    if (rc == 0) {
+        rc = read_names(cli, rollout_turns(&r, "queue"), r.queue, reterr);
+    }
     if ((find_line(&all->fleet, &r) &&
             (rollout_is_stopped(&r) || r.entry.state == ROLLOUT_IS_TRYING)) ||
         json_array_size(r.slots) + json_array_size(r.queue) > 0) {
@@ -185,7 +187,10 @@ int rollouts_read(struct cli *cli, const char *name, struct open_rollouts *ret, 
     }
     r = read_range(cli, lock_range(FLEET_ROLLOUTS), &reply, reterr);
     v3_for_each (kv, json_object_get(reply, "kvs")) {
-        r = r != 0 ? r : add_record(cli, ret, name, kv, reterr);
+        if (r != 0) {
+            return r;
+        }
+        r = add_record(cli, ret, name, kv, reterr);
     }
     return r;
 }

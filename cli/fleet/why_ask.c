@@ -151,7 +151,9 @@ static int collect(const struct asking *a, struct err *reterr)
             r = err_set(reterr, V3_REFUSED, "%s", v3_text(result, "cancel_reason"));
         }
         v3_for_each (event, json_object_get(result, "events")) {
-            r = r != 0 ? r : take_answer(a, json_object_get(event, "kv"), reterr);
+            if (r == 0) {
+                r = take_answer(a, json_object_get(event, "kv"), reterr);
+            }
         }
     }
     rpc_stream_free(stream);
@@ -224,8 +226,10 @@ int why_ask(struct rpc *rpc, const struct why_question *q, struct err *reterr)
         return err_set(reterr, -ENOTSUP, "OpenSSL cannot make a key of X25519");
     }
     r = try_asking(&a, reterr);
-    return r != 0 || a.number != 0
-        ? r
-        : err_set(
-              reterr, CMD_SAID_NO, "a plan is still open; decree log " PLAN_OPEN " shows its user");
+    if (r != 0) {
+        return r;
+    }
+    return a.number == 0 ? err_set(reterr, CMD_SAID_NO,
+                               "a plan is still open; decree log " PLAN_OPEN " shows its user")
+                         : 0;
 }

@@ -97,11 +97,14 @@ static int read_all(struct rpc *rpc, bool are_users, json_t *ret, struct err *re
         &list, reterr);
     const json_t *names = json_object_get(list, are_users ? "users" : "roles");
 
+    if (r != 0) {
+        return r;
+    }
     v3_for_each (name, names) {
         (void)rpc_batch_add(&b, are_users ? "/auth/user/get" : "/auth/role/get",
             json_pack("{s:O}", are_users ? "name" : "role", name));
     }
-    r = r != 0 ? r : rpc_batch_run(&b, rpc, reterr);
+    r = rpc_batch_run(&b, rpc, reterr);
     for (size_t i = 0; i < b.n && r == 0; i++) {
         if (b.items[i].reply == NULL) {
             return err_copy(reterr, &b.items[i].error);
@@ -134,7 +137,9 @@ int etcd_users_read(struct rpc *rpc, struct etcd_users *ret, struct err *reterr)
     const json_t *user, *role;
     const char *name;
 
-    r = r != 0 ? r : read_all(rpc, false, roles, reterr);
+    if (r == 0) {
+        r = read_all(rpc, false, roles, reterr);
+    }
     *ret = (struct etcd_users){json_array(), json_array()};
     json_object_foreach(roles, name, role)
     {

@@ -25,7 +25,6 @@ static int check_groups(const json_t *groups, const json_t *current, struct err 
     json_auto_t *owners = json_object();
     const char *name;
     json_t *dests;
-    int r = 0;
 
     v3_for_each (group, groups) {
         json_t *services =
@@ -33,15 +32,23 @@ static int check_groups(const json_t *groups, const json_t *current, struct err 
 
         json_object_foreach(services, name, dests)
         {
-            r = r != 0 ? r : claim(owners, group, "service", name, reterr);
+            int r = claim(owners, group, "service", name, reterr);
+
+            if (r != 0) {
+                return r;
+            }
             v3_for_each (dest, dests) {
-                if (r == 0 && json_is_string(dest)) {
-                    r = claim(owners, group, "dest", json_string_value(dest), reterr);
+                if (!json_is_string(dest)) {
+                    continue;
+                }
+                r = claim(owners, group, "dest", json_string_value(dest), reterr);
+                if (r != 0) {
+                    return r;
                 }
             }
         }
     }
-    return r;
+    return 0;
 }
 
 int groups_check_overlap(const json_t *hosts, const json_t *current, struct err *reterr)

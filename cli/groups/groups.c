@@ -299,7 +299,9 @@ static int add_used_names(struct rpc *rpc, json_t *names, struct err *reterr)
     const char *name;
     json_t *value;
 
-    r = r != 0 ? r : groups_read_current(rpc, &current, reterr);
+    if (r == 0) {
+        r = groups_read_current(rpc, &current, reterr);
+    }
     json_object_foreach(current, name, value)
     {
         if (json_object_size(json_object_get(value, "services")) > 0) {

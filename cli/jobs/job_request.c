@@ -31,7 +31,10 @@ int job_request_open(const char *state_dir, const char *unit, int64_t number)
         return -errno;
     }
     r = file_write_all(fd, bytes_make(&number, sizeof(number)));
-    return r < 0 ? r : TAKE_FD(fd);
+    if (r < 0) {
+        return r;
+    }
+    return TAKE_FD(fd);
 }
 
 int64_t job_request_read(const char *state_dir, const char *unit)

@@ -159,7 +159,10 @@ static int await_run(struct start *s, json_t **ret, struct err *reterr)
             text_printf(stderr, "decree: waiting: %s is still at work\n", s->unit);
         }
         r = run_unit(s, reterr);
-        r = r != 0 ? r : read_run(s, ret, reterr);
+        if (r != 0) {
+            return r;
+        }
+        r = read_run(s, ret, reterr);
     }
     if (r == 0 && *ret == NULL) {
         return err_set(reterr, CMD_SAID_NO, "%s has %s; see systemctl status %s", s->name,
@@ -236,5 +239,8 @@ int job_start_now(const struct cli *cli, const char *name)
         await_report(&s);
     }
     free(s.position);
-    return r != 0 ? lock_exit_code(r, &(struct guard_result){0}, &e) : finish(&s, run);
+    if (r != 0) {
+        return lock_exit_code(r, &(struct guard_result){0}, &e);
+    }
+    return finish(&s, run);
 }

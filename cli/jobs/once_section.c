@@ -169,7 +169,10 @@ static int take_first_turn(struct job *j, struct err *reterr)
             text_age(PAUSED_MS).text);
         j->calendar.wait_ms += PAUSED_MS;
         r = rpc_pause(j->lock.rpc, PAUSED_MS);
-        return r != 0 ? r : once_take_turn(j, reterr);
+        if (r != 0) {
+            return r;
+        }
+        return once_take_turn(j, reterr);
     }
     r = once_take_turn(j, reterr);
     j->section.moved_ms = r == CMD_SAID_NO ? find_moved_time(j) : 0;
@@ -179,7 +182,10 @@ static int take_first_turn(struct job *j, struct err *reterr)
     text_printf(stderr, "decree: %s waits until its new calendar is live\n", j->name);
     once_leave_queue(j);
     r = await_calendar(j);
-    return r != 0 ? r : once_take_turn(j, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return once_take_turn(j, reterr);
 }
 
 static int serve_call(struct job *j, struct guard_result *ret, struct err *reterr)

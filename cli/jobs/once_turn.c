@@ -100,7 +100,10 @@ static int read_job(struct job *j, struct err *reterr)
     /* In the other order, a substitute could see the next due time without the running run. */
     r = session_call(
         j->lock.session, "/kv/range", json_pack("{s:O}", "key", j->schedule_key), &reply, reterr);
-    r = r != 0 ? r : read_runs(j, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = read_runs(j, reterr);
     if (r != 0) {
         return r;
     }
@@ -135,7 +138,10 @@ static int write_runs(struct job *j, bool with_schedule, struct err *reterr)
             txn, j->schedule_key, j->schedule_revision, job_schedule_format(&j->calendar.schedule));
     }
     r = session_call(j->lock.session, "/kv/txn", txn, NULL, reterr);
-    r = r != 0 ? r : read_runs(j, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = read_runs(j, reterr);
     if (r == 0 && !json_equal(j->runs, wanted)) {
         return err_set(reterr, SESSION_LOST, "the lock of the job %s is lost", j->name);
     }
@@ -354,6 +360,25 @@ void once_leave_queue(struct job *j)
     lock_deinit(&j->lock);
 }
 
+/* Joins the queue of the job's lock, waits for the lock, and records the start of the run. */
+static int try_turn(struct job *j, json_t *self, const char *value, struct err *reterr)
+{
+    int r = lock_join(&j->lock, 0, value, reterr);
+
+    if (r != 0) {
+        return r;
+    }
+    r = find_slot(j, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = await_turn(j, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return record_start(j, self, reterr);
+}
+
 /* Begins anew while the store is lost. */
 int once_take_turn(struct job *j, struct err *reterr)
 {
@@ -362,11 +387,8 @@ int once_take_turn(struct job *j, struct err *reterr)
     const struct lock fresh = j->lock;
 
     for (bool is_first = true;; is_first = false) {
-        int r = lock_join(&j->lock, 0, value, reterr);
+        const int r = try_turn(j, self, value, reterr);
 
-        r = r != 0 ? r : find_slot(j, reterr);
-        r = r != 0 ? r : await_turn(j, reterr);
-        r = r != 0 ? r : record_start(j, self, reterr);
         if (!may_join_again(r, reterr) || clock_boot_ms() >= patience_end_ms(j)) {
             return r;
         }

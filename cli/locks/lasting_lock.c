@@ -43,7 +43,9 @@ int lasting_lock_drop_lease(struct lock *l, struct err *reterr)
     int r = session_revoke(l->session, reterr);
 
     l->session = session_free(l->session);
-    r = r != 0 ? r : open_bare_session(l, reterr);
+    if (r == 0) {
+        r = open_bare_session(l, reterr);
+    }
     if (r != 0 && r != RPC_INTERRUPTED) {
         err_prefix(reterr, "this host holds %s until its --release, but cannot go on", l->name);
     }

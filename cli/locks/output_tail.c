@@ -109,8 +109,12 @@ int output_tail_begin(struct output_tail *t, struct err *reterr)
 
     *t = (struct output_tail){.pipes = {-1, -1}, .originals = {-1, -1}};
     r = redirect(t, 0);
-    r = r != 0 ? r : redirect(t, 1);
-    r = r != 0 ? r : start_thread(t);
+    if (r == 0) {
+        r = redirect(t, 1);
+    }
+    if (r == 0) {
+        r = start_thread(t);
+    }
     if (r != 0) {
         output_tail_close(t);
         close_all(t);

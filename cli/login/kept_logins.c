@@ -173,7 +173,10 @@ static int make_way(const char *home, const char *kind, struct err *reterr)
         return dir_make(home, reterr);
     }
     r = make_place(home, &place, reterr);
-    return r != 0 ? r : move_login(home, place, kind, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return move_login(home, place, kind, reterr);
 }
 
 int kept_logins_add_password(const json_t *login, struct err *reterr)
@@ -186,7 +189,10 @@ int kept_logins_add_password(const json_t *login, struct err *reterr)
         return err_set(reterr, -EINVAL, NO_HOME);
     }
     r = make_way(homes.items[0], LOGIN_PASSWORD, reterr);
-    return r != 0 ? r : file_save(homes.items[0], LOGIN_PASSWORD, bytes_str(text), reterr);
+    if (r != 0) {
+        return r;
+    }
+    return file_save(homes.items[0], LOGIN_PASSWORD, bytes_str(text), reterr);
 }
 
 int kept_logins_prefer(const struct credentials *c, struct err *reterr)
@@ -199,7 +205,10 @@ int kept_logins_prefer(const struct credentials *c, struct err *reterr)
         return 0;
     }
     r = make_way(homes.items[0], LOGIN_CERTIFICATE, reterr);
-    return r != 0 ? r : move_login(place, homes.items[0], LOGIN_CERTIFICATE, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return move_login(place, homes.items[0], LOGIN_CERTIFICATE, reterr);
 }
 
 static bool share_an_endpoint(const char *first, const char *second)
@@ -237,7 +246,10 @@ static int join_in(const char *place, const struct join_token *token, struct err
 
     (void)credentials_init(&c, place);
     r = credentials_join(&c, &(struct credentials_request){.token = token, .name = ""}, reterr);
-    return r != 0 ? r : kept_login_save_tunnel(&c, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return kept_login_save_tunnel(&c, reterr);
 }
 
 /* After each step, both logins lie in some place. */
@@ -246,13 +258,18 @@ static int join_beside(const char *home, const struct join_token *token, struct 
     _cleanup_free_ char *place = NULL;
     int r = make_place(home, &place, reterr);
 
-    r = r != 0 ? r : join_in(place, token, reterr);
+    if (r == 0) {
+        r = join_in(place, token, reterr);
+    }
     if (r != 0) {
         kept_login_remove(place, LOGIN_CERTIFICATE);
         return r;
     }
     r = make_way(home, LOGIN_CERTIFICATE, reterr);
-    return r != 0 ? r : move_login(place, home, LOGIN_CERTIFICATE, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return move_login(place, home, LOGIN_CERTIFICATE, reterr);
 }
 
 /* The token of a password would win over the new certificate. */

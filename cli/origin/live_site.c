@@ -16,9 +16,18 @@ int live_site_read(struct live_site *live, struct rpc *rpc, struct err *reterr)
         return err_set(
             reterr, CMD_SAID_NO, "this cluster has no site yet; for a key, see decree log KEY");
     }
-    r = r != 0 ? r : versions_load(rpc, live->versions.all, NULL, &live->site, reterr);
-    r = r != 0 ? r : secret_marks_read(rpc, &live->marks, reterr);
-    return r != 0 ? r : fleet_read_brief(rpc, &live->fleet, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = versions_load(rpc, live->versions.all, NULL, &live->site, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = secret_marks_read(rpc, &live->marks, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return fleet_read_brief(rpc, &live->fleet, reterr);
 }
 
 void live_site_deinit(struct live_site *live)

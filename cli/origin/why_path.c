@@ -75,9 +75,11 @@ static int explain_file(struct live_site *live, struct rpc *rpc, struct host_pla
     (void)json_object_del(view, "contents");
     (void)json_object_set(answer, "file", view);
     v3_for_each (key, json_object_get(view, "keys")) {
-        r = r != 0 ? r
-                   : value_rows_read(live, rpc, json_string_value(key), at.host,
-                         json_object_get(answer, "values"), reterr);
+        if (r != 0) {
+            return r;
+        }
+        r = value_rows_read(
+            live, rpc, json_string_value(key), at.host, json_object_get(answer, "values"), reterr);
     }
     return r;
 }
@@ -183,8 +185,14 @@ int why_path(struct cli *cli, const struct args *args)
     json_auto_t *answer = json_pack("{s:[]}", "values");
     int r = parse(args, &q, &e);
 
-    r = r != 0 ? r : live_site_read(&live, cli->rpc, &e);
-    r = r != 0 ? r : explain(&live, cli->rpc, &q, answer, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = live_site_read(&live, cli->rpc, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = explain(&live, cli->rpc, &q, answer, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

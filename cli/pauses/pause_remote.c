@@ -129,7 +129,10 @@ static int find_targets(
 
     json_object_foreach(hosts, name, groups)
     {
-        r = r != 0 ? r : add_target(t, name, groups, fleet_find(&fleet, name), *order, reterr);
+        if (r != 0) {
+            return r;
+        }
+        r = add_target(t, name, groups, fleet_find(&fleet, name), *order, reterr);
     }
     return r;
 }
@@ -207,11 +210,16 @@ int pause_hosts(struct cli *cli, json_t *hosts, struct pause_request q)
     _cleanup_(targets_deinit) struct targets t = {.cli = cli};
     int r = find_targets(&t, hosts, &q.order, &e);
 
-    r = r != 0 ? r : send_for(&t, DELIVERY_OPEN, add_order, &e);
+    if (r == 0) {
+        r = send_for(&t, DELIVERY_OPEN, add_order, &e);
+    }
     if (r == V3_REFUSED) {
         err_prefix(&e, "other hosts need the role root or " SITE_DEPLOY_ROLE);
     }
-    r = r != 0 ? r : await_agents(&t, hosts, q.wait_ms, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = await_agents(&t, hosts, q.wait_ms, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -36,5 +36,8 @@ int site_freeze_check(struct rpc *rpc, struct err *reterr)
     const int r = rpc_call(rpc, V3_READ, "/kv/range", site_freeze_key(), &reply, reterr);
     const json_t *kv = json_array_get(json_object_get(reply, "kvs"), 0);
 
-    return r != 0 ? r : site_freeze_judge(v3_bytes(kv, "value", &text), reterr);
+    if (r != 0) {
+        return r;
+    }
+    return site_freeze_judge(v3_bytes(kv, "value", &text), reterr);
 }

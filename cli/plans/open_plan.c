@@ -143,7 +143,10 @@ static int read_missed(struct open_plan *p, json_t **ret, struct err *reterr)
             "request_range", newer, "request_range", all),
         &reply, reterr);
     if (r != 0 || !v3_bool(reply, "succeeded")) {
-        return r != 0 ? r : open_plan_say_ended(p, reterr);
+        if (r != 0) {
+            return r;
+        }
+        return open_plan_say_ended(p, reterr);
     }
     p->read_revision = v3_revision(reply);
     *ret = json_array();
@@ -384,15 +387,28 @@ static int take_turn(
 
 /* ---- life ---- */
 
-int open_plan_begin(
+static int begin_with_new_lease(
     struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr)
 {
     int r =
         plan_lease_grant(p->rpc, p->lease_s != 0 ? p->lease_s : PLAN_TTL_S, &p->renewals, reterr);
 
     p->lease = r == 0 ? p->renewals->id : 0;
-    r = r != 0 ? r : put_parts(p, contents.parts, reterr);
-    r = r != 0 ? r : take_turn(p, contents, clock_boot_ms() + wait_ms, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = put_parts(p, contents.parts, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return take_turn(p, contents, clock_boot_ms() + wait_ms, reterr);
+}
+
+int open_plan_begin(
+    struct open_plan *p, struct plan_contents contents, uint64_t wait_ms, struct err *reterr)
+{
+    const int r = begin_with_new_lease(p, contents, wait_ms, reterr);
+
     if (r == V3_REFUSED && reterr->cause == DECREE_ELEASE_NOT_FOUND) {
         return open_plan_say_ended(p, reterr);
     }

@@ -519,11 +519,14 @@ static void print_all(const struct plan_answers *a, bool merges, FILE *out)
         _cleanup_free_ char *id = merges ? rows_id(h) : NULL;
         _cleanup_free_ char *names =
             merges ? names_brief(json_object_get(merged, id)) : xstrdup(h->name);
+        const bool has_rows = h->answer.n_lines > 0 && names[0] != '\0';
 
-        /* Some agreeing hosts show what the plan changes. */
-        if (!overview_add(
-                &o, result_name(worst_result(h)), h->answer.n_lines > 0 && names[0] != '\0') ||
-            (merges && json_object_del(merged, id) < 0)) {
+        /* Counts each host. In a large fleet, only a few hosts get rows. */
+        if (!overview_add(&o, result_name(worst_result(h)), has_rows)) {
+            continue;
+        }
+        /* The first of several equal hosts prints the rows for all, and removes their entry. */
+        if (merges && json_object_del(merged, id) < 0) {
             continue;
         }
         add_rows(t, names, &h->answer);

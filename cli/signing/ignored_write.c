@@ -136,6 +136,12 @@ int ignored_write_check(struct rpc *rpc, struct bytes scopes, enum write_kind ki
 
         return refuse(&parsed, writes.entries[0].key, reterr);
     }
-    r = r != 0 ? r : versions_load(rpc, versions.all, NULL, &site, reterr);
-    return r != 0 ? r : check_with_site(&site, &writes, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = versions_load(rpc, versions.all, NULL, &site, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return check_with_site(&site, &writes, reterr);
 }

@@ -33,7 +33,9 @@ int signed_store_read(
     int r = list_keys(rpc, group, &listed, reterr);
 
     signed_store_choose_keys(&listed, &wanted);
-    r = r != 0 ? r : values_read(rpc, &wanted, &found, reterr);
+    if (r == 0) {
+        r = values_read(rpc, &wanted, &found, reterr);
+    }
     signed_store_take(s, &listed, &found, (int64_t)clock_wall_ms());
     return r;
 }

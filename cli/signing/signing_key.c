@@ -213,7 +213,9 @@ static int sign_with_variable(
     _cleanup_strbuf_ struct strbuf key = {0};
     int r = read_variable(text, &key, reterr);
 
-    r = r != 0 ? r : sign_with_text(a, strbuf_bytes(&key), s, reterr);
+    if (r == 0) {
+        r = sign_with_text(a, strbuf_bytes(&key), s, reterr);
+    }
     strbuf_wipe(&key);
     return explain_private_key(r, reterr);
 }

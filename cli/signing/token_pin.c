@@ -28,8 +28,14 @@ static int load_site(
             "--site: %s has no file " SITE_SIGNERS_FILE "; add it, or leave out --site",
             args->values[FLAG_SITE]);
     }
-    r = r != 0 ? r : cluster_name_read(cli->rpc, &name, reterr);
-    return r != 0 ? r : site_check_cluster(ret, name.text, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = cluster_name_read(cli->rpc, &name, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return site_check_cluster(ret, name.text, reterr);
 }
 
 /* Each unwritten change of signers then has a serial from *ret_time_ms on. */
@@ -88,9 +94,18 @@ int token_pin_make(const struct cli *cli, const struct args *args, char **ret, s
     struct pin p;
     int r = load_site(cli, args, &site, reterr);
 
-    r = r != 0 ? r : await_signers(cli->rpc, &time_ms, reterr);
-    r = r != 0 ? r : signed_store_read(&store, cli->rpc, NULL, reterr);
-    r = r != 0 ? r : versions_read(cli->rpc, &versions, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = await_signers(cli->rpc, &time_ms, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = signed_store_read(&store, cli->rpc, NULL, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = versions_read(cli->rpc, &versions, reterr);
     if (r != 0) {
         return r;
     }

@@ -553,7 +553,9 @@ int site_parse(struct site *s, struct err *reterr)
     if (rc == 0 && s->has_large_files) {
         pack_rest(s);
     }
-    rc = rc != 0 ? rc : site_values_parse(s, reterr);
+    if (rc == 0) {
+        rc = site_values_parse(s, reterr);
+    }
     if (rc != 0) { /* the services have got no keys yet */
         strbuf_clear(&s->faults);
         strbuf_clear(&s->warnings);

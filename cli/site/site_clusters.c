@@ -87,9 +87,18 @@ int site_load(struct site *s, const char *directory, const char *cluster, struct
     _cleanup_str_list_ struct str_list listed = site_conf_clusters(directory);
     int r = site_read_directory(s, directory, reterr);
 
-    r = r != 0 ? r : check_files(s, &listed, reterr);
-    r = r != 0 ? r : parse_for(s, &listed, cluster, reterr);
-    return r != 0 || cluster == NULL ? r : site_check_cluster(s, cluster, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = check_files(s, &listed, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = parse_for(s, &listed, cluster, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return cluster != NULL ? site_check_cluster(s, cluster, reterr) : 0;
 }
 
 int site_load_older(struct site *s, const char *directory, const char *cluster, struct err *reterr)
@@ -97,7 +106,10 @@ int site_load_older(struct site *s, const char *directory, const char *cluster, 
     _cleanup_str_list_ struct str_list listed = site_conf_clusters(directory);
     const int r = site_read_directory(s, directory, reterr);
 
-    return r != 0 ? r : parse_for(s, &listed, cluster, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return parse_for(s, &listed, cluster, reterr);
 }
 
 int site_check_cluster(const struct site *s, const char *cluster, struct err *reterr)

@@ -387,8 +387,12 @@ int site_read_directory(struct site *s, const char *path, struct err *reterr)
         }
     }
     (void)fts_close(walk);
-    rc = rc != 0 ? rc : read_named(&r, top, reterr);
-    rc = rc != 0 ? rc : check_is_site(&r, path, reterr);
+    if (rc == 0) {
+        rc = read_named(&r, top, reterr);
+    }
+    if (rc == 0) {
+        rc = check_is_site(&r, path, reterr);
+    }
     free(r.inner_site);
     return rc;
 }

@@ -166,7 +166,10 @@ static int by_key_and_place(const void *a, const void *b)
     const struct tree_entry *x = a, *y = b;
     int order = bytes_cmp(x->key, y->key);
 
-    order = order != 0 ? order : strcmp(x->source, y->source);
+    if (order != 0) {
+        return order;
+    }
+    order = strcmp(x->source, y->source);
     return order != 0 ? order : (x->line > y->line) - (x->line < y->line);
 }
 
@@ -204,7 +207,10 @@ static int merge_layers(struct shaped *all, struct err *reterr)
 {
     int rc = merge_files(&all->shapes, true, reterr);
 
-    rc = rc != 0 ? rc : merge_files(&all->values, false, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = merge_files(&all->values, false, reterr);
     for (size_t i = 0; i < all->values.n && rc == 0; i++) {
         const struct tree_entry *value = &all->values.entries[i],
                                 *shape = tree_find(&all->shapes, value->key);
@@ -213,6 +219,20 @@ static int merge_layers(struct shaped *all, struct err *reterr)
                                                              : 0;
     }
     return rc;
+}
+
+static int merge_sources(struct sources *all, struct err *reterr)
+{
+    int rc = merge_layers(&all->given, reterr);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = merge_layers(&all->defaults, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    return merge_layers(&all->of_cluster, reterr);
 }
 
 int site_values_parse(struct site *s, struct err *reterr)
@@ -226,9 +246,9 @@ int site_values_parse(struct site *s, struct err *reterr)
 
         rc = layer != NULL ? parse_file(&all, file, layer, reterr) : 0;
     }
-    rc = rc != 0 ? rc : merge_layers(&all.given, reterr);
-    rc = rc != 0 ? rc : merge_layers(&all.defaults, reterr);
-    rc = rc != 0 ? rc : merge_layers(&all.of_cluster, reterr);
+    if (rc == 0) {
+        rc = merge_sources(&all, reterr);
+    }
     if (rc == 0) {
         shaped_override(&all.given, &all.of_cluster);
     }

@@ -246,8 +246,13 @@ int snapshot_fetch(const struct fetcher *f, struct needs *needs, struct err *ret
     }
     for (size_t i = 0; i < round.n_chunks && r == 0; i++) {
         r = i == round.batch.n_done ? rpc_batch_run(&round.batch, f->rpc, reterr) : 0;
-        r = r != 0 ? r : take_item(f, &round, i, reterr);
+        if (r == 0) {
+            r = take_item(f, &round, i, reterr);
+        }
     }
     sort_all(answers, ARRAY_SIZE(answers));
-    return r == 0 && needs->roles ? snapshot_read_roles(f->to, f->rpc, reterr) : r;
+    if (r != 0) {
+        return r;
+    }
+    return needs->roles ? snapshot_read_roles(f->to, f->rpc, reterr) : 0;
 }

@@ -263,11 +263,17 @@ int snapshot_read_groups(struct snapshot *s, struct rpc *rpc, const struct first
         parts = rpc_batch_add(&b, "/kv/range", versions_parts_request(s->head));
     }
     r = rpc_batch_run(&b, rpc, reterr);
-    r = r != 0 ? r : take_group_values(s, &b, roles, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = take_group_values(s, &b, roles, reterr);
     if (r == 0 && s->versions.n > 0) {
         r = load_last(s, rpc, b.items[parts].reply, known, reterr);
     }
-    r = r != 0 ? r : fleet_read_brief_from(rpc, f->hosts, &s->fleet, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = fleet_read_brief_from(rpc, f->hosts, &s->fleet, reterr);
     if (r != 0) {
         return r;
     }

@@ -157,9 +157,12 @@ static int copy_batch(
     }
     r = rpc_call(x->cli->rpc, V3_WRITE, "/kv/txn", json_incref(txn), &reply, reterr);
     x->revision = v3_revision(reply);
-    return r != 0 || v3_bool(reply, "succeeded")
-        ? r
-        : err_set(reterr, CMD_SAID_NO, "somebody else writes these keys");
+    if (r != 0) {
+        return r;
+    }
+    return !v3_bool(reply, "succeeded")
+        ? err_set(reterr, CMD_SAID_NO, "somebody else writes these keys")
+        : 0;
 }
 
 static size_t batch_end(const struct zk_source *s, size_t first)
@@ -215,7 +218,9 @@ static int read_source(struct zk_source *ret, const struct args *args, struct er
         r = login_read(args->values[FLAG_ZOOKEEPER_USER], false, &name, &password, reterr);
         login = r == 0 ? xasprintf("%s:%s", name, password) : NULL;
     }
-    r = r != 0 ? r : zk_source_read(ret, args->values[FLAG_FROM_ZOOKEEPER], login, reterr);
+    if (r == 0) {
+        r = zk_source_read(ret, args->values[FLAG_FROM_ZOOKEEPER], login, reterr);
+    }
     for (size_t i = 0; i < ret->n && r == 0; i++) {
         r = check_node(&ret->nodes[i], reterr);
     }
@@ -236,7 +241,10 @@ int import_zookeeper(const struct cli *cli, const struct args *args)
         .changes.where = {prefix, true}};
     int r = zk_prefix_check(prefix, &e);
 
-    r = r != 0 ? r : read_source(&source, args, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = read_source(&source, args, &e);
     for (size_t first = 0; r == 0 && first < source.n; first = batch_end(&source, first)) {
         r = copy_batch(&x, source.nodes + first, batch_end(&source, first) - first, &e);
         if (r != 0 && !x.is_dry) {

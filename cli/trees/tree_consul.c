@@ -221,7 +221,9 @@ static int write_flags(
     _cleanup_tree_ struct tree keys = {0}, metas = {0};
     int r = tree_store_read(&keys, rpc, s, 0, reterr);
 
-    r = r != 0 ? r : tree_store_read(&metas, rpc, (struct selection){side, true}, 0, reterr);
+    if (r == 0) {
+        r = tree_store_read(&metas, rpc, (struct selection){side, true}, 0, reterr);
+    }
     for (size_t i = 0; r == 0 && i < flags->n;) {
         json_auto_t *txn = json_pack("{s:[], s:[]}", "compare", "success"), *reply = NULL;
 
@@ -270,7 +272,10 @@ static int read_source(struct consul_trees *ret, struct cli *cli, const struct a
     }
     r = strstr(source, "://") != NULL ? download(cli, source, s, &text, reterr)
                                       : cmd_read_input(source, &text, reterr);
-    r = r != 0 ? r : tree_consul_parse(ret, strbuf_bytes(&text), source, s, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = tree_consul_parse(ret, strbuf_bytes(&text), source, s, reterr);
     if (args_has(args, FLAG_LEASED)) {
         tree_forget_leases(&ret->values);
     } else if (r == 0 && tree_drop_leased(&ret->values) + tree_drop_leased(&ret->flags) != 0) {
@@ -294,7 +299,10 @@ int tree_consul_import(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     int r = read_source(&wanted, cli, args, s, &e);
 
-    r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = tree_store_read(&now, cli->rpc, s, 0, &e);
     if (r == 0 && args_has(args, FLAG_PRUNE)) {
         _cleanup_tree_secrets_ struct tree_secrets secrets = {0};
 

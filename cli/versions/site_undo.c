@@ -214,7 +214,10 @@ static int merge(const struct site *const sites[N_SIDES], struct bytes marks,
             tree_add(&ret->files, *now);
         }
     }
-    return r != 0 ? r : site_infer_keys(ret, marks, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return site_infer_keys(ret, marks, reterr);
 }
 
 int site_undo(struct site_history h, struct bytes marks, struct site *ret, struct err *reterr)
@@ -224,5 +227,8 @@ int site_undo(struct site_history h, struct bytes marks, struct site *ret, struc
     _cleanup_site_ struct site inferred = {0};
     const int r = merge(unchanged, marks, NULL, &inferred, reterr);
 
-    return r != 0 ? r : merge(sites, marks, &inferred, ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return merge(sites, marks, &inferred, ret, reterr);
 }

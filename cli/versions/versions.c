@@ -152,7 +152,9 @@ int versions_load(struct rpc *rpc, const struct version_record *record, const st
     }
     version_read_secrets(record, &ret->secrets);
     r = versions_load_files(rpc, record, NULL, known, &ret->files, reterr);
-    r = r != 0 ? r : site_parse(ret, reterr);
+    if (r == 0) {
+        r = site_parse(ret, reterr);
+    }
     if (r != 0) {
         err_prefix(reterr, "version %" PRId64, record->number);
     }

@@ -79,7 +79,10 @@ int arrival_prepare_if_asked(
     a->is_wanted = true;
     a->is_strict = args_has(args, FLAG_STRICT);
     r = arrival_read_timeout(args, &a->timeout_ms, reterr);
-    return r != 0 ? r : arrival_try(cli, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return arrival_try(cli, reterr);
 }
 
 void arrival_add_changed(struct arrival *a, struct bytes key, int64_t revision)

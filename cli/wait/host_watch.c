@@ -101,7 +101,10 @@ int host_watch_step(struct host_watch *w, int wait_ms, struct err *reterr)
     if (w->stream == NULL) {
         r = w->heard_ms != 0 ? rpc_pause(w->rpc, REOPEN_MS) : 0;
         w->heard_ms = clock_boot_ms();
-        return r != 0 ? r : host_watch_read(w, reterr);
+        if (r != 0) {
+            return r;
+        }
+        return host_watch_read(w, reterr);
     }
     r = rpc_stream_next(w->stream, wait_ms, &result, NULL);
     v3_for_each (event, json_object_get(result, "events")) {

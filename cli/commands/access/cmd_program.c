@@ -71,10 +71,13 @@ static int grant_waiting(struct program *p)
 {
     const int r = grant_prefix(p, FLEET_HOSTS, "READ");
 
-    return r != 0 ? r : grant_prefix(p, FLEET_ALIVE, "READ");
+    if (r != 0) {
+        return r;
+    }
+    return grant_prefix(p, FLEET_ALIVE, "READ");
 }
 
-static int add_user(struct program *p, const struct args *args)
+static int create_user_and_role(struct program *p)
 {
     const char *password = v3_text(p->login, "password");
     int r = change(p, "/auth/user/add",
@@ -82,21 +85,44 @@ static int add_user(struct program *p, const struct args *args)
             "no_password", password[0] == '\0'));
 
     p->has_user = r == 0;
-    r = r != 0 ? r : change(p, "/auth/role/add", json_pack("{s:s}", "name", p->name));
+    p->has_role = false;
+    if (r != 0) {
+        return r;
+    }
+    r = change(p, "/auth/role/add", json_pack("{s:s}", "name", p->name));
     p->has_role = r == 0;
+    return r;
+}
+
+static int add_user(struct program *p, const struct args *args)
+{
+    int r = create_user_and_role(p);
+
     if (p->err->cause == DECREE_EUSER_EXISTS || p->err->cause == DECREE_EROLE_EXISTS) {
         err_prefix(p->err, "choose another name, or run decree %s delete %s",
             p->has_user ? "role" : "user", p->name);
     }
-    r = r != 0 || !args_has(args, FLAG_WRITE) ? r : grant_waiting(p);
-    r = r != 0 ? r : grant(p, args, FLAG_READ, "READ");
-    r = r != 0 ? r : grant(p, args, FLAG_WRITE, "READWRITE");
-    if (r == 0 && json_object_get(p->login, "prefix") == NULL) {
+    if (r != 0) {
+        return r;
+    }
+    if (args_has(args, FLAG_WRITE)) {
+        r = grant_waiting(p);
+        if (r != 0) {
+            return r;
+        }
+    }
+    r = grant(p, args, FLAG_READ, "READ");
+    if (r != 0) {
+        return r;
+    }
+    r = grant(p, args, FLAG_WRITE, "READWRITE");
+    if (r != 0) {
+        return r;
+    }
+    if (json_object_get(p->login, "prefix") == NULL) {
         return err_set(p->err, -EINVAL, "name the keys of the program with --read or --write");
     }
-    return r != 0
-        ? r
-        : change(p, "/auth/user/grant", json_pack("{s:s, s:s}", "user", p->name, "role", p->name));
+    return change(p, "/auth/user/grant", json_pack("{s:s, s:s}", "user", p->name, "role", p->name));
 }
 
 static void undo(struct program *p)
@@ -163,7 +189,10 @@ static int add_with_password(struct program *p, const struct args *args)
     (void)json_object_set_new(
         p->login, "password", v3_from_bytes(bytes_make(secret, sizeof(secret))));
     set_path(p, "cacert", p->cli->tls.ca);
-    return r != 0 ? r : add_user(p, args);
+    if (r != 0) {
+        return r;
+    }
+    return add_user(p, args);
 }
 
 static int run_add(struct cli *cli, const struct args *args)

@@ -57,9 +57,13 @@ static int copy(FILE *in, int fd, struct hex *ret_digest)
 
     for (size_t n; r == 0 && (n = fread(chunk, 1, CHUNK_BYTES, in)) > 0;) {
         r = EVP_DigestUpdate(sha, chunk, n) == 1 ? 0 : -EIO;
-        r = r == 0 && fd >= 0 ? file_write_all(fd, bytes_make(chunk, n)) : r;
+        if (r == 0 && fd >= 0) {
+            r = file_write_all(fd, bytes_make(chunk, n));
+        }
     }
-    r = r == 0 && (ferror(in) != 0 || EVP_DigestFinal_ex(sha, digest, NULL) != 1) ? -EIO : r;
+    if (r == 0 && (ferror(in) != 0 || EVP_DigestFinal_ex(sha, digest, NULL) != 1)) {
+        r = -EIO;
+    }
     EVP_MD_CTX_free(sha);
     *ret_digest = hex_of(digest);
     return r;
@@ -139,8 +143,14 @@ static int write_plain(struct backup *b, int fd, struct err *reterr)
     head = json_dumps(b->head, JSON_COMPACT);
     first = first_line_for(head);
     lines = xasprintf("%s%s\n", first, head);
-    r = r < 0 ? r : file_write_all(fd, bytes_str(lines));
-    r = r < 0 ? r : copy_snapshot(b, fd, &digest);
+    if (r < 0) {
+        return err_set(reterr, -EIO, "cannot write the backup: %s", strerror(-r));
+    }
+    r = file_write_all(fd, bytes_str(lines));
+    if (r < 0) {
+        return err_set(reterr, -EIO, "cannot write the backup: %s", strerror(-r));
+    }
+    r = copy_snapshot(b, fd, &digest);
     return r < 0 ? err_set(reterr, -EIO, "cannot write the backup: %s", strerror(-r)) : 0;
 }
 
@@ -378,7 +388,10 @@ int backup_read(const char *path, const char *identity, struct backup *ret, stru
         strcmp(start, AGE_MAGIC) == 0 || strncmp(start, AGE_ARMOR, strlen(AGE_ARMOR)) == 0;
     r = ret->is_encrypted ? decrypt(fd, name, identity, ret, reterr)
                           : parse_fd(fcntl(fd, F_DUPFD_CLOEXEC, 0), name, ret, reterr);
-    return r != 0 ? r : backup_examine(ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return backup_examine(ret, reterr);
 }
 
 /* ---- for people ---- */

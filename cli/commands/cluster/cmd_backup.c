@@ -66,12 +66,15 @@ static int ask_member(struct saving *s, struct err *reterr)
     int r = rpc_call(s->cli->rpc, V3_READ, "/maintenance/status", json_object(), &status, reterr);
 
     json_decref(TAKE_PTR(s->members));
-    r = r != 0 ? r : member_list(s->cli->rpc, &s->members, reterr);
+    if (r == 0) {
+        r = member_list(s->cli->rpc, &s->members, reterr);
+    }
     s->self = member_by_id(s->members, v3_uint(json_object_get(status, "header"), "member_id"));
     s->bytes = v3_uint(status, "dbSize");
-    return r == 0 && s->self == NULL
-        ? err_set(reterr, V3_REFUSED, "this host is no longer a member")
-        : r;
+    if (r != 0) {
+        return r;
+    }
+    return s->self == NULL ? err_set(reterr, V3_REFUSED, "this host is no longer a member") : 0;
 }
 
 static int await_member(struct saving *s, struct err *reterr)
@@ -143,10 +146,19 @@ static int collect(struct saving *s, struct err *reterr)
     }
     b->head = json_pack("{s:I, s:s, s:o, s:o}", "saved_ms", (json_int_t)clock_wall_ms(), "member",
         v3_text(s->self, "name"), "endpoints", endpoints_of(s->members), "options", options);
-    r = r != 0 ? r : snapshot_receive(s->cli, b->fd, backup_scratch_dir(), reterr);
-    r = r != 0 ? r : read_authority(s, &authority, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = snapshot_receive(s->cli, b->fd, backup_scratch_dir(), reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = read_authority(s, &authority, reterr);
     (void)json_object_set_new(b->head, "authority", authority);
-    return r != 0 ? r : backup_examine(b, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return backup_examine(b, reterr);
 }
 
 /* ---- save ---- */
@@ -164,8 +176,14 @@ static int write_file(struct saving *s, struct err *reterr)
         (void)unlink(part); /* of a backup that was killed */
     }
     r = new_file_open(&file, s->path, part, reterr);
-    r = r != 0 ? r : backup_write(&s->backup, setting(s, HOST_BACKUP_RECIPIENT), file.fd, reterr);
-    return r != 0 ? r : new_file_publish(&file, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = backup_write(&s->backup, setting(s, HOST_BACKUP_RECIPIENT), file.fd, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return new_file_publish(&file, reterr);
 }
 
 static int save(struct saving *s, struct err *reterr)
@@ -176,7 +194,10 @@ static int save(struct saving *s, struct err *reterr)
         setting(s, HOST_DATA_DIR), s->bytes, reterr);
 
     backup_deinit(&s->backup);
-    r = r != 0 ? r : collect(s, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = collect(s, reterr);
     if (r != 0) {
         return r;
     }
@@ -231,7 +252,9 @@ static int save_rounds(struct saving *s, struct err *reterr)
 
     do {
         r = save(s, reterr);
-        r = r != 0 ? r : run_hook(s, reterr);
+        if (r == 0) {
+            r = run_hook(s, reterr);
+        }
     } while (++n < ROUNDS_MAX && s->saved_ms != 0 && has_newer_ca(s));
     return r;
 }
@@ -311,7 +334,12 @@ static int run_save(struct cli *cli, const struct args *args)
     int r = read_settings(&s, args, &e);
 
     rpc_catch_interrupts(cli->rpc);
-    r = r != 0 || s.keep == 0 ? r : await_member(&s, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (s.keep != 0) {
+        r = await_member(&s, &e);
+    }
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -21,7 +21,9 @@ static int find_waiting_groups(struct cli *cli, json_t *ret_groups)
     if (r == 0 && first.denial.code != 0) {
         r = err_copy(&e, &first.denial);
     }
-    r = r != 0 ? r : snapshot_read_groups(&s, cli->rpc, &first, NULL, &e);
+    if (r == 0) {
+        r = snapshot_read_groups(&s, cli->rpc, &first, NULL, &e);
+    }
     snapshot_for_each_group (g, &s) {
         if (g->is_outdated) {
             (void)json_array_append_new(ret_groups, json_string(g->name));

@@ -164,8 +164,9 @@ static int move_store(const char *from, const char *to, struct err *reterr)
         _cleanup_free_ char *source = xasprintf("%s/%s", from, entry->d_name);
         _cleanup_free_ char *target = xasprintf("%s/%s", to, entry->d_name);
 
-        r = r == 0 && rename(source, target) < 0 ? -errno : r;
-        r = r == 0 ? dir_sync_parent(target) : r;
+        if (r == 0) { /* after a failure, the loop only frees the entries */
+            r = rename(source, target) < 0 ? -errno : dir_sync_parent(target);
+        }
     }
     return r < 0 ? err_because(reterr, r, "cannot move the files of %s to %s", from, to) : 0;
 }
@@ -189,10 +190,35 @@ static int make_data(const struct restoring *x, const char *dir, struct err *ret
             "--name", name, "--initial-cluster-token", token, "--log-level", "warn", NULL},
         x->backup.fd, STDERR_FILENO, reterr);
     r = pid < 0 ? pid : child_wait(pid, decreed, reterr);
-    r = r == 0 && authority.len > 0 ? dir_make(credentials, reterr) : r;
-    return r == 0 && authority.len > 0
-        ? file_save(credentials, CREDENTIALS_AUTHORITY, authority, reterr)
-        : r;
+    if (r != 0) {
+        return r;
+    }
+    if (authority.len > 0) {
+        r = dir_make(credentials, reterr);
+    }
+    if (r != 0) {
+        return r;
+    }
+    return authority.len > 0 ? file_save(credentials, CREDENTIALS_AUTHORITY, authority, reterr) : 0;
+}
+
+/* Builds the new data in `next`, moves the old data aside, and moves the new data in. */
+static int swap_data(struct restoring *x, const char *next, struct err *reterr)
+{
+    int r = make_data(x, next, reterr);
+
+    if (r != 0) {
+        return r;
+    }
+    r = make_aside(x, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = move_store(x->dir, x->aside, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return move_store(next, x->dir, reterr);
 }
 
 static int replace_data(struct restoring *x, struct err *reterr)
@@ -205,10 +231,7 @@ static int replace_data(struct restoring *x, struct err *reterr)
         return lock;
     }
     remove_next(x->dir);
-    r = make_data(x, next, reterr);
-    r = r != 0 ? r : make_aside(x, reterr);
-    r = r != 0 ? r : move_store(x->dir, x->aside, reterr);
-    r = r != 0 ? r : move_store(next, x->dir, reterr);
+    r = swap_data(x, next, reterr);
     remove_next(x->dir);
     if (x->aside != NULL && rmdir(x->aside) == 0) {
         free(TAKE_PTR(x->aside));
@@ -328,7 +351,9 @@ static int restore(struct restoring *x, struct err *reterr)
     if (r == 0 && has_backups) {
         (void)CHILD_RUN(NULL, "systemctl", "--quiet", "stop", BACKUP_UNIT);
     }
-    r = r != 0 ? r : replace_data(x, reterr);
+    if (r == 0) {
+        r = replace_data(x, reterr);
+    }
     if (r != 0) {
         err_prefix(
             reterr, "nothing is restored%s", x->has_units ? ", and the store is stopped" : "");
@@ -366,11 +391,15 @@ static int run_restore(struct cli *cli, const struct args *args)
         backup_describe(&x.backup);
         (void)fflush(stdout);
     }
-    r = r != 0 ? r : check_host(&x, args, &e);
+    if (r == 0) {
+        r = check_host(&x, args, &e);
+    }
     if (r == 0 && rpc_pause(cli->rpc, 0) != 0) {
         r = err_set(&e, RPC_INTERRUPTED, "interrupted, nothing was changed");
     }
-    r = r != 0 ? r : restore(&x, &e);
+    if (r == 0) {
+        r = restore(&x, &e);
+    }
     if (r == 0 && cli->format == OUTPUT_JSON) {
         (void)cmd_say(cli, backup_facts(&x.backup), "\n");
     } else if (r == 0) {

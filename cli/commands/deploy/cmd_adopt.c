@@ -275,7 +275,10 @@ static int draft_files(struct adopt *a)
     _cleanup_free_ struct adopted_host *hosts = xcalloc(a->x.n_servers + 1, sizeof(*hosts));
     const int rc = a->owner.service != NULL ? draft_changes(a, hosts) : draft_new_service(a, hosts);
 
-    return rc < 0 ? rc : init_add(&a->x, &a->x.servers->adoption);
+    if (rc < 0) {
+        return rc;
+    }
+    return init_add(&a->x, &a->x.servers->adoption);
 }
 
 static int draft_jobs_of(struct adopt *a, struct server *s)
@@ -324,19 +327,29 @@ static int draft(struct adopt *a)
     }
     a->owner = site_owner_find(group_of(a), a->path, x->servers->survey.originals.top_dir != NULL);
     rc = heed_store(a);
-    return rc != 0 ? rc : draft_files(a);
+    if (rc != 0) {
+        return rc;
+    }
+    return draft_files(a);
 }
 
 static int look(const struct cli *cli, struct adopt *a)
 {
     int rc = list_servers(a);
 
-    rc = rc != 0 ? rc : init_begin(&a->x);
-    rc = rc != 0 ? rc : survey_servers(cli, a);
-    if (rc == 0) {
-        (void)live_version_read(&a->store, cli->rpc, &a->store_error);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    rc = init_begin(&a->x);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = survey_servers(cli, a);
+    if (rc != 0) {
+        return rc;
+    }
+    (void)live_version_read(&a->store, cli->rpc, &a->store_error);
+    return 0;
 }
 
 /* Only a survey tells the names of the hosts, and it leaves out what the group manages already. So
@@ -380,8 +393,12 @@ static int run_adopt(struct cli *cli, const struct args *args)
         return cmd_fail(-EINVAL, &a.x.error);
     }
     rc = names_group ? look(cli, &a) : look_with_own_group(cli, &a, &group);
-    rc = rc != 0 ? rc : draft(&a);
-    rc = rc != 0 || a.x.files.n + a.x.new_secrets.n == 0 ? rc : init_write(&a.x);
+    if (rc == 0) {
+        rc = draft(&a);
+    }
+    if (rc == 0 && a.x.files.n + a.x.new_secrets.n > 0) {
+        rc = init_write(&a.x);
+    }
     if (rc != 0) {
         err_prefix(&a.x.error, "nothing is written");
         return cmd_fail(rc, &a.x.error);

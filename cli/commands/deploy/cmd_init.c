@@ -77,11 +77,13 @@ static int write_example(struct cli *cli, const struct args *args)
     _cleanup_free_ char *shown = text_escaped(bytes_str(directory));
     _cleanup_free_ char *word = site_place_word(shown);
 
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_say(cli, json_pack("{s:s}", "group", "web"),
-                        "Wrote an example to the directory %s: a greeting on port 8080.\n"
-                        "The hosts of the group web need nginx. Next:\n\n  decree apply%s\n",
-                        shown, word);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, json_pack("{s:s}", "group", "web"),
+        "Wrote an example to the directory %s: a greeting on port 8080.\n"
+        "The hosts of the group web need nginx. Next:\n\n  decree apply%s\n",
+        shown, word);
 }
 
 static int answer_survey(const struct cli *cli)

@@ -61,16 +61,26 @@ static int run(struct cli *cli, const struct args *args, bool is_set)
     struct pause_request q = {.wait_ms = WAIT_MS};
     int r = hold_order_read(args, is_set, &memory, &q.order, &e);
 
-    r = r != 0 ? r : args_duration(args, FLAG_WAIT_TIMEOUT, &q.wait_ms, &e);
-    if (r == 0 && is_local) {
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = args_duration(args, FLAG_WAIT_TIMEOUT, &q.wait_ms, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (is_local) {
         return pause_this_host(
             cli, state_dir != NULL ? state_dir : this_host_setting(cli->host, HOST_STATE_DIR), q);
     }
-    if (r == 0 && state_dir != NULL) {
+    if (state_dir != NULL) {
         r = err_set(&e, -EINVAL, "--state-dir is for this host, so give no name and no group");
+        return cmd_fail(r, &e);
     }
-    r = r != 0 ? r : select_hosts(cli, args, hosts, &e);
-    return r != 0 ? cmd_fail(r, &e) : pause_hosts(cli, hosts, q);
+    r = select_hosts(cli, args, hosts, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return pause_hosts(cli, hosts, q);
 }
 
 static int run_pause(struct cli *cli, const struct args *args)

@@ -58,7 +58,10 @@ static int read_groups(struct rpc *rpc, const char *host, struct signed_store *s
     *ret = field_texts(&store->memory, membership, "groups");
     for (size_t i = 0; i < ret->n && r == 0; i++) {
         r = groups_check_name(ret->items[i], reterr);
-        r = r != 0 ? r : signed_store_read(store, rpc, ret->items[i], reterr);
+        if (r != 0) {
+            return r;
+        }
+        r = signed_store_read(store, rpc, ret->items[i], reterr);
     }
     return r;
 }
@@ -154,27 +157,36 @@ static int run_pin(struct cli *cli, const struct args *args)
     struct pin offered;
     int r = check_directory(state_dir, &e);
 
-    r = r != 0 ? r : read_groups(cli->rpc, host, &store, &groups, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = read_groups(cli->rpc, host, &store, &groups, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
     offered = offer_of(&store, &present);
     offered.host = host;
     offered.groups = groups;
-    if (r == 0 && present.state != PIN_NONE && is_switched_off(&store)) {
+    if (present.state != PIN_NONE && is_switched_off(&store)) {
         r = err_set(&e, CMD_SAID_NO,
             "the store says that signing is off, but this host cannot verify that. If your team "
             "has "
             "switched it off, delete %s/" STATE_PIN,
             state_dir);
+        return cmd_fail(r, &e);
     }
-    if (r == 0 && offered.state != PIN_SET) {
+    if (offered.state != PIN_SET) {
         r = err_set(&e, CMD_SAID_NO,
             "the groups of this host have no signed site; apply a site with the file signers "
             "first");
+        return cmd_fail(r, &e);
     }
-    if (r == 0) {
-        show_offer(&offered, &present);
-        r = confirm(args, &e);
+    show_offer(&offered, &present);
+    r = confirm(args, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
     }
-    r = r != 0 ? r : pin_file_save(state_dir, &offered, &e);
+    r = pin_file_save(state_dir, &offered, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

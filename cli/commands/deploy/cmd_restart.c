@@ -191,15 +191,31 @@ static int restart_hosts(struct apply *a)
     return code;
 }
 
+/* Finds the groups that define the service, and the hosts of these groups. */
+static int find_hosts(struct apply *a, struct texts *ret_defining)
+{
+    int r = read_site(a);
+
+    if (r != 0) {
+        return r;
+    }
+    r = find_groups(a, ret_defining);
+    if (r != 0) {
+        return r;
+    }
+    return expect_hosts(a, *ret_defining);
+}
+
 static int run_steps(struct apply *a)
 {
     struct texts defining = {0};
-    int r = read_site(a);
+    int r = find_hosts(a, &defining);
 
-    r = r != 0 ? r : find_groups(a, &defining);
-    r = r != 0 ? r : expect_hosts(a, defining);
     rpc_catch_interrupts(a->cli->rpc);
-    r = r != 0 ? r : ask_hosts(a, defining);
+    if (r != 0) {
+        return fail(a, r);
+    }
+    r = ask_hosts(a, defining);
     if (r != 0) {
         return fail(a, r);
     }

@@ -55,8 +55,14 @@ static int run_cluster(struct cli *cli, const struct args *args)
         return cmd_fail(err_set(&e, -EINVAL, "give either a name or --remove"), &e);
     }
     r = removes ? 0 : cluster_name_check(name, &e);
-    r = r != 0 ? r : cluster_name_read(cli->rpc, &old, &e);
-    r = r != 0 ? r : write_name(cli->rpc, name, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = cluster_name_read(cli->rpc, &old, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = write_name(cli->rpc, name, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -50,12 +50,21 @@ static int read_side(struct cli *cli, const struct versions *records, const char
         struct cluster_name name;
 
         r = cluster_name_read(cli->rpc, &name, reterr);
-        r = r != 0 ? r : site_load_older(ret, word, name.text, reterr);
-        return r != 0 ? r : heed_stored_marks(ret, cli->rpc, reterr);
+        if (r != 0) {
+            return r;
+        }
+        r = site_load_older(ret, word, name.text, reterr);
+        if (r != 0) {
+            return r;
+        }
+        return heed_stored_marks(ret, cli->rpc, reterr);
     }
     r = word == NULL && back == records->n ? 0
                                            : versions_find(records, word, back, &record, reterr);
-    return r != 0 ? r : versions_load(cli->rpc, record, NULL, ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return versions_load(cli->rpc, record, NULL, ret, reterr);
 }
 
 /* Versions hold no text of a secret, and a row has none either. */
@@ -117,9 +126,18 @@ static int diff_sites(struct cli *cli, const struct args *args)
     const bool is_new_directory = is_directory(word_or_null(args, !is_lone));
     int r = versions_read(cli->rpc, &records, &e);
 
-    r = r != 0 ? r : secret_marks_read(cli->rpc, &marks, &e);
-    r = r != 0 ? r : read_side(cli, &records, word_or_null(args, is_lone), !is_lone, &before, &e);
-    r = r != 0 ? r : read_side(cli, &records, word_or_null(args, !is_lone), 0, &after, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = secret_marks_read(cli->rpc, &marks, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = read_side(cli, &records, word_or_null(args, is_lone), !is_lone, &before, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = read_side(cli, &records, word_or_null(args, !is_lone), 0, &after, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

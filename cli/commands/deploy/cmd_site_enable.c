@@ -104,7 +104,10 @@ static int enable_on_etcd(
     _cleanup_(etcd_users_deinit) struct etcd_users users = {0};
     int r = store_kind_check_etcd(kind, reterr);
 
-    r = r != 0 ? r : etcd_users_read(cli->rpc, &users, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = etcd_users_read(cli->rpc, &users, reterr);
     if (r != 0) {
         return r;
     }
@@ -119,7 +122,10 @@ static int enable_on_etcd(
     if (!kind.has_etcd_role && !args_has(args, FLAG_YES)) {
         r = confirm(cli, reterr);
     }
-    r = r != 0 ? r : enable(cli->rpc, !kind.has_etcd_role, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = enable(cli->rpc, !kind.has_etcd_role, reterr);
     if (r != 0) {
         return r;
     }
@@ -139,7 +145,10 @@ static int run_enable(struct cli *cli, const struct args *args)
         return cmd_say(cli, json_pack("{s:s}", "store", "decree"),
             "This is Decree's own store, which takes a site without this command.\n");
     }
-    r = r != 0 ? r : enable_on_etcd(cli, args, kind, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = enable_on_etcd(cli, args, kind, &e);
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
 

@@ -128,26 +128,37 @@ static int run_export(struct cli *cli, const struct args *args)
     const struct version_record *record = NULL;
     int r = versions_read(cli->rpc, &records, &e);
 
-    r = r != 0 ? r
-               : versions_find(&records, args->n_words > 1 ? args->words[1] : NULL, 0, &record, &e);
-    r = r != 0 ? r : versions_load(cli->rpc, record, NULL, &s, &e);
-    r = r != 0 ? r : edit_secrets(cli, &s, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
-    if (r == 0 && s.clusters.n > 1) {
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = versions_find(&records, args->n_words > 1 ? args->words[1] : NULL, 0, &record, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = versions_load(cli->rpc, record, NULL, &s, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = edit_secrets(cli, &s, args_has(args, FLAG_WITH_SECRETS), &edits, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    if (s.clusters.n > 1) {
         (void)fputs("decree: the export lacks the values of the site's other clusters\n", stderr);
     }
-    if (r == 0) {
-        site_values_edit(&s, &edits);
-        site_drop_own_files(&s);
-        if (drop_signers(&s.files) || is_signing_on(cli->rpc)) {
-            (void)fputs(
-                "warning: nothing verifies this export, so it has no file " SITE_SIGNERS_FILE
-                ". Add your own copy of that file, "
-                "and read the output of decree apply before you agree\n",
-                stderr);
-        }
-        r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
+    site_values_edit(&s, &edits);
+    site_drop_own_files(&s);
+    if (drop_signers(&s.files) || is_signing_on(cli->rpc)) {
+        (void)fputs("warning: nothing verifies this export, so it has no file " SITE_SIGNERS_FILE
+                    ". Add your own copy of that file, "
+                    "and read the output of decree apply before you agree\n",
+            stderr);
     }
-    r = r != 0 ? r : restore_links(&s.files, args->words[0], &e);
+    r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = restore_links(&s.files, args->words[0], &e);
     return r != 0 ? cmd_fail(r, &e) : EXIT_DONE;
 }
 

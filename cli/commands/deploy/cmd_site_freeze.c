@@ -26,7 +26,10 @@ static int run_freeze(struct cli *cli, const struct args *args)
     struct operator_hold order;
     int r = hold_order_read(args, true, &memory, &order, &e);
 
-    r = r != 0 ? r : groups_check_store(cli->rpc, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = groups_check_store(cli->rpc, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
@@ -36,8 +39,10 @@ static int run_freeze(struct cli *cli, const struct args *args)
         json_pack(
             "{s:[o]}", "success", v3_put_operation(BYTES_LITERAL(SITE_FREEZE), bytes_str(text), 0)),
         NULL, &e);
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_say(cli, operator_hold_json(&order), "The site is frozen %s\n", sentence);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, operator_hold_json(&order), "The site is frozen %s\n", sentence);
 }
 
 static int run_unfreeze(struct cli *cli, const struct args *args _unused_)
@@ -46,9 +51,10 @@ static int run_unfreeze(struct cli *cli, const struct args *args _unused_)
     json_auto_t *reply = NULL;
     const int r = change(cli, "/kv/deleterange", site_freeze_key(), &reply, &e);
 
-    return r != 0
-        ? cmd_fail(r, &e)
-        : cmd_say(cli, json_pack("{s:b}", "active", 0), "The site takes applies again.\n");
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, json_pack("{s:b}", "active", 0), "The site takes applies again.\n");
 }
 
 const struct command cmd_site_freeze = {

@@ -197,12 +197,19 @@ static int show_log(struct cli *cli, const struct args *args, bool is_short_form
     int64_t number = 0;
     int r = read_number(args, &number, &e);
 
-    r = r != 0 ? r : site_state_read(cli->rpc, &s, &e);
-    r = r != 0 ? r : site_state_read_reports(cli->rpc, &s, &e);
-    if (r == 0) {
-        r = number != 0 ? show_version(cli, &s, number, is_brief, lists, &e)
-                        : shorten_list(args, &s, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
     }
+    r = site_state_read(cli->rpc, &s, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = site_state_read_reports(cli->rpc, &s, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = number != 0 ? show_version(cli, &s, number, is_brief, lists, &e)
+                    : shorten_list(args, &s, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -92,16 +92,26 @@ static int run_unsign(struct cli *cli, const struct args *args _unused_)
     struct statement off = {0};
     int r = signed_store_read(&store, cli->rpc, NULL, &e);
 
-    r = r != 0 ? r : groups_read_names(cli->rpc, &groups, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = groups_read_names(cli->rpc, &groups, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
     v3_for_each (name, groups) {
         str_list_put(&store.groups, json_string_value(name));
     }
-    r = r != 0 ? r : sign_off(cli, &store, &off, &e);
-    r = r != 0 ? r : signed_store_copy_history(&store, cli->rpc, &e);
-    if (r == 0) {
-        name_lasting_pins(cli);
+    r = sign_off(cli, &store, &off, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
     }
-    r = r != 0 ? r : write_off(cli->rpc, &store, &off, &e);
+    r = signed_store_copy_history(&store, cli->rpc, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    name_lasting_pins(cli);
+    r = write_off(cli->rpc, &store, &off, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -208,15 +208,22 @@ static int run_show(struct cli *cli, const struct args *args)
     json_auto_t *applies = NULL, *json = NULL, *files = NULL;
     int r = host_rows_read(&all, cli, &e);
 
-    r = r != 0 ? r : fleet_read(cli, name, &fleet, &e);
-    r = r != 0 ? r : site_state_read_reports(cli->rpc, &all.site, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = fleet_read(cli, name, &fleet, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = site_state_read_reports(cli->rpc, &all.site, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
     for (size_t i = 0; i < all.n; i++) {
         h.row = strcmp(all.rows[i].name, name) == 0 ? &all.rows[i] : h.row;
     }
-    if (r == 0 && h.row == NULL) {
+    if (h.row == NULL) {
         r = err_set(&e, CMD_SAID_NO, "there is no host \"%s\"; see decree hosts", name);
-    }
-    if (r != 0 || h.row == NULL) {
         return cmd_fail(r, &e);
     }
     h.record = fleet_find(&fleet, name);

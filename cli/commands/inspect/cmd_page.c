@@ -84,7 +84,10 @@ static int run_page(struct cli *cli, const struct args *args _unused_)
     if (r == 0 && v3_bool(overview, "needs_login")) {
         r = err_set(&e, V3_REFUSED, "the store does not know you; run decree login");
     }
-    r = r != 0 ? r : page_server_new(cli->rpc, &server, &e);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    r = page_server_new(cli->rpc, &server, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }

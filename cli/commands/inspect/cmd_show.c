@@ -31,7 +31,10 @@ static int read_view(struct cli *cli, const struct args *args, json_t **ret, str
     struct host_place at = {.path = args->n_words > 1 ? args->words[1] : NULL};
     int r = live_site_read(&live, cli->rpc, reterr);
 
-    r = r != 0 ? r : live_site_find_host(&live, args->words[0], &at.host, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = live_site_find_host(&live, args->words[0], &at.host, reterr);
     if (r != 0) {
         return r;
     }

@@ -296,7 +296,9 @@ static int read_page(struct reading *r, struct fleet_pages *pages, struct err *r
             LIST_ADD(selected.hosts, selected.n) = TAKE_PTR(page.hosts[i]);
         }
     }
-    outcome = outcome != 0 ? outcome : lag_mark(r->cli->rpc, &selected, reterr);
+    if (outcome == 0) {
+        outcome = lag_mark(r->cli->rpc, &selected, reterr);
+    }
     for (size_t i = 0; i < selected.n; i++) {
         if (lone_hosts_is_alone(&r->lone, selected.hosts[i])) {
             LIST_ADD(r->waiting.hosts, r->waiting.n) = TAKE_PTR(selected.hosts[i]);

@@ -27,8 +27,12 @@ static struct view view_read(struct cli *cli, const char *group)
     struct err *e = &v.calls.err;
     int r = groups_read_names(cli->rpc, &v.names, e);
 
-    r = r != 0 ? r : groups_read_hosts(cli->rpc, &v.hosts, e);
-    r = r != 0 ? r : groups_read_current(cli->rpc, &v.current, e);
+    if (r == 0) {
+        r = groups_read_hosts(cli->rpc, &v.hosts, e);
+    }
+    if (r == 0) {
+        r = groups_read_current(cli->rpc, &v.current, e);
+    }
     if (r == 0 && group != NULL && groups_index(v.names, group) < 0) {
         r = err_set(e, CMD_SAID_NO, "there is no group %s; see decree group", group);
     }

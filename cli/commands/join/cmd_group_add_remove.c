@@ -248,11 +248,19 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
         text_printf(stderr, "%s is pinned to its groups, so it cannot test another group.\n", host);
         return 0;
     }
-    r = r != 0 ? r : secret_marks_read(c->cli->rpc, &marks, e);
+    if (r != 0) {
+        return r;
+    }
+    r = secret_marks_read(c->cli->rpc, &marks, e);
+    if (r != 0) {
+        return r;
+    }
     q.question.marks = strbuf_cstr(&marks);
     answers = plan_answers_expect(&fleet, &none, NULL);
     plan_answers_expect_site(&answers, host, fleet_find(&fleet, host));
-    r = r != 0 || answers.n_awaited == 0 ? r : plan_ask(c->cli->rpc, &q, &answers, &diffs, e);
+    if (answers.n_awaited != 0) {
+        r = plan_ask(c->cli->rpc, &q, &answers, &diffs, e);
+    }
     if (r != 0) {
         return r;
     }

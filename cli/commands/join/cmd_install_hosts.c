@@ -59,7 +59,10 @@ static int check_arguments(const struct args *args, struct err *reterr)
     for (int i = 0; i < args->n_words && r == 0; i++) {
         r = ssh_check_host(args->words[i], reterr);
     }
-    return r == 0 && args_has(args, FLAG_SITE) ? check_site(args, reterr) : r;
+    if (r != 0) {
+        return r;
+    }
+    return args_has(args, FLAG_SITE) ? check_site(args, reterr) : 0;
 }
 
 static void forget_variables(void)

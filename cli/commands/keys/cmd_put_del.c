@@ -106,7 +106,10 @@ static int send_guarded(
         return r;
     }
     r = check_write(cli->rpc, kind, request, reterr);
-    return r != 0 ? r : write_send(cli, kind, request, ret, reterr);
+    if (r != 0) {
+        return r;
+    }
+    return write_send(cli, kind, request, ret, reterr);
 }
 
 static int write_keys(
@@ -125,7 +128,10 @@ static int run_put(struct cli *cli, const struct args *args)
     json_auto_t *request = json_object();
     const int r = kv_put_request(request, args, true, &e);
 
-    return r != 0 ? cmd_fail(r, &e) : write_keys(cli, args, WRITE_PUT, request);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return write_keys(cli, args, WRITE_PUT, request);
 }
 
 static int run_del(struct cli *cli, const struct args *args)
@@ -134,7 +140,10 @@ static int run_del(struct cli *cli, const struct args *args)
     json_auto_t *request = json_object();
     const int r = kv_set_range(request, args, &e);
 
-    return r != 0 ? cmd_fail(r, &e) : write_keys(cli, args, WRITE_DELETE, request);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return write_keys(cli, args, WRITE_DELETE, request);
 }
 
 const struct command cmd_put = {

@@ -45,12 +45,14 @@ static int run_add(struct cli *cli, const struct args *args)
     if (r == 0) {
         r = secret_marks_add(cli->rpc, prefix, &e);
     }
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_say(cli, json_pack("{s:s}", "prefix", prefix),
-                        "Keys that begin with %s are secret. Earlier values stay in the journal's "
-                        "files, and\n"
-                        "existing files keep their modes.\n",
-                        prefix);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, json_pack("{s:s}", "prefix", prefix),
+        "Keys that begin with %s are secret. Earlier values stay in the journal's "
+        "files, and\n"
+        "existing files keep their modes.\n",
+        prefix);
 }
 
 static int run_remove(struct cli *cli, const struct args *args)
@@ -59,9 +61,10 @@ static int run_remove(struct cli *cli, const struct args *args)
     _cleanup_free_ char *shown = text_escaped(bytes_str(args->words[0]));
     int r = secret_marks_remove(cli->rpc, args->words[0], &e);
 
-    return r != 0
-        ? cmd_fail(r, &e)
-        : cmd_say(cli, json_pack("{s:s}", "prefix", shown), "Removed the mark %s\n", shown);
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, json_pack("{s:s}", "prefix", shown), "Removed the mark %s\n", shown);
 }
 
 static int run_list(struct cli *cli, const struct args *args _unused_)
@@ -77,8 +80,10 @@ static int run_list(struct cli *cli, const struct args *args _unused_)
         (void)json_array_append_new(list, json_string(shown));
         strbuf_printf(&lines, "%s\n", shown);
     }
-    return r != 0 ? cmd_fail(r, &e)
-                  : cmd_say(cli, json_pack("{s:O}", "prefixes", list), "%s", strbuf_cstr(&lines));
+    if (r != 0) {
+        return cmd_fail(r, &e);
+    }
+    return cmd_say(cli, json_pack("{s:O}", "prefixes", list), "%s", strbuf_cstr(&lines));
 }
 
 const struct command cmd_secret_add = {
